@@ -5,17 +5,17 @@ import { gunzipSync } from 'node:zlib';
 import t from 'tap';
 import type { Test } from 'tap';
 
+import { isShortRun } from '@lockstep/testkit';
+
+import { lockstep } from '../harness/commands.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
-import { lockstep } from '../harness/program-runs.ts';
 import { until } from '../harness/until.ts';
 
-async function startCluster(t: Test, flags: readonly string[] = []): Promise<ProcessCluster> {
-  const cluster = await ProcessCluster.start({ flags });
-  t.teardown(async () => cluster.stop(!t.passing()));
-  t.comment(`logs in ${cluster.directory} if this fails`);
-  return cluster;
-}
+// The first three tests share it, and each leaves all its nodes running.
+const cluster = await ProcessCluster.start();
+t.teardown(async () => cluster.stop(!t.passing()));
+t.comment(`logs in ${cluster.directory} if this fails`);
 
 async function waitForLog(node: ProcessNode, pattern: RegExp): Promise<void> {
   await until(`node ${node.id} to log ${pattern}`, () => pattern.test(readFileSync(`${node.data}.log`, 'utf8')));
@@ -28,19 +28,70 @@ async function waitUntilUnready(node: ProcessNode, pattern: RegExp): Promise<voi
   });
 }
 
-async function send(t: Test, cluster: ProcessCluster, ...bodies: readonly string[]): Promise<void> {
-  const { code, stderr } = await lockstep('send', cluster.failoverUri, '/queue/q', ...bodies);
+async function send(t: Test, queue: string, ...bodies: readonly string[]): Promise<void> {
+  const { code, stderr } = await lockstep('send', cluster.failoverUri, queue, ...bodies);
   t.equal(code, 0, stderr);
 }
 
-const masterOf = async (cluster: ProcessCluster): Promise<[ProcessNode, ProcessNode, ProcessNode]> => {
+const masterOf = async (): Promise<[ProcessNode, ProcessNode, ProcessNode]> => {
   const master = await cluster.settled();
   return [master, ...cluster.nodes.filter((node) => node !== master)] as [ProcessNode, ProcessNode, ProcessNode];
 };
 
+t.test('nodes can be started in any order without losing data', async (t) => {
+  await send(t, '/queue/kept', 'kept');
+  const [master, second, third] = await masterOf();
+  const orders = [
+    [second, third, master],
+    [third, master, second],
+  ];
+  for (const order of isShortRun ? orders.slice(0, 1) : orders) {
+    await Promise.all(cluster.nodes.map(async (node) => cluster.kill(node)));
+    cluster.revive(order[0]!);
+    await waitUntilUnready(order[0]!, /no master is known/);
+    cluster.revive(order[1]!);
+    await cluster.settled();
+    cluster.revive(order[2]!);
+    await cluster.settled();
+  }
+  t.equal((await lockstep('receive', cluster.failoverUri, '/queue/kept')).stdout, 'kept\n');
+});
+
+t.test('without the data of a majority no master is elected, until a node with the data returns', async (t) => {
+  await send(t, '/queue/q', 'one', 'two');
+  const [, second, third] = await masterOf();
+  await until('all nodes to have all entries', async () => {
+    const statuses = await Promise.all(cluster.nodes.map(async (node) => cluster.status(node)));
+    return statuses.every((status) => status?.lastIndex === statuses[0]?.lastIndex);
+  });
+  await Promise.all(cluster.nodes.map(async (node) => cluster.kill(node)));
+  const aside = `${second.data}.aside`;
+  renameSync(second.data, aside);
+  rmSync(third.data, { recursive: true });
+  for (const node of cluster.nodes) cluster.revive(node);
+  for (const node of [second, third]) {
+    await waitForLog(node, /joins cluster \w+ with an empty disk: it has no vote until it has caught up/);
+    await waitUntilUnready(node, /its disk was empty: start the members that still have their data/);
+  }
+  const first = cluster.nodes.find((node) => node !== second && node !== third)!;
+  await waitUntilUnready(first, /a majority of the members, with their data, is needed to elect one/);
+
+  await cluster.kill(second);
+  rmSync(second.data, { recursive: true });
+  renameSync(aside, second.data);
+  cluster.revive(second);
+  const master = await until('the wiped node to be a voter again', async () => {
+    const master = await cluster.master();
+    const member = (await cluster.status(master))?.members.find(({ id }) => id === third.id);
+    return member?.role === 'slave' && member.lagEntries === 0 ? master : null;
+  });
+  t.not(master.id, third.id);
+  const { stdout } = await lockstep('receive', cluster.failoverUri, '/queue/q', '--count', '2');
+  t.equal(stdout, 'one\ntwo\n');
+});
+
 t.test('a foreign node at the address of a member is refused, and both nodes log the reason', async (t) => {
-  const cluster = await startCluster(t);
-  const [master, , foreignNode] = await masterOf(cluster);
+  const [master, , foreignNode] = await masterOf();
   const secret = join(cluster.directory, 'secret');
   writeFileSync(secret, 'sixteen bytes and some more\n');
   const own = `${foreignNode.id}=127.0.0.1:${foreignNode.peerPort}`;
@@ -78,74 +129,20 @@ t.test('a foreign node at the address of a member is refused, and both nodes log
   );
   await cluster.kill(foreignNode);
   rmSync(foreignNode.data, { recursive: true });
-  await send(t, cluster, 'x');
+  await send(t, '/queue/beside', 'x');
 
   renameSync(aside, foreignNode.data);
   cluster.revive(foreignNode);
   await cluster.settled();
 });
 
-t.test('without the data of a majority no master is elected, until a node with the data returns', async (t) => {
-  const cluster = await startCluster(t);
-  await send(t, cluster, 'one', 'two');
-  const [, second, third] = await masterOf(cluster);
-  await until('all nodes to have all entries', async () => {
-    const statuses = await Promise.all(cluster.nodes.map(async (node) => cluster.status(node)));
-    return statuses.every((status) => status?.lastIndex === statuses[0]?.lastIndex);
-  });
-  await Promise.all(cluster.nodes.map(async (node) => cluster.kill(node)));
-  const aside = `${second.data}.aside`;
-  renameSync(second.data, aside);
-  rmSync(third.data, { recursive: true });
-  for (const node of cluster.nodes) cluster.revive(node);
-  for (const node of [second, third]) {
-    await waitForLog(node, /joins cluster \w+ with an empty disk: it has no vote until it has caught up/);
-    await waitUntilUnready(node, /its disk was empty: start the members that still have their data/);
-  }
-  const first = cluster.nodes.find((node) => node !== second && node !== third)!;
-  await waitUntilUnready(first, /a majority of the members, with their data, is needed to elect one/);
-
-  await cluster.kill(second);
-  rmSync(second.data, { recursive: true });
-  renameSync(aside, second.data);
-  cluster.revive(second);
-  const master = await until('the wiped node to be a voter again', async () => {
-    const master = await cluster.master();
-    const member = (await cluster.status(master))?.members.find(({ id }) => id === third.id);
-    return member?.role === 'slave' && member.lagEntries === 0 ? master : null;
-  });
-  t.not(master.id, third.id);
-  const { stdout } = await lockstep('receive', cluster.failoverUri, '/queue/q', '--count', '2');
-  t.equal(stdout, 'one\ntwo\n');
-});
-
-t.test('nodes can be started in any order without losing data', async (t) => {
-  const cluster = await startCluster(t);
-  await send(t, cluster, 'kept');
-  const [master, second, third] = await masterOf(cluster);
-  for (const order of [
-    [second, third, master],
-    [third, master, second],
-  ]) {
-    await Promise.all(cluster.nodes.map(async (node) => cluster.kill(node)));
-    cluster.revive(order[0]!);
-    await waitUntilUnready(order[0]!, /no master is known/);
-    cluster.revive(order[1]!);
-    await cluster.settled();
-    cluster.revive(order[2]!);
-    await cluster.settled();
-  }
-  t.equal((await lockstep('receive', cluster.failoverUri, '/queue/q')).stdout, 'kept\n');
-});
-
 t.test('`collect` works at a node that waits for the other founders', async (t) => {
-  const cluster = await startCluster(t);
-  const [node] = cluster.nodes as [ProcessNode];
-  await Promise.all(cluster.nodes.map(async (one) => cluster.kill(one)));
-  rmSync(node.data, { recursive: true });
-  cluster.revive(node);
-  await until('the node to answer', async () => (await cluster.status(node)) !== null);
-  const file = join(cluster.directory, 'waiting.tgz');
+  const founders = await ProcessCluster.prepare();
+  t.teardown(async () => founders.stop(!t.passing()));
+  const [node] = founders.nodes as [ProcessNode];
+  founders.revive(node);
+  await until('the node to answer', async () => (await founders.status(node)) !== null);
+  const file = join(founders.directory, 'waiting.tgz');
   const { code, stderr } = await lockstep('collect', file, '--seconds', '1', '--admin', `127.0.0.1:${node.adminPort}`);
   t.equal(code, 0, stderr);
   const archive = gunzipSync(readFileSync(file)).toString();

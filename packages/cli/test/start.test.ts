@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import t from 'tap';
 import type { Test } from 'tap';
 
-import { Program } from './program.ts';
+import { lockstep } from './lockstep.ts';
+import { lockstepProgram, Program } from './program.ts';
 
 interface Started {
   readonly program: Program;
@@ -111,7 +112,7 @@ t.test('a data directory can be used by one process at a time, and only by its o
   t.testdir({});
   const { program } = await started(t);
   const args = ['start', '--data', t.testdirName, '--stomp', '0'];
-  const second = await new Program(args, {}).ended;
+  const second = await lockstep(args);
   t.equal(second.code, 2);
   t.match(
     second.stderr,
@@ -120,10 +121,10 @@ t.test('a data directory can be used by one process at a time, and only by its o
   t.match(second.stderr, /if this is a copy of its data, repeat the copy while it is stopped$/m);
   program.child.kill('SIGKILL');
   await program.ended;
-  const other = await new Program([...args, '--node', 'b'], {}).ended;
+  const other = await lockstep([...args, '--node', 'b']);
   t.equal(other.code, 2);
   t.match(other.stderr, "belongs to node 'a' of broker 'lockstep', but this is node 'b' of broker 'lockstep'");
-  const elsewhere = await new Program([...args, '--broker', 'lyon'], {}).ended;
+  const elsewhere = await lockstep([...args, '--broker', 'lyon']);
   t.equal(elsewhere.code, 2);
   const again = await started(t);
   again.program.child.kill('SIGTERM');
@@ -134,10 +135,10 @@ t.test('a port that is in use causes exit code 1, and the error names its flag',
   t.testdir({});
   const { ready } = await started(t);
   const base = ['start', '--data', `${t.testdirName}-2`];
-  const stomp = await new Program([...base, '--stomp', String(ready['stomp'])], {}).ended;
+  const stomp = await lockstepProgram([...base, '--stomp', String(ready['stomp'])]);
   t.equal(stomp.code, 1);
   t.match(stomp.stderr, `lockstep: --stomp ${String(ready['stomp'])}: the port is in use by another program`);
-  const admin = await new Program([...base, '--stomp', '0', '--admin', String(ready['admin'])], {}).ended;
+  const admin = await lockstepProgram([...base, '--stomp', '0', '--admin', String(ready['admin'])]);
   t.equal(admin.code, 1);
   t.match(admin.stderr, `lockstep: --admin ${String(ready['admin'])}: the port is in use by another program`);
 });
@@ -158,7 +159,7 @@ t.test('an unusable or damaged data directory is refused with an explanation', a
     ['damaged', 1, 'is damaged: it must name the broker and node of this data'],
   ] as const) {
     const args = ['start', '--data', join(directory, data), '--stomp', '0'];
-    const { code, stderr } = await new Program(args, {}).ended;
+    const { code, stderr } = await lockstep(args);
     t.equal(code, exitCode, data);
     t.match(stderr, expected);
   }
