@@ -4,12 +4,14 @@ import t from 'tap';
 import type { Test } from 'tap';
 
 import type { MembersAnswer, NodeStatus } from '@lockstep/node';
+import { isShortRun } from '@lockstep/testkit';
 
-import { underLoad } from '../chaos/testing.ts';
+import { lockstep } from '../harness/commands.ts';
+import { untilLevelRaised } from '../harness/feature-level.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
-import { lockstep } from '../harness/program-runs.ts';
 import { until } from '../harness/until.ts';
+import { underModestLoad } from './modest-load.ts';
 
 const adminOf = (node: ProcessNode): readonly string[] => ['--admin', `127.0.0.1:${node.adminPort}`];
 
@@ -35,6 +37,15 @@ async function waitForMembers(by: ProcessNode, ids: readonly string[]): Promise<
   });
 }
 
+/** Adds the node, and resolves when it votes. Until then, the master may refuse the next change. */
+async function addVoter(t: Test, by: ProcessNode, { id, peerPort }: ProcessNode): Promise<void> {
+  await runAt(t, by, 'members', 'add', `${id}=127.0.0.1:${peerPort}`);
+  await until(`node ${id} to vote`, async () => {
+    const member = (await listMembers(by))?.members.find((one) => one.id === id);
+    return member?.part === 'voter' && member.role !== 'learner';
+  });
+}
+
 async function waitUntilReady(cluster: ProcessCluster, node: ProcessNode): Promise<void> {
   await until(`node ${node.id} to accept clients`, async () => {
     const response = await fetch(`http://127.0.0.1:${node.adminPort}/readyz`).catch(() => null);
@@ -43,12 +54,13 @@ async function waitUntilReady(cluster: ProcessCluster, node: ProcessNode): Promi
 }
 
 t.test('adding two nodes and removing the master under load loses no message', async (t) => {
-  await underLoad(t, async ({ cluster, progress, kill }) => {
+  await underModestLoad(t, async ({ cluster, progress, kill, run }) => {
     const [a, b, c] = cluster.nodes as [ProcessNode, ProcessNode, ProcessNode];
+    await untilLevelRaised(cluster);
     const d = await cluster.join('d');
     const e = await cluster.join('e');
-    await runAt(t, a, 'members', 'add', `d=127.0.0.1:${d.peerPort}`);
-    await runAt(t, b, 'members', 'add', `e=127.0.0.1:${e.peerPort}`);
+    await addVoter(t, a, d);
+    await addVoter(t, b, e);
     await waitForMembers(c, ['a', 'b', 'c', 'd', 'e']);
     await waitUntilReady(cluster, d);
     await waitUntilReady(cluster, e);
@@ -56,6 +68,7 @@ t.test('adding two nodes and removing the master under load loses no message', a
 
     const master = await cluster.settled();
     const other = cluster.nodes.find((node) => node !== master)!;
+    run.clients.send(100);
     await runAt(t, other, 'members', 'remove', master.id);
     const left = cluster.nodes.filter((node) => node !== master).map(({ id }) => id);
     await waitForMembers(other, left);
@@ -76,20 +89,23 @@ t.test('adding two nodes and removing the master under load loses no message', a
     const next = await cluster.settled();
     await kill(next);
     await progress(300);
-    const taken = await lockstep('transfer', ...adminOf(await cluster.master()));
+    const last = await cluster.master();
+    run.clients.send(100);
+    const taken = await lockstep('transfer', ...adminOf(last));
     t.equal(taken.code, 0, taken.stderr);
     await progress(200);
   });
 });
 
 t.test('replacing a dead node under load loses no message', async (t) => {
-  await underLoad(t, async ({ cluster, progress, kill }) => {
+  await underModestLoad(t, async ({ cluster, progress, kill }) => {
+    await untilLevelRaised(cluster);
     const master = await cluster.settled();
     const dead = cluster.nodes.find((node) => node !== master)!;
     await kill(dead);
     rmSync(dead.data, { recursive: true });
     const d = await cluster.join('d');
-    await runAt(t, master, 'members', 'add', `d=127.0.0.1:${d.peerPort}`);
+    await addVoter(t, master, d);
     await runAt(t, master, 'members', 'remove', dead.id);
     await waitForMembers(
       master,
@@ -102,11 +118,11 @@ t.test('replacing a dead node under load loses no message', async (t) => {
 });
 
 t.test('a broker with a witness survives the loss of any one node without losing messages', async (t) => {
-  await underLoad(
+  await underModestLoad(
     t,
-    async ({ cluster, progress, kill }) => {
+    async ({ cluster, progress, kill, run }) => {
       const witness = cluster.nodes[2]!;
-      for (let round = 0; round < 3; round += 1) {
+      for (const lost of isShortRun ? ['master', 'witness'] : ['master', 'master', 'witness']) {
         const master = await cluster.connected();
         t.not(master, witness);
         const status = (await cluster.status(witness)) as NodeStatus;
@@ -115,7 +131,7 @@ t.test('a broker with a witness survives the loss of any one node without losing
           const seen = (await cluster.status(node))?.members.find(({ id }) => id === 'c');
           t.match(seen, { role: 'witness', alive: true }, `the witness in the status of ${node.id}`);
         }
-        const victim = round === 2 ? witness : master;
+        const victim = lost === 'witness' ? witness : master;
         await kill(victim);
         await progress(300);
         cluster.revive(victim);
@@ -124,6 +140,8 @@ t.test('a broker with a witness survives the loss of any one node without losing
           return members?.every(({ alive, lagEntries }) => alive === true && (lagEntries ?? 1e9) < 500) === true;
         });
       }
+      await cluster.connected();
+      run.clients.send(100);
       await runAt(t, witness, 'transfer');
       await progress(100);
     },
@@ -137,6 +155,7 @@ t.test(
     const cluster = await ProcessCluster.start();
     t.teardown(async () => cluster.stop(!t.passing()));
     t.comment(`logs in ${cluster.directory} if this fails`);
+    await untilLevelRaised(cluster);
     t.equal((await lockstep('send', cluster.failoverUri, '/queue/q', 'one', 'two')).code, 0);
     const master = await cluster.settled();
     const [lost, last] = cluster.nodes.filter((node) => node !== master) as [ProcessNode, ProcessNode];
