@@ -13,6 +13,10 @@ import { until } from '../harness/until.ts';
 
 const messages = 3000;
 
+// For the first test, and for the last one, which uses another queue.
+const cluster = await ProcessCluster.start();
+t.teardown(() => cluster.stop(!t.passing()));
+
 /** The body of the `i`th message. Some exceed the size of one chunk, and some contain characters that JSON escapes. */
 function bodyOf(i: number): string {
   if (i % 1000 === 0) return `${i} `.padEnd(1_500_000, 'x');
@@ -20,8 +24,6 @@ function bodyOf(i: number): string {
 }
 
 t.test('a backup of a running broker, taken from a slave, restores every message', async (t) => {
-  const cluster = await ProcessCluster.start();
-  t.teardown(() => cluster.stop(!t.passing()));
   const master = await cluster.settled();
   const producer = await RawClient.connected(master.stompPort);
   for (let i = 0; i < messages; i++) {
@@ -92,15 +94,15 @@ t.test('a backup can be restored into a broker with three nodes', async (t) => {
   former.child.kill('SIGKILL');
   await former.ended;
 
-  const cluster = await ProcessCluster.start({
+  const restored = await ProcessCluster.start({
     // Called before the first start of the nodes.
     flagsOf: async (id, place) => {
       if (id === 'a') await lockstep('import', join(place, id), file, '--broker', 'test', '--node', id);
       return [];
     },
   });
-  t.teardown(() => cluster.stop(!t.passing()));
-  const [a, ...others] = cluster.nodes as [ProcessNode, ...ProcessNode[]];
+  t.teardown(() => restored.stop(!t.passing()));
+  const [a, ...others] = restored.nodes as [ProcessNode, ...ProcessNode[]];
   for (const { id, peerPort } of others) {
     const added = await lockstep(
       'members',
@@ -112,7 +114,7 @@ t.test('a backup can be restored into a broker with three nodes', async (t) => {
     t.equal(added.code, 0, added.stderr);
     // The role shows at the first step of the change. Until the last one is committed, a majority needs the master.
     await until(`the vote of node ${id} to be committed`, async () => {
-      const status = await cluster.status(a);
+      const status = await restored.status(a);
       const isVoter = status?.members.some((member) => member.id === id && member.role === 'slave') === true;
       return (
         isVoter &&
@@ -121,12 +123,12 @@ t.test('a backup can be restored into a broker with three nodes', async (t) => {
       );
     });
   }
-  const seen = (await cluster.status(others[0]!))?.members.find(({ id }) => id === 'a');
+  const seen = (await restored.status(others[0]!))?.members.find(({ id }) => id === 'a');
   t.equal(seen?.address, `127.0.0.1:${a.peerPort}`, 'the member has its current address');
 
-  await cluster.kill(a);
-  await cluster.settled();
-  const received = await lockstep('receive', cluster.failoverUri, '/queue/orders', '--count', '3');
+  await restored.kill(a);
+  await restored.settled();
+  const received = await lockstep('receive', restored.failoverUri, '/queue/orders', '--count', '3');
   t.match(received, { code: 0, stdout: 'one\ntwo\nthree\n' });
 });
 
@@ -140,8 +142,7 @@ function exportOf(bodies: readonly string[]): string {
 }
 
 t.test('a running broker imports an export through any node, completely or not at all', async (t) => {
-  const cluster = await ProcessCluster.start();
-  t.teardown(() => cluster.stop(!t.passing()));
+  await cluster.settled();
   const [first] = cluster.nodes as [ProcessNode];
   const bodies = Array.from({ length: 5000 }, (_, i) => `${i} ${'x'.repeat(i % 1000)}`);
   const whole = exportOf(bodies);

@@ -4,13 +4,13 @@ import { join } from 'node:path';
 
 import t from 'tap';
 
-import { underLoad } from '../chaos/testing.ts';
 import { AlarmWatch } from '../harness/alarm-watch.ts';
 import { mayMount, ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { RawClient } from '../harness/raw-client.ts';
 import type { RawFrame } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
+import { underModestLoad } from './modest-load.ts';
 
 const mebibyte = 1024 * 1024;
 /** The line about a full disk has the first part of this one, too. */
@@ -40,7 +40,7 @@ function logOf(node: ProcessNode): string {
 }
 
 t.test('a master that cannot write stops with a remedy, and a slave takes over without losing messages', async (t) => {
-  await underLoad(t, async ({ cluster, progress, run }) => {
+  await underModestLoad(t, async ({ cluster, progress, run }) => {
     const master = await cluster.settled();
     const child = master.process!;
     const ended = new Promise((resolve) => child.once('close', resolve));

@@ -4,7 +4,8 @@ import { join } from 'node:path';
 
 import t from 'tap';
 
-import { lockstep, ProgramRun } from '../harness/program-runs.ts';
+import { lockstep } from '../harness/commands.ts';
+import { ProgramRun } from '../harness/program-runs.ts';
 import { RawClient } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
 

@@ -2,10 +2,10 @@ import { join } from 'node:path';
 
 import t from 'tap';
 
+import { lockstep } from '../harness/commands.ts';
 import { untilLevelRaised } from '../harness/feature-level.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
-import { lockstep } from '../harness/program-runs.ts';
 import { RawClient } from '../harness/raw-client.ts';
 import type { RawFrame } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
@@ -13,6 +13,7 @@ import { until } from '../harness/until.ts';
 t.test('queues can be administered through any node, and stay paused after a fail-over', async (t) => {
   const cluster = await ProcessCluster.start({});
   t.teardown(async () => cluster.stop());
+  await untilLevelRaised(cluster);
   const master = await cluster.settled();
   const [slave, other] = cluster.nodes.filter((node) => node !== master) as [ProcessNode, ProcessNode];
   const run = async (...args: string[]): Promise<string> => {

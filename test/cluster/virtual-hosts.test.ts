@@ -3,14 +3,13 @@ import { join } from 'node:path';
 
 import t from 'tap';
 
+import { lockstep as runCommand } from '../harness/commands.ts';
 import { until } from '../harness/index.ts';
 import type { ProcessNode } from '../harness/index.ts';
-import { ProgramRun } from '../harness/program-runs.ts';
 import { ask, get, HostClient, startWithHosts } from './virtual-host-support.ts';
 
 async function lockstep({ adminPort }: ProcessNode, ...args: string[]): Promise<string> {
-  const { stdout, stderr } = await new ProgramRun([...args, '--admin', `http://root:guest@127.0.0.1:${adminPort}`])
-    .ended;
+  const { stdout, stderr } = await runCommand(...args, '--admin', `http://root:guest@127.0.0.1:${adminPort}`);
   return stdout + stderr;
 }
 
