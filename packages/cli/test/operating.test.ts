@@ -97,13 +97,19 @@ t.test('bench reports the number of messages and their latencies', async (t) => 
     await node.ended;
   });
   const { stomp } = await node.serving();
-  const load = ['--duration', '1', '--warm-up', '0', '--producers', '2', '--consumers', '2', '--destinations', '3'];
-  const { code, stdout, stderr } = await lockstep(['bench', `tcp://${String(stomp)}`, '--json', ...load]);
-  t.equal(code, 0, stderr);
-  const result = JSON.parse(stdout) as Readonly<Record<string, number>>;
-  t.ok(result['sent']! > 0);
-  t.equal(result['received'], result['sent'], 'all messages have arrived');
-  t.match(result, { producers: 2, receiptMs: { p50: Number, p100: Number }, endToEndMs: { 'p99.9': Number } });
+  const measure = async (...pace: readonly string[]): Promise<object> => {
+    const load = ['--warm-up', '0', '--producers', '2', '--consumers', '2', '--destinations', '3', ...pace];
+    const { code, stdout, stderr } = await lockstep(['bench', `tcp://${String(stomp)}`, '--json', ...load]);
+    t.equal(code, 0, stderr);
+    const result = JSON.parse(stdout) as Readonly<Record<string, number>>;
+    t.ok(result['sent']! > 0);
+    t.equal(result['received'], result['sent'], 'all messages have arrived');
+    return result;
+  };
+  await measure('--duration', '1', '--window', '2');
+  // Only what arrives in this time has a latency, so it must outlast a stall of a busy machine.
+  const paced = await measure('--duration', '5', '--rate', '10');
+  t.match(paced, { producers: 2, receiptMs: { p50: Number, p100: Number }, endToEndMs: { 'p99.9': Number } });
   const readable = await lockstep([
     'bench',
     `tcp://${String(stomp)}`,
