@@ -4,6 +4,8 @@ import { promisify } from 'node:util';
 
 import t from 'tap';
 
+import { isShortRun } from '@lockstep/testkit';
+
 const script = fileURLToPath(new URL('../../../scripts/build/measure.js', import.meta.url));
 
 interface Flow {
@@ -23,17 +25,14 @@ async function bench(...args: readonly string[]): Promise<readonly Flow[]> {
   return (JSON.parse(stdout) as { results: readonly Flow[] }).results;
 }
 
-t.test('`pnpm measure bench` measures a node and the bare relay', async (t) => {
+t.test('`pnpm measure bench` measures each system of a scenario', async (t) => {
   // Only what arrives in this time counts, so it must outlast a stall of a busy machine.
   const short = ['--seconds', '4', '--runs', '1', '--nodes', '1'];
-  const results = await bench(...short, '--only', 'one-to-one-volatile,work-queue');
+  const results = await bench(...short, '--only', isShortRun ? 'work-queue' : 'one-to-one-volatile,work-queue');
+  const volatile = ['flow: Lockstep, one node, one-to-one-volatile', 'flow: bare relay, one-to-one-volatile'];
   t.same(
     results.map(({ kind, system, scenario }) => `${kind}: ${system}, ${scenario}`),
-    [
-      'flow: Lockstep, one node, one-to-one-volatile',
-      'flow: bare relay, one-to-one-volatile',
-      'flow: Lockstep, one node, work-queue',
-    ],
+    [...(isShortRun ? [] : volatile), 'flow: Lockstep, one node, work-queue'],
   );
   for (const { system, scenario, runs } of results) {
     const [run] = runs;

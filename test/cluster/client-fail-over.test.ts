@@ -3,12 +3,14 @@ import t from 'tap';
 
 import { connect } from '@lockstep/client';
 import type { StompClient } from '@lockstep/client';
+import { isShortRun } from '@lockstep/testkit';
 
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { clientLogin } from '../harness/secured-setup.ts';
 
 const count = 10_000;
+const transactions = isShortRun ? 200 : 1000;
 const last = 'last';
 
 const cluster = await ProcessCluster.start({ secured: true });
@@ -68,13 +70,13 @@ t.test('SIGKILL of the master during 10,000 sends loses, duplicates and reorders
 t.test('SIGKILL of the master during transactions loses and duplicates no reply', async (t) => {
   const master = await cluster.settled();
   const client = await connectTo(master);
-  await client.sendAll('/queue/orders', [...numbered(1000), last]);
+  await client.sendAll('/queue/orders', [...numbered(transactions), last]);
   let lost = 0;
   for await (const order of await client.subscribe('/queue/orders', { prefetch: 10 })) {
     const transaction = client.begin();
     transaction.ack(order);
     transaction.send('/queue/invoices', order.text());
-    if (order.text() === '500' && !order.redelivered) master.process!.kill('SIGKILL');
+    if (order.text() === String(transactions / 2) && !order.redelivered) master.process!.kill('SIGKILL');
     try {
       await transaction.commit();
     } catch (error) {
@@ -85,6 +87,6 @@ t.test('SIGKILL of the master during transactions loses and duplicates no reply'
     if (order.text() === last) break;
   }
   t.ok(lost > 0, 'a transaction was interrupted');
-  t.same(await readAll(client, '/queue/invoices'), [...numbered(1000), last]);
+  t.same(await readAll(client, '/queue/invoices'), [...numbered(transactions), last]);
   await client.close();
 });

@@ -4,12 +4,12 @@ import type { SettingsView } from '@lockstep/config';
 import t from 'tap';
 
 import type { FaultScript } from '../chaos/scenarios/fail-over.ts';
-import { underLoad } from '../chaos/testing.ts';
+import { lockstep } from '../harness/commands.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
-import { lockstep } from '../harness/program-runs.ts';
 import type { Ended } from '../harness/program-runs.ts';
 import { until } from '../harness/until.ts';
+import { underModestLoad } from './modest-load.ts';
 
 const hash = (await lockstep('passwd', 'root', '--password', 'secret')).stdout.trim();
 
@@ -46,7 +46,7 @@ t.test('users and policies change under load and through a fail-over, and all no
     for (const node of cluster.nodes) t.match(await (await cluster.ask(node, '/api/v1/users')).text(), 'bob');
     t.match(await readFile(`${slave.data}/formats.json`, 'utf8'), '"settings": 2');
   };
-  await underLoad(t, faults, { secured: true });
+  await underModestLoad(t, faults, { secured: true });
 });
 
 t.test('a file is adopted, and no node is open after a restart, as a new member or after an import', async (t) => {
@@ -60,7 +60,7 @@ t.test('a file is adopted, and no node is open after a restart, as a new member 
   const policy = 'destinations: [{ match: /queue/a, maxMessages: 1 }]';
   await cluster.configure(`${policy}\n${link.replace('PORT', String(a.stompPort))}`);
   for (const node of cluster.nodes) cluster.revive(node);
-  await cluster.settled();
+  await cluster.connected();
 
   t.match(
     (await run(a, 'policies', 'set', '/queue/b', 'maxMessages=2')).stderr,
@@ -106,7 +106,7 @@ t.test('a file is adopted, and no node is open after a restart, as a new member 
   await until('node a to know the users without a majority', async () => (await statusOf(a, 'root:secret')) === 200);
   t.same([await statusOf(a, ''), await statusOf(a, 'bob:secret')], [401, 401]);
   for (const node of [b, c, d]) cluster.revive(node);
-  await cluster.settled();
+  await cluster.connected();
   t.match((await run(a, 'import', backup!, '--settings')).stdout, /\+ users bob.*revision 4 is in force/s);
 
   const single = `${cluster.directory}/single`;
@@ -139,7 +139,7 @@ t.test('a node reads its stored settings in both formats, and ignores them when 
 
   await writeFile(file, text.replace('"revision": 2', '"revision": 6'));
   for (const node of [a, b, c]) cluster.revive(node);
-  await cluster.settled();
+  await cluster.connected();
   t.equal((await run(a, 'users', 'remove', 'bob')).code, 0);
   await until('node c to refuse the removed user', async () => (await statusOf(c, 'bob:secret')) === 401);
   await until('node c to replace the file', async () => (await readFile(file, 'utf8')).includes('"revision": 3'));

@@ -1,12 +1,14 @@
 import t from 'tap';
 
+import { isShortRun } from '@lockstep/testkit';
+
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { lockstep } from '../harness/program-runs.ts';
 import { RawClient } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
 
-const paceMs = 20;
+const paceMs = isShortRun ? 50 : 20;
 
 /** A subscriber and a producer at one node. The producer asks for a receipt for every second message. */
 class NodeClients {

@@ -8,6 +8,8 @@ import type { IConfigMap, ISecret } from 'kubernetes-models/v1';
 import t from 'tap';
 import type { Test } from 'tap';
 
+import { isShortRun } from '@lockstep/testkit';
+
 import { Authority } from '../harness/certificates.ts';
 import { PrivateHosts } from '../harness/private-hosts.ts';
 import { until } from '../harness/until.ts';
@@ -118,8 +120,9 @@ async function install(t: Test, hasTls: boolean): Promise<void> {
   t.match(refused, { code: 1, output: /the broker refused/ }, 'the permissions of the settings apply');
 }
 
-t.test('three nodes with users run from the rendered objects, and the job applies the settings', (t) =>
-  install(t, false),
-);
-
-t.test('the same with TLS on all ports', (t) => install(t, true));
+for (const hasTls of isShortRun ? [true] : [false, true]) {
+  const ports = hasTls ? 'with TLS on all ports' : 'without TLS';
+  t.test(`three nodes with users run from the rendered objects ${ports}, and the job applies the settings`, (t) =>
+    install(t, hasTls),
+  );
+}

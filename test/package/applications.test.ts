@@ -10,6 +10,7 @@ import { createInterface } from 'node:readline';
 import t from 'tap';
 
 import { connect } from '@lockstep/client';
+import { isShortRun } from '@lockstep/testkit';
 
 import { freshEnvironment, root, runCommand, testedTarball } from './run-command.ts';
 
@@ -179,12 +180,14 @@ t.test('TypeScript finds the types with every module setting', async (t) => {
   for (const file of ['program.ts', 'program.mts']) writeFileSync(join(application, file), program);
   const strict = ['--strict', '--exactOptionalPropertyTypes', '--noUncheckedIndexedAccess', '--skipDefaultLibCheck'];
   const newest = join(root, 'node_modules/.bin/tsc');
-  for (const [compiler, ...settings] of [
+  const variants = [
     [tool('tsc'), '--module', 'commonjs', '--typeRoots', 'none'],
-    [tool('tsc'), '--module', 'node16', '--typeRoots', 'none', 'program.mts'],
     [newest, '--module', 'nodenext', '--types', 'node', 'program.mts'],
     [newest, '--module', 'esnext', '--moduleResolution', 'bundler'],
-  ] as const) {
+    [tool('tsc'), '--module', 'node16', '--typeRoots', 'none', 'program.mts'],
+  ] as const;
+  // arethetypeswrong has checked that the types are found with each setting.
+  for (const [compiler, ...settings] of isShortRun ? variants.slice(0, 2) : variants) {
     t.equal(
       await run(compiler, ...strict, '--target', 'es2022', '--noEmit', ...settings, 'program.ts'),
       '',

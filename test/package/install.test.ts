@@ -13,6 +13,8 @@ import { pathToFileURL } from 'node:url';
 import t from 'tap';
 import type { Test } from 'tap';
 
+import { isShortRun } from '@lockstep/testkit';
+
 import { freeBasePort } from '../harness/free-ports.ts';
 import { findNode, freshEnvironment, root, runCommand, testedTarball } from './run-command.ts';
 
@@ -24,7 +26,8 @@ const combinations = [
   { node: '20', manager: 'npm', source: 'tarball' },
   { node: '22', manager: 'pnpm', source: 'tarball' },
   { node: '24', manager: 'npm', source: 'git' },
-  { node: '26', manager: 'pnpm', source: 'git' },
+  // pnpm builds a package from git with `prepack`, which `fresh-clone.test.ts` runs too.
+  { node: '26', manager: 'pnpm', source: isShortRun ? 'tarball' : 'git' },
 ] as const;
 
 const program = `

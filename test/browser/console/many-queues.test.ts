@@ -1,6 +1,8 @@
 /** The console with 10,000 queues: all can be reached, few are rendered, and the page stays responsive. */
 import t from 'tap';
 
+import { isShortRun } from '@lockstep/testkit';
+
 import { ProcessCluster } from '../../harness/process-cluster.ts';
 import { RawClient } from '../../harness/raw-client.ts';
 import { OpenConsole, startBrowser } from './open-console.ts';
@@ -52,21 +54,45 @@ t.test('a long list can be paged, sorted and scrolled, and has fewer than 100 re
   t.ok((await countRenderedRows()) < 100);
 });
 
-t.test(`sorting, searching, scrolling and updating a long list block the page for at most ${taskMax} ms`, async (t) => {
-  await browser.startTracing(page, { categories: ['disabled-by-default-devtools.timeline'] });
-  for (const column of ['Messages', 'Size', 'Queue'])
+async function useList(afterStep: () => Promise<unknown> = async () => {}): Promise<void> {
+  for (const column of ['Messages', 'Size', 'Queue']) {
     await page.getByRole('button', { name: column, exact: true }).click();
-  for (const text of ['shop.07', 'shop.0777', '']) await page.getByRole('searchbox').fill(text);
+    await afterStep();
+  }
+  for (const text of ['shop.07', 'shop.0777', '']) {
+    await page.getByRole('searchbox').fill(text);
+    await afterStep();
+  }
   for (let at = 0; at < 10; at++) {
     await page.evaluate(`scrollTo(0, document.body.scrollHeight * ${at / 10})`);
     await page.evaluate('new Promise((drawn) => requestAnimationFrame(() => requestAnimationFrame(drawn)))');
+    await afterStep();
   }
   await page.waitForResponse((response) => response.url().includes('/api/v1/queues?'));
   await page.evaluate('new Promise((drawn) => requestAnimationFrame(() => requestAnimationFrame(drawn)))');
-  const { traceEvents } = JSON.parse(String(await browser.stopTracing())) as { traceEvents: readonly TraceEvent[] };
-  const threads = new Set(traceEvents.filter(({ args }) => args.name === 'CrRendererMain').map(({ tid }) => tid));
-  const tasks = traceEvents.filter(({ name, tid }) => name === 'RunTask' && threads.has(tid));
-  const longest = Math.max(...tasks.map(({ tdur = 0 }) => tdur / 1000));
-  t.ok(longest > 0 && longest <= taskMax, `the longest of ${tasks.length} tasks took ${longest} ms`);
+  await afterStep();
+}
+
+t.test('sorting, searching, scrolling and updating a long list never render 100 rows', async (t) => {
+  const counts: number[] = [];
+  await useList(async () => counts.push(await countRenderedRows()));
+  t.ok(Math.max(...counts) < 100, counts.join());
   t.same(opened.browserErrors, []);
 });
+
+// The result depends on the speed of the processor.
+if (!isShortRun) {
+  t.test(
+    `sorting, searching, scrolling and updating a long list block the page for at most ${taskMax} ms`,
+    async (t) => {
+      await browser.startTracing(page, { categories: ['disabled-by-default-devtools.timeline'] });
+      await useList();
+      const { traceEvents } = JSON.parse(String(await browser.stopTracing())) as { traceEvents: readonly TraceEvent[] };
+      const threads = new Set(traceEvents.filter(({ args }) => args.name === 'CrRendererMain').map(({ tid }) => tid));
+      const tasks = traceEvents.filter(({ name, tid }) => name === 'RunTask' && threads.has(tid));
+      const longest = Math.max(...tasks.map(({ tdur = 0 }) => tdur / 1000));
+      t.ok(longest > 0 && longest <= taskMax, `the longest of ${tasks.length} tasks took ${longest} ms`);
+      t.same(opened.browserErrors, []);
+    },
+  );
+}
