@@ -138,6 +138,7 @@ export class BrokerNode implements RunningNode {
       await node.#clients.open();
       await node.appliedSettings.load();
       await node.#openLog();
+      node.#host.isStarting = false;
     } catch (error) {
       node.#host.close();
       await node.#clients.close();

@@ -58,6 +58,7 @@ export class SessionHost implements BrokerPort {
   readonly sessions: ClientSessions;
   readonly traffic: Traffic;
   readonly masterService: MasterService;
+  isStarting = true;
   readonly #options: SessionHostOptions;
   readonly #broker: Broker;
   readonly #delivery: EffectDelivery;

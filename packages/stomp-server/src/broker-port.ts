@@ -66,6 +66,8 @@ export interface BrokerPort {
    * majority.
    */
   readonly isAccepting: boolean;
+  /** True until the node has recovered its data. */
+  readonly isStarting?: boolean;
   /** Why the broker does not accept requests, as text for the client. Undefined while it accepts them. */
   readonly blockedReason: string;
   /** Calls the endpoint's `resume` once when the broker accepts requests again. The endpoint need not be attached. */

@@ -34,6 +34,9 @@ export class ClientAdmission {
   /** Calls `onChecked` after the session has processed the result, before or after this method returns. */
   checkLogin(claim: ConnectCredentials, from: ConnectionOrigin, onChecked: () => void): void {
     const session = this.#session;
+    // The wait for the broker is over, and `limits.connectMs` limits the check.
+    this.#waitTimer?.cancel();
+    this.#waitTimer = null;
     let isAnswered = false;
     const cancel = (this.#options.access ?? openAccess).admit(claim, from, (admission) => {
       isAnswered = true;
@@ -62,10 +65,12 @@ export class ClientAdmission {
       this.#log('info', 'CONNECT not accepted in time: connection closed', { reason });
       this.#session.leave();
     };
-    this.#waitTimer ??= clock.setTimer(flow.connectWaitMs, () => {
+    // A node opens its listeners first, so its own start would use up the usual time.
+    const waitMs = this.#port.isStarting === true ? flow.connectWaitMsMax : flow.connectWaitMs;
+    this.#waitTimer ??= clock.setTimer(waitMs, () => {
       if (contested === undefined || !this.#port.isAccepting) return leave(this.#port.blockedReason);
       // Another node would have to wait for the same probe.
-      this.#waitTimer = clock.setTimer(flow.contestedWaitMs - flow.connectWaitMs, () => leave(contested));
+      this.#waitTimer = clock.setTimer(flow.connectWaitMsMax - waitMs, () => leave(contested));
     });
   }
 

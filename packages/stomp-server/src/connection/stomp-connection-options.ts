@@ -65,8 +65,8 @@ export interface FlowOptions {
    * without an ERROR frame. php-stomp gives up after 2 s.
    */
   readonly connectWaitMs: number;
-  /** How long a CONNECT waits in total while the current holder of its client-id is probed, milliseconds. */
-  readonly contestedWaitMs: number;
+  /** The same if the node is starting, or while the current holder of the client-id is probed. */
+  readonly connectWaitMsMax: number;
   /**
    * How long a client may be blocked with `limits.parkedBytes` of frames waiting, milliseconds, limited by
    * `limits.sendWait`. Longer than a fail-over takes.
@@ -99,7 +99,7 @@ export const defaultFlowOptions: FlowOptions = {
   outputPauseBytes: 32 * 1024 * 1024,
   outputBytesMax: 256 * 1024 * 1024,
   connectWaitMs: 1_500,
-  contestedWaitMs: 5_000,
+  connectWaitMsMax: 5_000,
   parkedFullMs: 5_000,
   finishMs: 5_000,
   finishOutputMs: 30_000,

@@ -118,6 +118,20 @@ t.test('the connection closes without an ERROR if access control is overloaded o
   t.same(bench.broker.requests, [], 'a late answer has no effect');
 });
 
+t.test('the check of a login does not count as waiting for the broker', async (t) => {
+  const control = new ScriptedAccessControl();
+  const bench = await ConnectionBench.start({ access: control });
+  bench.broker.isAccepting = false;
+  const client = await bench.connect();
+  client.send(CONNECT);
+  await bench.pass(1400);
+  bench.broker.acceptAgain();
+  await bench.pass(2000);
+  control.waiting[0]!({ outcome: 'admitted', access: fullAccess });
+  await bench.pass(100);
+  t.match(client.frames, [/^CONNECTED\n/]);
+});
+
 t.test('a lost connection cancels its pending login at once, and a half-closed connection does not', async (t) => {
   const control = new ScriptedAccessControl();
   const bench = await ConnectionBench.start({ access: control });

@@ -157,6 +157,25 @@ t.test('a CONNECT that the broker does not accept in time closes the connection 
   t.same(bench.broker.asked, []);
 });
 
+t.test('a CONNECT waits longer for a node that is starting', async (t) => {
+  const bench = await ConnectionBench.start({ limits: { connectMs: 10_000 } });
+  Object.assign(bench.broker, { isAccepting: false, isStarting: true });
+  const first = await bench.connect();
+  first.send('CONNECT\n\n\0');
+  await bench.pass(2000);
+  const second = await bench.connect();
+  second.send('CONNECT\n\n\0');
+  await bench.pass(100);
+  bench.broker.isStarting = false;
+  await bench.pass(2700);
+  t.notOk(first.ended);
+  await bench.pass(400);
+  t.same([first.ended, first.received.length], [true, 0], 'after 5 s, the connection ends without an ERROR');
+  bench.broker.acceptAgain();
+  await bench.pass(100);
+  t.match(second.frames, [/^CONNECTED\n/]);
+});
+
 t.test('a SEND that the broker does not accept in time is answered with an ERROR that has the reason', async () => {
   const bench = await ConnectionBench.start({ limits: { sendWaitMs: 3000 } });
   const client = await bench.connected();

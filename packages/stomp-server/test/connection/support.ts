@@ -19,6 +19,7 @@ import type { StompLimits } from '../../src/session/limits.ts';
 /** A broker that does what the test says. */
 export class ScriptedBroker implements BrokerPort {
   isAccepting: boolean = true;
+  isStarting: boolean = false;
   blockedReason: string = 'the test says so';
   /** Answers each request at once, inside `submit`. */
   answersAtOnce: boolean = true;
