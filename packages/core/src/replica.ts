@@ -94,7 +94,7 @@ export class Replica {
   /** For a log that has lost entries, records or its end. */
   get linkRecovery(): Pick<
     LinkRecovery,
-    'isUnfinished' | 'unforwarded' | 'topicMessages' | 'finish' | 'markAllQueued'
+    'isUnfinished' | 'unforwarded' | 'topicMessages' | 'finish' | 'markAllWaiting'
   > {
     return this.#commands.linkRecovery;
   }
@@ -303,6 +303,11 @@ export class Replica {
   /** The local id of a message that another broker has sent with that number; null: it is unknown or forgotten. */
   idOfTransfer(series: SeriesId, number: number): LogPosition | null {
     return this.#state.links.receivedHistory.positionOf(series, number);
+  }
+
+  /** Messages that wait for a copy of their record before they enter their queue. */
+  get pendingCopies(): number {
+    return this.#state.copies.size;
   }
 
   /** Messages with an expiry time. */

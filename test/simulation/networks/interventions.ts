@@ -80,7 +80,7 @@ async function recover({ ledger, onRestore }: NetworkStage, { disk, clock, rando
   onRestore();
 }
 
-async function survey({ disk, host }: SimProcess): Promise<OfflineData> {
+export async function survey({ disk, host }: SimProcess): Promise<OfflineData> {
   const found = await surveyData(disk, () => {});
   const state = await loadOfflineState(disk, found, () => {});
   return { directory: host.name, disk, survey: found, state, damages: await assessDamage(disk, found, state) };

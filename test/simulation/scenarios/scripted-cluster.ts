@@ -13,7 +13,7 @@ import { makeSteady } from '../steady/steady-scenario.ts';
 
 const nodes = ['n1', 'n2', 'n3'];
 const large = 1024 * 1024;
-const scenario: Scenario = {
+export const scenario: Scenario = {
   nodes,
   spares: [],
   old: [],
@@ -48,9 +48,15 @@ export class ScriptedClient {
   connections = 0;
   readonly #client: SimClient;
 
-  constructor(process: SimProcess, cluster: SimCluster, { name }: SimNode) {
+  constructor(
+    process: SimProcess,
+    cluster: SimCluster,
+    { name }: SimNode,
+    connectHeaders: readonly (readonly [string, string])[] = [],
+  ) {
     const addresses = cluster.addresses.filter(({ host }) => host === name);
     this.#client = new SimClient(name, process, addresses, {
+      connectHeaders,
       connected: () => void this.connections++,
       frame: (_client, frame) => void this.frames.push(frame),
       disconnected() {},

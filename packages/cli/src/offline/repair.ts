@@ -21,6 +21,7 @@ import { surveyOfflineData } from './offline-data.ts';
 import type { OfflineData } from './offline-data.ts';
 import { damageJson, abandonedMessages } from './assess-damage.ts';
 import type { AssessedDamage } from './assess-damage.ts';
+import { findLosses, lacksEnd } from './find-losses.ts';
 import { SingleMemberLog, systemPorts } from './single-member-log.ts';
 import type { OfflinePorts } from './single-member-log.ts';
 import { loadOfflineState } from './offline-state.ts';
@@ -63,6 +64,8 @@ export async function repair(data: string, flags: RepairFlags): Promise<void> {
   if (offlineData.state.broker.replica.linkRecovery.isUnfinished)
     print('messages that were sent over links may arrive again, with `redelivered:true`');
   const reason = findObstacle(offlineData);
+  if (reason === null && findLosses(offlineData).mayHideDeliveries)
+    print('all waiting messages get `redelivered:true`, because the lost entries may have shown their delivery');
   if (reason !== null || flags.yes !== true) {
     report(false, null);
     const hint =
@@ -95,11 +98,6 @@ function damagedMessagesText({ state }: OfflineData, damages: readonly AssessedD
   for (const index of state.broker.replica.linkRecovery.unforwarded) lost.add(String(index));
   if (lost.size === 0) return 'the data listed above is lost';
   return `at ${lacksEnd(damages) ? 'least' : 'most'} ${formatCount(lost.size, 'message')} lost`;
-}
-
-/** True if nothing shows how many entries followed the last intact one. */
-function lacksEnd(damages: readonly AssessedDamage[]): boolean {
-  return damages.some(({ severity, kind, entries }) => severity === 'lost' && kind === 'record' && entries === null);
 }
 
 /** Repairs the data, and returns the directory with the old files; null: no file was replaced. */
@@ -152,11 +150,11 @@ export async function repairDisk(
     if ((await disk.list('.')).includes('hard-state')) await keep('hard-state');
     await resetHardState(disk, survey);
   } else await acceptMissingSegments(disk);
-  const isEndLost = lacksEnd(damages) || found.survey.log.lastIndex < (found.survey.snapshot?.index ?? 0);
+  const losses = findLosses(found);
   const records = new Set(state.bodiless.map(({ position }) => position));
   // Linked brokers must not continue their series with one that has forgotten some of its numbers.
-  if (isEndLost || affectsLinks(found.state))
-    await SingleMemberLog.skipLostEnd(disk, ports.clock, { isEndLost, records });
+  if (losses.mayHideDeliveries || affectsLinks(found.state))
+    await SingleMemberLog.skipLostEnd(disk, ports.clock, { ...losses, records });
   await discardLostMessages(disk, survey, state, findUnstoredMessages(damages, found.state), ports);
 }
 

@@ -12,11 +12,11 @@ import {
   settingsCommand,
   storedFormats,
 } from '@lockstep/core';
-import type { ImportedMessage, LogLosses, SettingsRevision } from '@lockstep/core';
+import type { ImportedMessage, SettingsRevision } from '@lockstep/core';
 import { isRetainedQueue, silentLogger } from '@lockstep/kernel';
 import type { Clock, Disk, Network, NodeId, Random } from '@lockstep/kernel';
 import { createRecoveryMachine, entryBytesMax } from '@lockstep/node';
-import type { ExportedBinding, ExportedStream } from '@lockstep/node';
+import type { ExportedBinding, ExportedStream, RecoveryLosses } from '@lockstep/node';
 import { NodeClock, NodeNetwork, NodeRandom } from '@lockstep/platform';
 import { CommandError, exitCodes, programVersion } from '@lockstep/platform/program';
 import { ReplicatedLog } from '@lockstep/raft-log';
@@ -92,12 +92,11 @@ export class SingleMemberLog {
     return singleLog;
   }
 
-  /** For a log that has lost something: new messages get ids that no lost one had, and links a new incarnation. */
-  static async skipLostEnd(
-    disk: Disk,
-    clock: Clock,
-    losses: LogLosses = { isEndLost: true, records: new Set() },
-  ): Promise<void> {
+  /**
+   * For a log that has lost something: new messages get ids that no lost one had, links a new incarnation, and messages
+   * that a consumer may have had are marked as redelivered.
+   */
+  static async skipLostEnd(disk: Disk, clock: Clock, losses: RecoveryLosses): Promise<void> {
     await skipLostEntries({ disk, clock, log: silentLogger }, createRecoveryMachine(clock, losses));
   }
 

@@ -1,4 +1,4 @@
-import { isJobQueue, isTopicBacklog } from '@lockstep/kernel';
+import { isJobQueue, isRetainedQueue, isTopicBacklog } from '@lockstep/kernel';
 import { BoundSeries } from '../links/bound-series.ts';
 import { renumberedFrom } from '../links/forwarded-message.ts';
 import type { ForwardingTarget } from '../links/forwarded-message.ts';
@@ -17,6 +17,8 @@ export interface LogLosses {
   readonly isEndLost: boolean;
   /** Positions of messages whose records are missing. */
   readonly records: ReadonlySet<number>;
+  /** Positions of lost entries that are known to be messages. */
+  readonly messages?: ReadonlySet<number>;
 }
 
 type BindEntry = Extract<LinkEntry, { messages: unknown }>;
@@ -102,12 +104,13 @@ export class LinkRecovery {
    * Call it after the last entry, before a snapshot replaces the log. It marks the messages that other brokers may have
    * already. These brokers have seen numbers that this state would assign again, so it becomes a later incarnation.
    */
-  finish(nowMs: number, { isEndLost, records }: LogLosses): void {
+  finish(nowMs: number, { isEndLost, records, messages }: LogLosses): void {
     const { links, applied } = this.#state;
+    for (const position of messages ?? []) this.#unknown.delete(position);
     if (links.hasLinked || this.#hasLinkEntries) {
       let lastUnknown = isEndLost ? applied + 1 : 0;
       for (const position of this.#unknown) lastUnknown = Math.max(lastUnknown, position);
-      this.#markQueued(lastUnknown);
+      this.#markQueued(lastUnknown, isTopicBacklog);
       for (const link of links.bound.keys()) {
         this.#dropCopies(link, records);
         if (lastUnknown > 0) this.#markBound(link, Infinity);
@@ -119,9 +122,14 @@ export class LinkRecovery {
     this.#deactivate();
   }
 
-  /** Marks all queued messages as redelivered: the lost end of the log may have delivered any of them. */
-  markAllQueued(): void {
-    this.#markQueued(Infinity);
+  /** Marks all waiting messages as redelivered, for a log that may have lost the only trace of a delivery. */
+  markAllWaiting(): void {
+    const { links, copies, proposalStreams } = this.#state;
+    this.#markQueued(Infinity, isRetainedQueue);
+    for (const link of links.bound.keys()) this.#markBound(link, Infinity);
+    copies.setReturned();
+    // No new epoch ends a stream whose `openStream` is lost. The end of its lease would mark new messages too.
+    for (const stream of proposalStreams.byNode.values()) if (stream.run === '') stream.marks = new Set();
   }
 
   #deactivate(): void {
@@ -246,10 +254,10 @@ export class LinkRecovery {
     this.#replaceSeries(link, series.settled, copies);
   }
 
-  /** Marks the messages that an entry at that position may have bound as redelivered. */
-  #markQueued(before: number): void {
+  /** Marks the queued messages below that position as redelivered. */
+  #markQueued(before: number, isExempt: (queue: string) => boolean): void {
     for (const [name, { list }] of this.#state.queues) {
-      if (isTopicBacklog(name) || isJobQueue(name)) continue;
+      if (isExempt(name) || isJobQueue(name)) continue;
       for (let from = 0; list.findFrom(from) && list.position < before;) {
         from = list.position + 1;
         list.setReturned();

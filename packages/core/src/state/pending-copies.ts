@@ -1,7 +1,7 @@
 import { assert } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
-import { sharedFlag } from './message-chunk.ts';
+import { returnedFlag, sharedFlag } from './message-chunk.ts';
 import type { MessageStore } from './message-store.ts';
 import type { QueuePlace } from './replicated-link-state.ts';
 
@@ -87,6 +87,13 @@ export class PendingCopies {
     this.#count(copy.destination, -1);
     this.#messages.releaseShared(copy.position, copy.size);
     return copy;
+  }
+
+  /** Marks all messages as redelivered. */
+  setReturned(): void {
+    for (const copies of this.#byPosition.values())
+      for (const [i, copy] of copies.entries())
+        copies[i] = { ...copy, place: { ...copy.place, counts: copy.place.counts | returnedFlag } };
   }
 
   #count(queue: string, change: number): void {

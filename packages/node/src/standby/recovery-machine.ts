@@ -5,13 +5,18 @@ import type { LivePositionSource, RecoveryMachine } from '@lockstep/raft-log';
 
 const discardBatchMax = 10_000;
 
+export interface RecoveryLosses extends LogLosses {
+  /** True if a lost entry may have been the only trace of a delivery. A lost end implies it. */
+  readonly mayHideDeliveries?: boolean;
+}
+
 /**
  * The state machine with which a takeover, `recover` and `repair` continue a log that has lost something. In its
- * snapshot, links have a new incarnation.
+ * snapshot, links have a new incarnation, and messages that a consumer may have had are marked as redelivered.
  */
 export function createRecoveryMachine(
   clock: Pick<Clock, 'wallMs'>,
-  known: LogLosses = { isEndLost: true, records: new Set() },
+  known: RecoveryLosses = { isEndLost: true, records: new Set() },
 ): RecoveryMachine {
   const replica = new Replica();
   let losses = known;
@@ -24,9 +29,9 @@ export function createRecoveryMachine(
     loseEnd: (missing, position, records) => {
       losses = { isEndLost: true, records: new Set(missing) };
       discard(replica, losses.records, position, records);
-      replica.linkRecovery.markAllQueued();
     },
     snapshot: () => {
+      if (losses.isEndLost || losses.mayHideDeliveries === true) replica.linkRecovery.markAllWaiting();
       replica.linkRecovery.finish(clock.wallMs(), losses);
       if (losses.isEndLost) replica.loseEnd();
       return replica.snapshot();
