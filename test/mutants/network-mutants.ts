@@ -145,8 +145,8 @@ export const networkMutants: readonly NetworkMutant[] = [
   }),
   broken('a repair does not mark the messages that a lost entry may have sent', repairs, {
     file: recovery,
-    from: 'this.#markQueued(lastUnknown);',
-    to: '',
+    from: '#markQueued(before, isExempt) {',
+    to: '#markQueued(before, isExempt) { return;',
   }),
   broken('a repair gives new numbers to messages in transfer', repairs, {
     file: commands,
