@@ -3,7 +3,7 @@
  * seed. The test then fails, and prints the seed to put here.
  */
 export const firstSeeds: Readonly<Record<string, number>> = {
-  'entries of an earlier term are committed by counting': 23,
+  'entries of an earlier term are committed by counting': 18,
   'a SEND gets its RECEIPT before its entry is committed': 2,
   'a master dispatches messages without a majority': 167,
   'a resumed node answers a read without a majority': 3,
@@ -53,17 +53,22 @@ export const firstSeeds: Readonly<Record<string, number>> = {
   'the log does not restart after an installed snapshot': 8,
   'a snapshot is stored before the journal is synced': 220,
   'a committed entry is applied twice': 2,
-  'a read is answered before its entries are applied': 294,
+  'a read is answered before its entries are applied': 190,
   'a member continues to vote after its log was truncated at damage': 4,
   'a damaged entry is treated as missing': 3,
   'checksums are not compared': 3,
   'no snapshot is taken while the disk is behind': 8,
   'a snapshot lacks a live record': 2,
-  'received topic messages are not recorded': 2,
+  'received topic messages are not recorded': 4,
   'the record of received topic messages is lost with the master': 2,
   'interests are lost with the master': 4,
   'new credit of a link resumes no queue': 2,
   'a topic copy for one link ends the forward for all brokers': 4,
   'a link drops the mark of a redelivery': 2,
   'a forwarded topic message overtakes those in the log': 5,
+  'entries are accepted from a leader of an earlier term': 9,
+  'non-persistent messages overtake those that are being bound': 7,
+  'topic copies that return from a series are deleted': 11,
+  'a received non-persistent message does not wait for the stored ones': 7,
+  'a repair does not mark the messages that a lost entry may have sent': 8,
 };
