@@ -83,7 +83,7 @@ export async function loadOfflineState(
   for (const index of replay.abandoned) {
     const row = log.row(index);
     const summary = row === null ? null : inspectCommand(entryPayload(await reader.read(row)));
-    abandoned.push({ index, queue: summary?.queue ?? null, isSettling: (summary?.settled.length ?? 0) > 0 });
+    abandoned.push({ index, queue: summary?.queue ?? null, isSettling: summary?.isSettling ?? false });
   }
   await reader.close();
   const finder = new RecordFinder(disk, survey);

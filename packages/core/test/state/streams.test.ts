@@ -180,6 +180,12 @@ t.test('a message that a client may have received is marked as redelivered in ot
   t.same([bench.in('/queue/dead'), bench.in('/queue/s')], [['5!'], ['6!']]);
 });
 
+t.test('inspectCommand reads a settlement whose damaged run has billions of positions', async (t) => {
+  const withoutRunLength = settled(1, 2, queue, 'ack', [5]).subarray(0, -1);
+  t.match(inspectCommand(Uint8Array.of(...withoutRunLength, 0xff, 0xff, 0xff, 0xff, 0x7f)), { kind: 'settlement' });
+  t.equal(inspectCommand(Uint8Array.of(...withoutRunLength, 0xff, 0xff)), null);
+});
+
 t.test('readMessage and inspectCommand read the commands of a proposal stream', async (t) => {
   const bytes = send(300, 70_000, 'hello');
   const message = readMessage(bytes, { position: 9 as LogPosition, destination: queue, deadLetter: null });
@@ -187,10 +193,10 @@ t.test('readMessage and inspectCommand read the commands of a proposal stream', 
   t.equal(message.timestampMs, 1_000);
   t.match(inspectCommand(bytes), { kind: 'message', queue });
   t.match(inspectCommand(part(1, 1, 'x')), { kind: 'part', queue });
-  t.match(inspectCommand(settled(1, 2, queue, 'ack', [5, 6])), { kind: 'settlement', settled: [5, 6] });
-  t.match(inspectCommand(settled(1, 2, queue, 'ack', [5], 3)), { kind: 'end', settled: [5] });
+  t.match(inspectCommand(settled(1, 2, queue, 'ack', [5, 6])), { kind: 'settlement', isSettling: true });
+  t.match(inspectCommand(settled(1, 2, queue, 'ack', [5], 3)), { kind: 'end', isSettling: true });
   for (const other of [openStream('a', 'r'), expireLease(1), mark(1, true, queue), refuse(1, 1, 1)]) {
-    t.match(inspectCommand(other), { kind: 'stream', queue: null, settled: [] });
+    t.match(inspectCommand(other), { kind: 'stream', queue: null, isSettling: false });
   }
   t.equal(inspectCommand(Uint8Array.of(1, 8, 0xff)), null);
   t.throws(

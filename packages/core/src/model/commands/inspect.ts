@@ -2,9 +2,8 @@ import { AssertionError, decodeText } from '@lockstep/kernel';
 import { withoutRoute } from '../destinations/topic-route.ts';
 import { readAttributes } from './attributes.ts';
 import { ByteReader } from './byte-reader.ts';
-import { DestinationNames } from './destination-names.ts';
 import { commandType, commandVersion } from './format.ts';
-import { readSettlements } from './settlements-reader.ts';
+import { findUnknownOutcome } from './settlements-reader.ts';
 import { innerType } from './streamed.ts';
 
 /** Summary of a command, for offline tools. */
@@ -16,8 +15,8 @@ export interface CommandSummary {
   readonly kind: 'message' | 'part' | 'settlement' | 'end' | 'opening' | 'stream' | 'care' | 'link';
   /** Destination of a message or part, as its sender named it. */
   readonly queue: string | null;
-  /** Positions of the settled messages. */
-  readonly settled: readonly number[];
+  /** True if it settles messages. */
+  readonly isSettling: boolean;
 }
 
 const kinds: Readonly<Record<number, CommandSummary['kind']>> = {
@@ -63,16 +62,13 @@ export function inspectCommand(command: Uint8Array): CommandSummary | null {
       input.byte();
       input.number();
       readAttributes(input);
-      return { kind, queue: withoutRoute(decodeText(input.prefixed())), settled: [] };
+      return { kind, queue: withoutRoute(decodeText(input.prefixed())), isSettling: false };
     }
     if (type === commandType.transactionEnd) input.number();
-    else if (kind !== 'settlement') return { kind, queue: null, settled: [] };
-    const settled: number[] = [];
-    readSettlements(input, new DestinationNames(), {
-      group: () => {},
-      position: (position) => settled.push(position),
-    });
-    return { kind, queue: null, settled };
+    else if (kind !== 'settlement') return { kind, queue: null, isSettling: false };
+    const isSettling = input.at < input.end;
+    // The positions are not listed: a damaged run may have billions of them.
+    return findUnknownOutcome(input) === null ? { kind, queue: null, isSettling } : null;
   } catch (error) {
     if (error instanceof AssertionError) return null;
     throw error;
