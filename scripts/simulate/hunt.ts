@@ -29,11 +29,14 @@ export async function hunt(seedsMax: number, jobs: number, mutants: readonly Mut
   };
   await runSeeds(jobs, next, ({ mutant }, { seed, violation }, worker) => {
     if (violation === null) return;
-    if (violation.invariant === workerFailed) escaped++;
+    hunted.delete(worker);
+    if (violation.invariant === workerFailed) {
+      escaped++;
+      return print(`${mutant}: NOT CAUGHT, because the run with seed ${seed} failed: ${violation.detail}`);
+    }
     const { trial, network } = mutants.find(({ name }) => name === mutant)!;
     const where = trial?.of ?? (network === undefined ? 'a broker' : 'a network');
     print(`${mutant}: detected with seed ${seed} of ${where} by: ${violation.invariant}`);
-    hunted.delete(worker);
   });
   return escaped;
 }

@@ -148,9 +148,16 @@ export const networkMutants: readonly NetworkMutant[] = [
     from: '#markQueued(before, isExempt) {',
     to: '#markQueued(before, isExempt) { return;',
   }),
-  broken('a repair gives new numbers to messages in transfer', repairs, {
-    file: commands,
-    from: 'if (this.recovery.isActive)',
-    to: 'if (position < 0)',
-  }),
+  {
+    name: 'a repair gives new numbers to messages in transfer',
+    // In networks, the losses that other repairs report hide this one.
+    trial: {
+      of: 'a sender that loses one entry',
+      run: async (seed) => {
+        const violation = (await import('@lockstep/federation/trials')).findRepairViolation(seed);
+        return violation === null ? null : { invariant: violation, detail: '' };
+      },
+    },
+    edits: [{ file: commands, from: 'if (this.recovery.isActive)', to: 'if (position < 0)' }],
+  },
 ];
