@@ -19,6 +19,8 @@ export interface Copy {
   /** It is lost with the master. */
   readonly isNonPersistent: boolean;
   count: number;
+  /** How many of the counted deliveries have ended with a lost connection. */
+  lost: number;
   /** It has been delivered. */
   had: boolean;
   isDead: boolean;
@@ -112,6 +114,10 @@ export interface Sent {
 
 export type Outcome = 'ack' | 'discard' | 'requeue' | 'delay' | 'dead-letter' | 'return';
 
+function hasNoDeadLetter({ queue, isNonPersistent }: Copy): boolean {
+  return policyOf(queue).deadLetterQueue === null || isNonPersistent;
+}
+
 /** A simple model of queues, topics and consumers, with the rules that users know. */
 export class Model {
   now = 0;
@@ -188,6 +194,7 @@ export class Model {
       expiresAt: sent.ttlMs === 0 ? Infinity : notBefore + sent.ttlMs,
       isNonPersistent: sent.persistence === 'no',
       count: 0,
+      lost: 0,
       had: false,
       isDead: false,
       holder: null,
@@ -219,7 +226,7 @@ export class Model {
   }
 
   /** Ends a delivery. `delayMs` applies only to the outcome `delay`. */
-  settle(held: Held, outcome: Outcome, delayMs: number): void {
+  settle(held: Held, outcome: Outcome | 'lost', delayMs: number): void {
     const { copy } = held;
     // The message was lost with its master, or another consumer has it.
     if (copy === null || !this.copies.includes(copy) || copy.holder === null) return;
@@ -228,8 +235,12 @@ export class Model {
     if (outcome === 'ack' || outcome === 'discard') return this.#remove(copy);
     if (outcome === 'return') return;
     copy.count++;
+    if (outcome === 'lost') copy.lost++;
     const policy = policyOf(copy.queue);
-    const isTooMuch = copy.count >= policy.maxDeliveries;
+    // Lost connections can make a dead letter, but they never destroy a message.
+    const isTooMuch = hasNoDeadLetter(copy)
+      ? outcome !== 'lost' && copy.count - copy.lost >= policy.maxDeliveries
+      : copy.count >= policy.maxDeliveries;
     if ((outcome === 'dead-letter' || isTooMuch) && !copy.isDead && copy.queue !== dead)
       return this.#moveToDeadLetters(copy);
     const delay = policy.redeliveryDelayMs * policy.redeliveryBackoff ** (copy.count - 1);
@@ -241,7 +252,7 @@ export class Model {
   }
 
   #moveToDeadLetters(copy: Copy): void {
-    if (policyOf(copy.queue).deadLetterQueue === null || copy.isNonPersistent) return this.#remove(copy);
+    if (hasNoDeadLetter(copy)) return this.#remove(copy);
     Object.assign(copy, { queue: dead, isDead: true, expiresAt: Infinity, notBefore: 0 });
   }
 
@@ -279,7 +290,7 @@ export class Model {
 
   leave(one: Subscription, isLost: boolean): void {
     const oldest = one.held.find(({ copy }) => copy !== null && this.copies.includes(copy));
-    for (const held of one.held) this.settle(held, isLost && held === oldest ? 'requeue' : 'return', 0);
+    for (const held of one.held) this.settle(held, isLost && held === oldest ? 'lost' : 'return', 0);
     this.subscriptions = this.subscriptions.filter((other) => other !== one);
   }
 
