@@ -150,7 +150,7 @@ export const networkMutants: readonly NetworkMutant[] = [
   }),
   {
     name: 'a repair gives new numbers to messages in transfer',
-    // In networks, the losses that other repairs report hide this one.
+    // Networks rarely detect it, because their ledger allows every loss that any later repair reports.
     trial: {
       of: 'a sender that loses one entry',
       run: async (seed) => {

@@ -195,6 +195,7 @@ t.test('readMessage and inspectCommand read the commands of a proposal stream', 
   t.match(inspectCommand(part(1, 1, 'x')), { kind: 'part', queue });
   t.match(inspectCommand(settled(1, 2, queue, 'ack', [5, 6])), { kind: 'settlement', isSettling: true });
   t.match(inspectCommand(settled(1, 2, queue, 'ack', [5], 3)), { kind: 'end', isSettling: true });
+  t.match(inspectCommand(settled(1, 2, queue, 'ack', [], 3)), { kind: 'end', isSettling: false });
   for (const other of [openStream('a', 'r'), expireLease(1), mark(1, true, queue), refuse(1, 1, 1)]) {
     t.match(inspectCommand(other), { kind: 'stream', queue: null, isSettling: false });
   }
