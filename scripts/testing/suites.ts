@@ -44,7 +44,7 @@ const simulations = [
 /** Most files take less time than a process needs to load tap and the packages. */
 const sharing = {
   together: ['packages/', 'scripts/build', 'test/build/chaos', 'test/build/docs'],
-  alone: [...commands, 'packages/platform/build/test', 'packages/server/build/test/host'],
+  alone: [...commands, 'packages/platform/build/test', 'packages/server/build/test/instance'],
 };
 
 /** Without tests that start programs, and without random searches in code that does not use Node's own modules. */

@@ -81,7 +81,7 @@ function listOutsideCases(): readonly Case[] {
     for (const folder of [
       'packages/client/src/runtime',
       'packages/platform/src',
-      'packages/server/src/host',
+      'packages/server/src/instance',
       'packages/cli/src',
       'packages/stomp-server/bench',
       'scripts',
@@ -115,7 +115,7 @@ const graphCases: readonly Case[] = [
   { file: 'packages/core/src/deep.ts', code: named('@lockstep/kernel/build/src/ids.js'), rule: imports },
   { file: 'packages/core/src/deep-type.ts', code: "export type { x } from '@lockstep/kernel/clock';", rule: imports },
   { file: 'packages/core/src/relative.ts', code: named('../../kernel/src/ids.ts'), rule: imports },
-  { file: 'packages/server/src/host/relative.ts', code: named('../../../core/src/ids.ts'), rule: imports },
+  { file: 'packages/server/src/instance/relative.ts', code: named('../../../core/src/ids.ts'), rule: imports },
   { file: 'packages/platform/src/relative.ts', code: named('../../core/src/ids.ts'), rule: imports },
   { file: 'packages/core/src/own.ts', code: named('../queue/ids.ts'), rule: null },
   { file: 'packages/core/src/testkit.ts', code: named('@lockstep/testkit'), rule: imports },

@@ -7,9 +7,9 @@ import { register } from 'node:module';
 import { featureMutants } from '../mutants/feature-mutants.ts';
 import { networkMutants } from '../mutants/network-mutants.ts';
 import { sourceMutants } from '../mutants/source-mutants.ts';
-import { streamMutants } from '../mutants/stream-mutants.ts';
+import { sequenceMutants } from '../mutants/sequence-mutants.ts';
 
-const mutant = [...sourceMutants, ...featureMutants, ...streamMutants, ...networkMutants].find(
+const mutant = [...sourceMutants, ...featureMutants, ...sequenceMutants, ...networkMutants].find(
   ({ name }) => name === process.env['LOCKSTEP_MUTANT'],
 );
 if (mutant?.edits !== undefined) register(new URL('mutant-hooks.js', import.meta.url), { data: mutant.edits });

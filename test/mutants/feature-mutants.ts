@@ -3,7 +3,7 @@ import type { Mutant, SourceEdit } from './mutant.ts';
 
 const dispatch = 'core/build/src/master/dispatch';
 const queueDispatch = `${dispatch}/queue-dispatch.js`;
-const stream = 'core/build/src/edge/proposal-stream.js';
+const sequence = 'core/build/src/edge/proposal-sequence.js';
 const distribution = 'core/build/src/master/topic-distribution.js';
 
 /** A bug that is tested with clients that use the broken feature. `faults`: the faults that reveal it. Default: all. */
@@ -67,7 +67,7 @@ export const featureMutants: readonly (Mutant & { readonly edits: readonly Sourc
     { file: 'core/build/src/state/message-store.js', from: 'return references === 1;', to: 'return true;' },
   ]),
   broken('topic messages are sent again after transactions', 'durable subscriptions', [
-    { file: stream, from: 'publishBefore(proposal.number);', to: '' },
+    { file: sequence, from: 'publishBefore(proposal.number);', to: '' },
   ]),
   broken('a topic message is complete when it is forwarded', 'plain subscribers', [
     { file: distribution, from: 'number = Math.min(number, connection.confirmed);', to: ';' },

@@ -3,11 +3,11 @@ import type { Mutant } from './mutant.ts';
 import { featureMutants } from './feature-mutants.ts';
 import { networkMutants } from './network-mutants.ts';
 import { sourceMutants } from './source-mutants.ts';
-import { streamMutants } from './stream-mutants.ts';
+import { sequenceMutants } from './sequence-mutants.ts';
 
 /** All deliberate bugs. For each one, there is a seed with which a check detects it. */
 export const mutants: readonly Mutant[] = [
-  ...streamMutants,
+  ...sequenceMutants,
   ...featureMutants,
   ...diskMutants,
   ...sourceMutants,

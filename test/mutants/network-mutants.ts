@@ -51,8 +51,8 @@ export const networkMutants: readonly NetworkMutant[] = [
   ),
   broken('a bound message is given to a local consumer', quiet, {
     file: commands,
-    from: 'series.bind(this.#removeForLink(queue, account));',
-    to: `const copy = this.#removeForLink(queue, account);
+    from: 'series.bind(this.#removeForLink(queue, creditKey));',
+    to: `const copy = this.#removeForLink(queue, creditKey);
       series.bind(copy);
       this.#state.messages.retainShared(copy.position, copy.size);
       this.#putBack(copy, null);`,
@@ -101,7 +101,7 @@ export const networkMutants: readonly NetworkMutant[] = [
   }),
   broken('new credit of a link resumes no queue', quiet, {
     file: masterLinks,
-    from: 'this.#remoteDemand.resume(account, name);',
+    from: 'this.#remoteDemand.resume(creditKey, name);',
     to: '',
   }),
   broken('non-persistent messages overtake those that are being bound', quiet, {

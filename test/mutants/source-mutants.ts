@@ -2,7 +2,7 @@ import type * as Trials from '@lockstep/raft-log/trials';
 
 import type { Mutant } from './mutant.ts';
 import { nodeMutants } from './node-mutants.ts';
-import { trial as streamTrial } from './stream-mutants.ts';
+import { trial as protocolTrial } from './sequence-mutants.ts';
 
 const storage = 'raft-log/build/src/driver/storage';
 const scan = `${storage}/scan-segment.js`;
@@ -228,7 +228,7 @@ export const sourceMutants: readonly Mutant[] = [
   },
   {
     name: 'a snapshot changes after its start',
-    trial: streamTrial,
+    trial: protocolTrial,
     edits: [{ file: 'core/build/src/snapshot/capture-state.js', from: 'state.messages.beginSnapshotEpoch();', to: '' }],
   },
 ];

@@ -1,6 +1,6 @@
 import { fastify } from 'fastify';
 import type { FastifyServerOptions } from 'fastify';
-import type { SettingsHost } from '@lockstep/config';
+import type { SettingsPorts } from '@lockstep/config';
 import type { ExchangeNames } from '@lockstep/kernel';
 import { DestinationPolicies } from '@lockstep/node';
 import { httpTimeouts } from '@lockstep/platform';
@@ -65,7 +65,7 @@ export interface AdminOptions {
   /** Reloads the configuration; absent: the node has none. */
   readonly reload?: () => Promise<ReloadOutcome>;
   /** Absent: the routes for the broker's settings do not exist. */
-  readonly settings?: SettingsHost;
+  readonly settings?: SettingsPorts;
   /** Diagnostic data of the process; absent: the diagnosis routes do not exist. */
   readonly program?: ProgramDetails;
   /** If absent, the metrics omit these times. */

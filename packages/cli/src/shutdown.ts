@@ -1,6 +1,6 @@
 import { exitCodes } from '@lockstep/platform/program';
 import { adviceFor } from '@lockstep/server';
-import type { NodeHost } from '@lockstep/server';
+import type { NodeInstance } from '@lockstep/server';
 
 /**
  * Maximum duration of a clean stop: more than the wait for slow consumers, and less than the 30 s that Kubernetes allows.
@@ -15,12 +15,12 @@ const SAME_REQUEST_MS = 500;
 
 /** Stops the process of a running node, on request or after a failure. */
 export class Shutdown {
-  readonly #host: NodeHost;
+  readonly #instance: NodeInstance;
   #isStopping = false;
   #stopRequestedAtMs = 0;
 
-  constructor(host: NodeHost) {
-    this.#host = host;
+  constructor(instance: NodeInstance) {
+    this.#instance = instance;
   }
 
   get isStopping(): boolean {
@@ -45,7 +45,7 @@ export class Shutdown {
 
   /** The first call stops the node cleanly, a second one at once. */
   stop(why: string): void {
-    const { log, closingSteps } = this.#host;
+    const { log, closingSteps } = this.#instance;
     if (this.#isStopping) {
       if (performance.now() - this.#stopRequestedAtMs < SAME_REQUEST_MS) return;
       log.warn('received a second request to stop: stopping at once');
@@ -68,22 +68,25 @@ export class Shutdown {
 
   /** Releases all resources after a failed start. The caller reports the reason. */
   async undoStart(): Promise<void> {
-    for (const step of this.#host.closingSteps) await step();
-    this.#host.log.finish();
-    this.#host.logs.flush();
+    for (const step of this.#instance.closingSteps) await step();
+    this.#instance.log.finish();
+    this.#instance.logs.flush();
   }
 
   /** Ends the process after a failure. Its state is no longer reliable; the data on disk is. */
   fail(error: unknown): void {
     const { message, stack } = error instanceof Error ? error : new Error(String(error));
     this.#isStopping = true;
-    this.#host.log.fatal(`this node stops: ${message}`, { advice: adviceFor(error, this.#host.settings.data), stack });
+    this.#instance.log.fatal(`this node stops: ${message}`, {
+      advice: adviceFor(error, this.#instance.settings.data),
+      stack,
+    });
     this.#exit(exitCodes.failed);
   }
 
   #exit(code: number): never {
-    this.#host.log.finish();
-    this.#host.logs.flush();
+    this.#instance.log.finish();
+    this.#instance.logs.flush();
     process.exit(code);
   }
 }

@@ -7,8 +7,8 @@ import { BrokerNode } from '@lockstep/node';
 import type { BrokerNodeOptions, ListenerKind, RunningNode } from '@lockstep/node';
 import { tuneGarbageCollector, usableCores } from '@lockstep/platform';
 import type { AuditEvent } from '@lockstep/security';
-import { logOutput, NodeHost, startFailure } from '@lockstep/server';
-import type { HostedNode, StartNode } from '@lockstep/server';
+import { logOutput, NodeInstance, startFailure } from '@lockstep/server';
+import type { StartedNode, StartNode } from '@lockstep/server';
 
 import { endsWithStdin } from './cluster/node-process.ts';
 import { reloadSignal } from './reload-signal.ts';
@@ -31,21 +31,21 @@ export async function start(
 ): Promise<void> {
   const read = (): Promise<NodeSettings> => readConfig(config, flags, process.env, anonymous);
   const settings = await read();
-  const host = await NodeHost.open(settings, await logOutput(settings.log.pretty));
-  const { log, logs, reloader } = host;
-  const shutdown = new Shutdown(host);
+  const instance = await NodeInstance.open(settings, await logOutput(settings.log.pretty));
+  const { log, logs, reloader } = instance;
+  const shutdown = new Shutdown(instance);
   shutdown.watchProcess();
   if (process.env[endsWithStdin] !== undefined) shutdown.watchParent();
-  let hosted: HostedNode;
+  let started: StartedNode;
   try {
-    hosted = await host.start(startNode, read);
+    started = await instance.start(startNode, read);
   } catch (error) {
     if (shutdown.isStopping) return;
     await shutdown.undoStart();
     throw startFailure(error, settings);
   }
   if (shutdown.isStopping) return;
-  const { node, admin } = hosted;
+  const { node, admin } = started;
   node.onFailure((error) => shutdown.fail(error));
   node.onRoleChange((role, master) => log.info('role', { role, master }));
   reloadSignal.begin(() => void reloader.reload().then((outcome) => logs.audit.record(reloadEvent(outcome))));

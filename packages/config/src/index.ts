@@ -33,7 +33,7 @@ export type {
   SettingsView,
 } from './settings/answers.ts';
 export { changeSettings, documentCharactersMax, documentOf } from './settings/change-settings.ts';
-export type { ChangeRequest, SettingsHost } from './settings/change-settings.ts';
+export type { ChangeRequest, SettingsPorts } from './settings/change-settings.ts';
 export {
   entriesOf,
   entryKeys,

@@ -19,7 +19,7 @@ import { Subscriptions } from './pages/subscriptions.tsx';
 import { TopicPage } from './pages/topic-page.tsx';
 import { Topics } from './pages/topics.tsx';
 import { Banner } from './parts/banner.tsx';
-import { DialogHost } from './parts/dialog.tsx';
+import { DialogOutlet } from './parts/dialog.tsx';
 import { Notices } from './parts/notices.tsx';
 import { route } from './route.ts';
 import type { Route } from './route.ts';
@@ -81,7 +81,7 @@ export function App(): JSX.Element {
         <DocumentationLink page={now.page} />
       </main>
       <Notices />
-      <DialogHost />
+      <DialogOutlet />
     </>
   );
 }

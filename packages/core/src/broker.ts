@@ -17,7 +17,7 @@ import type { BrokerOptions } from './model/options.ts';
 import { InvariantChecks } from './invariant-checks.ts';
 import { Replica } from './replica.ts';
 import { StatusReader } from './status-reader.ts';
-import type { StreamListener } from './stream/stream-listener.ts';
+import type { SequenceListener } from './protocol/sequence-listener.ts';
 import { BrokerTime } from './time/broker-time.ts';
 import { Timers } from './time/timers.ts';
 
@@ -159,8 +159,8 @@ export class Broker {
     if (this.#master?.handleApplied(command) === false) this.resign();
   }
 
-  readonly #listener: StreamListener = {
-    opened: (node, run, epoch) => this.edge.handleStreamOpened(node, run, epoch, this.#effects),
+  readonly #listener: SequenceListener = {
+    opened: (node, run, epoch) => this.edge.handleSequenceOpened(node, run, epoch, this.#effects),
     completed: (epoch, number, accepted, parts) =>
       this.edge.completeNumber(epoch, number, accepted, parts, this.#effects),
     refused: (epoch, _number, through, refusal) => this.edge.refuseNumbers(epoch, through, refusal, this.#effects),

@@ -99,7 +99,7 @@ export type {
   TopicInterest,
   MasterMessage,
   NodeMessage,
-} from './stream/messages.ts';
+} from './protocol/messages.ts';
 export type {
   MessageTotals,
   BoundMessageDetails,

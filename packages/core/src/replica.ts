@@ -16,7 +16,7 @@ import type { LiveMessage } from './state/live-messages.ts';
 import { ReplicatedState } from './state/replicated-state.ts';
 import type { SettingsRevision } from './state/settings-history.ts';
 import { StateCommands } from './state/state-commands.ts';
-import type { StreamListener } from './stream/stream-listener.ts';
+import type { SequenceListener } from './protocol/sequence-listener.ts';
 import type { MessageTotals } from './model/status.ts';
 
 /** A message that is sent again whenever it is due. */
@@ -63,7 +63,7 @@ export class Replica {
     position: LogPosition,
     command: Uint8Array,
     records: LiveRecords,
-    listener: StreamListener | null = null,
+    listener: SequenceListener | null = null,
   ): boolean {
     return this.#commands.apply(position, command, records, listener);
   }
@@ -78,7 +78,7 @@ export class Replica {
 
   /**
    * For a log that begins at `firstPosition` without a snapshot of the state before it: all entries before it are lost,
-   * and proposal streams that they opened continue.
+   * and proposal sequences that they opened continue.
    */
   loseBeginning(firstPosition: LogPosition): void {
     this.#commands.lostEntries.addBeginning(firstPosition);
@@ -106,7 +106,7 @@ export class Replica {
 
   /**
    * True if the command ends a transaction or an import with missing parts, so that it must not be applied. In a log
-   * without lost entries, only an interrupted repair leaves such a command, and never in a stream: a stream repeats its
+   * without lost entries, only an interrupted repair leaves such a command, and never in a sequence: a sequence repeats its
    * commands, and the repeated end of a transaction has no effect.
    */
   lacksParts(command: Uint8Array, hasLostEntries: boolean): boolean {
@@ -116,7 +116,7 @@ export class Replica {
   /** For a log with lost entries that continues this state. */
   damagedImports(): DamagedImports {
     const { lostEntries } = this.#commands;
-    return new DamagedImports(this.#state.transactions.unstreamed.length, lostEntries.isBeginningLost);
+    return new DamagedImports(this.#state.transactions.unsequenced.length, lostEntries.isBeginningLost);
   }
 
   /**
@@ -249,15 +249,15 @@ export class Replica {
     return this.#state.settings.revisions;
   }
 
-  /** The process of that node for which the log has last opened a stream; null: none. */
+  /** The process of that node for which the log has last opened a sequence; null: none. */
   runOf(node: string): string | null {
-    return this.#state.streams.get(node)?.run ?? null;
+    return this.#state.sequences.get(node)?.run ?? null;
   }
 
   /** Nodes whose clients have temporary queues or may hold messages. */
   get nodesWithClients(): readonly string[] {
-    const streams = [...this.#state.streams.values()];
-    return streams.flatMap(({ node, marks, owners }) => (marks.size + owners.size > 0 ? [node] : []));
+    const sequences = [...this.#state.sequences.values()];
+    return sequences.flatMap(({ node, marks, owners }) => (marks.size + owners.size > 0 ? [node] : []));
   }
 
   /** Scheduled jobs (`AMQ_SCHEDULED_…`) of one virtual host, or of all. `QueueAdmin.removeJobs` deletes them. */

@@ -125,7 +125,7 @@ t.test('a message in transfer is present until the other broker has it', async (
   enter({
     type: 'bind',
     link: 'l',
-    messages: positionsOf(bench).map((position) => ({ queue, position, account: null })),
+    messages: positionsOf(bench).map((position) => ({ queue, position, creditKey: null })),
   });
   t.same(countsOf(bench), { entered: 3 });
   enter({ type: 'settleSeries', series, upTo: 3, refused: [{ number: 2, reason: 'message' }] });

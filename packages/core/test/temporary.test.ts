@@ -3,7 +3,7 @@ import type { LogPosition } from '@lockstep/kernel';
 import t from 'tap';
 import { Broker } from '../src/index.ts';
 import { commandType } from '../src/model/commands/format.ts';
-import { expireLease, openStream, StateBench, streamed } from './support/stream-commands.ts';
+import { expireLease, openSequence, StateBench, sequenced } from './support/sequence-commands.ts';
 import {
   Bench,
   deliveries,
@@ -109,13 +109,13 @@ t.test('a snapshot contains temporary queues, and owners without a queue', async
 
 t.test('a node’s temporary queues survive an expired lease, but not the end of its process', async (t) => {
   const bench = new StateBench();
-  const epoch = bench.apply(openStream('a', 'r1'));
-  const other = bench.apply(openStream('b', 'r1'));
+  const epoch = bench.apply(openSequence('a', 'r1'));
+  const other = bench.apply(openSequence('b', 'r1'));
   const registered = (name: string, number: number): Uint8Array => {
     const owner = new TextEncoder().encode(name);
-    return new Uint8Array([2, commandType.streamed, epoch, number, commandType.temporary, 1, ...owner]);
+    return new Uint8Array([2, commandType.sequenced, epoch, number, commandType.temporary, 1, ...owner]);
   };
-  const answer = (number: number): Uint8Array => streamed(commandType.enqueue, other, number, replyQueue, 'x');
+  const answer = (number: number): Uint8Array => sequenced(commandType.enqueue, other, number, replyQueue, 'x');
   bench.apply(registered('asker', 1));
   bench.apply(answer(1));
   bench.apply(expireLease(epoch));
@@ -128,7 +128,7 @@ t.test('a node’s temporary queues survive an expired lease, but not the end of
   bench.apply(registered('asker', 2));
   bench.apply(answer(3));
   t.equal(bench.in(replyQueue).length, 1);
-  bench.apply(openStream('a', 'r2'));
+  bench.apply(openSequence('a', 'r2'));
   t.same(bench.in(replyQueue), [], 'another process of the node has other clients');
   t.same([...bench.records.positions], []);
 });

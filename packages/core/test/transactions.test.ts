@@ -1,5 +1,5 @@
 import t from 'tap';
-import { innerTypeAt } from '../src/model/commands/streamed.ts';
+import { innerTypeAt } from '../src/model/commands/sequenced.ts';
 import type { Settlement } from '../src/index.ts';
 import {
   Bench,

@@ -1,7 +1,7 @@
 /**
  * Pure logic of the store-and-forward links between logical brokers: `NetworkDemand` knows which broker wants which
  * destination, `MessageRouter` chooses the link for a message, and `Link` transfers each message so that it is stored
- * exactly once. These classes take events and return plain data; their host has the connections, the clock and the log.
+ * exactly once. These classes take events and return plain data; their caller has the connections, the clock and the log.
  * `LinkConnection` implements the protocol between two links. docs/internals/federation.md describes what they need
  * from the log.
  */
@@ -15,7 +15,7 @@ export type {
   LocalStore,
   RemoteEvent,
   RemoteSubscription,
-} from './bridge/bridge-host.ts';
+} from './bridge/bridge-types.ts';
 export { BridgeMemory } from './bridge/bridge-memory.ts';
 export { bridgeWindowBytes } from './bridge/sent-messages.ts';
 export type { DrainedQueue } from './bridge/bridge-memory.ts';
@@ -27,13 +27,13 @@ export { presenceDestination } from './demand/demand-route.ts';
 export type { BrokerDemand } from './demand/demand-route.ts';
 export type { LinkAction, LinkHello, LinkMessage } from './link/messages.ts';
 export { Link } from './link/link.ts';
-export type { LinkDetails, LinkInput, LinkOptions, LinkPhase, LinkStore } from './link/link-host.ts';
+export type { LinkDetails, LinkInput, LinkOptions, LinkPhase, LinkStore } from './link/link-types.ts';
 export { faultTexts } from './link/link-fault.ts';
 export type {
   BrokerLink,
   BrokerLinksOptions,
   LinkRefusal,
-  ConnectionHost,
+  ConnectionPort,
   RemoteCapacity,
   LostDemand,
 } from './master/broker-links.ts';

@@ -56,7 +56,7 @@ t.test('a message goes to the nearest broker with credit, and then to the one wi
     routes([link('x', 'b', 1), link('y', 'c', 9)], { x: near, y: { path: ['c'] } }).routeQueueMessage(message, 1000),
     {
       link: 'y',
-      account: '/queue/q',
+      creditKey: '/queue/q',
     },
   );
   t.equal(routes([link('x', 'b', 0)], { x: near }).routeQueueMessage(message, 1000), null);
@@ -86,7 +86,7 @@ t.test('a message can return to a broker on its path after a delay, which grows 
 
 t.test('a static link gets messages without demand, except those that came from its remote broker', (t) => {
   const fixed = link('x', 'b', 0, { isStatic: () => true });
-  t.same(routes([fixed], {}).routeQueueMessage(message, 1000), { link: 'x', account: null });
+  t.same(routes([fixed], {}).routeQueueMessage(message, 1000), { link: 'x', creditKey: null });
   t.equal(routes([fixed], {}).routeQueueMessage({ ...message, path: ['b'] }, 9e9), null);
   t.match(routes([fixed, link('y', 'c', 1)], { y: { path: ['c'] } }).routeQueueMessage(message, 1000), { link: 'y' });
   t.end();

@@ -26,7 +26,7 @@ import { membershipChange } from './member-request.ts';
 import { nodeLimits } from './node-limits.ts';
 import type { NodeLimits } from './node-limits.ts';
 import { nodeRole, nodeStatus, membersAnswer, ownMemberRole, readiness, siteRoleOf } from './node-status.ts';
-import { SessionHost } from './session-host.ts';
+import { BrokerRunner } from './broker-runner.ts';
 import type { MembersChange } from './member-request.ts';
 import type { BrokerNodeOptions } from './node-options.ts';
 import type { BoundListener, RunningNode } from './running-node.ts';
@@ -51,7 +51,7 @@ export class BrokerNode implements RunningNode {
   readonly #options: BrokerNodeOptions;
   readonly #limits: NodeLimits;
   readonly #broker: Broker;
-  readonly #host: SessionHost;
+  readonly #runner: BrokerRunner;
   readonly #topicDrops: TopicDrops;
   readonly #hostLimits: HostLimits;
   readonly #clients: ClientServer;
@@ -59,12 +59,12 @@ export class BrokerNode implements RunningNode {
     monotonicMs: () => this.#options.clock.monotonicMs(),
     endSessions: async (boundMs) => {
       await this.#clients.finishConnections(this.#options.clock.monotonicMs());
-      await this.#host.closeSessions(boundMs);
+      await this.#runner.closeSessions(boundMs);
     },
-    follow: (leadership) => this.#host.leadershipChanged(leadership),
+    follow: (leadership) => this.#runner.leadershipChanged(leadership),
   });
   readonly appliedSettings: AppliedSettings;
-  readonly publishAdvisory = (event: AdvisoryEvent): void => this.#host.publishAdvisory(event);
+  readonly publishAdvisory = (event: AdvisoryEvent): void => this.#runner.publishAdvisory(event);
   readonly #roleListeners: ((role: NodeRole, master: NodeId | null) => void)[] = [];
   #reported: { readonly role: NodeRole; readonly master: NodeId | null } = { role: 'candidate', master: null };
   /**
@@ -86,12 +86,12 @@ export class BrokerNode implements RunningNode {
     const turns = new InputScheduler(clock);
     const openedLog = (): ReplicatedLog | null => this.#log;
     const log = (): ReplicatedLog => this.log;
-    const host = (): SessionHost => this.#host;
+    const runner = (): BrokerRunner => this.#runner;
     this.#topicDrops = new TopicDrops(clock, options.log, (name) => this.#broker.replica.generationOf(name));
     const onTopicDrop = this.#topicDrops.count;
-    this.#broker = createNodeBroker(options, { run, limits: this.#limits, openedLog, log, host, onTopicDrop });
+    this.#broker = createNodeBroker(options, { run, limits: this.#limits, openedLog, log, runner, onTopicDrop });
     this.appliedSettings = new AppliedSettings(options, this.#broker, run);
-    this.#host = new SessionHost({
+    this.#runner = new BrokerRunner({
       node,
       run,
       clock,
@@ -115,7 +115,7 @@ export class BrokerNode implements RunningNode {
     });
     this.#clients = new ClientServer(options, {
       hostLimits: this.#hostLimits,
-      host: this.#host,
+      runner: this.#runner,
       turns,
       sessionIds,
       otherListeners: () => {
@@ -138,9 +138,9 @@ export class BrokerNode implements RunningNode {
       await node.#clients.open();
       await node.appliedSettings.load();
       await node.#openLog();
-      node.#host.isStarting = false;
+      node.#runner.isStarting = false;
     } catch (error) {
-      node.#host.close();
+      node.#runner.close();
       await node.#clients.close();
       throw error;
     }
@@ -193,7 +193,7 @@ export class BrokerNode implements RunningNode {
   }
 
   measurements(): ReturnType<RunningNode['measurements']> {
-    const { counts, times } = this.#host.traffic;
+    const { counts, times } = this.#runner.traffic;
     const { status, expiredMessages: expired } = this.#broker;
     const refused = { connections: this.#clients.connections.refused, halfSent: this.#clients.budget.refused };
     return { counts, times, amounts: status.messageTotals, expired, refused };
@@ -221,7 +221,7 @@ export class BrokerNode implements RunningNode {
 
   readiness(): Readiness {
     if (this.#stopping) return { ready: false, reason: 'this node is stopping' };
-    if (this.#host.isStalled) return { ready: false, reason: this.#host.blockedReason };
+    if (this.#runner.isStalled) return { ready: false, reason: this.#runner.blockedReason };
     const knowsSettings = this.appliedSettings.isKnown;
     return readiness(this.log.status, this.#leadership, { ...this.#options, knowsSettings, waiting: this.#waiting });
   }
@@ -262,7 +262,7 @@ export class BrokerNode implements RunningNode {
     const startMs = this.#options.clock.monotonicMs();
     this.#services?.stop();
     await this.#clients.close();
-    this.#host.stopReading();
+    this.#runner.stopReading();
     if (
       this.#leadership?.role === 'leader' &&
       this.log.status.members.filter(({ part }) => part !== 'standby').length > 1
@@ -271,11 +271,11 @@ export class BrokerNode implements RunningNode {
     }
     // The current master answers the clients' outstanding requests and returns their unacknowledged messages to the
     // queues.
-    await this.#host.waitUntilAnswered(answersWaitMs);
+    await this.#runner.waitUntilAnswered(answersWaitMs);
     await this.#clients.finishConnections(startMs);
-    await this.#host.closeSessions(returnsWaitMs);
+    await this.#runner.closeSessions(returnsWaitMs);
     this.#services?.nodeLinks.end('this node is stopping');
-    this.#host.close();
+    this.#runner.close();
     await this.#services?.history.closed();
     await this.log.close();
     await this.appliedSettings.close();
@@ -286,10 +286,10 @@ export class BrokerNode implements RunningNode {
   async #transferMastership(to: NodeId | null): Promise<void> {
     // Requests in flight are answered. Frames that clients send from now on stay unread until the next master accepts
     // them.
-    this.#host.masterService.pauseSends(true);
+    this.#runner.masterService.pauseSends(true);
     const moved = await this.log.transferLeadership(to);
     this.#options.log.info(moved ? 'transferred mastership' : 'no other member could become master');
-    if (!this.#stopping) this.#host.masterService.pauseSends(false);
+    if (!this.#stopping) this.#runner.masterService.pauseSends(false);
   }
 
   async #openLog(): Promise<void> {
@@ -312,7 +312,7 @@ export class BrokerNode implements RunningNode {
       machine: this.#createStateMachine(),
       recoveryMachine: () => createRecoveryMachine(clock),
       program: this.#options.version,
-      onReplicated: (member, tookMs) => this.#host.traffic.countReplication(member, tookMs),
+      onReplicated: (member, tookMs) => this.#runner.traffic.countReplication(member, tookMs),
       observeRaft: this.#options.observeRaft,
       checksInvariants: this.#options.checksInvariants ?? false,
       settings: {
@@ -328,7 +328,7 @@ export class BrokerNode implements RunningNode {
       options: this.#options,
       log: this.#log,
       broker: this.#broker,
-      host: this.#host,
+      runner: this.#runner,
       clientLimits: this.#clients,
       hostLimits: this.#hostLimits,
       topicDrops: this.#topicDrops,
@@ -345,8 +345,8 @@ export class BrokerNode implements RunningNode {
       this.#services.history.start();
     }
     this.#log.disk.onChange(({ pressure, reason }) => {
-      if (pressure === 'none') this.#host.limitWindow(this.#limits.windowBytes, '');
-      else this.#host.limitWindow(windowUnderPressureBytes, reason ?? '');
+      if (pressure === 'none') this.#runner.limitWindow(this.#limits.windowBytes, '');
+      else this.#runner.limitWindow(windowUnderPressureBytes, reason ?? '');
       this.#services?.handover.update();
     });
     const { handover } = this.#services;
@@ -356,15 +356,15 @@ export class BrokerNode implements RunningNode {
     this.#log.onChannel((connection, from, kind) => {
       if (kind === 'link') this.#services?.nodeLinks.accept(connection);
       else if (kind === 'host-link') this.#services?.nodeLinks.accept(connection, null);
-      else this.#host.masterService.accept(connection, from);
+      else this.#runner.masterService.accept(connection, from);
     });
-    this.#log.dead.onDeath((member) => this.#host.masterService.handleNodeDeath(member));
+    this.#log.dead.onDeath((member) => this.#runner.masterService.handleNodeDeath(member));
     this.#siteChanged();
   }
 
   #siteChanged(): void {
     const { status } = this.log;
-    this.#siteRole.update(status, this.#host.masterOutage === null || this.#clients.connections.open > 0);
+    this.#siteRole.update(status, this.#runner.masterOutage === null || this.#clients.connections.open > 0);
     if (status.site?.standby?.hasCaughtUp === true) this.appliedSettings.update(true);
     this.#updateListeners();
     if (status.site !== undefined) this.#reportRole();
@@ -374,7 +374,7 @@ export class BrokerNode implements RunningNode {
     return {
       formats: storedFormats,
       apply: (commands, records) => {
-        const applied = this.#host.apply(commands, records);
+        const applied = this.#runner.apply(commands, records);
         this.appliedSettings.update();
         this.#services?.work.notifyProgress();
         return applied;
@@ -387,7 +387,7 @@ export class BrokerNode implements RunningNode {
 
   /** How long this node's clients have waited for a master; null while there is one. */
   get #waiting(): MasterWait | null {
-    const { masterOutage } = this.#host;
+    const { masterOutage } = this.#runner;
     // A standby member does not attach to the master.
     if (masterOutage === null || siteRoleOf(this.log.status) !== null) return null;
     const forMs = Math.min(masterOutage.forMs, this.#siteRole.promotedMs);
@@ -424,7 +424,7 @@ export class BrokerNode implements RunningNode {
         const effects: BrokerEffect[] = [];
         restore.finish(effects);
         this.appliedSettings.update();
-        this.#host.restored(effects);
+        this.#runner.restored(effects);
       },
     };
   }

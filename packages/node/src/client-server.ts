@@ -13,7 +13,7 @@ import type { AccessControl, IncomingLink, InputScheduler, SessionIds, Statistic
 import { ClientListeners, formatAddresses } from './client-listeners.ts';
 import { advertisedAddress, failoverUri, listenerUris } from './failover-uri.ts';
 import { unfitFor } from './node-status.ts';
-import type { SessionHost } from './session-host.ts';
+import type { BrokerRunner } from './broker-runner.ts';
 import type { BrokerNodeOptions, ListenerKind, ListenerOptions } from './node-options.ts';
 import type { BoundListener } from './running-node.ts';
 import type { HostLimits } from './host-limits.ts';
@@ -28,7 +28,7 @@ const readersCheckMs = 1000;
 const excessWaitMs = 1500;
 
 export interface ClientServerParts {
-  readonly host: SessionHost;
+  readonly runner: BrokerRunner;
   readonly turns: InputScheduler;
   readonly hostLimits: HostLimits;
   readonly sessionIds: SessionIds;
@@ -88,7 +88,7 @@ export class ClientServer {
       const { anonymous = false, kind } = listener;
       this.#accessControls.set(listener, access.forListener({ anonymous, listener: kind }));
     }
-    access.onChange(() => parts.host.accessChanged());
+    access.onChange(() => parts.runner.accessChanged());
   }
 
   /** @throws NetworkError (as rejection) if an address can't be bound. */
@@ -173,14 +173,14 @@ export class ClientServer {
     this.#reportedUnfitReason = unfit;
     const takesClients = unfit === null && (slaveClients === 'serve' || isLeading);
     this.#listeners.allow(takesClients);
-    if (!takesClients && !isLeaving) this.#parts.host.sessions.closeAll();
+    if (!takesClients && !isLeaving) this.#parts.runner.sessions.closeAll();
   }
 
   /** Serves one client. `kind`: the listener whose failover URI it gets. `access`: absent if it may do everything. */
   serve(connection: Connection, onClosed: () => void, kind: ListenerKind, access?: AccessControl): void {
     const { broker, limits, clock, log, version } = this.#options;
-    const { host, turns, sessionIds, statistics, onLink } = this.#parts;
-    const served: StompConnection = new StompConnection(connection, host, {
+    const { runner, turns, sessionIds, statistics, onLink } = this.#parts;
+    const served: StompConnection = new StompConnection(connection, runner, {
       session: sessionIds.next(),
       usesTls: kind === 'stomps' || kind === 'wss',
       self: { broker, server: `lockstep/${version}`, failover: () => this.#failoverOfTurn(kind) },

@@ -4,7 +4,7 @@ import type { ReplicatedLog } from '@lockstep/raft-log';
 import { advisoryMessage, jobsDeletedBy, messageFilter } from '@lockstep/stomp-server';
 
 import type { NodeLimits } from './node-limits.ts';
-import type { SessionHost } from './session-host.ts';
+import type { BrokerRunner } from './broker-runner.ts';
 import type { BrokerNodeOptions } from './node-options.ts';
 import { createDestructionLog } from './watch/destruction-log.ts';
 
@@ -16,14 +16,14 @@ export interface NodeBrokerPorts {
   readonly openedLog: () => ReplicatedLog | null;
   /** Asserts that the log is open. */
   readonly log: () => ReplicatedLog;
-  readonly host: () => SessionHost;
+  readonly runner: () => BrokerRunner;
   readonly onTopicDrop: TopicDropListener;
 }
 
 /** Creates the node's `Broker`, and connects it with the log and the sessions, which are created later. */
 export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPorts): Broker {
   const { clock, destinations, duplicates } = options;
-  const { run, limits, openedLog, log, host } = ports;
+  const { run, limits, openedLog, log, runner } = ports;
   const broker = new Broker({
     ...defaultBrokerOptions,
     node: options.node,
@@ -43,9 +43,9 @@ export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPo
       read: (positions) =>
         void log()
           .readPayloads(positions)
-          .then((read) => host().recordsRead(positions, read)),
+          .then((read) => runner().recordsRead(positions, read)),
     },
-    mayRead: (session, queue) => host().sessions.mayRead(session, queue),
+    mayRead: (session, queue) => runner().sessions.mayRead(session, queue),
     hasQueueLimits: () => destinations?.limitsQueues ?? false,
     hasStreamPolicies: () => destinations?.hasStreams ?? false,
     retainedTopics: () => destinations?.retainedTopics ?? [],
@@ -67,7 +67,7 @@ export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPo
   destinations.onReload = () => {
     broker.edge.handlePolicyChange();
     broker.master?.updateCollectors();
-    if (openedLog() !== null) host().wake();
+    if (openedLog() !== null) runner().wake();
   };
   return broker;
 }

@@ -4,14 +4,14 @@ import type { LogPosition } from '@lockstep/kernel';
 import type { PayloadRead } from '@lockstep/raft-log';
 
 import type { ClientSessions } from './client-sessions.ts';
-import type { HostLog, HostOptions } from './host-options.ts';
+import type { RunnerLog, RunnerOptions } from './runner-options.ts';
 import type { SessionEffect, SessionOutbox, WaitingEffect } from './session-outbox.ts';
 import type { Traffic } from './watch/traffic.ts';
 
 /** Provides the records of stored messages. */
-export type DeliveryRecordSource = Pick<HostLog, 'payload' | 'readPayloads'>;
+export type DeliveryRecordSource = Pick<RunnerLog, 'payload' | 'readPayloads'>;
 
-export interface EffectDeliveryParts extends HostOptions {
+export interface EffectDeliveryParts extends RunnerOptions {
   readonly sessions: ClientSessions;
   readonly traffic: Traffic;
   /** Requests a turn. */

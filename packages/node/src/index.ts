@@ -57,7 +57,7 @@ export { frameHeaders } from './publish/operator-publisher.ts';
 export type { PublishOutcome } from './publish/operator-publisher.ts';
 export { createRecoveryMachine } from './standby/recovery-machine.ts';
 export type { RecoveryLosses } from './standby/recovery-machine.ts';
-export { SessionHost } from './session-host.ts';
+export { BrokerRunner } from './broker-runner.ts';
 export type { MembersChange } from './member-request.ts';
 export type {
   BrokerNodeOptions,

@@ -5,7 +5,7 @@ import type { LeadershipState } from '@lockstep/raft-log';
 import { Channel } from './channel/channel.ts';
 import { ChannelFrameWriter } from './channel/channel-frame-writer.ts';
 import { readMasterMessage, writeHello, writeNodeMessage } from './channel/message-codec.ts';
-import type { HostOptions } from './host-options.ts';
+import type { RunnerOptions } from './runner-options.ts';
 import { LeaseWatch } from './lease-watch.ts';
 import type { MasterWait } from './explain/types.ts';
 
@@ -35,7 +35,7 @@ const codec = { write: writeNodeMessage, read: readMasterMessage };
  * is dialled until it opens.
  */
 export class MasterConnection {
-  readonly #options: HostOptions;
+  readonly #options: RunnerOptions;
   readonly #handlers: MasterConnectionHandlers;
   readonly #lease: LeaseWatch;
   #master: NodeId | null = null;
@@ -48,7 +48,7 @@ export class MasterConnection {
   #outageSinceMs = 0;
   #outageTimer: Timer | null = null;
 
-  constructor(options: HostOptions, handlers: MasterConnectionHandlers) {
+  constructor(options: RunnerOptions, handlers: MasterConnectionHandlers) {
     this.#options = options;
     this.#handlers = handlers;
     this.#lease = new LeaseWatch(options.clock, options.leaseMs);

@@ -4,7 +4,7 @@ import type { Connection, NodeId, Timer } from '@lockstep/kernel';
 
 import { ActiveNodes } from './active-nodes.ts';
 import { NodeChannels } from './channel/node-channels.ts';
-import type { HostOptions } from './host-options.ts';
+import type { RunnerOptions } from './runner-options.ts';
 import { NodeLeases } from './node-leases.ts';
 
 /**
@@ -15,7 +15,7 @@ const checkIntervalMs = 200;
 
 /** The master's service for the other nodes: their channels, their limits for SENDs in flight, and their leases. */
 export class MasterService {
-  readonly #options: HostOptions;
+  readonly #options: RunnerOptions;
   readonly #wake: () => void;
   readonly #channels: NodeChannels;
   readonly #leases: NodeLeases;
@@ -32,7 +32,7 @@ export class MasterService {
   #removedNodes: readonly NodeId[] = [];
 
   /** `wake` requests a turn. */
-  constructor(options: HostOptions, wake: () => void) {
+  constructor(options: RunnerOptions, wake: () => void) {
     this.#wake = wake;
     this.#options = options;
     this.#windowBytes = options.windowBytes;
@@ -150,7 +150,7 @@ export class MasterService {
     this.#wake();
   }
 
-  /** See `HostOptions.windowBytes`. */
+  /** See `RunnerOptions.windowBytes`. */
   limitWindow(bytes: number, reason: string): void {
     this.#windowBytes = bytes;
     this.#windowReason = reason;

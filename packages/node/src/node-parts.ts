@@ -7,7 +7,7 @@ import type { ClientLimitCounters } from './alarms/limit-alarms.ts';
 import type { AppliedSettings } from './applied-settings.ts';
 import type { BrokerNodeOptions } from './node-options.ts';
 import type { NodeRequests } from './requests/node-requests.ts';
-import type { SessionHost } from './session-host.ts';
+import type { BrokerRunner } from './broker-runner.ts';
 import type { NodeStatus, Readiness } from './status-types.ts';
 import type { TopicDrops } from './watch/topic-drops.ts';
 import type { HostLimits } from './host-limits.ts';
@@ -18,7 +18,7 @@ export interface NodeParts {
   readonly log: ReplicatedLog;
   readonly broker: Broker;
   readonly requests: NodeRequests;
-  readonly host: SessionHost;
+  readonly runner: BrokerRunner;
   readonly appliedSettings: AppliedSettings;
   readonly hostLimits: HostLimits;
   readonly topicDrops: TopicDrops;

@@ -1,7 +1,7 @@
 import t from 'tap';
 
-import { HostBench } from './host-bench.ts';
-import type { Endpoint } from './host-bench.ts';
+import { RunnerBench } from './runner-bench.ts';
+import type { Endpoint } from './runner-bench.ts';
 
 const prefix = '/topic/ActiveMQ.Advisory.';
 
@@ -12,7 +12,7 @@ function advisoriesOf({ effects }: Endpoint): unknown[] {
 }
 
 t.test('advisories report new connections and slow consumers', async (t) => {
-  const bench = await HostBench.start(1e9);
+  const bench = await RunnerBench.start(1e9);
   const watcher = bench.attach('m');
   bench.subscribe('m', 1, 1000, `${prefix}>`);
   await bench.commitAll();
@@ -31,13 +31,13 @@ t.test('advisories report new connections and slow consumers', async (t) => {
 });
 
 t.test('advisories report that the disk is full and that it has space again', async (t) => {
-  const bench = await HostBench.start(1e9);
+  const bench = await RunnerBench.start(1e9);
   const watcher = bench.attach('m');
   bench.subscribe('m', 1, 1000, `${prefix}FULL`);
   await bench.commitAll();
-  bench.host.limitWindow(1000, 'the disk is 81 % full');
+  bench.runner.limitWindow(1000, 'the disk is 81 % full');
   await bench.commitAll();
-  bench.host.limitWindow(1e9, '');
+  bench.runner.limitWindow(1e9, '');
   await bench.commitAll();
   const about = { kind: 'FULL', destination: null };
   t.match(advisoriesOf(watcher), [

@@ -3,7 +3,7 @@ import { SimWorld } from '@lockstep/testkit';
 import t from 'tap';
 
 import { LeaseWatch } from '../src/lease-watch.ts';
-import { HostBench } from './host-bench.ts';
+import { RunnerBench } from './runner-bench.ts';
 
 function startWatch(leaseMs: number): { readonly watch: LeaseWatch; readonly pass: (ms: number) => Promise<unknown> } {
   const world = new SimWorld(1);
@@ -38,7 +38,7 @@ t.test('with the shortest lease, a new delivery on an idle channel is valid', as
 
 for (const others of [['b' as NodeId], []]) {
   t.test(`a master with ${others.length} other nodes is suspended while it reads a record`, async (t) => {
-    const bench = await HostBench.start();
+    const bench = await RunnerBench.start();
     bench.otherStateHolders = others;
     bench.inMemory = () => false;
     const consumer = bench.attach('c');

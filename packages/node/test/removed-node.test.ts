@@ -1,13 +1,13 @@
 import { encodeText, temporaryName } from '@lockstep/kernel';
 import t from 'tap';
 
-import { HostBench } from './host-bench.ts';
+import { RunnerBench } from './runner-bench.ts';
 
 const replies = temporaryName('queue', 1, 'asker');
 
 /** Node b, which is unreachable, has a client with a temporary queue, in which a reply waits. */
-async function awayNode(): Promise<HostBench> {
-  const bench = await HostBench.start();
+async function awayNode(): Promise<RunnerBench> {
+  const bench = await RunnerBench.start();
   const epoch = bench.log([2, 7, 1, ...encodeText('b'), 1, ...encodeText('r')]);
   bench.log([2, 8, epoch, 1, 16, 1, ...encodeText('asker')]);
   await bench.commitAll();
@@ -19,7 +19,7 @@ async function awayNode(): Promise<HostBench> {
   return bench;
 }
 
-async function pass(bench: HostBench, seconds: number): Promise<void> {
+async function pass(bench: RunnerBench, seconds: number): Promise<void> {
   for (let i = 0; i < 4 * seconds; i++) {
     await bench.pass(250);
     await bench.commitAll();

@@ -2,13 +2,13 @@ import type { SessionId } from '@lockstep/kernel';
 import t from 'tap';
 
 import type { StoredDeliveriesOptions } from '../src/effect-delivery.ts';
-import { HostBench } from './host-bench.ts';
+import { RunnerBench } from './runner-bench.ts';
 
 const kib = 1024;
 
 /** A queue with messages 2 … `count` + 1, of which none is in memory. */
-async function backlog(count: number, bytes = 10, limits: Partial<StoredDeliveriesOptions> = {}): Promise<HostBench> {
-  const bench = await HostBench.start(1e9, limits);
+async function backlog(count: number, bytes = 10, limits: Partial<StoredDeliveriesOptions> = {}): Promise<RunnerBench> {
+  const bench = await RunnerBench.start(1e9, limits);
   for (let token = 1; token <= count; token++) bench.send('p', token, bytes);
   await bench.commit();
   bench.inMemory = () => false;
@@ -89,7 +89,7 @@ t.test('a message with a lost record is logged once and frees its place in the p
   await bench.commit();
   await bench.answer();
   t.same(endpoint.seen, ['r1', 'd3', 'd4', 'd5', 'd6', 'r2']);
-  bench.host.submit({ type: 'endSession', session: 'c' as SessionId, how: 'clean' });
+  bench.runner.submit({ type: 'endSession', session: 'c' as SessionId, how: 'clean' });
   const next = bench.attach('n');
   bench.subscribe('n', 1);
   await bench.commitAll();
@@ -107,7 +107,7 @@ t.test('a session that ends while its messages are read gets none of them', asyn
   const gone = bench.attach('c');
   bench.subscribe('c', 1);
   await bench.commitAll();
-  bench.host.submit({ type: 'endSession', session: 'c' as SessionId, how: 'clean' });
+  bench.runner.submit({ type: 'endSession', session: 'c' as SessionId, how: 'clean' });
   const next = bench.attach('n');
   bench.subscribe('n', 1);
   await bench.commitAll();
@@ -121,7 +121,7 @@ t.test('the session of a slow topic subscriber is closed without waiting for its
   const bench = await backlog(1, 10);
   const endpoint = bench.attach('c');
   bench.subscribe('c', 1);
-  bench.host.submit({
+  bench.runner.submit({
     type: 'subscribe',
     session: 'c' as SessionId,
     token: 2,
@@ -180,7 +180,7 @@ t.test('unsent deliveries of all sessions have a common limit, with a guaranteed
   // The first client reads everything that was sent to it.
   stalled.stalled = false;
   stalled.unsentBytes = 0;
-  bench.host.notifyOutputDrained('a' as SessionId);
+  bench.runner.notifyOutputDrained('a' as SessionId);
   await bench.turn();
   t.equal(stalled.seen.length - 1, 40);
   t.same(
@@ -190,7 +190,7 @@ t.test('unsent deliveries of all sessions have a common limit, with a guaranteed
   t.equal(other.seen.length - 1, 10, 'the second session gets the freed capacity');
   other.stalled = false;
   other.unsentBytes = 0;
-  bench.host.notifyOutputDrained('b' as SessionId);
+  bench.runner.notifyOutputDrained('b' as SessionId);
   await bench.turn();
   t.equal(other.seen.length - 1, 20);
 });
@@ -219,7 +219,7 @@ t.test('a session can acknowledge messages and end while it receives deliveries'
     if (effect.type !== 'deliver') return;
     const message = bench.numberOf(effect.tag);
     bench.ack('c', 10 + message, [message]);
-    if (message === 4) bench.host.submit({ type: 'endSession', session: 'c' as SessionId, how: 'clean' });
+    if (message === 4) bench.runner.submit({ type: 'endSession', session: 'c' as SessionId, how: 'clean' });
   };
   bench.subscribe('c', 1, 4);
   await bench.commitAll();
@@ -238,7 +238,7 @@ t.test('a session that ends while it receives deliveries frees its capacity for 
     endpoint.stalled = true;
     endpoint.onEffect = () => {
       if (endpoint.seen.length < 6) return;
-      bench.host.submit({ type: 'endSession', session: name as SessionId, how: 'clean' });
+      bench.runner.submit({ type: 'endSession', session: name as SessionId, how: 'clean' });
     };
     bench.subscribe(name, 1);
     await bench.commitAll();
@@ -252,7 +252,7 @@ t.test('a client that leaves, and any client of a node that stops, gets no more 
     const endpoint = bench.attach('c');
     bench.subscribe('c', 1);
     await bench.commitAll();
-    if (isStopping) bench.host.stopReading();
+    if (isStopping) bench.runner.stopReading();
     else endpoint.isReceiving = false;
     await bench.answer();
     bench.inMemory = () => true;

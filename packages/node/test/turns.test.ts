@@ -2,14 +2,14 @@ import t from 'tap';
 
 import type { NodeId } from '@lockstep/kernel';
 
-import { HostBench } from './host-bench.ts';
+import { RunnerBench } from './runner-bench.ts';
 
 const queues = 300;
 const messages = 100;
 
 /** A topic with 300 queues, each with a consumer, and 100 messages for it that are not committed yet. */
-async function startFanOut(consume: boolean): Promise<{ bench: HostBench; received: number[][] }> {
-  const bench = await HostBench.start(1e9);
+async function startFanOut(consume: boolean): Promise<{ bench: RunnerBench; received: number[][] }> {
+  const bench = await RunnerBench.start(1e9);
   const received: number[][] = [];
   for (let i = 0; i < queues; i++) {
     const endpoint = bench.attach(`c${i}`);
@@ -82,7 +82,7 @@ t.test('topic messages for many queues are proposed over several turns', async (
 });
 
 t.test('a new master attaches the consumers of a node over several turns, and then serves them all', async (t) => {
-  const bench = await HostBench.start(1e9);
+  const bench = await RunnerBench.start(1e9);
   const { simulation } = bench.world;
   const consumers = 5000;
   const endpoint = bench.attach('c');
@@ -94,7 +94,7 @@ t.test('a new master attaches the consumers of a node over several turns, and th
   await bench.follow();
   const count = (): number => bench.broker.status.queues()[0]!.consumers;
   t.equal(count(), 0);
-  simulation.schedule(0, 'lead', null, () => bench.host.leadershipChanged({ leading: true, leader: 'a' as NodeId }));
+  simulation.schedule(0, 'lead', null, () => bench.runner.leadershipChanged({ leading: true, leader: 'a' as NodeId }));
   let most = 0;
   for (let seen = 0; seen < consumers;) {
     await simulation.step();
@@ -110,7 +110,7 @@ t.test('a new master attaches the consumers of a node over several turns, and th
 });
 
 t.test('changes of access and the end of all sessions are spread over turns', async (t) => {
-  const bench = await HostBench.start();
+  const bench = await RunnerBench.start();
   const { simulation } = bench.world;
   const sessions = 1000;
   const endpoints = Array.from({ length: sessions }, (_, i) => bench.attach(`c${i}`));
@@ -128,15 +128,15 @@ t.test('changes of access and the end of all sessions are spread over turns', as
     }
     return max;
   };
-  const told = await most('accessChanges', () => bench.host.accessChanged());
+  const told = await most('accessChanges', () => bench.runner.accessChanged());
   t.ok(told <= 128, `${told} were told of a change of access in one turn`);
   let isClosed = false;
   const closed = await most('abandoned', () => {
-    void bench.host.closeSessions(1000).then(() => (isClosed = true));
+    void bench.runner.closeSessions(1000).then(() => (isClosed = true));
     t.notOk(isClosed);
   });
   t.ok(closed <= 128, `${closed} were closed in one turn`);
-  t.equal(bench.host.sessions.outboxes.size, 0);
+  t.equal(bench.runner.sessions.outboxes.size, 0);
   t.ok(endpoints.every(({ accessChanges, abandoned }) => accessChanges === 1 && abandoned === 1));
   await bench.commitAll();
   t.ok(isClosed);

@@ -14,8 +14,8 @@ const type = {
   enqueue: 2,
   transactionPart: 4,
   transactionEnd: 5,
-  openStream: 7,
-  streamed: 8,
+  openSequence: 7,
+  sequenced: 8,
   refuse: 9,
   expireLease: 11,
   beginAccounts: 80,
@@ -24,12 +24,12 @@ const type = {
 /** The fields of a command that the checks need. `through` is the last number that a refusal covers. */
 type Command =
   | { readonly type: 'startMastership' | 'beginAccounts' }
-  | { readonly type: 'openStream'; readonly node: string; readonly run: string }
-  | { readonly type: 'streamed'; readonly epoch: number; readonly number: number; readonly inner: number }
+  | { readonly type: 'openSequence'; readonly node: string; readonly run: string }
+  | { readonly type: 'sequenced'; readonly epoch: number; readonly number: number; readonly inner: number }
   | { readonly type: 'refuse'; readonly epoch: number; readonly number: number; readonly through: number }
   | { readonly type: 'expireLease'; readonly epoch: number };
 
-interface Stream {
+interface Sequence {
   readonly node: string;
   readonly epoch: number;
   readonly run: string;
@@ -58,10 +58,10 @@ function parse(payload: Uint8Array): Command | null {
       return { type: 'startMastership' };
     case type.beginAccounts:
       return { type: 'beginAccounts' };
-    case type.openStream:
-      return { type: 'openStream', node: text(), run: text() };
-    case type.streamed:
-      return { type: 'streamed', epoch: number(), number: number(), inner: byte() };
+    case type.openSequence:
+      return { type: 'openSequence', node: text(), run: text() };
+    case type.sequenced:
+      return { type: 'sequenced', epoch: number(), number: number(), inner: byte() };
     case type.refuse:
       return { type: 'refuse', epoch: number(), number: number(), through: number() };
     case type.expireLease:
@@ -73,13 +73,13 @@ function parse(payload: Uint8Array): Command | null {
 
 /**
  * Reads all committed commands in order, and determines which proposals take effect. This second implementation of the
- * rules for proposal streams is compared with what clients receive.
+ * rules for proposal sequences is compared with what clients receive.
  */
 export class CommandWatch {
   /** The commands at each index, by the term in which a member has persisted them. */
   readonly #entries = new Map<number, { readonly term: number; readonly command: Command }[]>();
-  readonly #byNode = new Map<string, Stream>();
-  readonly #byEpoch = new Map<number, Stream>();
+  readonly #byNode = new Map<string, Sequence>();
+  readonly #byEpoch = new Map<number, Sequence>();
   readonly #void = new Set<number>();
   readonly #leaseExpiries = new Map<string, number>();
   /** Called with the position of each committed message. */
@@ -91,7 +91,7 @@ export class CommandWatch {
   leaseExpiries = 0;
   refusals = 0;
   repeats = 0;
-  /** The positions of the entry from which messages are counted, and of the first message of a node's stream. */
+  /** The positions of the entry from which messages are counted, and of the first message of a node's sequence. */
   countedFrom: number = Infinity;
   firstMessage: number = Infinity;
 
@@ -101,7 +101,7 @@ export class CommandWatch {
 
   /** Reads the commands of a node, and returns it. */
   watch(raft: RaftNode): RaftNode {
-    // The log starts after a snapshot without proposal streams.
+    // The log starts after a snapshot without proposal sequences.
     if (this.#committed === 0) this.#committed = raft.snapshotIndex;
     const takeBatch = raft.takeBatch.bind(raft);
     raft.takeBatch = () => {
@@ -172,30 +172,30 @@ export class CommandWatch {
       case 'beginAccounts':
         this.countedFrom = Math.min(this.countedFrom, position);
         return;
-      case 'openStream':
-        this.#openStream(position, command.node, command.run);
+      case 'openSequence':
+        this.#openSequence(position, command.node, command.run);
         return;
-      case 'streamed':
-        this.#applyStreamed(position, command);
+      case 'sequenced':
+        this.#applySequenced(position, command);
         return;
       case 'refuse': {
-        const stream = this.#byEpoch.get(command.epoch);
-        if (stream === undefined || command.number !== stream.number + 1) return;
-        stream.number = command.through;
-        this.#voidParts(stream);
+        const sequence = this.#byEpoch.get(command.epoch);
+        if (sequence === undefined || command.number !== sequence.number + 1) return;
+        sequence.number = command.through;
+        this.#voidParts(sequence);
         this.refusals++;
         return;
       }
       case 'expireLease': {
-        const stream = this.#byEpoch.get(command.epoch);
-        if (stream === undefined) return;
-        this.#leaseExpiries.set(stream.node, position);
+        const sequence = this.#byEpoch.get(command.epoch);
+        if (sequence === undefined) return;
+        this.#leaseExpiries.set(sequence.node, position);
         this.leaseExpiries++;
       }
     }
   }
 
-  #openStream(position: number, node: string, run: string): void {
+  #openSequence(position: number, node: string, run: string): void {
     const old = this.#byNode.get(node);
     if (old?.run === run) return;
     if (old !== undefined) {
@@ -203,30 +203,30 @@ export class CommandWatch {
       this.#byEpoch.delete(old.epoch);
       this.#leaseExpiries.set(node, position);
     }
-    const stream = { node, epoch: position, run, number: 0, parts: [] };
-    this.#byNode.set(node, stream);
-    this.#byEpoch.set(position, stream);
+    const sequence = { node, epoch: position, run, number: 0, parts: [] };
+    this.#byNode.set(node, sequence);
+    this.#byEpoch.set(position, sequence);
   }
 
-  #applyStreamed(position: number, { epoch, number, inner }: Extract<Command, { type: 'streamed' }>): void {
-    const stream = this.#byEpoch.get(epoch);
-    if (stream === undefined || number !== stream.number + 1) {
+  #applySequenced(position: number, { epoch, number, inner }: Extract<Command, { type: 'sequenced' }>): void {
+    const sequence = this.#byEpoch.get(epoch);
+    if (sequence === undefined || number !== sequence.number + 1) {
       if (inner === type.enqueue || inner === type.transactionPart) this.#void.add(position);
-      if (stream !== undefined && number <= stream.number) this.repeats++;
+      if (sequence !== undefined && number <= sequence.number) this.repeats++;
       return;
     }
-    stream.number = number;
+    sequence.number = number;
     if (inner === type.enqueue || inner === type.transactionPart) {
       this.firstMessage = Math.min(this.firstMessage, position);
       this.#onMessage(position);
     }
-    if (inner === type.transactionPart) stream.parts.push(position);
+    if (inner === type.transactionPart) sequence.parts.push(position);
     // The transaction may be refused. This class cannot determine that, but the numbers of its parts are valid.
-    if (inner === type.transactionEnd) stream.parts = [];
+    if (inner === type.transactionEnd) sequence.parts = [];
   }
 
-  #voidParts(stream: Stream): void {
-    for (const part of stream.parts) this.#void.add(part);
-    stream.parts = [];
+  #voidParts(sequence: Sequence): void {
+    for (const part of sequence.parts) this.#void.add(part);
+    sequence.parts = [];
   }
 }

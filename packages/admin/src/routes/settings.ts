@@ -21,7 +21,7 @@ import type {
   ChangeResult,
   SettingsDocument,
   SettingsHistoryItem,
-  SettingsHost,
+  SettingsPorts,
   SettingsView,
 } from '@lockstep/config';
 import { hashUnlessSame } from '@lockstep/security';
@@ -174,14 +174,14 @@ function describeRevision(one: {
 }
 
 /** Adds the routes for the settings of the broker. Every node accepts them and forwards changes to the master. */
-export function addSettingsRoutes(server: TypedServer, host: SettingsHost): void {
+export function addSettingsRoutes(server: TypedServer, ports: SettingsPorts): void {
   server.get('/api/v1/settings', { schema: read }, async ({ query, node }, reply) => {
     const { value, confirmed } = await node.services.settings.read(query.revision ?? null);
     if (value === null)
       return reply
         .code(404)
         .send({ reason: `there is no revision ${query.revision}: see \`lockstep settings history\`` });
-    const { security, localKeys } = host.local();
+    const { security, localKeys } = ports.local();
     const localUsers = security.users.map(({ name }) => name);
     return reply.send({ ...describeRevision(value), document: documentOf(value), confirmed, localUsers, localKeys });
   });
@@ -202,7 +202,7 @@ export function addSettingsRoutes(server: TypedServer, host: SettingsHost): void
     more: object = {},
   ): Promise<unknown> => {
     try {
-      return { ...(await changeSettings(node, host, { ...request, author: access.user })), ...more };
+      return { ...(await changeSettings(node, ports, { ...request, author: access.user })), ...more };
     } catch (error) {
       if (!(error instanceof SettingsRefusal)) throw error;
       const refusal = { done: false, why: error.why, reason: error.message, ...error.details } as const;
@@ -227,7 +227,7 @@ export function addSettingsRoutes(server: TypedServer, host: SettingsHost): void
 
   server.post('/api/v1/settings/adopt', { ...options, schema: adopt }, (request, reply) => {
     const { body } = request;
-    const named = nameSecrets(pickDocument(body.document ?? host.local().fileEntries()));
+    const named = nameSecrets(pickDocument(body.document ?? ports.local().fileEntries()));
     const secrets = named.secrets.map(({ name, path }) => ({
       name,
       key: path.join('.'),

@@ -18,7 +18,7 @@ import { findEffect } from './find-effect.ts';
 import { explainOpenings, findOpenings } from './find-openings.ts';
 import { countMessages, deleteContents, findRemovedHosts } from './host-removal.ts';
 
-export interface SettingsHost {
+export interface SettingsPorts {
   readonly clock: Clock;
   /** The configuration of this node, without the broker's settings. */
   readonly local: () => NodeSettings;
@@ -54,7 +54,7 @@ export function documentOf({ document }: SettingsRevision): SettingsDocument {
 /** Checks a change of the broker's settings with all members, and makes it. @throws SettingsRefusal */
 export async function changeSettings(
   node: SettingsNode,
-  host: SettingsHost,
+  ports: SettingsPorts,
   request: ChangeRequest,
 ): Promise<ChangeResult> {
   for (let attempt = 1; ; attempt++) {
@@ -62,7 +62,7 @@ export async function changeSettings(
     if ('why' in latest) throw new SettingsRefusal(latest.why, latest.reason);
     if ((request.baseRevision ?? latest.revision) !== latest.revision)
       throw await describeConflict(node, request.baseRevision!, latest);
-    const { document, removedHosts, ...plan } = await planChange(node, host, request, documentOf(latest)).catch(
+    const { document, removedHosts, ...plan } = await planChange(node, ports, request, documentOf(latest)).catch(
       refuseInvalid,
     );
     if (request.dryRun || plan.differences.length === 0)
@@ -70,13 +70,13 @@ export async function changeSettings(
     const revision = latest.revision + 1;
     const outcome = await node.services.settings.add({
       revision,
-      atMs: Math.floor(host.clock.wallMs()),
+      atMs: Math.floor(ports.clock.wallMs()),
       author: request.author ?? '',
       changes: summarizeDifferences(plan.differences),
       document,
     });
     if (outcome.done) {
-      const warnings = [...plan.warnings, ...(await deleteHosts(node, host.clock, removedHosts))];
+      const warnings = [...plan.warnings, ...(await deleteHosts(node, ports.clock, removedHosts))];
       return { done: true, revision, changed: true, ...plan, warnings, pending: outcome.pending };
     }
     if (outcome.why !== 'outdated' || attempt === attemptsMax) throw new SettingsRefusal(outcome.why, outcome.reason);
@@ -99,7 +99,7 @@ async function describeConflict(node: SettingsNode, base: number, latest: Settin
 /** @throws SettingsRefusal, ConfigError */
 async function planChange(
   node: SettingsNode,
-  host: SettingsHost,
+  ports: SettingsPorts,
   request: ChangeRequest,
   old: SettingsDocument,
 ): Promise<
@@ -117,20 +117,20 @@ async function planChange(
     );
   const warnings = [...checkDocument(document)];
   const differences = findDifferences(old, document);
-  const local = host.local();
+  const local = ports.local();
   const [before, after] = [local.withDocument(old), local.withDocument(document)];
   const review =
     differences.length === 0 ? unreviewed : await reviewChange(node, request, { old, document, differences });
   if (differences.length > 0) warnings.push(...checkAdministrators(before.security, after.security, request));
   if (review.problems.length > 0) throw new SettingsRefusal('refused', review.problems.join('\n'));
-  warnings.push(...(await describeExchangeChanges(node, host.clock, before.exchanges, after.exchanges)));
+  warnings.push(...(await describeExchangeChanges(node, ports.clock, before.exchanges, after.exchanges)));
   const removedHosts = findRemovedHosts(before.security, after.security);
   warnings.push(...(await checkRemovedHosts(node, removedHosts, request)));
   return {
     document: text,
     removedHosts,
     differences,
-    effect: await findEffect(node, host.clock, before, after),
+    effect: await findEffect(node, ports.clock, before, after),
     warnings: [...review.openings, ...warnings, ...review.warnings],
     needsAllowOpen: review.openings.length > 0,
     overrides: review.overrides,

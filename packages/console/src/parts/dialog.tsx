@@ -43,7 +43,7 @@ export function openDialog(options: DialogOptions): void {
 }
 
 /** Shows the open dialog, and closes it when the user leaves the page to which it belongs. */
-export function DialogHost(): JSX.Element | null {
+export function DialogOutlet(): JSX.Element | null {
   const place = currentPlace();
   useEffect(() => {
     if (open.peek()?.place !== place) open.value = null;

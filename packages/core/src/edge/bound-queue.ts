@@ -1,7 +1,7 @@
 import { durableQueueOf, qualifiedTopicOf, virtualTopicOf } from '@lockstep/kernel';
 import { requestDeclaration } from '../model/declaration-encoding.ts';
 import { noConsumerAttributes } from '../model/consumer-attributes.ts';
-import type { ConsumerRequest } from '../stream/messages.ts';
+import type { ConsumerRequest } from '../protocol/messages.ts';
 import type { EdgeSession, SessionSubscribeRequest } from './edge-session.ts';
 
 type BoundQueue = Pick<ConsumerRequest, 'destination' | 'attributes' | 'binding'>;

@@ -5,7 +5,7 @@ import { predecessorRefused } from '../model/refusals.ts';
 import type { Request } from '../model/requests.ts';
 import type { EdgeContext } from './edge-context.ts';
 import type { EdgeSession } from './edge-session.ts';
-import type { ProposalStream } from './proposal-stream.ts';
+import type { ProposalSequence } from './proposal-sequence.ts';
 import type { PendingSettlements } from './queue-subscription.ts';
 import type { QueueMessages } from '../state/queue-messages.ts';
 
@@ -18,7 +18,7 @@ interface Cancellation {
   readonly session: EdgeSession;
   readonly request: CancelRequest;
   readonly epoch: number;
-  /** The number in the node's stream for which it waits. */
+  /** The number in the node's sequence for which it waits. */
   number: number;
   /** Yields the next messages of a queue, or null. Null: the earlier commands are not applied yet. */
   search: Iterator<PendingSettlements | null, void> | null;
@@ -33,22 +33,22 @@ interface Cancellation {
  */
 export class DelayCancellations {
   readonly #context: EdgeContext;
-  readonly #stream: ProposalStream;
+  readonly #sequence: ProposalSequence;
   #running: Cancellation[] = [];
 
-  constructor(context: EdgeContext, stream: ProposalStream) {
+  constructor(context: EdgeContext, sequence: ProposalSequence) {
     this.#context = context;
-    this.#stream = stream;
+    this.#sequence = sequence;
   }
 
   start(session: EdgeSession, request: CancelRequest): void {
-    const { epoch } = this.#stream;
-    const number = epoch === 0 ? 0 : this.#stream.settle([], [], false);
+    const { epoch } = this.#sequence;
+    const number = epoch === 0 ? 0 : this.#sequence.settle([], [], false);
     this.#running.push({ session, request, epoch, number, search: null, published: 0 });
     this.#context.turns.add(this);
   }
 
-  /** The log has just completed that number of the node's stream. */
+  /** The log has just completed that number of the node's sequence. */
   handleCompleted(number: number): void {
     for (const cancellation of this.#running) {
       if (cancellation.search !== null || cancellation.number > number) continue;
@@ -63,7 +63,7 @@ export class DelayCancellations {
 
   flush(effects: BrokerEffect[]): void {
     const { state, options } = this.#context;
-    const completed = state.streams.get(options.node)?.number ?? 0;
+    const completed = state.sequences.get(options.node)?.number ?? 0;
     // A snapshot may have skipped the command.
     this.handleCompleted(completed);
     this.#running = this.#running.filter((cancellation) => !this.#advance(cancellation, completed, effects));
@@ -76,8 +76,8 @@ export class DelayCancellations {
       session.reply(request.token, predecessorRefused(), effects);
       return true;
     }
-    // The sessions of a void stream are abandoned.
-    if (epoch !== this.#stream.epoch) return true;
+    // The sessions of a void sequence are abandoned.
+    if (epoch !== this.#sequence.epoch) return true;
     if (search === null || number > completed || session.isRefusalPending) return false;
     const { turnBudget } = this.#context;
     const groups: PendingSettlements[] = [];
@@ -88,8 +88,8 @@ export class DelayCancellations {
       if (done === true) isOver = true;
       else if (group !== null) positions += groups[groups.push(group) - 1]!.positions.length;
     }
-    if (groups.length > 0) cancellation.number = this.#stream.settle(groups, [], false);
-    const { lastNumber, size } = this.#stream.publications;
+    if (groups.length > 0) cancellation.number = this.#sequence.settle(groups, [], false);
+    const { lastNumber, size } = this.#sequence.publications;
     if (!isOver || groups.length > 0 || lastNumber - size < published) return false;
     session.reply(request.token, null, effects);
     return true;

@@ -11,7 +11,7 @@ import { LocalCopySubscriptions } from './local-copy-subscriptions.ts';
 import { MultiQueueSubscriptions } from './multi-queue-subscriptions.ts';
 import { NodeOutbox } from './node-outbox.ts';
 import { PendingTopicRequests } from './pending-topic-requests.ts';
-import { ProposalStream } from './proposal-stream.ts';
+import { ProposalSequence } from './proposal-sequence.ts';
 import { QueueSubscriptions } from './queue-subscriptions.ts';
 import { SettlementBatch } from './settlement-batch.ts';
 import { StreamReaders } from './stream-readers.ts';
@@ -31,14 +31,14 @@ export class EdgeParts implements EdgeContext {
   readonly outbox: NodeOutbox = new NodeOutbox();
   readonly turns: TurnList<BrokerEffect[]>;
   readonly turnBudget: TurnBudget = new TurnBudget(deliveriesPerTurn);
-  readonly stream: ProposalStream = new ProposalStream(this);
-  readonly settlements: SettlementBatch = new SettlementBatch(this, this.stream);
+  readonly sequence: ProposalSequence = new ProposalSequence(this);
+  readonly settlements: SettlementBatch = new SettlementBatch(this, this.sequence);
   readonly consumers: QueueSubscriptions = new QueueSubscriptions(this, this.settlements);
   readonly localCopies: LocalCopySubscriptions = new LocalCopySubscriptions(this);
   readonly readers: StreamReaders;
   readonly multiQueue: MultiQueueSubscriptions = new MultiQueueSubscriptions(this, this.consumers, this.localCopies);
   readonly bare: BareSubscriptions = new BareSubscriptions(this);
-  readonly cancellations: DelayCancellations = new DelayCancellations(this, this.stream);
+  readonly cancellations: DelayCancellations = new DelayCancellations(this, this.sequence);
   readonly topics: TopicFanOut;
   readonly topicMessages: TopicMessages;
   readonly topicRequests: PendingTopicRequests = new PendingTopicRequests(this.outbox);
@@ -59,6 +59,6 @@ export class EdgeParts implements EdgeContext {
     this.topics = new TopicFanOut(this, closeSlow);
     this.readers = new StreamReaders(this);
     this.localCopies.onRemoved = (subscription) => this.readers.remove(subscription);
-    this.topicMessages = new TopicMessages(this, this.topics, this.stream);
+    this.topicMessages = new TopicMessages(this, this.topics, this.sequence);
   }
 }

@@ -1,7 +1,7 @@
 import type { SessionId } from '@lockstep/kernel';
 import { hasFeature } from '../model/features.ts';
 import type { BrokerOptions } from '../model/options.ts';
-import type { TransactionPart } from '../state/proposal-stream-state.ts';
+import type { TransactionPart } from '../state/proposal-sequence-state.ts';
 import type { Declaration } from '../model/declarations.ts';
 import type { Declarations } from '../state/declarations.ts';
 import type { BrokerEffect } from '../model/effects.ts';
@@ -9,7 +9,7 @@ import { copyMessage } from '../model/copy-bytes.ts';
 import { Fifo } from '../model/fifo.ts';
 import { predecessorRefused } from '../model/refusals.ts';
 import type { NewMessage, Refusal, Request } from '../model/requests.ts';
-import type { SessionKey } from '../stream/messages.ts';
+import type { SessionKey } from '../protocol/messages.ts';
 
 export type SessionSubscribeRequest = Extract<Request, { type: 'subscribe' }>;
 
@@ -44,7 +44,7 @@ export type UnloggedStep =
 interface EarlySend {
   readonly type: 'early';
   readonly token: number;
-  /** Its number in the node's stream. */
+  /** Its number in the node's sequence. */
   readonly number: number;
   /** It has no receipt, and is answered when it is applied. */
   readonly canWait: boolean;
@@ -81,7 +81,7 @@ export class EdgeSession {
   hasBatchedSettlements = false;
   /** Number of its last message in the node's series of topic messages; 0: none. */
   lastPublished = 0;
-  /** Number in the node's stream of its last SEND that was answered before the log had it; 0: none. */
+  /** Number in the node's sequence of its last SEND that was answered before the log had it; 0: none. */
   lastReceipted = 0;
   /** The refusal of messages behind its first refused one, with the cause; null: the node knows none yet. */
   #behindRefusal: Refusal | null = null;
@@ -192,7 +192,7 @@ export class EdgeSession {
     this.#waitingSteps = this.#waitingBytes = 0;
   }
 
-  /** Answers the early SENDs up to that number of the stream, as far as no other request is before them. */
+  /** Answers the early SENDs up to that number of the sequence, as far as no other request is before them. */
   answerAccepted(number: number, effects: BrokerEffect[]): void {
     for (; !this.isRefused && this.#accepted < this.#requests.size; this.#accepted++) {
       const next = this.#requests.at(this.#accepted);

@@ -4,11 +4,11 @@ import type { BrokerEffect } from '../model/effects.ts';
 import { RecentSet } from '../model/recent-set.ts';
 import { predecessorRefused, notUnacknowledged, overloaded } from '../model/refusals.ts';
 import type { NewMessage, Refusal, Request } from '../model/requests.ts';
-import type { TransactionPart } from '../state/proposal-stream-state.ts';
+import type { TransactionPart } from '../state/proposal-sequence-state.ts';
 import { isComposite } from '../model/destinations/composite.ts';
 import { isJob } from '../schedule/job.ts';
 import type { EdgeParts } from './edge-parts.ts';
-import type { Proposal, ProposalStream } from './proposal-stream.ts';
+import type { Proposal, ProposalSequence } from './proposal-sequence.ts';
 import type { PendingSettlements, QueueSubscription } from './queue-subscription.ts';
 import { EdgeSession, withPositions } from './edge-session.ts';
 import type { PendingTopicSend, UnloggedStep } from './edge-session.ts';
@@ -32,7 +32,7 @@ const closedMax = 1000;
 /** The sessions of this node: handles their requests and answers them once the log or the master has decided. */
 export class EdgeSessions {
   readonly #parts: EdgeParts;
-  readonly #stream: ProposalStream;
+  readonly #sequence: ProposalSequence;
   readonly #subscriptions: SessionSubscriptions;
   readonly #limits: RequestLimits;
   readonly gate: StreamGate;
@@ -43,7 +43,7 @@ export class EdgeSessions {
 
   constructor(parts: EdgeParts) {
     this.#parts = parts;
-    this.#stream = parts.stream;
+    this.#sequence = parts.sequence;
     this.#subscriptions = new SessionSubscriptions(parts);
     this.#limits = new RequestLimits(parts);
     this.gate = new StreamGate(parts, { handle: this.#handle.bind(this), refuse: this.#refuse.bind(this) });
@@ -71,7 +71,7 @@ export class EdgeSessions {
     else this.#handleOther(session, request, effects);
     if (session.lastPublished === 0) return;
     const canWait = (request.type === 'send' || request.type === 'settle') && request.canWait === true;
-    if (!canWait) this.#stream.publications.markAwaited(session);
+    if (!canWait) this.#sequence.publications.markAwaited(session);
   }
 
   /**
@@ -138,7 +138,7 @@ export class EdgeSessions {
     parts: readonly TransactionPart[],
     effects: BrokerEffect[],
   ): void {
-    for (let proposal = this.#stream.take(through); proposal !== null; proposal = this.#stream.take(through)) {
+    for (let proposal = this.#sequence.take(through); proposal !== null; proposal = this.#sequence.take(through)) {
       if (proposal.type !== 'command') this.#completeSettlements(proposal, refusal === null, effects);
       if (proposal.type === 'settle') {
         for (const session of proposal.sessions) this.#completeRequest(session, refusal, null, effects);
@@ -155,7 +155,7 @@ export class EdgeSessions {
   /** Completes all numbers up to `through` whose outcome is unknown. The sessions that asked are abandoned. */
   abandonSkipped(through: number, effects: BrokerEffect[]): void {
     const asked: EdgeSession[] = [];
-    for (let proposal = this.#stream.take(through); proposal !== null; proposal = this.#stream.take(through)) {
+    for (let proposal = this.#sequence.take(through); proposal !== null; proposal = this.#sequence.take(through)) {
       if (proposal.type !== 'command') this.#completeSettlements(proposal, false, effects);
       if (proposal.type === 'settle') for (const session of proposal.sessions) asked.push(session);
       else if (proposal.session !== null) asked.push(proposal.session);
@@ -185,11 +185,11 @@ export class EdgeSessions {
     for (const session of this.#sessions.values()) {
       if (temporaryQueues.hasOwner(session.owner) && session.hasLostExclusiveQueue(declarations, position))
         this.abandon(session, 'it has lost an exclusive queue while this node was away', effects);
-      else if (session.owner !== '') this.#stream.proposeOwner(null, session.owner, true);
+      else if (session.owner !== '') this.#sequence.proposeOwner(null, session.owner, true);
     }
   }
 
-  /** The stream is void, and so are all requests of its sessions. Abandons the sessions. */
+  /** The sequence is void, and so are all requests of its sessions. Abandons the sessions. */
   abandonAll(reason: string, effects: BrokerEffect[]): void {
     for (const session of this.#sessions.values()) this.abandon(session, reason, effects);
     this.#parts.settlements.clear();
@@ -217,7 +217,7 @@ export class EdgeSessions {
 
   /** Completes the node's topic messages up to `number`; `refusal` applies to the last one. */
   completePublications(number: number, refusal: Refusal | null, effects: BrokerEffect[]): void {
-    const { publications } = this.#stream;
+    const { publications } = this.#sequence;
     for (let next = publications.take(number); next !== null; next = publications.take(number)) {
       const { session, token, isCommitted } = next.request;
       const isRefused = refusal !== null && next.number === number;
@@ -246,10 +246,10 @@ export class EdgeSessions {
       this.#publishSteps(session, token, [{ destination, message, part: null }], effects);
     } else {
       if (session.hasBatchedSettlements) this.#parts.settlements.flush();
-      const number = this.#stream.proposeMessage(session, destination, message);
+      const number = this.#sequence.proposeMessage(session, destination, message);
       if (!needsNoDisk(message) || !hasFeature(this.#parts.options, 'earlyReceipts')) return session.addLogged(token);
       session.addEarly(token, number, canWait);
-      if (!canWait) this.#stream.askAccepted();
+      if (!canWait) this.#sequence.askAccepted();
     }
   }
 
@@ -312,8 +312,8 @@ export class EdgeSessions {
     session.addLogged(token);
     this.#noteUnlogged(session, toTopics);
     const isSingle = toLog.length === 1 && groups.length + toTopics.length === 0;
-    if (isSingle) this.#stream.proposeMessage(session, toLog[0]!.destination, toLog[0]!.message);
-    else this.#stream.commit(session, toLog, groups, toTopics);
+    if (isSingle) this.#sequence.proposeMessage(session, toLog[0]!.destination, toLog[0]!.message);
+    else this.#sequence.commit(session, toLog, groups, toTopics);
   }
 
   #registerOwner(session: EdgeSession, token: number, owner: string, effects: BrokerEffect[]): void {
@@ -321,13 +321,13 @@ export class EdgeSessions {
     if (refusal !== null) return this.#refuse(session, token, refusal, effects);
     if (session.hasBatchedSettlements) this.#parts.settlements.flush();
     session.setOwner(owner, token);
-    this.#stream.proposeOwner(session, owner, true);
+    this.#sequence.proposeOwner(session, owner, true);
   }
 
-  /** Refuses everything while no stream is open, and every request after a refused one of the same session. */
+  /** Refuses everything while no sequence is open, and every request after a refused one of the same session. */
   #refusalInAdvance({ isRefused, isRefusalPending }: EdgeSession, destination: string): Refusal | null {
     if (isRefused || isRefusalPending) return predecessorRefused();
-    return this.#stream.epoch === 0 ? overloaded(destination) : null;
+    return this.#sequence.epoch === 0 ? overloaded(destination) : null;
   }
 
   /** Refuses the request in its turn, and at once all later messages of the session. */
@@ -348,7 +348,7 @@ export class EdgeSessions {
     const isTooMuch = !session.hasNoPendingRequests && bytes > this.#parts.options.waitingBytesMax;
     if (isTooMuch) return this.#refuse(session, token, overloaded(where), effects);
     if (!session.hasNoPendingRequests) this.#noteUnlogged(session, messages);
-    const sends = this.#stream.copyTopicSends(session, messages);
+    const sends = this.#sequence.copyTopicSends(session, messages);
     this.#runInTurn(session, { type: 'publish', token, sends }, effects);
   }
 
@@ -362,7 +362,7 @@ export class EdgeSessions {
   /** Has settlements that can wait written at once, because the session waits for their result now. */
   #expedite(session: EdgeSession): void {
     if (session.hasBatchedSettlements) this.#parts.settlements.expedite();
-    else this.#stream.expedite();
+    else this.#sequence.expedite();
   }
 
   #runStep(session: EdgeSession, step: UnloggedStep, effects: BrokerEffect[]): void {
@@ -393,7 +393,7 @@ export class EdgeSessions {
   /** Publishes the messages; the last one answers the request. */
   #publish(sends: readonly PendingTopicSend[], session: EdgeSession, token: number | null, isCommitted: boolean): void {
     for (const [index, send] of sends.entries())
-      this.#stream.publish(send, { session, token: index === sends.length - 1 ? token : null, isCommitted });
+      this.#sequence.publish(send, { session, token: index === sends.length - 1 ? token : null, isCommitted });
   }
 
   /** Returns the session's unacknowledged messages. Messages that it sent still take effect in their turn. */
@@ -403,7 +403,7 @@ export class EdgeSessions {
     this.#sessions.delete(session.id);
     this.#parts.advisories.endSession(session.id);
     this.#subscriptions.end(session, how);
-    if (session.owner !== '') this.#stream.proposeOwner(null, session.owner, false);
+    if (session.owner !== '') this.#sequence.proposeOwner(null, session.owner, false);
   }
 
   #close(id: SessionId, code: CloseSession['code'], message: string, effects: BrokerEffect[]): void {
@@ -430,10 +430,10 @@ export class EdgeSessions {
     if (topicSends !== null && topicSends.length > 0 && !(session.hasGap && session.hasEnded))
       this.#publish(topicSends, session, token, true);
     else session.reply(token, refusal, effects);
-    if (this.#stream.accepted !== 0) session.answerAccepted(this.#stream.accepted, effects);
+    if (this.#sequence.accepted !== 0) session.answerAccepted(this.#sequence.accepted, effects);
     for (let step = session.takeDueStep(); step !== null; step = session.takeDueStep())
       this.#runStep(session, step, effects);
-    if (session.lastPublished !== 0) this.#stream.publications.markAwaited(session);
+    if (session.lastPublished !== 0) this.#sequence.publications.markAwaited(session);
     if (session.unloggedSince === 0 || !session.hasNoPendingRequests) return;
     const { held } = session;
     [session.unloggedSince, session.held] = [0, null];

@@ -10,10 +10,10 @@ import { notUnacknowledged, overloaded } from '../model/refusals.ts';
 import type { Refusal, Request } from '../model/requests.ts';
 import type { DestinationSendStatus, SubscriptionDetails, TopicStatus } from '../model/status.ts';
 import { isSameDeclaration, requestedDeclaration } from '../model/declaration-encoding.ts';
-import type { TransactionPart } from '../state/proposal-stream-state.ts';
+import type { TransactionPart } from '../state/proposal-sequence-state.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import { replacesOldest } from '../state/stream-growth.ts';
-import type { MasterMessage, NodeMessage } from '../stream/messages.ts';
+import type { MasterMessage, NodeMessage } from '../protocol/messages.ts';
 import { boundQueueOf } from './bound-queue.ts';
 import type { EdgeOptions } from './edge-context.ts';
 import { EdgeParts } from './edge-parts.ts';
@@ -23,7 +23,7 @@ import { MasterAttachment } from './master-attachment.ts';
 import { sendStatusOf } from './queue-capacity.ts';
 
 /**
- * The edge of the broker, on every node: its sessions' requests, its proposal stream, and its consumers with their
+ * The edge of the broker, on every node: its sessions' requests, its proposal sequence, and its consumers with their
  * unacknowledged messages. It sends ordered `NodeMessage`s to the master and receives `MasterMessage`s. The outcomes of
  * durable requests come from the node's own log. Effects are appended to the array that the caller passes, which is not
  * kept.
@@ -43,7 +43,7 @@ export class Edge {
     this.#parts = new EdgeParts(state, names, options, (slow, effects) => this.#sessions.closeSlow(slow, effects));
     this.#sessions = new EdgeSessions(this.#parts);
     this.#attachment = new MasterAttachment(this.#parts, this.#sessions);
-    const { turns, multiQueue, localCopies, topics, settlements, consumers, cancellations, stream } = this.#parts;
+    const { turns, multiQueue, localCopies, topics, settlements, consumers, cancellations, sequence } = this.#parts;
     turns.setOrder([
       this.#attachment,
       this.#parts.bare,
@@ -56,7 +56,7 @@ export class Edge {
       settlements,
       consumers,
       cancellations,
-      stream.publications,
+      sequence.publications,
     ]);
   }
 
@@ -192,7 +192,7 @@ export class Edge {
   sendStatusOf(destination: string): DestinationSendStatus | null {
     if (this.hasQueueLimits) {
       for (const part of splitComposite(destination)) {
-        const status = sendStatusOf(this.#parts, part, this.#parts.stream.queueAmounts.get(part));
+        const status = sendStatusOf(this.#parts, part, this.#parts.sequence.queueAmounts.get(part));
         if (status !== null) return status;
       }
     }
@@ -202,13 +202,13 @@ export class Edge {
 
   /** Proposals and requests of this node's clients that wait for the log or the master. */
   get outstanding(): number {
-    const { stream, settlements, multiQueue } = this.#parts;
-    return stream.size + stream.publications.size + settlements.requests + multiQueue.unfinishedTasks;
+    const { sequence, settlements, multiQueue } = this.#parts;
+    return sequence.size + sequence.publications.size + settlements.requests + multiQueue.unfinishedTasks;
   }
 
   /** True if something waits until this node has applied more: the attachment, a master message or a request. */
   get waitsForApply(): boolean {
-    return this.#attachment.waitsForApply || (this.isAttached && this.#parts.stream.size > 0);
+    return this.#attachment.waitsForApply || (this.isAttached && this.#parts.sequence.size > 0);
   }
 
   /**
@@ -240,7 +240,7 @@ export class Edge {
   /** Ends a turn: runs the parts that have work, and proposes the turn's settlements. */
   flush(effects: BrokerEffect[]): void {
     this.#parts.turns.run(effects);
-    this.#parts.stream.endTurn();
+    this.#parts.sequence.endTurn();
   }
 
   /**
@@ -251,13 +251,13 @@ export class Edge {
     return this.#parts.outbox.take();
   }
 
-  /** The log has opened a stream for a node and its process `run`. */
-  handleStreamOpened(node: string, run: string, epoch: number, effects: BrokerEffect[]): void {
+  /** The log has opened a sequence for a node and its process `run`. */
+  handleSequenceOpened(node: string, run: string, epoch: number, effects: BrokerEffect[]): void {
     if (node === this.#options.node) this.#attachment.setEpoch(run === this.#options.run ? epoch : 0, effects);
   }
 
   /**
-   * The log has completed that number of a stream. `accepted` false: the transaction had no effect, because a message
+   * The log has completed that number of a sequence. `accepted` false: the transaction had no effect, because a message
    * that it settles is gone.
    */
   completeNumber(
@@ -267,16 +267,16 @@ export class Edge {
     parts: readonly TransactionPart[],
     effects: BrokerEffect[],
   ): void {
-    const { stream, cancellations } = this.#parts;
-    if (epoch !== stream.epoch) return;
+    const { sequence, cancellations } = this.#parts;
+    if (epoch !== sequence.epoch) return;
     this.#sessions.completeNumbers(number, accepted ? null : notUnacknowledged(), parts, effects);
     if (cancellations.hasWork) cancellations.handleCompleted(number);
   }
 
-  /** The log has refused all incomplete numbers of a stream up to `through`. */
+  /** The log has refused all incomplete numbers of a sequence up to `through`. */
   refuseNumbers(epoch: number, through: number, refusal: Refusal, effects: BrokerEffect[]): void {
-    const { stream } = this.#parts;
-    if (epoch === stream.epoch) this.#sessions.completeNumbers(through, refusal, [], effects);
+    const { sequence } = this.#parts;
+    if (epoch === sequence.epoch) this.#sessions.completeNumbers(through, refusal, [], effects);
   }
 
   /** The log contains a message that each node delivers to its own subscribers: see `TopicMessages`. */
@@ -290,13 +290,14 @@ export class Edge {
    */
   handleRestored(state: ReplicatedState, effects: BrokerEffect[]): void {
     this.#parts.state = state;
-    const { multiQueue, stream: proposals } = this.#parts;
+    const { multiQueue, sequence: proposals } = this.#parts;
     this.closeTopicSubscribers('this node was too far behind, and has caught up by a snapshot', effects);
     multiQueue.checkAllQueues();
     this.#parts.readers.handleRestored();
-    const stream = state.streams.get(this.#options.node);
-    this.#attachment.setEpoch(stream?.run === this.#options.run ? stream.epoch : 0, effects);
-    if (stream !== undefined && stream.epoch === proposals.epoch) this.#sessions.abandonSkipped(stream.number, effects);
+    const sequence = state.sequences.get(this.#options.node);
+    this.#attachment.setEpoch(sequence?.run === this.#options.run ? sequence.epoch : 0, effects);
+    if (sequence !== undefined && sequence.epoch === proposals.epoch)
+      this.#sessions.abandonSkipped(sequence.number, effects);
   }
 
   /** Ends the sessions that subscribe to topics, with an ERROR that says why they may miss messages. */

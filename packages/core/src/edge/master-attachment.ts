@@ -6,7 +6,7 @@ import type { BrokerEffect } from '../model/effects.ts';
 import { Fifo } from '../model/fifo.ts';
 import { overloaded } from '../model/refusals.ts';
 import type { Refusal } from '../model/requests.ts';
-import type { EdgeMessage } from '../stream/messages.ts';
+import type { EdgeMessage } from '../protocol/messages.ts';
 import type { EdgeParts } from './edge-parts.ts';
 import type { EdgeSessions } from './edge-sessions.ts';
 import type { PendingTopicRequest } from './pending-topic-requests.ts';
@@ -17,13 +17,13 @@ type Attached = Extract<EdgeMessage, { type: 'attached' }>;
 const noMaster = 'there is no master';
 
 /**
- * The edge's connection to the current master: opens the node's stream, transmits the node's state (`attach`), and
+ * The edge's connection to the current master: opens the node's sequence, transmits the node's state (`attach`), and
  * handles the master's messages in order.
  */
 export class MasterAttachment {
   readonly #parts: EdgeParts;
   readonly #sessions: EdgeSessions;
-  /** `opening`: the master was asked for a stream. `attaching`: the attachment was sent and is not answered yet. */
+  /** `opening`: the master was asked for a sequence. `attaching`: the attachment was sent and is not answered yet. */
   #phase: 'detached' | 'opening' | 'attaching' | 'attached' = 'detached';
   #number = 0;
   /** `applied` of the last `attached` message; 0: there was none in this epoch. */
@@ -63,7 +63,7 @@ export class MasterAttachment {
 
   /** True if the master has accepted the attachment and its window has room for SENDs. */
   get hasCapacity(): boolean {
-    return this.isAccepted && this.#parts.stream.messageBytes < this.#windowBytes;
+    return this.isAccepted && this.#parts.sequence.messageBytes < this.#windowBytes;
   }
 
   /** Why the window is reduced or closed; empty: it is not. */
@@ -74,7 +74,7 @@ export class MasterAttachment {
   /** The reason why the node does not accept messages, as text for operators. */
   get blockedReason(): string {
     if (!this.isAccepted || this.#windowBytes === 0) return this.#reason;
-    return `${this.#parts.stream.messageBytes} bytes in flight wait for the members' disks`;
+    return `${this.#parts.sequence.messageBytes} bytes in flight wait for the members' disks`;
   }
 
   /** See `Edge.attach`. */
@@ -82,7 +82,7 @@ export class MasterAttachment {
     this.close(effects);
     this.#number++;
     this.#reason = 'the master has not answered yet';
-    if (this.#parts.stream.epoch === 0) this.#requestStream();
+    if (this.#parts.sequence.epoch === 0) this.#requestSequence();
     else this.#sendState();
   }
 
@@ -97,7 +97,7 @@ export class MasterAttachment {
     this.#reason = noMaster;
     advisories.setEnabled(false);
     // The next master may refuse what this one has accepted.
-    this.#parts.stream.accepted = 0;
+    this.#parts.sequence.accepted = 0;
     // An attachment lists granted client-ids, not pending requests for them.
     for (const claim of consumers.pendingClaims()) {
       this.#sessions.answer(claim, overloaded('CONNECT'), effects);
@@ -115,15 +115,15 @@ export class MasterAttachment {
     }
   }
 
-  /** Sets the stream's epoch (0: none). A change voids everything in flight in the previous epoch. */
+  /** Sets the sequence's epoch (0: none). A change voids everything in flight in the previous epoch. */
   setEpoch(epoch: number, effects: BrokerEffect[]): void {
-    const { stream, outbox } = this.#parts;
-    if (epoch === stream.epoch) return;
-    if (stream.epoch !== 0) this.#reset(effects);
-    if (epoch !== 0) stream.begin(epoch, this.#completedNumber());
+    const { sequence, outbox } = this.#parts;
+    if (epoch === sequence.epoch) return;
+    if (sequence.epoch !== 0) this.#reset(effects);
+    if (epoch !== 0) sequence.begin(epoch, this.#completedNumber());
     if (this.#phase === 'detached') return;
     outbox.close();
-    if (epoch === 0) this.#requestStream();
+    if (epoch === 0) this.#requestSequence();
     else this.#sendState();
   }
 
@@ -148,19 +148,19 @@ export class MasterAttachment {
     return this.#inbox.size > 0;
   }
 
-  /** The number of the last command that the log has completed of this node's stream. */
+  /** The number of the last command that the log has completed of this node's sequence. */
   #completedNumber(): number {
-    return this.#parts.state.streams.get(this.#parts.options.node)?.number ?? 0;
+    return this.#parts.state.sequences.get(this.#parts.options.node)?.number ?? 0;
   }
 
-  #requestStream(): void {
+  #requestSequence(): void {
     this.#phase = 'opening';
     this.#parts.outbox.begin(false, { type: 'open', run: this.#parts.options.run });
   }
 
   /** Transmits the node's whole state to the master. */
   #sendState(): void {
-    const { state, outbox, stream, consumers: subscriptions, settlements, topics, multiQueue } = this.#parts;
+    const { state, outbox, sequence, consumers: subscriptions, settlements, topics, multiQueue } = this.#parts;
     this.#phase = 'attaching';
     settlements.flush();
     multiQueue.dropIdleBeforeAttachment();
@@ -168,9 +168,9 @@ export class MasterAttachment {
     for (const { consumer: key } of consumers) this.#answerLater(subscriptions.get(key)!);
     this.#answeredByAttachment.push(...this.#parts.topicRequests.takeAll());
     const interests = [...topics.interests(), ...multiQueue.interests()];
-    const { epoch } = stream;
+    const { epoch } = sequence;
     outbox.begin(true, { type: 'attach', epoch, attachedAt: this.#attachedAt, consumers, topics: interests });
-    stream.resendFrom(this.#completedNumber() + 1);
+    sequence.resendFrom(this.#completedNumber() + 1);
     this.#answeredByAttachment.push(...this.#parts.unbindings.resendAll((queue) => state.declarations.get(queue)));
     subscriptions.flush();
   }
@@ -203,7 +203,7 @@ export class MasterAttachment {
         if (this.isAccepted) consumers.deliverFromMemory(message, effects);
         return;
       case 'accepted':
-        if (this.isAccepted) this.#parts.stream.handleAccepted(message.number, effects);
+        if (this.isAccepted) this.#parts.sequence.handleAccepted(message.number, effects);
         return;
       case 'memory':
         return;
@@ -260,7 +260,7 @@ export class MasterAttachment {
     this.#reason = windowBytes === 0 ? 'the master accepts no messages at the moment' : '';
     if (leaseExpired) {
       consumers.expireLease();
-      this.#sessions.handleLeaseExpiry(state.streams.get(this.#parts.options.node)?.leaseExpiredAt ?? 0, effects);
+      this.#sessions.handleLeaseExpiry(state.sequences.get(this.#parts.options.node)?.leaseExpiredAt ?? 0, effects);
       const reason = 'the lease of this node has expired, and linked brokers have stopped sending for it';
       if (state.links.hasLinked) this.#sessions.closeSubscribers(topics.subscribers(), reason, effects);
     }
@@ -305,9 +305,9 @@ export class MasterAttachment {
     this.#answeredByAttachment.push({ session, token });
   }
 
-  /** The stream is void, and so are its requests in flight. All sessions are abandoned. */
+  /** The sequence is void, and so are its requests in flight. All sessions are abandoned. */
   #reset(effects: BrokerEffect[]): void {
-    const { stream, consumers, topics, localCopies, multiQueue, topicRequests, unbindings } = this.#parts;
+    const { sequence, consumers, topics, localCopies, multiQueue, topicRequests, unbindings } = this.#parts;
     const reason = 'the master has ended the sessions of this node';
     this.#sessions.closeSubscribers(topics.subscribers(), reason, effects);
     this.#sessions.abandonAll(reason, effects);
@@ -322,7 +322,7 @@ export class MasterAttachment {
     this.#inbox = new Fifo();
     this.#attachedAt = 0;
     this.#windowBytes = 0;
-    stream.begin(0, 0);
+    sequence.begin(0, 0);
   }
 }
 

@@ -4,7 +4,7 @@ import { DestinationIndex } from '../model/destinations/destination-index.ts';
 import { DestinationPattern, hasWildcard } from '../model/destinations/destination-pattern.ts';
 import { Fifo } from '../model/fifo.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
-import type { TopicInterest } from '../stream/messages.ts';
+import type { TopicInterest } from '../protocol/messages.ts';
 import { boundQueueOf } from './bound-queue.ts';
 import type { QueueSubscription } from './queue-subscription.ts';
 import type { EdgeContext } from './edge-context.ts';

@@ -1,4 +1,4 @@
-import type { NodeMessage, SessionKey } from '../stream/messages.ts';
+import type { NodeMessage, SessionKey } from '../protocol/messages.ts';
 
 /** Maximum size of the commands in one message, which keeps messages short on the connection to the master. */
 const proposeBytesMax = 1024 * 1024;

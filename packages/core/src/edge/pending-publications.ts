@@ -1,8 +1,8 @@
 import { Fifo } from '../model/fifo.ts';
 import type { Message } from '../model/effects.ts';
 import { memoryBytesOf } from '../state/costs.ts';
-import type { PublishedMessage, SessionKey } from '../stream/messages.ts';
-import { toTopicDelivery } from '../stream/to-topic-delivery.ts';
+import type { PublishedMessage, SessionKey } from '../protocol/messages.ts';
+import { toTopicDelivery } from '../protocol/to-topic-delivery.ts';
 import type { EdgeContext } from './edge-context.ts';
 import type { EdgeSession, PendingTopicSend } from './edge-session.ts';
 import { hasFeature } from '../model/features.ts';
@@ -22,7 +22,7 @@ export interface PendingPublication extends PublishedMessage {
   readonly from: SessionKey;
   readonly sender: string;
   readonly request: PublishRequest;
-  /** Last number of the node's proposal stream when the message was published. */
+  /** Last number of the node's proposal sequence when the message was published. */
   readonly after: number;
 }
 
@@ -53,7 +53,7 @@ export class PendingPublications {
     return this.#lastNumber;
   }
 
-  /** `epoch`: epoch of the node's stream; `after`: its last number. */
+  /** `epoch`: epoch of the node's sequence; `after`: its last number. */
   add(epoch: number, after: number, send: PendingTopicSend, request: PublishRequest): PendingPublication {
     const number = ++this.#lastNumber;
     const { destination, timestampMs, from, sender, stored } = send;

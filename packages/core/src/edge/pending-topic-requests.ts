@@ -1,4 +1,4 @@
-import type { TopicInterest } from '../stream/messages.ts';
+import type { TopicInterest } from '../protocol/messages.ts';
 import type { NodeOutbox } from './node-outbox.ts';
 import type { EdgeSession } from './edge-session.ts';
 

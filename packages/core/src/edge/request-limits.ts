@@ -10,7 +10,7 @@ import { isComposite, splitComposite } from '../model/destinations/composite.ts'
 import { badDestination, requestTooLarge, tooLarge } from '../model/refusals.ts';
 import type { NewMessage, Refusal } from '../model/requests.ts';
 import type { EdgeContext } from './edge-context.ts';
-import { messageCommandBytesMax } from './proposal-stream.ts';
+import { messageCommandBytesMax } from './proposal-sequence.ts';
 import type { Sent } from './send-routing.ts';
 
 /** Reserve for data that the master adds to a command: the queues of a topic, the next run of a job. */

@@ -283,10 +283,10 @@ export class SessionSubscriptions {
   }
 
   #subscribeToTopics(session: EdgeSession, request: SessionSubscribeRequest): TopicSubscription {
-    const { topics, stream } = this.#parts;
+    const { topics, sequence } = this.#parts;
     const isRetroactive = request.options?.retroactive === true;
     // The node's earlier messages may still be on their way to the log, so that the replay does not have them.
-    const consumer = topics.subscribe(session, request, isRetroactive ? 0 : stream.publications.lastNumber);
+    const consumer = topics.subscribe(session, request, isRetroactive ? 0 : sequence.publications.lastNumber);
     this.#sendTopicInterest(consumer, { session, token: request.token });
     if (isRetroactive) this.#replayRetained(session, request, consumer);
     return consumer;

@@ -1,7 +1,7 @@
-import { isInMemory } from '../stream/messages.ts';
+import { isInMemory } from '../protocol/messages.ts';
 import type { EdgeContext } from './edge-context.ts';
 import type { EdgeSession } from './edge-session.ts';
-import type { ProposalStream } from './proposal-stream.ts';
+import type { ProposalSequence } from './proposal-sequence.ts';
 import { isLimited } from './queue-capacity.ts';
 import type { PendingSettlements, QueueSubscription, LedgerAction } from './queue-subscription.ts';
 import { hasFeature } from '../model/features.ts';
@@ -15,16 +15,16 @@ const positionsMax = 4000;
 /** The settlements of one turn, which leave their ledgers and become one proposal. */
 export class SettlementBatch {
   readonly #context: EdgeContext;
-  readonly #stream: ProposalStream;
+  readonly #sequence: ProposalSequence;
   #groups: PendingSettlements[] = [];
   /** The session of each request that the proposal answers. */
   #sessions: EdgeSession[] = [];
   /** True if a client waits for the outcome of at least one of them. */
   #hasWaitingClient = false;
 
-  constructor(context: EdgeContext, stream: ProposalStream) {
+  constructor(context: EdgeContext, sequence: ProposalSequence) {
     this.#context = context;
-    this.#stream = stream;
+    this.#sequence = sequence;
   }
 
   get requests(): number {
@@ -96,11 +96,11 @@ export class SettlementBatch {
       group.state = 'proposed';
       positions += group.positions.length;
       if (positions <= positionsMax) continue;
-      this.#stream.settle(groups.slice(first, index), [], canWait);
+      this.#sequence.settle(groups.slice(first, index), [], canWait);
       first = index;
       positions = group.positions.length;
     }
-    this.#stream.settle(first === 0 ? groups : groups.slice(first), this.#sessions, canWait);
+    this.#sequence.settle(first === 0 ? groups : groups.slice(first), this.#sessions, canWait);
     for (const session of this.#sessions) session.hasBatchedSettlements = false;
     this.clear();
   }

@@ -24,7 +24,7 @@ import type { EdgeContext } from './edge-context.ts';
 import type { EdgeSession, SessionSubscribeRequest } from './edge-session.ts';
 import type { LocalCopySubscription } from './local-copy-subscription.ts';
 import type { LocalCopySubscriptions } from './local-copy-subscriptions.ts';
-import type { ProposalStream } from './proposal-stream.ts';
+import type { ProposalSequence } from './proposal-sequence.ts';
 import type { QueueSubscriptions } from './queue-subscriptions.ts';
 import { ReplayPace } from './replay-pace.ts';
 import { StreamCursor } from './stream-cursor.ts';
@@ -41,7 +41,7 @@ interface Reader {
 
 export interface StreamReaderPorts extends EdgeContext {
   readonly localCopies: LocalCopySubscriptions;
-  readonly stream: ProposalStream;
+  readonly sequence: ProposalSequence;
   readonly consumers: QueueSubscriptions;
 }
 
@@ -225,10 +225,10 @@ export class StreamReaders implements StreamWatcher {
     const start = request.options?.start ?? 'next';
     const offset = typeof start === 'object' && 'offset' in start ? start.offset : 0;
     const mayBeBeyond = offset > ports.state.applied + 1;
-    if ((mayBeBeyond || !ports.state.messages.streams.isEnabled) && ports.stream.epoch !== 0) {
+    if ((mayBeBeyond || !ports.state.messages.streams.isEnabled) && ports.sequence.epoch !== 0) {
       // The master that has answered may be deposed, or new. A command through the log shows the present state.
-      const number = ports.stream.settle([], [], false);
-      while ((ports.state.streams.get(ports.options.node)?.number ?? 0) < number) yield 'wait';
+      const number = ports.sequence.settle([], [], false);
+      while ((ports.state.sequences.get(ports.options.node)?.number ?? 0) < number) yield 'wait';
     }
     while (!ports.state.messages.streams.isEnabled && hasFeature(ports.options, 'streams')) yield 'wait';
     const refusal = this.#refusalOf(cursor);

@@ -4,7 +4,7 @@ import type { SubscriptionDetails, TopicStatus } from '../model/status.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import { DestinationIndex } from '../model/destinations/destination-index.ts';
 import { hasWildcard } from '../model/destinations/destination-pattern.ts';
-import type { SessionKey, TopicInterest } from '../stream/messages.ts';
+import type { SessionKey, TopicInterest } from '../protocol/messages.ts';
 import type { EdgeContext } from './edge-context.ts';
 import type { EdgeSession, SessionSubscribeRequest } from './edge-session.ts';
 import { TopicSubscription } from './topic-subscription.ts';

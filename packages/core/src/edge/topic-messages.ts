@@ -8,28 +8,28 @@ import { readRouteTopic } from '../model/destinations/topic-route.ts';
 import { readMessage } from '../model/read-message.ts';
 import { RecentSet } from '../model/recent-set.ts';
 import { committedTopicIdsMax, duplicateKey, unknownOriginal } from '../state/duplicate-ids.ts';
-import type { Publication } from '../stream/messages.ts';
-import { readJobMessage, toTopicDelivery } from '../stream/to-topic-delivery.ts';
+import type { Publication } from '../protocol/messages.ts';
+import { readJobMessage, toTopicDelivery } from '../protocol/to-topic-delivery.ts';
 import type { EdgeContext } from './edge-context.ts';
-import type { ProposalStream } from './proposal-stream.ts';
+import type { ProposalSequence } from './proposal-sequence.ts';
 import type { TopicFanOut } from './topic-fan-out.ts';
 
-/** Once this many streams are remembered, the oldest closed ones are forgotten. */
+/** Once this many sequences are remembered, the oldest closed ones are forgotten. */
 const epochsKept = 64;
 
 /** Passes topic messages, which come from the master or the log, to this node's subscribers. */
 export class TopicMessages {
   readonly #topics: TopicFanOut;
-  readonly #stream: ProposalStream;
+  readonly #sequence: ProposalSequence;
   readonly #context: EdgeContext;
-  /** The highest received number, by the epoch of its stream. */
+  /** The highest received number, by the epoch of its sequence. */
   readonly #lastNumbers = new Map<number, number>();
   /** The positions of delivered messages that may arrive again as their duplicates: see `committedTopicIds`. */
   readonly #delivered = new RecentSet<number>(committedTopicIdsMax);
 
-  constructor(context: EdgeContext, topics: TopicFanOut, stream: ProposalStream) {
+  constructor(context: EdgeContext, topics: TopicFanOut, sequence: ProposalSequence) {
     this.#topics = topics;
-    this.#stream = stream;
+    this.#sequence = sequence;
     this.#context = context;
   }
 
@@ -44,8 +44,8 @@ export class TopicMessages {
   publishLogged(position: LogPosition, command: Uint8Array): void {
     const isOfJobOrLink = command[1] === commandType.fire || isTakeOver(command[1]);
     const head = isOfJobOrLink ? null : readPublicationHead(position, command);
-    // The entries before this node's stream are older than all its subscriptions.
-    if ((head !== null && !this.#isNew(head)) || this.#stream.epoch === 0 || this.#topics.isEmpty) return;
+    // The entries before this node's sequence are older than all its subscriptions.
+    if ((head !== null && !this.#isNew(head)) || this.#sequence.epoch === 0 || this.#topics.isEmpty) return;
     const record = head?.record ?? command;
     const destination = readRouteTopic(inspectCommand(record)?.queue ?? '');
     if (!isTopic(destination) || !this.#topics.has(destination)) return;
@@ -68,7 +68,7 @@ export class TopicMessages {
     if (had !== undefined && number <= had) return false;
     if (had === undefined && numbers.size >= epochsKept) {
       for (const old of numbers.keys())
-        if (numbers.size >= epochsKept && this.#context.state.openStream(old) === undefined) numbers.delete(old);
+        if (numbers.size >= epochsKept && this.#context.state.openSequence(old) === undefined) numbers.delete(old);
     }
     numbers.set(epoch, number);
     return true;
@@ -88,8 +88,8 @@ export class TopicMessages {
 
   #deliver(published: Omit<Publication, 'type'>, owned: boolean): void {
     const { epoch, number, stored, destination, timestampMs, message } = published;
-    const isOwn = epoch === this.#stream.epoch;
-    const kept = isOwn ? this.#stream.publications.find(number) : undefined;
+    const isOwn = epoch === this.#sequence.epoch;
+    const kept = isOwn ? this.#sequence.publications.find(number) : undefined;
     const bytes = kept?.message ?? (owned ? message : copyMessage(message));
     const isSame = kept !== undefined && stored === 0;
     const shared = isSame

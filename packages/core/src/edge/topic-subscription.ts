@@ -6,7 +6,7 @@ import { PrefetchWindow } from '../model/prefetch-window.ts';
 import type { Settlement } from '../model/requests.ts';
 import type { TopicDropListener } from '../model/topic-drops.ts';
 import { memoryBytesOf } from '../state/costs.ts';
-import type { SessionKey } from '../stream/messages.ts';
+import type { SessionKey } from '../protocol/messages.ts';
 import type { LocalCopySubscription } from './local-copy-subscription.ts';
 import type { RetainedReplay } from './retained-replay.ts';
 import type { EdgeSession, SessionSubscribeRequest } from './edge-session.ts';

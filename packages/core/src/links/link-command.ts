@@ -44,8 +44,8 @@ export interface InterestChange {
 export interface QueueBinding {
   readonly queue: string;
   readonly position: number;
-  /** The account whose credit at the remote broker it uses; null: it is not counted. */
-  readonly account: string | null;
+  /** The destination or pattern whose credit at the remote broker it uses; null: it is not counted. */
+  readonly creditKey: string | null;
 }
 
 /** A topic's message to bind for these brokers. */

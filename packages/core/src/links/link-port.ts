@@ -33,10 +33,10 @@ export interface OfferedMessage {
   readonly selects: (selector: string) => boolean;
 }
 
-/** The link chosen for a message, and the account whose credit it uses there; null: it is not counted. */
+/** The link chosen for a message, and the destination or pattern whose credit it uses there; null: it is not counted. */
 export interface ChosenLinkCredit {
   readonly link: string;
-  readonly account: string | null;
+  readonly creditKey: string | null;
 }
 
 /** All demand for a queue behind one link. The dispatcher treats it as one consumer. */

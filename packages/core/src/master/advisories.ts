@@ -4,7 +4,7 @@ import type { AdvisoryEvent } from '../model/advisories.ts';
 import { isClientDestination } from '../model/destinations/client-id.ts';
 import { hasWildcard } from '../model/destinations/destination-pattern.ts';
 import { isAuxiliaryKey } from '../model/declaration-encoding.ts';
-import type { TopicInterest } from '../stream/messages.ts';
+import type { TopicInterest } from '../protocol/messages.ts';
 import type { EdgeConnection } from './edge-connection.ts';
 import type { TopicDispatcher } from './topic-dispatcher.ts';
 import type { MastershipStarts } from './mastership-starts.ts';
@@ -53,7 +53,7 @@ export class Advisories {
     for (const connection of receivers) connection.send({ type: 'publish', ...published });
   }
 
-  /** Returns the id of a message that only this master has. No proposal stream has its epoch. */
+  /** Returns the id of a message that only this master has. No proposal sequence has its epoch. */
   nextId(): { readonly epoch: number; readonly number: number } {
     return { epoch: this.#starts.startPosition ?? 0, number: ++this.#number };
   }

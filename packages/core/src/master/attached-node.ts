@@ -1,9 +1,9 @@
 import type { Steps } from '@lockstep/kernel';
 import type { ConsumerNode } from './dispatch/consumer.ts';
 import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
-import type { ProposalStreamView } from '../state/proposal-stream-state.ts';
-import type { RefusedSessions } from '../stream/refused-sessions.ts';
-import type { AttachedConsumer, ConsumerKey, MasterMessage, SessionKey } from '../stream/messages.ts';
+import type { ProposalSequenceView } from '../state/proposal-sequence-state.ts';
+import type { RefusedSessions } from '../protocol/refused-sessions.ts';
+import type { AttachedConsumer, ConsumerKey, MasterMessage, SessionKey } from '../protocol/messages.ts';
 import { TopicPublisher } from './topic-publisher.ts';
 
 const fastProducerWaitMs = 2;
@@ -41,8 +41,8 @@ export class AttachedNode implements ConsumerNode {
   #sizes: number[] = [];
   #counts: number[] = [];
 
-  /** `stream`: all proposed commands of the stream must be applied. */
-  constructor({ node, epoch, number, refused }: ProposalStreamView) {
+  /** `sequence`: all proposed commands of the sequence must be applied. */
+  constructor({ node, epoch, number, refused }: ProposalSequenceView) {
     this.node = node;
     this.epoch = epoch;
     this.number = number;

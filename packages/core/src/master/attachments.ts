@@ -2,8 +2,8 @@ import { TurnBudget } from '@lockstep/kernel';
 import type { Steps, TurnList } from '@lockstep/kernel';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
-import type { ProposalStreamView } from '../state/proposal-stream-state.ts';
-import type { AttachedConsumer, ConsumerKey, ConsumerRequest, NodeMessage } from '../stream/messages.ts';
+import type { ProposalSequenceView } from '../state/proposal-sequence-state.ts';
+import type { AttachedConsumer, ConsumerKey, ConsumerRequest, NodeMessage } from '../protocol/messages.ts';
 import { AttachedNode } from './attached-node.ts';
 import type { ConsumerMarks } from './consumer-marks.ts';
 import type { MasterPorts } from './master-ports.ts';
@@ -24,7 +24,7 @@ export interface AttachResult {
 }
 
 /** The marks do not change until their node has attached: a lease expiry replaces the object. */
-type Awaited = Pick<ProposalStreamView, 'node' | 'marks'>;
+type Awaited = Pick<ProposalSequenceView, 'node' | 'marks'>;
 
 /** Knows the nodes that take part in a mastership, with their consumers, and those that have yet to attach. */
 export class Attachments {
@@ -35,7 +35,7 @@ export class Attachments {
   readonly #turns: TurnList<boolean>;
   readonly #attachedNodes = new Map<number, AttachedNode>();
   /**
-   * Streams by epoch whose nodes have yet to attach. Such a node may hold messages unknown to this mastership, have
+   * Sequences by epoch whose nodes have yet to attach. Such a node may hold messages unknown to this mastership, have
    * clients with temporary queues, or subscribers whose topics other brokers must keep sending. Taken from the state when the mastership began.
    */
   readonly #awaited = new Map<number, Awaited>();
@@ -47,7 +47,7 @@ export class Attachments {
     this.#turns = turns;
     this.#dispatcher = dispatcher;
     this.#marks = marks;
-    for (const { node, epoch, marks: queues, owners } of state.streams.values()) {
+    for (const { node, epoch, marks: queues, owners } of state.sequences.values()) {
       const mayHaveDemand = state.links.hasLinked && servingNodes.includes(node);
       if (queues.size + owners.size > 0 || mayHaveDemand) this.#awaited.set(epoch, { node, marks: queues });
     }
@@ -84,14 +84,14 @@ export class Attachments {
    * consumers. They then hold their messages but receive nothing yet.
    */
   attach(
-    stream: ProposalStreamView,
+    sequence: ProposalSequenceView,
     message: Attach,
     isReady: (request: AttachedConsumer) => boolean,
   ): AttachResult | null {
-    if (this.#followUps.has(stream.node)) return null;
-    const attachedNode = this.#attachedNodes.get(stream.epoch) ?? new AttachedNode(stream);
-    this.#attachedNodes.set(stream.epoch, attachedNode);
-    const leaseExpired = stream.leaseExpiredAt > message.attachedAt;
+    if (this.#followUps.has(sequence.node)) return null;
+    const attachedNode = this.#attachedNodes.get(sequence.epoch) ?? new AttachedNode(sequence);
+    this.#attachedNodes.set(sequence.epoch, attachedNode);
+    const leaseExpired = sequence.leaseExpiredAt > message.attachedAt;
     const { consumers } = message;
     const progress = attachedNode.attachProgress?.consumers === consumers ? attachedNode.attachProgress : null;
     const steps = progress?.steps ?? this.#replaceConsumers(attachedNode, consumers, isReady, leaseExpired);
@@ -99,7 +99,7 @@ export class Attachments {
     if (!this.#advance(steps, progress === null)) return null;
     attachedNode.attachProgress = null;
     attachedNode.isAttached = true;
-    this.#follow(stream.node, this.#serveAll(attachedNode, stream));
+    this.#follow(sequence.node, this.#serveAll(attachedNode, sequence));
     return { attachedNode, leaseExpired };
   }
 
@@ -149,7 +149,7 @@ export class Attachments {
     }
   }
 
-  /** Makes the messages of the stream's node ready again and removes its state, which is returned. */
+  /** Makes the messages of the sequence's node ready again and removes its state, which is returned. */
   handleLeaseExpiry(epoch: number): AttachedNode | undefined {
     const attachedNode = this.#attachedNodes.get(epoch);
     if (attachedNode !== undefined) {
@@ -205,7 +205,7 @@ export class Attachments {
   }
 
   /** Queues that wait for the node go on waiting until all its consumers are served, so that none is passed over. */
-  *#serveAll(attachedNode: AttachedNode, { epoch, marks }: ProposalStreamView): Steps {
+  *#serveAll(attachedNode: AttachedNode, { epoch, marks }: ProposalSequenceView): Steps {
     for (const consumer of attachedNode.consumers.values()) {
       if (!attachedNode.isAttached) return;
       this.#serveIfMarked(attachedNode, consumer);
@@ -250,7 +250,7 @@ export class Attachments {
     else this.#marks.scheduleCheck(attachedNode, name);
   }
 
-  /** The messages of that stream's node are known: its queues need not wait for it any longer. */
+  /** The messages of that sequence's node are known: its queues need not wait for it any longer. */
   *#stopAwaiting(epoch: number): Steps {
     const awaited = this.#awaited.get(epoch);
     if (awaited === undefined) return;

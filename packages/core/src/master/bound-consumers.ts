@@ -3,7 +3,7 @@ import { splitComposite } from '../model/destinations/composite.ts';
 import type { Refusal } from '../model/requests.ts';
 import type { Declaration } from '../model/declarations.ts';
 import { isSameDeclaration, requestedDeclaration } from '../model/declaration-encoding.ts';
-import type { AttachedConsumer, ConsumerRequest, NodeMessage } from '../stream/messages.ts';
+import type { AttachedConsumer, ConsumerRequest, NodeMessage } from '../protocol/messages.ts';
 import type { Cancel } from '../time/timers.ts';
 import type { AttachedNode } from './attached-node.ts';
 import type { DeclaredQueues } from './declared-queues.ts';

@@ -1,6 +1,6 @@
 import { isClientDestination, isSameOwner } from '../model/destinations/client-id.ts';
 import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
-import type { AttachedConsumer } from '../stream/messages.ts';
+import type { AttachedConsumer } from '../protocol/messages.ts';
 import type { AttachedNode } from './attached-node.ts';
 import { clientIdInUse } from '../model/refusals.ts';
 import type { MasterContext } from './master-context.ts';

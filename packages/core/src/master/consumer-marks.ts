@@ -1,5 +1,5 @@
 import { ByteWriter } from '../model/commands/byte-writer.ts';
-import { writeConsumerMark } from '../model/commands/stream-encoder.ts';
+import { writeConsumerMark } from '../model/commands/sequence-encoder.ts';
 import type { AttachedNode } from './attached-node.ts';
 import type { MasterPorts } from './master-ports.ts';
 
@@ -21,7 +21,7 @@ export class ConsumerMarks {
 
   /** All replicas know that the node may hold messages of the queue, and no change of this is in flight. */
   isSet({ epoch, marksInFlight }: AttachedNode, queue: string): boolean {
-    return !marksInFlight.has(queue) && this.#ports.state.openStream(epoch)?.marks.has(queue) === true;
+    return !marksInFlight.has(queue) && this.#ports.state.openSequence(epoch)?.marks.has(queue) === true;
   }
 
   /** Schedules a check after the node's first consumer of the queue has come, or its last one is gone. */
@@ -56,7 +56,7 @@ export class ConsumerMarks {
   }
 
   #propose(attachedNode: AttachedNode, queues: ReadonlySet<string>, on: boolean): boolean {
-    const marks = this.#ports.state.openStream(attachedNode.epoch)?.marks;
+    const marks = this.#ports.state.openSequence(attachedNode.epoch)?.marks;
     if (marks === undefined) return true;
     const changedQueues: string[] = [];
     for (const queue of queues) {

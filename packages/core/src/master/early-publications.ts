@@ -1,5 +1,5 @@
 import { memoryBytesOf } from '../state/costs.ts';
-import type { Publication } from '../stream/messages.ts';
+import type { Publication } from '../protocol/messages.ts';
 import type { EdgeConnection } from './edge-connection.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { Fifo } from '../model/fifo.ts';
 import { copyBytes, copyMessage } from '../model/copy-bytes.ts';
-import type { MasterMessage, NodeMessage } from '../stream/messages.ts';
+import type { MasterMessage, NodeMessage } from '../protocol/messages.ts';
 import type { AttachedNode } from './attached-node.ts';
 
 /** A node's connection to the mastership: received messages that have to wait, and messages to the node. */

@@ -1,4 +1,4 @@
-import { writeLeaseExpiry } from '../model/commands/stream-encoder.ts';
+import { writeLeaseExpiry } from '../model/commands/sequence-encoder.ts';
 import type { MasterPorts } from './master-ports.ts';
 
 /** Expires the leases of nodes that were detached for too long: their messages go to other consumers. */
@@ -6,9 +6,9 @@ export class LeaseExpiry {
   readonly #ports: MasterPorts;
   /** Nodes whose lease expiry is yet to be proposed, and whether their processes have ended. */
   readonly #requested = new Map<string, boolean>();
-  /** Epochs of the streams whose lease expiry is in flight. */
+  /** Epochs of the sequences whose lease expiry is in flight. */
   readonly #inFlight = new Set<number>();
-  /** Epochs of the streams whose lease has expired, and whose nodes have not attached since. */
+  /** Epochs of the sequences whose lease has expired, and whose nodes have not attached since. */
   readonly #expired = new Set<number>();
 
   constructor(ports: MasterPorts) {
@@ -31,7 +31,7 @@ export class LeaseExpiry {
   }
 
   #epochOf(node: string): number {
-    return this.#ports.state.streams.get(node)?.epoch ?? 0;
+    return this.#ports.state.sequences.get(node)?.epoch ?? 0;
   }
 
   isInFlight(epoch: number): boolean {
@@ -50,7 +50,7 @@ export class LeaseExpiry {
   /** Proposes the requested expiries. */
   flush(): void {
     for (const [node, gone] of this.#requested) {
-      const epoch = this.#ports.state.streams.get(node)?.epoch;
+      const epoch = this.#ports.state.sequences.get(node)?.epoch;
       if (epoch !== undefined && !this.#inFlight.has(epoch)) {
         if (this.#ports.proposer.proposeOne((out) => writeLeaseExpiry(out, epoch, gone)) === null) return;
         this.#inFlight.add(epoch);

@@ -39,7 +39,7 @@ export interface MasterContext extends MasterPorts {
 export function createMasterContext(ports: MasterPorts, expired: ExpiredCounts): MasterContext {
   const { state, options, timers, now } = ports;
   const starts = new MastershipStarts(ports);
-  const topicDispatcher = new TopicDispatcher(new EarlyPublications(state.streams.keys(), options));
+  const topicDispatcher = new TopicDispatcher(new EarlyPublications(state.sequences.keys(), options));
   const distribution = new TopicDistribution(ports, topicDispatcher);
   const advisories = new Advisories(ports, topicDispatcher, starts);
   const dispatcher: Dispatcher = new Dispatcher(state, {

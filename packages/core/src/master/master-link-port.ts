@@ -17,7 +17,7 @@ import type { TransferRefusal, SeriesProgress } from '../links/received-series.t
 import type { RemoteInterest } from '../links/remote-interests.ts';
 import type { LinkedBroker } from '../links/series-id.ts';
 import { readMessage, readMessageOrigin, readOriginInQueue } from '../model/read-message.ts';
-import { toTopicDelivery } from '../stream/to-topic-delivery.ts';
+import { toTopicDelivery } from '../protocol/to-topic-delivery.ts';
 import type { BoundCopy, LinkChanges } from '../state/replicated-link-state.ts';
 import { findHome, originOf } from '../state/dead-letter-origins.ts';
 import { deliveriesIn, returnedFlag } from '../state/message-chunk.ts';

@@ -3,7 +3,7 @@ import type { LogPosition, TurnBudget } from '@lockstep/kernel';
 
 import type { LinkPort } from '../links/link-port.ts';
 import type { DispatchDetails } from '../model/status.ts';
-import type { MasterMessage, NodeMessage } from '../stream/messages.ts';
+import type { MasterMessage, NodeMessage } from '../protocol/messages.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { MastershipGap } from '../time/broker-time.ts';
 import { EdgeConnections } from './edge-connection.ts';
@@ -22,7 +22,7 @@ import type { RecordCopier } from './record-copier.ts';
 import { StoreLimits } from './store-limits.ts';
 import { StreamTrimmer } from './stream-trimmer.ts';
 import { Timekeeping } from './timekeeping.ts';
-import type { ProposalAcceptance } from './stream-proposals.ts';
+import type { ProposalAcceptance } from './sequence-proposals.ts';
 import { AccountStart } from './account-start.ts';
 
 /** What a mastership gets from its broker. */
@@ -35,7 +35,7 @@ export interface MastershipOptions extends Pick<MasterContext, 'state' | 'option
 const noMessages: ReadonlyMap<string, readonly MasterMessage[]> = new Map();
 
 /**
- * The master's part of the broker for one mastership: the nodes with their proposal streams, and the dispatcher. It is
+ * The master's part of the broker for one mastership: the nodes with their proposal sequences, and the dispatcher. It is
  * discarded as a whole when the mastership ends. It learns about nodes only from their messages, also about the node on
  * which it runs.
  */
@@ -202,14 +202,14 @@ export class Mastership {
     return true;
   }
 
-  /** Handles applied marks of the stream's node. */
+  /** Handles applied marks of the sequence's node. */
   handleMarked(epoch: number, queues: readonly string[]): void {
     const attachedNode = this.#context.attachments.findNode(epoch);
     if (attachedNode === undefined) return;
     for (const queue of queues) this.#context.attachments.handleMarked(attachedNode, queue);
   }
 
-  /** Handles the applied lease expiry of the stream's node: its messages may go to other consumers. */
+  /** Handles the applied lease expiry of the sequence's node: its messages may go to other consumers. */
   handleLeaseExpiry(epoch: number): void {
     this.#context.leaseExpiry.handleApplied(epoch);
     const attachedNode = this.#context.attachments.handleLeaseExpiry(epoch);

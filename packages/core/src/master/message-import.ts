@@ -18,7 +18,7 @@ export interface ImportedBinding extends Binding {
 
 /**
  * Imports messages into the log of a running broker. All of them become visible when the command of `end` is applied.
- * The commands are those of an import into a stopped broker: parts of a transaction outside of streams, which any
+ * The commands are those of an import into a stopped broker: parts of a transaction outside of sequences, which any
  * mastership start entry voids.
  */
 export class MessageImport {
@@ -99,7 +99,7 @@ export class MessageImport {
     const { state, proposer, changes } = this.#context;
     if (!this.isStored) return 'later';
     // Every member would stop at a command that names other parts than the log contains.
-    if (this.isVoid || state.transactions.unstreamed.length !== this.#messages) return 'void';
+    if (this.isVoid || state.transactions.unsequenced.length !== this.#messages) return 'void';
     this.#command ??= this.#writer.end();
     if (this.#command.length > this.#commandBytesMax) return 'too-large';
     for (let next = this.#declarations[0]; next !== undefined; next = this.#declarations[0]) {

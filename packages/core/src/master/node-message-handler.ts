@@ -1,17 +1,17 @@
 import { isTopic } from '@lockstep/kernel';
-import { writeOpenStream } from '../model/commands/stream-encoder.ts';
+import { writeOpenSequence } from '../model/commands/sequence-encoder.ts';
 import { isClientDestination } from '../model/destinations/client-id.ts';
-import type { ConsumerKey, NodeMessage } from '../stream/messages.ts';
+import type { ConsumerKey, NodeMessage } from '../protocol/messages.ts';
 import type { AttachedNode } from './attached-node.ts';
 import { BoundConsumers } from './bound-consumers.ts';
 import { ClientIds } from './client-ids.ts';
 import { DeclaredQueues } from './declared-queues.ts';
 import { SendLimits } from './send-limits.ts';
-import { StreamProposals } from './stream-proposals.ts';
+import { SequenceProposals } from './sequence-proposals.ts';
 import { TopicReceiver } from './topic-receiver.ts';
 import type { EdgeConnection } from './edge-connection.ts';
 import type { Timekeeping } from './timekeeping.ts';
-import type { ProposalAcceptance } from './stream-proposals.ts';
+import type { ProposalAcceptance } from './sequence-proposals.ts';
 import type { MasterContext } from './master-context.ts';
 
 /** Handles the messages that nodes send to the master: one at a time, in each node's order. */
@@ -22,7 +22,7 @@ export class NodeMessageHandler {
   readonly clientIds: ClientIds;
   readonly sendLimits: SendLimits;
   readonly #context: MasterContext;
-  readonly #proposals: StreamProposals;
+  readonly #proposals: SequenceProposals;
   readonly #timekeeping: Timekeeping;
 
   constructor(context: MasterContext, timekeeping: Timekeeping) {
@@ -32,16 +32,16 @@ export class NodeMessageHandler {
     this.clientIds = new ClientIds(context);
     this.sendLimits = new SendLimits(context);
     this.#context = context;
-    this.#proposals = new StreamProposals(context);
+    this.#proposals = new SequenceProposals(context);
     this.#timekeeping = timekeeping;
   }
 
   /** `later`: the message must wait until the log accepts more proposals or has applied more. */
   handle(connection: EdgeConnection, message: NodeMessage): ProposalAcceptance {
-    if (message.type === 'open') return this.#openStream(connection.node, message.run);
+    if (message.type === 'open') return this.#openSequence(connection.node, message.run);
     if (message.type === 'attach') return this.#attach(connection, message);
     const attachedNode = connection.attachedNode;
-    // The node was told that its stream is void, or it is about to attach.
+    // The node was told that its sequence is void, or it is about to attach.
     if (attachedNode === null) return 'accepted';
     switch (message.type) {
       case 'propose':
@@ -171,21 +171,23 @@ export class NodeMessageHandler {
     this.consumers.dropRequests(connection);
     connection.lastAttachedNode?.detach();
     connection.lastAttachedNode = null;
-    const stream = this.#context.state.openStream(epoch);
-    if (stream?.node !== connection.node) {
+    const sequence = this.#context.state.openSequence(epoch);
+    if (sequence?.node !== connection.node) {
       connection.send({ type: 'stale' });
       return 'accepted';
     }
     this.#context.leaseExpiry.cancel(connection.node);
     this.#context.dispatcher.noteTime(this.#context.now());
-    const attachment = this.#context.attachments.attach(stream, message, (request) => this.consumers.isReady(request));
+    const attachment = this.#context.attachments.attach(sequence, message, (request) =>
+      this.consumers.isReady(request),
+    );
     if (attachment === null) return 'later';
     const { attachedNode, leaseExpired } = attachment;
     connection.lastAttachedNode = attachedNode;
     const { applied } = this.#context.state;
     const { windowBytes } = this.sendLimits;
     const timeMs = this.#timekeeping.addNode(connection);
-    connection.send({ type: 'attached', applied, number: stream.number, windowBytes, leaseExpired, timeMs });
+    connection.send({ type: 'attached', applied, number: sequence.number, windowBytes, leaseExpired, timeMs });
     this.sendLimits.sendTo(connection);
     for (const interest of topics) this.#context.topicDispatcher.updateInterest(connection, interest);
     this.#context.topicDispatcher.handleAttached(connection);
@@ -196,8 +198,10 @@ export class NodeMessageHandler {
     return 'accepted';
   }
 
-  #openStream(node: string, run: string): ProposalAcceptance {
-    if (this.#context.state.streams.get(node)?.run === run) return 'accepted';
-    return this.#context.proposer.proposeOne((out) => writeOpenStream(out, node, run)) === null ? 'later' : 'accepted';
+  #openSequence(node: string, run: string): ProposalAcceptance {
+    if (this.#context.state.sequences.get(node)?.run === run) return 'accepted';
+    return this.#context.proposer.proposeOne((out) => writeOpenSequence(out, node, run)) === null
+      ? 'later'
+      : 'accepted';
   }
 }

@@ -11,7 +11,7 @@ import { isJob } from '../schedule/job.ts';
 import { boundQueues } from '../state/enqueue-message.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import { queueFull } from '../model/refusals.ts';
-import type { StreamedMessage } from '../model/commands/streamed-message-reader.ts';
+import type { SequencedMessage } from '../model/commands/sequenced-message-reader.ts';
 
 const noAmounts: QueueAmounts = new Map();
 const nothing: MessageTotals = { messages: 0, bytes: 0 };
@@ -48,7 +48,7 @@ export class QueueLimits {
    * Returns why the message is refused; null: it is accepted and added to `before`, the messages that enter the log
    * with it.
    */
-  refusalOf(message: StreamedMessage, before: QueueAmounts): Refusal | null {
+  refusalOf(message: SequencedMessage, before: QueueAmounts): Refusal | null {
     const queues = this.#queuesOf(message);
     for (const queue of queues) {
       const refusal = this.#refusalOf(queue, message.size, before);
@@ -59,7 +59,7 @@ export class QueueLimits {
   }
 
   /** Adds an accepted message to `before`, the messages that enter the log with it. */
-  add(message: StreamedMessage, before: QueueAmounts): void {
+  add(message: SequencedMessage, before: QueueAmounts): void {
     for (const queue of this.#queuesOf(message)) addAmount(before, queue, 1, message.size);
   }
 
@@ -67,7 +67,7 @@ export class QueueLimits {
    * Returns why a message from another broker is refused; null: it is accepted. That broker keeps it, so nobody has to
    * wait here.
    */
-  refusalOfReceived(message: StreamedMessage): Refusal | null {
+  refusalOfReceived(message: SequencedMessage): Refusal | null {
     for (const queue of this.#queuesOf(message)) {
       const refusal = keepsOut(this.#options.policyOf(queue)) ? this.#excess(queue, message.size, noAmounts) : null;
       if (refusal !== null) return refusal;
@@ -99,7 +99,7 @@ export class QueueLimits {
     return found !== undefined && (found.list.length >= policy.messagesMax || found.bytes >= policy.bytesMax);
   }
 
-  noteProposed(message: StreamedMessage): void {
+  noteProposed(message: SequencedMessage): void {
     const { destination, size } = message;
     const queues = this.#queuesOf(message);
     for (const queue of queues) if (keepsOut(this.#options.policyOf(queue))) addAmount(this.#inFlight, queue, 1, size);
@@ -114,7 +114,7 @@ export class QueueLimits {
   }
 
   /** Handles an applied command with that message. */
-  noteApplied({ destination, size }: StreamedMessage): void {
+  noteApplied({ destination, size }: SequencedMessage): void {
     const routed = this.#routed.get(destination);
     const queues = isTopic(destination) ? (routed?.shift() ?? []) : splitComposite(destination);
     if (routed?.size === 0) this.#routed.delete(destination);
@@ -122,7 +122,7 @@ export class QueueLimits {
   }
 
   /** The queues that can refuse the message. Other queues of a topic miss it instead (`TopicRouter`). */
-  #queuesOf({ destination, attributes = null }: StreamedMessage): readonly string[] {
+  #queuesOf({ destination, attributes = null }: SequencedMessage): readonly string[] {
     if (!isTopic(destination)) return splitComposite(destination);
     if (!this.#hasRejectingQueues || isJob(destination, attributes)) return [];
     return boundQueues(this.#state, destination).filter((queue) => {

@@ -4,7 +4,7 @@ import { outcomeCode } from '../model/commands/format.ts';
 import { noConsumerAttributes } from '../model/consumer-attributes.ts';
 import type { DestinationPolicy } from '../model/destination-policy.ts';
 import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
-import type { SettlementGroup } from '../stream/messages.ts';
+import type { SettlementGroup } from '../protocol/messages.ts';
 import type { ConsumerAttributes } from '../model/consumer-attributes.ts';
 import type { MasterPorts } from './master-ports.ts';
 import { hasFeature } from '../model/features.ts';

@@ -1,7 +1,7 @@
 import { hasHostMark, hostOf, isReadableLength } from '@lockstep/kernel';
 
 import { isTakeOver } from '../model/commands/format.ts';
-import { isProposedByNode } from '../model/commands/streamed.ts';
+import { isProposedByNode } from '../model/commands/sequenced.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import type { Refusal } from '../model/requests.ts';
 import { indexBytesOf, recordOverheadBytes } from '../state/costs.ts';
@@ -12,8 +12,8 @@ import type { QueueConsumers } from './queue-limits.ts';
 import type { QueueAmounts } from '../model/destinations/queue-amounts.ts';
 import { badDestination, queueFull, storeFull, tooLarge } from '../model/refusals.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
-import { StreamedMessageReader } from '../model/commands/streamed-message-reader.ts';
-import type { StreamedMessage } from '../model/commands/streamed-message-reader.ts';
+import { SequencedMessageReader } from '../model/commands/sequenced-message-reader.ts';
+import type { SequencedMessage } from '../model/commands/sequenced-message-reader.ts';
 import { StreamShare } from './stream-share.ts';
 
 const storeLimit = 'waiting messages take all of journal.hardLimitBytes';
@@ -30,7 +30,7 @@ export interface AdmittedMessages {
 export class StoreLimits {
   readonly #state: ReplicatedState;
   readonly #options: BrokerOptions;
-  readonly #reader: StreamedMessageReader;
+  readonly #reader: SequencedMessageReader;
   readonly #queues: QueueLimits;
   readonly #streams: StreamShare;
   /** Messages in flight, and their size in the log. */
@@ -45,7 +45,7 @@ export class StoreLimits {
   ) {
     this.#state = state;
     this.#options = options;
-    this.#reader = new StreamedMessageReader(names);
+    this.#reader = new SequencedMessageReader(names);
     this.#queues = new QueueLimits(state, options, consumers);
     this.#streams = new StreamShare(state, options);
   }
@@ -92,7 +92,7 @@ export class StoreLimits {
   }
 
   /** Like `refusalOf`, for a message without a command. */
-  refusalFor(message: StreamedMessage, before: AdmittedMessages): Refusal | null {
+  refusalFor(message: SequencedMessage, before: AdmittedMessages): Refusal | null {
     const { storeBytesMax, indexBytesMax, sendsRefused } = this.#options;
     const bytes = message.size + recordOverheadBytes;
     if (this.#state.messages.counts.storeBytes + this.#bytes + before.bytes + bytes > storeBytesMax) {
@@ -113,7 +113,7 @@ export class StoreLimits {
   }
 
   /** Like `refusalFor`, for a message from another broker. It waits there while its queue is full. */
-  refusalOfReceived(message: StreamedMessage): Refusal | null {
+  refusalOfReceived(message: SequencedMessage): Refusal | null {
     const { messageBytesMax } = this.#options;
     if (message.size > messageBytesMax) return tooLarge(message.destination, message.size, messageBytesMax);
     // No client could subscribe to it.

@@ -1,6 +1,6 @@
 import { isRetainedQueue } from '@lockstep/kernel';
 
-import type { StreamedMessage } from '../model/commands/streamed-message-reader.ts';
+import type { SequencedMessage } from '../model/commands/sequenced-message-reader.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import { storeFull } from '../model/refusals.ts';
 import type { Refusal } from '../model/requests.ts';
@@ -33,7 +33,7 @@ export class StreamShare {
   }
 
   /** Returns why the message is refused. `messages`, `bytes`: the message and all others in flight. */
-  refusalOf({ destination, size }: StreamedMessage, messages: number, bytes: number): Refusal | null {
+  refusalOf({ destination, size }: SequencedMessage, messages: number, bytes: number): Refusal | null {
     if (this.admits(messages, bytes)) return null;
     const { streams } = this.#state.messages;
     const { storeBytesMax, indexBytesMax } = this.#options;

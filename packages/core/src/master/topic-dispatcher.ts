@@ -1,6 +1,6 @@
 import { matchesAdvisories } from '@lockstep/kernel';
 import { DestinationIndex } from '../model/destinations/destination-index.ts';
-import type { Publication, TopicInterest } from '../stream/messages.ts';
+import type { Publication, TopicInterest } from '../protocol/messages.ts';
 import type { EarlyPublications } from './early-publications.ts';
 import type { OutgoingTopicMessages } from './outgoing-topic-messages.ts';
 import type { EdgeConnection } from './edge-connection.ts';

@@ -1,7 +1,7 @@
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { writeRelayed } from '../model/commands/topics.ts';
 import { Fifo } from '../model/fifo.ts';
-import type { Publication } from '../stream/messages.ts';
+import type { Publication } from '../protocol/messages.ts';
 import type { EdgeConnection } from './edge-connection.ts';
 import type { TopicDispatcher } from './topic-dispatcher.ts';
 import type { MasterPorts } from './master-ports.ts';

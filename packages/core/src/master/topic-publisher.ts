@@ -1,6 +1,6 @@
 import { Fifo } from '../model/fifo.ts';
 import type { Refusal } from '../model/requests.ts';
-import type { MasterMessage, NodeMessage, SessionKey } from '../stream/messages.ts';
+import type { MasterMessage, NodeMessage, SessionKey } from '../protocol/messages.ts';
 import type { UnstoredMessage } from './outgoing-topic-messages.ts';
 
 type Publish = Extract<NodeMessage, { type: 'publish' }>;
@@ -65,7 +65,7 @@ export class TopicPublisher {
     this.refuseSession(session, refusal);
   }
 
-  /** Refuses the session's later messages, also those in the node's stream. */
+  /** Refuses the session's later messages, also those in the node's sequence. */
   refuseSession(session: SessionKey, cause: Refusal | null = null): void {
     if (!this.isRefused(session)) this.#refusedSessions.set(session, cause);
     dropOldest(this.#refusedSessions);

@@ -4,10 +4,10 @@ import { enqueueCommand } from '../model/commands/encoder.ts';
 import { writePublished } from '../model/commands/topics.ts';
 import { encodeEmptyRoute } from '../model/destinations/topic-route.ts';
 import type { Refusal } from '../model/requests.ts';
-import { toTopicDelivery } from '../stream/to-topic-delivery.ts';
+import { toTopicDelivery } from '../protocol/to-topic-delivery.ts';
 import { committedTopicIdsMax, duplicateKey, unknownOriginal } from '../state/duplicate-ids.ts';
 import type { StoredDuplicateId } from '../state/duplicate-ids.ts';
-import type { NodeMessage, Publication, SessionKey } from '../stream/messages.ts';
+import type { NodeMessage, Publication, SessionKey } from '../protocol/messages.ts';
 import type { AttachedNode } from './attached-node.ts';
 import { JobRemoval } from './job-removal.ts';
 import { copyMessage } from '../model/copy-bytes.ts';
@@ -19,7 +19,7 @@ import { hasFeature } from '../model/features.ts';
 type Publish = Extract<NodeMessage, { type: 'publish' }>;
 
 /**
- * Receives topic messages, which are not part of the nodes' streams. It decides which are stored, passes them on in each
+ * Receives topic messages, which are not part of the nodes' sequences. It decides which are stored, passes them on in each
  * node's order, and tells the node when they are complete.
  */
 export class TopicReceiver {
@@ -178,7 +178,7 @@ export class TopicReceiver {
       return stored;
     }
     // An earlier master has stored this message or a later one. From feature level 3 on, all nodes have it by then.
-    if (number <= (state.openStream(epoch)?.published ?? 0)) {
+    if (number <= (state.openSequence(epoch)?.published ?? 0)) {
       if (!distribution.isConfirmed) distribution.add(publication);
       return 'done';
     }

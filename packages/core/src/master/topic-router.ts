@@ -4,17 +4,17 @@ import type { LogPosition } from '@lockstep/kernel';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { writeStoredMessage } from '../model/commands/encoder.ts';
 import { commandType } from '../model/commands/format.ts';
-import { writeStreamedHead } from '../model/commands/stream-encoder.ts';
+import { writeSequencedHead } from '../model/commands/sequence-encoder.ts';
 import { retainsMessages } from '../model/destination-policy.ts';
 import type { TopicSource } from '../state/declarations.ts';
 import { encodeTopicRoute, encodeEmptyRoute, readRouteTopic } from '../model/destinations/topic-route.ts';
 import type { Message } from '../model/effects.ts';
 import type { MessageFilter } from '../model/message-filter.ts';
 import { readMessage } from '../model/read-message.ts';
-import type { NodeMessage } from '../stream/messages.ts';
+import type { NodeMessage } from '../protocol/messages.ts';
 import type { DeclarationChanges } from './declaration-changes.ts';
 import type { TopicCollectors } from './topic-collectors.ts';
-import { StreamedMessageReader } from '../model/commands/streamed-message-reader.ts';
+import { SequencedMessageReader } from '../model/commands/sequenced-message-reader.ts';
 import type { MasterPorts } from './master-ports.ts';
 
 type Commit = Pick<Extract<NodeMessage, { type: 'commit' }>, 'number' | 'commands' | 'sender'>;
@@ -35,7 +35,7 @@ export class TopicRouter {
   readonly #ports: MasterPorts;
   readonly #changes: DeclarationChanges;
   readonly #collectors: TopicCollectors;
-  readonly #reader: StreamedMessageReader;
+  readonly #reader: SequencedMessageReader;
   readonly #filters = new WeakMap<TopicSource, MessageFilter>();
   /** The full queues that miss the messages of the last routing, with their topics. */
   #missed: (readonly [topic: string, queue: string])[] = [];
@@ -44,7 +44,7 @@ export class TopicRouter {
     this.#ports = ports;
     this.#changes = changes;
     this.#collectors = collectors;
-    this.#reader = new StreamedMessageReader(ports.names);
+    this.#reader = new SequencedMessageReader(ports.names);
   }
 
   /** The topic's queues can't be determined in this turn. */
@@ -138,7 +138,7 @@ export class TopicRouter {
     const route = this.#route(topic, message, sender) ?? encodeEmptyRoute(topic);
     if (route === destination) return part;
     const out = new ByteWriter(0);
-    writeStreamedHead(out, epoch, number, commandType.transactionPart);
+    writeSequencedHead(out, epoch, number, commandType.transactionPart);
     writeStoredMessage(out, this.#ports.names.bytesOf(route), message.timestampMs, message, message.attributes);
     return out.view(0, out.length);
   }

@@ -1,6 +1,6 @@
 import { isKeepable } from '@lockstep/kernel';
 import type { NewMessage } from './requests.ts';
-import type { EdgeMessage } from '../stream/messages.ts';
+import type { EdgeMessage } from '../protocol/messages.ts';
 
 /** A long-lived copy keeps at most this much memory alive. */
 const slabBytes = 8 * 1024;

@@ -137,7 +137,7 @@ export interface AbandonSession {
 }
 
 /**
- * For the host: the backlog of a topic subscriber is too large. Either its session is closed (`closeSession` follows)
+ * For the caller: the backlog of a topic subscriber is too large. Either its session is closed (`closeSession` follows)
  * or messages are dropped. Drops are reported the first time and at each doubling of their number.
  */
 export interface SlowSubscriber {

@@ -12,7 +12,7 @@ import type { LeaveReason } from './queue-account.ts';
 import type { TopicDropListener } from './topic-drops.ts';
 
 export interface BrokerOptions {
-  /** The name of this node and of its proposal stream. */
+  /** The name of this node and of its proposal sequence. */
   readonly node: string;
   /** A random id of this process, which no other process of the node shares. */
   readonly run: string;

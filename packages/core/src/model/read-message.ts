@@ -14,7 +14,7 @@ import { readReceivedMessageHead } from './commands/link-heads.ts';
 import type { ReceivedMessageHead } from './commands/link-heads.ts';
 import { ByteReader } from './commands/byte-reader.ts';
 import { commandType, commandVersion, isTakeOver } from './commands/format.ts';
-import { innerType, jobOf } from './commands/streamed.ts';
+import { innerType, jobOf } from './commands/sequenced.ts';
 import type { DeadLetter, Effect, Message, MessageReference, StoredDelivery } from './effects.ts';
 import type { LogPosition } from '@lockstep/kernel';
 import { withoutBroker } from './destinations/remote-queue.ts';

@@ -3,12 +3,12 @@ import { ByteReader } from './commands/byte-reader.ts';
 import { commandType, commandVersion } from './commands/format.ts';
 import { linkKinds } from './commands/links.ts';
 import { findUnknownOutcome } from './commands/settlements-reader.ts';
-import { innerTypeAt } from './commands/streamed.ts';
+import { innerTypeAt } from './commands/sequenced.ts';
 import { sectionType, stateSnapshotVersion } from '../snapshot/format.ts';
 
 const input = new ByteReader();
 const knownTypes: ReadonlySet<number> = new Set(Object.values(commandType));
-const knownInStream: ReadonlySet<number> = new Set([
+const knownInSequence: ReadonlySet<number> = new Set([
   commandType.enqueue,
   commandType.settle,
   commandType.transactionPart,
@@ -43,7 +43,7 @@ export const storedFormats: StoredFormats = {
     const version = from < end ? bytes[from] : undefined;
     if (version !== commandVersion)
       return `command version ${version}, and this program reads version ${commandVersion}`;
-    if (isStreamedMessage(bytes, from, end)) return null;
+    if (isSequencedMessage(bytes, from, end)) return null;
     input.start(bytes, from, end);
     try {
       return findUnknownPart();
@@ -69,10 +69,10 @@ export const storedFormats: StoredFormats = {
 };
 
 /**
- * Most commands are streamed messages. A node checks all in its journal when it starts, so this reads only the type.
+ * Most commands are sequenced messages. A node checks all in its journal when it starts, so this reads only the type.
  */
-function isStreamedMessage(bytes: Uint8Array, from: number, end: number): boolean {
-  if (bytes[from + 1] !== commandType.streamed) return false;
+function isSequencedMessage(bytes: Uint8Array, from: number, end: number): boolean {
+  if (bytes[from + 1] !== commandType.sequenced) return false;
   const at = innerTypeAt(bytes, from);
   return at < end && bytes[at] === commandType.enqueue;
 }
@@ -81,11 +81,11 @@ function findUnknownPart(): string | null {
   input.skip(1);
   let type = input.byte();
   if (!knownTypes.has(type)) return `a command of the unknown type ${type}`;
-  if (type === commandType.streamed) {
+  if (type === commandType.sequenced) {
     input.number();
     input.number();
     type = input.byte();
-    if (!knownInStream.has(type)) return `a command of the unknown type ${type} in a stream`;
+    if (!knownInSequence.has(type)) return `a command of the unknown type ${type} in a sequence`;
   }
   if (type === commandType.link) {
     const kind = input.byte();

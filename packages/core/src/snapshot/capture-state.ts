@@ -4,7 +4,7 @@ import type { Stored } from '../state/declarations.ts';
 import type { CapturedDuplicateIds, DuplicateLimits } from '../state/duplicate-ids.ts';
 import type { PendingCopy } from '../state/pending-copies.ts';
 import type { SettingsRevision } from '../state/settings-history.ts';
-import type { TransactionPart, ProposalStreamView } from '../state/proposal-stream-state.ts';
+import type { TransactionPart, ProposalSequenceView } from '../state/proposal-sequence-state.ts';
 import type { QueueMessages } from '../state/queue-messages.ts';
 import type { MastershipStart, ReplicatedState } from '../state/replicated-state.ts';
 import { captureLinkState } from './links.ts';
@@ -45,7 +45,7 @@ export interface CapturedState {
   readonly hostRemovals: readonly (readonly [host: string, position: number])[];
   readonly parts: readonly TransactionPart[];
   /** In no particular order. */
-  readonly streams: readonly ProposalStreamView[];
+  readonly sequences: readonly ProposalSequenceView[];
   /**
    * The queues that have messages or are paused, in bins of a few dozen. All hashes of a bin are below those of the
    * next one.
@@ -70,8 +70,8 @@ export function captureState(state: ReplicatedState): CapturedState {
   }
   state.messages.beginSnapshotEpoch();
   const { applied, mastershipStart } = state;
-  const parts = state.transactions.unstreamed;
-  const streams = [...state.streams.values()].map(copyOf);
+  const parts = state.transactions.unsequenced;
+  const sequences = [...state.sequences.values()].map(copyOf);
   const { limits: duplicateLimits } = state.duplicateIds;
   const duplicateIds = state.duplicateIds.capture();
   const declarations = [...state.declarations.all()];
@@ -89,7 +89,7 @@ export function captureState(state: ReplicatedState): CapturedState {
     streamStore: captureStreams(state.messages.streams),
     hostRemovals: [...state.hostRemovals],
     parts: parts.slice(),
-    streams,
+    sequences,
     bins,
   };
 }
@@ -105,8 +105,8 @@ function listsOf(messages: QueueMessages): CapturedList[] {
   return lists;
 }
 
-function copyOf(stream: ProposalStreamView): ProposalStreamView {
-  const { node, epoch, run, number, published, leaseExpiredAt, acceptsGap, parts, marks, refused, owners } = stream;
+function copyOf(sequence: ProposalSequenceView): ProposalSequenceView {
+  const { node, epoch, run, number, published, leaseExpiredAt, acceptsGap, parts, marks, refused, owners } = sequence;
   const copies = { parts: parts.slice(), marks: new Set(marks), refused: new Map(refused), owners: new Set(owners) };
   return { node, epoch, run, number, published, leaseExpiredAt, acceptsGap, ...copies };
 }

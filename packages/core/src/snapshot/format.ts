@@ -3,7 +3,7 @@ export const stateSnapshotVersion = 7;
 
 /**
  * A snapshot is a series of length-prefixed sections; a chunk may end anywhere in them. The first byte of a section is
- * its type. The order is: head, parts of the open transaction, each stream with its parts, marks, refused sessions and
+ * its type. The order is: head, parts of the open transaction, each sequence with its parts, marks, refused sessions and
  * owners of temporary queues, each queue with its name and messages, end. Numbers are encoded by `ByteWriter`.
  */
 export const sectionType = {
@@ -12,14 +12,14 @@ export const sectionType = {
   queue: 3,
   messages: 4,
   end: 5,
-  stream: 6,
-  streamPart: 7,
+  sequence: 6,
+  sequencePart: 7,
   marks: 8,
   refused: 9,
   /** The priority of the messages that follow; each queue starts with the default one. */
   priority: 10,
   duplicateIds: 11,
-  /** Owners of temporary queues among the clients of the stream's node. */
+  /** Owners of temporary queues among the clients of the sequence's node. */
   owners: 12,
   /** Declarations of queues, ordered by position. */
   declarations: 20,
@@ -30,7 +30,7 @@ export const sectionType = {
   /** A piece of a revision of the broker's settings, and then the last piece of that revision. From feature level 4. */
   settingsPiece: 70,
   settingsEnd: 71,
-  /** Present once messages are counted, after the streams: see `QueueAccounts`. From feature level 5. */
+  /** Present once messages are counted, after the sequences: see `QueueAccounts`. From feature level 5. */
   accounts: 80,
   /** Present once streams are enabled: see `StreamStore`. From feature level 5. */
   streams: 85,

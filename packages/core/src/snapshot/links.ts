@@ -146,11 +146,11 @@ function writeForward(out: ByteWriter, forward: PendingForward): void {
   writeAddressees(out, forward.to);
 }
 
-function writeCopy(out: ByteWriter, { forward, place, destination, account, position, size }: BoundCopy): void {
+function writeCopy(out: ByteWriter, { forward, place, destination, creditKey, position, size }: BoundCopy): void {
   out.byte(forward === null ? 1 : 0);
   if (forward !== null) return writeForward(out, forward);
   writeText(out, destination);
-  writeText(out, account ?? '');
+  writeText(out, creditKey ?? '');
   out.number(position);
   out.number(size);
   return writePlace(out, place!);
@@ -244,12 +244,12 @@ export class LinkItemReader {
     if (input.byte() === 0) {
       const forward = this.#forward(input);
       const { topic: destination, position, size } = forward;
-      return { destination, account: null, position, size, place: null, forward };
+      return { destination, creditKey: null, position, size, place: null, forward };
     }
-    const [destination, account] = [readText(input), readText(input) || null];
+    const [destination, creditKey] = [readText(input), readText(input) || null];
     const [position, size] = [input.number() as LogPosition, input.number()];
     this.#shareRecord(position, size);
-    return { destination, account, position, size, place: readPlace(input), forward: null };
+    return { destination, creditKey, position, size, place: readPlace(input), forward: null };
   }
 
   #shareRecord(position: LogPosition, size: number): void {

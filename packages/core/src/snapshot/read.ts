@@ -13,7 +13,7 @@ import type { MessageTraits } from '../state/message-traits.ts';
 import type { Queue } from '../state/queue.ts';
 import { ReplicatedState } from '../state/replicated-state.ts';
 import type { DeadLetter } from '../model/effects.ts';
-import { ProposalStreamState } from '../state/proposal-stream-state.ts';
+import { ProposalSequenceState } from '../state/proposal-sequence-state.ts';
 import { countScale, messageFlag, sectionType, stateSnapshotVersion } from './format.ts';
 import { LinkItemReader, readPlace } from './links.ts';
 import { readAccount } from './accounts.ts';
@@ -33,7 +33,7 @@ export class StateSnapshotReader {
   #restBytes = 0;
   /** Number of bytes needed to continue. */
   #neededBytes = 1;
-  #stream: ProposalStreamState | null = null;
+  #sequence: ProposalSequenceState | null = null;
   #queue: Queue | null = null;
   #priority = defaultPriority;
   #messageCount = 0;
@@ -113,17 +113,17 @@ export class StateSnapshotReader {
       case sectionType.part:
         this.#part(null, input);
         break;
-      case sectionType.stream:
-        this.#readStream(input);
+      case sectionType.sequence:
+        this.#readSequence(input);
         break;
-      case sectionType.streamPart:
-        this.#part(this.#openStream, input);
+      case sectionType.sequencePart:
+        this.#part(this.#openSequence, input);
         break;
       case sectionType.marks:
-        while (input.at < input.end) this.#openStream.marks.add(this.#names.read(input));
+        while (input.at < input.end) this.#openSequence.marks.add(this.#names.read(input));
         break;
       case sectionType.refused:
-        while (input.at < input.end) this.#openStream.refused.set(input.number(), input.number());
+        while (input.at < input.end) this.#openSequence.refused.set(input.number(), input.number());
         break;
       case sectionType.owners:
         this.#owners(input);
@@ -178,7 +178,7 @@ export class StateSnapshotReader {
   }
 
   #owners(input: ByteReader): void {
-    while (input.at < input.end) this.#state.temporaryQueues.addOwner(this.#openStream, decodeText(input.prefixed()));
+    while (input.at < input.end) this.#state.temporaryQueues.addOwner(this.#openSequence, decodeText(input.prefixed()));
   }
 
   #copies(input: ByteReader): void {
@@ -199,21 +199,21 @@ export class StateSnapshotReader {
     this.#priority = defaultPriority;
   }
 
-  get #openStream(): ProposalStreamState {
-    assert(this.#stream !== null, 'the snapshot has stream data without a stream');
-    return this.#stream;
+  get #openSequence(): ProposalSequenceState {
+    assert(this.#sequence !== null, 'the snapshot has sequence data without a sequence');
+    return this.#sequence;
   }
 
-  #readStream(input: ByteReader): void {
+  #readSequence(input: ByteReader): void {
     const node = decodeText(input.prefixed());
     const run = decodeText(input.prefixed());
-    const stream = new ProposalStreamState(node, input.number(), run);
-    stream.number = input.number();
-    stream.published = input.number();
-    stream.leaseExpiredAt = input.number();
-    stream.acceptsGap = input.number() === 1;
-    this.#state.proposalStreams.restore(stream);
-    this.#stream = stream;
+    const sequence = new ProposalSequenceState(node, input.number(), run);
+    sequence.number = input.number();
+    sequence.published = input.number();
+    sequence.leaseExpiredAt = input.number();
+    sequence.acceptsGap = input.number() === 1;
+    this.#state.proposalSequences.restore(sequence);
+    this.#sequence = sequence;
   }
 
   #declarations(input: ByteReader): void {
@@ -233,13 +233,13 @@ export class StateSnapshotReader {
     }
   }
 
-  #part(stream: ProposalStreamState | null, input: ByteReader): void {
+  #part(sequence: ProposalSequenceState | null, input: ByteReader): void {
     const destination = this.#names.read(input);
     const position = input.number() as LogPosition;
     const size = input.number();
     const timestampMs = input.number();
     const attributes = readAttributes(input);
-    this.#state.transactions.add(stream, { position, destination, size, timestampMs, attributes });
+    this.#state.transactions.add(sequence, { position, destination, size, timestampMs, attributes });
     this.#refersTo(position);
   }
 

@@ -13,7 +13,7 @@ import type { MessageTraits } from '../state/message-traits.ts';
 import type { PendingCopy } from '../state/pending-copies.ts';
 import { writeRevision } from '../state/settings-history.ts';
 import type { SettingsRevision } from '../state/settings-history.ts';
-import type { TransactionPart, ProposalStreamView } from '../state/proposal-stream-state.ts';
+import type { TransactionPart, ProposalSequenceView } from '../state/proposal-sequence-state.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import { captureState, sortByHash } from './capture-state.ts';
 import type { CapturedState, CapturedList, CapturedQueue } from './capture-state.ts';
@@ -67,8 +67,8 @@ export class StateSnapshot implements Iterable<Uint8Array> {
     yield* this.#runs(sectionType.links, this.#capture.links, (item) => writeLinkItem(this.#section, item));
     if (this.#capture.copies !== null) yield* this.#copies(this.#capture.copies);
     yield* this.#parts(sectionType.part, this.#capture.parts);
-    const streams = [...this.#capture.streams].sort((a, b) => a.epoch - b.epoch);
-    for (const stream of streams) yield* this.#stream(stream);
+    const sequences = [...this.#capture.sequences].sort((a, b) => a.epoch - b.epoch);
+    for (const sequence of sequences) yield* this.#sequence(sequence);
     yield* this.#runs(sectionType.accounts, this.#capture.accounts, (account) => writeAccount(this.#section, account));
     yield* this.#runs(sectionType.streams, this.#capture.streamStore, (item) => writeStreamItem(this.#section, item));
     yield* this.#runs(sectionType.hostRemovals, this.#capture.hostRemovals, ([host, position]) => {
@@ -149,24 +149,24 @@ export class StateSnapshot implements Iterable<Uint8Array> {
     }
   }
 
-  *#stream(stream: ProposalStreamView): Generator<Uint8Array, void, undefined> {
+  *#sequence(sequence: ProposalSequenceView): Generator<Uint8Array, void, undefined> {
     const section = this.#section;
-    this.#beginSection(sectionType.stream);
-    section.prefixed(encodeText(stream.node));
-    section.prefixed(encodeText(stream.run));
-    section.number(stream.epoch);
-    section.number(stream.number);
-    section.number(stream.published);
-    section.number(stream.leaseExpiredAt);
-    section.number(stream.acceptsGap ? 1 : 0);
+    this.#beginSection(sectionType.sequence);
+    section.prefixed(encodeText(sequence.node));
+    section.prefixed(encodeText(sequence.run));
+    section.number(sequence.epoch);
+    section.number(sequence.number);
+    section.number(sequence.published);
+    section.number(sequence.leaseExpiredAt);
+    section.number(sequence.acceptsGap ? 1 : 0);
     this.#endSection();
-    yield* this.#parts(sectionType.streamPart, stream.parts);
-    yield* this.#runs(sectionType.marks, [...stream.marks].sort(), (queue) => section.prefixed(encodeText(queue)));
-    yield* this.#runs(sectionType.refused, stream.refused, ([session, through]) => {
+    yield* this.#parts(sectionType.sequencePart, sequence.parts);
+    yield* this.#runs(sectionType.marks, [...sequence.marks].sort(), (queue) => section.prefixed(encodeText(queue)));
+    yield* this.#runs(sectionType.refused, sequence.refused, ([session, through]) => {
       section.number(session);
       section.number(through);
     });
-    yield* this.#runs(sectionType.owners, [...stream.owners].sort(), (owner) => section.prefixed(encodeText(owner)));
+    yield* this.#runs(sectionType.owners, [...sequence.owners].sort(), (owner) => section.prefixed(encodeText(owner)));
   }
 
   /** Writes the items into as many sections of that type as necessary. */

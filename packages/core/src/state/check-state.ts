@@ -2,7 +2,7 @@ import { assert } from '@lockstep/kernel';
 import { indexBytesOf, recordOverheadBytes } from './costs.ts';
 import { removedSlot, sharedFlag } from './message-chunk.ts';
 import type { MessageChunk } from './message-chunk.ts';
-import type { TransactionPart } from './proposal-stream-state.ts';
+import type { TransactionPart } from './proposal-sequence-state.ts';
 import type { Queue } from './queue.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 
@@ -39,7 +39,7 @@ export function checkState(state: ReplicatedState): void {
   for (const { position, size } of state.links.forwards.values()) recount.addReference(position, size, true);
   for (const { series } of state.links.bound.values())
     for (const { position, size } of series.items()) recount.addReference(position, size, true);
-  checkTotals(state, recount, checkStreams(state, recount));
+  checkTotals(state, recount, checkSequences(state, recount));
   state.messages.checkReferences(recount.references);
   state.declarations.checkIndexes();
 }
@@ -120,17 +120,20 @@ function checkCopies({ copies }: ReplicatedState, recount: Recount): void {
 }
 
 /** Returns the parts of all incomplete transactions. */
-function checkStreams(state: ReplicatedState, recount: Recount): readonly TransactionPart[] {
-  const transactions = [state.transactions.unstreamed];
-  for (const [node, stream] of state.streams) {
-    assert(stream.node === node && state.openStream(stream.epoch) === stream, 'the indexes of the streams disagree');
+function checkSequences(state: ReplicatedState, recount: Recount): readonly TransactionPart[] {
+  const transactions = [state.transactions.unsequenced];
+  for (const [node, sequence] of state.sequences) {
     assert(
-      Math.max(stream.epoch, stream.leaseExpiredAt) <= state.applied,
-      'a stream has a position that is not applied',
+      sequence.node === node && state.openSequence(sequence.epoch) === sequence,
+      'the indexes of the sequences disagree',
     );
-    for (const owner of stream.owners)
+    assert(
+      Math.max(sequence.epoch, sequence.leaseExpiredAt) <= state.applied,
+      'a sequence has a position that is not applied',
+    );
+    for (const owner of sequence.owners)
       assert(state.temporaryQueues.nodeOf(owner) === node, 'an owner has another node');
-    transactions.push(stream.parts);
+    transactions.push(sequence.parts);
   }
   for (const parts of transactions) {
     let previous = 0;

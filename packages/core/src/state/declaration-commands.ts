@@ -111,7 +111,8 @@ function dropEmpty(state: ReplicatedState, name: string): void {
   const binding = declarations.bindingOf(name);
   if (binding === undefined || (queue?.list.length ?? 0) > 0 || copies.countFor(name) > 0) return;
   // The messages of an incomplete transaction have their route already.
-  if (transactions.unstreamed.length > 0 || [...state.streams.values()].some(({ parts }) => parts.length > 0)) return;
+  if (transactions.unsequenced.length > 0 || [...state.sequences.values()].some(({ parts }) => parts.length > 0))
+    return;
   removeDeclaration(state, binding);
   messages.streams.forget(name);
   if (queue !== undefined) messages.directory.drop(queue);

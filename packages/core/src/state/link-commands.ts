@@ -29,7 +29,7 @@ import {
   withDeliveries,
 } from './message-chunk.ts';
 import { noTraits, traitsOf } from './message-traits.ts';
-import type { TransactionPart } from './proposal-stream-state.ts';
+import type { TransactionPart } from './proposal-sequence-state.ts';
 import { addForward, boundQueues, enqueueInto } from './enqueue-message.ts';
 import type { Queue } from './queue.ts';
 import type { ReplicatedState } from './replicated-state.ts';
@@ -189,22 +189,22 @@ export class LinkCommands {
 
   #bind({ type, link, messages }: Entry<'bind' | 'bindExclusive'>): void {
     const series = this.#links.bound.get(link)?.series;
-    for (const { queue: name, position, account } of messages) {
+    for (const { queue: name, position, creditKey } of messages) {
       const queue = this.#state.queues.get(name);
       const isThere = queue?.list.find(position) === true;
       if (isThere && series !== undefined) {
         const { group } = queue.list;
         if (group !== 0 || type === 'bindExclusive') this.#links.noteOwner({ queue: name, group, link });
-        series.bind(this.#removeForLink(queue, account));
+        series.bind(this.#removeForLink(queue, creditKey));
       } else {
         if (isThere) queue.listener?.onUnchanged();
-        this.#links.changes?.missed.push({ link, account });
+        this.#links.changes?.missed.push({ link, creditKey });
       }
     }
   }
 
   /** Removes the message that the queue's list has found, and returns what is needed to put it back. */
-  #removeForLink(queue: Queue, account: string | null): BoundCopy {
+  #removeForLink(queue: Queue, creditKey: string | null): BoundCopy {
     const { priority, position, size, found } = queue.list;
     const { traits, isShared } = found;
     const counts = queue.foundCounts | sharedFlag;
@@ -212,7 +212,7 @@ export class LinkCommands {
     // If the queue was the only holder of the record, it has not called `MessageStore.retainShared`.
     if (!isShared) this.#state.messages.retainShared(position, size);
     const place = { priority, counts, traits };
-    return { destination: queue.name, account, position, size, place, forward: null };
+    return { destination: queue.name, creditKey, position, size, place, forward: null };
   }
 
   #bindTopics({ link, messages }: Entry<'bindTopic'>): void {
@@ -224,7 +224,7 @@ export class LinkCommands {
       const to = forward?.to.filter(isTaken) ?? [];
       if (series === undefined || forward === undefined || to.length === 0) {
         if (to.length > 0) changes?.forwards.push({ ...forward!, to });
-        changes?.missed.push({ link, account: null });
+        changes?.missed.push({ link, creditKey: null });
         continue;
       }
       const rest = forward.to.filter((addressee) => !isTaken(addressee));
@@ -234,7 +234,7 @@ export class LinkCommands {
         forwards.set({ ...forward, to: rest });
         this.#state.messages.retainShared(position, size);
       }
-      const copy = { destination, account: null, position: forward.position, size };
+      const copy = { destination, creditKey: null, position: forward.position, size };
       series.bind({ ...copy, place: null, forward: { ...forward, to } });
     }
   }

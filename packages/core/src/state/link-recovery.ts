@@ -124,12 +124,12 @@ export class LinkRecovery {
 
   /** Marks all waiting messages as redelivered, for a log that may have lost the only trace of a delivery. */
   markAllWaiting(): void {
-    const { links, copies, proposalStreams } = this.#state;
+    const { links, copies, proposalSequences } = this.#state;
     this.#markQueued(Infinity, isRetainedQueue);
     for (const link of links.bound.keys()) this.#markBound(link, Infinity);
     copies.setReturned();
-    // No new epoch ends a stream whose `openStream` is lost. The end of its lease would mark new messages too.
-    for (const stream of proposalStreams.byNode.values()) if (stream.run === '') stream.marks = new Set();
+    // No new epoch ends a sequence whose `openSequence` is lost. The end of its lease would mark new messages too.
+    for (const sequence of proposalSequences.byNode.values()) if (sequence.run === '') sequence.marks = new Set();
   }
 
   #deactivate(): void {
@@ -234,7 +234,7 @@ export class LinkRecovery {
   #createGap({ position, size }: SharedRecord): BoundCopy {
     this.#state.messages.retainShared(position, size);
     const forward = { topic: '', position, size, origin: '', path: [], arrivedMs: 0, to: [] };
-    return { destination: '', account: null, position, size, place: null, forward };
+    return { destination: '', creditKey: null, position, size, place: null, forward };
   }
 
   #replaceSeries(link: string, settled: number, copies: readonly BoundCopy[]): void {

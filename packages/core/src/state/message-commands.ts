@@ -7,7 +7,7 @@ import { readAttributes } from '../model/commands/attributes.ts';
 import type { ByteReader } from '../model/commands/byte-reader.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { readSettlements } from '../model/commands/settlements-reader.ts';
-import { readContentSize } from '../model/commands/streamed-message-reader.ts';
+import { readContentSize } from '../model/commands/sequenced-message-reader.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import { readRouteTopic } from '../model/destinations/topic-route.ts';
 import { addJob, isJob } from '../schedule/job.ts';
@@ -16,14 +16,14 @@ import { enqueueMessage } from './enqueue-message.ts';
 import { deliveriesMax, flagsOf } from './message-chunk.ts';
 import { noTraits, traitsOf } from './message-traits.ts';
 import type { MessageTraits } from './message-traits.ts';
-import type { ProposalStreamState, TransactionPart } from './proposal-stream-state.ts';
+import type { ProposalSequenceState, TransactionPart } from './proposal-sequence-state.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 import type { LostEntries } from './lost-entries.ts';
 import { MissingCounter, Settler } from './settler.ts';
 
 /**
- * Applies the commands that add and settle messages, one by one, in transactions or as an import. `stream` is that of a
- * `streamed` command; null: the command belongs to none.
+ * Applies the commands that add and settle messages, one by one, in transactions or as an import. `sequence` is that of a
+ * `sequenced` command; null: the command belongs to none.
  */
 export class MessageCommands {
   readonly #state: ReplicatedState;
@@ -81,22 +81,22 @@ export class MessageCommands {
     return { position, destination: this.#names.read(input), size: readContentSize(input), timestampMs, attributes };
   }
 
-  addPart(stream: ProposalStreamState | null, position: LogPosition, input: ByteReader): void {
-    this.#state.transactions.add(stream, this.readPart(position, input));
+  addPart(sequence: ProposalSequenceState | null, position: LogPosition, input: ByteReader): void {
+    this.#state.transactions.add(sequence, this.readPart(position, input));
     this.#state.messages.retain(position);
   }
 
   /** Returns its parts. Null: the transaction has no effect, because it is incomplete or a message that it settles is gone. */
   endTransaction(
-    stream: ProposalStreamState | null,
+    sequence: ProposalSequenceState | null,
     position: LogPosition,
     input: ByteReader,
   ): readonly TransactionPart[] | null {
     const count = input.number();
-    const parts = this.#state.transactions.take(stream);
+    const parts = this.#state.transactions.take(sequence);
     const isWhole = parts.length === count;
     assert(
-      isWhole || stream !== null,
+      isWhole || sequence !== null,
       `the transaction that ends at ${position} has ${count} parts, but ${parts.length} arrived`,
     );
     const settlementsAt = input.at;
@@ -104,7 +104,7 @@ export class MessageCommands {
     readSettlements(input, this.#names, this.#missingCounter);
     input.at = settlementsAt;
     if (this.#missingCounter.count > 0 || !isWhole) {
-      this.#settler.refuse(input, this.#names, stream !== null);
+      this.#settler.refuse(input, this.#names, sequence !== null);
       this.#state.transactions.release(parts);
       return null;
     }
@@ -113,7 +113,7 @@ export class MessageCommands {
       const { destination, timestampMs, attributes } = part;
       if (attributes === null || this.#isFirst(destination, timestampMs, attributes)) {
         this.#enqueuePart(part, 0, traitsOf(attributes, timestampMs));
-        if (stream !== null) this.#noteTopicId(part);
+        if (sequence !== null) this.#noteTopicId(part);
         return part;
       }
       this.#state.messages.release(part.position);

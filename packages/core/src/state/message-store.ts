@@ -27,7 +27,7 @@ class LiveCounts {
    * replicated state.
    */
   changes = 0;
-  /** Parts of incomplete transactions, including those of streams. */
+  /** Parts of incomplete transactions, including those of sequences. */
   #parts = 0;
   #partBytes = 0;
 

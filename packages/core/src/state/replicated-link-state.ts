@@ -27,8 +27,8 @@ export interface QueuePlace {
 export interface BoundCopy {
   /** The queue or topic. */
   readonly destination: string;
-  /** The account whose credit at the remote broker it uses; null: it is not counted. */
-  readonly account: string | null;
+  /** The destination or pattern whose credit at the remote broker it uses; null: it is not counted. */
+  readonly creditKey: string | null;
   readonly position: LogPosition;
   readonly size: number;
   /** Null for a topic's message. */
@@ -49,7 +49,7 @@ export interface LinkChanges {
   /** Topic messages that are new or returned, each with only the brokers for which it is. */
   readonly forwards: Fifo<PendingForward>;
   /** Messages that could not be bound, because they were gone or settled. */
-  readonly missed: { readonly link: string; readonly account: string | null }[];
+  readonly missed: { readonly link: string; readonly creditKey: string | null }[];
   /** Messages that the remote broker refused individually and that were returned. */
   readonly refused: { readonly queue: string; readonly position: number; readonly count: number }[];
   /** Topics whose demand has changed with a binding. */

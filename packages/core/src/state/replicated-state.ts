@@ -2,8 +2,8 @@ import { Declarations } from './declarations.ts';
 import { DuplicateIds } from './duplicate-ids.ts';
 import { MessageStore } from './message-store.ts';
 import { PendingCopies } from './pending-copies.ts';
-import type { ProposalStreamView } from './proposal-stream-state.ts';
-import { ProposalStreams, TransactionParts } from './proposal-stream-state.ts';
+import type { ProposalSequenceView } from './proposal-sequence-state.ts';
+import { ProposalSequences, TransactionParts } from './proposal-sequence-state.ts';
 import type { Queue } from './queue.ts';
 import { ReplicatedLinkState } from './replicated-link-state.ts';
 import { SettingsHistory } from './settings-history.ts';
@@ -38,11 +38,11 @@ export class ReplicatedState {
   readonly messages: MessageStore = new MessageStore(this.accounts, () => this.onRareChange?.());
   readonly declarations: Declarations = new Declarations(() => this.onRareChange?.());
   readonly links: ReplicatedLinkState = new ReplicatedLinkState();
-  readonly proposalStreams: ProposalStreams = new ProposalStreams();
+  readonly proposalSequences: ProposalSequences = new ProposalSequences();
   /** All queue objects, including empty ones. */
   readonly queues: ReadonlyMap<string, Queue> = this.messages.queues;
-  /** The proposal streams by node. */
-  readonly streams: ReadonlyMap<string, ProposalStreamView> = this.proposalStreams.byNode;
+  /** The proposal sequences by node. */
+  readonly sequences: ReadonlyMap<string, ProposalSequenceView> = this.proposalSequences.byNode;
   readonly temporaryQueues: TemporaryQueues = new TemporaryQueues(this.messages);
   readonly transactions: TransactionParts = new TransactionParts(this.messages);
   readonly copies: PendingCopies = new PendingCopies(this.messages);
@@ -64,13 +64,13 @@ export class ReplicatedState {
    */
   readonly committedTopicIds: Map<string, number> = new Map();
 
-  /** The stream of that epoch, unless its node has opened another one since. */
-  openStream(epoch: number): ProposalStreamView | undefined {
-    return this.proposalStreams.open(epoch);
+  /** The sequence of that epoch, unless its node has opened another one since. */
+  openSequence(epoch: number): ProposalSequenceView | undefined {
+    return this.proposalSequences.open(epoch);
   }
 
   #isKept(queue: string): boolean {
     if (this.declarations.keeps(queue) || this.queues.get(queue)?.paused === true) return true;
-    return [...this.streams.values()].some(({ marks }) => marks.has(queue));
+    return [...this.sequences.values()].some(({ marks }) => marks.has(queue));
   }
 }

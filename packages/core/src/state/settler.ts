@@ -24,7 +24,7 @@ export class Settler implements SettlementSink {
   #deadLetters: DeadLetters | null = null;
   #notBeforeMs = 0;
   #removal: LeaveReason | null = null;
-  #refusing: 'no' | 'yes' | 'streamed' = 'no';
+  #refusing: 'no' | 'yes' | 'sequenced' = 'no';
 
   constructor(messages: MessageStore, copies: PendingCopies, lost: LostEntries) {
     this.#messages = messages;
@@ -34,10 +34,10 @@ export class Settler implements SettlementSink {
 
   /**
    * Reads the settlements of a refused transaction without carrying them out. The dispatcher is notified. For a
-   * `streamed` command the messages are marked as delivered.
+   * `sequenced` command the messages are marked as delivered.
    */
-  refuse(input: ByteReader, names: DestinationNames, streamed: boolean): void {
-    this.#refusing = streamed ? 'streamed' : 'yes';
+  refuse(input: ByteReader, names: DestinationNames, sequenced: boolean): void {
+    this.#refusing = sequenced ? 'sequenced' : 'yes';
     readSettlements(input, names, this);
     this.#refusing = 'no';
   }
@@ -65,7 +65,7 @@ export class Settler implements SettlementSink {
     }
     if (this.#refusing !== 'no') {
       // The client that held it may be gone, and no other trace of the delivery exists.
-      if (this.#refusing === 'streamed') queue.list.setReturned();
+      if (this.#refusing === 'sequenced') queue.list.setReturned();
       queue.listener?.onUnchanged();
     } else if (this.#outcome === outcomeCode.return) {
       this.#messages.counts.change(0);

@@ -6,16 +6,16 @@ import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { commandType, commandVersion } from '../model/commands/format.ts';
 import type { LiveRecords } from '../model/live-records.ts';
 import { advanceJob } from '../schedule/job.ts';
-import type { StreamListener } from '../stream/stream-listener.ts';
+import type { SequenceListener } from '../protocol/sequence-listener.ts';
 import { LinkCommands } from './link-commands.ts';
 import type { LinkRecovery } from './link-recovery.ts';
 import { LostEntries } from './lost-entries.ts';
 import { MessageCommands } from './message-commands.ts';
 import { applyQueueCommand } from './queue-admin-commands.ts';
 import type { ReplicatedState } from './replicated-state.ts';
-import { StreamCommands } from './stream-commands.ts';
+import { SequenceCommands } from './sequence-commands.ts';
 import { applyBind, applyStreamChange, applyUnbind } from './declaration-commands.ts';
-import type { TransactionPart } from './proposal-stream-state.ts';
+import type { TransactionPart } from './proposal-sequence-state.ts';
 
 const noParts: readonly TransactionPart[] = [];
 
@@ -25,7 +25,7 @@ export class StateCommands {
   readonly #names: DestinationNames;
   readonly #input = new ByteReader();
   readonly #messages: MessageCommands;
-  readonly #streams: StreamCommands;
+  readonly #sequences: SequenceCommands;
   readonly #links: LinkCommands;
   readonly lostEntries: LostEntries = new LostEntries();
 
@@ -33,7 +33,7 @@ export class StateCommands {
     this.#state = state;
     this.#names = names;
     this.#messages = new MessageCommands(state, names, this.lostEntries);
-    this.#streams = new StreamCommands(state, names, this.lostEntries);
+    this.#sequences = new SequenceCommands(state, names, this.lostEntries);
     this.#links = new LinkCommands(state, this.lostEntries);
   }
 
@@ -43,15 +43,15 @@ export class StateCommands {
 
   /**
    * Applies a command at once. `records` learns which records are needed from now on, and which no longer; `listener`
-   * learns the outcomes of the streams. A command that is outdated (its stream is void, its number was applied, a
-   * message of its transaction is gone) has no effect. Returns false for a refused transaction outside of streams, for
+   * learns the outcomes of the sequences. A command that is outdated (its sequence is void, its number was applied, a
+   * message of its transaction is gone) has no effect. Returns false for a refused transaction outside of sequences, for
    * a deleted job, and for a message from another broker, unless it goes to local subscribers of a topic.
    */
   apply(
     position: LogPosition,
     command: Uint8Array,
     records: LiveRecords,
-    listener: StreamListener | null = null,
+    listener: SequenceListener | null = null,
   ): boolean {
     const state = this.#state;
     // Called for each entry of the log, so the messages are only built on failure.
@@ -65,8 +65,8 @@ export class StateCommands {
     const type = input.byte();
     state.applied = position;
     switch (type) {
-      case commandType.streamed:
-        this.#applyStreamed(position, input, listener);
+      case commandType.sequenced:
+        this.#applySequenced(position, input, listener);
         return true;
       case commandType.enqueue:
         this.#messages.enqueue(position, input);
@@ -75,7 +75,7 @@ export class StateCommands {
         return true;
       case commandType.published:
       case commandType.publishedToAll:
-        if (!this.#streams.publish(input.number(), input.number())) return true;
+        if (!this.#sequences.publish(input.number(), input.number())) return true;
         input.skip(1);
         this.#messages.enqueue(position, input);
         return true;
@@ -112,11 +112,11 @@ export class StateCommands {
     this.lostEntries.add(lost);
     this.linkRecovery.lose(lost);
     this.#state.messages.streams.lose(lost);
-    this.#streams.acceptGaps();
-    const { transactions, proposalStreams } = this.#state;
+    this.#sequences.acceptGaps();
+    const { transactions, proposalSequences } = this.#state;
     const positions: LogPosition[] = [];
-    for (const stream of [null, ...proposalStreams.byNode.values()])
-      for (const { position } of transactions.take(stream)) positions.push(position);
+    for (const sequence of [null, ...proposalSequences.byNode.values()])
+      for (const { position } of transactions.take(sequence)) positions.push(position);
     // Later transactions may have settled these messages.
     for (const position of positions) this.lostEntries.add(position);
     return positions;
@@ -128,10 +128,10 @@ export class StateCommands {
     input.start(command);
     input.skip(1);
     let type = input.byte();
-    let parts = this.#state.transactions.unstreamed;
-    if (type === commandType.streamed) {
+    let parts = this.#state.transactions.unsequenced;
+    if (type === commandType.sequenced) {
       if (!hasLostEntries) return false;
-      parts = this.#state.proposalStreams.open(input.number())?.parts ?? [];
+      parts = this.#state.proposalSequences.open(input.number())?.parts ?? [];
       input.number();
       type = input.byte();
     }
@@ -139,11 +139,11 @@ export class StateCommands {
     return input.number() !== parts.length;
   }
 
-  #applyStreamed(position: LogPosition, input: ByteReader, listener: StreamListener | null): void {
+  #applySequenced(position: LogPosition, input: ByteReader, listener: SequenceListener | null): void {
     const epoch = input.number();
     const number = input.number();
-    const stream = this.#streams.acceptNumber(epoch, number);
-    if (stream === null) return;
+    const sequence = this.#sequences.acceptNumber(epoch, number);
+    if (sequence === null) return;
     let accepted = true;
     let parts = noParts;
     const inner = input.byte();
@@ -155,16 +155,16 @@ export class StateCommands {
         this.#messages.settle(input);
         break;
       case commandType.transactionPart:
-        this.#messages.addPart(stream, position, input);
+        this.#messages.addPart(sequence, position, input);
         break;
       case commandType.transactionEnd: {
-        const ended = this.#messages.endTransaction(stream, position, input);
+        const ended = this.#messages.endTransaction(sequence, position, input);
         accepted = ended !== null;
         parts = ended ?? parts;
         break;
       }
       case commandType.temporary:
-        this.#state.temporaryQueues.applyCommand(stream, input);
+        this.#state.temporaryQueues.applyCommand(sequence, input);
         break;
       default:
         assert(false, `the command at ${position} holds the unknown type ${inner}`);
@@ -172,16 +172,16 @@ export class StateCommands {
     listener?.completed(epoch, number, accepted, parts);
   }
 
-  #applyOther(type: number, position: LogPosition, input: ByteReader, listener: StreamListener | null): void {
+  #applyOther(type: number, position: LogPosition, input: ByteReader, listener: SequenceListener | null): void {
     switch (type) {
-      case commandType.openStream:
-        return this.#streams.openStream(position, input, listener);
+      case commandType.openSequence:
+        return this.#sequences.openSequence(position, input, listener);
       case commandType.refuse:
-        return this.#streams.refuse(input, listener);
+        return this.#sequences.refuse(input, listener);
       case commandType.mark:
-        return this.#streams.mark(input, listener);
+        return this.#sequences.mark(input, listener);
       case commandType.expireLease:
-        return this.#streams.expireLease(position, input, listener);
+        return this.#sequences.expireLease(position, input, listener);
       case commandType.bind:
         return applyBind(this.#state, this.#names, position, input);
       case commandType.unbind:

@@ -3,17 +3,17 @@ import type { ByteReader } from '../model/commands/byte-reader.ts';
 import { isTopicNote } from '../model/destinations/topic-route.ts';
 import type { Queue } from './queue.ts';
 import type { MessageStore } from './message-store.ts';
-import type { ProposalStreamState } from './proposal-stream-state.ts';
+import type { ProposalSequenceState } from './proposal-sequence-state.ts';
 
 interface Owner {
-  readonly stream: ProposalStreamState;
+  readonly sequence: ProposalSequenceState;
   /** The owner's queues that have received a message. */
   readonly queues: Set<string>;
 }
 
 /**
  * The owners of temporary queues. Their queues accept messages as long as the owner is connected. The owners are part
- * of the replicated state, through the `owners` of each stream; the queues follow from the messages.
+ * of the replicated state, through the `owners` of each sequence; the queues follow from the messages.
  */
 export class TemporaryQueues {
   readonly #messages: MessageStore;
@@ -41,7 +41,7 @@ export class TemporaryQueues {
 
   /** The node that serves the owner; empty: the owner is gone. */
   nodeOf(name: string): string {
-    return this.#owners.get(name)?.stream.node ?? '';
+    return this.#owners.get(name)?.sequence.node ?? '';
   }
 
   /** True for a temporary queue whose owner is gone. The call changes nothing. */
@@ -68,32 +68,32 @@ export class TemporaryQueues {
   }
 
   /**
-   * Applies a `temporary` command, starting after its type: an owner at the stream's node has connected or
+   * Applies a `temporary` command, starting after its type: an owner at the sequence's node has connected or
    * disconnected.
    */
-  applyCommand(stream: ProposalStreamState, input: ByteReader): void {
+  applyCommand(sequence: ProposalSequenceState, input: ByteReader): void {
     const isConnected = input.byte() === 1;
     const owner = decodeText(input.bytes.subarray(input.at, input.end));
-    if (isConnected) this.addOwner(stream, owner);
+    if (isConnected) this.addOwner(sequence, owner);
     else this.removeOwner(owner);
   }
 
-  addOwner(stream: ProposalStreamState, name: string): void {
+  addOwner(sequence: ProposalSequenceState, name: string): void {
     if (this.#owners.has(name)) return;
-    stream.owners.add(name);
-    this.#owners.set(name, { stream, queues: new Set() });
+    sequence.owners.add(name);
+    this.#owners.set(name, { sequence, queues: new Set() });
   }
 
-  /** Removes all owners at the stream's node. */
-  removeOwnersOf(stream: ProposalStreamState): void {
-    for (const owner of [...stream.owners]) this.removeOwner(owner);
+  /** Removes all owners at the sequence's node. */
+  removeOwnersOf(sequence: ProposalSequenceState): void {
+    for (const owner of [...sequence.owners]) this.removeOwner(owner);
   }
 
   /** Removes an owner and its queues with their messages. */
   removeOwner(name: string): void {
     const owner = this.#owners.get(name);
     if (owner === undefined) return;
-    owner.stream.owners.delete(name);
+    owner.sequence.owners.delete(name);
     this.#owners.delete(name);
     this.#ended++;
     for (const queue of owner.queues) {

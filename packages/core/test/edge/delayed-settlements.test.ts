@@ -3,7 +3,7 @@ import t from 'tap';
 import { Broker, defaultBrokerOptions } from '../../src/index.ts';
 import type { BrokerEffect, MasterMessage, Request } from '../../src/index.ts';
 import { commandType } from '../../src/model/commands/format.ts';
-import { openStream, streamed } from '../support/stream-commands.ts';
+import { openSequence, sequenced } from '../support/sequence-commands.ts';
 import { newMessage, noRecords, subscribe } from '../support/test-bench.ts';
 
 const session = 's' as SessionId;
@@ -25,14 +25,14 @@ class Node {
       policyOf: (destination) => ({ ...policyOf(destination), messagesMax }),
     });
     this.broker.edge.attach(this.effects);
-    this.#apply(1, openStream('n', 'r'));
+    this.#apply(1, openSequence('n', 'r'));
     this.#receive({ type: 'attached', applied: 1, number: 0, windowBytes: 1000, leaseExpired: false, timeMs: 1 });
-    this.#apply(2, streamed(commandType.enqueue, 1, 1, '/queue/q', 'm'));
+    this.#apply(2, sequenced(commandType.enqueue, 1, 1, '/queue/q', 'm'));
     this.turn({ ...subscribe('s', 1, '/queue/q'), token: 1 } as Request);
     this.#receive({ type: 'subscribed', consumer: 1, refusal: null });
     this.#receive({ type: 'deliver', applied: 2, consumers: [1], positions: [2], sizes: [1], counts: [0] });
     const delivery = this.effects.find((effect) => effect.type === 'deliverStored')!;
-    this.broker.edge.confirmDelivery(delivery, streamed(commandType.enqueue, 1, 1, '/queue/q', 'm'));
+    this.broker.edge.confirmDelivery(delivery, sequenced(commandType.enqueue, 1, 1, '/queue/q', 'm'));
     this.broker.edge.takeMessages();
   }
 

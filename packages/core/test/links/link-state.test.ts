@@ -28,13 +28,13 @@ class LinkedBench extends Bench {
   }
 
   bind(queue: string, ...positions: readonly number[]): void {
-    const messages = positions.map((position) => ({ queue, position, account: queue }));
+    const messages = positions.map((position) => ({ queue, position, creditKey: queue }));
     this.enter({ type: 'bind', link: 'l', messages });
   }
 
   /** Binds a message of /queue/q with the note that `last` was the last number. */
   bindAfter(last: number, position: number): void {
-    const messages = [{ queue: '/queue/q', position, account: null }];
+    const messages = [{ queue: '/queue/q', position, creditKey: null }];
     const note = { series: this.series, last, lastRefused: 0, topics: [] };
     this.log.propose([linkCommand({ type: 'bind', link: 'l', messages }, note)]);
     this.rest();

@@ -4,7 +4,7 @@ import type { AttachedNode } from '../../src/master/attached-node.ts';
 import { BoundConsumers } from '../../src/master/bound-consumers.ts';
 import { EdgeConnection } from '../../src/master/edge-connection.ts';
 import { defaultPolicy } from '../../src/model/destination-policy.ts';
-import type { ConsumerRequest } from '../../src/stream/messages.ts';
+import type { ConsumerRequest } from '../../src/protocol/messages.ts';
 import { Timers } from '../../src/time/timers.ts';
 
 const binding = { topic: '/topic/a', selector: '', notFrom: '' };

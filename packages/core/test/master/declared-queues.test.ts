@@ -16,8 +16,8 @@ function answers(messages: ReadonlyMap<string, readonly MasterMessage[]>, node: 
 
 /** The node reports that the connection `o` has begun or ended. */
 function reportOwner(node: TestNode, number: number, isConnected: boolean): void {
-  const { streamed, temporary } = commandType;
-  const header = [commandVersion, streamed, node.epoch, number, temporary, isConnected ? 1 : 0];
+  const { sequenced, temporary } = commandType;
+  const header = [commandVersion, sequenced, node.epoch, number, temporary, isConnected ? 1 : 0];
   const commands = [Uint8Array.of(...header, ...encodeText('o'))];
   const isAccepted = node.sendToMaster({ type: 'propose', number, lastCompleted: 0, commands, sessions: [1] });
   assert(isAccepted, 'the master must accept the proposal');

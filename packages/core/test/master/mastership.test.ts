@@ -1,7 +1,7 @@
 import t from 'tap';
 import { commandType } from '../../src/model/commands/format.ts';
 import { deliveriesTo, MasterBench, TestNode, types, attachedConsumer } from '../support/master-bench.ts';
-import { streamed } from '../support/stream-commands.ts';
+import { sequenced } from '../support/sequence-commands.ts';
 
 const queue = '/queue/q';
 
@@ -14,7 +14,7 @@ t.test('a repeated command takes effect once, and a gap in the numbers ends the 
   const a = bench.node('a');
   t.ok(a.send(queue, '1', '2'));
   const before = bench.log.commands.length;
-  const again = [1, 2, 3].map((number) => streamed(commandType.enqueue, a.epoch, number, queue, `${number}`));
+  const again = [1, 2, 3].map((number) => sequenced(commandType.enqueue, a.epoch, number, queue, `${number}`));
   t.ok(a.sendToMaster({ type: 'propose', number: 1, lastCompleted: 0, commands: again, sessions: [1, 1, 1] }));
   t.equal(bench.log.commands.length, before + 1, 'only the third command is new');
   bench.rest();
@@ -37,7 +37,7 @@ t.test('a command with an unexpected type, epoch or number ends the attachment',
   ] as const) {
     const bench = new MasterBench();
     const a = bench.node('a');
-    const command = streamed(type, a.epoch + epoch, number, queue, 'x');
+    const command = sequenced(type, a.epoch + epoch, number, queue, 'x');
     t.notOk(a.sendToMaster({ type: 'propose', number: 1, lastCompleted: 0, commands: [command], sessions: [1] }));
   }
   const bench = new MasterBench();
@@ -71,7 +71,7 @@ t.test('messages wait in order while the log refuses them, and keep copies of th
   const bench = new MasterBench();
   const a = bench.node('a');
   bench.log.refusing = true;
-  const command = streamed(commandType.enqueue, a.epoch, 1, queue, 'one');
+  const command = sequenced(commandType.enqueue, a.epoch, 1, queue, 'one');
   const whole = command.slice();
   t.ok(a.sendToMaster({ type: 'propose', number: 1, lastCompleted: 0, commands: [command], sessions: [1] }));
   command.fill(0);
@@ -90,7 +90,7 @@ t.test('messages wait in order while the log refuses them, and keep copies of th
   );
 });
 
-t.test('the stream of a node’s earlier process is stale after a new process has opened one', async (t) => {
+t.test('the sequence of a node’s earlier process is stale after a new process has opened one', async (t) => {
   const bench = new MasterBench();
   const a = bench.node('a');
   const old = a.epoch;
@@ -104,7 +104,7 @@ t.test('the stream of a node’s earlier process is stale after a new process ha
   t.same(types(bench.turn().get('a')), ['attached']);
 });
 
-t.test('a process that opens its stream twice has one stream', async (t) => {
+t.test('a process that opens its sequence twice has one sequence', async (t) => {
   const bench = new MasterBench();
   const a = new TestNode(bench, 'a');
   a.sendToMaster({ type: 'open', run: 'r1' });
@@ -112,7 +112,7 @@ t.test('a process that opens its stream twice has one stream', async (t) => {
   const { epoch } = a;
   a.open('r1');
   t.equal(a.epoch, epoch);
-  t.equal(bench.state.streams.size, 1);
+  t.equal(bench.state.sequences.size, 1);
 });
 
 t.test('a consumer is served after the log has marked its node for the queue', async (t) => {
@@ -124,7 +124,7 @@ t.test('a consumer is served after the log has marked its node for the queue', a
   const messages = bench.turn();
   t.same(types(messages.get('a')), ['subscribed'], 'there is no delivery before the mark is applied');
   bench.apply();
-  t.same([...bench.state.streams.get('a')!.marks], [queue]);
+  t.same([...bench.state.sequences.get('a')!.marks], [queue]);
   t.same(deliveriesTo(bench.turn(), 'a'), ['1:3']);
   a.subscribe(2, queue);
   const before = bench.log.commands.length;
@@ -149,10 +149,10 @@ t.test('a node’s mark is removed after its last consumer of the queue has left
   a.send(queue, '1');
   t.same(deliveriesTo(bench.turn(), 'a'), []);
   bench.apply(1);
-  t.equal(bench.state.streams.get('a')!.marks.size, 0);
+  t.equal(bench.state.sequences.get('a')!.marks.size, 0);
   t.same(deliveriesTo(bench.turn(), 'a'), [], 'the node is not marked');
   t.equal(deliveriesTo(bench.rest(), 'a').length, 1);
-  t.equal(bench.state.streams.get('a')!.marks.size, 1);
+  t.equal(bench.state.sequences.get('a')!.marks.size, 1);
   a.sendToMaster({ type: 'unsubscribe', consumer: 3 });
   a.subscribe(4, queue);
   const after = bench.log.commands.length;
@@ -199,7 +199,7 @@ t.test('a detached node keeps its unacknowledged messages, and gets no others', 
   );
 });
 
-t.test('a node that applies the opening of its stream before the master does is not stale', async (t) => {
+t.test('a node that applies the opening of its sequence before the master does is not stale', async (t) => {
   const bench = new MasterBench();
   const a = new TestNode(bench, 'a');
   a.sendToMaster({ type: 'open', run: 'r1' });
@@ -340,7 +340,7 @@ t.test('a consumer that only waits for its settlements gets no messages', async 
   t.same(deliveriesTo(bench.rest(), 'a'), []);
   a.sendToMaster({ type: 'unsubscribe', consumer: 1 });
   bench.rest();
-  t.equal(bench.state.streams.get('a')!.marks.size, 0);
+  t.equal(bench.state.sequences.get('a')!.marks.size, 0);
 });
 
 t.test('a new master dispatches a queue after all nodes with its messages have attached', async (t) => {
@@ -453,7 +453,7 @@ t.test('a transaction is completed as a whole if some of its parts are in the lo
   a.commit(['1', '2'], []);
   const first = bench.log.commands.at(-3)!;
   bench.apply(1);
-  t.equal(bench.state.streams.get('a')!.number, 1);
+  t.equal(bench.state.sequences.get('a')!.number, 1);
   // The rest is lost with the mastership.
   bench.changeMaster();
   a.attach();
@@ -527,7 +527,7 @@ t.test('a session’s messages are refused until its node has confirmed the firs
   bench.apply(1);
   full = null;
   bench.changeMaster();
-  t.same([...bench.state.streams.get('a')!.refused], [[1, 1]]);
+  t.same([...bench.state.sequences.get('a')!.refused], [[1, 1]]);
   a.attach();
   a.number = 1;
   a.sendFrom([2, 1, 3], queue, '2', '3', '4');
@@ -558,7 +558,7 @@ t.test('a session’s messages are refused until its node has confirmed the firs
     ['10', '11-11 store-full'].map((outcome) => `${a.epoch}:${outcome}`),
   );
   t.same(
-    [...bench.state.streams.get('a')!.refused],
+    [...bench.state.sequences.get('a')!.refused],
     [[4, 11]],
     'the next refusal removes the confirmed one from the state',
   );

@@ -14,7 +14,7 @@ export interface ModelSettlement {
   readonly dead: { readonly to: string; readonly reason: string } | null;
 }
 
-/** The content of a command in a proposal stream. */
+/** The content of a command in a proposal sequence. */
 export interface Decoded {
   readonly epoch: number;
   readonly number: number;
@@ -36,7 +36,7 @@ const innerTypes: Readonly<Record<number, Decoded['type']>> = {
 };
 
 export function decoded(command: Uint8Array): Decoded | null {
-  if (command[1] !== commandType.streamed) return null;
+  if (command[1] !== commandType.sequenced) return null;
   const input = new ByteReader();
   input.start(command);
   input.skip(2);

@@ -11,7 +11,7 @@ import { ReplicatedState } from '../../src/state/replicated-state.ts';
 import { beginStreams } from '../../src/state/stream-changes.ts';
 import { StateCommands } from '../../src/state/state-commands.ts';
 import { Timers } from '../../src/time/timers.ts';
-import { streamed } from './stream-commands.ts';
+import { sequenced } from './sequence-commands.ts';
 import { RecordSet, TestLog } from './test-bench.ts';
 
 type Outcome = SettlementGroup['outcome'];
@@ -37,11 +37,11 @@ export class TestNode {
     return this.#bench.mastership.handleNodeMessage(this.name, message);
   }
 
-  /** Opens a stream, and applies what the log holds. */
+  /** Opens a sequence, and applies what the log holds. */
   open(run: string): void {
     this.sendToMaster({ type: 'open', run });
     this.#bench.apply();
-    this.epoch = this.#bench.state.streams.get(this.name)!.epoch;
+    this.epoch = this.#bench.state.sequences.get(this.name)!.epoch;
     this.number = 0;
   }
 
@@ -67,7 +67,7 @@ export class TestNode {
   sendFrom(sessions: readonly number[], queue: string, ...bodies: string[]): boolean {
     const number = this.number + 1;
     const commands = bodies.map((body) =>
-      streamed(commandType.enqueue, this.epoch, ++this.number, queue, body, this.attributes),
+      sequenced(commandType.enqueue, this.epoch, ++this.number, queue, body, this.attributes),
     );
     return this.sendToMaster({ type: 'propose', number, lastCompleted: this.lastCompleted, commands, sessions });
   }
@@ -85,7 +85,7 @@ export class TestNode {
   commit(bodies: readonly string[], groups: readonly SettlementGroup[], session: number = ++this.sessions): boolean {
     const number = this.number + 1;
     const commands = bodies.map((body) =>
-      streamed(commandType.transactionPart, this.epoch, ++this.number, '/queue/r', body),
+      sequenced(commandType.transactionPart, this.epoch, ++this.number, '/queue/r', body),
     );
     this.number++;
     return this.sendToMaster({

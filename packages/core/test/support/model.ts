@@ -55,7 +55,7 @@ export class Model {
   readonly inFlight: Map<number, string> = new Map();
   /** Bodies of messages that have been in a queue. */
   readonly sent: Set<string> = new Set();
-  /** Parts of open transactions, by stream. */
+  /** Parts of open transactions, by sequence. */
   readonly #parts = new Map<number, Part[]>();
   readonly #numbers = new Map<number, number>();
   /** The last duplicate ids, with the times of their messages. */
@@ -70,7 +70,7 @@ export class Model {
   /** Applies the command at that position. Returns an error, or null. */
   apply(position: number, { epoch, number, type, settlements, ...message }: Decoded): string | null {
     const last = this.#numbers.get(epoch) ?? 0;
-    if (number !== last + 1) return `number ${number} of stream ${epoch} comes after ${last}`;
+    if (number !== last + 1) return `number ${number} of sequence ${epoch} comes after ${last}`;
     this.#numbers.set(epoch, number);
     const parts = this.#parts.get(epoch) ?? [];
     if (type === 'send') this.#send({ position, ...message });

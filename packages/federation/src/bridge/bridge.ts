@@ -11,7 +11,7 @@ import type {
   LocalStore,
   RemoteEvent,
   RemoteDelivery,
-} from './bridge-host.ts';
+} from './bridge-types.ts';
 import type { BridgeMemory } from './bridge-memory.ts';
 import { FetchedMessages } from './fetched-messages.ts';
 import type { TransferOutcome } from './fetched-messages.ts';
@@ -131,10 +131,10 @@ export class Bridge<M extends BridgedMessage> {
         this.#isStale = true;
         break;
       case 'grant':
-        for (const [account, limit] of message.limits) this.#credit.grant(account, limit);
+        for (const [creditKey, limit] of message.limits) this.#credit.grant(creditKey, limit);
         break;
-      case 'closeAccounts':
-        for (const account of message.accounts) this.#credit.close(account);
+      case 'closeCredit':
+        for (const creditKey of message.creditKeys) this.#credit.close(creditKey);
         break;
       case 'begin':
         this.#sends.abandonAll();
@@ -240,7 +240,7 @@ export class Bridge<M extends BridgedMessage> {
         link,
         sends,
         takes: true,
-        closesAccounts: true,
+        closesCredit: true,
       },
     });
     if (this.#receives) this.#fetchedMessages.begin(out);
@@ -317,13 +317,13 @@ export class Bridge<M extends BridgedMessage> {
       this.#fetchedMessages.transfer(delivery, { ...message, ...address }, null, out);
       return true;
     }
-    const account =
+    const creditKey =
       this.#drained?.passes(destination) === true
         ? null
         : this.#localDemand.namesFor(destination).find((name) => this.#credit.availableFor(name) > 0);
-    if (account === undefined && !isUrgent) return false;
-    if (typeof account === 'string') this.#credit.spend(account);
-    this.#fetchedMessages.transfer(delivery, message, account ?? null, out);
+    if (creditKey === undefined && !isUrgent) return false;
+    if (typeof creditKey === 'string') this.#credit.spend(creditKey);
+    this.#fetchedMessages.transfer(delivery, message, creditKey ?? null, out);
     return true;
   }
 

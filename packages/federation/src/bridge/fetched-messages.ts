@@ -2,7 +2,7 @@ import { compareSeries } from '@lockstep/core';
 import type { TransferRefusal, RefusedNumber, SeriesId, SeriesProgress } from '@lockstep/core';
 import { assert } from '@lockstep/kernel';
 
-import type { BridgeAction, RemoteDelivery } from './bridge-host.ts';
+import type { BridgeAction, RemoteDelivery } from './bridge-types.ts';
 import { bridgeIncarnation } from './remote-demand-view.ts';
 
 /** The result of a transfer. `refusal` null: the message is stored. */
@@ -14,7 +14,7 @@ export interface TransferOutcome<M> {
 interface Transfer<M> {
   readonly delivery: RemoteDelivery<M>;
   readonly message: M;
-  readonly account: string | null;
+  readonly creditKey: string | null;
 }
 
 /**
@@ -42,12 +42,12 @@ export class FetchedMessages<M> {
   }
 
   /**
-   * `message`: the delivery's message as the link gets it. `account`: the destination or pattern whose credit it uses;
+   * `message`: the delivery's message as the link gets it. `creditKey`: the destination or pattern whose credit it uses;
    * null: none.
    */
-  transfer(delivery: RemoteDelivery<M>, message: M, account: string | null, out: BridgeAction<M>[]): void {
+  transfer(delivery: RemoteDelivery<M>, message: M, creditKey: string | null, out: BridgeAction<M>[]): void {
     const number = ++this.#last;
-    this.#transfers.set(number, { delivery, message, account });
+    this.#transfers.set(number, { delivery, message, creditKey });
     if (this.#isOpen) this.#send(number, out);
   }
 
@@ -79,11 +79,11 @@ export class FetchedMessages<M> {
   }
 
   #send(number: number, out: BridgeAction<M>[]): void {
-    const { message, account } = this.#transfers.get(number)!;
+    const { message, creditKey } = this.#transfers.get(number)!;
     const settled = this.#answered;
     out.push({
       type: 'toLink',
-      message: { type: 'handOver', series: this.#series, number, settled, account, message },
+      message: { type: 'handOver', series: this.#series, number, settled, creditKey, message },
     });
   }
 }

@@ -1,7 +1,7 @@
 import { assert } from '@lockstep/kernel';
 
 import { isTopicDemand } from '../demand/network-demand.ts';
-import type { BridgedMessage, BridgeObstacle, LocalStore, RemoteDelivery } from './bridge-host.ts';
+import type { BridgedMessage, BridgeObstacle, LocalStore, RemoteDelivery } from './bridge-types.ts';
 import { messageSize } from './fetched-messages.ts';
 
 /** A full queue is checked for room again after a quarter of the time since it last had some, within these limits. */

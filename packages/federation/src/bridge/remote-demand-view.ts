@@ -3,7 +3,7 @@ import type { ForwardingTarget, ForwardedMessage } from '@lockstep/core';
 import { isSameDemand, presenceDestination } from '../demand/demand-route.ts';
 import type { DemandRoute, BrokerDemand } from '../demand/demand-route.ts';
 import { isTopicDemand } from '../demand/network-demand.ts';
-import type { BridgeAction } from './bridge-host.ts';
+import type { BridgeAction } from './bridge-types.ts';
 
 /** The remote broker always counts as the same one, so messages bound to it stay bound after each disconnect. */
 export const bridgeIncarnation = 1;

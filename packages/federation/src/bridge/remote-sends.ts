@@ -1,7 +1,7 @@
 import { assert } from '@lockstep/kernel';
 
 import { isTopicDemand } from '../demand/network-demand.ts';
-import type { BridgeAction, BridgedMessage, BridgeObstacle, ConnectionFault } from './bridge-host.ts';
+import type { BridgeAction, BridgedMessage, BridgeObstacle, ConnectionFault } from './bridge-types.ts';
 import type { RecentIds } from './bridge-memory.ts';
 import { messageSize } from './fetched-messages.ts';
 import { SendFailures } from './send-failures.ts';

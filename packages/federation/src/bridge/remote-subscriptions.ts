@@ -11,7 +11,7 @@ import type {
   LocalStore,
   RemoteDelivery,
   RemoteSubscription,
-} from './bridge-host.ts';
+} from './bridge-types.ts';
 import type { BridgeMemory } from './bridge-memory.ts';
 import type { TransferOutcome } from './fetched-messages.ts';
 import { HeldMessages } from './held-messages.ts';

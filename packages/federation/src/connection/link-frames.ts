@@ -38,7 +38,7 @@ export function writeLinkMessage(
     writer.end(body);
     return;
   }
-  const { account, message: carried } = message;
+  const { creditKey, message: carried } = message;
   writer.header('destination', carried.destination);
   writer.number('content-length', carried.body.length);
   if (message.type === 'handOver') {
@@ -46,7 +46,7 @@ export function writeLinkMessage(
     writer.number('lockstep-number', message.number);
     writer.number('lockstep-settled', message.settled);
   }
-  if (account !== null) writer.header('lockstep-account', account);
+  if (creditKey !== null) writer.header('lockstep-account', creditKey);
   writeCarried(writer, carried);
   writer.end(carried.body);
 }
@@ -84,16 +84,16 @@ export function readLinkMessage(frame: Frame): LinkMessage<ForwardedMessage> | n
   }
   const message = readCarried(frame);
   if (message === null) return null;
-  const account = frame.header('lockstep-account') ?? null;
+  const creditKey = frame.header('lockstep-account') ?? null;
   const seriesHeader = frame.header('lockstep-series');
-  if (seriesHeader === undefined) return { type: 'pass', account, message };
+  if (seriesHeader === undefined) return { type: 'pass', creditKey, message };
   const [series, number, settled] = [
     readSeriesText(seriesHeader),
     readNatural(frame, 'lockstep-number'),
     readNatural(frame, 'lockstep-settled'),
   ];
   if (series === null || number === null || settled === null) return null;
-  return { type: 'handOver', series, number, settled, account, message };
+  return { type: 'handOver', series, number, settled, creditKey, message };
 }
 
 /**

@@ -153,15 +153,24 @@ function readProgress(value: unknown): SeriesProgress {
   };
 }
 
-function readLimit(value: unknown): readonly [account: string, limit: number] {
-  const [account, limit] = readArray(value, (item) => item);
-  return [readString(account), limit === null ? Infinity : readNatural(limit)];
+function readLimit(value: unknown): readonly [creditKey: string, limit: number] {
+  const [creditKey, limit] = readArray(value, (item) => item);
+  return [readString(creditKey), limit === null ? Infinity : readNatural(limit)];
 }
 
 /** As JSON. An unlimited grant is null there. */
 export function writeControl(message: ControlMessage): string {
-  if (message.type === 'demand') return JSON.stringify({ type: 'demand', advert: groupRoutes(message.announcement) });
-  return JSON.stringify(message.type === 'progress' ? { ...message, type: 'begun' } : message);
+  return JSON.stringify(withWireNames(message));
+}
+
+/** Released brokers know some messages and fields by other names than the code. */
+function withWireNames(message: ControlMessage): unknown {
+  if (message.type === 'demand') return { type: 'demand', advert: groupRoutes(message.announcement) };
+  if (message.type === 'progress') return { ...message, type: 'begun' };
+  if (message.type === 'closeCredit') return { type: 'closeAccounts', accounts: message.creditKeys };
+  if (message.type !== 'hello') return message;
+  const { closesCredit, ...hello } = message;
+  return { ...hello, closesAccounts: closesCredit };
 }
 
 /** Reads what `writeControl` wrote. Returns null for any other text. */
@@ -186,7 +195,7 @@ function readMessage(fields: Fields): ControlMessage | null {
         sends: readBoolean(fields['sends']),
         takes: readBoolean(fields['takes']),
         ...(fields['locates'] === true ? { locates: true } : {}),
-        ...(fields['closesAccounts'] === true ? { closesAccounts: true } : {}),
+        ...(fields['closesAccounts'] === true ? { closesCredit: true } : {}),
         ...(fields['formerClaims'] === undefined ? {} : { formerClaims: readFormerClaims(fields['formerClaims']) }),
         ...(fields['filter'] === undefined ? {} : { filter: readFilter(fields['filter']) }),
       };
@@ -195,7 +204,7 @@ function readMessage(fields: Fields): ControlMessage | null {
     case 'grant':
       return { type, limits: readArray(fields['limits'], readLimit) };
     case 'closeAccounts':
-      return { type, accounts: readArray(fields['accounts'], readString) };
+      return { type: 'closeCredit', creditKeys: readArray(fields['accounts'], readString) };
     case 'begin':
     case 'end':
       return { type, series: readSeries(fields['series']) };

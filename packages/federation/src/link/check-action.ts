@@ -1,7 +1,7 @@
 import { compareSeries, seriesLane } from '@lockstep/core';
 import { assert } from '@lockstep/kernel';
 
-import type { LinkStore } from './link-host.ts';
+import type { LinkStore } from './link-types.ts';
 import type { LinkAction } from './messages.ts';
 
 /**

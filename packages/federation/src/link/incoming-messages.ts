@@ -72,12 +72,12 @@ export class IncomingMessages<M> {
 
   /** Returns false if the remote broker has not begun this series. */
   receiveTransfer(
-    { series, number, settled, account, message }: HandOver<M>,
+    { series, number, settled, creditKey, message }: HandOver<M>,
     nowMs: number,
     out: LinkAction<M>[],
   ): boolean {
     if (this.#series === null || compareSeries(series, this.#series) !== 0) return false;
-    this.countReceived(account);
+    this.countReceived(creditKey);
     if (!this.#isWaiting) this.#lastProgressMs = nowMs;
     this.#proposedUpTo = Math.max(this.#proposedUpTo, number);
     const refusal = this.#store.refusalFor(message);
@@ -85,24 +85,24 @@ export class IncomingMessages<M> {
     return true;
   }
 
-  /** Counts an arrived message against the credit of `account`; null: it uses none. */
-  countReceived(account: string | null): void {
-    if (account !== null) this.#granted.countReceived(account);
+  /** Counts an arrived message against the credit of `creditKey`; null: it uses none. */
+  countReceived(creditKey: string | null): void {
+    if (creditKey !== null) this.#granted.countReceived(creditKey);
   }
 
-  /** Grants credit for these destinations and patterns. `closesAccounts`: see `LinkHello`. */
-  grantCredit(available: Iterable<AvailableCredit>, closesAccounts: boolean, out: LinkAction<M>[]): void {
+  /** Grants credit for these destinations and patterns. `closesCredit`: see `LinkHello`. */
+  grantCredit(available: Iterable<AvailableCredit>, closesCredit: boolean, out: LinkAction<M>[]): void {
     const limits: [string, number][] = [];
-    const accounts: string[] = [];
+    const creditKeys: string[] = [];
     for (const credit of available) {
-      if (closesAccounts && credit.isEnded === true) {
-        if (this.#granted.close(credit.account)) accounts.push(credit.account);
+      if (closesCredit && credit.isEnded === true) {
+        if (this.#granted.close(credit.creditKey)) creditKeys.push(credit.creditKey);
         continue;
       }
       const limit = this.#granted.updateLimit(credit);
-      if (limit !== null) limits.push([credit.account, limit]);
+      if (limit !== null) limits.push([credit.creditKey, limit]);
     }
-    if (accounts.length > 0) out.push({ type: 'send', message: { type: 'closeAccounts', accounts } });
+    if (creditKeys.length > 0) out.push({ type: 'send', message: { type: 'closeCredit', creditKeys } });
     if (limits.length > 0) out.push({ type: 'send', message: { type: 'grant', limits } });
   }
 

@@ -1,6 +1,6 @@
 /** Credit that the remote broker has granted, for each destination or pattern. Counts start with the connection. */
 export class LinkCredit {
-  readonly #accounts = new Map<string, { limit: number; sent: number; reserved: number; granted: number }>();
+  readonly #byKey = new Map<string, { limit: number; sent: number; reserved: number; granted: number }>();
   #reserved = 0;
 
   /** Messages of any destination that are being bound to the series. */
@@ -9,53 +9,53 @@ export class LinkCredit {
   }
 
   /** A limit never falls, so a late grant does no harm. */
-  grant(account: string, limit: number): void {
-    const known = this.#accounts.get(account);
-    if (known === undefined) this.#accounts.set(account, { limit, sent: 0, reserved: 0, granted: limit });
+  grant(creditKey: string, limit: number): void {
+    const known = this.#byKey.get(creditKey);
+    if (known === undefined) this.#byKey.set(creditKey, { limit, sent: 0, reserved: 0, granted: limit });
     else if (limit > known.limit) [known.limit, known.granted] = [limit, limit - known.sent];
   }
 
-  close(account: string): void {
-    this.#accounts.delete(account);
+  close(creditKey: string): void {
+    this.#byKey.delete(creditKey);
   }
 
   /** The credit that was available directly after the last grant. */
-  lastGranted(account: string): number {
-    return this.#accounts.get(account)?.granted ?? 0;
+  lastGranted(creditKey: string): number {
+    return this.#byKey.get(creditKey)?.granted ?? 0;
   }
 
-  availableFor(account: string): number {
-    const known = this.#accounts.get(account);
+  availableFor(creditKey: string): number {
+    const known = this.#byKey.get(creditKey);
     return known === undefined ? 0 : Math.max(0, known.limit - known.sent - known.reserved);
   }
 
   /**
-   * Reserves credit for a message that is being bound to the series. `account`: the destination or pattern that it is
+   * Reserves credit for a message that is being bound to the series. `creditKey`: the destination or pattern that it is
    * counted for; null: none.
    */
-  reserve(account: string | null): void {
+  reserve(creditKey: string | null): void {
     this.#reserved++;
-    const known = account === null ? undefined : this.#accounts.get(account);
+    const known = creditKey === null ? undefined : this.#byKey.get(creditKey);
     if (known !== undefined) known.reserved++;
   }
 
   /** Drops the reservations of the previous series: its remaining proposals do not reach the new one. */
   clearReservations(): void {
     this.#reserved = 0;
-    for (const account of this.#accounts.values()) account.reserved = 0;
+    for (const creditKey of this.#byKey.values()) creditKey.reserved = 0;
   }
 
   /** Cancels a reservation whose message was not bound. */
-  cancelReservation(account: string | null): void {
+  cancelReservation(creditKey: string | null): void {
     this.#reserved = Math.max(0, this.#reserved - 1);
-    const known = account === null ? undefined : this.#accounts.get(account);
+    const known = creditKey === null ? undefined : this.#byKey.get(creditKey);
     if (known !== undefined) known.reserved = Math.max(0, known.reserved - 1);
   }
 
-  /** Turns a reservation into use of credit when the message is sent. `account`: see `reserve`. */
-  spend(account: string | null): void {
+  /** Turns a reservation into use of credit when the message is sent. `creditKey`: see `reserve`. */
+  spend(creditKey: string | null): void {
     this.#reserved = Math.max(0, this.#reserved - 1);
-    const known = account === null ? undefined : this.#accounts.get(account);
+    const known = creditKey === null ? undefined : this.#byKey.get(creditKey);
     if (known === undefined) return;
     known.sent++;
     known.reserved = Math.max(0, known.reserved - 1);
@@ -64,7 +64,7 @@ export class LinkCredit {
 
 /** How many messages of a destination or pattern a receiving broker can accept. */
 export interface AvailableCredit {
-  readonly account: string;
+  readonly creditKey: string;
   /** Messages that local clients can take beyond those that this broker already holds. */
   readonly freeCapacity: number;
   /** What `freeCapacity` would be if the clients held no messages. */
@@ -75,15 +75,15 @@ export interface AvailableCredit {
   readonly arriving: number;
   /** Messages that the queue's limits admit, including `arriving`; Infinity: any number. */
   readonly queueSpace: number;
-  /** True if nobody here or beyond wants the account any more. */
+  /** True if nobody here or beyond wants the credit key any more. */
   readonly isEnded?: boolean;
 }
 
-/** Upper limit of `Account.extra`, in messages. */
+/** Upper limit of `KeyCredit.extra`, in messages. */
 const extraMax = 4000;
 
 /** State of one destination or pattern, in messages since the connection began. */
-interface Account {
+interface KeyCredit {
   limit: number;
   received: number;
   /** Credit beyond the clients' capacity, which keeps them busy while more messages travel. */
@@ -97,16 +97,16 @@ interface Account {
 
 /** Credit that this side has granted to the remote broker. */
 export class GrantedCredit {
-  readonly #accounts = new Map<string, Account>();
+  readonly #byKey = new Map<string, KeyCredit>();
 
-  countReceived(account: string): void {
-    const known = this.#accounts.get(account);
+  countReceived(creditKey: string): void {
+    const known = this.#byKey.get(creditKey);
     if (known !== undefined) known.received++;
   }
 
-  /** Forgets the account. False: the remote broker does not know it. */
-  close(account: string): boolean {
-    return this.#accounts.delete(account);
+  /** Forgets the credit key. False: the remote broker does not know it. */
+  close(creditKey: string): boolean {
+    return this.#byKey.delete(creditKey);
   }
 
   /**
@@ -114,18 +114,18 @@ export class GrantedCredit {
    * message causes a grant.
    */
   updateLimit({
-    account,
+    creditKey,
     freeCapacity,
     totalCapacity,
     forwardable,
     arriving,
     queueSpace,
   }: AvailableCredit): number | null {
-    let known = this.#accounts.get(account);
+    let known = this.#byKey.get(creditKey);
     if (known === undefined) {
       if (freeCapacity + forwardable === 0) return null;
       known = { limit: 0, received: 0, extra: 0, sample: { from: 0, to: 0, settled: 0, isShort: false } };
-      this.#accounts.set(account, known);
+      this.#byKey.set(creditKey, known);
     }
     const stored = known.received - arriving;
     // A consumer that is not served yet has no capacity either, and holds no messages.
@@ -148,7 +148,7 @@ export class GrantedCredit {
  * messages and still wait for more, the round trip is too long for their capacity, so `extra` doubles; otherwise it
  * halves. Clients that settle nothing get no more than their capacity. Returns whether the sample has ended.
  */
-function adjustExtra(known: Account, stored: number, totalCapacity: number): boolean {
+function adjustExtra(known: KeyCredit, stored: number, totalCapacity: number): boolean {
   const { sample } = known;
   if (stored < sample.to || (stored === sample.from && stored > 0)) return false;
   known.extra = sample.isShort

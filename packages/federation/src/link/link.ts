@@ -12,7 +12,7 @@ import { checkAction } from './check-action.ts';
 import { IncomingMessages } from './incoming-messages.ts';
 import { faultTexts } from './link-fault.ts';
 import type { LinkFault } from './link-fault.ts';
-import type { LinkDetails, LinkInput, LinkOptions, LinkPhase, LinkStore } from './link-host.ts';
+import type { LinkDetails, LinkInput, LinkOptions, LinkPhase, LinkStore } from './link-types.ts';
 import { OutgoingMessages } from './outgoing-messages.ts';
 import { RateLimit } from './send-window.ts';
 import { ReconnectTimer } from './reconnect-timer.ts';
@@ -21,7 +21,7 @@ import type { RefusedDestination } from './refused-destinations.ts';
 import type { SendWindow } from './send-window.ts';
 
 /**
- * One end of a link between two logical brokers, on the master. It takes events and returns actions; its host has the
+ * One end of a link between two logical brokers, on the master. It takes events and returns actions; its caller has the
  * connections, the log and the clock. After any failure on either side, the next connection continues from what both
  * sides have committed.
  */
@@ -140,16 +140,16 @@ export class Link<M> implements LinkCapacity {
     return this.#options.filter.passes(destination) && this.#options.admits?.(destination, bytes) !== false;
   }
 
-  availableFor(account: string, nowMs: number): number {
-    return Math.min(this.#outgoing.credit.availableFor(account), this.windowAvailable(nowMs));
+  availableFor(creditKey: string, nowMs: number): number {
+    return Math.min(this.#outgoing.credit.availableFor(creditKey), this.windowAvailable(nowMs));
   }
 
-  creditFor(account: string, backlog: number | null): number {
+  creditFor(creditKey: string, backlog: number | null): number {
     const { credit } = this.#outgoing;
-    const available = Math.min(credit.availableFor(account), this.#options.inFlightMax);
+    const available = Math.min(credit.availableFor(creditKey), this.#options.inFlightMax);
     if (backlog === null || available === 0) return available;
     // One message may follow for each that leaves, so that a higher priority does not wait for the next grant.
-    return Math.max(0, Math.min(credit.lastGranted(account), this.#options.inFlightMax) - backlog);
+    return Math.max(0, Math.min(credit.lastGranted(creditKey), this.#options.inFlightMax) - backlog);
   }
 
   /** Messages of any destination that may be bound before the remote broker confirms more. */
@@ -173,27 +173,27 @@ export class Link<M> implements LinkCapacity {
   }
 
   /**
-   * Reserves capacity for a message that is proposed to be bound to the link, until it is sent. `account`: the one that
+   * Reserves capacity for a message that is proposed to be bound to the link, until it is sent. `creditKey`: the one that
    * `MessageRouter` chose; null: the message is of a topic.
    */
-  reserve(account: string | null, bytes: number, nowMs: number): void {
+  reserve(creditKey: string | null, bytes: number, nowMs: number): void {
     if (this.#options.checksInvariants === true) {
       assert(this.windowAvailable(nowMs) > 0, 'a message is bound only to an open link with room');
-      assert(account === null || this.availableFor(account, nowMs) > 0, 'a message is bound only for credit');
+      assert(creditKey === null || this.availableFor(creditKey, nowMs) > 0, 'a message is bound only for credit');
     }
-    this.#outgoing.credit.reserve(account);
+    this.#outgoing.credit.reserve(creditKey);
     this.#rateLimit.spend(bytes, nowMs);
     this.#rateLimitedUntilMs = this.#rateLimit.nextMs(nowMs);
   }
 
   /** Cancels a reservation whose message was not bound to the link. */
-  cancelReservation(account: string | null): void {
-    this.#outgoing.credit.cancelReservation(account);
+  cancelReservation(creditKey: string | null): void {
+    this.#outgoing.credit.cancelReservation(creditKey);
   }
 
   /** Sends a transient message, for which the caller has reserved capacity. */
-  sendTransient(message: M, account: string | null, out: LinkAction<M>[]): void {
-    this.#outgoing.sendTransient(message, account, out);
+  sendTransient(message: M, creditKey: string | null, out: LinkAction<M>[]): void {
+    this.#outgoing.sendTransient(message, creditKey, out);
   }
 
   /** Later transient messages wait until the messages for which capacity is reserved now have been sent. */
@@ -252,7 +252,7 @@ export class Link<M> implements LinkCapacity {
     assert(this.#peer === null, 'the previous connection ends before the next one begins');
     this.#state = 'greeting';
     const { self, name, sends, takes } = this.#options;
-    const hello = { type: 'hello', ...self, link: name, sends, takes, locates: true, closesAccounts: true } as const;
+    const hello = { type: 'hello', ...self, link: name, sends, takes, locates: true, closesCredit: true } as const;
     const formerClaims = this.#formerClaims;
     out.push({ type: 'send', message: formerClaims === null ? hello : { ...hello, formerClaims } });
   }
@@ -323,7 +323,7 @@ export class Link<M> implements LinkCapacity {
     }
     this.#incoming.grantCredit(
       this.#store.availableCredit(!this.#hasGrantedAll),
-      this.#peer?.closesAccounts === true,
+      this.#peer?.closesCredit === true,
       out,
     );
     this.#hasGrantedAll = true;
@@ -385,13 +385,13 @@ export class Link<M> implements LinkCapacity {
         if (message.announcement.isComplete && this.#options.sends) this.#outgoing.start(peer, out);
         return null;
       case 'grant':
-        for (const [account, limit] of message.limits) {
-          this.#outgoing.credit.grant(account, limit);
-          this.#resumed.push(account);
+        for (const [creditKey, limit] of message.limits) {
+          this.#outgoing.credit.grant(creditKey, limit);
+          this.#resumed.push(creditKey);
         }
         return null;
-      case 'closeAccounts':
-        for (const account of message.accounts) this.#outgoing.credit.close(account);
+      case 'closeCredit':
+        for (const creditKey of message.creditKeys) this.#outgoing.credit.close(creditKey);
         return null;
       case 'progress':
         return this.#outgoing.handleSeriesProgress(message.progress, out);
@@ -409,10 +409,10 @@ export class Link<M> implements LinkCapacity {
         this.#incoming.endSeries(message.series, nowMs, out);
         return null;
       case 'pass':
-        this.#incoming.countReceived(message.account);
+        this.#incoming.countReceived(message.creditKey);
         out.push({ type: 'passOn', message: message.message });
         return null;
-      // The host handles both.
+      // The caller handles both.
       case 'locate':
       case 'located':
         return null;

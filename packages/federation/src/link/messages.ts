@@ -16,8 +16,8 @@ export interface LinkHello {
   readonly takes: boolean;
   /** This side answers `locate`. Absent: it runs an older program, or is not Lockstep. */
   readonly locates?: boolean;
-  /** This side understands `closeAccounts`. Absent: the same. */
-  readonly closesAccounts?: boolean;
+  /** This side understands `closeCredit`. Absent: the same. */
+  readonly closesCredit?: boolean;
   /** Those of the other side, which a new master there does not know. */
   readonly formerClaims?: FormerClaims;
   /** The filter of a duplex link, from the connecting side. Absent: everything passes, or it runs an older program. */
@@ -36,12 +36,12 @@ export type LinkMessage<M> =
    * From the receiver: the credit for each destination or pattern, as a total since the connection began. A limit never
    * falls.
    */
-  | { readonly type: 'grant'; readonly limits: readonly (readonly [account: string, limit: number])[] }
+  | { readonly type: 'grant'; readonly limits: readonly (readonly [creditKey: string, limit: number])[] }
   /**
-   * From the receiver, if the sender's hello has `closesAccounts`: nobody wants these destinations or patterns any more.
+   * From the receiver, if the sender's hello has `closesCredit`: nobody wants these destinations or patterns any more.
    * Both sides forget their credit, and a later grant counts from 0.
    */
-  | { readonly type: 'closeAccounts'; readonly accounts: readonly string[] }
+  | { readonly type: 'closeCredit'; readonly creditKeys: readonly string[] }
   /** From the sender: continues this series. */
   | { readonly type: 'begin'; readonly series: SeriesId }
   /**
@@ -56,11 +56,11 @@ export type LinkMessage<M> =
       /** The sender needs no more replies up to this number. */
       readonly settled: number;
       /** The destination or pattern whose credit the message uses; null: none. */
-      readonly account: string | null;
+      readonly creditKey: string | null;
       readonly message: M;
     }
   /** A transient message: it arrives at most once, and is lost with the connection. */
-  | { readonly type: 'pass'; readonly account: string | null; readonly message: M }
+  | { readonly type: 'pass'; readonly creditKey: string | null; readonly message: M }
   /** The receiver has committed every number up to this one: all messages are stored except the refused ones. */
   | { readonly type: 'taken'; readonly upTo: number; readonly refused: readonly RefusedNumber[] }
   /** From the sender: takes back the messages that the receiver has not stored. */
@@ -78,14 +78,14 @@ export type LinkMessage<M> =
   /** The reply. `id` null: the receiver does not know the message any more. */
   | { readonly type: 'located'; readonly series: SeriesId; readonly number: number; readonly id: number | null };
 
-/** What a link asks its host to do, in this order. Plain data. `M`: a message as it travels between brokers. */
+/** What a link asks its caller to do, in this order. Plain data. `M`: a message as it travels between brokers. */
 export type LinkAction<M> =
   | { readonly type: 'connect' }
-  /** The host neither sends nor receives anything more on this connection. */
+  /** The caller neither sends nor receives anything more on this connection. */
   | { readonly type: 'close'; readonly reason: string }
   | { readonly type: 'send'; readonly message: Exclude<LinkMessage<M>, { type: 'handOver' }> }
   /**
-   * Sends a `handOver`, whose message the host reads from the log. The order of actions holds, however long the read
+   * Sends a `handOver`, whose message the caller reads from the log. The order of actions holds, however long the read
    * takes.
    */
   | {
@@ -93,7 +93,7 @@ export type LinkAction<M> =
       readonly series: SeriesId;
       readonly number: number;
       readonly settled: number;
-      readonly account: string | null;
+      readonly creditKey: string | null;
     }
   /** A transient message has arrived, for consumers here and for the remote brokers that it is addressed to. */
   | { readonly type: 'passOn'; readonly message: M }

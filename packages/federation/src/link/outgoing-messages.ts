@@ -11,7 +11,7 @@ import { SendWindow } from './send-window.ts';
 export interface BoundMessage {
   readonly destination: string;
   /** The destination or pattern whose credit the message uses, as `MessageRouter` chose it; null: none. */
-  readonly account: string | null;
+  readonly creditKey: string | null;
   /** Size of header block and body. */
   readonly size?: number;
   /** Null for a topic's message. */
@@ -109,9 +109,9 @@ export class OutgoingMessages<M> {
   }
 
   /** The message's bytes must not change. */
-  sendTransient(message: M, account: string | null, out: LinkAction<M>[]): void {
-    this.#credit.spend(account);
-    const action = { type: 'send', message: { type: 'pass', account, message } } as const;
+  sendTransient(message: M, creditKey: string | null, out: LinkAction<M>[]): void {
+    this.#credit.spend(creditKey);
+    const action = { type: 'send', message: { type: 'pass', creditKey, message } } as const;
     if (this.#transients.length === 0 && this.#isDue(this.#transientsAfter)) out.push(action);
     else if (this.#transients.length < transientsMax) this.#transients.push({ after: this.#transientsAfter, action });
   }
@@ -235,10 +235,10 @@ export class OutgoingMessages<M> {
       assert(message !== undefined || number <= series.settled, 'a number is skipped only if it is settled');
       // Settled since: the receiver already had it.
       if (message === undefined) continue;
-      const { account, size = 0, place } = message;
+      const { creditKey, size = 0, place } = message;
       if (place !== null) this.window.noteSent(number, size);
-      this.#credit.spend(account);
-      out.push({ type: 'sendBound', series: series.id, number, settled: series.settledBefore, account });
+      this.#credit.spend(creditKey);
+      out.push({ type: 'sendBound', series: series.id, number, settled: series.settledBefore, creditKey });
     }
     if (this.#transients.length > 0) this.#sendTransients(out);
   }

@@ -1,12 +1,12 @@
 import type { ForwardedMessage } from '@lockstep/core';
 
-import type { LinkOptions } from '../link/link-host.ts';
+import type { LinkOptions } from '../link/link-types.ts';
 import type { RefusedDestination } from '../link/refused-destinations.ts';
 import type { LinkMessage } from '../link/messages.ts';
 import type { ReplayDelay } from '../routing/message-router.ts';
 
 /*
- * All links of a logical broker, as their host on the master's node uses them. The host only makes connections:
+ * All links of a logical broker, as their caller on the master's node uses them. The caller only makes connections:
  *
  *   const port = broker.master?.links;        // core's side; null unless this node is a master that can write
  *   // Until it succeeds, once per mastership:
@@ -17,7 +17,7 @@ import type { ReplayDelay } from '../routing/message-router.ts';
  *   links.notify('north', { type: 'connected' });   // and `received`, `disconnected`, `pause`, `resume`
  *   // In each turn of the event loop, and when `links.nextTurnInMs` has passed:
  *   broker.flush(…); links.processTurn();
- *   links.close();                            // at the end of the mastership; the host closes the connections
+ *   links.close();                            // at the end of the mastership; the caller closes the connections
  *
  * A link's name is unique in its broker and survives a fail-over, since messages are bound to it. A link that another
  * broker opens is called `<its broker id>/<its name for the link>` here, because many brokers may use the same name,
@@ -28,8 +28,8 @@ import type { ReplayDelay } from '../routing/message-router.ts';
  * The connections of the links, which the node provides. It is called during `notify` and `processTurn`, and must not
  * call back before it returns.
  */
-export interface ConnectionHost {
-  /** The host reports `connected` or `disconnected` in a later turn. */
+export interface ConnectionPort {
+  /** The caller reports `connected` or `disconnected` in a later turn. */
   connect(link: string): void;
   /**
    * Sends on the link's connection, in the order of the calls. The message's bytes are views into a log record: they
@@ -37,7 +37,7 @@ export interface ConnectionHost {
    */
   send(link: string, message: LinkMessage<ForwardedMessage>): void;
   /**
-   * Sends an ERROR with the reason and ends the connection. The host reports nothing more about it, not even its end.
+   * Sends an ERROR with the reason and ends the connection. The caller reports nothing more about it, not even its end.
    */
   close(link: string, reason: string): void;
 }

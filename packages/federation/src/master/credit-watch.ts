@@ -10,19 +10,19 @@ import type { RemoteDemandPort } from './remote-demand-port.ts';
 
 type Port = Pick<LinkPort, 'capacityFor' | 'now'>;
 
-/** Accounts that are examined for a link in one turn. */
+/** Credit keys that are examined for a link in one turn. */
 const examinedPerTurnMax = 500;
 
-/** The accounts for which one link may have to grant credit. */
-interface WatchedAccounts {
+/** The credit keys for which one link may have to grant credit. */
+interface WatchedKeys {
   readonly changed: Set<string>;
-  /** Accounts that are examined in every turn, because no event announces their capacity. */
+  /** Credit keys that are examined in every turn, because no event announces their capacity. */
   readonly polled: Set<string>;
-  /** Accounts whose capacity is used up. They wait for `markRoom`. */
+  /** Credit keys whose capacity is used up. They wait for `markRoom`. */
   readonly busy: Set<string>;
-  /** All accounts, after the link has connected; null: they were examined. */
+  /** All credit keys, after the link has connected; null: they were examined. */
   all: Iterator<string> | null;
-  /** The last turn has left changed accounts. */
+  /** The last turn has left changed credit keys. */
   isBehind: boolean;
 }
 
@@ -32,7 +32,7 @@ export class CreditWatch {
   readonly #demand: NetworkDemand;
   readonly #router: MessageRouter;
   readonly #blocked: Pick<RemoteDemandPort, 'waitsForLink'>;
-  readonly #watched = new Map<string, WatchedAccounts>();
+  readonly #watched = new Map<string, WatchedKeys>();
 
   constructor(
     port: Port,
@@ -46,7 +46,7 @@ export class CreditWatch {
     this.#blocked = blocked;
   }
 
-  /** Starts to watch the accounts of a link that has connected. */
+  /** Starts to watch the credit keys of a link that has connected. */
   open(link: string): void {
     const all = this.#demand.destinations();
     this.#watched.set(link, { changed: new Set(), polled: new Set(), busy: new Set(), all, isBehind: false });
@@ -56,21 +56,21 @@ export class CreditWatch {
     this.#watched.delete(link);
   }
 
-  /** True if a link needs another turn to examine its accounts. */
+  /** True if a link needs another turn to examine its credit keys. */
   get isBehind(): boolean {
     for (const { isBehind } of this.#watched.values()) if (isBehind) return true;
     return false;
   }
 
-  /** A message has arrived for `account` over that link. */
-  markReceived(link: string, account: string): void {
-    this.#watched.get(link)?.changed.add(account);
+  /** A message has arrived for `creditKey` over that link. */
+  markReceived(link: string, creditKey: string): void {
+    this.#watched.get(link)?.changed.add(creditKey);
   }
 
-  /** The demand or the credit for `account` has changed, which concerns all links except `except`. */
-  markChanged(account: string, except: string | null): void {
-    if (!isAccount(account)) return;
-    for (const [link, { changed }] of this.#watched) if (link !== except) changed.add(account);
+  /** The demand or the credit for `creditKey` has changed, which concerns all links except `except`. */
+  markChanged(creditKey: string, except: string | null): void {
+    if (!isCreditKey(creditKey)) return;
+    for (const [link, { changed }] of this.#watched) if (link !== except) changed.add(creditKey);
   }
 
   /** The queue or its consumers may have more room than before. */
@@ -82,50 +82,50 @@ export class CreditWatch {
   *availableFor(link: string, peer: string): Iterable<AvailableCredit> {
     const watched = this.#watched.get(link)!;
     const { polled, busy } = watched;
-    for (const account of takeDue(watched)) {
-      const { waiting, ...capacity } = this.#port.capacityFor(account);
+    for (const creditKey of takeDue(watched)) {
+      const { waiting, ...capacity } = this.#port.capacityFor(creditKey);
       const { freeCapacity, totalCapacity, arriving, queueSpace } = capacity;
       let hasBacklog = false;
-      const forwardable = this.#router.forwardableFor(account, peer, this.#port.now(), (next) => {
-        if (!this.#blocked.waitsForLink(account, next)) return null;
+      const forwardable = this.#router.forwardableFor(creditKey, peer, this.#port.now(), (next) => {
+        if (!this.#blocked.waitsForLink(creditKey, next)) return null;
         hasBacklog = true;
         return waiting;
       });
       const room = freeCapacity + forwardable;
-      const isEnded = room === 0 && !this.#isWanted(account, peer);
+      const isEnded = room === 0 && !this.#isWanted(creditKey, peer);
       // The queue's limits hold credit back until some of its messages are gone.
       const isBusy = !isEnded && (room === 0 || freeCapacity * 2 < totalCapacity || queueSpace < room || hasBacklog);
-      busy.delete(account);
-      if (arriving > 0 || (isBusy && hasWildcard(account))) polled.add(account);
-      else if (isBusy) busy.add(account);
-      yield { account, ...capacity, forwardable, isEnded };
+      busy.delete(creditKey);
+      if (arriving > 0 || (isBusy && hasWildcard(creditKey))) polled.add(creditKey);
+      else if (isBusy) busy.add(creditKey);
+      yield { creditKey, ...capacity, forwardable, isEnded };
     }
   }
 
-  #isWanted(account: string, peer: string): boolean {
-    if (this.#demand.localDemand(account) !== null) return true;
-    return this.#demand.routesNamed(account).some(({ route }) => this.#demand.isRouteAround(route.path, peer));
+  #isWanted(creditKey: string, peer: string): boolean {
+    if (this.#demand.localDemand(creditKey) !== null) return true;
+    return this.#demand.routesNamed(creditKey).some(({ route }) => this.#demand.isRouteAround(route.path, peer));
   }
 }
 
-function isAccount(destination: string): boolean {
+function isCreditKey(destination: string): boolean {
   return destination !== presenceDestination && !isTopicDemand(destination);
 }
 
-/** Removes the accounts for this turn from the sets, and returns them. */
-function takeDue(watched: WatchedAccounts): ReadonlySet<string> {
+/** Removes the credit keys for this turn from the sets, and returns them. */
+function takeDue(watched: WatchedKeys): ReadonlySet<string> {
   const { changed, polled, busy } = watched;
   for (let i = 0; i < examinedPerTurnMax && watched.all !== null; i++) {
     const next = watched.all.next();
     if (next.done === true) watched.all = null;
-    else if (isAccount(next.value)) changed.add(next.value);
+    else if (isCreditKey(next.value)) changed.add(next.value);
   }
   const due = new Set<string>();
   const take = (from: Set<string>, count: number): void => {
-    for (const account of from) {
+    for (const creditKey of from) {
       if (count-- === 0) return;
-      from.delete(account);
-      due.add(account);
+      from.delete(creditKey);
+      due.add(creditKey);
     }
   };
   take(changed, examinedPerTurnMax);

@@ -54,8 +54,8 @@ export class LinkOutbox {
           return null;
         }
         if (message !== null) {
-          const { series, number, settled, account } = action;
-          this.#send({ type: 'handOver', series, number, settled, account, message });
+          const { series, number, settled, creditKey } = action;
+          this.#send({ type: 'handOver', series, number, settled, creditKey, message });
         }
       }
       this.#head++;

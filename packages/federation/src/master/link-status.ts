@@ -1,7 +1,7 @@
 import type { LinkPort, ForwardedMessage } from '@lockstep/core';
 
 import type { NetworkDemand } from '../demand/network-demand.ts';
-import type { LinkDetails } from '../link/link-host.ts';
+import type { LinkDetails } from '../link/link-types.ts';
 import type { Link } from '../link/link.ts';
 import type { LinkRefusal, RemoteCapacity } from './broker-links.ts';
 

@@ -5,7 +5,7 @@ import type { Random } from '@lockstep/kernel';
 import { NetworkDemand, isTopicDemand } from '../demand/network-demand.ts';
 import type { LinkAction } from '../link/messages.ts';
 import { Link } from '../link/link.ts';
-import type { LinkDetails, LinkInput, LinkStore } from '../link/link-host.ts';
+import type { LinkDetails, LinkInput, LinkStore } from '../link/link-types.ts';
 import { InterestSynchronizer } from '../routing/interest-synchronizer.ts';
 import { MessageRouter } from '../routing/message-router.ts';
 import { absentLinks, isIncomingLink, linkRefusals, remoteCapacityFor } from './link-status.ts';
@@ -13,7 +13,7 @@ import { AwayBrokers } from './away-brokers.ts';
 import type {
   BrokerLink,
   BrokerLinksOptions,
-  ConnectionHost,
+  ConnectionPort,
   LinkRefusal,
   RemoteCapacity,
   LostDemand,
@@ -36,12 +36,12 @@ export interface MasterLinksOptions extends BrokerLinksOptions {
 
 type Input = LinkInput<ForwardedMessage>;
 
-/** All links of a logical broker for one mastership. `broker-links.ts` describes how a host uses it. */
+/** All links of a logical broker for one mastership. `broker-links.ts` describes how a caller uses it. */
 export class MasterLinks {
   readonly #port: LinkPort;
   readonly #self: LinkedBroker;
   readonly #random: Random;
-  readonly #host: ConnectionHost;
+  readonly #connections: ConnectionPort;
   readonly #linkOptions = new Map<string, BrokerLink>();
   readonly #links = new Map<string, Link<ForwardedMessage>>();
   readonly #outboxes = new Map<string, LinkOutbox>();
@@ -62,17 +62,17 @@ export class MasterLinks {
    * Returns null until this broker's identity is committed and its own demand is complete: other brokers would take a
    * partial announcement for the end of the rest.
    */
-  static open(port: LinkPort, options: MasterLinksOptions, host: ConnectionHost): MasterLinks | null {
+  static open(port: LinkPort, options: MasterLinksOptions, connections: ConnectionPort): MasterLinks | null {
     const self = port.identify(options.broker);
-    return self === null || !port.isComplete ? null : new MasterLinks(port, self, options, host);
+    return self === null || !port.isComplete ? null : new MasterLinks(port, self, options, connections);
   }
 
-  private constructor(port: LinkPort, self: LinkedBroker, options: MasterLinksOptions, host: ConnectionHost) {
+  private constructor(port: LinkPort, self: LinkedBroker, options: MasterLinksOptions, connections: ConnectionPort) {
     const { networkTtl, replayDelay, holdMs, random } = options;
     this.#port = port;
     this.#self = self;
     this.#random = random;
-    this.#host = host;
+    this.#connections = connections;
     this.#startedMs = port.now();
     const demand = new NetworkDemand({ ...self, mastership: port.startPosition, networkTtl });
     this.#demand = demand;
@@ -99,7 +99,7 @@ export class MasterLinks {
     const { name } = options;
     this.remove(name, 'the link was changed');
     this.#linkOptions.set(name, options);
-    this.#outboxes.set(name, new LinkOutbox(name, this.#port, (message) => this.#host.send(name, message)));
+    this.#outboxes.set(name, new LinkOutbox(name, this.#port, (message) => this.#connections.send(name, message)));
     const store = this.#storeFor(name);
     const linkOptions = { ...options, self: this.#self, checksInvariants: this.#port.checksInvariants };
     this.#links.set(name, new Link(linkOptions, this.#demand, store, this.#random, this.#port.now()));
@@ -130,8 +130,8 @@ export class MasterLinks {
     this.#step(name, input);
     if (input.type !== 'received') return;
     const { message } = input;
-    if ((message.type === 'handOver' || message.type === 'pass') && message.account !== null)
-      this.#creditWatch.markReceived(name, message.account);
+    if ((message.type === 'handOver' || message.type === 'pass') && message.creditKey !== null)
+      this.#creditWatch.markReceived(name, message.creditKey);
     else if (message.type === 'demand' && message.announcement.isComplete) this.#port.handleLinkUp(name);
     else if (message.type === 'hello')
       this.#port.handleDemandChange(message.formerClaims?.queues.map(([queue]) => queue) ?? []);
@@ -234,9 +234,9 @@ export class MasterLinks {
   /** Lets the dispatcher and the other links use new credit. True: they need another turn. */
   #resumeQueues(): boolean {
     for (const [name, link] of this.#links)
-      for (const account of link.takeResumed()) {
-        this.#remoteDemand.resume(account, name);
-        this.#creditWatch.markChanged(account, name);
+      for (const creditKey of link.takeResumed()) {
+        this.#remoteDemand.resume(creditKey, name);
+        this.#creditWatch.markChanged(creditKey, name);
       }
     const resumed = this.#remoteDemand.takeResumed();
     return this.#port.handleNewCredit(resumed) || resumed.length > 0;
@@ -317,12 +317,12 @@ export class MasterLinks {
   #perform(name: string, action: LinkAction<ForwardedMessage>): void {
     switch (action.type) {
       case 'connect':
-        this.#host.connect(name);
+        this.#connections.connect(name);
         break;
       case 'close':
         this.#sendPending(name);
         this.#outboxes.get(name)!.clear();
-        this.#host.close(name, action.reason);
+        this.#connections.close(name, action.reason);
         break;
       case 'send':
       case 'sendBound':
@@ -380,7 +380,7 @@ export class MasterLinks {
     if (unreadable === null) return;
     const reason = `message ${unreadable} of the series can't be read from the log`;
     this.#outboxes.get(name)!.clear();
-    this.#host.close(name, reason);
+    this.#connections.close(name, reason);
     this.#step(name, { type: 'disconnected', reason, refused: unreadable });
   }
 }

@@ -126,17 +126,17 @@ export class RemoteDemandPort implements RemoteDemandSource {
     );
   }
 
-  reserve({ link: name, account }: ChosenLinkCredit, bytes: number): void {
+  reserve({ link: name, creditKey }: ChosenLinkCredit, bytes: number): void {
     const [link, nowMs] = [this.#parts.links.get(name)!, this.#parts.now()];
-    link.reserve(account, bytes, nowMs);
+    link.reserve(creditKey, bytes, nowMs);
     link.window.reserve(bytes, nowMs);
   }
 
-  returnCredit({ link: name, account }: ChosenLinkCredit): void {
+  returnCredit({ link: name, creditKey }: ChosenLinkCredit): void {
     const link = this.#parts.links.get(name);
-    link?.cancelReservation(account);
+    link?.cancelReservation(creditKey);
     link?.window.cancelReservation();
-    if (account !== null) this.resume(account, name);
+    if (creditKey !== null) this.resume(creditKey, name);
   }
 
   #block(link: string, pattern: string, queue: string): void {

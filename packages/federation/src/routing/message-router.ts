@@ -51,7 +51,7 @@ export interface ReplayDelay {
 /** The link for a message, and the destination or pattern whose credit it uses; null: none. */
 export interface ChosenLink {
   readonly link: string;
-  readonly account: string | null;
+  readonly creditKey: string | null;
 }
 
 /** The links over which a topic's message reaches the brokers that it is addressed to. */
@@ -100,9 +100,9 @@ export class MessageRouter {
       }
       const hops = route.path.length;
       if (best !== null && (hops > best.hops || (hops === best.hops && room <= best.room))) continue;
-      best = { link: name, account: route.destination, hops, room };
+      best = { link: name, creditKey: route.destination, hops, room };
     }
-    if (best !== null) return { link: best.link, account: best.account };
+    if (best !== null) return { link: best.link, creditKey: best.creditKey };
     return this.#staticFor(message, nowMs, only) ?? (earliestMs === Infinity ? null : earliestMs);
   }
 
@@ -183,7 +183,7 @@ export class MessageRouter {
         !path.includes(link.peer) &&
         this.#takesStatic(link, destination, bytes, nowMs)
       )
-        return { link: link.name, account: null };
+        return { link: link.name, creditKey: null };
     return null;
   }
 

@@ -23,7 +23,7 @@ interface Stored {
 
 interface BoundMail {
   readonly destination: string;
-  readonly account: string;
+  readonly creditKey: string;
   readonly mail: Mail;
   readonly position: number;
 }
@@ -66,7 +66,7 @@ export class BenchStore {
     const { mail, position } = stored;
     const { destination } = mail;
     const leaving = { ...mail, path: [...mail.path, this.broker] };
-    this.series.bind({ destination, account: destination, mail: leaving, position });
+    this.series.bind({ destination, creditKey: destination, mail: leaving, position });
   }
 
   /** Applies a command that the link has proposed. */

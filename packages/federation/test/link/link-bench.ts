@@ -49,7 +49,7 @@ export class Side {
         refusalFor: () => this.refuses,
         availableCredit: () => [
           {
-            account: '/queue/q',
+            creditKey: '/queue/q',
             freeCapacity: this.free(),
             totalCapacity: this.room,
             forwardable: 0,

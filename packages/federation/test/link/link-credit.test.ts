@@ -2,7 +2,7 @@ import t from 'tap';
 
 import { LinkCredit, GrantedCredit } from '../../src/link/link-credit.ts';
 
-const account = '/queue/q';
+const creditKey = '/queue/q';
 const whole = 10;
 /** The number of turns that a message needs to the other side, or into the log. */
 const way = 5;
@@ -20,18 +20,18 @@ function flow(settledInATurn: number, turns: number): { readonly settled: number
     settled += Math.min(held, settledInATurn);
     const room = whole - Math.min(whole, stored - settled);
     const limit = granted.updateLimit({
-      account,
+      creditKey,
       freeCapacity: room,
       totalCapacity: whole,
       forwardable: 0,
       arriving: coming,
       queueSpace: Infinity,
     });
-    if (limit !== null) after(turn + way, () => credit.grant(account, limit));
-    for (let left = credit.availableFor(account); left > 0; left--) {
-      credit.spend(account);
+    if (limit !== null) after(turn + way, () => credit.grant(creditKey, limit));
+    for (let left = credit.availableFor(creditKey); left > 0; left--) {
+      credit.spend(creditKey);
       after(turn + way, () => {
-        granted.countReceived(account);
+        granted.countReceived(creditKey);
         coming++;
       });
       after(turn + 2 * way, () => {

@@ -25,7 +25,7 @@ import type {
 import type { LogPosition, Random, SessionId } from '@lockstep/kernel';
 
 import { MasterLinks, passAll } from '../../src/index.ts';
-import type { BrokerLink, ConnectionHost, LinkInput, LinkMessage } from '../../src/index.ts';
+import type { BrokerLink, ConnectionPort, LinkInput, LinkMessage } from '../../src/index.ts';
 
 type Delivery = Extract<Effect, { type: 'deliver' }>;
 
@@ -60,7 +60,7 @@ class Log implements CommandLog {
 }
 
 /** A real broker that is its own master, with its log, clients and links. */
-export class Site implements ConnectionHost {
+export class Site implements ConnectionPort {
   /** A changed name takes effect with the next mastership. */
   name: string;
   readonly net: Net;

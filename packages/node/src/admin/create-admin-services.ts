@@ -35,7 +35,7 @@ export interface AdminServices {
 
 /** Creates the services of a node. */
 export function createAdminServices(parts: NodeParts): AdminServices {
-  const { options, log, broker, requests, host, topicDrops, appliedSettings: applied } = parts;
+  const { options, log, broker, requests, runner, topicDrops, appliedSettings: applied } = parts;
   const { node, clock } = options;
   const pager = new Pager(clock);
   const work = new QueueWork({ clock, broker, records: log, filterOf: messageFilter });
@@ -51,14 +51,14 @@ export function createAdminServices(parts: NodeParts): AdminServices {
     members: () => log.status.members,
     isMaster: () => broker.isMaster,
     disk: () => log.disk.usage,
-    wake: () => host.wake(),
+    wake: () => runner.wake(),
   };
   const clients = new ClientService({
     ...common,
-    connections: () => host.sessions.connections(),
+    connections: () => runner.sessions.connections(),
     subscriptions: () => broker.edge.eachSubscription(null),
-    topicRates: () => host.traffic.topicRates,
-    close: (session) => host.sessions.close(session),
+    topicRates: () => runner.traffic.topicRates,
+    close: (session) => runner.sessions.close(session),
     forgetLogins: (user) => options.access?.external?.forgetLogins(user),
   });
   const backups = new BackupService({ ...common, id: options.broker });

@@ -7,7 +7,7 @@ import type { AskableLinks } from './explain-input.ts';
 
 /** Creates the explainer of a node. */
 export function createExplainer(parts: NodeParts, links: AskableLinks): Explainer {
-  const { options, log, requests, broker, host, status, readiness } = parts;
+  const { options, log, requests, broker, runner, status, readiness } = parts;
   const { node, clock, journal, limits } = options;
   return new Explainer({
     node,
@@ -27,9 +27,9 @@ export function createExplainer(parts: NodeParts, links: AskableLinks): Explaine
     },
     clients: () => status().connections,
     waiting: () => status().waiting ?? null,
-    isStalled: () => host.isStalled,
-    client: (session) => host.sessions.client(session),
-    leaseLeftMs: (member) => host.masterService.leaseLeftMs(member),
+    isStalled: () => runner.isStalled,
+    client: (session) => runner.sessions.client(session),
+    leaseLeftMs: (member) => runner.masterService.leaseLeftMs(member),
     intake: () => ({
       storeBytes: broker.replica.storeBytes,
       storeBytesMax: journal.hardLimitBytes ?? Infinity,

@@ -95,14 +95,14 @@ function renameAll(message: Message, rename: Rename): Message {
       return { ...message, announcement: { ...message.announcement, brokers } };
     }
     case 'grant':
-      return { ...message, limits: message.limits.map(([account, limit]) => [rename(account), limit] as const) };
-    case 'closeAccounts':
-      return { ...message, accounts: message.accounts.map(rename) };
+      return { ...message, limits: message.limits.map(([creditKey, limit]) => [rename(creditKey), limit] as const) };
+    case 'closeCredit':
+      return { ...message, creditKeys: message.creditKeys.map(rename) };
     case 'handOver':
     case 'pass':
       return {
         ...message,
-        account: message.account && rename(message.account),
+        creditKey: message.creditKey && rename(message.creditKey),
         message: renameCarried(message.message, rename),
       };
     case 'begin':

@@ -6,7 +6,7 @@ import type { IncomingLink } from '@lockstep/stomp-server';
 
 import type { BrokerNodeOptions } from '../node-options.ts';
 import type { NodeRequests } from '../requests/node-requests.ts';
-import type { SessionHost } from '../session-host.ts';
+import type { BrokerRunner } from '../broker-runner.ts';
 import type { NodeLinks } from './node-links.ts';
 
 export interface LinkedNode {
@@ -14,7 +14,7 @@ export interface LinkedNode {
   readonly log: ReplicatedLog;
   readonly broker: Broker;
   readonly requests: NodeRequests;
-  readonly host: SessionHost;
+  readonly runner: BrokerRunner;
   /** The master as this node knows it; null: none. */
   readonly master: () => NodeId | null;
 }

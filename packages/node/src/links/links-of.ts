@@ -20,7 +20,7 @@ export interface NodeLinking {
 }
 
 export function createNodeLinking(node: LinkedNode): NodeLinking {
-  const { options, broker, host } = node;
+  const { options, broker, runner } = node;
   const { clock, random, log: logger, checksInvariants = false } = options;
   const connector = new LinkConnector({
     broker: options.broker,
@@ -51,12 +51,12 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
       );
     },
     bridges: connector,
-    advise: (advisoryEvent) => host.publishAdvisory(advisoryEvent),
+    advise: (advisoryEvent) => runner.publishAdvisory(advisoryEvent),
     idOfTransfer: (series, number) => broker.replica.idOfTransfer(series, number),
-    wake: () => host.wakeFor(links),
+    wake: () => runner.wakeFor(links),
     checksInvariants,
   });
-  host.setLinks(links);
+  runner.setLinks(links);
   return {
     nodeLinks: links,
     linkListener: new LinkListener(node, links),

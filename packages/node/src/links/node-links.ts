@@ -3,7 +3,7 @@ import { faultTexts, incomingLinkName } from '@lockstep/federation';
 import type {
   BrokerLink,
   BrokerLinksOptions,
-  ConnectionHost,
+  ConnectionPort,
   RemoteCapacity,
   LinkHello,
   LinkDetails,
@@ -38,7 +38,7 @@ export interface NodeLinksPorts {
   readonly logger: Logger;
   readonly isMaster: () => boolean;
   /** The links of this mastership; null: see `MasterLinks.open`. */
-  readonly open: (options: BrokerLinksOptions, host: ConnectionHost) => BrokerLinks | null;
+  readonly open: (options: BrokerLinksOptions, host: ConnectionPort) => BrokerLinks | null;
   /** The links that the log knows, for the time in which `open` fails. */
   readonly absentLinks: () => readonly LinkDetails[];
   /** Whether this broker has had links. Then other brokers may still have demand or wait for messages. */
@@ -69,7 +69,7 @@ const reconnectTimeMs = 60_000;
  * The connections of this broker's links, whichever side has opened them. They belong to the master, and begin and end
  * with its mastership. The next master finds messages in flight in the log.
  */
-export class NodeLinks implements ConnectionHost {
+export class NodeLinks implements ConnectionPort {
   readonly #ports: NodeLinksPorts;
   readonly #logger: LinkLogger;
   #settings: ReadonlyMap<string, LinkSettings>;

@@ -60,7 +60,7 @@ export function valueAt<Value>(path: string, check: JsonCheck<Value>): RequestFo
 }
 
 /** The node that sends and serves requests. */
-export interface RequestHost {
+export interface RequestPorts {
   readonly node: NodeId;
   readonly log: Logger;
   readonly questions: MemberQuestions;
@@ -70,14 +70,14 @@ export interface RequestHost {
 
 /** A row of the table of requests. */
 abstract class RequestKind<Args extends Arguments, Reply> {
-  protected readonly host: RequestHost;
+  protected readonly ports: RequestPorts;
   protected readonly form: RequestForm<Args>;
   protected handler: Handler<Args, Reply> | null = null;
   readonly #isReply: JsonCheck<Reply>;
   #hasWarned = false;
 
-  constructor(host: RequestHost, form: RequestForm<Args>, isReply: JsonCheck<Reply>) {
-    this.host = host;
+  constructor(ports: RequestPorts, form: RequestForm<Args>, isReply: JsonCheck<Reply>) {
+    this.ports = ports;
     this.form = form;
     this.#isReply = isReply;
   }
@@ -100,7 +100,7 @@ abstract class RequestKind<Args extends Arguments, Reply> {
     // Some requests are repeated every second.
     if (!this.#hasWarned) {
       const problem = `ignored a malformed reply to the request ${this.form.name}`;
-      this.host.log.warn(`${problem}: compare the versions of the nodes with \`lockstep members\``);
+      this.ports.log.warn(`${problem}: compare the versions of the nodes with \`lockstep members\``);
     }
     this.#hasWarned = true;
     return { failure: 'malformed' };
@@ -112,7 +112,7 @@ abstract class RequestKind<Args extends Arguments, Reply> {
     } catch (error) {
       // The state of this node can't be trusted, whatever the request was.
       if (error instanceof AssertionError) throw error;
-      this.host.log.error(`could not serve the request ${this.form.name}: ${String(error)}`);
+      this.ports.log.error(`could not serve the request ${this.form.name}: ${String(error)}`);
       return declined;
     }
   }
@@ -122,7 +122,7 @@ abstract class RequestKind<Args extends Arguments, Reply> {
 export class MasterRequest<Args extends Arguments, Reply> extends RequestKind<Args, Reply> {
   /** The master may be this node. */
   async ask(...args: Args): Promise<RequestOutcome<Reply>> {
-    return this.outcomeOf(await this.host.questions.askLeader(this.form.encode(...args)));
+    return this.outcomeOf(await this.ports.questions.askLeader(this.form.encode(...args)));
   }
 }
 
@@ -131,8 +131,8 @@ export class NodeRequest<Args extends Arguments, Reply> extends RequestKind<Args
   readonly #timeoutMs: number | undefined;
   #asksStandby = false;
 
-  constructor(host: RequestHost, form: RequestForm<Args>, isReply: JsonCheck<Reply>, timeoutMs?: number) {
-    super(host, form, isReply);
+  constructor(ports: RequestPorts, form: RequestForm<Args>, isReply: JsonCheck<Reply>, timeoutMs?: number) {
+    super(ports, form, isReply);
     this.#timeoutMs = timeoutMs;
   }
 
@@ -144,7 +144,7 @@ export class NodeRequest<Args extends Arguments, Reply> extends RequestKind<Args
 
   /** The member may be this node. */
   async ask(member: NodeId, ...args: Args): Promise<RequestOutcome<Reply>> {
-    const { node, questions } = this.host;
+    const { node, questions } = this.ports;
     if (member !== node) return this.outcomeOf(await questions.ask(member, this.form.encode(...args), this.#timeoutMs));
     const reply = this.handler === null ? declined : await this.handler(...args);
     return reply === declined ? { failure: 'declined' } : { reply };
@@ -152,7 +152,7 @@ export class NodeRequest<Args extends Arguments, Reply> extends RequestKind<Args
 
   /** Asks the other nodes that serve clients. Each reply is an item. */
   async askOthers(...args: Args): Promise<NodeAnswers<Reply>> {
-    const { node, members } = this.host;
+    const { node, members } = this.ports;
     const others = members().filter(
       ({ id, part }) => id !== node && part !== 'witness' && (part !== 'standby' || this.#asksStandby),
     );
@@ -167,7 +167,7 @@ export class NodeRequest<Args extends Arguments, Reply> extends RequestKind<Args
 
   /** Joins the lists of this node, which comes first, and of the other nodes that serve clients. */
   async collect<Item>(this: NodeRequest<Args, readonly Item[]>, ...args: Args): Promise<NodeAnswers<Item>> {
-    const { node } = this.host;
+    const { node } = this.ports;
     const [{ reply }, { items, missing }] = await Promise.all([this.ask(node, ...args), this.askOthers(...args)]);
     return { items: [reply ?? [], ...items].flat(), missing: reply === undefined ? [node, ...missing] : missing };
   }
@@ -177,20 +177,20 @@ type Route = Pick<RequestKind<Arguments, unknown>, 'tryServe'>;
 
 /** Passes each request that arrives to the row of the table that recognizes it, and declines all others. */
 export class RequestRouter {
-  readonly #host: RequestHost;
+  readonly #ports: RequestPorts;
   readonly #masterRoutes: Route[] = [];
   readonly #nodeRoutes: Route[] = [];
 
-  constructor(host: RequestHost) {
-    this.#host = host;
-    host.questions.onQuestion((json, asLeader) => this.#serve(json, asLeader));
+  constructor(ports: RequestPorts) {
+    this.#ports = ports;
+    ports.questions.onQuestion((json, asLeader) => this.#serve(json, asLeader));
   }
 
   protected toMaster<Args extends Arguments, Reply>(
     form: RequestForm<Args>,
     isReply: JsonCheck<Reply>,
   ): MasterRequest<Args, Reply> {
-    const request = new MasterRequest(this.#host, form, isReply);
+    const request = new MasterRequest(this.#ports, form, isReply);
     this.#masterRoutes.push(request);
     return request;
   }
@@ -201,7 +201,7 @@ export class RequestRouter {
     isReply: JsonCheck<Reply>,
     timeoutMs?: number,
   ): NodeRequest<Args, Reply> {
-    const request = new NodeRequest(this.#host, form, isReply, timeoutMs);
+    const request = new NodeRequest(this.#ports, form, isReply, timeoutMs);
     this.#nodeRoutes.push(request);
     return request;
   }

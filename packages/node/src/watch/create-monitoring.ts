@@ -33,13 +33,13 @@ export interface Monitoring {
 
 /** Creates the monitoring of a node. */
 export function createMonitoring(parts: NodeParts, linking: NodeLinking): Monitoring {
-  const { options, log, broker, requests, host, status } = parts;
+  const { options, log, broker, requests, runner, status } = parts;
   const { node, clock } = options;
   const isMaster = (): boolean => broker.isMaster;
   const overview = new BrokerOverview({
     requests,
     version: options.version,
-    own: () => ({ node, connections: status().connections, disk: log.disk.usage, ...host.traffic.counts }),
+    own: () => ({ node, connections: status().connections, disk: log.disk.usage, ...runner.traffic.counts }),
     amounts: () => broker.status.messageTotals,
     isMaster,
   });
@@ -65,7 +65,7 @@ export function createMonitoring(parts: NodeParts, linking: NodeLinking): Monito
 }
 
 function createAlarms(parts: NodeParts, { links, backlogs }: NodeLinking): AlarmService {
-  const { options, log, broker, requests, host, clientLimits, status } = parts;
+  const { options, log, broker, requests, runner, clientLimits, status } = parts;
   const { node, clock, limits, journal, access, cluster } = options;
   const isMaster = (): boolean => broker.isMaster;
   const queues = new QueueAlarms({
@@ -87,7 +87,7 @@ function createAlarms(parts: NodeParts, { links, backlogs }: NodeLinking): Alarm
       node,
       clock,
       log: options.log,
-      publishAdvisory: (advisoryEvent) => host.publishAdvisory(advisoryEvent),
+      publishAdvisory: (advisoryEvent) => runner.publishAdvisory(advisoryEvent),
     }),
     finders: [
       () => {

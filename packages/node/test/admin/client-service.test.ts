@@ -4,7 +4,7 @@ import t from 'tap';
 
 import { ClientService } from '../../src/admin/client-service.ts';
 import { Pager } from '../../src/admin/paging.ts';
-import { HostBench } from '../host-bench.ts';
+import { RunnerBench } from '../runner-bench.ts';
 import { RequestNetwork } from '../requests/request-network.ts';
 
 const [a, b, c, d] = ['a', 'b', 'c', 'd'] as [NodeId, NodeId, NodeId, NodeId];
@@ -15,7 +15,7 @@ function member(id: NodeId, more: Partial<LogMemberStatus> = {}): LogMemberStatu
 }
 
 /** Starts the services of two hosts, which ask each other. The other members are a dead node and a witness. */
-async function start(): Promise<{ readonly hosts: readonly HostBench[]; readonly service: ClientService }> {
+async function start(): Promise<{ readonly hosts: readonly RunnerBench[]; readonly service: ClientService }> {
   const network = new RequestNetwork();
   const members = (): LogMemberStatus[] => [
     member(a),
@@ -23,10 +23,10 @@ async function start(): Promise<{ readonly hosts: readonly HostBench[]; readonly
     member(c, { alive: false }),
     member(d, { part: 'witness' }),
   ];
-  const hosts: HostBench[] = [];
+  const hosts: RunnerBench[] = [];
   const services: ClientService[] = [];
   for (const node of [a, b]) {
-    const bench = await HostBench.start();
+    const bench = await RunnerBench.start();
     hosts.push(bench);
     const { clock } = bench.world.host('admin').start();
     const service = new ClientService({
@@ -35,9 +35,9 @@ async function start(): Promise<{ readonly hosts: readonly HostBench[]; readonly
       pager: new Pager(clock),
       requests: network.join(node, members),
       members,
-      connections: () => bench.host.sessions.connections(),
+      connections: () => bench.runner.sessions.connections(),
       subscriptions: () => bench.broker.edge.eachSubscription(null),
-      close: (session) => bench.host.sessions.close(session),
+      close: (session) => bench.runner.sessions.close(session),
     });
     services.push(service);
   }
@@ -46,7 +46,7 @@ async function start(): Promise<{ readonly hosts: readonly HostBench[]; readonly
 
 t.test('connections, subscriptions and topics are listed for all nodes that answer', async (t) => {
   const { hosts, service } = await start();
-  const [here, there] = hosts as [HostBench, HostBench];
+  const [here, there] = hosts as [RunnerBench, RunnerBench];
   here.attach('a-1');
   there.attach('b-1').unsentBytes = 7;
   here.subscribe('a-1', 1, 10, '/topic/t');
@@ -73,12 +73,12 @@ t.test('connections, subscriptions and topics are listed for all nodes that answ
 
 t.test('a page of connections, subscriptions or topics is sorted and filtered across all nodes', async (t) => {
   const { hosts, service } = await start();
-  for (const [i, host] of hosts.entries()) {
+  for (const [i, runner] of hosts.entries()) {
     const name = ['a', 'b'][i]!;
-    for (const number of [1, 2, 3]) host.attach(`${name}-${number}`);
-    host.subscribe(`${name}-1`, 1, 10, '/topic/both', 1);
-    host.subscribe(`${name}-1`, 2, 10, `/topic/${name}`, 2);
-    await host.commitAll();
+    for (const number of [1, 2, 3]) runner.attach(`${name}-${number}`);
+    runner.subscribe(`${name}-1`, 1, 10, '/topic/both', 1);
+    runner.subscribe(`${name}-1`, 2, 10, `/topic/${name}`, 2);
+    await runner.commitAll();
   }
   const usual = { limit: 2, after: null, search: '', descending: false };
   const first = await service.list('connections', { ...usual, sort: 'node' });
@@ -124,7 +124,7 @@ t.test('closing a connection on another node returns its unacknowledged messages
   t.equal(await service.close('b-1'), true);
   await there.commitAll();
   t.equal(client.abandoned, 1);
-  t.equal(there.host.sessions.client('b-1' as SessionId), null);
+  t.equal(there.runner.sessions.client('b-1' as SessionId), null);
   t.match(there.broker.status.describeQueue('/queue/q'), {
     depth: 1,
     dispatch: { ready: 1, consumers: { length: 0 } },

@@ -6,11 +6,11 @@ import { Pager } from '../../src/admin/paging.ts';
 import { QueueService } from '../../src/admin/queue-service.ts';
 import { QueueWork } from '../../src/admin/queue-work.ts';
 import type { QueueAdminRequest, QueueAdminResult } from '../../src/admin/types.ts';
-import { HostBench } from '../host-bench.ts';
+import { RunnerBench } from '../runner-bench.ts';
 import { RequestNetwork } from '../requests/request-network.ts';
 
 interface Set {
-  readonly bench: HostBench;
+  readonly bench: RunnerBench;
   readonly service: QueueService;
   readonly network: RequestNetwork;
   /** Carries out the request, and calls `meanwhile` in each turn. */
@@ -19,7 +19,7 @@ interface Set {
 }
 
 async function start(): Promise<Set> {
-  const bench = await HostBench.start(1e9);
+  const bench = await RunnerBench.start(1e9);
   const { broker } = bench;
   const { clock } = bench.world.host('care').start();
   const network = new RequestNetwork();
@@ -53,7 +53,7 @@ async function start(): Promise<Set> {
       const headerBlock = new TextEncoder().encode(colour === '' ? '' : `colour:${colour}\n`);
       const message = { envelope: 2, headerBlock, body: new TextEncoder().encode('body'), attributes: null };
       for (let i = 0; i < count; i++) {
-        bench.host.submit({ type: 'send', session: 'p' as never, token: ++token, destination, message });
+        bench.runner.submit({ type: 'send', session: 'p' as never, token: ++token, destination, message });
       }
       await bench.commitAll();
     },
@@ -152,7 +152,7 @@ t.test('a durable subscription is found by its topic', async (t) => {
   const windows = { prefetchMessages: 1, prefetchBytes: 1e9, attributes: null };
   const options = { browser: false, noLocal: false, retroactive: false, durableName: 'desk.reader' };
   const subscription = { type: 'subscribe', session: 'c' as never, token: 1, subscription: 1 } as const;
-  bench.host.submit({ ...subscription, destination: '/topic/prices', ...windows, options });
+  bench.runner.submit({ ...subscription, destination: '/topic/prices', ...windows, options });
   await send(1, '', '/queue/orders');
   const page = await service.list({ limit: 9, after: null, search: 'PRICES', sort: 'name', descending: false });
   t.match(page, { matched: 1, items: [{ name: '/dsub/desk.reader', topic: '/topic/prices' }] });
@@ -258,10 +258,10 @@ t.test('a purge includes the messages that a client has just returned', async (t
   await send(3);
   const session = 'p' as never;
   const window = { prefetchMessages: 9, prefetchBytes: 1e6, attributes: null, options: null };
-  bench.host.submit({ type: 'subscribe', session, token: 1e6, subscription: 1, destination: '/queue/q', ...window });
+  bench.runner.submit({ type: 'subscribe', session, token: 1e6, subscription: 1, destination: '/queue/q', ...window });
   await bench.commitAll();
   t.match(bench.broker.status.queues(), [{ unsettled: 3 }]);
-  bench.host.submit({ type: 'endSession', session, how: 'clean' });
+  bench.runner.submit({ type: 'endSession', session, how: 'clean' });
   await bench.turn();
   t.same(await carryOut({ type: 'purge', queue: '/queue/q' }), { done: true, messages: 3 });
 });

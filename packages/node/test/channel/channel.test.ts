@@ -160,7 +160,7 @@ t.test('the master rejects a command of an unknown type, logs the type and close
   t.ok(await bench.until(() => bench.atMaster.includes('b gone')));
   t.same(bench.received, []);
   t.match(bench.warnings, [
-    'node b sent a command of the unknown type 77 in a stream: this node needs a newer program, and has stored nothing',
+    'node b sent a command of the unknown type 77 in a sequence: this node needs a newer program, and has stored nothing',
   ]);
 });
 

@@ -5,7 +5,7 @@ import t from 'tap';
 
 import { Explainer } from '../../src/explain/explainer.ts';
 import type { ExplainerPorts } from '../../src/explain/explainer.ts';
-import { HostBench } from '../host-bench.ts';
+import { RunnerBench } from '../runner-bench.ts';
 import { codes, subscription, view } from './bench.ts';
 import { RequestNetwork } from '../requests/request-network.ts';
 
@@ -17,13 +17,13 @@ function member(id: NodeId, more: Partial<LogMemberStatus> = {}): LogMemberStatu
 }
 
 interface Set {
-  readonly bench: HostBench;
+  readonly bench: RunnerBench;
   readonly network: RequestNetwork;
   readonly explainer: Explainer;
 }
 
 async function start(more: Partial<ExplainerPorts> = {}): Promise<Set> {
-  const bench = await HostBench.start();
+  const bench = await RunnerBench.start();
   const network = new RequestNetwork();
   const { clock } = bench.world.host('explainer').start();
   const explainer = new Explainer({
@@ -49,7 +49,7 @@ async function start(more: Partial<ExplainerPorts> = {}): Promise<Set> {
     clients: () => 1,
     waiting: () => null,
     isStalled: () => false,
-    client: (session) => bench.host.sessions.client(session),
+    client: (session) => bench.runner.sessions.client(session),
     leaseLeftMs: () => null,
     links: { details: [], remoteDemand: () => [], lostDemand: () => [], locate: async () => null },
     intake: () => ({
@@ -95,7 +95,7 @@ t.test('scheduled messages are reported for each destination that they will be s
   ] as const) {
     const schedule = { delayMs: periodMs, periodMs, repeat: 2, cron: '' };
     const attributes = { ...persistentAttributes, schedule };
-    bench.host.submit({
+    bench.runner.submit({
       type: 'send',
       session: 's' as SessionId,
       token,

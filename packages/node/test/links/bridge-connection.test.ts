@@ -136,7 +136,7 @@ async function fetched(server: string, headers: string): Promise<ForwardedMessag
 }
 
 function handOver(number: number, carried: ForwardedMessage): LinkMessage<ForwardedMessage> {
-  return { type: 'handOver', series, number, settled: 0, account: '/queue/q', message: carried };
+  return { type: 'handOver', series, number, settled: 0, creditKey: '/queue/q', message: carried };
 }
 
 /** Returns the frame that the other broker gets for the message. */

@@ -67,7 +67,7 @@ const carried = objectOf({
 });
 
 const control: fc.Arbitrary<Message> = fc.oneof(
-  objectOf({ type: fc.constant('closeAccounts' as const), accounts: list(text) }),
+  objectOf({ type: fc.constant('closeCredit' as const), creditKeys: list(text) }),
   objectOf({
     type: fc.constant('hello' as const),
     broker: id,
@@ -75,7 +75,7 @@ const control: fc.Arbitrary<Message> = fc.oneof(
     link: text,
     sends: fc.boolean(),
     takes: fc.boolean(),
-    closesAccounts: fc.constant(true),
+    closesCredit: fc.constant(true),
     formerClaims: objectOf({
       broker: id,
       queues: list(fc.tuple(text, objectOf({ priority: fc.integer(), sinceMs: natural }))),
@@ -152,24 +152,29 @@ t.test('control messages of a link arrive unchanged, however their bytes are spl
   );
 });
 
-t.test('`progress` has the name on the wire that all versions know', async (t) => {
+t.test('messages have the names on the wire that all versions know', async (t) => {
   const connection = new FakeConnection();
   const link = new LinkConnection(connection, 'SEND', { message() {}, more() {}, lost() {} });
   const id = fc.sample(series, 1)[0]!;
   link.send({ type: 'progress', progress: { id, received: 1, ended: false, refused: [] } });
+  link.send({ type: 'closeCredit', creditKeys: ['/queue/q'] });
+  link.send({ type: 'hello', broker: 'a', incarnation: 1, link: 'l', sends: true, takes: true, closesCredit: true });
   link.flush();
-  t.match(Buffer.from(connection.take()).toString(), '{"type":"begun","progress":');
+  const wire = Buffer.from(connection.take()).toString();
+  t.match(wire, '{"type":"begun","progress":');
+  t.match(wire, '{"type":"closeAccounts","accounts":["/queue/q"]}');
+  t.match(wire, '"takes":true,"closesAccounts":true}');
 });
 
 t.test('a link preserves body, time and attributes of messages from every STOMP version', async (t) => {
-  const about = { series, number: natural, settled: natural, account: fc.option(name) };
+  const about = { series, number: natural, settled: natural, creditKey: fc.option(name) };
   fc.assert(
     fc.property(carried, objectOf(about), fc.boolean(), ({ made, expected }, numbers, isKept) => {
       const { send, received } = pair();
       const message = (one: ForwardedMessage): Message =>
         isKept
           ? { type: 'handOver', ...numbers, message: one }
-          : { type: 'pass', account: numbers.account, message: one };
+          : { type: 'pass', creditKey: numbers.creditKey, message: one };
       send([message(made)], 37);
       t.strictSame(received.map(plain), [plain(message(expected))]);
       return received.length === 1;

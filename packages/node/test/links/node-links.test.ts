@@ -1,5 +1,5 @@
 import type { AdvisoryEvent, ForwardedMessage } from '@lockstep/core';
-import type { ConnectionHost, LinkDetails, LinkInput, LinkPhase } from '@lockstep/federation';
+import type { ConnectionPort, LinkDetails, LinkInput, LinkPhase } from '@lockstep/federation';
 import type { Clock, Connection, LogFields } from '@lockstep/kernel';
 import t from 'tap';
 
@@ -107,7 +107,7 @@ class Bench {
   /** The results of the next attempts to connect. */
   readonly dials: (Connection | Error)[] = [];
   readonly links: NodeLinks;
-  host: ConnectionHost | null = null;
+  host: ConnectionPort | null = null;
   canOpen = true;
   #isMaster = false;
 

@@ -3,10 +3,10 @@ import type { Clock } from '@lockstep/kernel';
 import t from 'tap';
 
 import { Traffic } from '../../src/watch/traffic.ts';
-import { HostBench } from '../host-bench.ts';
+import { RunnerBench } from '../runner-bench.ts';
 
 t.test('the time until the receipt is measured for every SEND of every session', async (t) => {
-  const bench = await HostBench.start();
+  const bench = await RunnerBench.start();
   const { simulation } = bench.world;
   let writtenAtMs = 0;
   for (const name of ['s', 'r']) bench.attach(name).onEffect = () => (writtenAtMs = simulation.nowMs);
@@ -17,30 +17,30 @@ t.test('the time until the receipt is measured for every SEND of every session',
   const secondAtMs = simulation.nowMs;
   bench.send('s', 4);
   await bench.commit();
-  const { receipt } = bench.host.traffic.times;
+  const { receipt } = bench.runner.traffic.times;
   t.equal(receipt.count, 5);
   t.equal(Math.round(receipt.sumMs), Math.round(4 * (writtenAtMs - firstAtMs) + (writtenAtMs - secondAtMs)));
 });
 
 t.test('no time until the receipt is measured for refused SENDs and ended sessions', async (t) => {
-  const bench = await HostBench.start();
+  const bench = await RunnerBench.start();
   for (const name of ['s', 'r']) bench.attach(name);
   bench.send('s', 1);
   await bench.turn();
-  bench.host.sessions.close('s' as Parameters<typeof bench.host.sessions.close>[0]);
+  bench.runner.sessions.close('s' as Parameters<typeof bench.runner.sessions.close>[0]);
   await bench.commitAll();
   bench.send('r', 1, 10, '/queue/');
   await bench.commitAll();
-  t.equal(bench.host.traffic.times.receipt.count, 0);
+  t.equal(bench.runner.traffic.times.receipt.count, 0);
   bench.send('r', 2);
   await bench.commitAll();
-  t.equal(bench.host.traffic.times.receipt.count, 0, 'a SEND after a refused one is not measured either');
+  t.equal(bench.runner.traffic.times.receipt.count, 0, 'a SEND after a refused one is not measured either');
 });
 
 t.test('the end-to-end time of a message runs from its arrival to its delivery', async (t) => {
   let nowMs = 1_790_000_000_000;
   const now = (): number => nowMs;
-  const bench = await HostBench.start(undefined, undefined, { wallMs: now, monotonicMs: now });
+  const bench = await RunnerBench.start(undefined, undefined, { wallMs: now, monotonicMs: now });
   for (const name of ['producer', 'consumer']) bench.attach(name);
   bench.send('producer', 1);
   await bench.commitAll();
@@ -49,10 +49,10 @@ t.test('the end-to-end time of a message runs from its arrival to its delivery',
   await bench.commitAll();
   bench.send('producer', 2);
   await bench.commitAll();
-  const { buckets } = bench.host.traffic.times.endToEnd;
+  const { buckets } = bench.runner.traffic.times.endToEnd;
   const upto = (ms: number): number => buckets.find(({ uptoMs }) => uptoMs === ms)!.count;
   t.same([upto(250), upto(Infinity)], [1, 2], 'the first message waited for a consumer, the second did not');
-  t.same(bench.host.traffic.counts, { received: 2, delivered: 2 });
+  t.same(bench.runner.traffic.counts, { received: 2, delivered: 2 });
 });
 
 t.test('a virtual host with very many topics does not displace the rates of another', async (t) => {

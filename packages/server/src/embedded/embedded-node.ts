@@ -4,7 +4,7 @@ import { defaultHost, formatAddress, inHost, plainName } from '@lockstep/kernel'
 import type { NodeId } from '@lockstep/kernel';
 import type { ListenerKind, MessageView, RunningNode } from '@lockstep/node';
 
-import type { HostedNode, NodeHost } from '../host/node-host.ts';
+import type { StartedNode, NodeInstance } from '../instance/node-instance.ts';
 import { BrokerError } from './api.ts';
 import type { EmbeddedBroker, VirtualHostOptions, QueuedMessage, QueueSummary } from './api.ts';
 
@@ -22,15 +22,15 @@ export class EmbeddedNode implements EmbeddedBroker {
   readonly urls: readonly string[];
   readonly adminUrl: string | null;
   readonly data: string;
-  readonly #host: Pick<NodeHost, 'close'>;
+  readonly #instance: Pick<NodeInstance, 'close'>;
   readonly #node: RunningNode;
   readonly #cleanUp: () => Promise<void>;
   readonly #failureListeners: ((error: Error) => void)[] = [];
   #closed: Promise<void> | null = null;
 
   constructor(
-    host: Pick<NodeHost, 'close'>,
-    { node, admin, settings }: Pick<HostedNode, 'node' | 'admin' | 'settings'>,
+    instance: Pick<NodeInstance, 'close'>,
+    { node, admin, settings }: Pick<StartedNode, 'node' | 'admin' | 'settings'>,
     cleanUp: () => Promise<void>,
   ) {
     this.urls = node.listeners.map(({ kind, advertised }) => `${schemes[kind]}://${formatAddress(advertised)}`);
@@ -38,7 +38,7 @@ export class EmbeddedNode implements EmbeddedBroker {
     const scheme = settings.adminIsSecure ? 'https' : 'http';
     this.adminUrl = admin === null ? null : `${scheme}://${formatAddress(admin)}`;
     this.data = settings.data;
-    this.#host = host;
+    this.#instance = instance;
     this.#node = node;
     this.#cleanUp = cleanUp;
     node.onFailure((error) => void this.#fail(error));
@@ -146,7 +146,7 @@ export class EmbeddedNode implements EmbeddedBroker {
 
   async #closeAll(): Promise<void> {
     try {
-      await this.#host.close();
+      await this.#instance.close();
     } finally {
       await this.#cleanUp();
     }

@@ -5,10 +5,10 @@ import { resolve } from 'node:path';
 import type { NodeSettings } from '@lockstep/config';
 import { BrokerNode } from '@lockstep/node';
 
-import { startFailure } from '../host/failures.ts';
-import { logOutput } from '../host/log-output.ts';
-import type { LogOutput } from '../host/log-output.ts';
-import { NodeHost } from '../host/node-host.ts';
+import { startFailure } from '../instance/failures.ts';
+import { logOutput } from '../instance/log-output.ts';
+import type { LogOutput } from '../instance/log-output.ts';
+import { NodeInstance } from '../instance/node-instance.ts';
 import { BrokerError } from './api.ts';
 import type { EmbeddedBroker } from './api.ts';
 import { EmbeddedNode } from './embedded-node.ts';
@@ -44,13 +44,13 @@ async function startNode(
   output: LogOutput,
   cleanUp: () => Promise<void>,
 ): Promise<EmbeddedNode> {
-  let host: NodeHost | null = null;
+  let instance: NodeInstance | null = null;
   try {
-    host = await NodeHost.open(settings, output, 'keys');
-    const hosted = await host.start((options) => BrokerNode.start(options));
-    return new EmbeddedNode(host, hosted, cleanUp);
+    instance = await NodeInstance.open(settings, output, 'keys');
+    const started = await instance.start((options) => BrokerNode.start(options));
+    return new EmbeddedNode(instance, started, cleanUp);
   } catch (error) {
-    await host?.close();
+    await instance?.close();
     const failure = startFailure(error, settings, 'keys');
     throw new BrokerError(`createBroker: ${failure.message}`, { cause: error });
   }

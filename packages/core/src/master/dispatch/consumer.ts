@@ -2,7 +2,7 @@ import { assert } from '@lockstep/kernel';
 import type { QueueMessages } from '../../state/queue-messages.ts';
 import { noConsumerAttributes } from '../../model/consumer-attributes.ts';
 import type { ConsumerAttributes } from '../../model/consumer-attributes.ts';
-import type { ConsumerKey, ConsumerRequest } from '../../stream/messages.ts';
+import type { ConsumerKey, ConsumerRequest } from '../../protocol/messages.ts';
 import type { AckTimeout } from './ack-timeout.ts';
 import type { SelectorView } from './selector-views.ts';
 import type { PrefetchWindow } from '../../model/prefetch-window.ts';

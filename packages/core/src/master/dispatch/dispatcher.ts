@@ -7,7 +7,7 @@ import type { BrokerOptions } from '../../model/options.ts';
 import type { DeadLetters } from '../../model/commands/settlements-reader.ts';
 import type { QueueMessages } from '../../state/queue-messages.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
-import type { ConsumerRequest } from '../../stream/messages.ts';
+import type { ConsumerRequest } from '../../protocol/messages.ts';
 import type { DispatchDetails, HolderDetails, MessageTotals } from '../../model/status.ts';
 import type { DestinationPolicy } from '../../model/destination-policy.ts';
 import type { Timers } from '../../time/timers.ts';

@@ -5,7 +5,7 @@ import type { ChosenLinkCredit, QueueOnLink, RemoteConsumer, RemoteDemandSource 
 import type { MessageFilter } from '../../model/message-filter.ts';
 import { readOriginInQueue } from '../../model/read-message.ts';
 import type { Queue } from '../../state/queue.ts';
-import type { ConsumerKey } from '../../stream/messages.ts';
+import type { ConsumerKey } from '../../protocol/messages.ts';
 import type { Timers } from '../../time/timers.ts';
 import { linkPatienceMs } from './awaited-links.ts';
 import type { Dispatcher } from './dispatcher.ts';

@@ -1,5 +1,5 @@
 import { assert } from '@lockstep/kernel';
-import type { ConsumerRequest } from '../../stream/messages.ts';
+import type { ConsumerRequest } from '../../protocol/messages.ts';
 import type { ConsumerNode } from './consumer.ts';
 import type { DispatchConsumer } from './queue-dispatch.ts';
 import { PrefetchWindow } from '../../model/prefetch-window.ts';

@@ -33,7 +33,7 @@ export function writeEnqueue(
   writeStoredMessage(out, destination, timestampMs, message, message.attributes);
 }
 
-/** Returns a command that adds the message to its queue, outside the nodes' streams. */
+/** Returns a command that adds the message to its queue, outside the nodes' sequences. */
 export function enqueueCommand(queue: string, timestampMs: number, message: NewMessage): Uint8Array {
   const out = new ByteWriter(0);
   writeEnqueue(out, commandType.enqueue, encodeText(queue), timestampMs, message);
@@ -197,7 +197,7 @@ export function discardCommand(
 }
 
 /**
- * Replaces a lost or abandoned entry in a repaired log. The entry may have belonged to any stream, so each stream may
+ * Replaces a lost or abandoned entry in a repaired log. The entry may have belonged to any sequence, so each sequence may
  * continue after a gap, and to any incomplete transaction.
  */
 export const lostCommand: Uint8Array = Uint8Array.of(commandVersion, commandType.lost);

@@ -11,8 +11,8 @@ export const commandType = {
   transactionPart: 4,
   transactionEnd: 5,
   importEnd: 6,
-  openStream: 7,
-  streamed: 8,
+  openSequence: 7,
+  sequenced: 8,
   refuse: 9,
   mark: 10,
   expireLease: 11,
@@ -54,8 +54,8 @@ export function isTakeOver(type: number | undefined): boolean {
   return type === commandType.takeOver || type === commandType.takeOverWithHistory;
 }
 
-/** Types that a `streamed` command may contain. */
-export type StreamedType = (typeof commandType)[
+/** Types that a `sequenced` command may contain. */
+export type SequencedType = (typeof commandType)[
   | 'enqueue'
   | 'settle'
   | 'transactionPart'

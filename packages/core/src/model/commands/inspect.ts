@@ -4,15 +4,15 @@ import { readAttributes } from './attributes.ts';
 import { ByteReader } from './byte-reader.ts';
 import { commandType, commandVersion } from './format.ts';
 import { findUnknownOutcome } from './settlements-reader.ts';
-import { innerType } from './streamed.ts';
+import { innerType } from './sequenced.ts';
 
 /** Summary of a command, for offline tools. */
 export interface CommandSummary {
   /**
-   * `part`: a message of a transaction or an import. `end`: the end of either. `stream`: a change of a node's proposal
+   * `part`: a message of a transaction or an import. `end`: the end of either. `sequence`: a change of a node's proposal
    * stream without a stored message. `care`: an operator's command for a queue. `link`: an entry about links to other brokers.
    */
-  readonly kind: 'message' | 'part' | 'settlement' | 'end' | 'opening' | 'stream' | 'care' | 'link';
+  readonly kind: 'message' | 'part' | 'settlement' | 'end' | 'opening' | 'sequence' | 'care' | 'link';
   /** Destination of a message or part, as its sender named it. */
   readonly queue: string | null;
   /** True if it settles messages. */
@@ -26,16 +26,16 @@ const kinds: Readonly<Record<number, CommandSummary['kind']>> = {
   [commandType.transactionPart]: 'part',
   [commandType.transactionEnd]: 'end',
   [commandType.importEnd]: 'end',
-  [commandType.openStream]: 'stream',
-  [commandType.refuse]: 'stream',
-  [commandType.mark]: 'stream',
-  [commandType.expireLease]: 'stream',
-  [commandType.lost]: 'stream',
-  [commandType.relayed]: 'stream',
+  [commandType.openSequence]: 'sequence',
+  [commandType.refuse]: 'sequence',
+  [commandType.mark]: 'sequence',
+  [commandType.expireLease]: 'sequence',
+  [commandType.lost]: 'sequence',
+  [commandType.relayed]: 'sequence',
   [commandType.move]: 'care',
   [commandType.pause]: 'care',
   [commandType.forget]: 'care',
-  [commandType.temporary]: 'stream',
+  [commandType.temporary]: 'sequence',
   [commandType.bind]: 'care',
   [commandType.unbind]: 'care',
   [commandType.postpone]: 'care',

@@ -172,18 +172,18 @@ export function readLinkEntry(input: ByteReader): LinkEntry {
 }
 
 /**
- * Writes messages as runs with the same queue and account. Each position is written as the distance from the previous
+ * Writes messages as runs with the same queue and credit key. Each position is written as the distance from the previous
  * one.
  */
 function writeBindings(out: ByteWriter, messages: readonly QueueBinding[]): void {
   let last: QueueBinding | null = null;
   out.number(messages.length);
   for (const message of messages) {
-    const isSame = last !== null && last.queue === message.queue && last.account === message.account;
+    const isSame = last !== null && last.queue === message.queue && last.creditKey === message.creditKey;
     out.byte(isSame ? 0 : 1);
     if (!isSame) {
       writeText(out, message.queue);
-      writeText(out, message.account ?? '');
+      writeText(out, message.creditKey ?? '');
     }
     out.signed(message.position - (isSame ? last!.position : 0));
     last = message;
@@ -191,9 +191,9 @@ function writeBindings(out: ByteWriter, messages: readonly QueueBinding[]): void
 }
 
 function readBindings(input: ByteReader): readonly QueueBinding[] {
-  let last: QueueBinding = { queue: '', account: null, position: 0 };
+  let last: QueueBinding = { queue: '', creditKey: null, position: 0 };
   return readList(input, () => {
-    if (input.byte() === 1) last = { queue: readText(input), account: readText(input) || null, position: 0 };
+    if (input.byte() === 1) last = { queue: readText(input), creditKey: readText(input) || null, position: 0 };
     last = { ...last, position: last.position + input.signed() };
     return last;
   });

@@ -5,7 +5,7 @@ import { persistentAttributes } from '../attributes.ts';
 import { ByteWriter } from './byte-writer.ts';
 import { writeRuns, writeStoredMessage } from './encoder.ts';
 import { commandType, commandVersion } from './format.ts';
-import { innerType, jobOf } from './streamed.ts';
+import { innerType, jobOf } from './sequenced.ts';
 
 /**
  * Moves messages to another queue, where they start with no counted deliveries and are not dead letters. Missing ones

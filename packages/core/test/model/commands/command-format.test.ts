@@ -4,7 +4,7 @@ import { ByteReader } from '../../../src/model/commands/byte-reader.ts';
 import { ByteWriter } from '../../../src/model/commands/byte-writer.ts';
 import { DestinationNames } from '../../../src/model/commands/destination-names.ts';
 import { writeSettleHead, writeSettlementGroup } from '../../../src/model/commands/encoder.ts';
-import { innerTypeAt } from '../../../src/model/commands/streamed.ts';
+import { innerTypeAt } from '../../../src/model/commands/sequenced.ts';
 import { readSettlements } from '../../../src/model/commands/settlements-reader.ts';
 import { Broker, defaultBrokerOptions } from '../../../src/index.ts';
 import {

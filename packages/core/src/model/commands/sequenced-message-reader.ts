@@ -1,0 +1,41 @@
+import type { MessageAttributes } from '../attributes.ts';
+import { readAttributes } from './attributes.ts';
+import { ByteReader } from './byte-reader.ts';
+import type { DestinationNames } from './destination-names.ts';
+import { commandType } from './format.ts';
+import { innerType } from './sequenced.ts';
+
+/** The properties of a message in a `sequenced` or `takeOver` command. */
+export interface SequencedMessage {
+  readonly destination: string;
+  /** Header block and body together, bytes. */
+  readonly size: number;
+  readonly attributes?: MessageAttributes | null;
+}
+
+export class SequencedMessageReader {
+  readonly #names: DestinationNames;
+  readonly #input = new ByteReader();
+
+  constructor(names: DestinationNames) {
+    this.#names = names;
+  }
+
+  /** Null: the command has no message. */
+  read(command: Uint8Array): SequencedMessage | null {
+    const input = this.#input;
+    input.start(command, 1);
+    const type = innerType(input.byte(), input);
+    if (type !== commandType.enqueue && type !== commandType.transactionPart) return null;
+    input.byte();
+    input.number();
+    const attributes = readAttributes(input);
+    return { destination: this.#names.read(input), size: readContentSize(input), attributes };
+  }
+}
+
+/** Returns the size of header block and body in the rest of a message's command. */
+export function readContentSize(input: ByteReader): number {
+  const headerLength = input.number();
+  return input.end - input.skip(headerLength);
+}

@@ -1,0 +1,60 @@
+import { matchVarint, skipVarint } from '@lockstep/kernel';
+import { ByteReader } from './byte-reader.ts';
+import { commandType, commandVersion, isTakeOver } from './format.ts';
+
+/** True for types that are followed by two numbers and the type of an inner command. */
+function hasInner(type: number): boolean {
+  const { sequenced, published, publishedToAll, fire, copy } = commandType;
+  return type === sequenced || type === published || type === publishedToAll || type === fire || type === copy;
+}
+
+/** Returns the type of the inner command, or `type` if there is none. `type` has just been read. */
+export function innerType(type: number, input: ByteReader): number {
+  if (isTakeOver(type)) {
+    input.skip(input.number());
+    // After a refusal no inner command follows.
+    return input.at === input.end ? type : input.byte();
+  }
+  if (!hasInner(type)) return type;
+  input.number();
+  input.number();
+  return input.byte();
+}
+
+/** Returns the position of the job that has sent the record's message; 0: a client has sent it. */
+export function jobOf(record: Uint8Array): number {
+  if (record[1] !== commandType.fire && record[1] !== commandType.copy) return 0;
+  const input = new ByteReader();
+  input.start(record, 2);
+  return input.number();
+}
+
+/** Returns the offset of the inner command's type. `from`: where the command begins. */
+export function innerTypeAt(command: Uint8Array, from: number = 0): number {
+  return skipVarint(command, skipVarint(command, from + 2));
+}
+
+/**
+ * True if the command adds a client's message to the log: an `enqueue` or a part of a transaction, `sequenced` or not.
+ */
+function isMessage(command: Uint8Array): boolean {
+  const outer = command[1]!;
+  const type = hasInner(outer) && outer !== commandType.copy ? command[innerTypeAt(command)]! : outer;
+  return type === commandType.enqueue || type === commandType.transactionPart;
+}
+
+/** True if nodes propose the command themselves, in one series with their messages. */
+export function isProposedByNode(command: Uint8Array): boolean {
+  return (
+    isMessage(command) ||
+    (command[1] === commandType.sequenced && command[innerTypeAt(command)] === commandType.temporary)
+  );
+}
+
+/** Returns the type of the inner command; 0: this is no `sequenced` command with that epoch and number. */
+export function sequencedType(command: Uint8Array, epoch: number, number: number): number {
+  if (command[0] !== commandVersion || command[1] !== commandType.sequenced) return 0;
+  const epochEnd = matchVarint(command, 2, epoch);
+  const numberEnd = epochEnd === 0 ? 0 : matchVarint(command, epochEnd, number);
+  return numberEnd === 0 ? 0 : (command[numberEnd] ?? 0);
+}

@@ -1,0 +1,287 @@
+import type { LogPosition } from '@lockstep/kernel';
+import type { AdvisoryEvent } from '../model/advisories.ts';
+import type { ConsumerAttributes } from '../model/consumer-attributes.ts';
+import type { NackAction, NewMessage, Refusal } from '../model/requests.ts';
+import type { DeclarationTexts } from '../model/declaration-encoding.ts';
+
+/**
+ * The messages between a master and the nodes that serve clients: plain data, in order in each direction. The receiver
+ * may read a message's bytes only until the call that receives it returns.
+ */
+
+/** Identifies a consumer of a node. The node chooses the number and never reuses it while its process runs. */
+export type ConsumerKey = number;
+
+/** Identifies a session of a node. The node chooses the number and never reuses it while its process runs. */
+export type SessionKey = number;
+
+/**
+ * One consumer's settlements with one outcome. `return`: the client is gone or has unsubscribed after the message was
+ * written to it; the delivery is not counted.
+ *
+ * From feature level 5 on: `auto-ack`. `lost`: like `requeue`, because the client's connection broke. `cancel`: the
+ * messages wait for their first delay and are removed; the group has no consumer.
+ */
+export interface SettlementGroup {
+  readonly consumer: ConsumerKey;
+  readonly destination: string;
+  readonly outcome: 'ack' | 'auto-ack' | NackAction | 'return' | 'lost' | 'cancel';
+  /** The delay in milliseconds; only for `delay`. */
+  readonly delayMs?: number | undefined;
+  readonly positions: readonly number[];
+}
+
+/** A request to consume from a queue. */
+export interface ConsumerRequest {
+  readonly consumer: ConsumerKey;
+  readonly destination: string;
+  readonly prefetchMessages: number;
+  readonly prefetchBytes: number;
+  /** Consumers of a node with the same number share one prefetch window; 0: the consumer has its own. */
+  readonly window: number;
+  /** Null: the default attributes, which is the usual case. */
+  readonly attributes: ConsumerAttributes | null;
+  /**
+   * What the log must hold before the consumer is served (`requestDeclaration`); null: nothing, which is the usual
+   * case.
+   */
+  readonly binding: DeclarationTexts | null;
+}
+
+/**
+ * A consumer with its unacknowledged messages. They include every message that was written to its client and is
+ * unsettled in the node's applied state, also if a settlement is in flight. A consumer that only waits for its last
+ * settlements has no `prefetchMessages`; its `unsubscribe` follows.
+ */
+export interface AttachedConsumer extends ConsumerRequest {
+  readonly held: readonly number[];
+  /** Like `held`, for messages from `deliverFromMemory`. */
+  readonly heldInMemory: readonly number[];
+}
+
+/** The number of a node's subscribers to a topic or to a pattern of queues. */
+export interface TopicInterest {
+  readonly topic: string;
+  readonly consumers: number;
+}
+
+/** A message in its node's own series. Its id is `v<epoch>-<number>`, unless it is stored. */
+export interface PublishedMessage {
+  readonly number: number;
+  /** Position of its record; 0: none is known. */
+  readonly stored: number;
+  readonly destination: string;
+  /** Wall clock of the node that received it, milliseconds since the epoch. */
+  readonly timestampMs: number;
+  readonly message: NewMessage;
+}
+
+/** A message for all subscribers of the receiving node. */
+export interface Publication extends PublishedMessage {
+  readonly type: 'publish';
+  /** Identifies the sequence of the node that received the message. */
+  readonly epoch: number;
+}
+
+/**
+ * Messages from a node to the master. Numbers are those of the node's proposal sequence: one for each command, without
+ * gaps. `lastCompleted`: the node knows the outcome of every command up to this number. From here on it sends nothing of
+ * a session that was refused at or below it.
+ */
+export type NodeMessage =
+  /** Requests a proposal sequence: the node has none, or the master has sent `stale`. */
+  | { readonly type: 'open'; readonly run: string }
+  /** `attachedAt`: the value of `applied` in the last `attached` that the node received; 0: none. */
+  | {
+      readonly type: 'attach';
+      readonly epoch: number;
+      readonly attachedAt: number;
+      readonly consumers: readonly AttachedConsumer[];
+      readonly topics: readonly TopicInterest[];
+    }
+  /** Complete `sequenced` commands with consecutive numbers from `number`. `sessions`: the session of each command. */
+  | {
+      readonly type: 'propose';
+      readonly number: number;
+      readonly lastCompleted: number;
+      readonly commands: readonly Uint8Array[];
+      readonly sessions: readonly SessionKey[];
+    }
+  /** Uses one number, whatever the result for each position. `canWait`: no client waits for the result. */
+  | {
+      readonly type: 'settle';
+      readonly number: number;
+      readonly groups: readonly SettlementGroup[];
+      readonly canWait: boolean;
+    }
+  /** A transaction: its parts use the numbers from `number`, and its end uses the next one. */
+  | {
+      readonly type: 'commit';
+      readonly number: number;
+      readonly session: SessionKey;
+      /** As in `publish`. */
+      readonly sender: string;
+      readonly lastCompleted: number;
+      readonly commands: readonly Uint8Array[];
+      readonly groups: readonly SettlementGroup[];
+    }
+  | ({ readonly type: 'subscribe' } & ConsumerRequest)
+  | { readonly type: 'unsubscribe'; readonly consumer: ConsumerKey }
+  /**
+   * Unbinds the queue from all topics and deletes its messages. `number`: the node's own number of this request, which
+   * `unbound` repeats.
+   */
+  | { readonly type: 'unbind'; readonly number: number; readonly queue: string }
+  /** The client that owns this client-id (see `ClientIds`) is connected. */
+  | { readonly type: 'ownerConnected'; readonly consumer: ConsumerKey }
+  /** `consumers` 0: the last subscriber is gone. */
+  | ({ readonly type: 'interest' } & TopicInterest)
+  /**
+   * The consumer no longer holds these messages, although the last `attach` listed them: a settlement was not yet
+   * applied on the node at that time, and is not repeated because its number is complete. Those that the consumer still
+   * holds from that attachment become ready again; no delivery is counted. Needs feature level 4.
+   */
+  | { readonly type: 'withdraw'; readonly consumer: ConsumerKey; readonly positions: readonly number[] }
+  /** The same for messages that expired on their way to the client. Below feature level 4, it also replaces `withdraw`. */
+  | { readonly type: 'release'; readonly consumer: ConsumerKey; readonly positions: readonly number[] }
+  /**
+   * A message for a topic's subscribers and the queues bound to the topic; from earlier versions also a non-persistent
+   * one for a queue. `from`: the session that sent it. `sender`: its client-id; empty: none.
+   */
+  | ({ readonly type: 'publish'; readonly from: SessionKey; readonly sender: string } & PublishedMessage)
+  /**
+   * Asks how far the log is applied. `synced` answers, and so does an `attached` that arrives earlier. A node's numbers
+   * of this request increase.
+   */
+  | { readonly type: 'sync'; readonly number: number }
+  /** A client waits until the node's topic messages are complete. Needs feature level 3. */
+  | { readonly type: 'expedite' }
+  /** Clients wait until the master has accepted the node's commands so far. Needs feature level 4. */
+  | { readonly type: 'askAccepted' }
+  /** Answers `confirm`. */
+  | { readonly type: 'confirmed'; readonly number: number }
+  /** Answers `confirmRefusals`. */
+  | { readonly type: 'refusalsConfirmed'; readonly number: number }
+  /** The session's requests in flight follow a topic message that was not published. Needs feature level 4. */
+  | { readonly type: 'refusedSession'; readonly session: SessionKey }
+  /**
+   * The session's commands in flight up to that number have their RECEIPT, because an earlier master has accepted them.
+   * No limit refuses them. Needs feature level 5.
+   */
+  | { readonly type: 'receipted'; readonly session: SessionKey; readonly number: number }
+  /** From earlier versions: replaces a `publish` to a queue that the previous master may have received. */
+  | { readonly type: 'skip'; readonly number: number }
+  /** Settles messages from `deliverFromMemory`. It takes effect at once and has no reply. */
+  | ({ readonly type: 'settleInMemory' } & Omit<SettlementGroup, 'destination'>)
+  /**
+   * An event for subscribers to advisories. Sent once and only while the master asks for it (`advised`); lost if the
+   * connection to the master breaks.
+   */
+  | { readonly type: 'advisoryEvent'; readonly event: AdvisoryEvent }
+  /**
+   * The message can't be delivered to the consumer: it was removed, or its record can't be read. The prefetch window
+   * regains its capacity. `size`: only masters of version 0.1.0 need it.
+   */
+  | {
+      readonly type: 'undeliverable';
+      readonly consumer: ConsumerKey;
+      readonly position: LogPosition;
+      readonly size: number;
+    };
+
+/** Messages from the master to a node that is attached or requests to be. */
+export type MasterMessage =
+  /**
+   * The node handles it once it has applied the log up to `applied`, the master's applied position. `number`: the last
+   * number of the node's sequence that was complete by then; higher ones are accepted again. `windowBytes`: as in `window`.
+   * `leaseExpired`: the lease had expired and the clients' messages were returned, so that none of `held` was accepted. All
+   * consumers and topics of the `attach` are registered, without `subscribed` or `interested` for each. `timeMs`: the
+   * logical broker's time.
+   */
+  | {
+      readonly type: 'attached';
+      readonly applied: number;
+      readonly number: number;
+      readonly windowBytes: number;
+      readonly leaseExpired: boolean;
+      readonly timeMs: number;
+    }
+  /** The logical broker's time, sent periodically. */
+  | { readonly type: 'time'; readonly timeMs: number }
+  /** That epoch is not open: all its sessions have ended. */
+  | { readonly type: 'stale' }
+  | { readonly type: 'subscribed'; readonly consumer: ConsumerKey; readonly refusal: Refusal | null }
+  | { readonly type: 'unsubscribed'; readonly consumer: ConsumerKey }
+  | { readonly type: 'unbound'; readonly number: number; readonly refusal: Refusal | null }
+  /**
+   * Another client requests the client-id that this consumer represents. The node answers `ownerConnected` if the owner is
+   * connected.
+   */
+  | { readonly type: 'contested'; readonly consumer: ConsumerKey }
+  /** Answers each `interest`, also those with 0 consumers. */
+  | { readonly type: 'interested'; readonly topic: string }
+  /** From earlier versions: a queue that matches one of the node's patterns has messages in the master's memory. */
+  | { readonly type: 'queueHasVolatileMessages'; readonly queue: string }
+  /**
+   * The node handles it once it has applied the log up to `applied`. It then knows everything that was acknowledged
+   * before it asked.
+   */
+  | { readonly type: 'synced'; readonly number: number; readonly applied: number }
+  /**
+   * Deliveries as parallel columns. The node handles them once it has applied the log up to `applied`; later messages
+   * wait behind them. `counts`: see `packDelivery`.
+   */
+  | {
+      readonly type: 'deliver';
+      readonly applied: number;
+      readonly consumers: readonly ConsumerKey[];
+      readonly positions: readonly number[];
+      readonly sizes: readonly number[];
+      readonly counts: readonly number[];
+    }
+  /**
+   * From earlier versions, which keep non-persistent queue messages in the master's memory: delivers one of them.
+   * `position`: see `isInMemory`. `epoch`: identifies the sequence of the node that received the message. `counts`: as in `deliver`.
+   */
+  | ({
+      readonly type: 'deliverFromMemory';
+      readonly consumer: ConsumerKey;
+      readonly position: number;
+      readonly counts: number;
+      readonly epoch: number;
+    } & PublishedMessage)
+  | Publication
+  /**
+   * Asks whether the node has the master's topic messages up to `number` (`TopicDistribution`). The node handles it, and
+   * the messages that follow, once it has applied the log up to `applied`. Needs feature level 3.
+   */
+  | { readonly type: 'confirm'; readonly number: number; readonly applied: number }
+  /**
+   * The node's topic messages up to that number are complete: every node has them, or gets them from the log.
+   * `refusal`: of the last one.
+   */
+  | { readonly type: 'published'; readonly number: number; readonly refusal: Refusal | null }
+  /**
+   * Answers `askAccepted`, unless the node has yet to learn of a refusal: the commands up to that number are proposed, and
+   * take effect if the master stays.
+   */
+  | { readonly type: 'accepted'; readonly number: number }
+  /** Asks whether the node has handled the refusals in `published` up to that number. Needs feature level 3. */
+  | { readonly type: 'confirmRefusals'; readonly number: number }
+  /**
+   * The first subscriber to advisories has come, or the last one is gone. Without it, a node that attaches assumes
+   * none.
+   */
+  | { readonly type: 'advised'; readonly on: boolean }
+  /** The bytes that the node's unconfirmed SENDs may have at most; 0: none at present. `reason`: for people. */
+  | { readonly type: 'window'; readonly bytes: number; readonly reason: string }
+  /** For earlier versions: while `isFull`, they send non-persistent queue messages through the log. */
+  | { readonly type: 'memory'; readonly isFull: boolean };
+
+/** True for a position from `deliverFromMemory`: version 0.1.0 uses fractions, and later ones negative numbers. */
+export function isInMemory(position: number): boolean {
+  return position < 0 || !Number.isInteger(position);
+}
+
+/** The messages that concern the sessions of the node. */
+export type EdgeMessage = Exclude<MasterMessage, { type: 'time' }>;

@@ -1,0 +1,125 @@
+import type { ForwardedMessage, Refusal } from '@lockstep/core';
+
+import type { LinkMessage } from '../link/messages.ts';
+
+/** The parts of a message that a bridge reads and writes. */
+export type BridgedMessage = Pick<ForwardedMessage, 'destination' | 'path' | 'origin' | 'to'>;
+
+/** A message that the remote broker has delivered to one of the bridge's subscriptions. */
+export interface RemoteDelivery<M> {
+  readonly subscription: string;
+  /** The id that its acknowledgement names. */
+  readonly ack: string;
+  /** Identifies the message across redeliveries, if the remote broker has such an id. */
+  readonly id: string;
+  /** The remote broker has delivered it before and counts the deliveries, so it may drop the message at some count. */
+  readonly isCounted: boolean;
+  /** `path` as in the message's own header, without the remote broker; `origin` and `to` are empty. */
+  readonly message: M;
+  /** Size of header block and body. */
+  readonly bytes: number;
+}
+
+export interface RemoteSubscription {
+  readonly id: string;
+  /** A name, or a pattern with ActiveMQ or for an exchange. */
+  readonly destination: string;
+  /** null: everything. */
+  readonly selector: string | null;
+  /** The greatest number of unacknowledged messages. */
+  readonly prefetch: number;
+}
+
+/** What is known about the end of a connection. */
+export type ConnectionFault =
+  /** The remote broker wants another address for the destination. The next connection uses it. */
+  | 'address'
+  /** The connection could not be opened, or the ERROR names the destination. No message is the cause. */
+  | 'destination'
+  /** The remote broker has sent a frame that can't be parsed. */
+  | 'unreadable'
+  | 'unknown';
+
+/** Events from the remote broker. */
+export type RemoteEvent<M> =
+  /** `session`: the connection's id at the remote broker. */
+  | { readonly type: 'opened'; readonly session: string }
+  | { readonly type: 'message'; readonly delivery: RemoteDelivery<M> }
+  | { readonly type: 'receipt'; readonly connection: number; readonly id: string }
+  /** The remote broker has refused a subscription, and the connection continues. */
+  | { readonly type: 'refused'; readonly subscription: string; readonly reason: string }
+  /** From ActiveMQ: a consumer has come or gone. */
+  | { readonly type: 'advisory'; readonly topic: string; readonly body: Uint8Array }
+  /** The last event of a connection, also after `close` and `destroy`. Every other ERROR ends the connection. */
+  | { readonly type: 'closed'; readonly connection: number; readonly reason: string; readonly fault: ConnectionFault };
+
+/** What the bridge asks of one of its connections. The first action with a new number opens a connection. */
+export type ConnectionAction<M> = { readonly connection: number } & (
+  | {
+      readonly type: 'send';
+      readonly message: M;
+      readonly isPersistent: boolean;
+      /** The receipt id to request; null: none. */
+      readonly receipt: string | null;
+      readonly transaction: string | null;
+    }
+  | { readonly type: 'begin'; readonly transaction: string }
+  /** Requests a receipt with the transaction's id. */
+  | { readonly type: 'commit'; readonly transaction: string }
+  | { readonly type: 'subscribe'; readonly subscription: RemoteSubscription }
+  | { readonly type: 'unsubscribe'; readonly subscription: string }
+  | { readonly type: 'acknowledge'; readonly delivery: RemoteDelivery<M> }
+  /** Stops or continues to read. */
+  | { readonly type: 'read'; readonly isReading: boolean }
+  /** Disconnects after the earlier actions. The remote broker takes back the unacknowledged messages. */
+  | { readonly type: 'close' }
+  /** Ends the connection at once, for a remote broker that does not read it. */
+  | { readonly type: 'destroy' }
+);
+
+/** What the bridge asks its caller to do, in order. */
+export type BridgeAction<M> =
+  /** Gives the link a message as if another Lockstep broker had sent it, after the current call has returned. */
+  | { readonly type: 'toLink'; readonly message: LinkMessage<M> }
+  /** Requests notice of all consumers at the remote broker, on the link's first connection. */
+  | { readonly type: 'subscribeToAdvisories' }
+  | ConnectionAction<M>;
+
+/** What a bridge reads of this broker. */
+export interface LocalStore {
+  /** The link's committed series; null: it has none. */
+  bound(): {
+    readonly settled: number;
+    at(number: number): { readonly position: number; readonly size: number } | undefined;
+  } | null;
+  /** How many more messages the limits of the queue admit; Infinity: any number. */
+  countFree(queue: string): number;
+  /** Why a message of that size can't be stored now; null: it can. */
+  refusalOf(destination: string, bytes: number): Refusal | null;
+}
+
+/** Why messages of a destination stay where they are. For operators. */
+export interface BridgeObstacle {
+  readonly destination: string;
+  readonly kind: ObstacleKind;
+  /** The limit, or the remote broker's error. */
+  readonly cause: string;
+}
+
+type ObstacleKind =
+  /** This broker has no room for them. */
+  | 'full'
+  /** Some are too large for this broker. The others are fetched. */
+  | 'too-large'
+  /** A topic's message was too large for this broker, and a topic keeps nothing. */
+  | 'missed'
+  /** One can't be stored, and the remote broker might drop it if it were fetched again. */
+  | 'stopped'
+  /** The remote broker refuses or ends the subscription. */
+  | 'not-subscribed'
+  /** The remote broker accepts none of them. */
+  | 'refused'
+  /** The remote broker refuses some, and accepts the others. */
+  | 'message-refused'
+  /** The remote broker confirms nothing. */
+  | 'unconfirmed';
