@@ -8,7 +8,7 @@ import type { MastershipOptions } from './master/mastership.ts';
 import type { CommandLog } from './master/proposer.ts';
 import { DestinationNames } from './model/commands/destination-names.ts';
 import { commandType } from './model/commands/format.ts';
-import { defaultPolicy } from './model/destination-policy.ts';
+import type { StreamLimits } from './model/declarations.ts';
 import type { DestinationPolicy } from './model/destination-policy.ts';
 import { splitComposite } from './model/destinations/composite.ts';
 import type { BrokerEffect } from './model/effects.ts';
@@ -223,6 +223,27 @@ export class Broker {
   }
 }
 
+/**
+ * The stream of a named subscription keeps no more than its declaration says, and than any of its topics allows for its
+ * own stream or for a durable subscription.
+ */
+function limitsOfNamedStream(
+  topics: string,
+  declared: StreamLimits | undefined,
+  options: BrokerOptions,
+): Pick<DestinationPolicy, 'retained' | 'retainedMs' | 'retainedBytes'> {
+  const policies = splitComposite(topics).map((topic) => options.policyOf(topic));
+  const lowest = (limits: readonly number[]): number => {
+    const limit = Math.min(...limits.map((one) => one || Infinity));
+    return limit === Infinity ? 0 : limit;
+  };
+  return {
+    retained: lowest(policies.flatMap((one) => [one.retained, one.messagesMax])),
+    retainedMs: lowest([declared?.ageMs ?? 0, ...policies.map((one) => one.retainedMs)]),
+    retainedBytes: lowest([declared?.bytesMax ?? 0, ...policies.flatMap((one) => [one.retainedBytes, one.bytesMax])]),
+  };
+}
+
 /** The backlog of a topic has the topic's policy. A stream has limits of its own, and simply drops messages. */
 function policyOf(destination: string, options: BrokerOptions, replica: Replica): DestinationPolicy {
   const { declarations, messages } = replica.state;
@@ -232,8 +253,7 @@ function policyOf(destination: string, options: BrokerOptions, replica: Replica)
   const policy = options.policyOf(splitComposite(topic ?? destination)[0]!);
   if (!isDeclared && !isRetainedQueue(destination)) return policy;
   const declared = isDeclared ? declarations.streamOf(destination) : undefined;
-  // The limits of a topic are for its own stream.
-  const limits = isDeclared && topic !== null ? defaultPolicy : policy;
+  const limits = isDeclared && topic !== null ? limitsOfNamedStream(topic, declared, options) : policy;
   return {
     ...policy,
     deadLetterQueue: null,

@@ -22,7 +22,14 @@ export {
 } from './model/attributes.ts';
 export { noConsumerAttributes } from './model/consumer-attributes.ts';
 export type { ConsumerAttributes } from './model/consumer-attributes.ts';
-export type { Binding, Collector, Declaration, QueueDeclaration, StreamLimits } from './model/declarations.ts';
+export type {
+  Binding,
+  Collector,
+  Declaration,
+  DeclaringScope,
+  QueueDeclaration,
+  StreamLimits,
+} from './model/declarations.ts';
 export type { MessageAttributes, MessageSchedule } from './model/attributes.ts';
 export type { LiveRecords } from './model/live-records.ts';
 export { readMessage, toDelivery, readMessageOrigin } from './model/read-message.ts';
@@ -36,6 +43,7 @@ export type {
   Request,
   Settlement,
   StreamStart,
+  QualifiedSelector,
   SubscriptionOptions,
 } from './model/requests.ts';
 export { Broker } from './broker.ts';

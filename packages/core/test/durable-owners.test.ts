@@ -102,7 +102,7 @@ t.test('durableChange tells whether a SUBSCRIBE creates, replaces or keeps a dur
   };
   t.equal(change('/topic/t'), 'new');
   bench.do(durable('c', 'ann'));
-  t.same([change('/topic/t'), change('/topic/u')], ['none', 'replaced']);
+  t.same([change('/topic/t'), change('/topic/u')], ['none', 'moved']);
 });
 
 t.test('a guest can use the same client-id as a client with a login', async (t) => {

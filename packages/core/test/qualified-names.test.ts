@@ -42,7 +42,11 @@ t.test(
 );
 
 function subscribeBare(of: string): UnsentRequest {
-  return { ...(subscribe(of, 1, '/queue/Q') as Extract<UnsentRequest, { type: 'subscribe' }>), isBare: true };
+  return {
+    ...(subscribe(of, 1, '/queue/Q') as Extract<UnsentRequest, { type: 'subscribe' }>),
+    isBare: true,
+    qualifiedSelector: () => '',
+  };
 }
 
 t.test('a subscriber of Q without a prefix gets the waiting and the later messages of each A::Q', async (t) => {

@@ -145,7 +145,14 @@ export {
 } from './names/virtual-hosts.ts';
 export { artemisManagementQueue, parseStatisticsName, statisticsEndMarker } from './names/broker-requests.ts';
 export type { StatisticsName } from './names/broker-requests.ts';
-export { mayBeQualified, qualifiedTopicOf, splitQualifiedName, unqualifiedQueueOf } from './names/qualified-names.ts';
+export {
+  addressOf,
+  mayBeQualified,
+  qualifiedTopicOf,
+  selfQualifiedName,
+  splitQualifiedName,
+  unqualifiedQueueOf,
+} from './names/qualified-names.ts';
 export { formatAddress, isLoopback, NetworkError } from './network.ts';
 export type {
   Address,

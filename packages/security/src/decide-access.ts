@@ -10,16 +10,19 @@ import {
   isNamedDestination,
   isSharedSubscription,
   isTemporary,
+  isTopicBacklog,
   plainName,
   qualifiedTopicOf,
   temporaryOwnerOf,
   topicOfRetained,
+  unqualifiedQueueOf,
   virtualTopicOf,
 } from '@lockstep/kernel';
-import type { Action, Denial } from '@lockstep/stomp-server';
+import type { Action, Denial, Permission } from '@lockstep/stomp-server';
 
 import type { DestinationDirectory } from '@lockstep/node';
-import type { Grantee, PermissionRules } from './permission-rules.ts';
+import { PermissionRules } from './permission-rules.ts';
+import type { Grantee } from './permission-rules.ts';
 import { levelOfUser } from './user-level.ts';
 import type { HostPermissions } from './host-permissions.ts';
 
@@ -35,14 +38,11 @@ export interface AccessBasis {
   readonly directory: DestinationDirectory;
 }
 
-type Rules = Pick<PermissionRules, 'missingPermission' | 'isAdmin' | 'isWatcher' | 'canWriteSomewhere'>;
-
-const noRules: Rules = {
-  missingPermission: () => null,
-  isAdmin: () => true,
-  isWatcher: () => true,
-  canWriteSomewhere: () => true,
-};
+const everybody = ['*'];
+/** The rules of a virtual host without `permissions`. */
+const noRules = new PermissionRules([
+  { match: '>', read: everybody, write: everybody, create: null, admin: everybody },
+]);
 
 /** Like `decideAccess`, for a canonical name of any virtual host. Administrators and watchers of the broker see all hosts. */
 export function decideHostAccess(
@@ -75,33 +75,33 @@ function directoryOfHost(all: DestinationDirectory, host: string): DestinationDi
 }
 
 /**
- * Decides whether a user may access a destination, for all protocols; null if so. The source of the data counts too: a
- * durable subscription, the retained messages of a topic and the queue of a virtual topic also require the permissions
- * of their topics. A temporary destination belongs to the connection that created it. Composite destinations and
- * patterns require the permission for each member.
+ * Decides about one line of a plan, for all protocols; null: the user may do it. Composite destinations and patterns
+ * require the permission for each member.
  */
 export function decideAccess(
   requester: Requester,
   action: Action,
   destination: string | null,
-  { rules, directory }: AccessBasis,
+  basis: AccessBasis,
 ): Denial | null {
-  const decision = new Decision(requester, rules ?? noRules, directory);
-  if (action === 'see' && rules?.isWatcher(requester, null) === true) return null;
-  if (destination === null) return decision.ofBroker();
-  if (action === 'see' && decision.ofBroker() === null) return null;
-  for (const member of splitDestination(destination)) {
-    const denial = decision.of(action, member);
-    if (denial !== null) return addUserLevel(denial, requester, rules);
-  }
-  return null;
+  const rules = basis.rules ?? noRules;
+  if (action === 'see' && (rules.isWatcher(requester, null) || rules.isAdmin(requester, null))) return null;
+  if (destination === null) return rules.isAdmin(requester, null) ? null : { permission: 'admin', destination };
+  const members = splitDestination(destination);
+  const denial = gravestOf(members.map((one) => new Decision(requester, rules, basis.directory, one).about(action)));
+  return denial && addUserLevel(denial, requester, rules);
+}
+
+/** A request that creates nothing ignores a missing `create`, so this must not hide another denial. */
+function gravestOf(denials: readonly (Denial | null)[]): Denial | null {
+  return denials.find((one) => one !== null && one.permission !== 'create') ?? denials.find(Boolean) ?? null;
 }
 
 /** A user whose name needs escapes may have written it without them. */
-function addUserLevel(denial: Denial, { user }: Grantee, rules: PermissionRules | null): Denial {
+function addUserLevel(denial: Denial, { user }: Grantee, rules: PermissionRules): Denial {
   const userLevel = user === null ? null : levelOfUser(user);
   if (userLevel === null || userLevel === user) return denial;
-  return rules?.resemblesUserDestination(denial.destination ?? '') === true ? { ...denial, userLevel } : denial;
+  return rules.resemblesUserDestination(denial.destination ?? '') ? { ...denial, userLevel } : denial;
 }
 
 /** Earlier versions created queues with commas in their names. */
@@ -110,150 +110,140 @@ function splitDestination(destination: string): readonly string[] {
   return parts.every(hasPrefix) ? parts : [destination];
 }
 
-class Decision {
-  readonly #requester: Requester;
-  readonly #rules: Rules;
-  readonly #directory: DestinationDirectory;
+/** The topics whose messages a queue holds at a client's request. A policy that fills a queue grants the messages. */
+function sourcesOf(queue: string, directory: DestinationDirectory): readonly string[] {
+  // A consumer that subscribes before the subscription exists could receive messages of any topic.
+  if (isDurableQueue(queue)) return splitComposite(directory.topicOf(queue) ?? allTopics);
+  const named = topicOfRetained(queue) ?? virtualTopicOf(queue);
+  if (named !== null && (isTopicBacklog(queue) || !directory.collectsVirtualTopic(queue))) return [named];
+  const address = qualifiedTopicOf(queue);
+  return address !== null && splitComposite(directory.topicOf(queue) ?? '').includes(address) ? [address] : [];
+}
 
-  constructor(requester: Requester, rules: Rules, directory: DestinationDirectory) {
-    this.#requester = requester;
+/** What one user may do with one destination: the manual's table of permissions (docs/operate/security.md). */
+class Decision {
+  readonly #who: Requester;
+  readonly #rules: PermissionRules;
+  readonly #directory: DestinationDirectory;
+  readonly #name: string;
+  readonly #sources: readonly string[];
+
+  constructor(who: Requester, rules: PermissionRules, directory: DestinationDirectory, name: string) {
+    this.#who = who;
     this.#rules = rules;
     this.#directory = directory;
+    this.#name = name;
+    this.#sources = sourcesOf(name, directory);
   }
 
-  ofBroker(): Denial | null {
-    return this.#rules.isAdmin(this.#requester, null) ? null : { permission: 'admin', destination: null };
-  }
-
-  of(action: Action, destination: string): Denial | null {
-    if (action === 'declare') return this.#checkDeclaration(destination);
-    if (isTemporary(destination)) return this.#checkTemporary(action, destination);
-    if (isDurableQueue(destination)) return this.#checkDurable(action, destination);
-    const retained = topicOfRetained(destination);
-    if (retained !== null) return this.#checkStored(action, destination, [retained]);
+  about(action: Action): Denial | null {
+    const [who, name, sources] = [this.#who, this.#name, this.#sources];
+    if (isTemporary(name)) return this.#aboutTemporary(action);
     // Internal destinations, such as the one for scheduled messages to any destination.
-    if (!isNamedDestination(destination)) return this.ofBroker();
-    // Other clients get the broker's error that the queue is exclusive.
-    const isElsewhere = this.#requester.temporaryOwner === null && this.#directory.exclusiveTo(destination) !== null;
-    if (action === 'read' && isElsewhere && this.#rules !== noRules) return { permission: 'read', destination };
-    const denial = this.#checkName(action, destination);
-    const topic = action === 'read' ? (this.#virtualTopicOf(destination) ?? this.#boundAddressOf(destination)) : null;
-    return denial ?? (topic === null ? null : this.#checkName('read', topic));
-  }
-
-  /** Null also if the queue's policy lets it collect the topic, which gives its consumers the messages. */
-  #virtualTopicOf(queue: string): string | null {
-    const topic = virtualTopicOf(queue);
-    return topic === null || this.#directory.collectsVirtualTopic(queue) ? null : topic;
-  }
-
-  /** An empty queue that becomes a stream is a new one. The action itself is checked separately. */
-  #checkDeclaration(destination: string): Denial | null {
-    if (this.#directory.isStream?.(destination) === true) return null;
-    const lacks = (wanted: 'read' | 'write'): boolean =>
-      this.#rules.missingPermission(this.#requester, wanted, destination, () => false) === 'create';
-    return lacks('read') || lacks('write') ? { permission: 'create', destination } : null;
-  }
-
-  /** The topic of a queue `A::Q` that a client has bound to it; null for any other queue. */
-  #boundAddressOf(queue: string): string | null {
-    const topic = qualifiedTopicOf(queue);
-    return topic !== null && splitComposite(this.#directory.topicOf(queue) ?? '').includes(topic) ? topic : null;
-  }
-
-  /** Checks only the permission entries for this name. */
-  #checkName(action: Action, destination: string): Denial | null {
-    const who = this.#requester;
-    const { exists } = this.#directory;
+    if (!isNamedDestination(name) && !isTopicBacklog(name))
+      return this.#rules.isAdmin(who, null) ? null : { permission: 'admin', destination: null };
+    // The backlog of topics is seen and managed with them.
+    const origins = isTopicBacklog(name) ? sources : [name];
     switch (action) {
       case 'read':
+        return this.#findOtherOwner() ?? this.#needs('read', [name, ...sources]);
+      case 'share':
+        return this.#findOtherOwner() ?? this.#needs('read', sources);
       case 'write':
       case 'moveTo': {
-        const permission = this.#rules.missingPermission(who, action, destination, exists);
-        return permission === null ? null : { permission, destination };
+        const isAddressed = virtualTopicOf(name) === null && !this.#rules.hasQualifiedEntry(who, name);
+        return this.#needs(action, isAddressed ? [name, ...sources] : [name]);
       }
-      case 'see': {
-        const known = (): boolean => true;
-        const isUsed = (['read', 'write'] as const).some(
-          (wanted) => this.#rules.missingPermission(who, wanted, destination, known) === null,
-        );
-        const isShown = isUsed || this.#rules.isWatcher(who, destination) || this.#rules.isAdmin(who, destination);
-        return isShown ? null : { permission: 'read', destination };
-      }
-      case 'share':
-      case 'end':
+      case 'see':
+        return this.#isOwner || this.#rules.isAdmin(who, name) ? null : this.#needs('see', origins);
       case 'manage':
+        return this.#rules.isAdmin(who, name) ? null : this.#needs('admin', origins);
+      case 'end':
+        return isDurableQueue(name) ? this.#aboutEndOfDurable() : this.about('manage');
       case 'declare':
-        return this.#rules.isAdmin(who, destination) ? null : { permission: 'admin', destination };
+        if (this.#directory.isStream?.(name) === true) return null;
+        return this.#needs('create', origins) ?? (isDurableQueue(name) ? this.about('end') : null);
+      case 'redefine':
+        return this.#rules.grants(who, 'read', name) ? this.#needs('read', sources) : this.about('manage');
+      case 'define':
+        return this.#rules.belongsToOtherUser(who, name) ? this.about('redefine') : this.#needs('read', sources);
+      case 'inherit': {
+        const topics = [virtualTopicOf(name), qualifiedTopicOf(name)].filter((topic) => topic !== null);
+        const isOpen = topics.every((topic) => this.#rules.writersAlsoWrite(topic, unqualifiedQueueOf(name) ?? name));
+        return isOpen ? null : { permission: 'write', destination: name };
+      }
     }
   }
 
-  /** Every user with write permission for some destination may send replies to temporary ones. */
-  #checkTemporary(action: Action, destination: string): Denial | null {
-    const { temporaryOwner } = this.#requester;
+  /** Null: the user has the permission for each of the destinations. */
+  #needs(need: Need, destinations: readonly string[]): Denial | null {
+    return gravestOf(
+      destinations.map((destination) => {
+        const permission = this.#findMissing(need, destination);
+        return permission && { permission, destination: this.#toShown(destination) };
+      }),
+    );
+  }
+
+  #findMissing(need: Need, destination: string): Permission | null {
+    const [who, rules] = [this.#who, this.#rules];
+    switch (need) {
+      case 'create':
+        return rules.grants(who, need, destination) ? null : need;
+      case 'admin':
+        return rules.isAdmin(who, destination) ? null : need;
+      case 'see': {
+        const isUsed = rules.grants(who, 'read', destination) || rules.grants(who, 'write', destination);
+        return isUsed || rules.isWatcher(who, destination) || rules.isAdmin(who, destination) ? null : 'read';
+      }
+      default:
+        return rules.missingPermission(who, need, destination, this.#directory.exists);
+    }
+  }
+
+  /** Another client has chosen the topics of a durable subscription, so a denial names only those that the user may see. */
+  #toShown(destination: string): string {
+    const isHidden = isDurableQueue(this.#name) && this.#findMissing('see', destination) !== null;
+    return isHidden && destination !== allTopics ? this.#name : destination;
+  }
+
+  get #isOwner(): boolean {
+    return this.#directory.ownerOf(this.#name) === (this.#who.user ?? '');
+  }
+
+  #ownedByOther(): Denial {
+    return { permission: 'admin', destination: this.#toShown(this.#sources[0]!), isOwned: true };
+  }
+
+  /** Refuses a reader that the owner of the queue excludes, whatever the entries say. */
+  #findOtherOwner(): Denial | null {
+    const [{ user, temporaryOwner }, name] = [this.#who, this.#name];
+    // Clients get the broker's error that the queue is exclusive.
+    if (temporaryOwner === null && this.#rules !== noRules && this.#directory.exclusiveTo(name) !== null)
+      return { permission: 'read', destination: name };
+    const belongsToUser = (this.#directory.ownerOf(name) ?? '') !== '' && !isSharedSubscription(name);
+    return user === null && belongsToUser ? this.#ownedByOther() : null;
+  }
+
+  #aboutEndOfDurable(): Denial | null {
+    const [{ user }, name, directory] = [this.#who, this.#name, this.#directory];
+    if (this.#isOwner || (directory.topicOf(name) === null && !directory.exists(name))) return null;
+    // The user could become its owner with a SUBSCRIBE frame.
+    const hasNoOwner = endsWithConsumers(name) || (user !== null && directory.ownerOf(name) === null);
+    if (hasNoOwner && this.#needs('read', this.#sources) === null) return null;
+    return user !== null && this.about('manage') === null ? null : this.#ownedByOther();
+  }
+
+  /** It belongs to its connection. Every user with write permission for some destination may send replies to it. */
+  #aboutTemporary(action: Action): Denial | null {
+    const [who, destination] = [this.#who, this.#name];
     if (action === 'write' || action === 'moveTo')
-      return this.#rules.canWriteSomewhere(this.#requester) ? null : { permission: 'write', destination };
-    if (temporaryOwnerOf(destination) === temporaryOwner) return null;
-    if (action !== 'read') return this.#checkName('manage', destination);
+      return this.#rules.canWriteSomewhere(who) ? null : { permission: 'write', destination };
+    if (temporaryOwnerOf(destination) === who.temporaryOwner) return null;
+    if (action !== 'read') return this.#needs('admin', [destination]);
     return this.#rules === noRules ? null : { permission: 'read', destination, isOwned: true };
   }
-
-  #checkDurable(action: Action, queue: string): Denial | null {
-    const topic = this.#directory.topicOf(queue);
-    // A consumer that subscribes before the subscription exists could receive messages of any topic.
-    const topics = splitComposite(topic ?? allTopics);
-    if (action === 'share' || action === 'read')
-      return this.#checkAnonymous(queue, topics) ?? this.#checkStored(action, queue, topics);
-    const isOwner = this.#directory.ownerOf(queue) === (this.#requester.user ?? '');
-    if (isOwner && (action === 'see' || action === 'end')) return null;
-    if (action !== 'end') return this.#checkStored(action, queue, topics);
-    // A subscription that does not exist needs no permission to end.
-    return topic === null && !this.#directory.exists(queue) ? null : this.#checkEnd(queue, topics);
-  }
-
-  /** A client without a login may not take over the subscription of a user. */
-  #checkAnonymous(queue: string, [topic = queue]: readonly string[]): Denial | null {
-    const belongsToUser = (this.#directory.ownerOf(queue) ?? '') !== '';
-    if (this.#requester.user !== null || !belongsToUser || isSharedSubscription(queue)) return null;
-    return { permission: 'admin', destination: topic, isOwned: true };
-  }
-
-  /** Checks a user who is not the owner. */
-  #checkEnd(queue: string, topics: readonly string[]): Denial | null {
-    const { user } = this.#requester;
-    const hasNoOwner = endsWithConsumers(queue) || (user !== null && this.#directory.ownerOf(queue) === null);
-    // The user could become its owner with a SUBSCRIBE frame.
-    if (hasNoOwner && this.#checkAll('read', topics) === null) return null;
-    if (user !== null && this.#checkStored('manage', queue, topics) === null) return null;
-    return { permission: 'admin', destination: topics[0]!, isOwned: true };
-  }
-
-  /**
-   * Checks access to a queue that stores messages of topics. A permission entry for the queue's own name counts too.
-   */
-  #checkStored(action: Action, queue: string, topics: readonly string[]): Denial | null {
-    switch (action) {
-      case 'read':
-        return this.#checkName('read', queue) ?? this.#checkAll('read', topics);
-      case 'share':
-        return this.#checkAll('read', topics);
-      case 'see':
-        return this.#checkName('manage', queue) === null ? null : this.#checkAll('see', topics);
-      case 'end':
-      case 'manage':
-        return this.#checkName('manage', queue) === null ? null : this.#checkAll('manage', topics);
-      case 'write':
-      case 'moveTo':
-      case 'declare':
-        return this.#checkName(action, queue);
-    }
-  }
-
-  #checkAll(action: Action, destinations: readonly string[]): Denial | null {
-    for (const destination of destinations) {
-      const denial = this.#checkName(action, destination);
-      if (denial !== null) return denial;
-    }
-    return null;
-  }
 }
+
+/** A permission of the entries. `see`: any of them. `moveTo`: `write` or `admin`. */
+type Need = 'read' | 'write' | 'moveTo' | 'create' | 'admin' | 'see';

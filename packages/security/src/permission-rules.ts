@@ -1,4 +1,11 @@
-import { isAdvisoryTopic, isNamedQueue, isVirtualTopicQueue, matchesAdvisories } from '@lockstep/kernel';
+import {
+  addressOf,
+  isAdvisoryTopic,
+  isNamedQueue,
+  isVirtualTopicQueue,
+  matchesAdvisories,
+  selfQualifiedName,
+} from '@lockstep/kernel';
 import type { Permission } from '@lockstep/stomp-server';
 
 import { DestinationIndex, DestinationPattern, hasWildcard } from '@lockstep/core';
@@ -64,7 +71,7 @@ const INDEXED_LENGTH_MAX = 1024;
  * Evaluates the permission entries. The first rule that matches a destination applies; without a match, access is
  * denied. A subscription with wildcards requires permission from every rule that matches a part of it, up to the first
  * rule that covers all of it. A rule with `{user}` matches only the client's own destinations. Nothing is stored for a
- * user, because there can be millions.
+ * user, because there can be millions. Artemis' `A::Q` also needs the permissions for `A` (`#namesOf`).
  */
 export class PermissionRules {
   readonly #rules: readonly CompiledRule[];
@@ -96,40 +103,78 @@ export class PermissionRules {
    * `moveTo`: an operator moves messages there, which `admin` also allows. `exists` returns whether a queue exists.
    */
   missingPermission(
-    { user, groups }: Grantee,
+    who: Grantee,
     wanted: 'read' | 'write' | 'moveTo',
     destination: string,
     exists: (destination: string) => boolean,
   ): Permission | null {
-    const isWild = hasWildcard(destination);
-    const permission = wanted === 'moveTo' ? 'write' : wanted;
-    for (const rule of this.#candidatesFor(destination)) {
-      const pattern = patternFor(rule, user);
-      if (pattern === undefined) continue;
-      const covers = pattern.covers(destination);
-      if (!covers && !(isWild && pattern.overlaps(destination))) continue;
-      // A wildcard in the first level brings no advisories, so an entry that only closes these does not concern it.
-      if (!covers && rule.write.length === 0 && isAdvisoryTopic(rule.match) && !matchesAdvisories(destination))
-        continue;
-      const isAllowed = allows(rule[permission], groups) || (wanted === 'moveTo' && allows(rule.admin, groups));
-      if (!isAllowed) return permission;
-      if (!covers) continue;
-      // The name of a virtual topic's queue can contain wildcards, but denotes a single queue.
-      const isSingleQueue = !isWild || isVirtualTopicQueue(destination);
-      const creates = isSingleQueue && isNamedQueue(destination) && rule.create !== null && !exists(destination);
-      return creates && !allows(rule.create ?? [], groups) ? 'create' : null;
-    }
-    return permission;
+    if (!this.grants(who, wanted, destination)) return wanted === 'read' ? 'read' : 'write';
+    // The name of a virtual topic's queue can contain wildcards, but denotes a single queue.
+    const isSingleQueue = isNamedQueue(destination) && (!hasWildcard(destination) || isVirtualTopicQueue(destination));
+    if (!isSingleQueue || this.grants(who, 'create', destination)) return null;
+    return exists(destination) || exists(this.#namesOf(who.user, destination)[0]!) ? null : 'create';
+  }
+
+  /** Returns whether each entry that applies to the destination gives the client this permission. */
+  grants(who: Grantee, wanted: 'read' | 'write' | 'moveTo' | 'create', destination: string): boolean {
+    const isGrantedBy = (rule: PermissionRule): boolean =>
+      allows(wanted === 'moveTo' ? [...rule.write, ...rule.admin] : (rule[wanted] ?? [EVERY_GROUP]), who.groups);
+    return this.#namesOf(who.user, destination).every((name) => this.#holdsInEntries(who.user, name, isGrantedBy));
   }
 
   /** Returns whether the client has admin permission for the destination, or with null for the whole broker. */
-  isAdmin({ user, groups }: Grantee, destination: string | null): boolean {
-    return allows(this.#ruleFor(user, destination)?.admin ?? [], groups);
+  isAdmin(who: Grantee, destination: string | null): boolean {
+    return this.#hasRole(who, 'admin', destination);
   }
 
   /** Like `isAdmin`, for the permission `watch`. */
-  isWatcher({ user, groups }: Grantee, destination: string | null): boolean {
-    return allows(this.#ruleFor(user, destination)?.watch ?? [], groups);
+  isWatcher(who: Grantee, destination: string | null): boolean {
+    return this.#hasRole(who, 'watch', destination);
+  }
+
+  /** Returns whether an entry with `{user}` gives the destination to another user. */
+  belongsToOtherUser({ user }: Grantee, destination: string): boolean {
+    if (this.#ruleFor(user, destination)?.isPerUser === true) return false;
+    return this.#candidatesFor(destination).find(({ pattern }) => pattern.covers(destination))?.isPerUser === true;
+  }
+
+  /** Returns whether the entry that applies to `A::Q` is one for qualified names, which replaces those for `A`. */
+  hasQualifiedEntry({ user }: Pick<Grantee, 'user'>, destination: string): boolean {
+    return this.#ruleFor(user, destination)?.match.includes('::') === true;
+  }
+
+  /** Returns true if the entries show that each client who may write to `source` may also write to `target`. */
+  writersAlsoWrite(source: string, target: string): boolean {
+    const targets = this.#candidatesFor(target);
+    const isWriter = (group: string): boolean =>
+      targets.some(({ isPerUser }) => !isPerUser) && targets.every(({ write }) => allows(write, [group]));
+    return this.#candidatesFor(source).every(({ write }) => write.every(isWriter));
+  }
+
+  /** The names whose entries decide about a destination. `A::A` is another name of `A`. */
+  #namesOf(user: string | null, destination: string): readonly string[] {
+    const address = addressOf(destination);
+    if (address === null || this.hasQualifiedEntry({ user }, destination)) return [destination];
+    return destination === selfQualifiedName(address) ? [address] : [destination, address];
+  }
+
+  /** Returns whether an entry covers the name, and the condition holds for it and for earlier ones that overlap it. */
+  #holdsInEntries(user: string | null, name: string, holds: (rule: PermissionRule) => boolean): boolean {
+    const isWild = hasWildcard(name);
+    for (const rule of this.#candidatesFor(name)) {
+      const pattern = patternFor(rule, user);
+      if (pattern?.covers(name) === true) return holds(rule);
+      if (!isWild || pattern?.overlaps(name) !== true) continue;
+      // A wildcard in the first level brings no advisories, so an entry that only closes these does not concern it.
+      const closesAdvisories = rule.write.length === 0 && isAdvisoryTopic(rule.match) && !matchesAdvisories(name);
+      if (!closesAdvisories && !holds(rule)) return false;
+    }
+    return false;
+  }
+
+  #hasRole({ user, groups }: Grantee, role: 'admin' | 'watch', destination: string | null): boolean {
+    const names = destination === null ? [null] : this.#namesOf(user, destination);
+    return names.every((name) => allows(this.#ruleFor(user, name)?.[role] ?? [], groups));
   }
 
   #ruleFor(user: string | null, destination: string | null): CompiledRule | undefined {

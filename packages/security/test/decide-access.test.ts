@@ -119,7 +119,11 @@ t.test('a refusal names the missing permission and its destination', async (t) =
   const basis = { rules, directory };
   const denial = (action: Action, destination: string): unknown =>
     decideAccess(identityOf('user'), action, destination, basis);
-  t.same(denial('read', '/dsub/pay.main'), { permission: 'read', destination: '/topic/secret.pay' });
+  t.same(
+    denial('read', '/dsub/pay.main'),
+    { permission: 'read', destination: '/dsub/pay.main' },
+    'its topic is hidden',
+  );
   t.same(denial('write', '/queue/plain,/queue/secret.q'), { permission: 'write', destination: '/queue/secret.q' });
   t.same(denial('write', '/queue/new.q'), { permission: 'create', destination: '/queue/new.q' });
   t.same(denial('end', '/dsub/news.main'), { permission: 'admin', destination: '/topic/news', isOwned: true });

@@ -4,12 +4,28 @@ import type { Address } from '@lockstep/kernel';
 /** `create` is required in addition to the other permission if the queue does not exist yet. */
 export type Permission = 'read' | 'write' | 'create' | 'watch' | 'admin';
 
-/**
- * An action on a destination. `see`: learn that it exists, and its size. `share`: consume a durable subscription
- * together with other clients. `end`: delete or replace a durable subscription. `manage`: purge, pause or delete a
- * queue, or move messages out of it. `moveTo`: move messages into it. `declare`: make a queue a stream.
- */
-export type Action = 'see' | 'read' | 'write' | 'share' | 'end' | 'manage' | 'moveTo' | 'declare';
+/** What a request does to a destination. */
+export type Action =
+  | 'read'
+  | 'write'
+  /** Learn that it exists, and its size. */
+  | 'see'
+  /** Consume a durable subscription together with other clients. */
+  | 'share'
+  /** Delete a queue, or delete or replace a durable subscription. */
+  | 'end'
+  /** Purge or pause a queue, or move messages out of it. */
+  | 'manage'
+  /** Move messages into a queue. */
+  | 'moveTo'
+  /** Create a stream: this queue, or a named subscription to this topic. */
+  | 'declare'
+  /** Choose the kind, limits or lifetime of a queue that does not exist yet. */
+  | 'define'
+  /** The same for a queue that exists. */
+  | 'redefine'
+  /** Get, as a subscriber of `Q`, the messages that the queue `A::Q` has from a topic. */
+  | 'inherit';
 
 /** Why an action is refused. */
 export interface Denial {
@@ -19,7 +35,7 @@ export interface Denial {
    * broker.
    */
   readonly destination: string | null;
-  /** The durable subscription belongs to another user. Its owner needs no permission. */
+  /** The destination belongs to another user. Its owner needs no permission. */
   readonly isOwned?: true;
   /** The level that stands for the user in destinations like this one, if it differs from the name. */
   readonly userLevel?: string;
@@ -135,17 +151,8 @@ export function explainDenial({ user }: Pick<Access, 'user'>, asked: string | nu
   const lacking = `${who} has no ${permission} permission`;
   const level = userLevel === undefined ? '' : `; in the user's own destinations, the name is written ${userLevel}`;
   // For a composite destination, name the part without permission.
-  if (asked === null || asked.split(',').includes(destination))
-    return `${quoteForError(destination)}: ${lacking}${level}`;
   const owned = isOwned === true ? 'it belongs to another user, and ' : '';
+  if (asked === null || asked.split(',').includes(destination))
+    return `${quoteForError(destination)}: ${owned}${lacking}${level}`;
   return `${quoteForError(asked)}: ${owned}${lacking} for ${quoteForError(destination)}${level}`;
-}
-
-/**
- * Whether the client may read an existing queue. `create` is not required, although the log may not contain the queue
- * yet.
- */
-export function mayRead(access: Access, queue: string): boolean {
-  const denial = access.denies('read', queue);
-  return denial === null || denial.permission === 'create';
 }

@@ -42,12 +42,15 @@ export interface SessionEndpoint {
 }
 
 /**
- * How a SUBSCRIBE changes the durable subscription that it names. `replaced`: its topic or selector differs, so its
- * stored messages would be deleted.
+ * How a SUBSCRIBE changes the durable subscription that it names. `replaced`: its selector differs, so its stored
+ * messages would be deleted. `moved`: the same for its topic.
  */
-export type DurableChange = 'new' | 'none' | 'replaced';
+export type DurableChange = 'new' | 'none' | 'replaced' | 'moved';
 
 export type SubscribeRequest = Extract<Request, { type: 'subscribe' }>;
+
+/** The part of a SUBSCRIBE that defines its durable subscription. */
+export type DurableRequest = Pick<SubscribeRequest, 'destination' | 'attributes' | 'options' | 'stream'>;
 
 /** The broker, from the point of view of this node's sessions. */
 export interface BrokerPort {
@@ -85,7 +88,7 @@ export interface BrokerPort {
    * How the request would change its durable subscription, as far as this node knows. `clientId`: empty if the session
    * has none.
    */
-  durableChange(request: SubscribeRequest, clientId: string): DurableChange;
+  durableChange(request: DurableRequest, clientId: string): DurableChange;
   /** Whether messages for `/topic/A::Q` must go to that topic, and not to `/queue/A::Q`. */
   needsLiteralName(destination: string): boolean;
   /** Whether only streams would store a message of that size, in place of their oldest ones. Absent: there are none. */

@@ -7,6 +7,8 @@
  * and for the unfinished frames and transactions of all clients together.
  */
 export { explainDenial, fullAccess, openAccess } from './access.ts';
+export { findDenied, planUnqualified } from './plan.ts';
+export type { Plan } from './plan.ts';
 export type {
   Access,
   AccessControl,

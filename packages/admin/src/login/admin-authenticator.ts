@@ -1,8 +1,8 @@
 import type { Address, Clock, Random } from '@lockstep/kernel';
 import { decideAdmission, isToken } from '@lockstep/security';
 import type { AdminPort, Admitted, EntranceRefusal, NodeSecurity, RequestKind } from '@lockstep/security';
-import { explainDenial, fullAccess } from '@lockstep/stomp-server';
-import type { Access, Action, Admission } from '@lockstep/stomp-server';
+import { findDenied, fullAccess, planUnqualified } from '@lockstep/stomp-server';
+import type { Access, Action, Admission, Plan } from '@lockstep/stomp-server';
 
 import { LoginSessions, SessionAccess } from './login-sessions.ts';
 import type { Right } from './rights.ts';
@@ -159,10 +159,14 @@ export class AdminAuthenticator {
    * queue is checked separately.
    */
   explainMissingMoveRight(access: Access, from: string, to: string): string | null {
-    const refusal = explainRefusal(access, 'moveTo', to);
-    if (refusal !== null || access.denies('manage', null) === null) return refusal;
     // Otherwise the user could read messages in the target queue that they may not read in the source queue.
-    return access.denies('read', to) === null ? explainRefusal(access, 'read', from) : null;
+    const reads = access.denies('manage', null) !== null && access.denies('read', to) === null;
+    const plan: Plan = [
+      { action: 'moveTo', destination: to },
+      ...planUnqualified('moveTo', to),
+      ...(reads ? [{ action: 'read', destination: from } as const] : []),
+    ];
+    return findDenied(access, plan)?.reason ?? null;
   }
 
   /** It is revoked when the node learns more, because an event stream would outlast the time without logins. */
@@ -203,8 +207,7 @@ function isWatching(request: RequestKind): boolean {
 }
 
 function explainRefusal(access: Access, action: Action, destination: string | null): string | null {
-  const denial = access.denies(action, destination);
-  return denial === null ? null : explainDenial(access, destination, denial);
+  return findDenied(access, [{ action, destination }])?.reason ?? null;
 }
 
 function accessOrReason(admission: Admission): Access | string {

@@ -6,7 +6,7 @@ import type { Action } from '@lockstep/stomp-server';
  * may not see. `administer`: `admin` for the whole broker, or for the virtual host if the route has one (`scopeOf`). Others: permission for that action on the destination in the
  * path.
  */
-export type Right = 'open' | 'look' | 'administer' | Exclude<Action, 'share' | 'moveTo' | 'declare'>;
+export type Right = 'open' | 'look' | 'administer' | Extract<Action, 'see' | 'read' | 'write' | 'manage' | 'end'>;
 
 /**
  * Required rights, by method and route. Routes outside the API that are missing here are open: pages and their

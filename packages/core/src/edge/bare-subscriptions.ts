@@ -1,26 +1,32 @@
+import { selfQualifiedName } from '@lockstep/kernel';
 import type { EdgeContext } from './edge-context.ts';
 import type { QueueSubscription } from './queue-subscription.ts';
 
 /** Lets the subscription also consume these queues. The set changes with the state. */
-type Extend = (queues: ReadonlySet<string>) => void;
+type Extend = (queues: Iterable<string>) => void;
+
+interface Extension {
+  readonly isBare: boolean;
+  readonly extend: Extend;
+}
 
 /**
- * This node's subscriptions to a queue `Q` without a prefix. As in Artemis, they also get the messages for `A::Q`.
- * These stay in `/queue/A::Q`, where released versions put them and where its own subscribers expect them. A
+ * This node's subscriptions to one queue `Q`. As in Artemis, they also get the messages for `Q::Q`, and without a prefix
+ * those for each `A::Q`. These stay in `/queue/A::Q`, where released versions put them and where its own subscribers expect them. A
  * subscription remains one to a single queue until such a queue has messages.
  */
 export class BareSubscriptions {
   readonly #context: EdgeContext;
-  readonly #byQueue = new Map<string, Map<QueueSubscription, Extend>>();
+  readonly #byQueue = new Map<string, Map<QueueSubscription, Extension>>();
 
   constructor(context: EdgeContext) {
     this.#context = context;
   }
 
-  add(consumer: QueueSubscription, extend: Extend): void {
+  add(consumer: QueueSubscription, isBare: boolean, extend: Extend): void {
     const { destination } = consumer;
-    const consumers = this.#byQueue.get(destination) ?? new Map<QueueSubscription, Extend>();
-    this.#byQueue.set(destination, consumers.set(consumer, extend));
+    const consumers = this.#byQueue.get(destination) ?? new Map<QueueSubscription, Extension>();
+    this.#byQueue.set(destination, consumers.set(consumer, { isBare, extend }));
     this.#context.turns.add(this);
     this.recheck(consumer);
   }
@@ -28,7 +34,11 @@ export class BareSubscriptions {
   /** Looks for queues that the subscription does not consume yet. Other consumers are ignored, as by `delete`. */
   recheck(consumer: QueueSubscription): void {
     const queues = this.#context.state.messages.qualified.of(consumer.destination);
-    if (queues !== undefined) this.#byQueue.get(consumer.destination)?.get(consumer)?.(queues);
+    const extension = this.#byQueue.get(consumer.destination)?.get(consumer);
+    if (queues === undefined || extension === undefined) return;
+    const own = selfQualifiedName(consumer.destination);
+    if (extension.isBare) extension.extend(queues);
+    else if (queues.has(own)) extension.extend([own]);
   }
 
   delete(consumer: QueueSubscription): void {

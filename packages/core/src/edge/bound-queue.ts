@@ -2,13 +2,13 @@ import { durableQueueOf, qualifiedTopicOf, virtualTopicOf } from '@lockstep/kern
 import { requestDeclaration } from '../model/declaration-encoding.ts';
 import { noConsumerAttributes } from '../model/consumer-attributes.ts';
 import type { ConsumerRequest } from '../protocol/messages.ts';
-import type { EdgeSession, SessionSubscribeRequest } from './edge-session.ts';
+import type { EdgeSession, SubscribedSource } from './edge-session.ts';
 
 type BoundQueue = Pick<ConsumerRequest, 'destination' | 'attributes' | 'binding'>;
 
 /** Returns the queue behind a subscription that is bound to a topic or declared by the session; null: there is none. */
 export function boundQueueOf(
-  { destination, attributes, options }: SessionSubscribeRequest,
+  { destination, attributes, options }: SubscribedSource,
   session: Pick<EdgeSession, 'client' | 'declared'>,
 ): BoundQueue | null {
   const name = options?.durableName ?? null;

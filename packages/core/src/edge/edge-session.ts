@@ -12,6 +12,8 @@ import type { NewMessage, Refusal, Request } from '../model/requests.ts';
 import type { SessionKey } from '../protocol/messages.ts';
 
 export type SessionSubscribeRequest = Extract<Request, { type: 'subscribe' }>;
+/** The part of that request that says what the subscription reads. */
+export type SubscribedSource = Pick<SessionSubscribeRequest, 'destination' | 'attributes' | 'options' | 'stream'>;
 
 type Reply = Extract<BrokerEffect, { type: 'reply' }>;
 

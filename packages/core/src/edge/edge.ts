@@ -20,6 +20,7 @@ import { EdgeParts } from './edge-parts.ts';
 import { EdgeSessions } from './edge-sessions.ts';
 import { localAttachment } from './local-copy-subscription.ts';
 import { MasterAttachment } from './master-attachment.ts';
+import type { SubscribedSource } from './edge-session.ts';
 import { sendStatusOf } from './queue-capacity.ts';
 
 /**
@@ -309,10 +310,11 @@ export class Edge {
    * Returns the request's effect on the durable subscription that it names, as far as this node knows. `client`: the
    * client-id of its session; empty: none.
    */
-  durableChange(request: Extract<Request, { type: 'subscribe' }>, client: string): 'new' | 'none' | 'replaced' {
+  durableChange(request: SubscribedSource, client: string): 'new' | 'none' | 'replaced' | 'moved' {
     const bound = boundQueueOf(request, { client, declared: null });
     const known = bound === null ? undefined : this.#parts.state.declarations.get(bound.destination);
     if (bound === null || known === undefined) return 'new';
+    if (known.kind === 'binding' && known.topic !== request.destination) return 'moved';
     // The readers of a stream have selectors of their own.
     if (this.#parts.readers.sourcesOf(request) !== null) return 'none';
     return isSameDeclaration(known, requestedDeclaration(bound)!) ? 'none' : 'replaced';

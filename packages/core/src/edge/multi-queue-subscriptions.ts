@@ -2,6 +2,8 @@ import { compareNames, sortInSteps, stepCostPerTurn, TurnBudget } from '@lockste
 import type { Steps } from '@lockstep/kernel';
 import { DestinationIndex } from '../model/destinations/destination-index.ts';
 import { DestinationPattern, hasWildcard } from '../model/destinations/destination-pattern.ts';
+import { noConsumerAttributes } from '../model/consumer-attributes.ts';
+import type { ConsumerAttributes } from '../model/consumer-attributes.ts';
 import { Fifo } from '../model/fifo.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { TopicInterest } from '../protocol/messages.ts';
@@ -232,7 +234,9 @@ export class MultiQueueSubscriptions {
   *#followAccess(subscription: MultiQueueSubscription): Steps {
     for (const [queue, consumer] of subscription.consumers) {
       if (!subscription.isOpen) return;
-      yield this.#mayConsume(subscription, queue) ? checkCost : this.#endConsumer(subscription, consumer, 'clean');
+      const isSame = this.#attributesFor(subscription, queue)?.selector === consumer.attributes?.selector;
+      const isKept = this.#mayConsume(subscription, queue) && (isSame || consumer.binding !== null);
+      yield isKept ? checkCost : this.#endConsumer(subscription, consumer, 'clean');
     }
     if (subscription.patterns.length > 0) yield* this.#addMatching(subscription);
   }
@@ -273,6 +277,18 @@ export class MultiQueueSubscriptions {
     return names.has(queue) || this.#context.options.mayRead(session.id, queue);
   }
 
+  /** Undefined: the subscription leaves the queue out. A queue that it neither names nor matches is a qualified one. */
+  #attributesFor(
+    { request, names, patterns }: MultiQueueSubscription,
+    queue: string,
+  ): ConsumerAttributes | null | undefined {
+    const { attributes, qualifiedSelector } = request;
+    if (qualifiedSelector === undefined || names.has(queue) || patterns.length > 0) return attributes;
+    const isCollector = this.#context.state.declarations.collectors.has(queue);
+    const selector = qualifiedSelector(queue, isCollector, attributes?.selector ?? '');
+    return selector === null ? undefined : { ...(attributes ?? noConsumerAttributes), selector };
+  }
+
   /** Returns the cost. */
   #addConsumer(subscription: MultiQueueSubscription, queue: string): number {
     const { consumers, session, request, window } = subscription;
@@ -280,7 +296,9 @@ export class MultiQueueSubscriptions {
     if (!this.#mayConsume(subscription, queue)) return checkCost;
     if (this.#context.state.declarations.isLockedFor(session.owner, queue)) return checkCost;
     if (this.#context.state.messages.streams.isDeclared(queue)) return checkCost;
-    const part = { ...request, destination: queue };
+    const attributes = this.#attributesFor(subscription, queue);
+    if (attributes === undefined) return checkCost;
+    const part = { ...request, destination: queue, attributes };
     const consumerRequest = { binding: null, window, ...part, ...boundQueueOf(part, session) };
     const consumer = this.#consumers.add(session, consumerRequest, request.subscription);
     consumer.parent = subscription;

@@ -3,8 +3,8 @@ import { defaultHost, durableQueueName, inHost, isTopic } from '@lockstep/kernel
 import { clientDestination, ownerAttributes } from '../model/destinations/client-id.ts';
 import { joinComposite, splitComposite } from '../model/destinations/composite.ts';
 import { consumerDeclaration } from '../model/declarations.ts';
-import type { Declaration } from '../model/declarations.ts';
-import { requestDeclaration } from '../model/declaration-encoding.ts';
+import type { Declaration, DeclaringScope } from '../model/declarations.ts';
+import { requestDeclaration, scopeAttributes } from '../model/declaration-encoding.ts';
 import { hasWildcard } from '../model/destinations/destination-pattern.ts';
 import { badDestination, queueExists, queueLocked, streamRefusal, subscriptionInUse } from '../model/refusals.ts';
 import type { Refusal, Request, Settlement } from '../model/requests.ts';
@@ -122,19 +122,25 @@ export class SessionSubscriptions {
     const consumer = this.#parts.consumers.add(session, consumerRequest, subscription);
     consumer.token = request.token;
     this.of(session).set(subscription, consumer);
-    if (request.isBare === true && bound === null)
-      this.#parts.bare.add(consumer, (more) => this.#extend(consumer, request, more));
+    if (request.qualifiedSelector !== undefined && bound === null)
+      this.#parts.bare.add(consumer, request.isBare === true, (more) => this.#extend(consumer, request, more));
     return null;
   }
 
-  #read(session: EdgeSession, request: SessionSubscribeRequest, sources: readonly string[]): null {
+  #read(session: EdgeSession, request: SessionSubscribeRequest, sources: readonly string[]): Refusal | null {
+    // The name of a subscription joins the client's name and the topic, so two pairs can have the same one.
+    const topic = request.options?.durableName
+      ? this.#parts.state.declarations.bindingOf(sources[0]!)?.topic
+      : undefined;
+    if (topic !== undefined && topic !== request.destination)
+      return streamRefusal(sources[0]!, 'it is the stream of another topic: use another x-queue-name');
     const owner = request.options?.owner;
     if (owner !== undefined && request.stream !== undefined) this.#registerOwner(session, sources[0]!, owner);
     this.of(session).set(request.subscription, this.#parts.readers.subscribe(session, request, sources));
     return null;
   }
 
-  #extend(consumer: QueueSubscription, request: SessionSubscribeRequest, queues: ReadonlySet<string>): void {
+  #extend(consumer: QueueSubscription, request: SessionSubscribeRequest, queues: Iterable<string>): void {
     const { multiQueue } = this.#parts;
     const subscription = consumer.parent ?? multiQueue.adopt(consumer, request);
     this.of(consumer.session).set(request.subscription, subscription);
@@ -188,15 +194,15 @@ export class SessionSubscriptions {
   expireQueue(session: EdgeSession, { queue, unusedMs, onlyIfNew }: Extract<Request, { type: 'expireQueue' }>): void {
     const { declarations, queues } = this.#parts.state;
     const exists = queues.has(queue) || declarations.keeps(queue) || declarations.expiryOf(queue) !== undefined;
-    if ((onlyIfNew && exists) || declarations.isLockedFor(session.owner, queue)) return;
+    if ((onlyIfNew && exists) || session.isRefusalPending || declarations.isLockedFor(session.owner, queue)) return;
     if (hasFeature(this.#parts.options, 'collectorsAndExpiry'))
-      this.#store(session, { kind: 'expiry', queue, unusedMs });
+      this.#store(session, { kind: 'expiry', queue, unusedMs }, onlyIfNew ? 'new' : 'any');
   }
 
   /** Has the master store a declaration, by a subscription that ends as soon as the master has answered. */
-  #store(session: EdgeSession, declaration: Declaration): void {
+  #store(session: EdgeSession, declaration: Declaration, scope: DeclaringScope = 'any'): void {
     const window = { prefetchMessages: 1, prefetchBytes: 1, window: 0 };
-    const request = { ...requestDeclaration(declaration), ...window, attributes: null };
+    const request = { ...requestDeclaration(declaration), ...window, attributes: scopeAttributes(scope) };
     this.#parts.consumers.add(session, request, internalSubscription);
   }
 

@@ -1,6 +1,6 @@
 import { durableQueueOf, isNamedQueue, virtualTopicOf } from '@lockstep/kernel';
 
-import { requestDeclaration } from '../model/declaration-encoding.ts';
+import { requestDeclaration, scopeAttributes } from '../model/declaration-encoding.ts';
 import type { Declaration } from '../model/declarations.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import type { BrokerEffect } from '../model/effects.ts';
@@ -30,6 +30,7 @@ interface Gate {
 /**
  * Holds back the later requests of a session while it declares a stream or starts to read one. So a SEND does not enter
  * a queue that cannot become a stream, and a reader gets the messages that its own session sends after the SUBSCRIBE.
+ * A request with a `recheck` waits here until the node has caught up.
  */
 export class StreamGate {
   readonly #parts: EdgeParts;
@@ -47,6 +48,10 @@ export class StreamGate {
   pass(session: EdgeSession, request: Request, effects: BrokerEffect[]): void {
     const gate = session.isGated ? this.#gates.get(session) : undefined;
     if (gate !== undefined && request.type !== 'confirmClient') return void gate.held.push(copyRequest(request));
+    if (request.type === 'subscribe' || request.type === 'endDurable') {
+      const { recheck, ...checked } = request;
+      if (recheck !== undefined) return this.#recheck(session, checked, recheck);
+    }
     if (!isStreamRequest(request)) return this.#sessions.handle(session, request, effects);
     const needed = this.#findNeeded(request);
     if (needed === null) {
@@ -57,7 +62,8 @@ export class StreamGate {
     else {
       this.#close(session, { token: declaringToken, held: [copyRequest(request)] });
       const window = { prefetchMessages: 1, prefetchBytes: 1, window: 0 };
-      const declaring = { ...requestDeclaration(needed), ...window, attributes: null };
+      const scope = (request.type === 'commit' ? undefined : request.stream?.scope) ?? 'any';
+      const declaring = { ...requestDeclaration(needed), ...window, attributes: scopeAttributes(scope) };
       this.#parts.consumers.add(session, declaring, declaringSubscription).token = declaringToken;
     }
   }
@@ -79,13 +85,24 @@ export class StreamGate {
     }
   }
 
+  #recheck(session: EdgeSession, request: Request, recheck: () => string | null): void {
+    this.#gates.set(session, { token: declaringToken, held: [request] });
+    session.isGated = true;
+    this.#parts.localCopies.whenSynced(() => {
+      const message = recheck();
+      this.#open(session, message === null ? null : { code: 'bad-destination', message });
+    });
+  }
+
+  #open(session: EdgeSession, refusal: Refusal | null): void {
+    this.#opened.push([session, refusal]);
+    this.#parts.turns.add(this);
+  }
+
   #close(session: EdgeSession, gate: Gate): void {
     this.#gates.set(session, gate);
     session.isGated = true;
-    const open = (refusal: Refusal | null): void => {
-      this.#opened.push([session, refusal]);
-      this.#parts.turns.add(this);
-    };
+    const open = (refusal: Refusal | null): void => this.#open(session, refusal);
     session.onReply = (token, refusal) => {
       if (token !== gate.token) return true;
       session.onReply = null;

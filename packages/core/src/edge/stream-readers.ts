@@ -21,7 +21,7 @@ import type { SubscriptionDetails } from '../model/status.ts';
 import { isStreamByPolicy } from '../model/stream-rules.ts';
 import type { StreamWatcher } from '../state/stream-store.ts';
 import type { EdgeContext } from './edge-context.ts';
-import type { EdgeSession, SessionSubscribeRequest } from './edge-session.ts';
+import type { EdgeSession, SessionSubscribeRequest, SubscribedSource } from './edge-session.ts';
 import type { LocalCopySubscription } from './local-copy-subscription.ts';
 import type { LocalCopySubscriptions } from './local-copy-subscriptions.ts';
 import type { ProposalSequence } from './proposal-sequence.ts';
@@ -72,7 +72,7 @@ export class StreamReaders implements StreamWatcher {
   }
 
   /** Returns what the request reads: one queue, or topics. Null: it is an ordinary subscription, as far as this node knows. */
-  sourcesOf({ destination, options, stream }: SessionSubscribeRequest): readonly string[] | null {
+  sourcesOf({ destination, options, stream }: SubscribedSource): readonly string[] | null {
     if (options?.browser === true) return null;
     const queue = options?.durableName ? durableQueueOf(destination, options.durableName) : destination;
     const isAsked = options?.start !== undefined || stream !== undefined;

@@ -2,7 +2,7 @@ import { isNamedQueue, isSharedSubscription, isTopicBacklog, qualifiedTopicOf } 
 import { splitComposite } from '../model/destinations/composite.ts';
 import type { Refusal } from '../model/requests.ts';
 import type { Declaration } from '../model/declarations.ts';
-import { isSameDeclaration, requestedDeclaration } from '../model/declaration-encoding.ts';
+import { isSameDeclaration, requestedDeclaration, requestedScope } from '../model/declaration-encoding.ts';
 import type { AttachedConsumer, ConsumerRequest, NodeMessage } from '../protocol/messages.ts';
 import type { Cancel } from '../time/timers.ts';
 import type { AttachedNode } from './attached-node.ts';
@@ -173,6 +173,10 @@ export class BoundConsumers {
     if (changes.isInFlight(queue)) return false;
     const wanted = requestedDeclaration(consumerRequest);
     if (wanted?.kind === 'stream') return this.#isStream(pending, consumerRequest, wanted);
+    if (wanted?.kind === 'expiry' && !declared.isInScope(wanted.queue, requestedScope(consumerRequest))) {
+      this.#answer(pending, consumerRequest, null);
+      return true;
+    }
     const isDeclared = declared.isDeclared(queue, wanted);
     if (wanted !== null && !isDeclared) return this.#isBound(pending, consumerRequest, wanted);
     const answer = isDeclared ? declared.decide(queue, wanted, pending.isReattached) : 'take';
@@ -199,8 +203,8 @@ export class BoundConsumers {
     // Messages in flight count as messages of the queue.
     pending.arrivedAt ??= proposer.position;
     if (state.applied < pending.arrivedAt || changes.isInFlight(queue)) return false;
-    const answer = this.#declared.decideStream(wanted);
-    if (answer === 'declare') changes.declare(wanted);
+    const answer = this.#declared.decideStream(wanted, requestedScope(consumerRequest));
+    if (answer !== 'take' && 'kind' in answer) changes.declare(answer);
     else if (answer === 'take' && topic !== '' && state.declarations.get(queue) === undefined)
       changes.declare({ kind: 'binding', queue, topic, selector: '', notFrom: '' });
     else if (answer === 'take' || pending.isLate || state.messages.streams.isDeclared(queue)) {

@@ -1,15 +1,16 @@
 import { isDeclaredByConsumer } from '../model/declarations.ts';
-import type { Declaration } from '../model/declarations.ts';
+import type { Declaration, DeclaringScope } from '../model/declarations.ts';
 import { hasFeature } from '../model/features.ts';
 import type { Refusal } from '../model/requests.ts';
 import { queueExists, queueLocked, streamRefusal, streamsUnavailable } from '../model/refusals.ts';
-import { findConflict, isStreamByPolicy } from '../model/stream-rules.ts';
+import { findConflict, isStreamByPolicy, policyStream } from '../model/stream-rules.ts';
 import type { MasterContext } from './master-context.ts';
 
 /** Queues deleted in one turn. */
 const deletedAtOnceMax = 1000;
 
 const notForever = 'an exclusive or auto-delete queue cannot become a stream: use another name';
+const notPermitted = 'only a user with read or admin permission can make this queue a stream';
 const inUse = 'it has messages or consumers, and cannot become a stream: use another name';
 
 /**
@@ -93,20 +94,30 @@ export class DeclaredQueues {
   }
 
   /**
-   * Decides about the declaration of a stream. `declare`: the log must hold it first. A refusal may be outdated soon,
+   * Decides about the declaration of a stream. A declaration as the result: the log must hold it first. A refusal may be outdated soon,
    * while a consumer leaves.
    */
-  decideStream(wanted: Declaration<'stream'>): 'take' | 'declare' | Refusal {
+  decideStream(wanted: Declaration<'stream'>, scope: DeclaringScope): 'take' | Declaration<'stream'> | Refusal {
     const { state, options } = this.#context;
     const { queue } = wanted;
     if (!hasFeature(options, 'streams')) return streamsUnavailable(queue);
     const existing = state.declarations.streamOf(queue);
     if (existing !== undefined) return findConflict(options, existing, wanted) ?? 'take';
     if (isDeclaredByConsumer(state.declarations.get(queue))) return streamRefusal(queue, notForever);
-    if (isStreamByPolicy(options, queue)) return 'declare';
+    const isPermitted = this.isInScope(queue, scope);
+    if (isStreamByPolicy(options, queue)) return isPermitted ? wanted : policyStream(queue);
     if (wanted.isByPolicy)
       return streamRefusal(queue, "it is no stream by the master's policy: give all nodes the same");
-    return this.#isFree(queue) ? 'declare' : streamRefusal(queue, inUse);
+    if (!this.#isFree(queue)) return streamRefusal(queue, inUse);
+    return isPermitted ? wanted : streamRefusal(queue, notPermitted);
+  }
+
+  /** Whether a client with this scope may declare something about the queue. Its own node may not know the queue yet. */
+  isInScope(queue: string, scope: DeclaringScope): boolean {
+    if (scope !== 'new') return scope === 'any';
+    const { state, attachments } = this.#context;
+    const isDeclared = state.declarations.keeps(queue) || state.declarations.expiryOf(queue) !== undefined;
+    return !isDeclared && !state.queues.has(queue) && !attachments.isUsed(queue);
   }
 
   #isFree(queue: string): boolean {

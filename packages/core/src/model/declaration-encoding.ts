@@ -3,7 +3,9 @@
 // would read it as the binding of a queue.
 
 import { decodeText, encodeText } from '@lockstep/kernel';
-import type { Declaration } from './declarations.ts';
+import { noConsumerAttributes } from './consumer-attributes.ts';
+import type { ConsumerAttributes } from './consumer-attributes.ts';
+import type { Declaration, DeclaringScope } from './declarations.ts';
 
 /** The texts of an encoded declaration. They have these meanings only for a binding. */
 export interface DeclarationTexts {
@@ -132,6 +134,22 @@ export interface DeclaringRequest {
 export function requestDeclaration(declaration: Declaration): DeclaringRequest {
   const { key, topic, selector, notFrom } = encodeDeclaration(declaration);
   return { destination: key, binding: { topic, selector, notFrom } };
+}
+
+/**
+ * Encodes the scope as the attributes of a consumer that only declares. It is written as a selector, which has no effect
+ * there, because masters of every version read selectors.
+ */
+export function scopeAttributes(scope: DeclaringScope): ConsumerAttributes | null {
+  return scope === 'any' ? null : { ...noConsumerAttributes, selector: scopeSelector(scope) };
+}
+
+export function requestedScope({ attributes }: { readonly attributes: ConsumerAttributes | null }): DeclaringScope {
+  return (['new', 'none'] as const).find((scope) => attributes?.selector === scopeSelector(scope)) ?? 'any';
+}
+
+function scopeSelector(scope: DeclaringScope): string {
+  return `scope = '${scope}'`;
 }
 
 /** Null: the request declares nothing. */

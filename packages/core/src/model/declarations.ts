@@ -32,6 +32,12 @@ export interface StreamLimits {
   readonly bytesMax: number;
 }
 
+/** The queues about which a client may declare something: all, those that do not exist yet, or none. */
+export type DeclaringScope = 'any' | 'new' | 'none';
+
+/** A client's declaration of a stream. Without `scope`, it applies to any queue. */
+export type StreamDeclaration = StreamLimits & { readonly scope?: DeclaringScope };
+
 /** The fields of each kind of declaration, besides its queue. */
 interface FieldsByKind {
   readonly binding: Binding;

@@ -2,7 +2,7 @@ import type { SessionId } from '@lockstep/kernel';
 
 import type { MessageAttributes } from './attributes.ts';
 import type { ConsumerAttributes } from './consumer-attributes.ts';
-import type { QueueDeclaration, StreamLimits } from './declarations.ts';
+import type { QueueDeclaration, StreamDeclaration } from './declarations.ts';
 
 /** How the messages of a subscription are settled. `auto`: the protocol side settles each message after writing it. */
 export type AckMode = 'auto' | 'client' | 'client-individual';
@@ -58,6 +58,12 @@ export interface SubscriptionOptions {
   readonly start?: StreamStart;
 }
 
+/**
+ * Returns the selector with which a subscriber of `Q` consumes a queue `A::Q`; null: it leaves that queue out.
+ * `isCollector`: a policy fills the queue from topics. `selector`: the subscriber's own one.
+ */
+export type QualifiedSelector = (queue: string, isCollector: boolean, selector: string) => string | null;
+
 export interface Settlement {
   /** The session's number of the subscription. */
   readonly subscription: number;
@@ -86,7 +92,7 @@ export type Request =
       /** The client has not asked for a receipt. */
       readonly canWait?: boolean;
       /** Declares the named queues of the destination as streams first. */
-      readonly stream?: StreamLimits;
+      readonly stream?: StreamDeclaration;
     }
   | {
       readonly type: 'subscribe';
@@ -102,10 +108,14 @@ export type Request =
       readonly attributes: ConsumerAttributes | null;
       /** Usually null: there are none. */
       readonly options: SubscriptionOptions | null;
-      /** The client has named one queue `Q` without a prefix, and so also consumes each `/queue/A::Q`. */
+      /** If present, a subscription to the one queue `Q` also consumes `/queue/Q::Q`. */
+      readonly qualifiedSelector?: QualifiedSelector;
+      /** The client has named that queue without a prefix, and so consumes each `/queue/A::Q`. */
       readonly isBare?: boolean;
+      /** Called when this node has caught up with the master. Returns the reason to refuse the request, or null. */
+      readonly recheck?: () => string | null;
       /** Declares the queue, or that of the durable subscription, as a stream first. */
-      readonly stream?: StreamLimits;
+      readonly stream?: StreamDeclaration;
     }
   /** Declares the named queues of the destination as streams, for a SEND in a transaction. */
   | {
@@ -113,7 +123,7 @@ export type Request =
       readonly session: SessionId;
       readonly token: number;
       readonly destination: string;
-      readonly stream: StreamLimits;
+      readonly stream: StreamDeclaration;
     }
   /**
    * Registers the owner of the session's temporary queues, whose names contain `owner` (`temporaryName`). They accept
@@ -130,6 +140,8 @@ export type Request =
       readonly token: number;
       readonly durableName: string;
       readonly host?: string;
+      /** As in `subscribe`. */
+      readonly recheck?: () => string | null;
     }
   /**
    * Messages that the subscription no longer holds (already settled, or delivered to another consumer) are ignored.

@@ -1,5 +1,14 @@
 // Artemis' fully qualified queue names: `ADDRESS::QUEUE`.
-import { bareName, hasPrefix, isNamedDestination, isNamedQueue, queueNamed, topicNamed } from './destination-name.ts';
+import {
+  bareName,
+  hasPrefix,
+  isNamedDestination,
+  isNamedQueue,
+  prefixOf,
+  queueNamed,
+  topicNamed,
+} from './destination-name.ts';
+import { isDefaultDeadLetterQueue } from './reserved-names.ts';
 import { inHostOf } from './virtual-hosts.ts';
 
 /** The bare names in a qualified name. */
@@ -29,8 +38,20 @@ export function qualifiedTopicOf(queue: string): string | null {
   return address === undefined || address === '' ? null : inHostOf(queue, topicNamed(address));
 }
 
-/** Returns `/queue/Q` for `/queue/A::Q`. Null: the name has another form. */
+/** Returns `/queue/Q` for `/queue/A::Q`. Null: the name has another form, or is that of the queue's dead letters. */
 export function unqualifiedQueueOf(queue: string): string | null {
   const name = isNamedQueue(queue) ? splitQualifiedName(queue) : null;
-  return name === null ? null : inHostOf(queue, queueNamed(name.queue));
+  return name === null || isDefaultDeadLetterQueue(queue) ? null : inHostOf(queue, queueNamed(name.queue));
+}
+
+/** Returns `/KIND/A` for `/KIND/A::Q`, also if `Q` is a pattern. Null: the name has no address. */
+export function addressOf(name: string): string | null {
+  if (!name.includes('::') || !isNamedDestination(name)) return null;
+  const [address = '', queue = '', ...rest] = bareName(name).split('::');
+  return address === '' || queue === '' || rest.length > 0 ? null : prefixOf(name) + address;
+}
+
+/** Returns `/KIND/A::A` for `/KIND/A`. In Artemis, both are the queue that has the name of its address. */
+export function selfQualifiedName(name: string): string {
+  return `${name}::${bareName(name)}`;
 }

@@ -1,5 +1,5 @@
 import { formatAddress, ResumedConnection } from '@lockstep/kernel';
-import { mayRead } from '../access.ts';
+import { mayRead } from '../plan.ts';
 import { FrameParser, FrameWriter, StompError } from '../codec/index.ts';
 import { missedHeartBeats } from '../session/frame-error.ts';
 import { Session } from '../session/session.ts';

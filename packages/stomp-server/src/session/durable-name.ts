@@ -57,6 +57,11 @@ export function toDurableName(
   return durableName(clientId, `${id}.${bareName(topic)}`);
 }
 
+/** The name of a user's subscription if another user has taken the usual name. `escapeName` writes no `~`. */
+export function privateDurableName(name: string, user: string): string {
+  return `${name}~${escapeName(user, true).slice(0, NAME_LENGTH_MAX)}`;
+}
+
 /** Unique for each pair. Reads `CLIENT.NAME` if no character needs escaping. */
 function durableName(clientId: string | null, name: string): string | FrameError {
   const client = clientId === null ? NO_CLIENT : clientId === NO_CLIENT ? hexOf(NO_CLIENT) : escapeName(clientId, true);

@@ -1,7 +1,7 @@
 import type { DestinationPolicy, DestinationSendStatus, Request } from '@lockstep/core';
 import { defaultHost, hostOf, inHost, plainName } from '@lockstep/kernel';
 import type { SessionId } from '@lockstep/kernel';
-import type { BrokerPort, DurableChange, SubscribeRequest } from '../broker-port.ts';
+import type { BrokerPort, DurableChange, DurableRequest } from '../broker-port.ts';
 
 export type SessionBroker = Pick<
   BrokerPort,
@@ -51,7 +51,7 @@ export class HostBroker implements SessionBroker {
     return this.#broker.releaseCopies?.(session, subscription, tags) === true;
   }
 
-  durableChange(request: SubscribeRequest, clientId: string): DurableChange {
+  durableChange(request: DurableRequest, clientId: string): DurableChange {
     return this.#broker.durableChange({ ...request, destination: this.toCanonical(request.destination) }, clientId);
   }
 

@@ -1,6 +1,7 @@
 import { defaultPriority, parseSelector, Selector } from '@lockstep/core';
 import { assert, plainName, toActiveMqName } from '@lockstep/kernel';
 import { HeaderSearch } from '../codec/index.ts';
+import { routingHeaders } from '../headers/send-headers.ts';
 import { hasOwnTimestamp, versionOf } from './message-frame.ts';
 import type { Message, PropertySource, FilterKey, MessageFilter } from '@lockstep/core';
 
@@ -13,7 +14,15 @@ interface Delivery {
   readonly deliveryCount: number;
 }
 
+/**
+ * The property that says how a message has entered a queue `A::Q`: `withheld`, `topic`, `multicast`, or null. The first
+ * value is stored as a header, which no client can send.
+ */
+export const ROUTE = 'lockstep-route';
+
 const TIMESTAMP = new HeaderSearch('timestamp');
+const STORED_ROUTE = new HeaderSearch(ROUTE);
+const ROUTING_TYPES = routingHeaders.routing.names.map((name) => new HeaderSearch(name));
 
 /**
  * Properties that the broker determines. They take precedence over the sender's headers of the same name
@@ -44,6 +53,7 @@ const BROKER_PROPERTIES = new Map<string, (delivery: Delivery) => Property>([
   ['content-length', ({ message }) => message.body.length],
   ['dead-letter-reason', ({ message }) => message.deadLetter?.reason ?? null],
   ['original-destination', ({ message }) => message.deadLetter && plainName(message.deadLetter.originalDestination)],
+  [ROUTE, route],
 ]);
 
 /** JMS properties that correspond to the sender's STOMP headers. */
@@ -132,6 +142,14 @@ function messageId({ message }: Delivery): string {
 function shownTimestamp({ message }: Delivery): string | number | null {
   const { envelope, headerBlock, timestampMs } = message;
   return hasOwnTimestamp(envelope) ? TIMESTAMP.valueIn(headerBlock, versionOf(envelope)) : timestampMs;
+}
+
+function route({ message: { envelope, headerBlock, topic } }: Delivery): string | null {
+  const valueOf = (search: HeaderSearch): string | null => search.valueIn(headerBlock, versionOf(envelope));
+  const stored = valueOf(STORED_ROUTE);
+  if (stored !== null || topic !== null) return stored ?? 'topic';
+  const routing = ROUTING_TYPES.map(valueOf).find(Boolean) ?? '';
+  return routingHeaders.routing.type.parse(routing) === 'MULTICAST' ? 'multicast' : null;
 }
 
 function priority({ message }: Delivery): number {

@@ -2,28 +2,35 @@ import { DestinationPattern } from '@lockstep/core';
 import { isNamedTopic, queueNamed } from '@lockstep/kernel';
 import { quoteForError } from './frame-error.ts';
 import type { DurableHeaders } from '../headers/subscribe-headers.ts';
+import type { Plan } from '../plan.ts';
 import type { FrameError } from './frame-error.ts';
 import type { SessionContext } from './session-context.ts';
 
-/**
- * Returns the queue that a subscriber of these destinations consumes in their place: the one in `x-queue-name`, if its
- * policy has `subscribeByName`. Null: there is none.
- */
+/** What `x-queue-name` means if the policy of the queue with that name has `subscribeByName`. */
+export interface NamedQueue {
+  /** The queue that the subscriber consumes in place of the topics; null: it collects none, so it only lends its name. */
+  readonly queue: string | null;
+  /** All who use the name share one subscription, so the name needs the permission of a queue in any case. */
+  readonly lines: Plan;
+}
+
+/** Null: the frame names no such queue. */
 export function findNamedQueue(
   { queueName, subscriptionName }: DurableHeaders,
   destinations: readonly string[],
-  context: Pick<SessionContext, 'broker' | 'findForbidden'>,
-): string | null | FrameError {
+  context: Pick<SessionContext, 'broker' | 'check'>,
+): NamedQueue | null | FrameError {
   if (queueName === null || subscriptionName !== null || !destinations.every(isNamedTopic)) return null;
   const queue = queueNamed(queueName);
   const collected = context.broker.policyOf(queue).subscribedTopics?.map((topic) => DestinationPattern.parse(topic));
   if (collected === undefined) return null;
-  // All who use the name share one subscription, so the name needs the permission of a queue.
-  if (collected.length === 0) return context.findForbidden('SUBSCRIBE', 'read', queue);
+  const lines: Plan = [{ action: 'read', destination: queue }];
+  if (collected.length === 0) return { queue: null, lines };
   const missing = destinations.find((topic) => !collected.some((pattern) => pattern?.covers(topic) === true));
-  if (missing === undefined) return queue;
+  if (missing === undefined) return { queue, lines };
+  // Only the queue's readers may learn what it collects.
   return (
-    context.findForbidden('SUBSCRIBE', 'read', queue) ?? {
+    context.check('SUBSCRIBE', lines) ?? {
       message: `SUBSCRIBE: x-queue-name names ${quoteForError(queue)}, which does not collect ${quoteForError(missing)}`,
       hint: 'Use another name, or ask an administrator to add the topic to `topics` in the policy of the queue.',
     }

@@ -1,17 +1,21 @@
 // Artemis' `A::Q` is the queue `Q` of the address `A`. Here that queue is `/queue/A::Q`. Programs also use such names as
 // ordinary ones, so only a routing type connects them with `A`.
-import { splitComposite } from '@lockstep/core';
+import { parseSelector, Selector, splitComposite } from '@lockstep/core';
 import {
   bareName,
   hasPrefix,
+  isNamedQueue,
   isNamedTopic,
   mayBeQualified,
+  plainName,
   qualifiedTopicOf,
   queueNamed,
   splitQualifiedName,
 } from '@lockstep/kernel';
 import { toSendDestination } from './destination.ts';
-import type { SubscriptionOptions } from '@lockstep/core';
+import { ROUTE } from './message-properties.ts';
+import type { QualifiedSelector, SubscriptionOptions } from '@lockstep/core';
+import type { SubscribeRequest } from '../broker-port.ts';
 import type { SessionContext } from './session-context.ts';
 import type { ParsedSubscribe } from './subscribe.ts';
 
@@ -22,11 +26,44 @@ export function toQualifiedTargets(parts: readonly string[], context: SessionCon
   return [...new Set(parts.map((part) => targetOf(part, context)))];
 }
 
-function targetOf(literal: string, { broker, access }: SessionContext): string {
-  if (!isNamedTopic(literal) || splitQualifiedName(literal) === null || broker.needsLiteralName(literal))
+function targetOf(literal: string, context: SessionContext): string {
+  if (!isNamedTopic(literal) || splitQualifiedName(literal) === null || context.broker.needsLiteralName(literal))
     return literal;
   const queue = queueNamed(bareName(literal));
-  return access.denies('write', queue) === null ? queue : literal;
+  return context.permits('write', queue) ? queue : literal;
+}
+
+const WITHHELD = Buffer.from(`${ROUTE}:withheld\n`);
+
+/** Marks a message for `A::Q` as one that the subscribers of `Q` do not get. */
+export function withheld(headerBlock: Uint8Array): Uint8Array {
+  return Buffer.concat([headerBlock, WITHHELD]);
+}
+
+/** What a subscription needs to consume the queues `A::Q` beside its own one. `written`: its destination in the frame. */
+export function toQualifiedOptions(
+  destination: string,
+  written: string,
+  context: SessionContext,
+): Pick<SubscribeRequest, 'isBare' | 'qualifiedSelector'> {
+  if (!isNamedQueue(destination) || destination.includes('::')) return {};
+  const isBare = !hasPrefix(written.trim());
+  return { isBare, qualifiedSelector: qualifiedSelectorOf(isBare, context) };
+}
+
+/**
+ * Chooses the messages of `/queue/A::Q` for a subscriber of `Q`: those whose sender may write to `Q`. A subscriber with
+ * a prefix has asked for a queue, and gets nothing that was sent to a topic or with `MULTICAST`.
+ */
+function qualifiedSelectorOf(isBare: boolean, context: SessionContext): QualifiedSelector {
+  return (queue, isCollector, selector) => {
+    const inherits = isBare && (isCollector || context.permits('inherit', plainName(queue)));
+    const routes = inherits ? "'multicast', 'topic'" : "'multicast'";
+    const condition = `"${ROUTE}" IS NULL${isBare ? ` OR "${ROUTE}" IN (${routes})` : ''}`;
+    if (selector === '') return condition;
+    const both = `(${selector}) AND (${condition})`;
+    return parseSelector(both) instanceof Selector ? both : null;
+  };
 }
 
 /** Extends a subscription to qualified names to all their sources. `written`: its destination in the frame. */
@@ -36,12 +73,11 @@ export function withQualifiedSources(
   context: SessionContext,
 ): ParsedSubscribe {
   const { destination, options, hasRouting } = request;
-  if (!mayBeQualified(written)) return hasPrefix(written.trim()) ? request : { ...request, isBare: true };
   // A client can declare only a single queue.
-  if (hasRouting !== true || options?.declares !== undefined) return request;
+  if (!mayBeQualified(written) || hasRouting !== true || options?.declares !== undefined) return request;
   const parts = splitComposite(destination);
   if (parts.every((part) => splitQualifiedName(part) === null) || keepsDurable(request, context)) return request;
-  const mayRead = (name: string): boolean => context.access.denies('read', name) === null;
+  const mayRead = (name: string): boolean => context.permits('read', name);
   const sources = parts.flatMap((part) => {
     const permitted = sourcesOf(part, mayRead).filter(mayRead);
     return permitted.length > 0 ? permitted : [part];
@@ -53,11 +89,10 @@ export function withQualifiedSources(
 }
 
 /** A durable subscription that exists has messages for the client. One to several topics cannot be one queue. */
-function keepsDurable(request: ParsedSubscribe, { broker, id, clientId }: SessionContext): boolean {
+function keepsDurable(request: ParsedSubscribe, { broker, clientId }: SessionContext): boolean {
   if ((request.options?.durableName ?? null) === null) return false;
   if (splitComposite(request.destination).length > 1) return true;
-  const asked = { ...request, type: 'subscribe' as const, session: id, token: 0, subscription: 0 };
-  return broker.durableChange(asked, clientId ?? '') !== 'new';
+  return broker.durableChange(request, clientId ?? '') !== 'new';
 }
 
 function sourcesOf(literal: string, mayRead: (name: string) => boolean): readonly string[] {

@@ -13,6 +13,7 @@ import {
 import { TOKEN_DESTINATION } from '../access.ts';
 import { stripHeaders, HeaderSearch } from '../codec/index.ts';
 import { readHeaders } from '../headers/header-rule.ts';
+import { refuseQueueArguments } from '../headers/queue-arguments.ts';
 import { routingHeaders } from '../headers/send-headers.ts';
 import { readStreamDeclaration } from '../headers/stream-headers.ts';
 import { NOT_STORED, NOT_STORED_WITH_ATTRIBUTES, readSendHeaders } from './attributes.ts';
@@ -20,7 +21,8 @@ import { resolveDestinations, toSendDestination, resolveDestination } from './de
 import { missingHeader, quoteForError, unsupportedFeature, describeUser } from './frame-error.ts';
 import { jobsDeletedBy, refuseJobCommand } from './job-command.ts';
 import { envelopeOfSend } from './message-frame.ts';
-import { toQualifiedTargets } from './qualified-names.ts';
+import { toQualifiedTargets, withheld } from './qualified-names.ts';
+import { planDeclarations, planSend } from './send-plan.ts';
 import { unresolvedTemporaryNames } from './temporary-destinations.ts';
 import { Transaction } from './transaction.ts';
 
@@ -29,6 +31,7 @@ import type { ExchangeNames, StatisticsName } from '@lockstep/kernel';
 
 import type { Frame } from '../codec/index.ts';
 import type { FrameError } from './frame-error.ts';
+import type { DeclarationPlan, SendPlan } from './send-plan.ts';
 import type { SessionContext } from './session-context.ts';
 import type { StatisticsHandler } from './statistics-handler.ts';
 import type { SubscribeHandler } from './subscribe-handler.ts';
@@ -48,14 +51,14 @@ export class SendHandler {
   /** Cache of the last resolved destination, because producers usually repeat it. */
   #lastWritten: string | undefined;
   #lastRouting: string | undefined;
-  #lastResolved = '';
+  #plan: SendPlan = { destination: '', lines: [], isWithheld: false };
   /** The generation of the permissions with which the cached destination was checked. */
   #lastGeneration = 0;
   /** The exchanges with which the cached destination was resolved; null: it does not depend on them. */
   #lastExchanges: ExchangeNames | null = null;
   #isJobCommand = false;
-  /** The stream that the current frame declares; null: none. */
-  #stream: StreamLimits | null = null;
+  /** What the current frame declares; null: nothing. */
+  #declared: DeclarationPlan | null = null;
 
   constructor(context: SessionContext, subscribing: SubscribeHandler, statistics: StatisticsHandler | null) {
     this.#context = context;
@@ -67,7 +70,7 @@ export class SendHandler {
   destinationsOf(frame: Frame): readonly string[] {
     const written = frame.header('destination');
     if (written === undefined || frame.header('transaction') !== undefined) return [];
-    if (this.#isCached(written, routingOf(frame, written))) return splitComposite(this.#lastResolved);
+    if (this.#isCached(written, routingOf(frame, written))) return splitComposite(this.#plan.destination);
     const parts = this.#resolveDestinations(frame, written, unresolvedTemporaryNames);
     return 'message' in parts ? [] : parts;
   }
@@ -86,23 +89,24 @@ export class SendHandler {
       const resolved = toSendDestination(parts);
       const isManagement = resolved === artemisManagementQueue;
       if (isManagement && frame.header('_AMQ_ResourceName')) return refuseManagement();
-      const fault = this.#context.findForbidden('SEND', 'write', resolved);
+      const plan = planSend(resolved, this.#context);
+      const fault = this.#context.check('SEND', plan.lines);
       if (fault !== null) return fault;
       this.#lastWritten = written;
       this.#lastRouting = routing;
-      this.#lastResolved = resolved;
+      this.#plan = plan;
       this.#lastGeneration = asked !== null || isManagement || mayBeQualified(written) ? NOT_CACHED : access.generation;
       this.#lastExchanges = mentionsExchange(written) ? this.#context.exchanges.declared : null;
       this.#isJobCommand = parts.includes(jobCommandTopic);
     }
-    const destination = this.#lastResolved;
+    const { destination } = this.#plan;
     const refused = this.#isJobCommand ? refuseJobCommand(frame, destination) : null;
     if (refused !== null) return refused;
     const sender = frame.header('user-id');
     if (sender !== undefined && !access.maySendAs(sender)) return forgedSender(sender, access.user);
     const message = this.#readMessage(frame);
-    const stream = this.#stream;
-    this.#stream = null;
+    const declared = this.#declared;
+    this.#declared = null;
     if ('message' in message) return message;
     if (
       message.attributes !== null &&
@@ -125,18 +129,26 @@ export class SendHandler {
     if (transactionId !== undefined) {
       const transaction = this.#context.transactions.addFrame('SEND', transactionId, bytes);
       if (!(transaction instanceof Transaction)) return transaction;
-      transaction.addSend(destination, message);
+      transaction.addSend(this.#plan, message);
+      const stream = declared && this.#submitExpiries(declared);
       if (stream !== null) this.#declareStream(destination, stream);
       return this.#context.writeReceipt(frame);
     }
     const receipt = frame.header('receipt');
     if (this.#isJobCommand && jobsDeletedBy(message) === 'all') return this.#removeAll(message, receipt, bytes);
+    const stream = declared && this.#submitExpiries(declared);
     const canWait = receipt === undefined;
     const token = this.#context.unanswered.add('SEND', destination, receipt, bytes, canWait);
     const { id: session, broker } = this.#context;
     if (stream === null) broker.submit({ type: 'send', session, token, destination, message, canWait });
     else broker.submit({ type: 'send', session, token, destination, message, canWait, stream });
     return null;
+  }
+
+  /** Returns the stream, whose declaration travels with a request of its own or with the message. */
+  #submitExpiries({ expiries, stream }: DeclarationPlan): DeclarationPlan['stream'] {
+    for (const request of expiries) this.#context.broker.submit(request);
+    return stream;
   }
 
   #declareStream(destination: string, stream: StreamLimits): void {
@@ -157,7 +169,7 @@ export class SendHandler {
 
   /** `REMOVEALL` deletes all jobs, and cancels delayed messages in the queues to which the client may write. */
   #removeAll(message: NewMessage, receipt: string | undefined, bytes: number): null {
-    const { id: session, access, broker, unanswered } = this.#context;
+    const { id: session, broker, unanswered } = this.#context;
     const destination = jobCommandTopic;
     broker.submit({
       type: 'send',
@@ -171,7 +183,7 @@ export class SendHandler {
       type: 'cancelDelayed',
       session,
       token,
-      mayWrite: (queue) => access.denies('write', queue) === null,
+      mayWrite: (queue) => this.#context.permits('write', queue),
     });
     return null;
   }
@@ -187,6 +199,7 @@ export class SendHandler {
       if (typeof name !== 'string') return name;
       headerBlock = REPLY_TO.replaceIn(headerBlock, frame.version, name);
     }
+    if (this.#plan.isWithheld) headerBlock = withheld(headerBlock);
     return { envelope: envelopeOfSend(frame), headerBlock, body: frame.body, attributes };
   }
 
@@ -227,16 +240,13 @@ export class SendHandler {
   /** RabbitMQ's clients can declare a queue with each SEND. */
   readonly #declareQueue = (frame: Frame, hasArguments: boolean): FrameError | null => {
     const stream = hasArguments ? readStreamDeclaration(frame) : unlimitedStream;
-    if (stream !== null) {
-      if ('message' in stream) return stream;
-      const fault = this.#context.findForbidden('SEND', 'declare', this.#lastResolved);
-      if (fault !== null) return fault;
-      this.#stream = stream;
-    }
-    if (!hasArguments) return null;
-    const refused = this.#context.refuseQueueArguments(frame, this.#lastResolved);
-    if (refused === null) this.#context.declareExpiry(frame, this.#lastResolved);
-    return refused;
+    if (stream !== null && 'message' in stream) return stream;
+    const context = this.#context;
+    const { destination } = this.#plan;
+    this.#declared = planDeclarations(frame, destination, stream, context);
+    const fault = context.check('SEND', this.#declared.lines);
+    if (fault !== null || !hasArguments) return fault;
+    return refuseQueueArguments(frame, destination, (part) => context.broker.policyOf(part));
   };
 
   #resolveDestinations(frame: Frame, written: string, temporary: TemporaryNames): readonly string[] | FrameError {

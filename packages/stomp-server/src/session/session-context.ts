@@ -1,11 +1,11 @@
-import { hasWildcard, splitComposite } from '@lockstep/core';
-import { defaultHost, isDurableQueue, isNamedQueue, isVirtualTopicQueue } from '@lockstep/kernel';
-import { fullAccess, explainDenial } from '../access.ts';
-import { refuseQueueArguments, readQueueExpiry } from '../headers/queue-arguments.ts';
+import { defaultHost } from '@lockstep/kernel';
+import { fullAccess } from '../access.ts';
+import { findDenied } from '../plan.ts';
+import type { Plan } from '../plan.ts';
 import { Deliveries } from './deliveries.ts';
 import { ExchangeDestinations } from './exchange-destinations.ts';
 import { PendingBrokerRequests } from './pending-broker-request.ts';
-import type { SharedBytes } from './pending-broker-request.ts';
+import type { PendingBrokerRequest, SharedBytes } from './pending-broker-request.ts';
 import { TemporaryDestinations } from './temporary-destinations.ts';
 import { OpenTransactions } from './transaction.ts';
 import type { Transaction } from './transaction.ts';
@@ -132,36 +132,39 @@ export class SessionContext {
     };
   }
 
-  /** Returns the error if the client lacks the permission for one of the named destinations; otherwise null. */
-  findForbidden(command: string, action: Action, destination: string): FrameError | null {
-    const denial = this.access.denies(action, destination, this.temporaryOwner);
-    if (denial === null) return null;
+  /** Returns the error if the client may not carry out each line of the plan; otherwise null. */
+  check(command: string, plan: Plan): FrameError | null {
+    const denied = findDenied(this.access, plan, this.temporaryOwner);
+    if (denied === null) return null;
+    const { role } = denied.line;
     return {
-      message: `${command} ${explainDenial(this.access, destination, denial)}`,
+      message: `${command}${role === undefined ? '' : `: ${role}`} ${denied.reason}`,
       hint: 'An administrator grants permissions with `lockstep permissions set`, or with `permissions` in the configuration.',
     };
   }
 
-  /** Returns the error if the frame declares its queue with arguments that the policy does not fulfil. */
-  refuseQueueArguments(frame: Frame, destination: string): FrameError | null {
-    return refuseQueueArguments(frame, destination, (part) => this.broker.policyOf(part));
+  /** For the part of a frame that is left out, and not refused, if the client lacks the permission. */
+  permits(action: Action, destination: string | null): boolean {
+    return this.access.denies(action, destination, this.temporaryOwner) === null;
   }
 
-  /** Passes the frame's `x-expires` on, for each single queue or durable subscription in the destination. */
-  declareExpiry(frame: Frame, destination: string): void {
-    const unusedMs = readQueueExpiry(frame);
-    if (unusedMs === null) return;
-    for (const queue of splitComposite(destination)) {
-      if (!isNamedQueue(queue) && !isDurableQueue(queue)) continue;
-      if (hasWildcard(queue) && !isVirtualTopicQueue(queue)) continue;
-      this.broker.submit({
-        type: 'expireQueue',
-        session: this.id,
-        queue,
-        unusedMs,
-        onlyIfNew: frame.command === 'SEND',
-      });
-    }
+  /**
+   * Lets the broker check a plan again when this node has caught up with the master. The rights to a durable
+   * subscription depend on its owner and topics, which a slave may not know yet. Undefined: the broker has no users.
+   */
+  recheckOf(makePlan: () => Plan): (() => string | null) | undefined {
+    if (this.access.owner === null) return undefined;
+    return () => findDenied(this.access, makePlan(), this.temporaryOwner)?.reason ?? null;
+  }
+
+  /** The broker's refusal can name a queue behind the request's destination, such as a full one that collects a topic. */
+  withoutHiddenNames(refusal: string, { destination }: PendingBrokerRequest): string {
+    return refusal.replace(/(?<=^|: )\/\S+(?=: )/g, (name) => {
+      const start = name.replace(/\.{3}$/, '');
+      const isOwn = start === name ? destination.split(',').includes(name) : destination.includes(start);
+      // The end of a shortened name might decide.
+      return isOwn || this.permits('see', start === name ? name : null) ? name : 'a receiving queue';
+    });
   }
 
   /** Writes the receipt immediately, for frames that affect only this session. */

@@ -9,6 +9,7 @@ import { SessionContext } from './session-context.ts';
 import { SettleHandler } from './settle-handler.ts';
 import { StatisticsHandler } from './statistics-handler.ts';
 import { SubscribeHandler } from './subscribe-handler.ts';
+import { planContinuation } from './subscribe-plan.ts';
 import { TransactionHandler } from './transaction-handler.ts';
 
 import type { Effect, Refusal } from '@lockstep/core';
@@ -154,10 +155,9 @@ export class Session {
     if (this.#phase !== OPEN) return;
     const { access, deliveries } = this.context;
     if (access.revoked !== null) return this.fail({ message: access.revoked });
-    for (const { destination } of deliveries.all()) {
-      const fault = this.context.findForbidden('SUBSCRIBE', 'read', destination);
-      if (fault !== null) return this.fail(fault);
-    }
+    const plan = [...deliveries.all()].flatMap(planContinuation);
+    const fault = this.context.check('SUBSCRIBE', plan);
+    if (fault !== null) this.fail(fault);
   }
 
   /** The stream can't be parsed any further. */
@@ -298,7 +298,7 @@ export class Session {
     if (this.#connecting !== null) return this.#completeClaim(this.#connecting, reply.refusal);
     if (reply.refusal !== null) {
       if (this.#refusedToken === Infinity) this.context.events.onRefused?.(reply.refusal.code);
-      const fault = refusedByBroker(request, reply.refusal.message);
+      const fault = refusedByBroker(request, this.context.withoutHiddenNames(reply.refusal.message, request));
       // Later settlements may have succeeded and get their receipts before this ERROR. Later messages are refused as
       // well, and their replies can arrive first; the ERROR reports the earliest request.
       if (reply.token > this.#refusedToken) {

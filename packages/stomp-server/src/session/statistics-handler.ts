@@ -1,9 +1,11 @@
 import { Fifo, hasWildcard } from '@lockstep/core';
 import { bareName, bareNameBytesMax, hasBareName, hostOf, plainName, statisticsEndMarker } from '@lockstep/kernel';
+import { planUnqualified } from '../plan.ts';
 import { quoteForError, unsupportedFeature } from './frame-error.ts';
 import { brokerEntries, destinationEntries, mapMessage } from './statistics-message.ts';
 import type { StatisticsName } from '@lockstep/kernel';
 import type { Frame } from '../codec/index.ts';
+import type { Plan } from '../plan.ts';
 import type { StatisticsSource } from '../statistics-source.ts';
 import type { FrameError } from './frame-error.ts';
 import type { SessionContext, SessionOptions } from './session-context.ts';
@@ -40,7 +42,7 @@ export class StatisticsHandler {
   /** `replyTo`: a canonical name. */
   request(frame: Frame, name: StatisticsName, replyTo: string, format: MapFormat): FrameError | null {
     const context = this.#context;
-    const fault = refuseRequest(frame, name) ?? this.#findForbidden(name, replyTo);
+    const fault = refuseRequest(frame, name) ?? context.check('SEND', planRequest(name, replyTo));
     if (fault !== null) return fault;
     const correlationId = frame.header('correlation-id');
     const hasEndMarker = name.hasEndMarker || frame.header(statisticsEndMarker) !== undefined;
@@ -64,26 +66,15 @@ export class StatisticsHandler {
     this.#isStopped = true;
   }
 
-  #findForbidden({ request, subject, destination }: StatisticsName, replyTo: string): FrameError | null {
-    const context = this.#context;
-    // No queue is created for the request.
-    const mayAsk = (context.access.denies('write', request)?.permission ?? 'create') === 'create';
-    const isSingle = subject === 'destination' && !hasWildcard(destination);
-    return (
-      (mayAsk ? null : context.findForbidden('SEND', 'write', request)) ??
-      (isSingle ? context.findForbidden('SEND: statistics of', 'see', destination) : null) ??
-      context.findForbidden('SEND: reply-to', 'write', replyTo)
-    );
-  }
-
   /** Null: there are too many replies. */
   async #collect({ subject, destination, hasEndMarker }: StatisticsRequest): Promise<(readonly MapEntry[])[] | null> {
-    const { access, broker } = this.#context;
+    const context = this.#context;
+    const { broker } = context;
     const isVisible = (name: string): boolean =>
-      hostOf(name) === broker.host && access.denies('see', plainName(name)) === null;
+      hostOf(name) === broker.host && context.permits('see', plainName(name));
     if (subject === 'broker') {
       const total = await this.#source().total(isVisible, broker.host);
-      const store = access.denies('see', null) === null ? this.#source().store() : { bytes: 0, bytesMax: 0 };
+      const store = context.permits('see', null) ? this.#source().store() : { bytes: 0, bytesMax: 0 };
       return [brokerEntries(this.#broker, total, store)];
     }
     const found = await this.#source().destinations(broker.toCanonical(destination), isVisible);
@@ -104,6 +95,16 @@ export class StatisticsHandler {
     const refusal = replies === null ? `more than ${REPLIES_MAX} destinations match: use a narrower pattern` : null;
     events.onCompleted?.(request.token, refusal);
   }
+}
+
+function planRequest({ request, subject, destination }: StatisticsName, replyTo: string): Plan {
+  const isSingle = subject === 'destination' && !hasWildcard(destination);
+  return [
+    { action: 'write', destination: request, createsNothing: true },
+    ...(isSingle ? [{ action: 'see', destination, role: 'statistics of' } as const] : []),
+    { action: 'write', destination: replyTo, role: 'reply-to' },
+    ...planUnqualified('write', replyTo),
+  ];
 }
 
 function refuseRequest(frame: Frame, { subject, destination }: StatisticsName): FrameError | null {

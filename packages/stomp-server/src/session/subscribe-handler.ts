@@ -1,17 +1,21 @@
 import { splitComposite } from '@lockstep/core';
 import { durableQueueName, hasPrefix, isDurableQueue, isNamedTopic, isOfKind, isTopic } from '@lockstep/kernel';
 import { readHeaders } from '../headers/header-rule.ts';
+import { refuseQueueArguments } from '../headers/queue-arguments.ts';
 import { durableHeaders } from '../headers/subscribe-headers.ts';
 import { resolveDestination } from './destination.ts';
 import { toDurableName } from './durable-name.ts';
 import { missingHeader, quoteForError } from './frame-error.ts';
-import { withQualifiedSources } from './qualified-names.ts';
+import { toQualifiedOptions, withQualifiedSources } from './qualified-names.ts';
+import { planExpiries } from './send-plan.ts';
+import { findDurableName, planSubscribe, withDurableOwner } from './subscribe-plan.ts';
 import { PREFETCH_MESSAGES_DEFAULT, readSubscribe } from './subscribe.ts';
 import { Subscription } from './subscription.ts';
 import { unresolvedTemporaryNames } from './temporary-destinations.ts';
 import type { SubscriptionOptions } from '@lockstep/core';
 import type { SubscribeRequest } from '../broker-port.ts';
 import type { Frame } from '../codec/index.ts';
+import type { Plan } from '../plan.ts';
 import type { FrameError } from './frame-error.ts';
 import type { ParsedSubscribe } from './subscribe.ts';
 import type { SessionContext } from './session-context.ts';
@@ -57,22 +61,30 @@ export class SubscribeHandler {
   }
 
   subscribe(frame: Frame): FrameError | null {
-    const parsed = readSubscribe(frame, this.#context);
+    const context = this.#context;
+    const parsed = readSubscribe(frame, context);
     if ('message' in parsed) return parsed;
     const written = frame.header('destination')!;
-    const request = withQualifiedSources(parsed, written, this.#context);
+    const request = withDurableOwner(withQualifiedSources(parsed, written, context), context);
     const { destination, options } = request;
-    const refused = this.#context.refuseQueueArguments(frame, destination);
+    const refused =
+      context.check('SUBSCRIBE', planSubscribe(request, context)) ??
+      refuseQueueArguments(frame, destination, (part) => context.broker.policyOf(part));
     if (refused !== null) return refused;
+    const durable = options?.durableName ? durableQueueName(options.durableName) : null;
+    const namesDurable = splitComposite(destination).some(isDurableQueue);
+    // A browser, and a consumer of another client's durable subscription, have no say in how long a queue is kept.
+    const hasNoSay = options?.browser === true || namesDurable;
+    const expiries = hasNoSay ? [] : planExpiries(frame, durable ?? destination, durable ? 'end' : 'redefine', context);
+    const recheck = durable !== null || namesDurable ? context.recheckOf(() => planSubscribe(request, context)) : null;
     const replySubscription = this.#replySubscriptions.get(destination);
     if (replySubscription !== undefined) this.#endSubscription(replySubscription, undefined);
-    const fault = this.#addSubscription(request, frame.header('receipt'));
+    const more = { ...toQualifiedOptions(destination, written, context), ...(recheck && { recheck }) };
+    const fault = this.#addSubscription(request, frame.header('receipt'), more);
     if (fault !== null) return fault;
     const wantsJson = /-json$/i.test(frame.header('transformation')?.trim() ?? '');
-    this.#asked.set(this.#context.deliveries.findById(request.id)!, { written, wantsJson });
-    // A browser, and a consumer of another client's durable subscription, have no say in how long a queue is kept.
-    if (options?.browser === true || splitComposite(destination).some(isDurableQueue)) return null;
-    this.#context.declareExpiry(frame, options?.durableName ? durableQueueName(options.durableName) : destination);
+    this.#asked.set(context.deliveries.findById(request.id)!, { written, wantsJson });
+    for (const expiry of expiries) context.broker.submit(expiry);
     return null;
   }
 
@@ -100,7 +112,11 @@ export class SubscribeHandler {
     return false;
   }
 
-  #addSubscription(parsed: ParsedSubscribe, receipt: string | undefined): FrameError | null {
+  #addSubscription(
+    parsed: ParsedSubscribe,
+    receipt: string | undefined,
+    more: Pick<SubscribeRequest, 'qualifiedSelector' | 'isBare' | 'recheck'> = {},
+  ): FrameError | null {
     const { id, destination, mode, prefetchMessages, attributes, options, exchanges, showsTopics = false } = parsed;
     if (this.#context.deliveries.findById(id) !== undefined) {
       return { message: `SUBSCRIBE: subscription id ${quoteForError(id)} is already in use` };
@@ -121,18 +137,17 @@ export class SubscribeHandler {
       prefetchMessages,
       prefetchBytes,
       attributes,
-      options: this.#withOwner(options),
-      ...(parsed.isBare === true ? { isBare: true } : {}),
+      options,
+      ...more,
       ...(parsed.stream && { stream: parsed.stream }),
     };
-    const fault = this.#findForbidden(request);
-    if (fault !== null) return fault;
     const subscription = ++this.#lastNumber;
     const { byAckId } = this.#context.deliveries;
     const [isBrowser, source] = [options?.browser, sourceOf(destination, options)];
     const added = new Subscription(byAckId, subscription, id, destination, mode, prefetchBytes, isBrowser, source);
     if (exchanges !== undefined && exchanges.length > 0) added.exchanges = exchanges;
     added.showsTopics = showsTopics;
+    added.lines = parsed.lines;
     this.submitUnsubscribes('all');
     this.#context.deliveries.add(added);
     if (options !== null && options.durableName !== null) this.#durableNames.set(added, options.durableName);
@@ -141,26 +156,6 @@ export class SubscribeHandler {
     this.#context.temporary.setSubscribed(destination, true);
     this.#context.broker.submit({ ...request, token });
     return null;
-  }
-
-  /** Makes the client's user the owner of a new durable subscription. */
-  #withOwner(options: SubscriptionOptions | null): SubscriptionOptions | null {
-    const { owner } = this.#context.access;
-    return options === null || options.durableName === null || owner === null ? options : { ...options, owner };
-  }
-
-  #findForbidden(request: Omit<SubscribeRequest, 'token'>): FrameError | null {
-    const { broker, clientId } = this.#context;
-    const name = request.options?.durableName ?? null;
-    // Like a durable subscription, the stream of a topic needs no permission besides `read`.
-    const fault =
-      this.#context.findForbidden('SUBSCRIBE', 'read', request.destination) ??
-      (request.stream && this.#context.findForbidden('SUBSCRIBE', 'declare', request.destination)) ??
-      null;
-    if (fault !== null || name === null) return fault;
-    const change = broker.durableChange({ ...request, token: 0 }, clientId ?? '');
-    if (change === 'new') return null;
-    return this.#context.findForbidden('SUBSCRIBE', change === 'none' ? 'share' : 'end', durableQueueName(name));
   }
 
   unsubscribe(frame: Frame): FrameError | null {
@@ -180,9 +175,11 @@ export class SubscribeHandler {
     if (typeof durableName === 'string') {
       const isNamed = asked.subscriptionName !== null || subscription === undefined;
       const known = isNamed ? undefined : this.#durableNames.get(subscription);
-      const ended = known ?? durableName;
-      const fault = this.#context.findForbidden('UNSUBSCRIBE', 'end', durableQueueName(ended));
-      return fault ?? this.#endDurable(ended, subscription, frame.header('receipt'));
+      return this.#endDurable(
+        known ?? findDurableName(durableName, this.#context),
+        subscription,
+        frame.header('receipt'),
+      );
     }
     if (durableName !== null) return durableName;
     if (id === undefined) return missingHeader('UNSUBSCRIBE', 'id', frame.version);
@@ -231,13 +228,23 @@ export class SubscribeHandler {
   }
 
   /** Ends the durable subscription and its consumers on this connection. The broker deletes its messages. */
-  #endDurable(durableName: string, named: Subscription | undefined, receipt: string | undefined): null {
+  #endDurable(durableName: string, named: Subscription | undefined, receipt: string | undefined): FrameError | null {
+    const plan: Plan = [{ action: 'end', destination: durableQueueName(durableName) }];
+    const fault = this.#context.check('UNSUBSCRIBE', plan);
+    if (fault !== null) return fault;
     if (named !== undefined) this.#endSubscription(named, undefined);
     for (const [subscription, name] of this.#durableNames)
       if (name === durableName) this.#endSubscription(subscription, undefined);
     this.submitUnsubscribes('all');
     const token = this.#context.unanswered.add('UNSUBSCRIBE', durableQueueName(durableName), receipt, 0);
-    this.#context.broker.submit({ type: 'endDurable', session: this.#context.id, token, durableName });
+    const recheck = this.#context.recheckOf(() => plan);
+    this.#context.broker.submit({
+      type: 'endDurable',
+      session: this.#context.id,
+      token,
+      durableName,
+      ...(recheck && { recheck }),
+    });
     return null;
   }
 

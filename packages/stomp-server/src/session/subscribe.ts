@@ -28,6 +28,7 @@ import type { AckMode, ConsumerAttributes, QueueDeclaration, StreamLimits, Subsc
 
 import type { Frame } from '../codec/index.ts';
 import type { DurableHeaders, SubscribeHeaders } from '../headers/subscribe-headers.ts';
+import type { Plan } from '../plan.ts';
 import type { ExchangeDestination } from './exchange-destinations.ts';
 import type { FrameError } from './frame-error.ts';
 import type { SessionContext } from './session-context.ts';
@@ -49,8 +50,8 @@ export interface ParsedSubscribe {
   readonly showsTopics?: boolean;
   /** The client has given one of Artemis' routing types. */
   readonly hasRouting?: boolean;
-  /** See the request `subscribe`. */
-  readonly isBare?: boolean;
+  /** What the frame needs besides the permissions for its destination. */
+  readonly lines?: Plan | undefined;
   /** The limits of the stream that it declares. */
   readonly stream?: StreamLimits;
 }
@@ -77,8 +78,9 @@ export function readSubscribe(frame: Frame, context: SessionContext): ParsedSubs
   if ('message' in asked) return asked;
   const parts = resolveDestinations('SUBSCRIBE', written, context, asked.routing === 'MULTICAST' ? 'topic' : 'queue');
   if ('message' in parts) return parts;
-  const namedQueue = findNamedQueue(asked, parts, context);
-  if (namedQueue !== null && typeof namedQueue !== 'string') return namedQueue;
+  const named = findNamedQueue(asked, parts, context);
+  if (named !== null && 'message' in named) return named;
+  const namedQueue = named?.queue ?? null;
   const destination = namedQueue ?? toSendDestination(parts);
   const attributes = toConsumerAttributes(asked);
   if (attributes !== null && 'message' in attributes) return attributes;
@@ -101,6 +103,7 @@ export function readSubscribe(frame: Frame, context: SessionContext): ParsedSubs
     exchanges,
     showsTopics,
     hasRouting,
+    lines: named?.lines,
   };
   return withStreamHeaders(parsed, source, asked.queueName !== null && asked.subscriptionName === null);
 }

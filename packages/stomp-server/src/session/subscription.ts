@@ -1,5 +1,6 @@
 import { assert } from '@lockstep/kernel';
 import type { AckMode } from '@lockstep/core';
+import type { Plan } from '../plan.ts';
 import type { ExchangeDestination } from './exchange-destinations.ts';
 
 /** A message that the client has received and not settled. */
@@ -61,6 +62,8 @@ export class Subscription {
   hasEnded = false;
   /** The client has subscribed to topics and consumes the queue that collects them, so MESSAGE names the topic. */
   showsTopics = false;
+  /** See `ParsedSubscribe.lines`. */
+  lines: Plan | undefined = undefined;
   /** The unacknowledged messages of the whole session. */
   readonly #byAckId: Map<string, UnacknowledgedMessage>;
   /** Its messages whose `ack` id has a suffix, by message id. */

@@ -67,15 +67,14 @@ export class TransactionHandler {
     return this.#context.writeReceipt(frame);
   }
 
-  /** Checks the destinations of the transaction again if the permissions have changed since its SENDs. */
-  #findForbidden({ generation, sends }: Transaction): FrameError | null {
-    const { access } = this.#context;
-    if (generation === access.generation) return null;
-    for (const destination of new Set(sends.map((one) => one.destination))) {
-      const fault = this.#context.findForbidden('COMMIT: SEND', 'write', destination);
-      if (fault !== null) return { ...fault, hint: 'The transaction had no effect.' };
-    }
-    return null;
+  /** Checks the plans of the transaction again if the permissions have changed since its SENDs. */
+  #findForbidden({ generation, plans }: Transaction): FrameError | null {
+    if (generation === this.#context.access.generation) return null;
+    const fault = this.#context.check(
+      'COMMIT: SEND',
+      plans.flatMap(({ lines }) => lines),
+    );
+    return fault && { ...fault, hint: 'The transaction had no effect.' };
   }
 
   /** The transaction named by a COMMIT or ABORT. */

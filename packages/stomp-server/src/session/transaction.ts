@@ -4,6 +4,7 @@ import { quoteForError } from './frame-error.ts';
 import type { NewMessage, Settlement } from '@lockstep/core';
 import type { InputBudget } from '../input-budget.ts';
 import type { FrameError } from './frame-error.ts';
+import type { SendPlan } from './send-plan.ts';
 import type { StompLimits } from './limits.ts';
 import type { UnacknowledgedMessage, Subscription } from './subscription.ts';
 
@@ -14,6 +15,8 @@ export type SettlementAction = Pick<Settlement, 'outcome' | 'delayMs'>;
 export class Transaction {
   readonly id: string;
   readonly sends: { readonly destination: string; readonly message: NewMessage }[] = [];
+  /** The plans of its SENDs. Consecutive SENDs to one destination share theirs. */
+  readonly plans: SendPlan[] = [];
   /** The number of consecutive idle checks without a new frame. */
   idleChecks = 0;
   /** The number of frames in the transaction. */
@@ -37,7 +40,9 @@ export class Transaction {
   }
 
   /** Copies the bytes of the message that would keep a received chunk alive. */
-  addSend(destination: string, message: NewMessage): void {
+  addSend(plan: SendPlan, message: NewMessage): void {
+    const { destination } = plan;
+    if (this.plans[this.plans.length - 1] !== plan) this.plans.push(plan);
     const { envelope, headerBlock, body, attributes } = message;
     const kept = isKeepable(body) ? body : new Uint8Array(body);
     const copy = { envelope, headerBlock: new Uint8Array(headerBlock), body: kept, attributes };

@@ -1,0 +1,45 @@
+// The owner of the law of rights (ADR 0034). A frame, or a request to the admin API, first becomes a plan: what it would
+// do to which destinations, after every translation of names. It takes effect only if `findDenied` accepts each line.
+import { splitComposite } from '@lockstep/core';
+import { unqualifiedQueueOf } from '@lockstep/kernel';
+import { explainDenial } from './access.ts';
+import type { Access, Action } from './access.ts';
+
+export interface PlanLine {
+  readonly action: Action;
+  /** A canonical name, a pattern, or a composite of both. Null: the whole broker. */
+  readonly destination: string | null;
+  /** The request does not create this queue, so it needs no `create` if the node does not know the queue. */
+  readonly createsNothing?: boolean;
+  /** What the destination is to the request, for the error; absent: it is the main one. */
+  readonly role?: string;
+}
+
+export type Plan = readonly PlanLine[];
+
+/** Returns the first line that the client may not carry out, with the reason as text; null: there is none. */
+export function findDenied(
+  access: Access,
+  plan: Plan,
+  temporaryOwner?: string,
+): { readonly line: PlanLine; readonly reason: string } | null {
+  for (const line of plan) {
+    const denial = access.denies(line.action, line.destination, temporaryOwner);
+    if (denial === null || (denial.permission === 'create' && line.createsNothing === true)) continue;
+    return { line, reason: explainDenial(access, line.destination, denial) };
+  }
+  return null;
+}
+
+/** Whether the client may read an existing queue, although the log may not contain it yet. */
+export function mayRead(access: Access, queue: string): boolean {
+  return findDenied(access, [{ action: 'read', destination: queue, createsNothing: true }]) === null;
+}
+
+/** The lines for each `/queue/Q` whose subscribers get a message that enters `/queue/A::Q`. */
+export function planUnqualified(action: 'write' | 'moveTo', destination: string): Plan {
+  return splitComposite(destination).flatMap((part) => {
+    const queue = unqualifiedQueueOf(part);
+    return queue === null ? [] : [{ action, destination: queue, createsNothing: true }];
+  });
+}
