@@ -148,7 +148,7 @@ class Decision {
       case 'read':
         return this.#findOtherOwner() ?? this.#needs('read', [name, ...sources]);
       case 'share':
-        return this.#findOtherOwner() ?? this.#needs('read', sources);
+        return this.#findOtherOwner() ?? this.#needs('read', origins);
       case 'write':
       case 'moveTo': {
         const isAddressed = virtualTopicOf(name) === null && !this.#rules.hasQualifiedEntry(who, name);

@@ -81,6 +81,7 @@ export class PermissionRules {
   readonly #ofBroker: number;
   /** Groups with write permission for some destination, for clients with and without a login. */
   readonly #writers: Readonly<Record<'named' | 'anonymous', ReadonlySet<string>>>;
+  readonly #limitsCreation: boolean;
 
   /** The patterns must be valid. The rules are those of one virtual host, and all names are plain. */
   constructor(rules: readonly PermissionRule[]) {
@@ -92,6 +93,7 @@ export class PermissionRules {
       if (match !== '>') this.#index.add(withUserLevel(match, '*'), place);
     const ofBroker = this.#rules.findIndex(({ match }) => match === '>');
     this.#ofBroker = ofBroker === -1 ? this.#rules.length : ofBroker;
+    this.#limitsCreation = rules.some(({ create }) => create !== null);
     this.#writers = {
       named: new Set(this.#rules.flatMap(({ write }) => write)),
       anonymous: new Set(this.#rules.flatMap(({ write, isPerUser }) => (isPerUser ? [] : write))),
@@ -111,7 +113,7 @@ export class PermissionRules {
     if (!this.grants(who, wanted, destination)) return wanted === 'read' ? 'read' : 'write';
     // The name of a virtual topic's queue can contain wildcards, but denotes a single queue.
     const isSingleQueue = isNamedQueue(destination) && (!hasWildcard(destination) || isVirtualTopicQueue(destination));
-    if (!isSingleQueue || this.grants(who, 'create', destination)) return null;
+    if (!this.#limitsCreation || !isSingleQueue || this.grants(who, 'create', destination)) return null;
     return exists(destination) || exists(this.#namesOf(who.user, destination)[0]!) ? null : 'create';
   }
 

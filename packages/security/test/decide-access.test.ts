@@ -12,6 +12,8 @@ function rule(match: string, more: Partial<PermissionRule> = {}): PermissionRule
 
 /** Everybody can use destinations that are not secret. `root` manages them, and `ops` manages secret queues without reading them. */
 const rules = new PermissionRules([
+  rule('/queue/secret::open', { read: ['*'], write: ['*'] }),
+  rule('/topic/paid', { read: ['*'], write: ['boss'] }),
   rule('/topic/secret.>', { read: ['boss', 'owner'], write: ['boss'] }),
   rule('/topic/VirtualTopic.secret.>', { read: ['boss'], write: ['boss'] }),
   rule('/queue/secret.>', { read: ['boss'], write: ['boss'], admin: ['ops', 'root'] }),
@@ -22,6 +24,7 @@ const rules = new PermissionRules([
 const topics: Readonly<Record<string, string>> = {
   '/dsub/pay.main': '/topic/secret.pay',
   '/dsub/old.main': '/topic/secret.pay',
+  '/queue/paid::q': '/topic/paid',
   '/dsub/guest.main': '/topic/news',
   '/dsub/both.main': '/topic/news,/topic/secret.pay',
   '/dsub/news.main': '/topic/news',
@@ -59,6 +62,13 @@ const matrix: Readonly<Record<string, Row>> = {
   '/queue/secret.q': { see: ['boss', 'ops', 'root'], read: boss, write: boss, manage: ['ops', 'root'] },
   '/queue/new.q': { see: everybody, read: boss, write: boss, declare: boss, moveTo: boss, manage: ['ops'] },
   '/queue/plain,/queue/secret.q': { read: boss, write: boss },
+  '/queue/secret::q': { see: ['boss', 'ops', 'root'], read: boss, write: boss, manage: ['root'] },
+  '/queue/secret::secret': { read: boss, write: boss, manage: ['ops', 'root'] },
+  '/queue/secret::open': { read: everybody, write: everybody },
+  '/topic/secret::q.>': { read: ['owner', 'boss'] },
+  // A client has bound it to a topic that only `boss` may write to.
+  '/queue/paid::q': { read: everybody, write: boss, inherit: everybody },
+  '/queue/news::secret.q': { write: everybody, inherit: [] },
   '/queue/>': { read: boss },
   '/queue/secret.*': { read: boss },
   '/topic/news': { see: everybody, read: everybody, write: everybody },
@@ -82,7 +92,7 @@ const matrix: Readonly<Record<string, Row>> = {
   '/retained/secret.pay': { see: ['owner', 'boss', 'root'], read: ['owner', 'boss'], manage: ['root'] },
   '/retained/news': { read: everybody, manage: ['root'] },
   '/queue/Consumer.me.VirtualTopic.news': { read: everybody, write: everybody, manage: ['root'] },
-  '/queue/Consumer.me.VirtualTopic.secret.v': { read: boss, write: everybody, manage: ['root'] },
+  '/queue/Consumer.me.VirtualTopic.secret.v': { read: boss, write: everybody, define: boss, manage: ['root'] },
   '/queue/Consumer.me.VirtualTopic.>': { read: boss, manage: ['root'] },
   // Scheduled messages can be sent to any destination.
   '/scheduled/jobs': { see: ['root'], read: ['root'], manage: ['root'] },
@@ -126,6 +136,7 @@ t.test('a refusal names the missing permission and its destination', async (t) =
   );
   t.same(denial('write', '/queue/plain,/queue/secret.q'), { permission: 'write', destination: '/queue/secret.q' });
   t.same(denial('write', '/queue/new.q'), { permission: 'create', destination: '/queue/new.q' });
+  t.match(denial('read', '/queue/new.q,/queue/secret.q'), { permission: 'read' }, 'create hides no other denial');
   t.same(denial('end', '/dsub/news.main'), { permission: 'admin', destination: '/topic/news', isOwned: true });
 });
 

@@ -1,6 +1,15 @@
 import type { ForwardedMessage, LinkPort, LinkedBroker, RemoteBacklog, TopicForward } from '@lockstep/core';
-import { allQueues, assert, defaultHost, inHost, isTemporary, temporaryDestinationDemand } from '@lockstep/kernel';
+import {
+  allQueues,
+  assert,
+  defaultHost,
+  inHost,
+  isTemporary,
+  temporaryDestinationDemand,
+  unqualifiedQueueOf,
+} from '@lockstep/kernel';
 import type { Random } from '@lockstep/kernel';
+import { markWithheld } from '@lockstep/stomp-server/codec';
 
 import { NetworkDemand, isTopicDemand } from '../demand/network-demand.ts';
 import type { LinkAction } from '../link/messages.ts';
@@ -328,17 +337,25 @@ export class MasterLinks {
       case 'sendBound':
         this.#outboxes.get(name)!.push(action);
         break;
-      case 'propose':
-        this.#propose(() =>
-          action.command.type === 'takeOver'
-            ? this.#port.receiveMessage(action.command)
-            : this.#port.propose(action.command),
-        );
+      case 'propose': {
+        const { command } = action;
+        if (command.type === 'takeOver') {
+          const received = { ...command, message: this.#withinFilter(name, command.message) };
+          this.#propose(() => this.#port.receiveMessage(received));
+        } else this.#propose(() => this.#port.propose(command));
         break;
+      }
       case 'passOn':
-        this.#forwardTransient(action.message);
+        this.#forwardTransient(this.#withinFilter(name, action.message));
         break;
     }
+  }
+
+  /** A message for `A::Q` reaches the subscribers of `Q` only if the link's filter passes `Q`. */
+  #withinFilter(link: string, message: ForwardedMessage): ForwardedMessage {
+    const queue = message.destination.includes('::') ? unqualifiedQueueOf(message.destination) : null;
+    if (queue === null || this.#linkOptions.get(link)!.filter.passes(queue)) return message;
+    return { ...message, headerBlock: markWithheld(message.headerBlock) };
   }
 
   #forwardTransient(message: ForwardedMessage): void {

@@ -67,6 +67,18 @@ function keptLines(frame: Frame, dropped: HeaderNameSet): Uint8Array {
   return block;
 }
 
+/**
+ * The broker's header for a message in `A::Q` that the subscribers of `Q` must not get. It does not begin with
+ * `lockstep-`, because links remove those headers.
+ */
+export const ROUTE_HEADER = 'x-lockstep-route';
+const WITHHELD_LINE = Buffer.from(`${ROUTE_HEADER}:withheld\n`);
+
+/** Returns a stored header block with that header. It comes first, so that it overrides a repetition. */
+export function markWithheld(block: Uint8Array): Uint8Array {
+  return Buffer.concat([WITHHELD_LINE, block]);
+}
+
 function isDropped(frame: Frame, line: number, dropped: HeaderNameSet): boolean {
   const { bytes, base, lines, hasBackslash } = frame.head;
   const start = base + lines[line]!;

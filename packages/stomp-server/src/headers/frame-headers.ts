@@ -116,6 +116,7 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
       ['priority', '0 to 9.'],
       ['expires', 'When the message expires, in milliseconds since 1970. Omitted if it does not expire.'],
       ['dead-letter-reason', 'Dead letters only: why the message became one.'],
+      ['x-lockstep-route', '`withheld`: the message is in a queue `A::Q`, and its sender may not write to `Q`.'],
       ['original-destination', "Dead letters and messages in a virtual topic's queue: where the message was sent."],
       ['scheduledJobId', 'Repeated messages only: identifies the job for `AMQ_SCHEDULER_ACTION:REMOVE`.'],
       [

@@ -1,6 +1,6 @@
 import { defaultPriority, parseSelector, Selector } from '@lockstep/core';
 import { assert, plainName, toActiveMqName } from '@lockstep/kernel';
-import { HeaderSearch } from '../codec/index.ts';
+import { HeaderSearch, ROUTE_HEADER } from '../codec/index.ts';
 import { routingHeaders } from '../headers/send-headers.ts';
 import { hasOwnTimestamp, versionOf } from './message-frame.ts';
 import type { Message, PropertySource, FilterKey, MessageFilter } from '@lockstep/core';
@@ -14,14 +14,8 @@ interface Delivery {
   readonly deliveryCount: number;
 }
 
-/**
- * The property that says how a message has entered a queue `A::Q`: `withheld`, `topic`, `multicast`, or null. The first
- * value is stored as a header, which no client can send.
- */
-export const ROUTE = 'lockstep-route';
-
 const TIMESTAMP = new HeaderSearch('timestamp');
-const STORED_ROUTE = new HeaderSearch(ROUTE);
+const STORED_ROUTE = new HeaderSearch(ROUTE_HEADER);
 const ROUTING_TYPES = routingHeaders.routing.names.map((name) => new HeaderSearch(name));
 
 /**
@@ -53,7 +47,7 @@ const BROKER_PROPERTIES = new Map<string, (delivery: Delivery) => Property>([
   ['content-length', ({ message }) => message.body.length],
   ['dead-letter-reason', ({ message }) => message.deadLetter?.reason ?? null],
   ['original-destination', ({ message }) => message.deadLetter && plainName(message.deadLetter.originalDestination)],
-  [ROUTE, route],
+  [ROUTE_HEADER, route],
 ]);
 
 /** JMS properties that correspond to the sender's STOMP headers. */
@@ -144,10 +138,11 @@ function shownTimestamp({ message }: Delivery): string | number | null {
   return hasOwnTimestamp(envelope) ? TIMESTAMP.valueIn(headerBlock, versionOf(envelope)) : timestampMs;
 }
 
+/** How a message has entered a queue `A::Q`: `withheld`, `topic`, `multicast`, or null. */
 function route({ message: { envelope, headerBlock, topic } }: Delivery): string | null {
   const valueOf = (search: HeaderSearch): string | null => search.valueIn(headerBlock, versionOf(envelope));
-  const stored = valueOf(STORED_ROUTE);
-  if (stored !== null || topic !== null) return stored ?? 'topic';
+  if (valueOf(STORED_ROUTE) === 'withheld') return 'withheld';
+  if (topic !== null) return 'topic';
   const routing = ROUTING_TYPES.map(valueOf).find(Boolean) ?? '';
   return routingHeaders.routing.type.parse(routing) === 'MULTICAST' ? 'multicast' : null;
 }

@@ -12,8 +12,8 @@ import {
   queueNamed,
   splitQualifiedName,
 } from '@lockstep/kernel';
+import { ROUTE_HEADER } from '../codec/index.ts';
 import { toSendDestination } from './destination.ts';
-import { ROUTE } from './message-properties.ts';
 import type { QualifiedSelector, SubscriptionOptions } from '@lockstep/core';
 import type { SubscribeRequest } from '../broker-port.ts';
 import type { SessionContext } from './session-context.ts';
@@ -31,13 +31,6 @@ function targetOf(literal: string, context: SessionContext): string {
     return literal;
   const queue = queueNamed(bareName(literal));
   return context.permits('write', queue) ? queue : literal;
-}
-
-const WITHHELD = Buffer.from(`${ROUTE}:withheld\n`);
-
-/** Marks a message for `A::Q` as one that the subscribers of `Q` do not get. */
-export function withheld(headerBlock: Uint8Array): Uint8Array {
-  return Buffer.concat([headerBlock, WITHHELD]);
 }
 
 /** What a subscription needs to consume the queues `A::Q` beside its own one. `written`: its destination in the frame. */
@@ -59,7 +52,7 @@ function qualifiedSelectorOf(isBare: boolean, context: SessionContext): Qualifie
   return (queue, isCollector, selector) => {
     const inherits = isBare && (isCollector || context.permits('inherit', plainName(queue)));
     const routes = inherits ? "'multicast', 'topic'" : "'multicast'";
-    const condition = `"${ROUTE}" IS NULL${isBare ? ` OR "${ROUTE}" IN (${routes})` : ''}`;
+    const condition = `"${ROUTE_HEADER}" IS NULL${isBare ? ` OR "${ROUTE_HEADER}" IN (${routes})` : ''}`;
     if (selector === '') return condition;
     const both = `(${selector}) AND (${condition})`;
     return parseSelector(both) instanceof Selector ? both : null;

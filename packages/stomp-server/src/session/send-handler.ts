@@ -11,7 +11,7 @@ import {
 } from '@lockstep/kernel';
 
 import { TOKEN_DESTINATION } from '../access.ts';
-import { stripHeaders, HeaderSearch } from '../codec/index.ts';
+import { stripHeaders, HeaderSearch, markWithheld } from '../codec/index.ts';
 import { readHeaders } from '../headers/header-rule.ts';
 import { refuseQueueArguments } from '../headers/queue-arguments.ts';
 import { routingHeaders } from '../headers/send-headers.ts';
@@ -21,7 +21,7 @@ import { resolveDestinations, toSendDestination, resolveDestination } from './de
 import { missingHeader, quoteForError, unsupportedFeature, describeUser } from './frame-error.ts';
 import { jobsDeletedBy, refuseJobCommand } from './job-command.ts';
 import { envelopeOfSend } from './message-frame.ts';
-import { toQualifiedTargets, withheld } from './qualified-names.ts';
+import { toQualifiedTargets } from './qualified-names.ts';
 import { planDeclarations, planSend } from './send-plan.ts';
 import { unresolvedTemporaryNames } from './temporary-destinations.ts';
 import { Transaction } from './transaction.ts';
@@ -199,7 +199,7 @@ export class SendHandler {
       if (typeof name !== 'string') return name;
       headerBlock = REPLY_TO.replaceIn(headerBlock, frame.version, name);
     }
-    if (this.#plan.isWithheld) headerBlock = withheld(headerBlock);
+    if (this.#plan.isWithheld) headerBlock = markWithheld(headerBlock);
     return { envelope: envelopeOfSend(frame), headerBlock, body: frame.body, attributes };
   }
 

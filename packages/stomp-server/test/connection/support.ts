@@ -12,7 +12,7 @@ import { readFrames, summary } from '../session/support.ts';
 import type { DestinationSendStatus, Effect, Request } from '@lockstep/core';
 import type { Address, Connection, NetworkError, NodeId, SessionId } from '@lockstep/kernel';
 import type { AccessControl } from '../../src/access.ts';
-import type { BrokerPort, DurableChange, SessionEndpoint } from '../../src/broker-port.ts';
+import type { BrokerPort, DurableChange, DurableRequest, SessionEndpoint } from '../../src/broker-port.ts';
 import type { FlowOptions } from '../../src/connection/stomp-connection-options.ts';
 import type { StompLimits } from '../../src/session/limits.ts';
 
@@ -46,8 +46,9 @@ export class ScriptedBroker implements BrokerPort {
     return false;
   }
 
-  durableChange(): DurableChange {
-    return this.change;
+  /** No user has a subscription with a private name. */
+  durableChange({ options }: DurableRequest): DurableChange {
+    return options?.durableName?.includes('~') === true ? 'new' : this.change;
   }
 
   get hasQueueLimits(): boolean {
