@@ -62,7 +62,7 @@ const matrix: Readonly<Record<string, Row>> = {
   '/queue/secret.q': { see: ['boss', 'ops', 'root'], read: boss, write: boss, manage: ['ops', 'root'] },
   '/queue/new.q': { see: everybody, read: boss, write: boss, declare: boss, moveTo: boss, manage: ['ops'] },
   '/queue/plain,/queue/secret.q': { read: boss, write: boss },
-  '/queue/secret::q': { see: ['boss', 'ops', 'root'], read: boss, write: boss, manage: ['root'] },
+  '/queue/secret::q': { see: ['boss', 'root'], read: boss, write: boss, manage: ['root'] },
   '/queue/secret::secret': { read: boss, write: boss, manage: ['ops', 'root'] },
   '/queue/secret::open': { read: everybody, write: everybody },
   '/topic/secret::q.>': { read: ['owner', 'boss'] },

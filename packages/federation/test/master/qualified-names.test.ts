@@ -8,6 +8,7 @@ t.test('a message for A::Q is withheld from the subscribers of Q if the link doe
   net.link('a', 'b', { filter: new LinkFilter({ include: [], exclude: ['/queue/payments'] }) });
   const headersOf = (queue: string): string => {
     net.at('b').subscribe(queue, queue);
+    net.run(2000);
     net.at('a').publish(queue, '1');
     net.run();
     return Buffer.from(net.at('b').last!.message.headerBlock).toString();
