@@ -23,7 +23,7 @@ export { linkFrameLimits, LinkConnection } from './connection/link-connection.ts
 export { NetworkDemand, isTopicDemand } from './demand/network-demand.ts';
 export { LinkFilter, passAll } from './demand/link-filter.ts';
 export type { LinkFilterOptions } from './demand/link-filter.ts';
-export { presenceDestination } from './demand/demand-route.ts';
+export { isPresence, presenceDestination, presenceIn } from './demand/demand-route.ts';
 export type { BrokerDemand } from './demand/demand-route.ts';
 export type { LinkAction, LinkHello, LinkMessage } from './link/messages.ts';
 export { Link } from './link/link.ts';

@@ -64,7 +64,8 @@ export type QueueOnLink = readonly [queue: string, link: string];
  */
 export interface RemoteDemandSource {
   consumersFor(queue: string): readonly RemoteConsumer[];
-  isReachable(broker: string): boolean;
+  /** True if the links of that virtual host lead to the broker. */
+  isReachable(broker: string, host: string): boolean;
   /** True if the link can take a message of the queue. Otherwise `LinkPort.handleNewCredit` follows when it can. */
   hasCredit(queue: string, link: string): boolean;
   /** Returns the link's credit for a message, or the time at which to ask again; null: the link does not take it. */

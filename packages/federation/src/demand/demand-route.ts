@@ -1,7 +1,19 @@
 import type { DemandStamp } from '@lockstep/core';
+import { defaultHost, inHost, plainName } from '@lockstep/kernel';
 
 /** The destination of the general route between every two brokers that can reach each other, independent of demand. */
 export const presenceDestination = '';
+/** The empty name can't have the mark of a virtual host. */
+const markablePresence = '/presence/';
+
+/** Returns the destination of the general routes over the links of one virtual host. */
+export function presenceIn(host: string): string {
+  return host === defaultHost ? presenceDestination : inHost(host, markablePresence);
+}
+
+export function isPresence(destination: string): boolean {
+  return destination === presenceDestination || plainName(destination) === markablePresence;
+}
 
 /** The combined demand of a broker's own consumers for a destination. */
 export interface BrokerDemand {
@@ -32,7 +44,7 @@ export interface FormerClaims {
 
 /** A broker's demand for a destination, and the path to that broker. */
 export interface DemandRoute {
-  /** A name, a pattern, or `presenceDestination`. */
+  /** A name, a pattern, or the result of `presenceIn`. */
   readonly destination: string;
   /**
    * null: the demand has ended. Only topics have such routes, so that brokers that were unreachable learn about the

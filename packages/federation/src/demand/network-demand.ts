@@ -1,11 +1,11 @@
 import type { DemandStamp, LocalDemand } from '@lockstep/core';
-import { assert, isNamedTopic, plainName, temporaryDestinationDemand } from '@lockstep/kernel';
+import { assert, hostOf, isNamedTopic, plainName, temporaryDestinationDemand } from '@lockstep/kernel';
 
 import { BestRoutes, LostRoutes } from './best-routes.ts';
 import type { FoundRoute } from './best-routes.ts';
 import { AnnouncedRoutes, Announcements } from './announcements.ts';
 import type { LinkFilter } from './link-filter.ts';
-import { isSameDemand, presenceDestination } from './demand-route.ts';
+import { isPresence, isSameDemand, presenceDestination, presenceIn } from './demand-route.ts';
 import type { DemandAnnouncement, DemandRoute, BrokerDemand, ExclusiveClaim, FormerClaims } from './demand-route.ts';
 
 export interface NetworkDemandOptions {
@@ -35,6 +35,8 @@ export interface DemandChange {
  * before them.
  */
 const endedMax = 1000;
+
+const presence: BrokerDemand = { credit: null, durable: true, selectors: null };
 
 export const isTopicDemand = (destination: string): boolean =>
   isNamedTopic(destination) || plainName(destination) === temporaryDestinationDemand;
@@ -66,7 +68,7 @@ export class NetworkDemand {
   constructor(options: NetworkDemandOptions) {
     this.#options = options;
     this.#localPath = [options.broker];
-    this.setDemand(presenceDestination, { credit: null, durable: true, selectors: null });
+    this.setDemand(presenceDestination, presence);
   }
 
   /** Sets the demand of this broker's own consumers for the destination; null: there is none. */
@@ -104,6 +106,7 @@ export class NetworkDemand {
   /** Adds a link that has connected. It has received and sent no announcements yet. */
   openLink(link: string, peer: string, filter: LinkFilter): void {
     this.closeLink(link);
+    this.setDemand(presenceIn(filter.host), presence);
     const announcements = new Announcements();
     this.#neighbours.set(link, { peer, filter, announcements });
     for (const { broker, route } of this.#best.all()) announcements.markChanged(broker, route.destination);
@@ -125,7 +128,7 @@ export class NetworkDemand {
     const mayUse = ({ path, destination }: DemandRoute): boolean =>
       path.length <= this.#options.networkTtl &&
       this.isRouteAround(path, this.#options.broker) &&
-      (destination === presenceDestination || filter.passes(destination));
+      isAnnounced(destination, filter);
     for (const announcement of brokers) {
       const { broker, set, unset } = announcement;
       if (broker === this.#options.broker) continue;
@@ -168,8 +171,8 @@ export class NetworkDemand {
   }
 
   /**
-   * The latest demand of that broker for exactly that name, with the best route. `presenceDestination` gives the
-   * general route to the broker.
+   * The latest demand of that broker for exactly that name, with the best route. `presenceIn` gives the general route
+   * to the broker.
    */
   findRoute(destination: string, broker: string): FoundRoute | undefined {
     return this.#best.get(destination, broker);
@@ -215,11 +218,11 @@ export class NetworkDemand {
     return winner;
   }
 
-  /** The claims of another broker; null: it has none. */
-  claimsOf(broker: string): FormerClaims | null {
+  /** The claims of another broker to queues of that virtual host; null: it has none. */
+  claimsOf(broker: string, host: string): FormerClaims | null {
     const queues: [string, ExclusiveClaim][] = [];
     for (const { broker: owner, route } of this.#best.all())
-      if (owner === broker && route.want?.exclusive !== undefined)
+      if (owner === broker && route.want?.exclusive !== undefined && hostOf(route.destination) === host)
         queues.push([route.destination, route.want.exclusive]);
     return queues.length === 0 ? null : { broker, queues };
   }
@@ -232,6 +235,12 @@ export class NetworkDemand {
       if (want?.exclusive?.priority === exclusive.priority && exclusive.sinceMs < want.exclusive.sinceMs)
         this.setDemand(queue, { ...want, exclusive });
     }
+  }
+
+  /** Whether the links of any virtual host lead to that broker. */
+  reaches(broker: string): boolean {
+    const hosts = new Set([...this.#neighbours.values()].map(({ filter }) => filter.host));
+    return [...hosts].some((host) => this.findRoute(presenceIn(host), broker) !== undefined);
   }
 
   /** Routes to all other brokers. */
@@ -280,7 +289,7 @@ export class NetworkDemand {
       if (best === undefined) this.#best.delete(destination, broker);
       else this.#best.set(best);
       if (best !== undefined) this.#lost.delete(destination, broker);
-      else if (before !== undefined && destination !== presenceDestination && !isTopicDemand(destination))
+      else if (before !== undefined && !isPresence(destination) && !isTopicDemand(destination))
         this.#lost.add(before);
       const brokers = this.#changes.get(destination);
       if (brokers === undefined) this.#changes.set(destination, new Set([broker]));
@@ -298,7 +307,7 @@ export class NetworkDemand {
     const isLocal = broker === this.#options.broker;
     const route = isLocal ? this.#localRoutes.get(destination) : this.#best.get(destination, broker)?.route;
     if (route === undefined || broker === peer || !this.isRouteAround(route.path, peer)) return undefined;
-    if (destination !== presenceDestination && !filter.passes(destination)) return undefined;
+    if (!isAnnounced(destination, filter)) return undefined;
     if (isLocal) return route;
     return route.path.length < this.#options.networkTtl ? this.#forwardRoute(route) : undefined;
   }
@@ -312,4 +321,9 @@ export class NetworkDemand {
     this.#forwardedRoutes.set(route, forwarded);
     return forwarded;
   }
+}
+
+/** Whether routes of that destination cross a link with this filter. General ones do, within the link's host. */
+function isAnnounced(destination: string, filter: LinkFilter): boolean {
+  return isPresence(destination) ? destination === presenceIn(filter.host) : filter.passes(destination);
 }

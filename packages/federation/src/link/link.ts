@@ -2,7 +2,7 @@ import type { RefusedNumber } from '@lockstep/core';
 import { assert, isTopic } from '@lockstep/kernel';
 import type { Random } from '@lockstep/kernel';
 
-import { presenceDestination } from '../demand/demand-route.ts';
+import { presenceIn } from '../demand/demand-route.ts';
 import type { FormerClaims } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
 import { LinkFilter } from '../demand/link-filter.ts';
@@ -261,8 +261,8 @@ export class Link<M> implements LinkCapacity {
     if (this.#state === 'waiting' || this.#state === 'paused') return;
     this.#lastError = { reason, atMs: nowMs };
     // A connection that has ended before the demand arrived says nothing about the claims.
-    if (this.#demand.findRoute(presenceDestination, this.peer) !== undefined)
-      this.#formerClaims = this.#demand.claimsOf(this.peer);
+    const { host } = this.#options.filter;
+    if (this.#demand.findRoute(presenceIn(host), this.peer)) this.#formerClaims = this.#demand.claimsOf(this.peer, host);
     this.#demand.closeLink(this.name);
     this.#outgoing.stop(refused);
     this.#incoming = new IncomingMessages(this.#store, this.#incoming.confirmedCount);

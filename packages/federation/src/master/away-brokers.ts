@@ -1,7 +1,6 @@
 import type { BacklogRemoval, ForwardedMessage, LinkPort, RemoteBacklog } from '@lockstep/core';
 
 import type { NetworkDemand } from '../demand/network-demand.ts';
-import { presenceDestination } from '../demand/demand-route.ts';
 import type { Link } from '../link/link.ts';
 import type { InterestSynchronizer } from '../routing/interest-synchronizer.ts';
 import type { TopicForwards } from './topic-forwards.ts';
@@ -33,7 +32,7 @@ export class AwayBrokers {
   get backlogs(): readonly RemoteBacklog[] {
     return this.#port.backlogs
       .list()
-      .filter(({ broker }) => this.#demand.findRoute(presenceDestination, broker) === undefined);
+      .filter(({ broker }) => !this.#demand.reaches(broker));
   }
 
   /**

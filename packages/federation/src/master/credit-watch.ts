@@ -1,9 +1,10 @@
 import { hasWildcard } from '@lockstep/core';
 import type { LinkPort } from '@lockstep/core';
+import { hostOf } from '@lockstep/kernel';
 
 import type { NetworkDemand } from '../demand/network-demand.ts';
 import { isTopicDemand } from '../demand/network-demand.ts';
-import { presenceDestination } from '../demand/demand-route.ts';
+import { isPresence } from '../demand/demand-route.ts';
 import type { AvailableCredit } from '../link/link-credit.ts';
 import type { MessageRouter } from '../routing/message-router.ts';
 import type { RemoteDemandPort } from './remote-demand-port.ts';
@@ -15,6 +16,8 @@ const examinedPerTurnMax = 500;
 
 /** The credit keys for which one link may have to grant credit. */
 interface WatchedKeys {
+  /** The virtual host of the link, and of all its keys. */
+  readonly host: string;
   readonly changed: Set<string>;
   /** Credit keys that are examined in every turn, because no event announces their capacity. */
   readonly polled: Set<string>;
@@ -47,9 +50,9 @@ export class CreditWatch {
   }
 
   /** Starts to watch the credit keys of a link that has connected. */
-  open(link: string): void {
+  open(link: string, host: string): void {
     const all = this.#demand.destinations();
-    this.#watched.set(link, { changed: new Set(), polled: new Set(), busy: new Set(), all, isBehind: false });
+    this.#watched.set(link, { host, changed: new Set(), polled: new Set(), busy: new Set(), all, isBehind: false });
   }
 
   close(link: string): void {
@@ -67,10 +70,11 @@ export class CreditWatch {
     this.#watched.get(link)?.changed.add(creditKey);
   }
 
-  /** The demand or the credit for `creditKey` has changed, which concerns all links except `except`. */
+  /** The demand or the credit for `creditKey` has changed, which concerns all links of its host except `except`. */
   markChanged(creditKey: string, except: string | null): void {
     if (!isCreditKey(creditKey)) return;
-    for (const [link, { changed }] of this.#watched) if (link !== except) changed.add(creditKey);
+    const ofKey = hostOf(creditKey);
+    for (const [link, { host, changed }] of this.#watched) if (host === ofKey && link !== except) changed.add(creditKey);
   }
 
   /** The queue or its consumers may have more room than before. */
@@ -109,16 +113,16 @@ export class CreditWatch {
 }
 
 function isCreditKey(destination: string): boolean {
-  return destination !== presenceDestination && !isTopicDemand(destination);
+  return !isPresence(destination) && !isTopicDemand(destination);
 }
 
 /** Removes the credit keys for this turn from the sets, and returns them. */
 function takeDue(watched: WatchedKeys): ReadonlySet<string> {
-  const { changed, polled, busy } = watched;
+  const { host, changed, polled, busy } = watched;
   for (let i = 0; i < examinedPerTurnMax && watched.all !== null; i++) {
     const next = watched.all.next();
     if (next.done === true) watched.all = null;
-    else if (isCreditKey(next.value)) changed.add(next.value);
+    else if (isCreditKey(next.value) && hostOf(next.value) === host) changed.add(next.value);
   }
   const due = new Set<string>();
   const take = (from: Set<string>, count: number): void => {

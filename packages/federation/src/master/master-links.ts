@@ -2,7 +2,8 @@ import type { ForwardedMessage, LinkPort, LinkedBroker, RemoteBacklog, TopicForw
 import { allQueues, assert, defaultHost, inHost, isTemporary, temporaryDestinationDemand } from '@lockstep/kernel';
 import type { Random } from '@lockstep/kernel';
 
-import { NetworkDemand, isTopicDemand } from '../demand/network-demand.ts';
+import { isTopicDemand, NetworkDemand } from '../demand/network-demand.ts';
+import { isPresence } from '../demand/demand-route.ts';
 import type { LinkAction } from '../link/messages.ts';
 import { Link } from '../link/link.ts';
 import type { LinkDetails, LinkInput, LinkStore } from '../link/link-types.ts';
@@ -250,7 +251,7 @@ export class MasterLinks {
     if (changes.length > 0) this.#propose(() => this.#port.propose({ type: 'interests', changes }));
     const queues = new Set<string>();
     for (const { destination } of demanded)
-      if (destination !== '' && !isTopicDemand(destination)) queues.add(destination);
+      if (!isPresence(destination) && !isTopicDemand(destination)) queues.add(destination);
     if (queues.size === 0) return;
     for (const queue of queues) this.#creditWatch.markChanged(queue, null);
     this.#port.handleDemandChange(queues);
@@ -294,7 +295,7 @@ export class MasterLinks {
       isWanted: ({ destination }) => isAddressed(destination) || this.#router.isWanted(destination, name),
       refusalFor: (message) => port.refusalOf(message),
       availableCredit: (all) => {
-        if (all) this.#creditWatch.open(name);
+        if (all) this.#creditWatch.open(name, this.#linkOptions.get(name)!.filter.host);
         return this.#creditWatch.availableFor(name, this.#links.get(name)!.peer);
       },
       canReroute: () => this.#forwards.canReroute(port, name),

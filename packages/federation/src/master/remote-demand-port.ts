@@ -8,7 +8,7 @@ import type {
   RemoteDemandSource,
 } from '@lockstep/core';
 
-import { presenceDestination } from '../demand/demand-route.ts';
+import { presenceIn } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
 import type { Link } from '../link/link.ts';
 import type { MessageRouter } from '../routing/message-router.ts';
@@ -72,8 +72,8 @@ export class RemoteDemandPort implements RemoteDemandSource {
     });
   }
 
-  isReachable(broker: string): boolean {
-    return this.#parts.demand.findRoute(presenceDestination, broker) !== undefined;
+  isReachable(broker: string, host: string): boolean {
+    return this.#parts.demand.findRoute(presenceIn(host), broker) !== undefined;
   }
 
   hasCredit(queue: string, name: string): boolean {

@@ -1,5 +1,7 @@
+import { hostOf } from '@lockstep/kernel';
+
 import type { NetworkDemand } from '../demand/network-demand.ts';
-import { presenceDestination } from '../demand/demand-route.ts';
+import { presenceIn } from '../demand/demand-route.ts';
 
 /** The state of a link that routing depends on. */
 export interface LinkCapacity {
@@ -196,7 +198,7 @@ export class MessageRouter {
   /** Prefers the route of the topic's demand over the general route to the broker. */
   #linkTo({ destination, bytes }: RoutedMessage, broker: string, nowMs: number): LinkCapacity | undefined {
     const wanted = this.#demand.routesFor(destination).find((found) => found.broker === broker);
-    const found = wanted ?? this.#demand.findRoute(presenceDestination, broker);
+    const found = wanted ?? this.#demand.findRoute(presenceIn(hostOf(destination)), broker);
     const link = found && this.#links.get(found.link);
     if (link === undefined || link.passes(destination, bytes, nowMs)) return link;
     if (wanted !== undefined) return undefined;

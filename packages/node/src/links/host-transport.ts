@@ -1,6 +1,7 @@
 import type { ForwardedMessage } from '@lockstep/core';
+import { isPresence, presenceDestination, presenceIn } from '@lockstep/federation';
 import type { LinkMessage } from '@lockstep/federation';
-import { defaultHost, hostOf, inHost, plainName } from '@lockstep/kernel';
+import { defaultHost, hasHostMark, hostOf, inHost, plainName } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
 import type { LinkTransport, LinkTransportEvents } from './link-transport.ts';
 
@@ -9,6 +10,7 @@ type Rename = (name: string) => string;
 
 const otherHost =
   'messages of another virtual host wait for this link: restore its host, or return them with `lockstep links release`';
+const foreignName = 'the link was about to announce a destination of another virtual host: report this as a bug';
 
 /**
  * The connection of a link as its virtual host sees it. Names are plain on the wire, and each one that arrives is put
@@ -33,7 +35,7 @@ export class HostTransport implements LinkTransport {
     this.#clock = clock;
     this.#events = events;
     this.#inner = open({
-      message: (_end, message) => events.message(this, renameAll(message, this.#toCanonical)),
+      message: (_end, message) => events.message(this, renameAll(withoutForeignCredit(message), this.#toCanonical)),
       lost: (_end, reason, refused) => {
         this.#isClosed = true;
         events.lost(this, reason, refused);
@@ -41,14 +43,23 @@ export class HostTransport implements LinkTransport {
     });
   }
 
-  readonly #toCanonical: Rename = (name) => inHost(this.host, name);
+  readonly #toCanonical: Rename = (name) => (isPresence(name) ? presenceIn(this.host) : inHost(this.host, name));
+
+  /** Without its mark, a name of another host would be taken for one of this host, so the link ends instead. */
+  readonly #toPlain: Rename = (name) => {
+    if (hostOf(name) !== this.host) this.#break(foreignName);
+    return isPresence(name) ? presenceDestination : plainName(name);
+  };
 
   send(message: Message): void {
     if (this.#isBroken) return;
+    if (!('message' in message)) {
+      const plain = renameAll(message, this.#toPlain);
+      return this.#isBroken ? undefined : this.#inner.send(plain);
+    }
     // The link's filter keeps other hosts out, but a message may have been bound before the link changed its host.
-    if ('message' in message && hostOf(message.message.destination) !== this.host) return this.#break();
-    const own = message.type === 'hello' ? this.#withOwnClaims(message) : message;
-    this.#inner.send(this.host === defaultHost ? own : renameAll(own, plainName));
+    if (hostOf(message.message.destination) !== this.host) return this.#break(otherHost);
+    this.#inner.send(this.host === defaultHost ? message : renameAll(message, plainName));
   }
 
   flush(): void {
@@ -60,21 +71,21 @@ export class HostTransport implements LinkTransport {
     this.#isClosed = true;
   }
 
-  #withOwnClaims(hello: Extract<Message, { type: 'hello' }>): Message {
-    const { formerClaims } = hello;
-    if (formerClaims === undefined) return hello;
-    const queues = formerClaims.queues.filter(([queue]) => hostOf(queue) === this.host);
-    return { ...hello, formerClaims: { ...formerClaims, queues } };
-  }
-
-  #break(): void {
+  #break(reason: string): void {
     this.#isBroken = true;
     this.#clock.atNextTurn(() => {
       if (this.#isClosed) return;
-      this.close(otherHost);
-      this.#events.lost(this, otherHost, null);
+      this.close(reason);
+      this.#events.lost(this, reason, null);
     });
   }
+}
+
+/** Over a link of its default host, a broker of version 0.4.0 also grants and closes the credit of its other hosts. */
+function withoutForeignCredit(message: Message): Message {
+  if (message.type === 'grant') return { ...message, limits: message.limits.filter(([key]) => !hasHostMark(key)) };
+  if (message.type !== 'closeCredit') return message;
+  return { ...message, creditKeys: message.creditKeys.filter((key) => !hasHostMark(key)) };
 }
 
 /** It has no default case, so that a new kind of message does not compile until it is listed here. */

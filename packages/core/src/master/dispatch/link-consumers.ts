@@ -1,3 +1,4 @@
+import { hostOf } from '@lockstep/kernel';
 import { noConsumerAttributes } from '../../model/consumer-attributes.ts';
 import type { ConsumerAttributes } from '../../model/consumer-attributes.ts';
 import type { Message } from '../../model/effects.ts';
@@ -214,7 +215,8 @@ export class LinkConsumers implements ConsumerNode {
     const losesMessages = remote.exclusive
       ? next?.exclusive !== true
       : next === undefined && consumer.queue.picker.hasGroups;
-    if (!losesMessages || remote.brokers.every((broker) => this.#remoteDemand.isReachable(broker))) return false;
+    const host = hostOf(consumer.queue.queue.name);
+    if (!losesMessages || remote.brokers.every((broker) => this.#remoteDemand.isReachable(broker, host))) return false;
     if (known.lostAtMs !== null) return known.lostAtMs !== -Infinity;
     const lostAtMs = (known.lostAtMs = this.#ports.dispatcher.now());
     this.#ports.timers.after(linkPatienceMs, () => {
