@@ -15,6 +15,7 @@ interface CurrentSecurity {
   denies(who: Requester, action: Action, destination: string | null): Denial | null;
   grantedPrefixes(who: Grantee, host?: string): readonly string[] | null;
   roleIn(who: Grantee | null, host: string): 'none' | 'user' | 'administrator';
+  requiredHosts(who: Grantee): readonly string[];
 }
 
 /** How a client was admitted. */
@@ -85,6 +86,10 @@ export class ClientAccess implements Access {
 
   roleIn(host: string): 'none' | 'user' | 'administrator' {
     return this.#security.roleIn(this.#entry.by === 'default' ? null : this, host);
+  }
+
+  requiredHosts(): readonly string[] {
+    return this.#entry.by === 'default' ? [] : this.#security.requiredHosts(this);
   }
 
   grantedPrefixes(host?: string): readonly string[] | null {

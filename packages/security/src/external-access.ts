@@ -18,6 +18,7 @@ export interface GroupPermissions {
   denies(who: Requester, action: Action, destination: string | null): Denial | null;
   grantedPrefixes(who: Grantee, host?: string): readonly string[] | null;
   roleIn(who: Grantee, host: string): 'none' | 'user' | 'administrator';
+  requiredHosts(who: Grantee): readonly string[];
   /** Has all sessions check their permissions again. */
   recheckSessions(): void;
 }
@@ -99,6 +100,10 @@ export class ExternalAccess implements Access {
 
   roleIn(host: string): 'none' | 'user' | 'administrator' {
     return this.#parts.permissions.roleIn(this, host);
+  }
+
+  requiredHosts(): readonly string[] {
+    return this.#parts.permissions.requiredHosts(this);
   }
 
   grantedPrefixes(host?: string): readonly string[] | null {

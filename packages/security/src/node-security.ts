@@ -1,4 +1,3 @@
-import { HostAccess } from '@lockstep/stomp-server';
 import { defaultHost, isLoopback } from '@lockstep/kernel';
 import type { Address, Clock } from '@lockstep/kernel';
 import type {
@@ -32,7 +31,7 @@ import { isToken, refused, shorten, tooManyLogins, withoutToken, wrongLogin } fr
 import { ANONYMOUS_GROUP, hasLogins } from './security-settings.ts';
 import type { SecuritySettings, UserSettings, VirtualHostSettings } from './security-settings.ts';
 import { levelOfUser } from './user-level.ts';
-import { HostPermissions } from './host-permissions.ts';
+import { enterHost, HostPermissions } from './host-permissions.ts';
 
 /** Hash for unknown users, so that their check takes as long as that of existing ones. */
 const UNKNOWN_USER_HASH: PasswordHash = { ...PASSWORD_COST, salt: new Uint8Array(16), hash: new Uint8Array(32) };
@@ -249,6 +248,11 @@ export class NodeSecurity implements NodeAccess {
     return host === defaultHost || this.virtualHosts.has(host) ? 'administrator' : 'none';
   }
 
+  /** See `Access.requiredHosts`. */
+  requiredHosts(who: Grantee): readonly string[] {
+    return this.#hosts.requiredHosts(who);
+  }
+
   get virtualHosts(): ReadonlyMap<string, VirtualHostSettings> {
     return this.#hosts.virtualHosts;
   }
@@ -265,10 +269,12 @@ export class NodeSecurity implements NodeAccess {
     const answerOnce: Answer = (ofLogin) => {
       if (!isPending) return;
       isPending = false;
-      const admission = this.#enterHost(ofLogin, claim.host);
+      // At the admin port, each request names its own host.
+      const admission = policy.entrance === undefined ? this.#enterHost(ofLogin, claim.host) : ofLogin;
       if (admission.outcome === 'refused') {
         const login = claim.login === undefined ? null : withoutToken(claim.login);
-        const advice = admission === ofLogin || this.virtualHosts.has(claim.host!) ? '' : hostsAdvice;
+        const isKnown = this.#isDefaultHost(claim.host) || this.virtualHosts.has(claim.host!);
+        const advice = admission === ofLogin || isKnown ? '' : hostsAdvice;
         const reason = admission.message.replace(/^CONNECT: /, '') + advice;
         const refusal = { login, remote: from.remote, listener: policy.listener ?? null, reason };
         for (const tell of this.#refusalListeners) tell(refusal);
@@ -294,13 +300,13 @@ export class NodeSecurity implements NodeAccess {
     };
   }
 
-  /** It follows the login, and has one refusal, so that nobody can find out which virtual hosts exist. */
-  #enterHost(admission: Admission, host: string = defaultHost): Admission {
-    if (admission.outcome !== 'admitted' || this.virtualHosts.size === 0 || host === defaultHost) return admission;
-    if (this.hosts?.includes(host) === true) return admission;
-    const access = new HostAccess(admission.access, host);
-    if (access.roleIn(host) !== 'none') return { outcome: 'admitted', access };
-    return { outcome: 'refused', message: `CONNECT: no access to virtual host ${shorten(host)}` };
+  #isDefaultHost(host: string = defaultHost): boolean {
+    return this.virtualHosts.size === 0 || host === defaultHost || this.hosts?.includes(host) === true;
+  }
+
+  #enterHost(admission: Admission, host: string | undefined): Admission {
+    if (admission.outcome !== 'admitted') return admission;
+    return enterHost(admission.access, this.#isDefaultHost(host) ? defaultHost : host!);
   }
 
   /** Returns a function that removes the login from its queue, if it waits in one. */

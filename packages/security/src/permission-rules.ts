@@ -56,7 +56,7 @@ interface CompiledRule extends PermissionRule {
   readonly isPerUser: boolean;
 }
 
-const EVERY_GROUP = '*';
+export const EVERY_GROUP = '*';
 /** The index remembers recent names, and a client can send very long ones. */
 const INDEXED_LENGTH_MAX = 1024;
 

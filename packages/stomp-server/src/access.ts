@@ -72,6 +72,11 @@ export interface Access {
   grantedPrefixes?(host?: string): readonly string[] | null;
   /** Whether the user may use the virtual host, and administers it. Absent: both hold for all hosts. */
   roleIn?(host: string): 'none' | 'user' | 'administrator';
+  /**
+   * The virtual hosts that name a group of the user, if the user has no permission in the default host and must choose
+   * one of them. Absent or empty: the user may enter the default host.
+   */
+  requiredHosts?(): readonly string[];
   /** Present if the client has logged in with a token. */
   readonly token?: RenewableToken;
 }

@@ -1,5 +1,8 @@
 import { defaultHost, inHost, plainName } from '@lockstep/kernel';
+import { describeUser, quoteForError } from './session/frame-error.ts';
 import type { Access, Action, Denial, RenewableToken } from './access.ts';
+
+const namedHostsMax = 5;
 
 /** The permissions of a client within one virtual host. It takes plain names, so it can only be asked about that host. */
 export class HostAccess implements Access {
@@ -34,7 +37,15 @@ export class HostAccess implements Access {
 
   get revoked(): string | null {
     const isShutOut = this.#needsRole && this.roleIn(this.host) === 'none';
-    return this.#access.revoked ?? (isShutOut ? `No access to virtual host ${this.host} any more` : null);
+    return this.#access.revoked ?? (isShutOut ? `No access to virtual host ${this.host} any more` : this.missingHost);
+  }
+
+  /** Tells a user who may not enter the default host which one to name; null: the user may, or this is another host. */
+  get missingHost(): string | null {
+    const hosts = this.host === defaultHost ? this.requiredHosts() : [];
+    if (hosts.length === 0) return null;
+    const headers = hosts.slice(0, namedHostsMax).map((host) => `host:${quoteForError(host)}`);
+    return `${describeUser(this.user)} has no permission in the default virtual host: connect with ${headers.join(' or ')}`;
   }
 
   get mayLink(): boolean {
@@ -56,5 +67,9 @@ export class HostAccess implements Access {
 
   roleIn(host: string): 'none' | 'user' | 'administrator' {
     return this.#access.roleIn?.(host) ?? 'administrator';
+  }
+
+  requiredHosts(): readonly string[] {
+    return this.#access.requiredHosts?.() ?? [];
   }
 }

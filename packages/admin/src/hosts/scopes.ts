@@ -1,4 +1,4 @@
-import { defaultHost } from '@lockstep/kernel';
+import { defaultHost, hostOption } from '@lockstep/kernel';
 import { HostAccess } from '@lockstep/stomp-server';
 import type { Access } from '@lockstep/stomp-server';
 import type { FastifyRequest } from 'fastify';
@@ -87,9 +87,11 @@ export function enterScope(
   const named = (hasHosts && vhost) || request.namedHost;
   const host = named === undefined || security?.hosts?.includes(named) === true ? defaultHost : named;
   const code = isRabbitMqRoute(url) ? 404 : 403;
-  const hint = named === undefined ? ': name another one with ?host= or --host' : '';
-  const refusal = { code, reason: `no access to virtual host ${(named ?? host).slice(0, 255)}${hint}` };
-  if (!hasHosts) return host === defaultHost ? null : refusal;
+  const refuse = (): ScopeRefusal => {
+    const hint = host === defaultHost ? adviseHost(access) : '';
+    return { code, reason: `no access to virtual host ${(named ?? host).slice(0, 255)}${hint}` };
+  };
+  if (!hasHosts) return host === defaultHost ? null : refuse();
   // Without `permissions`, every user administers the broker, and only `groups` separate the hosts.
   const entersAll = security.permissions !== null && seesBroker();
   const mayEnter = (name: string): boolean =>
@@ -101,13 +103,19 @@ export function enterScope(
     request.hostScope = { kind: 'hosts', hosts, isNamed, seesBroker };
     return null;
   }
-  if (!mayEnter(host)) return refusal;
+  if (!mayEnter(host)) return refuse();
   if (scope === 'host') request.access = new HostAccess(access, host, !entersAll);
   request.hostScope =
     scope === 'host'
       ? { kind: 'host', host, isNamed, seesBroker }
       : { kind: 'hosts', hosts: [host], isNamed, seesBroker };
   return null;
+}
+
+function adviseHost(access: Access): string {
+  const [own] = access.requiredHosts?.() ?? [];
+  const example = own === undefined ? '' : `, such as${hostOption(own)}`;
+  return `: name another one with ?host= or --host${example}`;
 }
 
 function isUserOf(access: Access, host: string): boolean {

@@ -103,4 +103,8 @@ export class SessionAccess implements Access {
   roleIn(host: string): 'none' | 'user' | 'administrator' {
     return this.#access.roleIn?.(host) ?? 'administrator';
   }
+
+  requiredHosts(): readonly string[] {
+    return this.#access.requiredHosts?.() ?? [];
+  }
 }

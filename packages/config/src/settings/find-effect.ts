@@ -128,11 +128,12 @@ class Side {
     const [who, host] = [{ user, groups: this.groupsOf(user) }, hostOf(destination)];
     const missing =
       this.#hosts.rulesOf(host)?.missingPermission(who, action, plainName(destination), () => true) ?? null;
-    return missing === null && this.admits(user, host);
+    return missing === null && this.#hosts.admits(who, host);
   }
 
   admits(user: string | null, host: string): boolean {
-    return this.#hosts.admits({ user, groups: this.groupsOf(user) }, host);
+    const who = { user, groups: this.groupsOf(user) };
+    return host === defaultHost ? this.#hosts.requiredHosts(who).length === 0 : this.#hosts.admits(who, host);
   }
 }
 

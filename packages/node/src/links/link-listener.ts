@@ -1,4 +1,4 @@
-import { encodeText } from '@lockstep/kernel';
+import { defaultHost, encodeText } from '@lockstep/kernel';
 import type { Broker } from '@lockstep/core';
 import type { Connection, NodeId, ConnectionHandlers } from '@lockstep/kernel';
 import type { ReplicatedLog } from '@lockstep/raft-log';
@@ -52,12 +52,12 @@ export class LinkListener {
     }
   }
 
-  async #relayToMaster({ link, connection, access: { host } }: IncomingLink): Promise<void> {
+  async #relayToMaster({ link, connection, access: { host = defaultHost } }: IncomingLink): Promise<void> {
     const { master, log, options } = this.#node;
     const masterId = master();
     try {
       if (masterId === null) throw new Error('no master is known');
-      const channel = await log.dialChannel(masterId, host === undefined ? 'link' : 'host-link');
+      const channel = await log.dialChannel(masterId, host === defaultHost ? 'link' : 'host-link');
       relayConnections(connection, channel, host);
     } catch (error) {
       // The other broker will reconnect, perhaps to another node.
@@ -72,7 +72,7 @@ export class LinkListener {
  * Relays bytes in both directions until either connection closes. A slave does so for brokers that connect to it,
  * because the links run on the master.
  */
-function relayConnections(incoming: Connection, master: Connection, host: string | undefined): void {
+function relayConnections(incoming: Connection, master: Connection, host: string): void {
   const relayTo = (other: Connection, from: Connection): ConnectionHandlers => ({
     data: (chunk) => {
       if (!other.write(chunk)) from.pause();
@@ -84,6 +84,6 @@ function relayConnections(incoming: Connection, master: Connection, host: string
   });
   master.start(relayTo(incoming, master));
   // See `LinkConnectionEvents.relayed`.
-  if (host !== undefined) master.write(encodeText(`SEND\n\n${host}\0`));
+  if (host !== defaultHost) master.write(encodeText(`SEND\n\n${host}\0`));
   incoming.start(relayTo(master, incoming));
 }
