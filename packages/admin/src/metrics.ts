@@ -1,4 +1,4 @@
-import { hasHostMark, hostOf, plainName } from '@lockstep/kernel';
+import { hasHostMark, hostOf, plainName, withoutTemporarySecrets } from '@lockstep/kernel';
 import { Counter, Gauge, Registry } from 'prom-client';
 import { z } from 'zod';
 import { leaveReasons } from '@lockstep/core';
@@ -49,8 +49,9 @@ const schema = {
   answers: { 200: z.string().meta({ contentMediaType: 'text/plain' }) },
 };
 
-/** A destination has its plain name, and the label `host` unless it is in the default one. */
-function labelsOf(label: string, name: string): Record<string, string> {
+/** A destination has its plain name without a secret, and the label `host` unless it is in the default one. */
+function labelsOf(label: string, canonical: string): Record<string, string> {
+  const name = withoutTemporarySecrets(canonical);
   return hasHostMark(name) ? { [label]: plainName(name), host: hostOf(name) } : { [label]: name };
 }
 

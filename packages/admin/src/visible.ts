@@ -1,6 +1,6 @@
 import { queuePages } from '@lockstep/config';
 import type { QueueStatus } from '@lockstep/core';
-import { hasPrefix } from '@lockstep/kernel';
+import { hasPrefix, withoutTemporarySecrets } from '@lockstep/kernel';
 import { PageMaker, sortQueueBy } from '@lockstep/node';
 import type { Alarm, Explanation, LinkView, ListQuery, Page, RowDescription } from '@lockstep/node';
 import type { Access } from '@lockstep/stomp-server';
@@ -58,7 +58,7 @@ export function visibleAlarms(access: Access, alarms: readonly Alarm[]): readonl
   if (seesAll(access)) return alarms;
   return alarms.filter(
     ({ code, about }) => about === null || !hasPrefix(about) || code.startsWith('host-') || sees(access, about),
-  );
+  ).map((alarm) => ({ ...alarm, reason: withoutTemporarySecrets(alarm.reason), remedy: withoutTemporarySecrets(alarm.remedy) }));
 }
 
 /** Removes the obstacles of destinations that the user may not see. */

@@ -59,6 +59,8 @@ export {
   retainedQueueName,
   temporaryName,
   temporaryOwnerOf,
+  temporarySecretDigits,
+  withoutTemporarySecrets,
   topicNamed,
   topicOfRetained,
   withDefaultKind,

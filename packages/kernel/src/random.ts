@@ -6,4 +6,6 @@ export interface Random {
   below(bound: number): number;
   /** Unpredictable in production, so suitable for ids and challenges. */
   bytes(length: number): Uint8Array;
+  /** Returns a source for one purpose. In the simulation, its draws leave the sequence of this one unchanged. */
+  fork(label: string): Random;
 }

@@ -1,4 +1,4 @@
-import type { Connection } from '@lockstep/kernel';
+import type { Connection, Random } from '@lockstep/kernel';
 import type { ReplicatedLogStatus } from '@lockstep/raft-log';
 import {
   BlockedProducers,
@@ -49,6 +49,7 @@ export class ClientServer {
   readonly #parts: ClientServerParts;
   readonly #listeners: ClientListeners;
   readonly #heartBeatTimers: GroupedTimers;
+  readonly #secrets: Random;
   readonly #accessControls = new Map<ListenerOptions, AccessControl>();
   /** The failover URIs of this turn, in which many clients may connect. */
   readonly #failovers = new Map<ListenerKind, string>();
@@ -65,6 +66,7 @@ export class ClientServer {
     this.budget = new InputBudget(limits.halfSentBytes);
     this.producers = new BlockedProducers(clock, log);
     this.#heartBeatTimers = new GroupedTimers(clock);
+    this.#secrets = options.random.fork('temporary destinations');
     this.#listeners = new ClientListeners({
       network,
       clock,
@@ -182,6 +184,7 @@ export class ClientServer {
     const { runner, turns, sessionIds, statistics, onLink } = this.#parts;
     const served: StompConnection = new StompConnection(connection, runner, {
       session: sessionIds.next(),
+      secrets: this.#secrets,
       usesTls: kind === 'stomps' || kind === 'wss',
       self: { broker, server: `lockstep/${version}`, failover: () => this.#failoverOfTurn(kind) },
       limits,

@@ -26,4 +26,8 @@ export class NodeRandom implements Random {
   bytes(length: number): Uint8Array {
     return randomBytes(length);
   }
+
+  fork(): Random {
+    return this;
+  }
 }

@@ -51,6 +51,7 @@ async function listen(t: Test, broker: BrokerPort): Promise<Address> {
   const listener = await new NodeNetwork().listen({ host: '127.0.0.1', port: 0 }, (connection) => {
     new StompConnection(connection, broker, {
       session: 'a-1-1' as SessionId,
+      secrets: { below: () => 0 },
       self: { broker: 'paris', server: 'lockstep/test', failover: () => '' },
       limits: defaultStompLimits,
       budget: new InputBudget(Infinity),

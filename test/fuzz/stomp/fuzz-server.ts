@@ -128,6 +128,7 @@ export class FuzzServer {
     const session = `f-${++this.#sessions}` as SessionId;
     const served = new StompConnection(connection, this.#broker, {
       session,
+      secrets: { below: () => 0 },
       self: { broker: 'paris', server: 'lockstep/fuzz', failover: () => '' },
       limits: roomy ? roomyLimits : limits,
       budget: this.#budget,

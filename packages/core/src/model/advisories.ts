@@ -1,4 +1,4 @@
-import { advisoryTopicName, defaultHost, hostOf, inHost } from '@lockstep/kernel';
+import { advisoryTopicName, defaultHost, hostOf, inHost, withoutTemporarySecrets } from '@lockstep/kernel';
 
 /** The kinds of ActiveMQ's advisories, which form the third part of an advisory topic's name. */
 export type AdvisoryKind =
@@ -56,6 +56,7 @@ export function advisoryTopic({
   destination,
   host = defaultHost,
 }: Pick<AdvisoryEvent, 'kind' | 'destination' | 'host'>): string {
-  const topic = advisoryTopicName(kind, kindsWithDestination.has(kind) ? destination : null);
+  const subject = destination !== null && kindsWithDestination.has(kind) ? withoutTemporarySecrets(destination) : null;
+  const topic = advisoryTopicName(kind, subject);
   return inHost(destination === null ? host : hostOf(destination), topic);
 }

@@ -115,6 +115,14 @@ export function isTopic(name: string): boolean {
 }
 
 // Temporary destinations: `/remote-temp-queue/N.OWNER`, where `N` is a number and `OWNER` identifies the subscriber.
+// The name is all that a sender needs, so `N` ends with a secret. Versions up to 0.4.0 make names without one.
+
+/** About 100 bits. */
+export const temporarySecretDigits = 30;
+const temporarySecrets = new RegExp(
+  String.raw`(/remote-temp-(?:queue|topic)(?:@[\w-]+)?/\d+)\d{${temporarySecretDigits}}(?=\.)`,
+  'g',
+);
 
 export function isTemporaryQueue(name: string): boolean {
   return startsWithKind(name, prefixes['remote-temp-queue']);
@@ -133,9 +141,14 @@ export function isOwnTemporary(written: string): boolean {
   return written.startsWith(prefixes['temp-queue']) || written.startsWith(prefixes['temp-topic']);
 }
 
-/** Returns the name of the owner's `n`-th temporary destination. */
-export function temporaryName(kind: 'queue' | 'topic', n: number, owner: string): string {
-  return destinationName(kind === 'queue' ? 'remote-temp-queue' : 'remote-temp-topic', `${n}.${owner}`);
+/** Returns the name of the owner's `n`-th temporary destination. `secret`: `temporarySecretDigits` random digits. */
+export function temporaryName(kind: 'queue' | 'topic', n: number, owner: string, secret: string = ''): string {
+  return destinationName(kind === 'queue' ? 'remote-temp-queue' : 'remote-temp-topic', `${n}${secret}.${owner}`);
+}
+
+/** Removes the secrets from the names of temporary destinations in a text. The rest identifies one, and reaches none. */
+export function withoutTemporarySecrets(text: string): string {
+  return text.replace(temporarySecrets, '$1');
 }
 
 /** Returns the owner of a temporary destination; empty: there is none. */

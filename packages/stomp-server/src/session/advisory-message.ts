@@ -1,4 +1,4 @@
-import { defaultHost, hostOf, withPlainNames } from '@lockstep/kernel';
+import { defaultHost, hostOf, withoutTemporarySecrets, withPlainNames } from '@lockstep/kernel';
 import { escapeText } from '../codec/index.ts';
 import type { Advisory, NewMessage } from '@lockstep/core';
 import { envelopeOfVersion } from './message-frame.ts';
@@ -20,7 +20,7 @@ export function advisoryMessage(advisory: Advisory, broker: string): NewMessage 
   const host = destination === null ? (advisory.host ?? defaultHost) : hostOf(destination);
   const fields = Object.entries({ advisory: kind, ...(destination === null ? {} : { destination }), ...details });
   const body = Object.fromEntries(
-    fields.map(([name, value]) => [name, typeof value === 'string' ? withPlainNames(host, value) : value]),
+    fields.map(([name, value]) => [name, typeof value === 'string' ? withPlainNames(host, withoutTemporarySecrets(value)) : value]),
   );
   const headers = [
     ['content-type', 'application/json'],

@@ -9,7 +9,7 @@ import type { SharedBytes } from './pending-broker-request.ts';
 import { TemporaryDestinations } from './temporary-destinations.ts';
 import { OpenTransactions } from './transaction.ts';
 import type { Transaction } from './transaction.ts';
-import type { ExchangeNames, SessionId } from '@lockstep/kernel';
+import type { ExchangeNames, Random, SessionId } from '@lockstep/kernel';
 import type { Access, ConnectCredentials, Action } from '../access.ts';
 import type { Frame, FrameWriter } from '../codec/index.ts';
 import type { HeartBeat } from '../connection/heart-beats.ts';
@@ -26,6 +26,8 @@ import type { SessionBroker } from './host-broker.ts';
 export interface SessionOptions {
   /** Never reused in the logical broker (`SessionIds`). */
   readonly session: SessionId;
+  /** Source of the secrets in the names of temporary destinations. */
+  readonly secrets: Pick<Random, 'below'>;
   readonly self: BrokerIdentity;
   readonly limits: StompLimits;
   /** Shared by all connections of the node. */
@@ -91,7 +93,7 @@ export class SessionContext {
   readonly #hostSpace: SessionOptions['hostSpace'];
 
   constructor(options: SessionOptions, writer: FrameWriter, broker: SessionBroker, events: SessionEvents) {
-    const { session, self, limits, budget, exchanges } = options;
+    const { session, secrets, self, limits, budget, exchanges } = options;
     this.id = session;
     this.limits = limits;
     this.writer = writer;
@@ -99,7 +101,7 @@ export class SessionContext {
     this.#hostSpace = options.hostSpace;
     this.events = events;
     this.temporaryOwner = `${session}.${self.broker}`;
-    this.temporary = new TemporaryDestinations(this.temporaryOwner, limits.subscriptions, (owner, command, written) => {
+    this.temporary = new TemporaryDestinations(this.temporaryOwner, limits.subscriptions, secrets, (owner, command, written) => {
       const token = this.unanswered.add(command, written, undefined, 0);
       broker.submit({ type: 'registerOwner', session, token, owner });
     });

@@ -1,8 +1,10 @@
-import { isOfKind, isTemporary, replaceTemporaryNames, temporaryName } from '@lockstep/kernel';
+import { isOfKind, isTemporary, replaceTemporaryNames, temporaryName, temporarySecretDigits } from '@lockstep/kernel';
+import type { Random } from '@lockstep/kernel';
 import { quoteForError } from './frame-error.ts';
 import type { FrameError } from './frame-error.ts';
 
 type Command = 'SEND' | 'SUBSCRIBE';
+type Secrets = Pick<Random, 'below'>;
 
 export type TemporaryNames = Pick<TemporaryDestinations, 'resolve' | 'refuseSubscribe'>;
 
@@ -14,11 +16,12 @@ export const unresolvedTemporaryNames: TemporaryNames = {
 
 /**
  * Maps the client's names of its temporary destinations to canonical names, by which all clients know them. Canonical
- * names are never reused and are unique across all logical brokers.
+ * names are never reused, are unique across all logical brokers, and can't be guessed.
  */
 export class TemporaryDestinations {
   readonly #owner: string;
   readonly #max: number;
+  readonly #secrets: Secrets;
   readonly #register: (owner: string, command: Command, written: string) => void;
   /** Canonical names by the client's names, and vice versa. */
   readonly #canonical = new Map<string, string>();
@@ -32,9 +35,10 @@ export class TemporaryDestinations {
    * `register`: called before the first use of a queue that is deleted with the connection. Its last two parameters
    * identify the SEND or SUBSCRIBE for error messages.
    */
-  constructor(owner: string, max: number, register: (owner: string, command: Command, written: string) => void) {
+  constructor(owner: string, max: number, secrets: Secrets, register: (owner: string, command: Command, written: string) => void) {
     this.#owner = owner;
     this.#max = max;
+    this.#secrets = secrets;
     this.#register = register;
   }
 
@@ -56,7 +60,8 @@ export class TemporaryDestinations {
     }
     const kind = isOfKind('temp-queue', written) ? 'queue' : 'topic';
     if (kind === 'queue') this.ensureRegistered(command, written);
-    const canonical = temporaryName(kind, ++this.#count, this.#owner);
+    const secret = Array.from({ length: temporarySecretDigits }, () => this.#secrets.below(10)).join('');
+    const canonical = temporaryName(kind, ++this.#count, this.#owner, secret);
     this.#canonical.set(written, canonical);
     this.#written.set(canonical, written);
     return canonical;

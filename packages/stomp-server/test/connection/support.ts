@@ -214,6 +214,7 @@ export class ConnectionBench {
         const connection = this.#settings.wrap?.(taken) ?? taken;
         new StompConnection(connection, this.broker, {
           session: ids.next(),
+          secrets: random,
           self: { broker: 'paris', server: 'lockstep/test', failover: () => '' },
           limits: { ...defaultStompLimits, ...this.#settings.limits },
           budget: this.budget,
