@@ -13,6 +13,7 @@ const releasedCommits = {
   '0.1.0': 'fc7aedeb1fe7ac8974b7fb91a9b8289fc9414d28',
   '0.2.0': '5d1684d3dc6edbaa5a2dfda761c9b87471da1dea',
   '0.3.0': '16bcb654fc0e274e15b089b02c5705bee06591e0',
+  '0.4.0': 'cb8328d7081f9c17f370a48a31941f5df2932283',
 } as const;
 
 export type ReleasedVersion = keyof typeof releasedCommits;

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 
+import { featureLevels } from '@lockstep/core';
 import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 import type { Test } from 'tap';
@@ -17,8 +18,8 @@ import { accountOf, askAccount, checkCounts, useCountedQueue } from './counts.ts
 
 const today: Launch = {};
 /** The feature level of each released version. */
-const levels: Readonly<Record<ReleasedVersion, number>> = { '0.1.0': 2, '0.2.0': 2, '0.3.0': 4 };
-const settingsLevel = 4;
+const levels: Readonly<Record<ReleasedVersion, number>> = { '0.1.0': 2, '0.2.0': 2, '0.3.0': 4, '0.4.0': 5 };
+const newestLevel = Math.max(...Object.values(featureLevels));
 /** A modest flow is enough, because each restart also meets a burst of messages and open transactions. */
 const paceMs = 200;
 const logOf = (node: ProcessNode): string => readFileSync(`${node.data}.log`, 'utf8');
@@ -38,6 +39,19 @@ async function replace(t: Test, cluster: ProcessCluster, node: ProcessNode, laun
   await testActs(t, system, [restartAct(system, node, { paceMs })]);
 }
 
+/** A downgrade below the level in use is not possible, and the attempt has no effect. */
+async function refuseDowngrade(t: Test, cluster: ProcessCluster, node: ProcessNode, released: Launch): Promise<void> {
+  await cluster.kill(node, 'SIGTERM');
+  node.launch = released;
+  cluster.revive(node);
+  const { length } = logOf(node);
+  await until(
+    'the released version to stop',
+    () => node.process === null && logOf(node).includes('did not start', length),
+  );
+  t.match(logOf(node).slice(length), /did not start: .* (?:written by a newer Lockstep|Lockstep \S+ wrote it)/);
+}
+
 async function upgradeFrom(t: Test, version: ReleasedVersion): Promise<void> {
   const released = { build: await buildReleased(version) };
   // The newest release runs in the secured set-up, the other in the plain one.
@@ -53,35 +67,42 @@ async function upgradeFrom(t: Test, version: ReleasedVersion): Promise<void> {
   for (const node of downgraded.toReversed()) await replace(t, cluster, node, today);
   for (const node of cluster.nodes) t.ok(levelOf(node) <= levels[version], `${node.id} uses no new feature yet`);
   await useCountedQueue(cluster, 3, 1);
-  t.equal(await askAccount(cluster), null, 'queues count nothing yet');
+  const hasCounts = levels[version] >= featureLevels.accounts;
+  t.same(await askAccount(cluster), hasCounts ? accountOf(10, 3) : null, 'queues count as the released version does');
   const body = { document: { destinations: [{ match: '/queue/limited', maxMessages: 1 }] } };
   const apply = (): Promise<Response> => cluster.ask(a, '/api/v1/settings', { method: 'POST', body });
-  const hasSettings = levels[version] >= settingsLevel;
+  const hasSettings = levels[version] >= featureLevels.settings;
   const early = hasSettings ? { revision: 1, changed: true } : { status: 400, reason: /node c is too old/ };
   t.match(await (await apply()).json(), early);
   await replace(t, cluster, c, today);
-  await until('the new level to be in use', () => cluster.nodes.some((node) => levelOf(node) > levels[version]));
+  await until('the newest level to be in use', () => cluster.nodes.some((node) => levelOf(node) === newestLevel));
   t.match(await (await apply()).json(), { revision: 1, changed: !hasSettings });
   await until('the counts to begin', async () => askAccount(cluster));
-  await checkCounts(t, cluster, accountOf(7, 0), 'the counts begin with the messages that are present');
+  const [entered, acknowledged] = hasCounts ? [10, 3] : [7, 0];
+  await checkCounts(
+    t,
+    cluster,
+    accountOf(entered, acknowledged),
+    'the counts go on, or begin with the present messages',
+  );
   await useCountedQueue(cluster, 2, 4);
 
-  // A downgrade is no longer possible, and the attempt has no effect.
-  await cluster.kill(c, 'SIGTERM');
-  c.launch = released;
-  cluster.revive(c);
-  const { length } = logOf(c);
-  await until('the released version to stop', () => c.process === null && logOf(c).includes('did not start', length));
-  t.match(logOf(c).slice(length), /did not start: .* (?:written by a newer Lockstep|Lockstep \S+ wrote it)/);
+  if (levels[version] < newestLevel) await refuseDowngrade(t, cluster, c, released);
+  else await replace(t, cluster, c, released);
   await replace(t, cluster, c, today);
 
   await Promise.all(cluster.nodes.map(async (node) => cluster.kill(node)));
   for (const node of cluster.nodes) cluster.revive(node);
-  await checkCounts(t, cluster, accountOf(9, 4), 'all nodes have the same counts after a restart');
+  await checkCounts(
+    t,
+    cluster,
+    accountOf(entered + 2, acknowledged + 4),
+    'all nodes have the same counts after a restart',
+  );
 }
 
 for (const version of oldestAndNewest) {
-  t.test(`nodes of ${version} can be upgraded one by one, and downgraded until the last one is upgraded`, async (t) =>
+  t.test(`nodes of ${version} can be upgraded one by one, and downgraded until a new level is in use`, async (t) =>
     upgradeFrom(t, version),
   );
 }
