@@ -1,29 +1,9 @@
 /** The administrator of one host tries every route, and neither sees nor changes anything of the others. */
-import { adminServer } from '@lockstep/admin/server';
 import t from 'tap';
 
 import { freePorts, until } from '../harness/index.ts';
 import type { ProcessNode } from '../harness/index.ts';
-import { ask, get, HostClient, startWithHosts } from './virtual-host-support.ts';
-
-type Route = readonly [method: string, path: string];
-
-/** Those of the OpenAPI document, and those of RabbitMQ's API, which only the server knows. */
-async function listRoutes(node: ProcessNode): Promise<readonly Route[]> {
-  const { paths } = await get<{ paths: Record<string, object> }>(node, 'ann', '/api/openapi.json');
-  const routes = Object.entries(paths).flatMap(([path, methods]) =>
-    Object.keys(methods).map((method): Route => [method.toUpperCase(), path.replaceAll(/\{(\w+)\}/g, ':$1')]),
-  );
-  const limits = { connectionsMax: () => 0, certificatesEndingWithin: () => [] };
-  const server = adminServer({ subject: () => null, page: new Map(), limits });
-  server.addHook('onRoute', ({ method, url }) => {
-    if (method !== 'HEAD' && !routes.some((one) => one[0] === method && one[1] === url))
-      routes.push([String(method), url]);
-  });
-  await server.ready();
-  await server.close();
-  return routes;
-}
+import { ask, get, HostClient, listRoutes, startWithHosts } from './virtual-host-support.ts';
 
 /** Fills a host with things whose names and bodies contain `word`. */
 async function fill(node: ProcessNode, user: string, host: string, word: string): Promise<readonly string[]> {

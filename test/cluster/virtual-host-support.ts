@@ -1,3 +1,5 @@
+import { adminServer } from '@lockstep/admin/server';
+
 import { ProcessCluster, RawClient, until } from '../harness/index.ts';
 import type { ProcessNode, RawFrame } from '../harness/index.ts';
 
@@ -59,6 +61,25 @@ export async function ask(
 
 export async function get<Value>(node: ProcessNode, user: string, path: string): Promise<Value> {
   return JSON.parse((await ask(node, user, 'GET', path)).text) as Value;
+}
+
+type Route = readonly [method: string, path: string];
+
+/** The routes of the OpenAPI document, and those of RabbitMQ's API, which only the server knows. */
+export async function listRoutes(node: ProcessNode): Promise<readonly Route[]> {
+  const { paths } = await get<{ paths: Record<string, object> }>(node, 'ann', '/api/openapi.json');
+  const routes = Object.entries(paths).flatMap(([path, methods]) =>
+    Object.keys(methods).map((method): Route => [method.toUpperCase(), path.replaceAll(/\{(\w+)\}/g, ':$1')]),
+  );
+  const limits = { connectionsMax: () => 0, certificatesEndingWithin: () => [] };
+  const server = adminServer({ subject: () => null, page: new Map(), limits });
+  server.addHook('onRoute', ({ method, url }) => {
+    if (method !== 'HEAD' && !routes.some((one) => one[0] === method && one[1] === url))
+      routes.push([String(method), url]);
+  });
+  await server.ready();
+  await server.close();
+  return routes;
 }
 
 /** Starts a broker with `hostSettings` and `more` as its settings, in force on all nodes. */

@@ -3,6 +3,8 @@ import { join } from 'node:path';
 
 import t from 'tap';
 
+import { connect } from '@lockstep/client';
+
 import { lockstep as runCommand } from '../harness/commands.ts';
 import { until } from '../harness/index.ts';
 import type { ProcessNode } from '../harness/index.ts';
@@ -47,7 +49,14 @@ t.test('one node with client threads', async (t) => {
         t.match(await (await open(login, host)).subscribe(name), /no such kind of destination/);
       }
     }
-    t.match(await (await open('ann', '/')).send('/queue/aliased', 'x'), /no write permission/);
+  });
+
+  await t.test('a user of one host is told to name it, as a client, as a link and at the admin port', async (t) => {
+    const advice = /user ann has no permission in the default virtual host: connect with host:shop/;
+    t.match((await open('ann', 'broker.example')).answer.headers['message'], advice);
+    t.match((await open('ann', '/', { 'lockstep-link': 'l' })).answer.headers['message'], advice);
+    await t.rejects(connect(`ws://127.0.0.1:${node.wsPort}`, { login: 'ann', passcode: 'guest', host: '/' }), advice);
+    t.match(await ask(node, 'ann', 'GET', '/api/v1/queues'), { status: 403, text: /such as --host shop/ });
   });
 
   await t.test('policies, duplicate ids, client-ids and jobs belong to their host', async (t) => {
@@ -208,6 +217,17 @@ t.test('links join one host at each end, also through a slave and after a change
       return to.bodies.includes(`${body} for all`) && from.bodies.includes(`${body} answered`);
     });
   }
+  const passer = await open(slave, 'dee', '/', '/queue/r');
+  const waiting = await open(slave, 'ann', 'shop', '/queue/r');
+  await labHere.send('/queue/r', 'before');
+  await waiting.message('before');
+  await passer.ask('UNSUBSCRIBE', { id: '/queue/r' });
+  // The link keeps the order of its messages, so later demand shows that the end of the other has been handled.
+  await waiting.subscribe('/queue/later');
+  await labHere.send('/queue/later', 'later');
+  await waiting.message('later');
+  await labHere.send('/queue/r', 'although a consumer of another host has left');
+  await waiting.message('although a consumer of another host has left');
   await there.kill(master);
   await labHere.send('/queue/q', 'one again');
   await shopThere.message('one again');

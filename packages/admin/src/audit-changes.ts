@@ -75,7 +75,7 @@ export function auditChanges(server: TypedServer, record: (event: AuditEvent) =>
     const { to } = (request.body ?? {}) as { readonly to?: unknown };
     record({
       action,
-      user: action === 'login' ? (user ?? null) : (request.access?.user ?? null),
+      user: (action === 'login' ? user : undefined) ?? request.access?.user ?? null,
       address: addressOf(request),
       subject: (action === 'test-login' ? user : null) ?? subjectOf(request),
       ...(request.namedHost !== undefined && { host: request.namedHost.slice(0, 255) }),
@@ -104,10 +104,11 @@ function actionOf({ method, routeOptions: { url } }: FastifyRequest): string | n
 }
 
 /**
- * Without required logins there is nothing to record, and refused logins are recorded where the passcode is checked.
+ * Without required logins there is nothing to record, and wrong logins are recorded where the passcode is checked.
  */
-function isRecordedByLogin(action: string, { isGuarded }: FastifyRequest, statusCode: number): boolean {
-  return (action === 'login' && (!isGuarded || statusCode >= 400)) || (action === 'logout' && !isGuarded);
+function isRecordedByLogin(action: string, { isGuarded, access }: FastifyRequest, statusCode: number): boolean {
+  const isWrong = statusCode >= 400 && (access?.user ?? null) === null;
+  return (action === 'login' && (!isGuarded || isWrong)) || (action === 'logout' && !isGuarded);
 }
 
 function addressOf(request: FastifyRequest): string {

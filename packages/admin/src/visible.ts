@@ -56,9 +56,13 @@ export async function visibleQueuesPage(
 /** Removes alarms about queues that the user may not see. */
 export function visibleAlarms(access: Access, alarms: readonly Alarm[]): readonly Alarm[] {
   if (seesAll(access)) return alarms;
-  return alarms.filter(
-    ({ code, about }) => about === null || !hasPrefix(about) || code.startsWith('host-') || sees(access, about),
-  ).map((alarm) => ({ ...alarm, reason: withoutTemporarySecrets(alarm.reason), remedy: withoutTemporarySecrets(alarm.remedy) }));
+  return alarms
+    .filter(({ code, about }) => about === null || !hasPrefix(about) || code.startsWith('host-') || sees(access, about))
+    .map((alarm) => ({
+      ...alarm,
+      reason: withoutTemporarySecrets(alarm.reason),
+      remedy: withoutTemporarySecrets(alarm.remedy),
+    }));
 }
 
 /** Removes the obstacles of destinations that the user may not see. */

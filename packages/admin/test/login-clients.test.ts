@@ -36,6 +36,7 @@ function security(
     hosts: null,
     virtualHosts: new Map(),
     permissions: null,
+    isOperator: () => true,
     failedLogins: 0,
     acceptsTokens: false,
     users: [],

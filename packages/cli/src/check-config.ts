@@ -5,10 +5,12 @@ import {
   documentKeys,
   readConfig,
   readSecret,
+  readStoredDocument,
   readYamlFile,
 } from '@lockstep/config';
-import type { NodeSettings } from '@lockstep/config';
+import type { NodeSettings, SettingsDocument } from '@lockstep/config';
 import { CommandError, exitCodes, printText } from '@lockstep/platform/program';
+import { USER_PLACEHOLDER } from '@lockstep/security';
 import { findWrongDate, peerCertificateAlarms, readCertificates, requireIntact } from '@lockstep/server';
 
 /**
@@ -29,7 +31,8 @@ export async function checkConfig(file: string, { node }: { readonly node?: stri
     if (!(error instanceof ConfigError && mayBeDocument && error.problems.every(({ isOfNode }) => isOfNode)))
       throw error;
     const needs = error.message.split('\n');
-    for (const warning of [...checkDocument(yaml.values, yaml), ...needs]) console.error(`warning: ${warning}`);
+    for (const warning of [...checkDocument(yaml.values, yaml), ...needs, ...adviseOnAdminPort(yaml.values)])
+      console.error(`warning: ${warning}`);
     return printText(`${file} is valid as the settings of a broker, for \`lockstep settings apply\``);
   }
   readSecret(settings);
@@ -42,8 +45,20 @@ export async function checkConfig(file: string, { node }: { readonly node?: stri
   const untrusted = peerCertificateAlarms(certificates.files).map(({ reason }) => reason);
   const unprotected = brokerHasUsers(settings.data) ? [] : settings.unprotected;
   const closed = unprotected.map((text) => `${text}; the node refuses clients until the broker has users`);
-  for (const warning of [...settings.warnings, ...closed, ...untrusted]) console.error(`warning: ${warning}`);
+  const isShown = settings.admin !== null && !settings.adminIsForOperators;
+  const advice = isShown ? adviseOnAdminPort({ ...yaml.values, ...readStoredDocument(settings.data) }) : [];
+  for (const warning of [...settings.warnings, ...closed, ...untrusted, ...advice])
+    console.error(`warning: ${warning}`);
   const members = settings.cluster.members.length;
   const position = members === 1 ? 'the only node' : `one of ${members} nodes`;
   printText(`${file} is valid: node '${settings.node}' of broker '${settings.broker}', ${position}`);
+}
+
+/** Users who have their own destinations are usually strangers to each other. `values` must be valid. */
+function adviseOnAdminPort(values: SettingsDocument): readonly string[] {
+  const permissions = (values['permissions'] ?? []) as readonly { readonly match: string }[];
+  if (!permissions.some(({ match }) => match.includes(USER_PLACEHOLDER))) return [];
+  return [
+    `permissions: ${USER_PLACEHOLDER} does not keep users from seeing each other's names, addresses and destinations at the admin port: the file of each node needs \`operatorsOnly: true\` in \`admin\``,
+  ];
 }

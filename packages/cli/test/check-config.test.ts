@@ -39,3 +39,20 @@ t.test('check-config reports damaged and untrusted certificates of cluster.tls',
     stderr: /^warning: no authority in `cluster\.tls\.ca` .* has signed the certificate/,
   });
 });
+
+t.test('check-config advises operatorsOnly beside {user}', async (t) => {
+  const own = "users: [{ name: ann }]\npermissions: [{ match: '/topic/user.{user}', read: ['*'] }]\n";
+  const directory = t.testdir({
+    document: own,
+    open: `${own}admin: 8161`,
+    closed: `${own}admin: { listen: 8161, operatorsOnly: true }`,
+    absent: `${own}listeners: [{ stomp: 61613 }]`,
+    shared: `${own.replace('{user}', '*')}admin: 8161`,
+    contradictory: 'admin: { listen: 8161, operatorsOnly: true, anonymous: true }',
+  });
+  const check = (name: string): ReturnType<typeof lockstep> => lockstep(['check-config', join(directory, name)]);
+  for (const name of ['document', 'open'])
+    t.match(await check(name), { code: 0, stderr: /^warning: permissions: .*`operatorsOnly: true`/ }, name);
+  for (const name of ['closed', 'absent', 'shared']) t.match(await check(name), { code: 0, stderr: /^$/ }, name);
+  t.match(await check('contradictory'), { code: 2, stderr: /admin\.operatorsOnly.*needs logins/ });
+});

@@ -79,6 +79,8 @@ interface SettledValues {
   readonly admin: Address | null;
   /** Whether the admin port accepts requests without a login. */
   readonly adminIsOpen: boolean;
+  /** Whether it refuses users without `admin` or `watch`. */
+  readonly adminIsForOperators: boolean;
   /** Whether the admin port uses HTTPS, with the certificate in `tls`. */
   readonly adminIsSecure: boolean;
   /** Addresses and ranges of the trusted proxies in front of the admin port. */
@@ -262,6 +264,7 @@ function settle(
     data: absolute(['data'], values.data),
     listeners: listeners?.map(listenerSettings) ?? defaultListeners(),
     admin: values.admin?.listen ?? (named ? null : DEFAULT_ADMIN),
+    adminIsForOperators: values.admin?.operatorsOnly ?? false,
     adminIsOpen: values.admin?.anonymous ?? false,
     adminIsSecure: values.admin?.tls ?? false,
     adminProxies: values.admin?.trustedProxies ?? [],

@@ -90,7 +90,11 @@ function policyCombinations({ destinations = [] }: ConfigValues): Finding[] {
   });
 }
 
-function adminTls({ admin, tls }: ConfigValues): Finding[] {
+function adminPort({ admin, tls }: ConfigValues): Finding[] {
+  if (admin?.operatorsOnly === true && admin.anonymous) {
+    const allowed = 'needs logins: remove it, or `anonymous` (or --anonymous)';
+    return [{ path: ['admin', 'operatorsOnly'], given: 'true', allowed }];
+  }
   if (admin?.tls !== true || tls !== undefined) return [];
   return [{ path: ['admin', 'tls'], given: 'true', allowed: 'needs a certificate: see tls' }];
 }
@@ -330,7 +334,7 @@ export function checkRules(
   isStored: boolean,
 ): ConfigProblem[] {
   const rules = [
-    adminTls,
+    adminPort,
     listeners,
     access,
     checkLdap,

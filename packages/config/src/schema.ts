@@ -71,6 +71,7 @@ export interface AdminValues {
   readonly listen: Address;
   readonly tls: boolean;
   readonly anonymous: boolean;
+  readonly operatorsOnly: boolean;
   readonly trustedProxies: readonly string[];
   readonly hosts?: readonly string[] | undefined;
 }
@@ -127,6 +128,9 @@ const adminSection = sectionKey('', {
   listen: addressKey('Address of the admin API and the console.'),
   tls: flagKey('Serve HTTPS instead of HTTP, with the certificate in `tls`.').prefault(false),
   anonymous: anonymousAdmin,
+  operatorsOnly: flagKey(
+    'Refuse users who have neither `admin` nor `watch` in any permission. Otherwise every user can see the names and addresses of all users, and the names of all destinations: see docs/operate/security.md.',
+  ).prefault(false),
   trustedProxies: listKey(
     proxy,
     '[10.0.0.5, 192.168.7.0/24]',

@@ -123,12 +123,13 @@ function formatNodeFile(broker: ConvertedBroker, nodeKeys: object): string {
   };
   const ready = broker.listeners.filter((listener) => tls !== undefined || !hasTls(listener));
   const listeners = ready.length > 0 ? ready.map(format) : [format({ kind: 'stomp', host: '127.0.0.1', port: 61_613 })];
+  const admin = `127.0.0.1:${adminPortOf(broker)}`;
   const text = toYaml({
     broker: name,
     data: './data',
     listeners,
     tls,
-    admin: `127.0.0.1:${adminPortOf(broker)}`,
+    admin: access === null ? admin : { listen: admin, operatorsOnly: true },
     anonymousNeedsPermissions: access?.anonymous === true || undefined,
     limits,
     journal,

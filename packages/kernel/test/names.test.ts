@@ -54,3 +54,14 @@ t.test('derived names lead back to their origin', async (t) => {
   t.equal(names.individualDeadLetterQueue('/dsub/c.s'), '/queue/DLQ.c.s');
   t.ok(names.isDefaultDeadLetterQueue('/queue/DLQ.c.s'));
 });
+
+t.test('the name of a temporary destination keeps its owner and broker with a secret, and can lose it', async (t) => {
+  const owner = 'a-0123456789abcdef-7.paris';
+  const name = names.temporaryName('queue', 12, owner, '9'.repeat(names.temporarySecretDigits));
+  t.same([names.temporaryOwnerOf(name), names.homeBrokerOf(name)], [owner, 'paris']);
+  const shown = `/remote-temp-queue/12.${owner}`;
+  t.equal(
+    names.withoutTemporarySecrets(`${name},${names.inHost('shop', name)} and ${shown}`),
+    `${shown},${names.inHost('shop', shown)} and ${shown}`,
+  );
+});

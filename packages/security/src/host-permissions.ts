@@ -53,6 +53,12 @@ export class HostPermissions {
     return this.administersBroker(who) || allows(this.#brokerWatchers, who.groups);
   }
 
+  /** See `PermissionRules.isOperator`. It counts in each host that the user may use. */
+  isOperator(who: Grantee): boolean {
+    const operates = (host: string): boolean => this.admits(who, host) && (this.rulesOf(host)?.isOperator(who) ?? true);
+    return [defaultHost, ...this.virtualHosts.keys()].some(operates);
+  }
+
   admits({ groups }: Grantee, host: string): boolean {
     return host === defaultHost || allows(this.virtualHosts.get(host)?.groups ?? [], groups);
   }

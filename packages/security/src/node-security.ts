@@ -248,6 +248,11 @@ export class NodeSecurity implements NodeAccess {
     return host === defaultHost || this.virtualHosts.has(host) ? 'administrator' : 'none';
   }
 
+  /** See `HostPermissions.isOperator`. */
+  isOperator(who: Grantee): boolean {
+    return this.#hosts.isOperator(who);
+  }
+
   /** See `Access.requiredHosts`. */
   requiredHosts(who: Grantee): readonly string[] {
     return this.#hosts.requiredHosts(who);

@@ -127,6 +127,11 @@ export class PermissionRules {
     return allows(this.#ruleFor(user, destination)?.admin ?? [], groups);
   }
 
+  /** Whether an entry gives the client `admin` or `watch` for more than its own destinations. */
+  isOperator({ groups }: Grantee): boolean {
+    return this.#rules.some(({ isPerUser, admin, watch = [] }) => !isPerUser && allows([...admin, ...watch], groups));
+  }
+
   /** Like `isAdmin`, for the permission `watch`. */
   isWatcher({ user, groups }: Grantee, destination: string | null): boolean {
     return allows(this.#ruleFor(user, destination)?.watch ?? [], groups);

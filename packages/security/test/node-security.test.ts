@@ -440,3 +440,46 @@ t.test('operators need the admin permission of the first matching entry', (t) =>
   t.same(may(new Bench().security, 'bob'), [true, true, true], 'without permissions, everybody can do everything');
   t.end();
 });
+
+const ofShop = { host: 'shop', match: '>', read: ['ops'], write: ['ops'], create: null, admin: [] };
+const hostOf = (name: string, ...groups: string[]) => ({ name, groups, maxConnections: 0, maxBytes: 0 });
+const withShop = { hosts: ['broker.example'], virtualHosts: [hostOf('shop', 'ops')], permissions: [ofShop] };
+const annLogin = { login: 'ann', passcode: 'secret' };
+const sendHost = 'user ann has no permission in the default virtual host: connect with host:shop';
+
+t.test('a user whose rights are all in other hosts is told which host to send', async (t) => {
+  for (const host of [undefined, '/', 'broker.example'])
+    t.equal(new Bench(withShop).result({ ...annLogin, host }), `CONNECT: ${sendHost}`);
+  t.equal(new Bench(withShop).result({ ...annLogin, host: 'shop' }), 'as ann');
+  const virtualHosts = [hostOf('shop', 'ops'), hostOf('hidden', 'x'), hostOf('open', '*'), hostOf('lab', '*', 'ops')];
+  t.equal(new Bench({ ...withShop, virtualHosts }).result(annLogin), `CONNECT: ${sendHost} or host:lab`);
+  const admitting: Readonly<Record<string, Partial<SecuritySettings>>> = {
+    'a host for everybody': { virtualHosts: [hostOf('shop', '*')] },
+    'no host of the user': { virtualHosts: [hostOf('shop', 'others')] },
+    'no permissions': { permissions: null },
+    'a permission in the default host': { permissions: [ofShop, { ...ofShop, host: '/', match: '/queue/one' }] },
+    'a permission in all hosts': { permissions: [{ ...ofShop, host: '*' }] },
+  };
+  for (const [name, more] of Object.entries(admitting))
+    t.equal(new Bench({ ...withShop, ...more }).result(annLogin), 'as ann', name);
+});
+
+t.test('a client of the default host is disconnected when its rights move to another host', async (t) => {
+  const bench = new Bench();
+  const access = bench.access(annLogin);
+  t.equal(access.revoked, null);
+  bench.security.reload({ ...settings, ...withShop });
+  t.equal(access.revoked, sendHost);
+});
+
+t.test('an operator has admin or watch in a host of theirs, for more than their own destinations', async (t) => {
+  const isOperator = (more: object | null): boolean => {
+    const virtualHosts = [hostOf('shop', 'ops'), hostOf('lab', 'others')];
+    const { security } = new Bench({ virtualHosts, permissions: more && [{ ...ofShop, ...more }] });
+    return security.isOperator({ user: 'ann', groups: ['ops'] });
+  };
+  for (const more of [null, { admin: ['ops'] }, { host: '/', match: '/queue/one', watch: ['*'] }])
+    t.ok(isOperator(more), JSON.stringify(more));
+  for (const more of [{}, { host: 'lab', admin: ['ops'] }, { match: '/queue/user.{user}', admin: ['*'] }])
+    t.notOk(isOperator(more), JSON.stringify(more));
+});

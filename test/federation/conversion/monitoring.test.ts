@@ -102,6 +102,11 @@ await t.test('the user sees the queue, and can neither read nor change it', asyn
   t.match((await client.frame('ERROR')).headers['message'], 'no read permission');
 });
 
+await t.test('a user without a tag cannot use the admin port', async (t) => {
+  const headers = { authorization: `Basic ${btoa('shop:secret')}` };
+  t.equal((await fetch(`http://127.0.0.1:${admin}/metrics`, { headers })).status, 403);
+});
+
 await t.test('the checks of Nagios report the backlog', async (t) => {
   const check = (name: string, ...args: string[]): Promise<string> =>
     run(

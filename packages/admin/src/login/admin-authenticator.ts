@@ -36,8 +36,11 @@ export interface AdminAuthenticatorOptions {
     | 'hosts'
     | 'virtualHosts'
     | 'permissions'
+    | 'isOperator'
   >;
   readonly port: AdminPort;
+  /** Whether users without `admin` or `watch` are refused. Absent: they are not. */
+  readonly isForOperators?: boolean;
   /**
    * Name of the session cookie. It differs for each node, because a browser sends its cookies to all ports of a host.
    */
@@ -119,23 +122,31 @@ export class AdminAuthenticator {
     const [, scheme = '', value = ''] = /^(\w+) +(\S+) *$/.exec(authorization ?? '') ?? [];
     if (scheme.toLowerCase() === 'basic') {
       const [, login = '', passcode = ''] = /^([^:]*):(.*)$/s.exec(Buffer.from(value, 'base64').toString()) ?? [];
-      return this.#authenticate(login, passcode, from);
+      return this.authenticate(login, passcode, from);
     }
     if (scheme.toLowerCase() === 'bearer' && this.security.acceptsTokens && isToken(value))
-      return this.#authenticate('', value, from);
+      return this.authenticate('', value, from);
     const token = scheme.toLowerCase() === 'bearer' ? value : this.#findToken(cookie);
     if (token === null) return 'log in with a name and a passcode (HTTP basic), or with POST /api/v1/session';
     return this.#sessions.accessOf(token) ?? 'the session has expired: log in again';
   }
 
-  /** Resolves with a text if the login is refused: the reason. */
-  async logIn(
-    login: string,
-    passcode: string,
-    from: AdminClient,
-  ): Promise<{ readonly user: string | null; readonly token: string } | string> {
-    const access = await this.#authenticate(login, passcode, from);
-    return typeof access === 'string' ? access : { user: access.user, token: this.#sessions.open(access) };
+  /** Returns the token of a new session. */
+  openSession(access: Access): string {
+    return this.#sessions.open(this.whileAdmitted(access));
+  }
+
+  /** Returns the reason why the port is closed to a user who has logged in, or null. */
+  explainClosedPort({ user, groups = [] }: Access): string | null {
+    const { isForOperators = false, security } = this.#options;
+    if (!isForOperators || this.isOpen || security.isOperator({ user, groups })) return null;
+    return `user ${user} has neither admin nor watch permission, and this port is only for users with one of them (\`admin.operatorsOnly\`)`;
+  }
+
+  /** Returns an access that is revoked when the port closes to its user, which ends its session and event streams. */
+  whileAdmitted(access: Access): Access {
+    if (this.#options.isForOperators !== true) return access;
+    return new SessionAccess(access, () => this.explainClosedPort(access) === null);
   }
 
   logOut({ authorization, cookie }: Credentials): void {
@@ -178,8 +189,8 @@ export class AdminAuthenticator {
     return found === undefined ? null : found.slice(start.length);
   }
 
-  /** Checks a passcode. The check is cancelled when the client disconnects. */
-  #authenticate(login: string, passcode: string, { remote, onClosed }: AdminClient): Promise<Access | string> {
+  /** Checks a passcode. A text is the reason to refuse it. The check is cancelled when the client disconnects. */
+  authenticate(login: string, passcode: string, { remote, onClosed }: AdminClient): Promise<Access | string> {
     const { security, port } = this.#options;
     const entrance = { port, request: 'status' } as const;
     const policy = security.forListener({ anonymous: false, entrance, listener: 'admin', directorySessionMs });

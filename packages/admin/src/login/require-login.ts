@@ -12,7 +12,7 @@ import { textWhere, inputOf } from '../inputs.ts';
 import { parseQueueName, parseTopicName } from '../queue-names.ts';
 import type { TypedServer } from '../typed-server.ts';
 import type { AdminAuthenticator, Credentials, AdminClient } from './admin-authenticator.ts';
-import { isRabbitMqRoute, kindOfRequest, readsPrivateData, rightFor } from './rights.ts';
+import { isHealthCheck, isRabbitMqRoute, kindOfRequest, readsPrivateData, rightFor } from './rights.ts';
 import { enterScope } from '../hosts/scopes.ts';
 
 declare module 'fastify' {
@@ -108,7 +108,9 @@ export function requireLogin(server: TypedServer, gate: AdminAuthenticator | nul
       if (late !== null) return reply.code(503).send({ reason: late.reason });
       if (access.revoked !== null) return challenge(access.revoked);
     }
-    request.access = access;
+    request.access = gate.whileAdmitted(access);
+    const shutOut = isHealthCheck(url!) ? null : gate.explainClosedPort(access);
+    if (shutOut !== null) return reply.code(403).send({ reason: shutOut });
     if (confine() !== undefined) return reply;
     const refusal = gate.explainMissingRight(request.access, right, destinationIn(request));
     return refusal === null ? undefined : reply.code(403).send({ reason: refusal });
@@ -154,8 +156,12 @@ function addSessionRoutes(server: TypedServer, gate: AdminAuthenticator | null):
   server.post('/api/v1/session', options, async (request, reply) => {
     const { login, passcode, bearer } = request.body;
     if (gate === null || gate.isOpen) return reply.send({ user: null });
-    const session = await gate.logIn(login, passcode, clientOf(request));
-    if (typeof session === 'string') return reply.code(isUnchecked(session) ? 503 : 401).send({ reason: session });
+    const access = await gate.authenticate(login, passcode, clientOf(request));
+    if (typeof access === 'string') return reply.code(isUnchecked(access) ? 503 : 401).send({ reason: access });
+    request.access = access;
+    const shutOut = gate.explainClosedPort(access);
+    if (shutOut !== null) return reply.code(403).send({ reason: shutOut });
+    const session = { user: access.user, token: gate.openSession(access) };
     if (bearer) return reply.send(session);
     return reply.header('set-cookie', cookie(session.token, request)).send({ user: session.user });
   });

@@ -87,6 +87,11 @@ export function isRabbitMqRoute(route: string): boolean {
   );
 }
 
+/** Whether the route is one of RabbitMQ's health checks. They need a login, and name no users or destinations. */
+export function isHealthCheck(route: string): boolean {
+  return /^\/api\/(?:aliveness-test|healthchecks|health)\//.test(route);
+}
+
 /** Whether the request makes the master do something: all changes but those of this node, and a backup. */
 function needsMaster(method: string, route: string): boolean {
   if (route === '/api/v1/backup') return true;

@@ -27,7 +27,7 @@ const DIFFERENCES = [
   'A topic subscriber whose backlog exceeds `limits.topicBacklogBytes` never slows down producers: `slowSubscriber` applies.',
   'A durable subscription belongs to the user who created it. Only this user can change or delete it.',
   'The advisories include an audit trail. `permissions` opens it only to administrators, so other users cannot subscribe to all of ActiveMQ.Advisory.> at once.',
-  'Every user can log in at the admin port, and sees the names of all queues and users there.',
+  'Users with `admin` for any destination can log in at the admin port, and see the names of all queues and users there.',
 ];
 
 /** Verdicts on what is not converted. The first one that matches `ELEMENT/ELEMENT@ATTRIBUTE` applies. */

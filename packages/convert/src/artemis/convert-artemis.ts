@@ -17,7 +17,7 @@ const DIFFERENCES = [
   'A NACK returns the message to its queue. Artemis discards it, as `requeue:false` and `action:discard` do here.',
   'An acceptor also speaks WebSocket. Here that needs a listener `ws` or `wss` with a port of its own.',
   'A topic subscriber whose backlog exceeds `limits.topicBacklogBytes` is disconnected. At Artemis, its queue grows.',
-  'Every user can log in at the admin port, and sees the names of all queues and users there.',
+  'Users with `admin` for any destination can log in at the admin port, and see the names of all queues and users there.',
 ];
 
 /** Verdicts on what is not converted. The first one that matches `ELEMENT/ELEMENT@ATTRIBUTE` applies. */

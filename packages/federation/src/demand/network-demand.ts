@@ -289,8 +289,7 @@ export class NetworkDemand {
       if (best === undefined) this.#best.delete(destination, broker);
       else this.#best.set(best);
       if (best !== undefined) this.#lost.delete(destination, broker);
-      else if (before !== undefined && !isPresence(destination) && !isTopicDemand(destination))
-        this.#lost.add(before);
+      else if (before !== undefined && !isPresence(destination) && !isTopicDemand(destination)) this.#lost.add(before);
       const brokers = this.#changes.get(destination);
       if (brokers === undefined) this.#changes.set(destination, new Set([broker]));
       else brokers.add(broker);

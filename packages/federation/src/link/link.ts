@@ -262,7 +262,8 @@ export class Link<M> implements LinkCapacity {
     this.#lastError = { reason, atMs: nowMs };
     // A connection that has ended before the demand arrived says nothing about the claims.
     const { host } = this.#options.filter;
-    if (this.#demand.findRoute(presenceIn(host), this.peer)) this.#formerClaims = this.#demand.claimsOf(this.peer, host);
+    if (this.#demand.findRoute(presenceIn(host), this.peer))
+      this.#formerClaims = this.#demand.claimsOf(this.peer, host);
     this.#demand.closeLink(this.name);
     this.#outgoing.stop(refused);
     this.#incoming = new IncomingMessages(this.#store, this.#incoming.confirmedCount);

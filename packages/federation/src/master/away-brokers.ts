@@ -30,9 +30,7 @@ export class AwayBrokers {
 
   /** The backlogs of brokers that can't be reached, directly or over other brokers. */
   get backlogs(): readonly RemoteBacklog[] {
-    return this.#port.backlogs
-      .list()
-      .filter(({ broker }) => !this.#demand.reaches(broker));
+    return this.#port.backlogs.list().filter(({ broker }) => !this.#demand.reaches(broker));
   }
 
   /**

@@ -74,7 +74,8 @@ export class CreditWatch {
   markChanged(creditKey: string, except: string | null): void {
     if (!isCreditKey(creditKey)) return;
     const ofKey = hostOf(creditKey);
-    for (const [link, { host, changed }] of this.#watched) if (host === ofKey && link !== except) changed.add(creditKey);
+    for (const [link, { host, changed }] of this.#watched)
+      if (host === ofKey && link !== except) changed.add(creditKey);
   }
 
   /** The queue or its consumers may have more room than before. */

@@ -31,7 +31,12 @@ type Delivery = Extract<Effect, { type: 'deliver' }>;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
-const random: Random = { fraction: () => 0.5, below: () => 0, bytes: (length) => new Uint8Array(length), fork: () => random };
+const random: Random = {
+  fraction: () => 0.5,
+  below: () => 0,
+  bytes: (length) => new Uint8Array(length),
+  fork: () => random,
+};
 
 export const plainLink: BrokerLink = {
   name: '',

@@ -1,3 +1,4 @@
+import { splitComposite } from '@lockstep/core';
 import type { ForwardedMessage } from '@lockstep/core';
 import { isPresence, presenceDestination, presenceIn } from '@lockstep/federation';
 import type { LinkMessage } from '@lockstep/federation';
@@ -10,6 +11,7 @@ type Rename = (name: string) => string;
 
 const otherHost =
   'messages of another virtual host wait for this link: restore its host, or return them with `lockstep links release`';
+const withoutKind = 'the destination of a message has no prefix such as /queue/: check the broker that has sent it';
 const foreignName = 'the link was about to announce a destination of another virtual host: report this as a bug';
 
 /**
@@ -35,7 +37,7 @@ export class HostTransport implements LinkTransport {
     this.#clock = clock;
     this.#events = events;
     this.#inner = open({
-      message: (_end, message) => events.message(this, renameAll(withoutForeignCredit(message), this.#toCanonical)),
+      message: (_end, message) => this.#receive(renameAll(withoutForeignCredit(message), this.#toCanonical)),
       lost: (_end, reason, refused) => {
         this.#isClosed = true;
         events.lost(this, reason, refused);
@@ -69,6 +71,13 @@ export class HostTransport implements LinkTransport {
   close(reason: string): void {
     if (!this.#isClosed) this.#inner.close(reason);
     this.#isClosed = true;
+  }
+
+  #receive(message: Message): void {
+    // A name without a kind can't have a mark, and would belong to the default host.
+    const names = 'message' in message && this.host !== defaultHost ? splitComposite(message.message.destination) : [];
+    if (names.some((name) => hostOf(name) !== this.host)) this.#break(withoutKind);
+    if (!this.#isBroken) this.#events.message(this, message);
   }
 
   #break(reason: string): void {

@@ -149,6 +149,9 @@ export class Scenario {
   #start(id: string, disk: DiskState): void {
     const random = {
       fraction: (): number => 0,
+      fork: (): never => {
+        throw new Error('a Raft node has one source of random numbers');
+      },
       below: (bound: number): number => Math.min(this.#random, bound - 1),
       bytes: (length: number): Uint8Array => new Uint8Array(length),
     };

@@ -283,10 +283,15 @@ function gateOptions({
   node,
   admin,
   adminIsOpen,
-}: NodeSettings): Pick<AdminAuthenticatorOptions, 'port' | 'cookie'> {
+  adminIsForOperators,
+}: NodeSettings): Pick<AdminAuthenticatorOptions, 'port' | 'cookie' | 'isForOperators'> {
   const isExposed = admin !== null && !isLoopback(admin.host);
   const cookie = `lockstep-session-${broker}-${node}-${admin?.port ?? 0}`;
-  return { port: adminIsOpen ? 'anonymous-admin' : isExposed ? 'exposed-admin' : 'admin', cookie };
+  return {
+    port: adminIsOpen ? 'anonymous-admin' : isExposed ? 'exposed-admin' : 'admin',
+    cookie,
+    isForOperators: adminIsForOperators,
+  };
 }
 
 function logStart(log: ProgramLog, settings: NodeSettings, version: string): void {

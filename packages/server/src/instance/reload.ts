@@ -288,6 +288,7 @@ const restartKeys: Readonly<Record<string, (settings: NodeSettings) => unknown>>
   listeners: ({ listeners }) => listeners,
   admin: ({ admin }) => admin,
   'admin.anonymous': ({ adminIsOpen }) => adminIsOpen,
+  'admin.operatorsOnly': ({ adminIsForOperators }) => adminIsForOperators,
   'admin.tls': ({ adminIsSecure }) => adminIsSecure,
   'admin.trustedProxies': ({ adminProxies }) => adminProxies,
   'admin.hosts': ({ adminHosts }) => adminHosts,

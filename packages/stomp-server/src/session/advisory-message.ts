@@ -20,7 +20,10 @@ export function advisoryMessage(advisory: Advisory, broker: string): NewMessage 
   const host = destination === null ? (advisory.host ?? defaultHost) : hostOf(destination);
   const fields = Object.entries({ advisory: kind, ...(destination === null ? {} : { destination }), ...details });
   const body = Object.fromEntries(
-    fields.map(([name, value]) => [name, typeof value === 'string' ? withPlainNames(host, withoutTemporarySecrets(value)) : value]),
+    fields.map(([name, value]) => [
+      name,
+      typeof value === 'string' ? withPlainNames(host, withoutTemporarySecrets(value)) : value,
+    ]),
   );
   const headers = [
     ['content-type', 'application/json'],

@@ -101,10 +101,15 @@ export class SessionContext {
     this.#hostSpace = options.hostSpace;
     this.events = events;
     this.temporaryOwner = `${session}.${self.broker}`;
-    this.temporary = new TemporaryDestinations(this.temporaryOwner, limits.subscriptions, secrets, (owner, command, written) => {
-      const token = this.unanswered.add(command, written, undefined, 0);
-      broker.submit({ type: 'registerOwner', session, token, owner });
-    });
+    this.temporary = new TemporaryDestinations(
+      this.temporaryOwner,
+      limits.subscriptions,
+      secrets,
+      (owner, command, written) => {
+        const token = this.unanswered.add(command, written, undefined, 0);
+        broker.submit({ type: 'registerOwner', session, token, owner });
+      },
+    );
     this.exchanges = new ExchangeDestinations(exchanges && (() => exchanges(this.broker.host)));
     this.deliveries = new Deliveries(writer, this.temporary, broker);
     this.transactions = new OpenTransactions(limits, budget);

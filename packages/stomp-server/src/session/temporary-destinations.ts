@@ -35,7 +35,12 @@ export class TemporaryDestinations {
    * `register`: called before the first use of a queue that is deleted with the connection. Its last two parameters
    * identify the SEND or SUBSCRIBE for error messages.
    */
-  constructor(owner: string, max: number, secrets: Secrets, register: (owner: string, command: Command, written: string) => void) {
+  constructor(
+    owner: string,
+    max: number,
+    secrets: Secrets,
+    register: (owner: string, command: Command, written: string) => void,
+  ) {
     this.#owner = owner;
     this.#max = max;
     this.#secrets = secrets;

@@ -31,9 +31,14 @@ function run(pieces: readonly Uint8Array[]): { asked: string[]; frames: string[]
   const self = { broker: 'paris', server: 'lockstep/test', failover: () => '' };
   const budget = new InputBudget(Infinity);
   const broker = Object.assign(new SessionBench(), { submit });
-  const session: Session = new Session({ session: id, secrets: { below: () => 0 }, self, limits: defaultStompLimits, budget }, writer, broker, {
-    checkLogin: () => session.completeLogin({ outcome: 'admitted', access: fullAccess }),
-  });
+  const session: Session = new Session(
+    { session: id, secrets: { below: () => 0 }, self, limits: defaultStompLimits, budget },
+    writer,
+    broker,
+    {
+      checkLogin: () => session.completeLogin({ outcome: 'admitted', access: fullAccess }),
+    },
+  );
   const parser = new FrameParser({ headerBytesMax: 4096, headersMax: 50, bodyBytesMax: 4096 });
   for (const piece of pieces) {
     parser.feed(piece);

@@ -105,7 +105,13 @@ export class SessionBench {
   ) {
     this.id = id as SessionId;
     const self = { broker: 'paris', server: 'lockstep/test', failover: () => failover };
-    const options = { session: this.id, secrets: { below: () => 7 }, self, limits: { ...defaultStompLimits, ...limits }, budget };
+    const options = {
+      session: this.id,
+      secrets: { below: () => 7 },
+      self,
+      limits: { ...defaultStompLimits, ...limits },
+      budget,
+    };
     const statistics = (): StatisticsSource => this.statistics!;
     this.session = new Session({ ...options, statistics, exchanges: () => this.exchanges }, this.#writer, this, {
       onConnected: () => this.opened++,

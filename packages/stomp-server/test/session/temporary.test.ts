@@ -4,7 +4,9 @@ import type { Headers } from './support.ts';
 import type { StompVersion } from '../../src/codec/index.ts';
 
 const OWNER = 'a-1-1.paris';
-const QUEUE = `/remote-temp-queue/1.${OWNER}`;
+/** The bench's source of random digits always returns 7. */
+const SECRET = '7'.repeat(30);
+const QUEUE = `/remote-temp-queue/1${SECRET}.${OWNER}`;
 
 const connected = (version: StompVersion = '1.2'): SessionBench => SessionBench.connected(version);
 const ask = (bench: SessionBench, headers: Headers = {}): SessionBench =>
@@ -66,7 +68,7 @@ t.test('a SUBSCRIBE to a temporary queue replaces the automatic subscription', a
 t.test('a reply-to with a temporary destination is replaced in its place, and other values are kept', async (t) => {
   const bench = connected('1.0');
   bench.client('SEND', { destination: '/queue/q', a: 'x:y', 'reply-to': ' /temp-topic/r ', b: '\\' });
-  const topic = `/remote-temp-topic/1.${OWNER}`;
+  const topic = `/remote-temp-topic/1${SECRET}.${OWNER}`;
   t.same(bench.asked(), [`send /queue/q ${JSON.stringify(`a:x:y\nreply-to:${topic}\nb:\\\n`)} `]);
   for (const value of ['/queue/answers', '/remote-temp-queue/1.b-2-2.lyon', 'anything', '/temp']) {
     bench.client('SEND', { destination: '/queue/q', 'reply-to': value });
@@ -82,7 +84,7 @@ t.test('each temporary name is a separate destination, also in transactions and 
   bench.client('COMMIT', { transaction: 't' });
   t.equal(
     bench.asked().at(-1),
-    `commit [/queue/q question; /remote-temp-topic/2.${OWNER},/remote-temp-topic/3.${OWNER},/queue/q x] []`,
+    `commit [/queue/q question; /remote-temp-topic/2${SECRET}.${OWNER},/remote-temp-topic/3${SECRET}.${OWNER},/queue/q x] []`,
   );
 });
 

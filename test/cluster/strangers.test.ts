@@ -1,0 +1,107 @@
+/** What the users of one broker can learn about each other. */
+import t from 'tap';
+
+import { ProcessCluster, until } from '../harness/index.ts';
+import type { ProcessNode } from '../harness/index.ts';
+import { ask, get, HostClient, hostSettings, listRoutes } from './virtual-host-support.ts';
+
+t.setTimeout(0);
+
+const ofApps = { read: ['shop', 'lab'], write: ['shop', 'lab'] };
+
+/** `ann` and `bob` may use every destination, `dee` watches one queue, and `root` administers the broker. */
+async function start(admin: object): Promise<{ cluster: ProcessCluster; node: ProcessNode }> {
+  const permissions = [
+    { match: '/queue/user.{user}', admin: ['*'] },
+    { match: '/queue/watched', watch: ['default'] },
+    { match: '>', ...ofApps, admin: ['ops'] },
+  ];
+  const config = JSON.stringify({ users: hostSettings.users, permissions, admin: { listen: 8161, ...admin } });
+  const cluster = await ProcessCluster.start({ nodes: 1, config, login: 'root:guest' });
+  t.teardown(() => cluster.stop());
+  return { cluster, node: await cluster.settled() };
+}
+
+t.test('the name of a temporary queue can be neither guessed nor looked up', async (t) => {
+  const { node } = await start({});
+  const open = (login: string): Promise<HostClient> => HostClient.open(node, login, '/');
+  const [ann, bob, responder] = [await open('ann'), await open('bob'), await open('bob')];
+  await ann.subscribe('/topic/ActiveMQ.Advisory.>');
+  await ann.subscribe('/queue/>', { selector: 'never = 1' });
+  await responder.subscribe('/queue/requests');
+  await bob.subscribe('/temp-queue/r', { ack: 'client' });
+  await bob.subscribe('/temp-topic/t');
+  const names: string[] = [];
+  for (const [client, replyTo] of [
+    [ann, '/temp-queue/r'],
+    [bob, '/temp-queue/r'],
+    [bob, '/temp-topic/t'],
+  ] as const) {
+    const body = `request ${names.length}`;
+    await client.send('/queue/requests', body, { 'reply-to': replyTo });
+    names.push((await responder.message(body)).headers['reply-to']!);
+  }
+  const [own = '', queue = '', topic = ''] = names;
+  const secrets = names.map((name) => /^\/remote-temp-\w+\/\d(\d{30})\./.exec(name)![1]!);
+  t.equal(new Set(secrets).size, 3);
+  await ann.send(own.replace(ann.answer.headers['session']!, bob.answer.headers['session']!), 'forged');
+  await responder.send(topic, 'for all');
+  await responder.send(queue, 'true');
+  const { headers } = await bob.message('true');
+  t.notOk(bob.bodies.includes('forged'));
+
+  const seen: Record<string, string> = {};
+  const subjects = ['', `?subject=${headers['message-id']}`];
+  for (const [method, route] of await listRoutes(node)) {
+    if (method !== 'GET' || /^\/(?:api\/openapi|docs|assets)/.test(route)) continue;
+    const path = route.replace(':vhost', '%2F').replaceAll(/:\w+/g, 'a');
+    for (const query of route.endsWith('/explain') ? subjects : [''])
+      seen[path + query] = (await ask(node, 'ann', 'GET', path + query)).text;
+  }
+  t.match(seen['/metrics'], queue.replace(secrets[1]!, ''));
+  t.match((await ask(node, 'root', 'GET', '/api/v1/queues')).text, queue, 'an administrator sees the whole name');
+  bob.raw.drop();
+  await until('the end of the queue', () => ann.bodies.some((body) => /"TempQueue".*"destroyed"/.test(body)));
+  seen['frames'] = JSON.stringify(ann.raw.frames.map((frame) => [frame.headers, frame.body.toString()]));
+  t.match(seen['frames'], /Advisory\.Producer\.TempQueue\.1\./);
+  t.same(
+    Object.keys(seen).filter((place) => secrets.slice(1).some((secret) => seen[place]!.includes(secret))),
+    [],
+  );
+});
+
+t.test('operatorsOnly closes the admin port to users without admin or watch', async (t) => {
+  const { node } = await start({ operatorsOnly: true });
+  const served: string[] = [];
+  for (const [method, route] of await listRoutes(node)) {
+    if (!/^\/(?:api\/|metrics|healthz|readyz)/.test(route) || /^\/api\/(?:openapi|docs)/.test(route)) continue;
+    const path = route.replace(':vhost', '%2F').replaceAll(/:\w+/g, 'user.ann');
+    const body = method === 'POST' ? { login: 'ann', passcode: 'guest' } : undefined;
+    const { status, text } = await ask(node, 'ann', method, path, body);
+    if (status !== 403 || !text.includes('user ann has neither admin nor watch')) served.push(`${method} ${route}`);
+  }
+  t.same(served.filter((route) => !/health|aliveness/.test(route)).toSorted(), [
+    'DELETE /api/v1/session',
+    'GET /api/v1/session',
+    'GET /readyz',
+  ]);
+  for (const path of ['/healthz', '/readyz', '/api/health/checks/alarms'])
+    t.equal((await ask(node, 'ann', 'GET', path)).status, 200, path);
+  t.equal((await HostClient.open(node, 'ann', '/')).answer.command, 'CONNECTED');
+
+  const login = await ask(node, 'dee', 'POST', '/api/v1/session', { login: 'dee', passcode: 'guest', bearer: true });
+  const authorization = `Bearer ${(JSON.parse(login.text) as { token: string }).token}`;
+  const request = (path: string, header: string): Promise<Response> =>
+    fetch(`http://127.0.0.1:${node.adminPort}${path}`, { headers: { authorization: header } });
+  t.equal((await request('/metrics', authorization)).status, 200);
+  const events = await request('/api/v1/events', `Basic ${btoa('dee:guest')}`);
+  const ended = events.text().catch(() => '');
+  const document = { permissions: [{ match: '>', ...ofApps, admin: ['ops'] }] };
+  await until(
+    'the settings',
+    async () => (await ask(node, 'root', 'POST', '/api/v1/settings', { document })).status === 200,
+  );
+  await ended;
+  t.equal((await request('/metrics', authorization)).status, 401, 'the session ends with the permission');
+  t.match(await get(node, 'dee', '/api/v1/connections'), { reason: /neither admin nor watch/ });
+});
