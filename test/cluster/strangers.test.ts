@@ -12,8 +12,8 @@ const ofApps = { read: ['shop', 'lab'], write: ['shop', 'lab'] };
 /** `ann` and `bob` may use every destination, `dee` watches one queue, and `root` administers the broker. */
 async function start(admin: object): Promise<{ cluster: ProcessCluster; node: ProcessNode }> {
   const permissions = [
-    { match: '/queue/user.{user}', admin: ['*'] },
-    { match: '/queue/watched', watch: ['default'] },
+    { match: '/queue/user.{user}', ...ofApps, admin: ['*'] },
+    { match: '/queue/watched', ...ofApps, watch: ['default'] },
     { match: '>', ...ofApps, admin: ['ops'] },
   ];
   const config = JSON.stringify({ users: hostSettings.users, permissions, admin: { listen: 8161, ...admin } });
@@ -26,8 +26,8 @@ t.test('the name of a temporary queue can be neither guessed nor looked up', asy
   const { node } = await start({});
   const open = (login: string): Promise<HostClient> => HostClient.open(node, login, '/');
   const [ann, bob, responder] = [await open('ann'), await open('bob'), await open('bob')];
-  await ann.subscribe('/topic/ActiveMQ.Advisory.>');
-  await ann.subscribe('/queue/>', { selector: 'never = 1' });
+  t.equal(await ann.subscribe('/topic/ActiveMQ.Advisory.>'), 'RECEIPT');
+  t.equal(await ann.subscribe('/topic/>'), 'RECEIPT');
   await responder.subscribe('/queue/requests');
   await bob.subscribe('/temp-queue/r', { ack: 'client' });
   await bob.subscribe('/temp-topic/t');
@@ -96,11 +96,13 @@ t.test('operatorsOnly closes the admin port to users without admin or watch', as
   t.equal((await request('/metrics', authorization)).status, 200);
   const events = await request('/api/v1/events', `Basic ${btoa('dee:guest')}`);
   const ended = events.text().catch(() => '');
-  const document = { permissions: [{ match: '>', ...ofApps, admin: ['ops'] }] };
-  await until(
-    'the settings',
-    async () => (await ask(node, 'root', 'POST', '/api/v1/settings', { document })).status === 200,
-  );
+  const document = { users: hostSettings.users, permissions: [{ match: '>', ...ofApps, admin: ['ops'] }] };
+  // A new broker reaches its feature level just after its start.
+  const applied = await until('the feature level', async () => {
+    const answer = await ask(node, 'root', 'POST', '/api/v1/settings', { document });
+    return answer.text.includes('feature level') ? null : answer;
+  });
+  if (applied.status !== 200) throw new Error(applied.text);
   await ended;
   t.equal((await request('/metrics', authorization)).status, 401, 'the session ends with the permission');
   t.match(await get(node, 'dee', '/api/v1/connections'), { reason: /neither admin nor watch/ });

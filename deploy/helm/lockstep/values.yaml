@@ -31,7 +31,8 @@ advertise:
   stomp: ''
   ws: ''
 
-# Further keys of the nodes' configuration, such as `limits` or `cluster.lease`.
+# Further keys of the nodes' configuration, such as `limits` or `cluster.lease`. To close the admin port to users without
+# `admin` or `watch`, write { admin: { operatorsOnly: true } }.
 config: {}
 # Whether a change of the configuration replaces the nodes, one at a time.
 restartOnChange: true
@@ -60,7 +61,7 @@ podDisruptionBudget:
 # Needs the Prometheus Operator.
 serviceMonitor:
   enabled: false
-  # An existing secret with the keys `username` and `password` of any user. Default: RELEASE-prometheus.
+  # An existing secret with the keys `username` and `password` of a user with `watch`. Default: RELEASE-prometheus.
   secretName: ''
   # For an Operator that selects its objects by a label.
   labels: {}

@@ -18,6 +18,7 @@ function createNode(contact: NodeSituation['contact'], isWitness = false) {
     hosts: null,
     virtualHosts: new Map(),
     permissions: null,
+    isOperator: () => true,
     users: [],
     failedLogins: 0,
     acceptsTokens: false,

@@ -145,7 +145,7 @@ export class VirtualHosts {
     const hosts = [...(defaultVhost === defaultHost ? [] : [defaultVhost]), ...local];
     report.add('broker.yaml', `hosts: [${hosts.join(', ')}]`, [
       'todo',
-      "These values of `host` in CONNECT select the default host. Lockstep's commands and client send the host of their URI, so add the names of this broker. Unlike at RabbitMQ, a user without permissions in the default host can connect to it, and an administrator to every host, but neither send nor read.",
+      "These values of `host` in CONNECT select the default host. Lockstep's commands and client send the host of their URI, so add the names of this broker. Unlike at RabbitMQ, a user without permissions in any host can connect to the default one, and an administrator to every host, but neither send nor read.",
     ]);
     const accesses = this.#hosts.map(({ content }) => content.access!);
     const users = [...new Set(accesses.flatMap((access) => access.users))];
