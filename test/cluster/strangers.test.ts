@@ -9,21 +9,33 @@ t.setTimeout(0);
 
 const ofApps = { read: ['shop', 'lab'], write: ['shop', 'lab'] };
 
+async function apply(node: ProcessNode, permissions: readonly object[]): Promise<void> {
+  const document = { users: hostSettings.users, permissions };
+  // A new broker reaches its feature level just after its start.
+  const { status, text } = await until('the feature level', async () => {
+    const answer = await ask(node, 'root', 'POST', '/api/v1/settings', { document });
+    return answer.text.includes('feature level') ? null : answer;
+  });
+  if (status !== 200) throw new Error(text);
+}
+
 /** `ann` and `bob` may use every destination, `dee` watches one queue, and `root` administers the broker. */
-async function start(admin: object): Promise<{ cluster: ProcessCluster; node: ProcessNode }> {
+async function start(admin: object): Promise<ProcessNode> {
   const permissions = [
     { match: '/queue/user.{user}', ...ofApps, admin: ['*'] },
     { match: '/queue/watched', ...ofApps, watch: ['default'] },
     { match: '>', ...ofApps, admin: ['ops'] },
   ];
-  const config = JSON.stringify({ users: hostSettings.users, permissions, admin: { listen: 8161, ...admin } });
+  const config = JSON.stringify({ users: hostSettings.users.slice(0, 1), admin: { listen: 8161, ...admin } });
   const cluster = await ProcessCluster.start({ nodes: 1, config, login: 'root:guest' });
   t.teardown(() => cluster.stop());
-  return { cluster, node: await cluster.settled() };
+  const node = await cluster.settled();
+  await apply(node, permissions);
+  return node;
 }
 
 t.test('the name of a temporary queue can be neither guessed nor looked up', async (t) => {
-  const { node } = await start({});
+  const node = await start({});
   const open = (login: string): Promise<HostClient> => HostClient.open(node, login, '/');
   const [ann, bob, responder] = [await open('ann'), await open('bob'), await open('bob')];
   t.equal(await ann.subscribe('/topic/ActiveMQ.Advisory.>'), 'RECEIPT');
@@ -71,7 +83,7 @@ t.test('the name of a temporary queue can be neither guessed nor looked up', asy
 });
 
 t.test('operatorsOnly closes the admin port to users without admin or watch', async (t) => {
-  const { node } = await start({ operatorsOnly: true });
+  const node = await start({ operatorsOnly: true });
   const served: string[] = [];
   for (const [method, route] of await listRoutes(node)) {
     if (!/^\/(?:api\/|metrics|healthz|readyz)/.test(route) || /^\/api\/(?:openapi|docs)/.test(route)) continue;
@@ -96,13 +108,7 @@ t.test('operatorsOnly closes the admin port to users without admin or watch', as
   t.equal((await request('/metrics', authorization)).status, 200);
   const events = await request('/api/v1/events', `Basic ${btoa('dee:guest')}`);
   const ended = events.text().catch(() => '');
-  const document = { users: hostSettings.users, permissions: [{ match: '>', ...ofApps, admin: ['ops'] }] };
-  // A new broker reaches its feature level just after its start.
-  const applied = await until('the feature level', async () => {
-    const answer = await ask(node, 'root', 'POST', '/api/v1/settings', { document });
-    return answer.text.includes('feature level') ? null : answer;
-  });
-  if (applied.status !== 200) throw new Error(applied.text);
+  await apply(node, [{ match: '>', ...ofApps, admin: ['ops'] }]);
   await ended;
   t.equal((await request('/metrics', authorization)).status, 401, 'the session ends with the permission');
   t.match(await get(node, 'dee', '/api/v1/connections'), { reason: /neither admin nor watch/ });
