@@ -74,9 +74,6 @@ importers:
       rolldown-plugin-dts:
         specifier: 0.20.0
         version: 0.20.0(@typescript/native-preview@7.0.0-dev.20260707.2)(oxc-resolver@11.24.2)(rolldown@1.5.1)(typescript@5.9.3)
-      undici:
-        specifier: ^6.29.1
-        version: 6.29.1
       uplot:
         specifier: ^1.6.32
         version: 1.6.32
@@ -213,9 +210,6 @@ importers:
       hdr-histogram-js:
         specifier: ^3.0.1
         version: 3.0.1
-      undici:
-        specifier: ^6.29.1
-        version: 6.29.1
       yaml:
         specifier: ^2.9.1
         version: 2.9.1

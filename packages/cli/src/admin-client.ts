@@ -1,14 +1,14 @@
-import { get } from 'node:http';
-import { get as getSecurely } from 'node:https';
-import type { Socket } from 'node:net';
+import type { IncomingHttpHeaders } from 'node:http';
+import { text as readText } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { nameCertificateDates } from '@lockstep/client/connection';
 import { credentials, readConfigOrExit, trustRemedy } from '@lockstep/config';
 import type { LoginFlags } from '@lockstep/config';
 import { withoutCredentials } from '@lockstep/kernel';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
 
+import { sendHttp, waitForSilence } from './admin-http.ts';
+import type { SilenceLimits } from './admin-http.ts';
 import { defaultClusterDirectory, findRunningNodes } from './cluster/cluster-file.ts';
 import { LocalNodes } from './cluster/local-nodes.ts';
 
@@ -94,132 +94,108 @@ export async function askAdmin(
   path: string,
   body?: object,
   answerMs: number = ANSWER_MS,
-  onHeaders: (headers: Headers) => void = () => {},
+  onHeaders: (headers: IncomingHttpHeaders) => void = () => {},
 ): Promise<unknown> {
   if (url.localNodes !== null)
     return url.localNodes.ask(method !== 'GET', (host) =>
       askAdmin(withHost(url, host), method, path, body, answerMs, onHeaders),
     );
-  const answered = new AbortController();
-  try {
-    const response = await sendRequest(url, method, path, body, answerMs, answered.signal);
-    onHeaders(response.headers);
-    const answer = await readAnswer(response);
-    if (response.ok && answer !== null) return answer;
-    throw responseError(url, response, answer);
-  } finally {
-    answered.abort();
-  }
+  const response = await sendRequest(url, method, path, body, answerMs);
+  onHeaders(response.headers);
+  const answer = await readAnswer(response);
+  if (isSuccess(response) && answer !== null) return answer;
+  throw responseError(url, response, answer);
 }
 
-/**
- * Sends a GET request to the admin port of a node and returns the response. Its body must be read, and fails with a
- * CommandError when the node becomes silent.
- * @throws CommandError like `askAdmin`
- */
-export async function readAdmin(
-  url: AdminUrl,
-  path: string,
-): Promise<{ readonly headers: Headers; readonly body: AsyncIterable<Uint8Array> }> {
+export interface AdminResponse {
+  readonly status: number;
+  readonly headers: IncomingHttpHeaders;
+  /** Must be read. Fails with a CommandError when the node becomes silent or stops. */
+  readonly body: AsyncIterable<Uint8Array>;
+}
+
+/** Sends a GET request to the admin port of a node and returns the response. @throws CommandError like `askAdmin` */
+export async function readAdmin(url: AdminUrl, path: string): Promise<AdminResponse> {
   if (url.localNodes !== null) return url.localNodes.ask(false, (host) => readAdmin(withHost(url, host), path));
-  const answered = new AbortController();
-  try {
-    const response = await sendRequest(url, 'GET', path, undefined, null, answered.signal);
-    const { ok, headers, body } = response;
-    if (!ok || body === null) throw responseError(url, response, await readAnswer(response));
-    return { headers, body: readBody(body, answered) };
-  } catch (error) {
-    answered.abort();
-    throw error;
-  }
+  const response = await sendRequest(url, 'GET', path, undefined, null);
+  if (!isSuccess(response)) throw responseError(url, response, await readAnswer(response));
+  return response;
 }
 
-async function* readBody(body: AsyncIterable<Uint8Array>, answered: AbortController): AsyncGenerator<Uint8Array, void> {
-  try {
-    yield* body;
-  } finally {
-    answered.abort();
-  }
+function isSuccess({ status }: AdminResponse): boolean {
+  return status >= 200 && status < 300;
 }
 
 /** Returns null if the body is not JSON. */
-async function readAnswer(response: Response): Promise<unknown> {
+async function readAnswer({ body }: AdminResponse): Promise<unknown> {
+  const text = await readText(body);
   try {
-    return await response.json();
-  } catch (error) {
-    if (error instanceof CommandError) throw error;
+    return JSON.parse(text);
+  } catch {
     return null;
   }
 }
 
-/**
- * `answerMs`: timeout; null: none. Until `answered` is aborted, the request and its response fail with a CommandError
- * when the node answers nothing at all.
- */
+/** `answerMs`: timeout; null: none. The request and its response also fail when the node answers nothing at all. */
 async function sendRequest(
   url: AdminUrl,
   method: string,
   path: string,
   body: object | undefined,
   answerMs: number | null,
-  answered: AbortSignal,
-): Promise<Response> {
-  const request = url.protocol === 'https:' ? await fetchTrusting(url.ca) : fetch;
-  const silence = new AbortController();
+): Promise<AdminResponse> {
   const unknown = method === 'GET' ? '' : '; it may still perform the request';
-  void waitForSilence(url, url.ca, method === 'GET' ? READ_LIMITS : CHANGE_LIMITS, answered).then((isSilent) => {
-    const hint = `its process is suspended or overloaded, or this is not the admin port of a node${unknown}`;
-    const text = `${url.host} accepts connections but does not answer: ${hint}`;
-    if (isSilent) silence.abort(new CommandError(exitCodes.unreachable, text));
+  const ending = new AbortController();
+  const { signal } = ending;
+  const giveUp = (why: string): void =>
+    ending.abort(new CommandError(exitCodes.unreachable, `${url.host} ${why}${unknown}`));
+  void waitForSilence(url, url.ca, method === 'GET' ? READ_LIMITS : CHANGE_LIMITS, signal).then((isSilent) => {
+    const hint = 'its process is suspended or overloaded, or this is not the admin port of a node';
+    if (isSilent) giveUp(`accepts connections but does not answer: ${hint}`);
   });
-  const timeout = answerMs === null ? [] : [AbortSignal.timeout(answerMs)];
+  if (answerMs !== null)
+    void pause(answerMs, undefined, { signal }).then(
+      () => giveUp(`did not complete the request within ${answerMs / 1000} s: look at its log`),
+      () => {},
+    );
+
   const target = new URL(path, url.origin);
   if (url.virtualHost !== undefined) target.searchParams.set('host', url.virtualHost);
-  try {
-    return await request(target, {
-      method,
-      signal: AbortSignal.any([silence.signal, ...timeout]),
-      headers: {
-        ...(hasLogin(url) ? { authorization: basicAuthorization(url) } : {}),
-        ...(body === undefined ? {} : { 'content-type': 'application/json' }),
-      },
-      ...(body === undefined ? {} : { body: JSON.stringify(body) }),
-    });
-  } catch (error) {
-    if (error instanceof CommandError) throw error;
-    if (error instanceof Error && error.name === 'TimeoutError') {
-      const text = `${url.host} did not complete the request within ${answerMs! / 1000} s: look at its log${unknown}`;
-      throw new CommandError(exitCodes.unreachable, text, error);
+  const headers = {
+    ...(hasLogin(url) ? { authorization: basicAuthorization(url) } : {}),
+    ...(body === undefined ? {} : { 'content-type': 'application/json' }),
+  };
+  const request = { url: target, ca: url.ca, method, headers, body: body && JSON.stringify(body), signal };
+  const response = await sendHttp(request).catch((error: NodeJS.ErrnoException) => {
+    ending.abort(connectionError(url, error));
+    throw signal.reason;
+  });
+  async function* readBody(): AsyncGenerator<Uint8Array, void> {
+    try {
+      yield* response;
+    } catch (error) {
+      const why = `${url.host} stopped before its answer was complete: look at its log${unknown}`;
+      throw signal.aborted ? signal.reason : new CommandError(exitCodes.failed, why, error);
+    } finally {
+      ending.abort();
     }
-    throw connectionError(url, error);
   }
-}
-
-/** The built-in `fetch` only trusts the authorities that are known when the process starts. */
-async function fetchTrusting(ca: Buffer | null): Promise<typeof fetch> {
-  const { Agent, buildConnector, fetch: request } = await import('undici');
-  // Contrary to its type, a connector returns its socket.
-  const connect = buildConnector(ca === null ? {} : { ca }) as (...args: unknown[]) => Socket;
-  const dispatcher = new Agent({ connect: (...args) => nameCertificateDates(connect(...args)) });
-  return ((url: URL, init: Parameters<typeof request>[1]) =>
-    request(url, { ...init, dispatcher })) as unknown as typeof fetch;
+  return { status: response.statusCode!, headers: response.headers, body: readBody() };
 }
 
 /** Explains why a request got no answer, with a remedy. */
-function connectionError(url: URL, error: unknown): CommandError {
-  const cause = (error as { readonly cause?: NodeJS.ErrnoException }).cause;
-  const code = cause?.code ?? '';
-  if (url.protocol === 'https:' && /CERT|VERIFY|SIGNATURE|ISSUER/.test(code)) {
-    const why = `${url.host} is not trusted: ${cause?.message}; ${trustRemedy(cause)}`;
-    return new CommandError(exitCodes.failed, why, error);
-  }
+function connectionError(url: URL, error: NodeJS.ErrnoException): CommandError {
+  const { code = '', message } = error;
+  if (/CERT|VERIFY|SIGNATURE|ISSUER/.test(code))
+    return new CommandError(exitCodes.failed, `${url.host} is not trusted: ${message}; ${trustRemedy(error)}`, error);
   let hint = 'check that the node runs and that this is its admin port; `--admin URL` selects another';
-  if (code === 'UND_ERR_SOCKET') hint = `it closed the connection; if it uses HTTPS, try --admin https://${url.host}`;
-  if (code === 'ERR_SSL_WRONG_VERSION_NUMBER') hint = `it does not use TLS: try --admin http://${url.host}`;
+  if (code === 'ECONNRESET' && url.protocol === 'http:')
+    hint = `it closed the connection; if it uses HTTPS, try --admin https://${url.host}`;
+  if (/wrong version number/.test(message)) hint = `it does not use TLS: try --admin http://${url.host}`;
   return new CommandError(exitCodes.unreachable, `cannot connect to ${url.host}: ${hint}`, error);
 }
 
-function responseError(url: URL, response: Response, answer: unknown): CommandError {
+function responseError(url: URL, response: AdminResponse, answer: unknown): CommandError {
   const { reason, error } = (answer ?? {}) as ErrorAnswer;
   if (response.status === 401) {
     const remedy = 'give --login and --passcode-file, or LOCKSTEP_LOGIN and LOCKSTEP_PASSCODE';
@@ -245,51 +221,4 @@ function hasLogin({ username, password }: URL): boolean {
 
 function basicAuthorization({ username, password }: URL): string {
   return `Basic ${Buffer.from(`${decodeURIComponent(username)}:${decodeURIComponent(password)}`).toString('base64')}`;
-}
-
-export interface SilenceLimits {
-  /** Pause before each of the small requests. */
-  readonly pauseMs: number;
-  /** Time without an answer that counts as silence. */
-  readonly silenceMs: number;
-}
-
-/**
- * Sends a node small requests while it works on another one. Resolves with true when it accepts a connection but then
- * sends nothing, as a suspended process does, and with false when `signal` is aborted.
- */
-export async function waitForSilence(
-  url: URL,
-  ca: Buffer | null,
-  { pauseMs, silenceMs }: SilenceLimits,
-  signal: AbortSignal,
-): Promise<boolean> {
-  while (!signal.aborted) {
-    await pause(pauseMs, undefined, { signal }).catch(() => {});
-    if (!signal.aborted && (await isSilent(url, ca, silenceMs, signal))) return true;
-  }
-  return false;
-}
-
-function isSilent(
-  { protocol, origin }: URL,
-  ca: Buffer | null,
-  silenceMs: number,
-  signal: AbortSignal,
-): Promise<boolean> {
-  return new Promise((resolve) => {
-    let isConnected = false;
-    const options = { agent: false, signal, ...(ca === null ? {} : { ca }) };
-    const request = (protocol === 'https:' ? getSecurely : get)(new URL('/healthz', origin), options);
-    const timer = setTimeout(() => end(isConnected), silenceMs);
-    const end = (isNodeSilent: boolean): void => {
-      clearTimeout(timer);
-      resolve(isNodeSilent);
-      request.destroy();
-    };
-    request.on('socket', (socket) => socket.once('connect', () => (isConnected = true)));
-    request.on('response', () => end(false));
-    // An error is an answer too, such as that of a port for another protocol.
-    request.on('error', () => end(false));
-  });
 }

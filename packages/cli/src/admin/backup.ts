@@ -55,7 +55,7 @@ async function backupToOutput(flags: AdminFlags): Promise<void> {
 
 async function requestBackup(flags: AdminFlags): Promise<{ body: AsyncIterable<Uint8Array>; from: string }> {
   const { headers, body } = await readAdmin(adminUrlOf(flags), '/api/v1/backup');
-  return { body, from: headers.get('lockstep-from') ?? '' };
+  return { body, from: String(headers['lockstep-from'] ?? '') };
 }
 
 /** Copies the lines and returns the number of messages. Each line is validated as `lockstep import` validates it. */
@@ -82,10 +82,8 @@ function backupError(failure: string, error: unknown): unknown {
   if (!(error instanceof Error)) return error;
   if (error instanceof CommandError) return new CommandError(error.exitCode, `${failure}: ${error.message}`, error);
   const isExpected = error instanceof BackupAbortedError || error instanceof ExportFileError || 'syscall' in error;
-  // The error of undici when the connection breaks.
-  const isDisconnected = error instanceof TypeError && error.message === 'terminated';
-  if (!isExpected && !isDisconnected) return error;
-  const isCutShort = isDisconnected || (error instanceof ExportFileError && error.line === null);
+  if (!isExpected) return error;
+  const isCutShort = error instanceof ExportFileError && error.line === null;
   const why = isCutShort ? 'the node stopped before the backup was complete' : error.message;
   return new CommandError(exitCodes.failed, `${failure}: ${why}`, error);
 }

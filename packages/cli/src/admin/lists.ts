@@ -43,7 +43,7 @@ async function showItems<Item>(
   await showOrWatch(flags, async () => {
     let missing: readonly string[] = [];
     const items = (await askAdmin(url, 'GET', `/api/v1/${path}`, undefined, undefined, (headers) => {
-      missing = headers.get(missingMembersHeader)?.split(',') ?? [];
+      missing = headers[missingMembersHeader]?.toString().split(',') ?? [];
     })) as Item[];
     if (order !== undefined) items.sort(order);
     if (flags.json === true) return jsonText(items);
