@@ -8,12 +8,16 @@ import { lockstep } from '../harness/program-runs.ts';
 import { until } from '../harness/until.ts';
 import { underModestLoad } from './modest-load.ts';
 
-/** The node's warnings about refused or broken connections of members. Others, as of a slow disk, depend on the machine's speed. */
+/** A busy machine delays turns, syncs and heart-beats. Nothing else excuses a warning. */
+const delays = [
+  /"alarm":"(event-loop|member-down|no-majority)"/,
+  /silent for too long|not heard from a majority|was suspended or has not heard from the master/,
+  /the node does not respond|disk take|producers blocked/,
+];
+
 function warnings(node: ProcessNode): readonly string[] {
   const lines = readFileSync(`${node.data}.log`, 'utf8').split('\n');
-  return lines.filter(
-    (line) => line.includes('"level":"warn"') && /refuse[ds] |refused:|closed the connection|TLS/.test(line),
-  );
+  return lines.filter((line) => /"level":"(warn|error)"/.test(line) && !delays.some((delay) => delay.test(line)));
 }
 
 t.test('members with mutual TLS refuse nodes with other certificates, and log it once', async (t) => {
@@ -40,9 +44,14 @@ t.test('members with mutual TLS refuse nodes with other certificates, and log it
         [['--config', '/dev/null'], /does not use TLS|wrong version/i],
       ];
       for (const [flags, pattern] of foreignConfigurations) {
+        const earlier = warnings(first).length;
         cluster.revive(first, flags);
         await until(`${master.id} to refuse ${first.id}: ${pattern}`, () => pattern.test(warnings(master).join('\n')));
-        await until(`${first.id} to log why it has no connection`, () => warnings(first).length > 0);
+        await until(`${first.id} to log why it has no connection`, () =>
+          warnings(first)
+            .slice(earlier)
+            .some((line) => /refuse|closed the connection|TLS/.test(line)),
+        );
         await progress(300);
         // Both other nodes may refuse each foreign node.
         const refusals = warnings(master).filter((line) => line.includes('refused'));

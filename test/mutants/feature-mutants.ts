@@ -22,6 +22,13 @@ export const featureMutants: readonly (Mutant & { readonly edits: readonly Sourc
   broken('a reader that resumes is not told of removed messages', 'streams', [
     { file: 'core/build/src/edge/stream-cursor.js', from: 'through > 0 && through >= this.#offset', to: 'false' },
   ]),
+  broken('a node overlooks the data of a client, and misses its heart-beats', 'groups', [
+    {
+      file: 'stomp-server/build/src/connection/heart-beats.js',
+      from: 'const silentMs = nowMs - this.#receivedMs;',
+      to: 'const silentMs = this.#silenceMsMax;',
+    },
+  ]),
   broken('expired messages are delivered', 'expiry', [
     { file: queueDispatch, from: 'if (expiresAtMs !== 0 && expiresAtMs <= nowMs)', to: 'if (nowMs < 0)' },
     { file: 'core/build/src/master/expiry.js', from: 'if (expired.length > 0 && ', to: 'if (expired.length < 0 && ' },

@@ -144,7 +144,7 @@ export function isExpectedRefusal(message: string): boolean {
   return message.startsWith('COMMIT') && /no longer|not yours|gone|settled|given to/.test(message);
 }
 
-/** A fault of the network has held up the heart-beats. The broker refuses nothing, and the connection ends next. */
-function isAboutHeartBeats(frame: Frame): boolean {
+/** This ERROR refuses nothing, and the connection ends next. `SessionWatch` checks that the client was really silent. */
+export function isAboutHeartBeats(frame: Frame): boolean {
   return frame.command === 'ERROR' && frame.header('message')?.startsWith('No heart-beat for ') === true;
 }

@@ -5,6 +5,7 @@ import type { Frame } from '@lockstep/stomp-server/codec';
 import type { SimProcess } from '@lockstep/testkit';
 
 import { InvariantViolation } from '../invariants.ts';
+import { isAboutHeartBeats } from '../sim-client.ts';
 import { CommandWatch } from './command-watch.ts';
 import { ExpiryWatch } from './expiry-watch.ts';
 import { watchedNetwork } from './watched-network.ts';
@@ -76,6 +77,7 @@ export class SessionWatch {
     'attachments after a change of master': 0,
     'attachments with settlements in flight': 0,
     'cold starts of masters': 0,
+    'clients disconnected for missed heart-beats': 0,
     'masters that waited for the attachment of a node': 0,
   };
 
@@ -215,6 +217,8 @@ class ObservedConnection implements ConnectionObserver {
   #state: 'new' | 'connected' | 'leaving' | 'over' = 'new';
   #isPaused = false;
   #receivedAtMs: number;
+  /** The interval of heart-beats that the client has promised; 0: none. */
+  #promisedMs = 0;
   /** The start of the last mastership in which the client received something. */
   #lastMastership = 0;
 
@@ -233,14 +237,17 @@ class ObservedConnection implements ConnectionObserver {
   }
 
   readingPaused(paused: boolean): void {
+    if (paused !== this.#isPaused) this.#receivedAtMs = this.node.nowMs();
     this.#isPaused = paused;
-    this.#receivedAtMs = this.node.nowMs();
   }
 
   frameReceived(frame: Frame): void {
     const { command } = frame;
     const transaction = frame.header('transaction');
-    if (command === 'CONNECT') this.#clientId = frame.header('client-id') ?? '_';
+    if (command === 'CONNECT') {
+      this.#clientId = frame.header('client-id') ?? '_';
+      this.#promisedMs = Number.parseInt(frame.header('heart-beat') ?? '0');
+    }
     if (command === 'SUBSCRIBE') this.#subscriptions.set(frame.header('id') ?? '', this.#subscriptionOf(frame));
     else if (command === 'UNSUBSCRIBE')
       for (const delivery of this.#subscriptions.get(frame.header('id') ?? '')?.unsettled ?? [])
@@ -259,13 +266,14 @@ class ObservedConnection implements ConnectionObserver {
     }
     // An ERROR ends the connection. Other checks read its text.
     if (frame.command === 'ERROR') this.#state = 'leaving';
+    if (isAboutHeartBeats(frame)) this.#checkSilence();
     if (frame.command === 'MESSAGE') this.#checkDelivery(frame);
     if (frame.command === 'MESSAGE' || frame.command === 'RECEIPT') this.#countFailOver();
   }
 
   closedByNode(): void {
     if (this.#state !== 'connected' || this.node.process.state === 'dead') return;
-    const silentMs = this.#isPaused ? 0 : this.node.nowMs() - this.#receivedAtMs;
+    const silentMs = this.#silentMs;
     if (silentMs >= silenceMs || this.#watch.isExcused(this.node)) return;
     this.#watch.report(
       'a running node closes no connection without a reason',
@@ -279,6 +287,21 @@ class ObservedConnection implements ConnectionObserver {
       for (const delivery of unsettled) this.#watch.released(delivery);
     this.#subscriptions.clear();
     this.#byAck.clear();
+  }
+
+  /** A client is not silent while the node does not read. */
+  get #silentMs(): number {
+    return this.#isPaused ? 0 : this.node.nowMs() - this.#receivedAtMs;
+  }
+
+  #checkSilence(): void {
+    this.#watch.seen['clients disconnected for missed heart-beats']!++;
+    // The node's clock may be 0.1 % fast.
+    if (this.#promisedMs > 0 && this.#silentMs * 1.002 >= 2 * this.#promisedMs) return;
+    this.#watch.report(
+      'a node misses heart-beats only after twice the promised interval without data',
+      `${this.node.name} has waited ${Math.round(this.#silentMs)} ms for a client that has promised ${this.#promisedMs} ms`,
+    );
   }
 
   #subscriptionOf(frame: Frame): Subscription {
