@@ -9,6 +9,17 @@
  * @property {unknown} [value]
  * @property {{ pattern: string }} [regex]
  * @property {{ value: { cooked: string | null } }[]} [quasis]
+ * @property {string} type
+ * @property {string} [name]
+ * @property {SyntaxNode} [callee]
+ * @property {SyntaxNode} [object]
+ * @property {SyntaxNode} [property]
+ * @property {SyntaxNode[]} [arguments]
+ * @property {(SyntaxNode | null)[]} [elements]
+ * @property {SyntaxNode[]} [properties]
+ * @property {SyntaxNode} [consequent]
+ * @property {SyntaxNode} [alternate]
+ * @property {SyntaxNode} [expression]
  *
  * @typedef {{ report(problem: { node: SyntaxNode, message: string }): void }} RuleContext
  */
@@ -65,5 +76,37 @@ const noDestinationLiterals = {
   },
 };
 
+/** The assertions of tap that ignore everything which their pattern leaves out. */
+const partialAssertions = new Set(['match', 'matchStrict', 'has', 'hasStrict', 'throws', 'rejects']);
+
+/**
+ * Yields the empty arrays and objects in a pattern.
+ * @param {SyntaxNode | null | undefined} node
+ * @returns {Generator<SyntaxNode>}
+ */
+function* emptyParts(node) {
+  if (node === null || node === undefined) return;
+  const parts = node.elements ?? node.properties;
+  if (parts?.length === 0) yield node;
+  const value = node.type === 'Property' ? /** @type {SyntaxNode} */ (node.value) : null;
+  for (const part of parts ?? [value, node.consequent, node.alternate, node.expression]) yield* emptyParts(part);
+}
+
+const noEmptyPatterns = {
+  /** @param {RuleContext} context */
+  create(context) {
+    const message = 'An empty pattern matches every array or object. Use t.same, or { length: 0 } inside a pattern.';
+    return {
+      /** @param {SyntaxNode} call */
+      CallExpression({ callee, arguments: given }) {
+        if (callee?.object?.type !== 'Identifier' || !partialAssertions.has(callee.property?.name ?? '')) return;
+        for (const node of emptyParts(given?.[1])) context.report({ node, message });
+      },
+    };
+  },
+};
+
+const rules = { 'no-destination-literals': noDestinationLiterals, 'no-empty-patterns': noEmptyPatterns };
+
 // oxlint-disable-next-line import/no-default-export -- oxlint loads a plugin's default export
-export default { meta: { name: 'lockstep' }, rules: { 'no-destination-literals': noDestinationLiterals } };
+export default { meta: { name: 'lockstep' }, rules };

@@ -68,7 +68,7 @@ t.test('every node accepts messages over HTTP, and streams events and alarms of 
     const { received: count, messages: stored, missing } = last('figures');
     return count === 3 && stored === 3 && (missing as readonly string[]).length === 0;
   });
-  t.match(last('figures'), { messages: 3, nodes: { length: 3 }, missing: [] });
+  t.match(last('figures'), { messages: 3, nodes: { length: 3 }, missing: { length: 0 } });
   t.match(last('nodes'), { master: master.id, node: slave.id, role: 'slave' });
 
   await cluster.kill(master);

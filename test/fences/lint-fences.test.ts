@@ -261,6 +261,23 @@ const nameCases: readonly Case[] = [
   { file: 'packages/console/src/attribute.tsx', code: 'export const x: unknown = <a id="/dsub/" />;', rule: literals },
 ];
 
+const empty = 'lockstep(no-empty-patterns)';
+
+const patternCases: readonly Case[] = (
+  [
+    ['t.match(1, [])', empty],
+    ['t.has(1, { damages: [] })', empty],
+    ['t.match(1, [{ left: {} }])', empty],
+    ['t.throws(1, { lines: t ? [] : [1] })', empty],
+    ['t.match([], { damages: { length: 0 } })', null],
+    ['t.same(1, [])', null],
+  ] as const
+).map(([call, rule], i) => ({
+  file: `packages/core/test/pattern-${i}.ts`,
+  code: `declare const t: Record<string, (...given: unknown[]) => void>;\n${call};`,
+  rule,
+}));
+
 interface Diagnostic {
   readonly code: string;
   readonly filename: string;
@@ -305,7 +322,7 @@ function lint(cases: readonly Case[]): ReadonlyMap<string, readonly string[]> {
   }
 }
 
-const cases = [...listOutsideCases(), ...graphCases, ...styleCases, ...nameCases];
+const cases = [...listOutsideCases(), ...graphCases, ...styleCases, ...nameCases, ...patternCases];
 const found = lint(cases);
 
 // One assertion per file name covers the same code in all folders.

@@ -7,7 +7,7 @@ const endPort = 32_000;
 /** The test runner gives each file its own first port, so that files that run in parallel use different ports. */
 let next = Number(process.env['TEST_FIRST_PORT'] ?? firstPort + Math.floor(Math.random() * (endPort - firstPort)));
 
-/** `fetch` and browsers refuse this port (Fetch Standard, "Port blocking"). It is the only such one in the range. */
+/** The tests use `fetch` and browsers, which refuse this port (Fetch Standard, "Port blocking"). It is the only such one in the range. */
 const blockedPort = 10_080;
 
 async function isFree(port: number): Promise<boolean> {

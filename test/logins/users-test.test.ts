@@ -63,7 +63,12 @@ t.test('a token needs no name, and a refusal has the exit code 1, also with --js
   const accepted = JSON.parse(
     (await lockstep('users', 'test', '--password', token, '--json', ...admin)).stdout,
   ) as LoginTest;
-  t.match(accepted, { accepted: true, user: 'shop', groups: ['shop'], permissions: [{}, { may: ['read', 'write'] }] });
+  t.match(accepted, {
+    accepted: true,
+    user: 'shop',
+    groups: ['shop'],
+    permissions: { length: 2, 1: { may: ['read', 'write'] } },
+  });
   t.same(
     accepted.steps.map(({ step }) => step),
     ['source', 'keys', 'token', 'name', 'groups'],

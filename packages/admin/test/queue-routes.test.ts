@@ -20,7 +20,11 @@ t.test('a queue and its messages can be read', async (t) => {
   }
   t.equal((await server.inject('/api/v1/queues/b')).statusCode, 404);
   t.equal((await server.inject('/api/v1/queues/%2Ftopic%2Fa')).statusCode, 400);
-  t.match((await server.inject('/api/v1/queues/a/messages')).json(), { queue: '/queue/a', messages: [], next: null });
+  t.match((await server.inject('/api/v1/queues/a/messages')).json(), {
+    queue: '/queue/a',
+    messages: { length: 0 },
+    next: null,
+  });
   await server.inject(`/api/v1/queues/${'x'.repeat(1000)}/messages?from=7&limit=3&bytes=0`);
   t.same(
     node.asked.map((text) => JSON.parse(text) as unknown),

@@ -25,7 +25,7 @@ t.test('LOCKSTEP_USERS defines users with groups and with passwords or hashes', 
   const { users } = (await read(environment)).security;
   t.match(users, [
     { name: 'ann', groups: ['ops', 'shop'], isHashedHere: true },
-    { name: 'bob', password: hash, groups: [], isHashedHere: false },
+    { name: 'bob', password: hash, groups: { length: 0 }, isHashedHere: false },
   ]);
   t.ok(await matches('tea-time', users[0]!.password));
   t.notOk(await matches('tea-tim', users[0]!.password));

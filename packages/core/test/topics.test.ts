@@ -268,7 +268,7 @@ t.test('a policy can drop messages of a slow topic subscriber, which is reported
     }
     const reported = effects.flatMap((effect) => (effect.type === 'slowSubscriber' ? [effect.droppedMessages] : []));
     t.same(reported, [1, 2], 'the first drop is reported, then each doubling of their number');
-    t.match(bench.broker.edge.subscriptions('/topic/t'), [{}, { waitingMessages: 2, droppedMessages: 3 }]);
+    t.match(bench.broker.edge.subscriptions('/topic/t'), { length: 2, 1: { waitingMessages: 2, droppedMessages: 3 } });
     const next = [bench.do(settle('slow', 1, 'ack', [1]))];
     for (let tag = 2; tag < 4; tag++) next.push(bench.do(settle('slow', 1, 'ack', [tag])));
     t.same(deliveries([delivered, ...next].flat()), ['quick/1 1', 'slow/1 1', ...kept.map((body) => `slow/1 ${body}`)]);

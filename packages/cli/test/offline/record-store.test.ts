@@ -27,7 +27,7 @@ function placeOf(data: string, text: string): number {
 t.test('verify and export read the record store', async (t) => {
   t.ok(retired, 'the record store has a file');
   const before = fingerprint(made.data);
-  t.match(await report(made.data), { ok: true, messages: 981, damages: [] });
+  t.match(await report(made.data), { ok: true, messages: 981, damages: { length: 0 } });
   t.same(await exportedMessages(t, made.data), expectedMessages(made));
   t.same(fingerprint(made.data), before);
 });
@@ -70,7 +70,7 @@ t.test('a damaged dead record or index in the record store loses no message', as
   for (const [kind, damage] of damages) {
     const data = copyOf(made);
     damage(data);
-    t.match(await report(data), { ok: false, messages: 981, damages: [{ kind, messages: [] }] }, kind);
+    t.match(await report(data), { ok: false, messages: 981, damages: [{ kind, messages: { length: 0 } }] }, kind);
     t.match(await lockstep(['repair', data, '--yes']), { code: 0, stdout: /no message is lost/ }, kind);
     t.same(await exportedMessages(t, data), expectedMessages(made), kind);
     t.match(await report(data), { ok: true });

@@ -173,7 +173,7 @@ t.test('an import loses only its damaged messages', async (t) => {
   damageText(data, 'message 2 ');
   damageText(data, 'message 7 ');
   const expected = waiting.filter((_, i) => i !== 2 && i !== 7).map((body) => `/queue/a ${body}`);
-  t.match(await report(data), { ok: false, messages: 8, abandoned: [] });
+  t.match(await report(data), { ok: false, messages: 8, abandoned: { length: 0 } });
   t.same(await exportedMessages(t, data, '--partial'), expected);
 
   const interrupted = copyOf({ data, waiting });

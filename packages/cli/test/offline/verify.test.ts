@@ -30,7 +30,7 @@ t.test('verify, export and repair read an intact directory without changing it',
     node: 'a',
     members: ['a'],
     messages: 381,
-    damages: [],
+    damages: { length: 0 },
   });
   t.same(await exportedMessages(t, made.data), expectedMessages(made));
   t.match((await lockstep(['repair', made.data, '--yes'])).stdout, 'nothing to repair');
@@ -116,7 +116,10 @@ t.test('verify names the message of a damaged live record, and repair discards o
 t.test('a damaged dead record in the journal loses no message', async (t) => {
   const data = copyOf(made);
   damageText(data, 'message 7 ');
-  t.match(await report(data), { ok: false, damages: [{ kind: 'record', means: /dead record/, messages: [] }] });
+  t.match(await report(data), {
+    ok: false,
+    damages: [{ kind: 'record', means: /dead record/, messages: { length: 0 } }],
+  });
   t.match(await lockstep(['repair', data, '--yes']), { code: 0, stdout: /is repaired: no message is lost/ });
   t.same(await exportedMessages(t, data), expectedMessages(made));
 });

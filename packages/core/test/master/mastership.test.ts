@@ -708,7 +708,7 @@ t.test('below feature level 3, a topic message goes once to each node with subsc
   c.attach([], 0, ['/topic/t']);
   const third = bench.turn().get('c');
   t.same(types(third), ['attached', 'memory', 'publish'], 'its subscribers miss nothing while the connection is lost');
-  t.match(third, [{}, {}, { number: 3 }]);
+  t.match(third?.[2], { number: 3 });
 });
 
 t.test('attached nodes get each change of the window, and others get it when they attach', async (t) => {

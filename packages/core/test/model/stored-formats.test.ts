@@ -7,7 +7,7 @@ t.test('unknownInCommand names the unknown part of a newer version’s command',
   const unknownIn = (...bytes: number[]): string | null => storedFormats.unknownInCommand(Uint8Array.from(bytes));
   t.equal(unknownIn(3, 2), 'command version 3, and this program reads version 2');
   t.equal(unknownIn(2, 77), 'a command of the unknown type 77');
-  t.equal(unknownIn(2, 8, 1, 1, 77), 'a command of the unknown type 77 in a stream');
+  t.equal(unknownIn(2, 8, 1, 1, 77), 'a command of the unknown type 77 in a sequence');
   t.equal(unknownIn(2, 30, 77), 'a command about links of the unknown kind 77');
   t.equal(unknownIn(2, 3, 1, 65, 9, 1, 2, 0), 'a settlement with the unknown outcome 9');
   // An acknowledgement of one message, followed by a second group.

@@ -45,7 +45,7 @@ t.test('a sequence belongs to one process of a node, and ends when another one o
   bench.apply(enqueue(queue, 'x'));
   const second = bench.apply(openSequence('a', 'r2'));
   t.equal(bench.state.sequences.size, 1);
-  t.match(bench.state.sequences.get('a'), { epoch: second, number: 0, parts: [], leaseExpiredAt: 0 });
+  t.match(bench.state.sequences.get('a'), { epoch: second, number: 0, parts: { length: 0 }, leaseExpiredAt: 0 });
   t.equal(bench.state.openSequence(epoch), undefined);
   t.same(bench.events.slice(3), [`lease expired ${epoch}`, `opened a r2 ${second}`]);
   t.same(bench.in(queue), ['5!'], 'a message that may have been delivered is marked as redelivered');

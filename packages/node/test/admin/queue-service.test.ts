@@ -226,10 +226,11 @@ t.test('a queue is shown with its depth and state, and its messages with headers
         truncated: true,
         headers: { colour: 'red', 'message-id': `${first}`, destination: '/queue/q', 'content-length': '4' },
       },
-      { id: `${second}`, state: 'set-aside', headers: {} },
+      { id: `${second}`, state: 'set-aside' },
     ],
     next: third,
   });
+  t.same((await page)?.messages[1]?.headers, {});
   network.master = null;
   t.match(await service.queue('/queue/q'), { depth: 3, confirmed: false });
   t.equal(await service.page({ queue: '/queue/q', from: 0, limit: 2, bodyBytes: 2 }), null);

@@ -76,7 +76,7 @@ t.test('another consumer gets the group when its owner leaves', async (t) => {
     const bench = benchWithTwoConsumers(3);
     bench.do(...sends('a1', 'a2', 'a3', 'a4'));
     const leaving = how === 'unsubscribe' ? unsubscribe('x', 1) : end('x', how);
-    t.match(deliveries(bench.ask(leaving)), [], 'the group waits until all its messages are returned');
+    t.same(deliveries(bench.ask(leaving)), [], 'the group waits until all its messages are returned');
     const bodies = deliveries(bench.rest()).map((line) => line.replace(/ again.*/, ''));
     t.same(bodies, ['y/1 a1', 'y/1 a2', 'y/1 a3']);
   }

@@ -27,7 +27,7 @@ t.test('a download has several requests in flight, and stores all records in a f
   bench.download(upTo(3000));
   t.equal(bench.wants.length, 3, 'everything is requested at once while the sizes of the records are unknown');
   await bench.serve();
-  t.match(bench.result, { records: 3000, completeAt: 0, lacking: [] });
+  t.match(bench.result, { records: 3000, completeAt: 0, lacking: { length: 0 } });
   t.same(ascending(bench.own.added.flat()), upTo(3000));
   t.ok(bench.own.added.length >= 3 && bench.own.added.length < 6, `${bench.own.added.length} files`);
 });

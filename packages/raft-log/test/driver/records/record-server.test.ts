@@ -43,7 +43,7 @@ t.test('an answer to a record request contains the live records of the range, an
   const { server, sent } = serve(FakeRecords.with([2, 3, 5, 8], 9));
   server.receive(want(7, 1, 6), a);
   await runCallbacks();
-  t.match(sent[0], { to: a, request: 7, from: 1, next: 6, appliedIndex: 9, lacking: [] });
+  t.match(sent[0], { to: a, request: 7, from: 1, next: 6, appliedIndex: 9, lacking: { length: 0 } });
   t.same(indexesOf(sent[0]!.bytes), [2, 3, 5]);
   server.receive(want(8, 1, 9, 60), a);
   await runCallbacks();

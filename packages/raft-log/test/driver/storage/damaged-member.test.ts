@@ -181,7 +181,7 @@ t.test('the length of the journal is known after a clean stop', async (t) => {
   const storage = await open(disk, member);
   await written(storage, { entries: [entry(28, 7)] });
   const crashed = await open(disk.crashClone(1), member);
-  t.match([crashed.damages, crashed.recovered.lastIndex], [[], 28], 'a running node may replace entries');
+  t.match([crashed.damages, crashed.recovered.lastIndex], [{ length: 0 }, 28], 'a running node may replace entries');
 });
 
 t.test('an unreadable segment counts as damaged', async (t) => {

@@ -243,7 +243,7 @@ t.test('a rewrite keeps the wanted records and frees the remaining space', async
     paced += bytes;
     return Promise.resolve();
   };
-  t.match(await records.rewrite(ids, wanted, pace), { kept: 3, damaged: [] });
+  t.match(await records.rewrite(ids, wanted, pace), { kept: 3, damaged: { length: 0 } });
   t.ok(paced > 0);
   t.same(await disk.list('records'), ['0000000000000002-0000000000000050-00000001.store']);
   t.same(await texts(storage, 2, 14, 30, 50), ['2 payload of 2', '14 payload of 14', 'missing', '50 payload of 50']);
@@ -265,7 +265,7 @@ t.test('a rewrite changes nothing if a wanted record is damaged', async (t) => {
   t.same((await disk.list('records')).toSorted(), names);
   t.same(await texts(storage, 1, 14), ['damaged in records', '14 payload of 14']);
   await addRecords(storage, [entry(1, 1)]);
-  t.match(await storage.records.rewrite(ids, (position) => position < 20, noPace), { damaged: [] });
+  t.match(await storage.records.rewrite(ids, (position) => position < 20, noPace), { damaged: { length: 0 } });
   t.same(await texts(storage, 1, 14), ['1 payload of 1', '14 payload of 14']);
 });
 
@@ -350,7 +350,10 @@ t.test('records that do not fit on a full disk leave no files', async (t) => {
   t.same((await disk.list('records')).toSorted(), names);
   t.same(await texts(storage, 1, 14), ['1 payload of 1', '14 payload of 14']);
   device.capacityBytes = Infinity;
-  t.match(await storage.records.rewrite(ids, (position) => position === 14, noPace), { kept: 1, damaged: [] });
+  t.match(await storage.records.rewrite(ids, (position) => position === 14, noPace), {
+    kept: 1,
+    damaged: { length: 0 },
+  });
 });
 
 t.test('a file that is rewritten during a check is not reported as damaged', async (t) => {
