@@ -42,7 +42,11 @@ t.test(
 );
 
 function subscribeBare(of: string): UnsentRequest {
-  return { ...(subscribe(of, 1, '/queue/Q') as Extract<UnsentRequest, { type: 'subscribe' }>), isBare: true };
+  return {
+    ...(subscribe(of, 1, '/queue/Q') as Extract<UnsentRequest, { type: 'subscribe' }>),
+    isBare: true,
+    qualifiedSelector: () => '',
+  };
 }
 
 t.test('a subscriber of Q without a prefix gets the waiting and the later messages of each A::Q', async (t) => {
@@ -54,6 +58,11 @@ t.test('a subscriber of Q without a prefix gets the waiting and the later messag
   t.same(replies(bench.do(unsubscribe('c', 1))), ['c']);
   t.same(deliveries(bench.do(send('p', '/queue/C::Q', '3'))), [], 'the subscription has ended');
   t.same(deliveries(bench.do(subscribe('own', 1, '/queue/A::Q'))), ['own/1 1 again'], 'the message stays in its queue');
+});
+
+t.test('such a subscriber does not get the dead letters of A::Q', async (t) => {
+  const bench = new Bench();
+  t.same(deliveries(bench.do(subscribeBare('c'), send('p', '/queue/DLQ.A::Q', 'dead'))), []);
 });
 
 t.test('such a subscriber can settle the messages that it got before the first one for A::Q', async (t) => {
