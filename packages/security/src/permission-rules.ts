@@ -63,7 +63,7 @@ interface CompiledRule extends PermissionRule {
   readonly isPerUser: boolean;
 }
 
-const EVERY_GROUP = '*';
+export const EVERY_GROUP = '*';
 /** The index remembers recent names, and a client can send very long ones. */
 const INDEXED_LENGTH_MAX = 1024;
 
@@ -127,6 +127,11 @@ export class PermissionRules {
   /** Returns whether the client has admin permission for the destination, or with null for the whole broker. */
   isAdmin(who: Grantee, destination: string | null): boolean {
     return this.#hasRole(who, 'admin', destination);
+  }
+
+  /** Whether an entry gives the client `admin` or `watch` for more than its own destinations. */
+  isOperator({ groups }: Grantee): boolean {
+    return this.#rules.some(({ isPerUser, admin, watch = [] }) => !isPerUser && allows([...admin, ...watch], groups));
   }
 
   /** Like `isAdmin`, for the permission `watch`. */

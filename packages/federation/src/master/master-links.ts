@@ -11,7 +11,8 @@ import {
 import type { Random } from '@lockstep/kernel';
 import { markWithheld } from '@lockstep/stomp-server/codec';
 
-import { NetworkDemand, isTopicDemand } from '../demand/network-demand.ts';
+import { isTopicDemand, NetworkDemand } from '../demand/network-demand.ts';
+import { isPresence } from '../demand/demand-route.ts';
 import type { LinkAction } from '../link/messages.ts';
 import { Link } from '../link/link.ts';
 import type { LinkDetails, LinkInput, LinkStore } from '../link/link-types.ts';
@@ -259,7 +260,7 @@ export class MasterLinks {
     if (changes.length > 0) this.#propose(() => this.#port.propose({ type: 'interests', changes }));
     const queues = new Set<string>();
     for (const { destination } of demanded)
-      if (destination !== '' && !isTopicDemand(destination)) queues.add(destination);
+      if (!isPresence(destination) && !isTopicDemand(destination)) queues.add(destination);
     if (queues.size === 0) return;
     for (const queue of queues) this.#creditWatch.markChanged(queue, null);
     this.#port.handleDemandChange(queues);
@@ -303,7 +304,7 @@ export class MasterLinks {
       isWanted: ({ destination }) => isAddressed(destination) || this.#router.isWanted(destination, name),
       refusalFor: (message) => port.refusalOf(message),
       availableCredit: (all) => {
-        if (all) this.#creditWatch.open(name);
+        if (all) this.#creditWatch.open(name, this.#linkOptions.get(name)!.filter.host);
         return this.#creditWatch.availableFor(name, this.#links.get(name)!.peer);
       },
       canReroute: () => this.#forwards.canReroute(port, name),
