@@ -193,6 +193,8 @@ export class BrokerRunner implements BrokerPort {
   readonly replacesOldest = (destination: string, size: number): boolean =>
     this.#broker.edge.replacesOldest(destination, size);
 
+  readonly isStream = (queue: string): boolean => this.#broker.edge.isStream(queue);
+
   needsLiteralName(destination: string): boolean {
     return this.#broker.edge.needsLiteralName(destination);
   }

@@ -90,6 +90,8 @@ export interface BrokerPort {
   needsLiteralName(destination: string): boolean;
   /** Whether only streams would store a message of that size, in place of their oldest ones. Absent: there are none. */
   replacesOldest?(destination: string, size: number): boolean;
+  /** Whether the queue is a stream, by its policy or by a declaration that this node has applied. Absent: none is. */
+  isStream?(queue: string): boolean;
   /** The policy in force on this node. */
   policyOf(destination: string): DestinationPolicy;
   /** Calls the endpoint's `resume` once when the destination may have capacity again. */

@@ -173,6 +173,11 @@ export class Edge {
     return this.#options.policyOf(destination);
   }
 
+  /** See `StreamReaders.isStream`. */
+  isStream(queue: string): boolean {
+    return this.#parts.readers.isStream(queue);
+  }
+
   /** See `replacesOldest`. */
   replacesOldest(destination: string, size: number): boolean {
     return splitComposite(destination).every((part) => replacesOldest(this.#parts.state, this.#options, part, size));

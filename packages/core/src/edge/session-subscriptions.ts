@@ -127,7 +127,8 @@ export class SessionSubscriptions {
     return null;
   }
 
-  #read(session: EdgeSession, request: SessionSubscribeRequest, sources: readonly string[]): null {
+  #read(session: EdgeSession, request: SessionSubscribeRequest, sources: readonly string[]): Refusal | null {
+    if (request.refusalAsReader !== undefined) return streamRefusal(sources[0]!, request.refusalAsReader);
     const owner = request.options?.owner;
     if (owner !== undefined && request.stream !== undefined) this.#registerOwner(session, sources[0]!, owner);
     this.of(session).set(request.subscription, this.#parts.readers.subscribe(session, request, sources));

@@ -222,7 +222,7 @@ export class StreamReaders implements StreamWatcher {
     const { cursor, subscription } = reader;
     const { session } = subscription;
     const ports = this.#ports;
-    const start = request.options?.start ?? 'next';
+    const start = request.options?.start ?? (request.options?.retroactive === true ? 'first' : 'next');
     const offset = typeof start === 'object' && 'offset' in start ? start.offset : 0;
     const mayBeBeyond = offset > ports.state.applied + 1;
     if ((mayBeBeyond || !ports.state.messages.streams.isEnabled) && ports.sequence.epoch !== 0) {

@@ -36,7 +36,7 @@ export interface SubscriptionOptions {
   readonly browser: boolean;
   /** Topics: exclude messages that the session itself sends. */
   readonly noLocal: boolean;
-  /** Topics: deliver the retained messages first. */
+  /** Topics and streams: deliver the stored messages first. */
   readonly retroactive: boolean;
   /** Topics: name of the durable subscription, unique in the logical broker; null: the subscription is not durable. */
   readonly durableName: string | null;
@@ -54,7 +54,7 @@ export interface SubscriptionOptions {
    * Absent: ownership is not checked.
    */
   readonly owner?: string;
-  /** The subscription reads a stream. Absent: it reads from `next` if its queue is a stream. */
+  /** The subscription reads a stream. Absent: if its queue is a stream, it reads from `next`, or with `retroactive` from `first`. */
   readonly start?: StreamStart;
 }
 
@@ -106,6 +106,11 @@ export type Request =
       readonly isBare?: boolean;
       /** Declares the queue, or that of the durable subscription, as a stream first. */
       readonly stream?: StreamLimits;
+      /**
+       * Why the request is refused if its queue is a stream when its turn comes. An earlier request of the session may
+       * still declare it. Absent: it then reads the stream.
+       */
+      readonly refusalAsReader?: string;
     }
   /** Declares the named queues of the destination as streams, for a SEND in a transaction. */
   | {

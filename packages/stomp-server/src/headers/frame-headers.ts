@@ -1,6 +1,6 @@
 import { optionalHeader } from './header-rule.ts';
 import { textType } from './header-type.ts';
-import type { HeaderRule } from './header-rule.ts';
+import type { HeaderRule, HeaderTable } from './header-rule.ts';
 
 /** A header that the specifications define or that is read elsewhere; the rule serves only the reference. */
 function documented(names: string | readonly string[], allowed: string, meaning: string): HeaderRule<unknown> {
@@ -8,7 +8,11 @@ function documented(names: string | readonly string[], allowed: string, meaning:
 }
 
 const receipt = documented('receipt', 'text', 'Requests a RECEIPT with this `receipt-id`.');
-const transaction = documented('transaction', 'text', 'The frame takes effect with the COMMIT of this transaction.');
+
+/** Of SEND, ACK and NACK. */
+export const transactionHeaders: HeaderTable<{ transaction: unknown }> = {
+  transaction: documented('transaction', 'text', 'The frame takes effect with the COMMIT of this transaction.'),
+};
 
 export const connectFrame: readonly HeaderRule<unknown>[] = [
   documented(
@@ -37,38 +41,48 @@ export const connectFrame: readonly HeaderRule<unknown>[] = [
   receipt,
 ];
 
-export const sendFrame: readonly HeaderRule<unknown>[] = [
-  documented('destination', 'one or more names, separated by commas', 'Where the message is sent. Required.'),
-  documented('content-length', 'a number of bytes', 'Length of the body. Without it the body ends at the first NUL.'),
-  documented(
+/** Headers of a SEND that its receivers get. */
+export const messageHeaders: HeaderTable<Record<'replyTo' | 'userId' | 'timestamp' | 'correlationId', unknown>> = {
+  replyTo: documented(
     'reply-to',
     'a destination',
     'Forwarded. `/temp-queue/NAME` is replaced by a name to which the receiver can reply: see [request and reply](../clients/request-reply.md).',
   ),
-  documented(
+  userId: documented(
     'user-id',
     'the `login` of the connection',
     'Forwarded. Any other name is refused, so receivers can trust it.',
   ),
-  documented('timestamp', 'text', "Forwarded instead of the broker's own timestamp."),
-  documented('correlation-id', 'text', 'Forwarded. The replies to a request for statistics repeat it.'),
+  timestamp: documented('timestamp', 'text', "Forwarded instead of the broker's own timestamp."),
+  correlationId: documented('correlation-id', 'text', 'Forwarded. The replies to a request for statistics repeat it.'),
+};
+
+/** Of SUBSCRIBE. */
+export const formatHeaders: HeaderTable<{ transformation: unknown }> = {
+  transformation: documented(
+    'transformation',
+    'text',
+    'ActiveMQ: with `jms-map-json` or `jms-json`, [statistics](../clients/request-reply.md#ask-for-the-size-of-a-queue) come as JSON. Other messages stay as they were sent.',
+  ),
+};
+
+// The lists below have the headers that only address a frame or ask for its receipt. All others belong in a table, for
+// which `header-matrix.ts` says what they do in each kind of destination.
+
+export const sendFrame: readonly HeaderRule<unknown>[] = [
+  documented('destination', 'one or more names, separated by commas', 'Where the message is sent. Required.'),
+  documented('content-length', 'a number of bytes', 'Length of the body. Without it the body ends at the first NUL.'),
   documented(
     '_AMQ_ResourceName',
     'text',
     'Artemis: refused in a SEND to `activemq.management`. Use the [admin API](admin-api.md).',
   ),
-  transaction,
   receipt,
 ];
 
 export const subscribeFrame: readonly HeaderRule<unknown>[] = [
   documented('destination', 'one or more names or patterns, separated by commas', 'What to receive. Required.'),
   documented('id', 'text', 'Name of the subscription on this connection. Required in 1.1 and 1.2.'),
-  documented(
-    'transformation',
-    'text',
-    'ActiveMQ: with `jms-map-json` or `jms-json`, [statistics](../clients/request-reply.md#ask-for-the-size-of-a-queue) come as JSON. Other messages stay as they were sent.',
-  ),
   receipt,
 ];
 
@@ -90,7 +104,6 @@ export const settleFrame: readonly HeaderRule<unknown>[] = [
     'text',
     'STOMP 1.1: `subscription` of the MESSAGE. Without it all subscriptions are searched.',
   ),
-  transaction,
   receipt,
 ];
 

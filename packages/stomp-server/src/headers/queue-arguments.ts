@@ -1,11 +1,12 @@
-import { defaultPolicy, splitComposite } from '@lockstep/core';
+import { defaultPolicy } from '@lockstep/core';
 import type { DestinationPolicy } from '@lockstep/core';
 import { isNamedDestination, queueNamed } from '@lockstep/kernel';
 
 import { quoteForError, quoteForShell, unsupportedFeature } from '../session/frame-error.ts';
 import type { FrameError } from '../session/frame-error.ts';
+import type { Target } from './destination-kinds.ts';
 import type { HeaderSource } from './header-rule.ts';
-import { declaresStream } from './stream-headers.ts';
+import { ageType, declaresStream } from './stream-headers.ts';
 
 /** Returns the value of an argument; undefined if it is absent or empty. */
 type Arguments = (name: string) => string | undefined;
@@ -18,21 +19,13 @@ interface Demand {
 }
 
 /** An argument of RabbitMQ's queue declaration. Other headers with the prefix `x-` belong to the application. */
-export interface QueueArgument {
-  readonly name: string;
-  readonly treatment: 'accepted' | 'accepted if the policy agrees';
-  /** The corresponding policy, the alternative, or how every queue behaves. */
+interface QueueArgument {
+  /** The corresponding policy, or what the argument does. */
   readonly hint: string;
   /** Null: no policy meets this value. */
   readonly demand?: (value: string, others: Arguments) => Demand | null;
-}
-
-function byPolicy(name: string, hint: string, demand: NonNullable<QueueArgument['demand']>): QueueArgument {
-  return { name, treatment: 'accepted if the policy agrees', hint, demand };
-}
-
-function accepted(name: string, hint: string): QueueArgument {
-  return { name, treatment: 'accepted', hint };
+  /** Replaces `demand` for a stream. */
+  readonly streamDemand?: (value: string) => Demand | null;
 }
 
 /** A limit of 0 means "none" in a policy, so 0 has no equivalent. */
@@ -46,13 +39,25 @@ function dropHead(others: Arguments): string {
   return `whenFull=${hasDeadLetters ? 'dead-letter' : 'drop-oldest'}`;
 }
 
-function limit(name: string, key: string, field: 'timeToLiveMs' | 'messagesMax' | 'bytesMax'): QueueArgument {
-  return byPolicy(name, `The policy must have this number, above 0, as ${key}.`, (value, others) => {
+function limit(key: string, field: 'timeToLiveMs' | 'messagesMax' | 'bytesMax'): QueueArgument {
+  const demand = (value: string, others: Arguments): Demand | null => {
     const wanted = positiveNumber(value);
     if (wanted === null) return null;
     const whenFull = field === 'timeToLiveMs' || others('x-overflow') !== undefined ? [] : [dropHead(others)];
     return { isMetBy: (policy) => policy[field] === wanted, settings: [`${key}=${wanted}`, ...whenFull] };
-  });
+  };
+  return { hint: `The policy must have this number, above 0, as ${key}.`, demand };
+}
+
+/** The limit of a policy that makes the stream takes precedence, as it does over a declaration. */
+function streamLimit(field: 'retainedMs' | 'retainedBytes', wanted: number | null, setting: string): Demand | null {
+  if (wanted === null) return null;
+  return { isMetBy: (policy) => policy[field] === wanted || (policy.isStream && policy[field] > 0), settings: [setting] };
+}
+
+function streamAge(value: string): Demand | null {
+  const ageMs = ageType.parse(value) ?? null;
+  return streamLimit('retainedMs', ageMs, `retainFor=${(ageMs ?? 0) / 1000}s`);
 }
 
 function overflow(value: string, others: Arguments): Demand | null {
@@ -83,41 +88,62 @@ function deliveryLimit(value: string): Demand | null {
   return { isMetBy, settings: [`maxDeliveries=${Number(value) + 1}`] };
 }
 
-export const queueArguments: readonly QueueArgument[] = [
-  limit('x-message-ttl', 'timeToLive', 'timeToLiveMs'),
-  limit('x-max-length', 'maxMessages', 'messagesMax'),
-  limit('x-max-length-bytes', 'maxBytes', 'bytesMax'),
-  byPolicy(
-    'x-overflow',
-    'For drop-head, whenFull must be drop-oldest or dead-letter. For reject-publish, it must be reject or reject-publish.',
-    overflow,
-  ),
-  byPolicy('x-dead-letter-exchange', 'The policy must have a dead letter queue other than the default.', deadLetters),
-  byPolicy('x-dead-letter-routing-key', 'Without an exchange, it must name the deadLetterQueue.', deadLetters),
-  byPolicy(
-    'x-delivery-limit',
-    'maxDeliveries must be this number or, since it also counts the first delivery, one more.',
-    deliveryLimit,
-  ),
-  byPolicy('x-max-age', 'It needs `x-queue-type:stream`, or a policy with `stream: true`.', () => ({
-    isMetBy: ({ isStream }) => isStream,
-    settings: ['stream=true'],
-  })),
-  accepted('x-stream-max-segment-size-bytes', 'All streams share the segments of the journal.'),
-  accepted('x-stream-filter-size-bytes', 'Filters are exact.'),
-  accepted(
-    'x-expires',
-    'The queue or durable subscription is deleted after that many milliseconds without consumers, and its messages expire.',
-  ),
-  accepted('x-max-priority', 'Every queue has the priorities 0 to 9. Higher ones are treated as 9.'),
-  accepted('x-queue-mode', 'Messages are on disk, and also in memory if there is capacity.'),
-  accepted('x-queue-version', 'There is one version.'),
-  accepted('x-queue-master-locator', 'All queues have the same master.'),
-  accepted('x-queue-leader-locator', 'All queues have the same master.'),
-  accepted('x-initial-cluster-size', 'Every node has every queue.'),
-  accepted('x-quorum-initial-group-size', 'Every node has every queue.'),
-  accepted('x-dead-letter-strategy', 'No dead letter is lost on its way.'),
-];
+export type EffectiveArgumentName =
+  | 'x-message-ttl'
+  | 'x-max-length'
+  | 'x-max-length-bytes'
+  | 'x-overflow'
+  | 'x-dead-letter-exchange'
+  | 'x-dead-letter-routing-key'
+  | 'x-delivery-limit'
+  | 'x-max-age'
+  | 'x-expires';
+
+export const effectiveArguments: Readonly<Record<EffectiveArgumentName, QueueArgument>> = {
+  'x-message-ttl': limit('timeToLive', 'timeToLiveMs'),
+  'x-max-length': limit('maxMessages', 'messagesMax'),
+  'x-max-length-bytes': {
+    ...limit('maxBytes', 'bytesMax'),
+    hint: 'The policy must have this number, above 0, as maxBytes. A stream must have it as its limit, or retainBytes in a policy with `stream: true`.',
+    streamDemand: (value) => streamLimit('retainedBytes', positiveNumber(value), `retainBytes=${value}`),
+  },
+  'x-overflow': {
+    hint: 'For drop-head, whenFull must be drop-oldest or dead-letter. For reject-publish, it must be reject or reject-publish.',
+    demand: overflow,
+  },
+  'x-dead-letter-exchange': {
+    hint: 'The policy must have a dead letter queue other than the default.',
+    demand: deadLetters,
+  },
+  'x-dead-letter-routing-key': { hint: 'Without an exchange, it must name the deadLetterQueue.', demand: deadLetters },
+  'x-delivery-limit': {
+    hint: 'maxDeliveries must be this number or, since it also counts the first delivery, one more.',
+    demand: deliveryLimit,
+  },
+  'x-max-age': {
+    hint: 'The stream must have this age, such as 7D, as its limit, or retainFor in a policy with `stream: true`.',
+    streamDemand: streamAge,
+  },
+  'x-expires': {
+    hint: 'The queue or durable subscription is deleted after that many milliseconds without consumers, and its messages expire.',
+  },
+};
+
+/** The arguments that have no effect anywhere, each with the reason. */
+export const idleArguments: Readonly<Record<string, string>> = {
+  'x-stream-max-segment-size-bytes': 'All streams share the segments of the journal.',
+  'x-stream-filter-size-bytes': 'Filters are exact.',
+  'x-max-priority': 'Every queue has the priorities 0 to 9. Higher ones are treated as 9.',
+  'x-queue-mode': 'Messages are on disk, and also in memory if there is capacity.',
+  'x-queue-version': 'There is one version.',
+  'x-queue-master-locator': 'All queues have the same master.',
+  'x-queue-leader-locator': 'All queues have the same master.',
+  'x-initial-cluster-size': 'Every node has every queue.',
+  'x-quorum-initial-group-size': 'Every node has every queue.',
+  'x-dead-letter-strategy': 'No dead letter is lost on its way.',
+};
+
+const demanding = Object.entries(effectiveArguments).filter(([, one]) => one.demand ?? one.streamDemand);
 
 /**
  * Returns why a SEND or SUBSCRIBE is refused for an argument that the destination's policy does not fulfil; otherwise
@@ -125,29 +151,32 @@ export const queueArguments: readonly QueueArgument[] = [
  */
 export function refuseQueueArguments(
   source: HeaderSource,
-  destination: string,
-  policyOf: (destination: string) => DestinationPolicy,
+  targets: readonly Target<string>[],
+  policies: { policyOf(destination: string): DestinationPolicy },
 ): FrameError | null {
+  if (!demanding.some(([name]) => source.header(name))) return null;
   const { command } = source;
   const isOwnLimit = (name: string): boolean =>
     name === 'x-message-ttl'
       ? command === 'SEND'
       : (name === 'x-max-age' || name === 'x-max-length-bytes') && declaresStream(source);
   const given: Arguments = (name) => (source.header(name) && !isOwnLimit(name) ? source.header(name) : undefined);
-  const demands: (Demand & { readonly argument: string })[] = [];
-  for (const { name, hint, demand } of queueArguments) {
-    const value = given(name);
-    if (value === undefined || demand === undefined) continue;
-    const demanded = demand(value, given);
-    if (demanded === null) return unsupportedFeature(command, `queue argument ${name}:${quoteForError(value)}`, hint);
-    demands.push({ ...demanded, argument: `${name}:${quoteForError(value)}` });
-  }
-  for (const part of demands.length === 0 ? [] : splitComposite(destination)) {
-    const unmet = demands.filter(({ isMetBy }) => !isMetBy(policyOf(part)));
+  for (const { destination, stream } of targets) {
+    const unmet: (Demand & { readonly argument: string; readonly owner: string })[] = [];
+    for (const [name, { hint, demand, streamDemand }] of demanding) {
+      const value = given(name);
+      if (value === undefined) continue;
+      const isOfStream = stream !== undefined && streamDemand !== undefined;
+      const demanded = isOfStream ? streamDemand(value) : demand?.(value, given);
+      const [argument, owner] = [`${name}:${quoteForError(value)}`, isOfStream ? stream : destination];
+      if (demanded === null) return unsupportedFeature(command, `queue argument ${argument}`, hint);
+      if (demanded?.isMetBy(policies.policyOf(owner)) === false) unmet.push({ ...demanded, argument, owner });
+    }
     if (unmet.length === 0) continue;
-    const message = `${command}: queue argument ${unmet[0]!.argument} differs from the policy of ${quoteForError(part)}`;
-    if (!isNamedDestination(part)) return { message, hint: 'Leave the argument out for this destination.' };
-    const words = [part, ...new Set(unmet.flatMap(({ settings }) => settings))].map(quoteForShell);
+    const { argument, owner } = unmet[0]!;
+    const message = `${command}: queue argument ${argument} differs from the policy of ${quoteForError(destination)}`;
+    if (!isNamedDestination(owner)) return { message, hint: 'Leave the argument out for this destination.' };
+    const words = [destination, ...new Set(unmet.flatMap(({ settings }) => settings))].map(quoteForShell);
     return { message, hint: `An administrator can set it with: lockstep policies set ${words.join(' ')}` };
   }
   return null;

@@ -27,7 +27,7 @@ const ageUnitsMs: Readonly<Record<string, number>> = {
   s: 1000,
 };
 
-const ageType: HeaderType<number> = {
+export const ageType: HeaderType<number> = {
   allowed: 'a number above 0 with one of the units Y, M, D, h, m and s, such as 7D',
   parse: (text) => {
     const [, digits, unit = ''] = /^(\d{1,10})([YMDhms])$/.exec(text.trim()) ?? [];

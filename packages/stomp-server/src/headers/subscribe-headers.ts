@@ -128,19 +128,19 @@ export const subscribeHeaders: HeaderTable<SubscribeHeaders> = {
     'exclusive',
     booleanType,
     false,
-    'RabbitMQ: only this connection can use `/queue/NAME`, which is deleted with it: see [exclusive and auto-delete queues](../clients/queues.md#exclusive-and-auto-delete-queues).',
+    'RabbitMQ: only this connection can use `/queue/NAME`, which is deleted with it: see [exclusive and auto-delete queues](../clients/queues.md#exclusive-and-auto-delete-queues). For a durable or named subscription: like `activemq.exclusive`.',
   ),
   isNoLocal: headerRule(
     ['activemq.noLocal', 'no-local', 'noLocal'],
     booleanType,
     false,
-    'For a topic: exclude messages that this connection sends.',
+    'For a topic: exclude messages that this connection sends. A durable or named subscription excludes those of its `client-id`, and needs one.',
   ),
   isRetroactive: headerRule(
     ['activemq.retroactive', 'retroactive'],
     booleanType,
     false,
-    'For a topic that retains messages: receive the retained messages first.',
+    'For a topic that retains messages, and for a stream: receive the stored messages first.',
   ),
   pendingMessagesMax: headerRule(
     'activemq.maximumPendingMessageLimit',

@@ -2,7 +2,7 @@ import { nonPersistentAttributes, persistentAttributes, noAttributes, endlessRep
 import { matchesBytes } from '../codec/bytes.ts';
 import { HeaderNameSet } from '../codec/index.ts';
 import { readHeaders } from '../headers/header-rule.ts';
-import { queueArguments } from '../headers/queue-arguments.ts';
+import { effectiveArguments } from '../headers/queue-arguments.ts';
 import { sendHeaders, groupHeaders } from '../headers/send-headers.ts';
 import { duplicateKeyOf } from './duplicate-id.ts';
 import { quoteForError } from './frame-error.ts';
@@ -53,10 +53,12 @@ export const NOT_RELAYED: HeaderNameSet = new HeaderNameSet(
 const PERSISTENT = Buffer.from('persistent:true');
 const NON_PERSISTENT = Buffer.from('persistent:false');
 const STREAM_TYPE = Buffer.from('x-queue-type:stream');
+const ORDINARY_TYPES = ['classic', 'quorum'].map((type) => Buffer.from(`x-queue-type:${type}`));
 
 const requestingNames = new HeaderNameSet([
   ...Object.values(sendHeaders).flatMap(({ names }) => names),
-  ...queueArguments.map(({ name }) => name),
+  ...Object.keys(effectiveArguments),
+  'x-queue-type',
 ]);
 
 /**
@@ -78,10 +80,15 @@ export function readSendHeaders(
     else if (length === NON_PERSISTENT.length && matchesBytes(bytes, start, NON_PERSISTENT))
       attributes ??= nonPersistentAttributes;
     else if (length === STREAM_TYPE.length && matchesBytes(bytes, start, STREAM_TYPE)) declares = true;
-    else hasRequests = requestingNames.hasBytes(bytes, start, base + lines[i + 1]!);
+    else if (requestingNames.hasBytes(bytes, start, base + lines[i + 1]!))
+      hasRequests = !isOrdinaryType(bytes, start, length);
   }
   if (!hasRequests) return (declares ? declare(frame, false) : null) ?? attributes;
   return declare(frame, true) ?? readSendAttributes(frame);
+}
+
+function isOrdinaryType(bytes: Buffer, start: number, length: number): boolean {
+  return ORDINARY_TYPES.some((line) => length === line.length && matchesBytes(bytes, start, line));
 }
 
 /** Parses the attributes that a SEND requests; null if it requests none. */

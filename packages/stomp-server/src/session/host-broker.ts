@@ -11,6 +11,7 @@ export type SessionBroker = Pick<
   | 'durableChange'
   | 'needsLiteralName'
   | 'replacesOldest'
+  | 'isStream'
   | 'policyOf'
   | 'sendStatusOf'
 >;
@@ -61,6 +62,10 @@ export class HostBroker implements SessionBroker {
 
   replacesOldest(destination: string, size: number): boolean {
     return this.#broker.replacesOldest?.(this.toCanonical(destination), size) === true;
+  }
+
+  isStream(queue: string): boolean {
+    return this.#broker.isStream?.(this.host === defaultHost ? queue : this.toCanonical(queue)) === true;
   }
 
   policyOf(destination: string): DestinationPolicy {

@@ -1,5 +1,6 @@
 import { jobCommandTopic } from '@lockstep/kernel';
 import { HeaderSearch } from '../codec/index.ts';
+import { refuseRequestHeaders } from '../headers/check-headers.ts';
 import { readHeaders } from '../headers/header-rule.ts';
 import { jobHeaders } from '../headers/job-headers.ts';
 import { missingHeader, unsupportedFeature } from './frame-error.ts';
@@ -31,9 +32,10 @@ export function refuseJobCommand(frame: Frame, destination: string): FrameError 
   const asked = readHeaders(frame, jobHeaders);
   if ('message' in asked) return asked;
   if (asked.action === 'REMOVE' && asked.job === null) return missingHeader('SEND', 'scheduledJobId', frame.version);
-  const alone = 'Send it outside transactions, and only to this topic.';
+  const alone = 'Send it only to this topic.';
   if (destination !== jobCommandTopic) return unsupportedFeature('SEND', `${ACTION} to several destinations`, alone);
-  if (frame.header('transaction') !== undefined) return unsupportedFeature('SEND', `${ACTION} in a transaction`, alone);
+  const fault = asked.action === null ? null : refuseRequestHeaders(frame, destination, 'jobCommand');
+  if (fault !== null) return fault;
   const period = ['ACTION_START_TIME', 'ACTION_END_TIME'].find((name) => frame.header(name) !== undefined);
   const each = 'Delete the jobs one by one: `lockstep jobs` lists them.';
   return period === undefined ? null : unsupportedFeature('SEND', `${ACTION} with ${period}`, each);

@@ -1,8 +1,7 @@
-import { isComposite, splitComposite } from '@lockstep/core';
+import { splitComposite } from '@lockstep/core';
 import {
   artemisManagementQueue,
   hasPrefix,
-  isNamedTopic,
   isOwnTemporary,
   jobCommandTopic,
   mayBeQualified,
@@ -12,6 +11,7 @@ import {
 
 import { TOKEN_DESTINATION } from '../access.ts';
 import { stripHeaders, HeaderSearch } from '../codec/index.ts';
+import { refuseRequestHeaders, refuseSendHeaders } from '../headers/check-headers.ts';
 import { readHeaders } from '../headers/header-rule.ts';
 import { routingHeaders } from '../headers/send-headers.ts';
 import { readStreamDeclaration } from '../headers/stream-headers.ts';
@@ -78,9 +78,10 @@ export class SendHandler {
     const { access } = this.#context;
     const routing = routingOf(frame, written);
     if (!this.#isCached(written, routing) || access.generation !== this.#lastGeneration) {
-      if (written === TOKEN_DESTINATION) return this.#renewToken(frame);
+      if (written === TOKEN_DESTINATION) return refuseRequestHeaders(frame, written) ?? this.#renewToken(frame);
       const asked = this.#statistics === null ? null : parseStatisticsName(written);
-      if (asked !== null && frame.header('reply-to')) return this.#requestStatistics(frame, asked);
+      if (asked !== null && frame.header('reply-to'))
+        return refuseRequestHeaders(frame, written) ?? this.#requestStatistics(frame, asked);
       const parts = this.#resolveDestinations(frame, written, this.#context.temporary);
       if ('message' in parts) return parts;
       const resolved = toSendDestination(parts);
@@ -104,18 +105,6 @@ export class SendHandler {
     const stream = this.#stream;
     this.#stream = null;
     if ('message' in message) return message;
-    if (
-      message.attributes !== null &&
-      message.attributes.schedule !== null &&
-      isComposite(destination) &&
-      splitComposite(destination).some(isNamedTopic)
-    ) {
-      return unsupportedFeature(
-        'SEND',
-        'a schedule for a topic among several destinations',
-        'Send it to each destination separately.',
-      );
-    }
     const bytes = message.headerBlock.length + message.body.length;
     // A full host can still delete its jobs.
     const isFull = this.#context.isHostFull(bytes) && !(this.#isJobCommand && jobsDeletedBy(message) !== null);
@@ -234,7 +223,7 @@ export class SendHandler {
       this.#stream = stream;
     }
     if (!hasArguments) return null;
-    const refused = this.#context.refuseQueueArguments(frame, this.#lastResolved);
+    const refused = refuseSendHeaders(frame, this.#lastResolved, stream !== null, this.#context.broker);
     if (refused === null) this.#context.declareExpiry(frame, this.#lastResolved);
     return refused;
   };

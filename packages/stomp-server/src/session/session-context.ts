@@ -1,7 +1,7 @@
 import { hasWildcard, splitComposite } from '@lockstep/core';
 import { defaultHost, isDurableQueue, isNamedQueue, isVirtualTopicQueue } from '@lockstep/kernel';
 import { fullAccess, explainDenial } from '../access.ts';
-import { refuseQueueArguments, readQueueExpiry } from '../headers/queue-arguments.ts';
+import { readQueueExpiry } from '../headers/queue-arguments.ts';
 import { Deliveries } from './deliveries.ts';
 import { ExchangeDestinations } from './exchange-destinations.ts';
 import { PendingBrokerRequests } from './pending-broker-request.ts';
@@ -140,11 +140,6 @@ export class SessionContext {
       message: `${command} ${explainDenial(this.access, destination, denial)}`,
       hint: 'An administrator grants permissions with `lockstep permissions set`, or with `permissions` in the configuration.',
     };
-  }
-
-  /** Returns the error if the frame declares its queue with arguments that the policy does not fulfil. */
-  refuseQueueArguments(frame: Frame, destination: string): FrameError | null {
-    return refuseQueueArguments(frame, destination, (part) => this.broker.policyOf(part));
   }
 
   /** Passes the frame's `x-expires` on, for each single queue or durable subscription in the destination. */

@@ -133,9 +133,10 @@ function readNackAction(frame: Frame): SettlementAction | FrameError {
   const asked = readHeaders(frame, nackHeaders);
   if ('message' in asked) return asked;
   const { action, delayMs, isRequeued } = asked;
-  if (action === null) return { outcome: isRequeued ? 'requeue' : 'dead-letter' };
-  if (action !== 'delay') return { outcome: action };
+  const outcome = action ?? (isRequeued ? 'requeue' : 'dead-letter');
+  if (outcome === 'dead-letter' || outcome === 'discard') return { outcome };
   if (delayMs !== null) return { outcome: 'delay', delayMs };
+  if (outcome === 'requeue') return { outcome };
   const hint = 'delay is the time in milliseconds before the message can be delivered again.';
   return { message: 'NACK: action delay without a header delay', hint };
 }

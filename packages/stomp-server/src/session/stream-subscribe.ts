@@ -1,27 +1,18 @@
-import {
-  hasWildcard,
-  isComposite,
-  noConsumerAttributes,
-  parseSelector,
-  Selector,
-  splitComposite,
-} from '@lockstep/core';
-import { isNamedQueue, isTopic, isVirtualTopicQueue } from '@lockstep/kernel';
+import { noConsumerAttributes, parseSelector, Selector, splitComposite } from '@lockstep/core';
+import { isTopic } from '@lockstep/kernel';
 
 import type { SubscribeRequest } from '../broker-port.ts';
 import { readHeaders } from '../headers/header-rule.ts';
 import type { HeaderSource } from '../headers/header-rule.ts';
 import { readerHeaders, readStreamDeclaration, withStreamFilter } from '../headers/stream-headers.ts';
-import { quoteForError } from './frame-error.ts';
 import type { FrameError } from './frame-error.ts';
 
 type ReaderRequest = Pick<SubscribeRequest, 'destination' | 'attributes' | 'options'>;
 
-/** Adds what the headers for streams ask for, or returns why they do not fit the subscription. */
+/** Adds what the headers for streams ask for, or returns why their values are invalid. */
 export function withStreamHeaders<Parsed extends ReaderRequest>(
   parsed: Parsed,
   source: HeaderSource,
-  hasQueueName: boolean,
 ): Parsed | FrameError {
   const asked = readHeaders(source, readerHeaders);
   if ('message' in asked) return asked;
@@ -34,35 +25,11 @@ export function withStreamHeaders<Parsed extends ReaderRequest>(
   const filtered =
     asked.filter === '' ? parsed : { ...parsed, attributes: { ...(attributes ?? noConsumerAttributes), selector } };
   if (asked.start === null && declared === null) return filtered;
-  const isOfTopics = splitComposite(destination).every(isTopic);
-  const isDurable = (options?.durableName ?? null) !== null;
-  const isOneQueue =
-    isNamedQueue(destination) &&
-    !isComposite(destination) &&
-    (!hasWildcard(destination) || isVirtualTopicQueue(destination));
-  const refuse = (problem: string, hint: string): FrameError => ({
-    message: `SUBSCRIBE: ${declared === null ? 'x-stream-offset' : 'x-queue-type:stream'} ${problem}`,
-    hint,
-  });
-  if (!isOfTopics && !isOneQueue)
-    return refuse(
-      `for ${quoteForError(destination)}`,
-      'A reader reads one queue, /queue/NAME, or any number of topics.',
-    );
-  if (isDurable && !hasQueueName)
-    return refuse(
-      'for a durable subscription',
-      'A reader keeps its own offset: leave out the headers for a durable subscription.',
-    );
-  if (options !== null && (options.browser || options.noLocal || options.declares !== undefined))
-    return refuse('with browser, no-local, exclusive or auto-delete', 'Leave these headers out for a stream.');
-  // A topic is a stream by its policy, so the declaration adds nothing to the offset.
-  if (isOfTopics && !isDurable && asked.start === null)
-    return refuse(
-      'for a topic without x-queue-name',
-      'Name the stream with x-queue-name, or read the topic with x-stream-offset.',
-    );
+  // A topic is a stream by its policy, so only an offset makes its subscriber a reader.
+  const isOfTopics = splitComposite(destination).every(isTopic) && (options?.durableName ?? null) === null;
+  if (isOfTopics && asked.start === null) return filtered;
   const plain = { browser: false, noLocal: false, retroactive: false, durableName: null };
-  const reader = { ...filtered, options: { ...(options ?? plain), start: asked.start ?? 'next' } };
-  return declared === null || (isOfTopics && !isDurable) ? reader : { ...reader, stream: declared };
+  const start = asked.start ?? (options?.retroactive === true ? 'first' : 'next');
+  const reader = { ...filtered, options: { ...(options ?? plain), start } };
+  return declared === null || isOfTopics ? reader : { ...reader, stream: declared };
 }

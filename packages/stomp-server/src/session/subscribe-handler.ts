@@ -1,8 +1,9 @@
-import { splitComposite } from '@lockstep/core';
-import { durableQueueName, hasPrefix, isDurableQueue, isNamedTopic, isOfKind, isTopic } from '@lockstep/kernel';
+import { DestinationPattern, splitComposite } from '@lockstep/core';
+import { durableQueueName, hasPrefix, isDurableQueue, isNamedTopic, isOfKind, isTopic, virtualTopicOf } from '@lockstep/kernel';
+import { checkSubscribeHeaders } from '../headers/check-headers.ts';
 import { readHeaders } from '../headers/header-rule.ts';
 import { durableHeaders } from '../headers/subscribe-headers.ts';
-import { resolveDestination } from './destination.ts';
+import { resolveDestination, withConsumerOptions } from './destination.ts';
 import { toDurableName } from './durable-name.ts';
 import { missingHeader, quoteForError } from './frame-error.ts';
 import { withQualifiedSources } from './qualified-names.ts';
@@ -62,11 +63,12 @@ export class SubscribeHandler {
     const written = frame.header('destination')!;
     const request = withQualifiedSources(parsed, written, this.#context);
     const { destination, options } = request;
-    const refused = this.#context.refuseQueueArguments(frame, destination);
-    if (refused !== null) return refused;
+    const source = withConsumerOptions(frame, written);
+    const checked = checkSubscribeHeaders(source, { ...parsed, options }, this.#context.broker);
+    if ('message' in checked) return checked;
     const replySubscription = this.#replySubscriptions.get(destination);
     if (replySubscription !== undefined) this.#endSubscription(replySubscription, undefined);
-    const fault = this.#addSubscription(request, frame.header('receipt'));
+    const fault = this.#addSubscription({ ...request, ...checked }, frame.header('receipt'));
     if (fault !== null) return fault;
     const wantsJson = /-json$/i.test(frame.header('transformation')?.trim() ?? '');
     this.#asked.set(this.#context.deliveries.findById(request.id)!, { written, wantsJson });
@@ -95,8 +97,10 @@ export class SubscribeHandler {
 
   /** Whether the client has subscribed to the destination with a `transformation` to JSON. */
   wantsJson(destination: string): boolean {
+    const covers = (part: string): boolean =>
+      part === destination || DestinationPattern.parse(virtualTopicOf(part) ?? part)?.covers(destination) === true;
     for (const [one, { wantsJson }] of this.#asked)
-      if (wantsJson && splitComposite(one.destination).includes(destination)) return true;
+      if (wantsJson && splitComposite(one.destination).some(covers)) return true;
     return false;
   }
 
@@ -124,6 +128,7 @@ export class SubscribeHandler {
       options: this.#withOwner(options),
       ...(parsed.isBare === true ? { isBare: true } : {}),
       ...(parsed.stream && { stream: parsed.stream }),
+      ...(parsed.refusalAsReader !== undefined && { refusalAsReader: parsed.refusalAsReader }),
     };
     const fault = this.#findForbidden(request);
     if (fault !== null) return fault;

@@ -4,24 +4,16 @@ import {
   parseSelector,
   Selector,
   splitComposite,
-  hasWildcard,
   hasInnerMultiLevelWildcard,
 } from '@lockstep/core';
-import {
-  isAdvisoryTopic,
-  isNamedQueue,
-  isNamedTopic,
-  isTemporaryTopic,
-  isTopic,
-  isVirtualTopicQueue,
-} from '@lockstep/kernel';
+import { isDurableQueue, isNamedQueue, isNamedTopic, isTopic } from '@lockstep/kernel';
 
 import { readHeaders } from '../headers/header-rule.ts';
 import { routingHeaders } from '../headers/send-headers.ts';
 import { durableHeaders, subscribeHeaders } from '../headers/subscribe-headers.ts';
 import { findExchanges, withConsumerOptions, resolveDestinations, toSendDestination } from './destination.ts';
 import { toDurableName } from './durable-name.ts';
-import { missingHeader, quoteForError, unsupportedFeature } from './frame-error.ts';
+import { missingHeader, quoteForError } from './frame-error.ts';
 import { findNamedQueue } from './named-queue.ts';
 
 import type { AckMode, ConsumerAttributes, QueueDeclaration, StreamLimits, SubscriptionOptions } from '@lockstep/core';
@@ -51,6 +43,9 @@ export interface ParsedSubscribe {
   readonly hasRouting?: boolean;
   /** See the request `subscribe`. */
   readonly isBare?: boolean;
+  readonly refusalAsReader?: string;
+  /** See `SubscriptionShape`. */
+  readonly hasQueueName?: boolean;
   /** The limits of the stream that it declares. */
   readonly stream?: StreamLimits;
 }
@@ -65,7 +60,10 @@ const PREFETCH_MESSAGES_MAX = 65_535;
 /** For clients that request no limit. In practice the byte limit is reached first. */
 const PREFETCH_MESSAGES_UNLIMITED = 1_000_000;
 
-/** STOMP 1.2, SUBSCRIBE. In 1.0, where `id` is optional, the destination replaces it. */
+/**
+ * STOMP 1.2, SUBSCRIBE. In 1.0, where `id` is optional, the destination replaces it. The result says what the client asks
+ * for; `checkSubscribeHeaders` decides whether that fits the destination.
+ */
 export function readSubscribe(frame: Frame, context: SessionContext): ParsedSubscribe | FrameError {
   const { clientId } = context;
   const written = frame.header('destination');
@@ -80,14 +78,16 @@ export function readSubscribe(frame: Frame, context: SessionContext): ParsedSubs
   const namedQueue = findNamedQueue(asked, parts, context);
   if (namedQueue !== null && typeof namedQueue !== 'string') return namedQueue;
   const destination = namedQueue ?? toSendDestination(parts);
-  const attributes = toConsumerAttributes(asked);
-  if (attributes !== null && 'message' in attributes) return attributes;
-  const durableName = toDurableName(source, asked, clientId, isTopic(destination) ? destination : undefined);
+  const topic = splitComposite(destination).find(isTopic) && destination;
+  const durableName = toDurableName(source, asked, clientId, topic);
   if (durableName !== null && typeof durableName !== 'string') return durableName;
-  const declares = toQueueDeclaration(asked, toSendDestination(parts));
-  if (declares !== null && 'message' in declares) return declares;
-  const options = toSubscriptionOptions(asked, durableName, declares, destination);
-  if (options !== null && 'message' in options) return options;
+  const fault = durableName === null ? null : refuseDurable(asked, destination, clientId);
+  if (fault !== null) return fault;
+  // These queues outlive their connections, so `exclusive` can only keep other consumers from their messages.
+  const isShared = durableName !== null || namedQueue !== null || splitComposite(destination).some(isDurableQueue);
+  const attributes = toConsumerAttributes(asked, asked.isExclusiveConsumer || (isShared && asked.isExclusiveQueue));
+  if (attributes !== null && 'message' in attributes) return attributes;
+  const options = toSubscriptionOptions(asked, durableName, toQueueDeclaration(asked, parts), destination);
   const exchanges = findExchanges('SUBSCRIBE', written, context);
   const showsTopics = namedQueue !== null;
   const hasRouting = asked.routing !== null;
@@ -101,8 +101,9 @@ export function readSubscribe(frame: Frame, context: SessionContext): ParsedSubs
     exchanges,
     showsTopics,
     hasRouting,
+    hasQueueName: asked.queueName !== null && asked.subscriptionName === null,
   };
-  return withStreamHeaders(parsed, source, asked.queueName !== null && asked.subscriptionName === null);
+  return withStreamHeaders(parsed, source);
 }
 
 function toPrefetch(asked: RequestedHeaders): Pick<ParsedSubscribe, 'prefetchMessages' | 'prefetchBytes'> {
@@ -119,13 +120,13 @@ function toPrefetch(asked: RequestedHeaders): Pick<ParsedSubscribe, 'prefetchMes
 const UNLIMITED_DELIVERIES = 2 ** 31;
 
 /** Returns null if the subscription uses the defaults only. */
-function toConsumerAttributes(asked: SubscribeHeaders): ConsumerAttributes | null | FrameError {
-  const { priority, isExclusiveConsumer, maxDeliveries, redeliveryDelayMs, redeliveryBackoff, ackTimeoutMs } = asked;
+function toConsumerAttributes(asked: SubscribeHeaders, exclusive: boolean): ConsumerAttributes | null | FrameError {
+  const { priority, maxDeliveries, redeliveryDelayMs, redeliveryBackoff, ackTimeoutMs } = asked;
   const selector = checkSelector(asked.selector);
   if (typeof selector !== 'string') return selector;
   const attributes: ConsumerAttributes = {
     priority,
-    exclusive: isExclusiveConsumer,
+    exclusive,
     maxDeliveries: maxDeliveries === 0 ? UNLIMITED_DELIVERIES : maxDeliveries,
     redeliveryDelayMs,
     redeliveryBackoff,
@@ -144,79 +145,40 @@ function checkSelector(text: string): string | FrameError {
   return { message: `SUBSCRIBE: ${place}`, hint: lines.join('\n') };
 }
 
-type DeclarationHeaders = Pick<SubscribeHeaders & DurableHeaders, 'isExclusiveQueue' | 'isDeletedWhenUnused'>;
-
-/**
- * The queue declaration in a SUBSCRIBE, as RabbitMQ's clients send it; null if there is none. Topic subscriptions and
- * temporary queues are always exclusive and deleted with their connection.
- */
-function toQueueDeclaration(asked: DeclarationHeaders, destination: string): QueueDeclaration | null | FrameError {
+/** The queue declaration in a SUBSCRIBE, as RabbitMQ's clients send it; null if there is none. */
+function toQueueDeclaration(asked: RequestedHeaders, parts: readonly string[]): QueueDeclaration | null {
   const isExclusive = asked.isExclusiveQueue;
   const isAutoDelete = asked.isDeletedWhenUnused === true;
-  if (!(isExclusive || isAutoDelete) || !splitComposite(destination).some(isNamedQueue)) return null;
-  if (splitComposite(destination).length === 1 && !hasWildcard(destination) && !isVirtualTopicQueue(destination)) {
-    return { isExclusive, isAutoDelete };
-  }
-  const header = isExclusive ? 'exclusive' : 'auto-delete';
-  return unsupportedFeature(
-    'SUBSCRIBE',
-    `${header}:true for ${quoteForError(destination)}`,
-    'Use it with one queue: /queue/NAME.',
-  );
+  const isDeclared = (isExclusive || isAutoDelete) && !asked.isBrowser && parts.some(isNamedQueue);
+  return isDeclared ? { isExclusive, isAutoDelete } : null;
 }
-
-type OptionHeaders = Pick<SubscribeHeaders, 'isBrowser' | 'isNoLocal' | 'isRetroactive' | 'pendingMessagesMax'>;
 
 /** Options beyond a plain subscription to the canonical destination; null if there are none. */
 function toSubscriptionOptions(
-  { isBrowser: browser, isNoLocal: noLocal, isRetroactive, pendingMessagesMax }: OptionHeaders,
+  { isBrowser: browser, isNoLocal: noLocal, isRetroactive, pendingMessagesMax }: SubscribeHeaders,
   durableName: string | null,
   declares: QueueDeclaration | null,
   destination: string,
-): SubscriptionOptions | null | FrameError {
+): SubscriptionOptions | null {
   const parts = splitComposite(destination);
-  const topic = parts.find(isTopic);
-  const retroactive = isRetroactive && parts.some(isNamedTopic);
-  const isLimited = pendingMessagesMax > 0 && topic !== undefined && durableName === null;
+  const hasTopic = parts.some(isTopic);
+  // A queue may be a stream.
+  const retroactive = isRetroactive && (!hasTopic || parts.some(isNamedTopic));
+  const isLimited = pendingMessagesMax > 0 && hasTopic && durableName === null;
   if (!browser && !noLocal && !retroactive && !isLimited && durableName === null && declares === null) return null;
-  if (browser && topic !== undefined) {
-    return {
-      message: `SUBSCRIBE: browser:true, but ${quoteForError(topic)} is a topic`,
-      hint: 'Only queues can be browsed.',
-    };
-  }
-  const queue = parts.find((part) => !isTopic(part));
-  if (noLocal && queue !== undefined) {
-    const message = `SUBSCRIBE: no-local:true, but ${quoteForError(queue)} is a queue`;
-    return { message, hint: 'no-local applies to topics only.' };
-  }
   const asked = { browser, noLocal, retroactive, durableName, ...(isLimited && { pendingMessagesMax }) };
-  return refuseDurable(durableName, destination) ?? (declares === null ? asked : { ...asked, declares });
+  return declares === null ? asked : { ...asked, declares };
 }
 
-function refuseDurable(durableName: string | null, destination: string): FrameError | null {
-  if (durableName === null) return null;
-  if (isTemporaryTopic(destination)) {
-    const message = 'SUBSCRIBE: a durable subscription to a temporary topic';
+/** Refuses what the binding of a durable subscription cannot express. */
+function refuseDurable(asked: SubscribeHeaders, destination: string, clientId: string | null): FrameError | null {
+  if (asked.isNoLocal && clientId === null) {
     return {
-      message,
-      hint: 'A temporary topic is deleted with its connection. Use /topic/NAME for durable subscriptions.',
+      message: 'SUBSCRIBE: no-local:true for a durable subscription, but CONNECT had no client-id',
+      hint: 'Send a client-id in CONNECT: the subscription omits the messages of that client-id.',
     };
   }
-  if (!splitComposite(destination).every(isNamedTopic)) {
-    const message = `SUBSCRIBE: a durable subscription, but ${quoteForError(destination)} is no topic`;
-    return {
-      message,
-      hint: 'A queue stores its messages anyway: subscribe without the headers for a durable subscription.',
-    };
-  }
-  if (splitComposite(destination).some(hasInnerMultiLevelWildcard)) {
-    const message = `SUBSCRIBE: a durable subscription to ${quoteForError(destination)}: more levels behind the rest`;
-    return { message, hint: 'Put the wildcard for several levels at the end, and select messages with a selector.' };
-  }
-  if (!isAdvisoryTopic(destination)) return null;
-  return {
-    message: `SUBSCRIBE: a durable subscription to ${quoteForError(destination)}`,
-    hint: 'Advisories are not stored.',
-  };
+  if (!splitComposite(destination).some(hasInnerMultiLevelWildcard)) return null;
+  const message = `SUBSCRIBE: a durable subscription to ${quoteForError(destination)}: more levels behind the rest`;
+  return { message, hint: 'Put the wildcard for several levels at the end, and select messages with a selector.' };
 }

@@ -1,0 +1,48 @@
+// The checks of a frame's headers against what it acts on: the kinds of its destinations, then their policies.
+import type { DestinationPolicy } from '@lockstep/core';
+
+import type { FrameError } from '../session/frame-error.ts';
+import { kindsAsStream, sendTargets, subscriptionTargets } from './destination-kinds.ts';
+import type { StreamDirectory, SubscriptionShape } from './destination-kinds.ts';
+import { headerMatrices } from './header-matrix.ts';
+import type { HeaderSource } from './header-rule.ts';
+import { refuseQueueArguments } from './queue-arguments.ts';
+
+interface Destinations extends StreamDirectory {
+  policyOf(destination: string): DestinationPolicy;
+}
+
+/** `destination`: canonical. `declaresStream`: the frame has `x-queue-type:stream`. */
+export function refuseSendHeaders(
+  frame: HeaderSource,
+  destination: string,
+  declaresStream: boolean,
+  broker: Destinations,
+): FrameError | null {
+  const targets = sendTargets(destination, declaresStream, broker);
+  return headerMatrices.SEND.findRefusal(frame, targets) ?? refuseQueueArguments(frame, targets, broker);
+}
+
+/** For a SEND that the broker carries out itself. */
+export function refuseRequestHeaders(
+  frame: HeaderSource,
+  destination: string,
+  kind: 'request' | 'jobCommand' = 'request',
+): FrameError | null {
+  return headerMatrices.SEND.findRefusal(frame, [{ destination, kind }]);
+}
+
+/** Returns the error, or the field that the request `subscribe` needs in case its queue becomes a stream meanwhile. */
+export function checkSubscribeHeaders(
+  frame: HeaderSource,
+  shape: SubscriptionShape,
+  broker: Destinations,
+): FrameError | { readonly refusalAsReader?: string } {
+  const matrix = headerMatrices.SUBSCRIBE;
+  const targets = subscriptionTargets(shape, broker);
+  const fault = matrix.findRefusal(frame, targets) ?? refuseQueueArguments(frame, targets, broker);
+  if (fault !== null) return fault;
+  const asStream = kindsAsStream[targets[0]!.kind];
+  const found = asStream === undefined ? null : matrix.findRefused(frame, asStream);
+  return found === null ? {} : { refusalAsReader: `${found.header}, but it is a stream: leave the header out` };
+}

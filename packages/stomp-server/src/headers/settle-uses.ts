@@ -1,0 +1,52 @@
+// What each header of ACK, NACK and UNSUBSCRIBE does in each kind of subscription. No kind refuses one: an ERROR would
+// close the connection, and return all its messages.
+import type { SubscriptionKind } from './destination-kinds.ts';
+import { transactionHeaders } from './frame-headers.ts';
+import { forConsumers, forSubscribers, forSubscriptions, noEffect, obeyed, rowsOf } from './header-use.ts';
+import type { Acceptance, HeaderRow, HeaderUses } from './header-use.ts';
+import { nackHeaders } from './settle-headers.ts';
+import { durableHeaders } from './subscribe-headers.ts';
+
+type Uses<Table> = HeaderUses<Table, SubscriptionKind, Acceptance>;
+
+const inQueues = {
+  ...forSubscriptions(noEffect('A NACK only makes room in the prefetch window.')),
+  ...forConsumers(obeyed),
+};
+const removal = { ...inQueues, ...forSubscribers(obeyed) };
+const delay = { ...inQueues, ...forSubscribers(noEffect('A returned message comes again at once.')) };
+
+const transactionUses: Uses<typeof transactionHeaders> = {
+  transaction: { example: 't', treatments: forSubscriptions(obeyed) },
+};
+
+const nackUses: Uses<typeof nackHeaders> = {
+  action: [
+    { example: 'discard', treatments: removal },
+    {
+      example: 'dead-letter',
+      treatments: { ...inQueues, ...forSubscribers(noEffect('The message is dropped, as with `discard`.')) },
+    },
+  ],
+  delayMs: { example: '1000', treatments: delay },
+  isRequeued: { example: 'false', treatments: removal },
+};
+
+const notDurable = forSubscriptions(noEffect('It has no durable subscription of its own.'));
+const deletion = { ...notDurable, durableSubscription: obeyed, namedSubscription: obeyed, namedStream: obeyed };
+
+const unsubscribeUses: Uses<typeof durableHeaders> = {
+  subscriptionName: { example: 'kept', treatments: { ...notDurable, durableSubscription: obeyed } },
+  queueName: {
+    example: 'shared',
+    others: { durable: 'true' },
+    treatments: { ...notDurable, namedSubscription: obeyed, namedStream: obeyed },
+  },
+  isDurable: { example: 'true', treatments: deletion },
+  isPersistent: { example: 'true', treatments: deletion },
+  isDeletedWhenUnused: { example: 'false', treatments: forSubscriptions(noEffect('`durable` decides alone.')) },
+};
+
+export const ackRows: readonly HeaderRow<SubscriptionKind>[] = rowsOf(transactionHeaders, transactionUses);
+export const nackRows: readonly HeaderRow<SubscriptionKind>[] = [...ackRows, ...rowsOf(nackHeaders, nackUses)];
+export const unsubscribeRows: readonly HeaderRow<SubscriptionKind>[] = rowsOf(durableHeaders, unsubscribeUses);
