@@ -127,9 +127,9 @@ t.test('a SUBSCRIBE can declare a queue exclusive or auto-delete, as in RabbitMQ
   t.same(declared({ 'auto-delete': 'true' }), { isExclusive: false, isAutoDelete: true });
   t.equal(declared({ exclusive: 'false', 'auto-delete': 'false' }), null);
   for (const destination of ['/queue/a,/queue/b', '/queue/a.*', '/queue/Consumer.a.VirtualTopic.b']) {
-    t.equal(
+    t.match(
       declared({ destination, exclusive: 'true' }),
-      `SUBSCRIBE: exclusive:true for ${destination} is not supported in this version`,
+      `SUBSCRIBE: exclusive:true, but ${destination.split(',')[0]} is `,
     );
   }
   t.equal(declared({ destination: '/temp-queue/a', exclusive: 'true' }), null, 'a temporary queue is always exclusive');
@@ -152,12 +152,17 @@ t.test('a SUBSCRIBE to a stream has a start, and a filter becomes a selector', a
   t.match(attributesOf({ 'x-stream-offset': 'yesterday' }), 'bad x-stream-offset');
   t.match(attributesOf({ 'x-queue-type': 'stream', 'x-max-age': '7d' }), 'bad x-max-age');
   const durable = { ...topic, durable: 'true', 'auto-delete': 'false', 'x-stream-offset': 'first' };
-  t.match(attributesOf(durable), 'x-stream-offset for a durable subscription');
+  t.match(attributesOf(durable), 'x-stream-offset:first, but /topic/a is read by a durable subscription');
   t.equal(
     optionsOf({ ...topic, 'auto-delete': 'true', exclusive: 'true' }),
     null,
     'a topic subscription is always exclusive and auto-delete',
   );
+});
+
+t.test('a SEND declares a stream in any letter case', async (t) => {
+  const bench = SessionBench.connected('1.2').client('SEND', { destination: '/queue/s', 'x-queue-type': 'Stream' });
+  t.match(bench.requests(), [{ type: 'send', stream: { ageMs: 0 } }]);
 });
 
 t.test('an empty login or passcode counts as missing', async (t) => {

@@ -6,7 +6,7 @@ import { kindsAsStream, sendTargets, subscriptionTargets } from './destination-k
 import type { StreamDirectory, SubscriptionShape } from './destination-kinds.ts';
 import { headerMatrices } from './header-matrix.ts';
 import type { HeaderSource } from './header-rule.ts';
-import { refuseQueueArguments } from './queue-arguments.ts';
+import { refuseBadExpiry, refuseQueueArguments } from './queue-arguments.ts';
 
 interface Destinations extends StreamDirectory {
   policyOf(destination: string): DestinationPolicy;
@@ -40,7 +40,7 @@ export function checkSubscribeHeaders(
 ): FrameError | { readonly refusalAsReader?: string } {
   const matrix = headerMatrices.SUBSCRIBE;
   const targets = subscriptionTargets(shape, broker);
-  const fault = matrix.findRefusal(frame, targets) ?? refuseQueueArguments(frame, targets, broker);
+  const fault = refuseBadExpiry(frame) ?? matrix.findRefusal(frame, targets) ?? refuseQueueArguments(frame, targets, broker);
   if (fault !== null) return fault;
   const asStream = kindsAsStream[targets[0]!.kind];
   const found = asStream === undefined ? null : matrix.findRefused(frame, asStream);

@@ -5,7 +5,9 @@ import { isNamedDestination, queueNamed } from '@lockstep/kernel';
 import { quoteForError, quoteForShell, unsupportedFeature } from '../session/frame-error.ts';
 import type { FrameError } from '../session/frame-error.ts';
 import type { Target } from './destination-kinds.ts';
+import { headerRule, readHeaders } from './header-rule.ts';
 import type { HeaderSource } from './header-rule.ts';
+import { millisecondsType } from './header-type.ts';
 import { ageType, declaresStream } from './stream-headers.ts';
 
 /** Returns the value of an argument; undefined if it is absent or empty. */
@@ -184,5 +186,13 @@ export function refuseQueueArguments(
 
 /** The milliseconds of `x-expires`; null: it is absent, or no time above 0. */
 export function readQueueExpiry(source: HeaderSource): number | null {
-  return positiveNumber(source.header('x-expires') ?? '');
+  return millisecondsType.parse(source.header('x-expires') ?? '') || null;
+}
+
+const expiryHeaders = { unusedMs: headerRule('x-expires', millisecondsType, 0, effectiveArguments['x-expires'].hint) };
+
+/** For SUBSCRIBE only: on a SEND, another value makes it a header of the application. */
+export function refuseBadExpiry(source: HeaderSource): FrameError | null {
+  const asked = readHeaders<{ unusedMs: number }>(source, expiryHeaders);
+  return 'message' in asked ? asked : null;
 }

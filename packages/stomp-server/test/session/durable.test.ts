@@ -80,10 +80,12 @@ t.test('an invalid durable subscription is answered with an ERROR that has the r
   t.equal(error(SessionBench.connected('1.2'), {}), 'SUBSCRIBE: durable subscription n, but CONNECT had no client-id');
   t.equal(
     error(connectedAs('c'), { destination: '/queue/q' }),
-    'SUBSCRIBE: a durable subscription, but /queue/q is no topic',
+    'SUBSCRIBE: activemq.subscriptionName:n, but /queue/q is a queue',
   );
   t.match(error(connectedAs('c'), { 'activemq.subscriptionName': 'n'.repeat(300) }), /too long/);
-  t.match(error(connectedAs('c'), { destination: '/topic/ActiveMQ.Advisory.Queue' }), /ActiveMQ.Advisory.Queue$/);
+  t.match(error(connectedAs('c'), { destination: '/topic/ActiveMQ.Advisory.Queue' }), /is an advisory topic$/);
+  const anonymous = { ...topic, durable: 'true', 'auto-delete': 'false', 'no-local': 'true' };
+  t.match(errorOf(SessionBench.connected('1.2').client('SUBSCRIBE', anonymous).written()), 'CONNECT had no client-id');
 });
 
 t.test('an UNSUBSCRIBE that names a durable subscription deletes it, and one with only the id keeps it', async (t) => {

@@ -119,7 +119,7 @@ t.test('a scheduled SEND can name several queues, but no topic among them', asyn
   const refusalOf = (destination: string): string | undefined =>
     errorOf(SessionBench.connected('1.2').client('SEND', { destination, AMQ_SCHEDULED_DELAY: '5' }).written());
   t.equal(refusalOf('/queue/a/topic/b,/queue/c'), undefined);
-  t.match(refusalOf('/queue/a,/topic/b'), 'a schedule for a topic among several destinations');
+  t.match(refusalOf('/queue/a,/topic/b'), 'AMQ_SCHEDULED_DELAY:5, but /topic/b is a topic in a list');
   t.equal(refusalOf('/topic/b'), undefined);
 });
 
