@@ -82,7 +82,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
     ],
     files: ['test/build/deploy/manifests.test.js'],
     without: [...chaos, 'test/build/simulation/steady'],
-    slowest: named('simulation', 'seeds'),
+    slowest: named('simulation', 'seeds', 'headers/header-matrix'),
     ...sharing,
     startsProgram: commands,
     fileSecondsMax: 600,

@@ -67,14 +67,13 @@ t.test('x-expires reaches the broker for queues and durable subscriptions', asyn
   t.same(expiries('SUBSCRIBE', { destination: '/queue/a/dsub/b' }), ['expireQueue /queue/a/dsub/b 900']);
   const durable = { destination: '/topic/t', durable: 'true', 'auto-delete': 'false' };
   t.same(expiries('SUBSCRIBE', durable), ['expireQueue /dsub/_.s.t 900']);
-  const ignored: readonly Headers[] = [
-    { destination: '/topic/t' },
-    { browser: 'true' },
-    { 'x-expires': '0' },
-  ];
+  const ignored: readonly Headers[] = [{ destination: '/topic/t' }, { browser: 'true' }, { 'x-expires': '0' }];
   for (const headers of ignored) t.same(expiries('SUBSCRIBE', headers), [], JSON.stringify(headers));
   for (const destination of ['/queue/a.>', '/dsub/other'])
-    t.match(declare('SUBSCRIBE', { destination, 'x-expires': '900' }), { error: 'x-expires:900, but', requests: { length: 0 } });
+    t.match(declare('SUBSCRIBE', { destination, 'x-expires': '900' }), {
+      error: 'x-expires:900, but',
+      requests: { length: 0 },
+    });
   t.equal(declare('SUBSCRIBE', { 'x-expires': 'soon' }).error, 'SUBSCRIBE: bad x-expires: soon');
   t.equal(declare('SEND', { 'x-expires': 'soon' }).error, undefined, "it is the application's header");
 });

@@ -32,7 +32,12 @@ const neverReturned = noEffect('No message is delivered again.');
 const withoutDeclaration = (_: string, frame: HeaderSource): boolean => !declaresStream(frame);
 
 /** An argument that a policy fulfils for queues. */
-function ofQueues(example: string, subscribers: Treatment, streams: Treatment, browser: Treatment = obeyed): ArgumentUse {
+function ofQueues(
+  example: string,
+  subscribers: Treatment,
+  streams: Treatment,
+  browser: Treatment = obeyed,
+): ArgumentUse {
   const readers = { ...forReaders(streams), topicStream: streams.is === 'refused' ? ofStream : streams };
   const queues = { queue: obeyed, temporaryQueue: obeyed, storedTopic: obeyed };
   return {

@@ -40,7 +40,8 @@ export function checkSubscribeHeaders(
 ): FrameError | { readonly refusalAsReader?: string } {
   const matrix = headerMatrices.SUBSCRIBE;
   const targets = subscriptionTargets(shape, broker);
-  const fault = refuseBadExpiry(frame) ?? matrix.findRefusal(frame, targets) ?? refuseQueueArguments(frame, targets, broker);
+  const fault =
+    refuseBadExpiry(frame) ?? matrix.findRefusal(frame, targets) ?? refuseQueueArguments(frame, targets, broker);
   if (fault !== null) return fault;
   const asStream = kindsAsStream[targets[0]!.kind];
   const found = asStream === undefined ? null : matrix.findRefused(frame, asStream);

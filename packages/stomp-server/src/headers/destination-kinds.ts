@@ -150,7 +150,9 @@ export function subscriptionTargets(shape: SubscriptionShape, streams: StreamDir
       ? topicKind(destination, hasQueue, shape, streams)
       : queueKind(destination, parts.length > 1, shape, streams);
     if (kind === 'namedStream') return { destination, kind, stream: durableQueueName(shape.options!.durableName!) };
-    return kind === 'stream' || kind === 'topicStream' ? { destination, kind, stream: destination } : { destination, kind };
+    return kind === 'stream' || kind === 'topicStream'
+      ? { destination, kind, stream: destination }
+      : { destination, kind };
   });
 }
 
@@ -199,7 +201,11 @@ function queueKind(
 }
 
 /** `destination`: canonical. `declaresStream`: the frame makes its named queues streams. */
-export function sendTargets(destination: string, declaresStream: boolean, streams: StreamDirectory): Target<SendKind>[] {
+export function sendTargets(
+  destination: string,
+  declaresStream: boolean,
+  streams: StreamDirectory,
+): Target<SendKind>[] {
   const parts = splitComposite(destination);
   const targets: Target<SendKind>[] = [];
   for (const part of parts) {
@@ -208,7 +214,8 @@ export function sendTargets(destination: string, declaresStream: boolean, stream
       targets.push({ destination: part, kind }, { destination: part, kind: 'storedTopic' });
     } else if (isTemporaryTopic(part)) targets.push({ destination: part, kind: 'temporaryTopic' });
     else if (isTemporaryQueue(part)) targets.push({ destination: part, kind: 'temporaryQueue' });
-    else if (declaresStream || streams.isStream(part)) targets.push({ destination: part, kind: 'stream', stream: part });
+    else if (declaresStream || streams.isStream(part))
+      targets.push({ destination: part, kind: 'stream', stream: part });
     else targets.push({ destination: part, kind: 'queue' });
   }
   return targets;

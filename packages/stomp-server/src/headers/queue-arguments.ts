@@ -54,7 +54,10 @@ function limit(key: string, field: 'timeToLiveMs' | 'messagesMax' | 'bytesMax'):
 /** The limit of a policy that makes the stream takes precedence, as it does over a declaration. */
 function streamLimit(field: 'retainedMs' | 'retainedBytes', wanted: number | null, setting: string): Demand | null {
   if (wanted === null) return null;
-  return { isMetBy: (policy) => policy[field] === wanted || (policy.isStream && policy[field] > 0), settings: [setting] };
+  return {
+    isMetBy: (policy) => policy[field] === wanted || (policy.isStream && policy[field] > 0),
+    settings: [setting],
+  };
 }
 
 function streamAge(value: string): Demand | null {

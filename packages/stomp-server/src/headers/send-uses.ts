@@ -81,7 +81,9 @@ export const sendRows: readonly HeaderRow<SendKind>[] = [
   }),
   ...rowsOf<typeof transactionHeaders, SendKind>(transactionHeaders, {
     transaction: {
- example: 't', treatments: { ...everyMessage, jobCommand: refused('Send the command outside transactions.') } },
+      example: 't',
+      treatments: { ...everyMessage, jobCommand: refused('Send the command outside transactions.') },
+    },
   }),
   ...rowsOf(sendHeaders, sendUses),
   ...rowsOf<typeof groupHeaders, SendKind>(groupHeaders, {

@@ -16,6 +16,15 @@ export const nackHeaders: HeaderTable<NackHeaders> = {
     choiceType(['requeue', 'delay', 'dead-letter', 'discard']),
     'Return the message to its place in the queue (the default), return it after `delay`, move it to the dead letters, or discard it.',
   ),
-  delayMs: optionalHeader('delay', millisecondsType, 'How long a returned message is not delivered. It needs no `action`.'),
-  isRequeued: headerRule('requeue', booleanType, true, 'RabbitMQ: without `action`, `false` means `action:dead-letter`.'),
+  delayMs: optionalHeader(
+    'delay',
+    millisecondsType,
+    'How long a returned message is not delivered. It needs no `action`.',
+  ),
+  isRequeued: headerRule(
+    'requeue',
+    booleanType,
+    true,
+    'RabbitMQ: without `action`, `false` means `action:dead-letter`.',
+  ),
 };

@@ -280,7 +280,11 @@ export const subscribeRows: readonly HeaderRow<SubscriptionKind>[] = [
   ...rowsOf<typeof routingHeaders, SubscriptionKind>(routingHeaders, {
     routing: {
       example: 'MULTICAST',
-      treatments: { ...forSubscriptions(noEffect('A prefix decides the kind.')), topic: obeyed, multicastQueue: obeyed },
+      treatments: {
+        ...forSubscriptions(noEffect('A prefix decides the kind.')),
+        topic: obeyed,
+        multicastQueue: obeyed,
+      },
     },
   }),
   ...rowsOf<typeof formatHeaders, SubscriptionKind>(formatHeaders, {

@@ -1,5 +1,13 @@
 import { DestinationPattern, splitComposite } from '@lockstep/core';
-import { durableQueueName, hasPrefix, isDurableQueue, isNamedTopic, isOfKind, isTopic, virtualTopicOf } from '@lockstep/kernel';
+import {
+  durableQueueName,
+  hasPrefix,
+  isDurableQueue,
+  isNamedTopic,
+  isOfKind,
+  isTopic,
+  virtualTopicOf,
+} from '@lockstep/kernel';
 import { checkSubscribeHeaders } from '../headers/check-headers.ts';
 import { readHeaders } from '../headers/header-rule.ts';
 import { durableHeaders } from '../headers/subscribe-headers.ts';

@@ -141,7 +141,10 @@ t.test('a SUBSCRIBE accepts no-local only for topics, and browser only for queue
   t.equal(error({ 'no-local': 'true' }), 'SUBSCRIBE: no-local:true, but /queue/a is a queue');
   for (const destination of ['/topic/a,/queue/b', '/queue/b,/topic/a']) {
     t.equal(error({ destination, browser: 'true' }), 'SUBSCRIBE: browser:true, but /topic/a is a topic beside a queue');
-    t.match(error({ destination, 'no-local': 'true' }), /^SUBSCRIBE: no-local:true, but .* (beside a queue|queue in a list)$/);
+    t.match(
+      error({ destination, 'no-local': 'true' }),
+      /^SUBSCRIBE: no-local:true, but .* (beside a queue|queue in a list)$/,
+    );
     t.same(options({ destination, 'activemq.retroactive': 'true' }), [{ ...none, retroactive: true }, null]);
   }
   t.match(

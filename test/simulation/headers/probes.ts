@@ -1,0 +1,347 @@
+// For each header, a short story whose outcome the header changes. The outcome is what the clients see.
+import { Refused } from './probe-broker.ts';
+import type { Headers, Policy } from './probe-broker.ts';
+import { momentMs } from './trial.ts';
+import type { Inbox, Trial } from './trial.ts';
+
+type Story = (trial: Trial) => Promise<unknown>;
+
+export interface Probe {
+  readonly story: Story;
+  /** The policy that agrees with the example. The run without the header has only `always`. */
+  readonly policy?: Policy;
+  readonly always?: Policy;
+  /** Forms in which the header asks for what holds without it. */
+  readonly holdsAnyway?: readonly string[];
+  /** It concerns the whole broker, so each form needs its own. */
+  readonly isGlobal?: boolean;
+}
+
+/** See `keysOf`. */
+export type Probes = Readonly<Record<string, Probe>>;
+
+const manual = { ack: 'client-individual' };
+const single = { ...manual, 'prefetch-count': '1' };
+const plain = (count: number): Headers[] => Array.from({ length: count }, () => ({}));
+/** Longer than the broker needs to delete an unused queue. */
+const deletionMs = 3500;
+
+/** The pauses between the messages, in steps that no ordinary delivery takes. */
+function pauses({ messages }: Inbox): number[] {
+  return messages.slice(1).map(({ atMs }, i) => Math.floor((atMs - messages[i]!.atMs) / 300));
+}
+
+/** Returns `refused` for a frame that is not the probed one, so that its ERROR is part of the outcome. */
+async function attempt<Result>(work: Promise<Result>): Promise<Result | 'refused'> {
+  return work.catch((error: unknown) => {
+    if (error instanceof Refused && !/, but |queue argument/.test(error.message)) return 'refused';
+    throw error;
+  });
+}
+
+/** Which messages arrive without an ACK. */
+const selection: Story = async (trial) => {
+  const colours = ['red', 'blue'].map((colour) => ({ 'x-stream-filter-value': colour }));
+  const inbox = await trial.open({ ...manual, ...trial.probed }, [...colours, { priority: '9' }]);
+  return inbox.labels;
+};
+
+const acknowledgement: Story = async (trial) => {
+  const inbox = await trial.open(trial.probed, plain(1));
+  return inbox.messages[0]?.frame.header('ack') !== undefined;
+};
+
+/** Which messages a slow subscriber gets in the end. */
+const backlog: Story = async (trial) => {
+  const headers = { ...single, ...trial.probed };
+  const early = trial.isBrowser ? null : await trial.subscribe(headers);
+  const sent: unknown[] = [];
+  for (let i = 0; i < 4; i++) sent.push(await attempt(trial.feed(`m${i}`)));
+  await trial.broker.pass(600);
+  const inbox = early ?? (await trial.subscribe(headers));
+  return [sent, await attempt(trial.settleAll(inbox, 'ACK')), inbox.labels];
+};
+
+/** How two consumers share messages that neither acknowledges. The probed one comes second. */
+const rivalry: Story = async (trial) => {
+  const rival = await trial.subscribe({ ...manual, ...trial.form.headers }, 'rival');
+  const inbox = await trial.open({ ...manual, ...trial.probed }, plain(4));
+  await trial.broker.pass(1500);
+  return [rival.labels, inbox.labels];
+};
+
+/** What a consumer gets that comes after the probed one, at another connection if it can. */
+const exclusion: Story = async (trial) => {
+  const inbox = await trial.subscribe({ ...manual, ...trial.probed });
+  const stranger = await trial.broker.connect();
+  const isQueue = /^(\/queue\/[^,]*$|A::)/.test(trial.form.headers['destination']!);
+  const isLocked = isQueue && (await attempt(stranger.request('SUBSCRIBE', { id: 's', ...trial.form.headers })));
+  const rival = await trial.subscribe({ ...manual, ...trial.form.headers }, 'rival');
+  for (let i = 0; i < 3; i++) await trial.feed(`m${i}`);
+  return [isLocked, inbox.labels, rival.labels];
+};
+
+async function deadLetters(trial: Trial): Promise<string[][]> {
+  const selector = `run = '${trial.name}'`;
+  const shared = await trial.subscribe({ destination: '/queue/ActiveMQ.DLQ', browser: 'true', selector }, 'shared');
+  const own = await trial.subscribe({ destination: '/queue/dead', browser: 'true', selector }, 'own');
+  return [shared.labels, own.labels];
+}
+
+/** What becomes of a message that is rejected again and again. */
+function rejection(on: 'SUBSCRIBE' | 'NACK'): Story {
+  return async (trial) => {
+    const inbox = await trial.open({ ...manual, ...(on === 'NACK' ? trial.form.headers : trial.probed) }, plain(1));
+    await trial.settleAll(inbox, 'NACK', on === 'NACK' ? trial.probed : {}, 1100);
+    return [inbox.labels, pauses(inbox), await deadLetters(trial)];
+  };
+}
+
+/** What a subscriber gets at first, and when it returns after some seconds. */
+const absence: Story = async (trial) => {
+  const first = await trial.open({ ...manual, ...trial.probed }, plain(1));
+  await trial.leave(first);
+  await trial.feed('away');
+  await trial.broker.pass(deletionMs);
+  const second = await trial.subscribe({ ...manual, ...trial.probed });
+  return [first.labels, second.labels];
+};
+
+/** What a subscriber gets of the messages that were sent while it was away for a moment. */
+const gap: Story = async (trial) => {
+  await trial.leave(await trial.subscribe(trial.probed));
+  await trial.feed('away');
+  return (await trial.subscribe({ ...trial.probed, ...(trial.isStream && { retroactive: 'true' }) })).labels;
+};
+
+/** What a subscriber gets of the messages that were sent before it came. */
+const history: Story = async (trial) => {
+  await trial.leave(await trial.subscribe(trial.form.headers));
+  await trial.feed('earlier');
+  return (await trial.subscribe(trial.probed)).labels;
+};
+
+/** Whether an acknowledged message can be read again, after a pause. */
+const retention: Story = async (trial) => {
+  const inbox = await trial.open(trial.probed, plain(4));
+  await trial.broker.pass(deletionMs);
+  const again = await attempt(
+    trial.subscribe({ ...trial.probed, 'x-stream-offset': 'first' }, 'again').catch(toRefused),
+  );
+  return [inbox.labels, again === 'refused' ? again : again.labels];
+};
+
+function toRefused(error: unknown): never {
+  throw error instanceof Refused ? new Refused() : error;
+}
+
+const ownMessages: Story = async (trial) => {
+  const inbox = await trial.subscribe(trial.probed);
+  await trial.feed('own', {}, trial.client);
+  return inbox.labels;
+};
+
+const statisticsFormat: Story = async (trial) => {
+  const inbox = await trial.subscribe(trial.probed);
+  const request = { destination: '/queue/ActiveMQ.Statistics.Broker', 'reply-to': trial.other['destination']! };
+  await attempt(trial.client.request('SEND', request));
+  await trial.broker.pass(momentMs);
+  return inbox.labels;
+};
+
+const story = (one: Story, more: Omit<Probe, 'story'> = {}): Probe => ({ story: one, ...more });
+const dropping = { whenFull: 'drop-oldest' } as const;
+const deadLetterQueue = { policy: { deadLetterQueue: '/queue/dead' } };
+const declaredLimits = ['a named stream with these limits'];
+const existingStreams = ['a stream by policy', 'an earlier declaration', 'an earlier named stream'];
+
+/** RabbitMQ's queue arguments, which SEND and SUBSCRIBE share. */
+function argumentProbes(limits: Story, rejections: Story, kept: Story, unused: Story): Probes {
+  return {
+    'x-max-length': story(limits, { policy: { maxMessages: 2 }, always: dropping }),
+    'x-max-length-bytes:200': story(async (trial) => (trial.isStream ? kept : limits)(trial), {
+      policy: { maxBytes: 200, retainBytes: 200 },
+      holdsAnyway: declaredLimits,
+      always: dropping,
+    }),
+    'x-overflow:reject-publish': story(limits, {
+      policy: { whenFull: 'reject-publish' },
+      always: { ...dropping, maxMessages: 2 },
+    }),
+    'x-overflow:drop-head': story(limits, { policy: dropping, always: { whenFull: 'reject-publish', maxMessages: 2 } }),
+    'x-dead-letter-exchange': story(rejections, deadLetterQueue),
+    'x-dead-letter-routing-key': story(rejections, deadLetterQueue),
+    'x-delivery-limit': story(rejections, { policy: { maxDeliveries: 2 } }),
+    'x-max-age': story(kept, { policy: { retainFor: 1000 }, holdsAnyway: declaredLimits }),
+    'x-expires': story(unused, { holdsAnyway: ['x-queue-name'] }),
+    'x-queue-type:stream': story(kept, { holdsAnyway: existingStreams }),
+    'x-queue-type:quorum': story(kept),
+    'x-max-age with x-queue-type': story(kept),
+    'x-max-length-bytes with x-queue-type': story(kept),
+  };
+}
+
+export const subscribeProbes: Probes = {
+  ack: story(acknowledgement),
+  'prefetch-count': story(selection),
+  'consumer-window-size': story(selection),
+  selector: story(selection),
+  browser: story(async (trial) => (await trial.open(trial.probed, plain(1))).labels),
+  'activemq.priority': story(rivalry),
+  'activemq.exclusive': story(rivalry),
+  exclusive: story(exclusion),
+  'activemq.noLocal': story(ownMessages),
+  'activemq.retroactive': story(history),
+  'activemq.maximumPendingMessageLimit': story(backlog),
+  'ack-timeout': story(rivalry),
+  'max-deliveries': story(rejection('SUBSCRIBE')),
+  'redelivery-delay': story(rejection('SUBSCRIBE')),
+  'redelivery-backoff': story(rejection('SUBSCRIBE')),
+  'activemq.subscriptionName': story(absence, { holdsAnyway: ['x-queue-name, kept', 'a collecting queue'] }),
+  'x-queue-name': story(gap),
+  durable: story(absence),
+  persistent: story(absence),
+  'auto-delete': story(absence),
+  'x-stream-offset': story(history),
+  'x-stream-filter': story(selection),
+  'x-stream-match-unfiltered': story(selection),
+  'destination-type': story(selection),
+  transformation: story(statisticsFormat),
+  'x-message-ttl': story(backlog, { policy: { timeToLive: 500 } }),
+  ...argumentProbes(backlog, rejection('SUBSCRIBE'), retention, absence),
+};
+
+/** Whether the settlement makes room for the next message. */
+function settlement(command: 'ACK' | 'NACK'): Story {
+  return async (trial) => {
+    const inbox = await trial.open({ ...single, ...trial.form.headers }, plain(2));
+    await trial.client.request('BEGIN', { transaction: 't' });
+    await trial.settleAll(inbox, command, trial.probed);
+    return inbox.labels;
+  };
+}
+
+export const ackProbes: Probes = { transaction: story(settlement('ACK')) };
+
+export const nackProbes: Probes = {
+  transaction: story(settlement('NACK')),
+  action: story(rejection('NACK')),
+  delay: story(rejection('NACK')),
+  requeue: story(rejection('NACK')),
+};
+
+/** What a subscriber finds when it returns at once. */
+const ending: Story = async (trial) => {
+  const headers = { ...manual, ...trial.form.headers };
+  await trial.open(headers, plain(1));
+  await trial.client.request('UNSUBSCRIBE', { id: 's', ...trial.probed });
+  await trial.feed('away');
+  return (await trial.subscribe({ ...headers, ...(trial.isStream && { 'x-stream-offset': 'first' }) })).labels;
+};
+
+export const unsubscribeProbes: Probes = Object.fromEntries(
+  ['activemq.subscriptionName', 'x-queue-name', 'durable', 'persistent', 'auto-delete'].map((name) => [
+    name,
+    story(ending),
+  ]),
+);
+
+async function send(trial: Trial, label: string, headers: Headers = trial.probed): Promise<void> {
+  await trial.sender.request('SEND', { ...headers, n: label, run: trial.name }, label.padEnd(60));
+  await trial.broker.pass(momentMs);
+}
+
+/** Which messages a slow receiver gets, when, and with which headers. The last two have the probed header. */
+const delivery: Story = async (trial) => {
+  const inbox = await trial.subscribe({ ...single, ...trial.other });
+  await trial.sender.request('BEGIN', { transaction: 't' });
+  for (const label of ['a', 'b']) await send(trial, label, trial.form.headers);
+  for (const label of ['c', 'd']) await send(trial, label);
+  await trial.broker.pass(520);
+  await trial.settleAll(inbox, 'ACK', {}, 1100);
+  const shown = inbox.messages.map(({ frame }) => [
+    ...['user-id', 'correlation-id'].map((name) => frame.header(name)),
+    frame.header('reply-to')?.slice(0, 19),
+    frame.header('timestamp') === '1',
+  ]);
+  return [inbox.labels, pauses(inbox), shown];
+};
+
+/** How two receivers share the messages. */
+const sharing: Story = async (trial) => {
+  const inboxes = [await trial.subscribe(trial.other, 'first'), await trial.subscribe(trial.other, 'second')];
+  for (const label of ['a', 'b', 'c', 'd']) await send(trial, label);
+  return inboxes.map(({ labels }) => labels);
+};
+
+/** What a receiver finds that comes after some seconds. */
+const storage: Story = async (trial) => {
+  for (const label of ['a', 'b', 'c', 'd']) await send(trial, label);
+  await trial.broker.pass(deletionMs);
+  return (await trial.subscribe({ ...trial.other, ...(trial.isStream && { 'x-stream-offset': 'first' }) })).labels;
+};
+
+/** What is left in a stream, or in a queue that the messages make one. */
+const browsing: Story = async (trial) => {
+  const consumed = await storage(trial);
+  const isQueue = /^(\/queue\/|A::)/.test(trial.other['destination']!);
+  return [consumed, isQueue && (await trial.subscribe({ ...trial.other, browser: 'true' }, 'browser')).labels];
+};
+
+const overflow: Story = async (trial) => {
+  const inbox = await trial.subscribe({ ...single, ...trial.other });
+  const sent: unknown[] = [];
+  for (const label of ['a', 'b', 'c', 'd']) sent.push(await attempt(send(trial, label)));
+  return [sent, await attempt(trial.settleAll(inbox, 'ACK')), inbox.labels];
+};
+
+const rejectedSend: Story = async (trial) => {
+  const inbox = await trial.subscribe({ ...manual, ...trial.other });
+  await send(trial, 'a');
+  await trial.settleAll(inbox, 'NACK');
+  return [inbox.labels, await deadLetters(trial)];
+};
+
+/** Whether the RECEIPT comes before a sync of the disk can end, and whether the message can become a dead letter. */
+const persistence: Story = async (trial) => {
+  const rejected = await rejectedSend(trial);
+  const sentMs = trial.broker.nowMs;
+  await trial.sender.request('SEND', trial.probed);
+  return [trial.broker.nowMs - sentMs < 1, rejected];
+};
+
+/** Whether a job goes on. */
+const jobRemoval: Story = async (trial) => {
+  const destination = '/queue/repeated';
+  const inbox = await trial.subscribe({ destination });
+  await send(trial, 'job', { destination, AMQ_SCHEDULED_PERIOD: '400', AMQ_SCHEDULED_REPEAT: '2' });
+  await trial.broker.pass(500);
+  const id = trial.probed['scheduledJobId'] === '1' && {
+    scheduledJobId: inbox.messages[0]!.frame.header('scheduledJobId')!,
+  };
+  await send(trial, 'command', { scheduledJobId: '999999', ...trial.probed, ...id });
+  await trial.broker.pass(1000);
+  return inbox.labels;
+};
+
+const deliveryHeaders = (
+  'reply-to user-id timestamp correlation-id transaction priority expires ttl expiration ' +
+  'AMQ_SCHEDULED_DELAY AMQ_SCHEDULED_TIME AMQ_SCHEDULED_PERIOD AMQ_SCHEDULED_REPEAT AMQ_SCHEDULED_CRON ' +
+  'duplicate-id lockstep-copy-of destination-type'
+).split(' ');
+
+export const sendProbes: Probes = {
+  ...Object.fromEntries(deliveryHeaders.map((name) => [name, story(delivery)])),
+  persistent: story(persistence),
+  JMSXGroupID: story(sharing),
+  JMSXGroupSeq: story(sharing),
+  AMQ_SCHEDULER_ACTION: story(jobRemoval, { isGlobal: true }),
+  scheduledJobId: story(jobRemoval, { isGlobal: true }),
+  ...argumentProbes(overflow, rejectedSend, browsing, storage),
+};
+
+/** For the headers that have no effect anywhere. */
+export const acceptance: Readonly<Record<'SEND' | 'SUBSCRIBE', Probe>> = {
+  SEND: story((trial) => send(trial, 'a')),
+  SUBSCRIBE: story(async (trial) => void (await trial.subscribe(trial.probed))),
+};
