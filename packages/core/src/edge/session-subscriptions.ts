@@ -128,6 +128,7 @@ export class SessionSubscriptions {
   }
 
   #read(session: EdgeSession, request: SessionSubscribeRequest, sources: readonly string[]): Refusal | null {
+    if (request.refusalAsReader !== undefined) return streamRefusal(sources[0]!, request.refusalAsReader);
     // The name of a subscription joins the client's name and the topic, so two pairs can have the same one.
     const topic = request.options?.durableName
       ? this.#parts.state.declarations.bindingOf(sources[0]!)?.topic
