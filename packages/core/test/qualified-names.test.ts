@@ -60,9 +60,10 @@ t.test('a subscriber of Q without a prefix gets the waiting and the later messag
   t.same(deliveries(bench.do(subscribe('own', 1, '/queue/A::Q'))), ['own/1 1 again'], 'the message stays in its queue');
 });
 
-t.test('such a subscriber does not get the dead letters of A::Q', async (t) => {
+t.test('such a subscriber gets neither the dead letters of A::Q nor a virtual topic with such a name', async (t) => {
   const bench = new Bench();
-  t.same(deliveries(bench.do(subscribeBare('c'), send('p', '/queue/DLQ.A::Q', 'dead'))), []);
+  const sends = ['/queue/DLQ.A::Q', '/queue/Consumer.c.VirtualTopic.A::Q'].map((queue) => send('p', queue, 'x'));
+  t.same(deliveries(bench.do(subscribeBare('c'), ...sends)), []);
 });
 
 t.test('such a subscriber can settle the messages that it got before the first one for A::Q', async (t) => {

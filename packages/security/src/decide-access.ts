@@ -6,21 +6,17 @@ import {
   hasPrefix,
   hostOf,
   inHost,
-  isDurableQueue,
-  isNamedDestination,
   isSharedSubscription,
-  isTemporary,
-  isTopicBacklog,
   plainName,
   qualifiedTopicOf,
   temporaryOwnerOf,
-  topicOfRetained,
   unqualifiedQueueOf,
-  virtualTopicOf,
 } from '@lockstep/kernel';
 import type { Action, Denial, Permission } from '@lockstep/stomp-server';
 
 import type { DestinationDirectory } from '@lockstep/node';
+import { describeDestination } from './describe-destination.ts';
+import type { DestinationDescription } from './describe-destination.ts';
 import { PermissionRules } from './permission-rules.ts';
 import type { Grantee } from './permission-rules.ts';
 import { levelOfUser } from './user-level.ts';
@@ -110,66 +106,49 @@ function splitDestination(destination: string): readonly string[] {
   return parts.every(hasPrefix) ? parts : [destination];
 }
 
-/** The topics whose messages a queue holds at a client's request. A policy that fills a queue grants the messages. */
-function sourcesOf(queue: string, directory: DestinationDirectory): readonly string[] {
-  // A consumer that subscribes before the subscription exists could receive messages of any topic.
-  if (isDurableQueue(queue)) return splitComposite(directory.topicOf(queue) ?? allTopics);
-  const named = topicOfRetained(queue) ?? virtualTopicOf(queue);
-  if (named !== null && (isTopicBacklog(queue) || !directory.collectsVirtualTopic(queue))) return [named];
-  const address = qualifiedTopicOf(queue);
-  return address !== null && splitComposite(directory.topicOf(queue) ?? '').includes(address) ? [address] : [];
-}
-
 /** What one user may do with one destination: the manual's table of permissions (docs/operate/security.md). */
 class Decision {
   readonly #who: Requester;
   readonly #rules: PermissionRules;
   readonly #directory: DestinationDirectory;
   readonly #name: string;
-  readonly #sources: readonly string[];
+  readonly #description: DestinationDescription;
 
   constructor(who: Requester, rules: PermissionRules, directory: DestinationDirectory, name: string) {
     this.#who = who;
     this.#rules = rules;
     this.#directory = directory;
     this.#name = name;
-    this.#sources = sourcesOf(name, directory);
+    this.#description = describeDestination(name, directory);
   }
 
   about(action: Action): Denial | null {
-    const [who, name, sources] = [this.#who, this.#name, this.#sources];
-    if (isTemporary(name)) return this.#aboutTemporary(action);
-    // Internal destinations, such as the one for scheduled messages to any destination.
-    if (!isNamedDestination(name) && !isTopicBacklog(name))
-      return this.#rules.isAdmin(who, null) ? null : { permission: 'admin', destination: null };
-    // The backlog of topics is seen and managed with them.
-    const origins = isTopicBacklog(name) ? sources : [name];
+    const [who, name, { kind, sources, origins, address }] = [this.#who, this.#name, this.#description];
+    if (kind === 'temporary') return this.#aboutTemporary(action);
+    if (kind === 'internal') return this.#rules.isAdmin(who, null) ? null : { permission: 'admin', destination: null };
     switch (action) {
       case 'read':
         return this.#findOtherOwner() ?? this.#needs('read', [name, ...sources]);
       case 'share':
         return this.#findOtherOwner() ?? this.#needs('read', origins);
       case 'write':
-      case 'moveTo': {
-        const isAddressed = virtualTopicOf(name) === null && !this.#rules.hasQualifiedEntry(who, name);
-        return this.#needs(action, isAddressed ? [name, ...sources] : [name]);
-      }
+      case 'moveTo':
+        return this.#needs(action, address && !this.#rules.hasQualifiedEntry(who, name) ? [name, address] : [name]);
       case 'see':
         return this.#isOwner || this.#rules.isAdmin(who, name) ? null : this.#needs('see', origins);
       case 'manage':
         return this.#rules.isAdmin(who, name) ? null : this.#needs('admin', origins);
       case 'end':
-        return isDurableQueue(name) ? this.#aboutEndOfDurable() : this.about('manage');
+        return kind === 'durable' ? this.#aboutEndOfDurable() : this.about('manage');
       case 'declare':
         if (this.#directory.isStream?.(name) === true) return null;
-        return this.#needs('create', origins) ?? (isDurableQueue(name) ? this.about('end') : null);
+        return this.#needs('create', origins) ?? (kind === 'durable' ? this.about('end') : null);
       case 'redefine':
         return this.#rules.grants(who, 'read', name) ? this.#needs('read', sources) : this.about('manage');
       case 'define':
         return this.#rules.belongsToOtherUser(who, name) ? this.about('redefine') : this.#needs('read', sources);
       case 'inherit': {
-        const topics = [virtualTopicOf(name), qualifiedTopicOf(name)].filter((topic) => topic !== null);
-        const isOpen = topics.every((topic) => this.#rules.writersAlsoWrite(topic, unqualifiedQueueOf(name) ?? name));
+        const isOpen = this.#rules.writersAlsoWrite(qualifiedTopicOf(name) ?? name, unqualifiedQueueOf(name) ?? name);
         return isOpen ? null : { permission: 'write', destination: name };
       }
     }
@@ -203,7 +182,7 @@ class Decision {
 
   /** Another client has chosen the topics of a durable subscription, so a denial names only those that the user may see. */
   #toShown(destination: string): string {
-    const isHidden = isDurableQueue(this.#name) && this.#findMissing('see', destination) !== null;
+    const isHidden = this.#description.kind === 'durable' && this.#findMissing('see', destination) !== null;
     return isHidden && destination !== allTopics ? this.#name : destination;
   }
 
@@ -212,7 +191,7 @@ class Decision {
   }
 
   #ownedByOther(): Denial {
-    return { permission: 'admin', destination: this.#toShown(this.#sources[0]!), isOwned: true };
+    return { permission: 'admin', destination: this.#toShown(this.#description.sources[0]!), isOwned: true };
   }
 
   /** Refuses a reader that the owner of the queue excludes, whatever the entries say. */
@@ -230,7 +209,7 @@ class Decision {
     if (this.#isOwner || (directory.topicOf(name) === null && !directory.exists(name))) return null;
     // The user could become its owner with a SUBSCRIBE frame.
     const hasNoOwner = endsWithConsumers(name) || (user !== null && directory.ownerOf(name) === null);
-    if (hasNoOwner && this.#needs('read', this.#sources) === null) return null;
+    if (hasNoOwner && this.#needs('read', this.#description.sources) === null) return null;
     return user !== null && this.about('manage') === null ? null : this.#ownedByOther();
   }
 

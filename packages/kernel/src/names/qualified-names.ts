@@ -8,7 +8,7 @@ import {
   queueNamed,
   topicNamed,
 } from './destination-name.ts';
-import { isDefaultDeadLetterQueue } from './reserved-names.ts';
+import { isDefaultDeadLetterQueue, isVirtualTopicQueue } from './reserved-names.ts';
 import { inHostOf } from './virtual-hosts.ts';
 
 /** The bare names in a qualified name. */
@@ -38,10 +38,11 @@ export function qualifiedTopicOf(queue: string): string | null {
   return address === undefined || address === '' ? null : inHostOf(queue, topicNamed(address));
 }
 
-/** Returns `/queue/Q` for `/queue/A::Q`. Null: the name has another form, or is that of the queue's dead letters. */
+/** Returns `/queue/Q` for `/queue/A::Q`. Null: the name has another form, or is derived from that of another destination. */
 export function unqualifiedQueueOf(queue: string): string | null {
   const name = isNamedQueue(queue) ? splitQualifiedName(queue) : null;
-  return name === null || isDefaultDeadLetterQueue(queue) ? null : inHostOf(queue, queueNamed(name.queue));
+  if (name === null || isDefaultDeadLetterQueue(queue) || isVirtualTopicQueue(queue)) return null;
+  return inHostOf(queue, queueNamed(name.queue));
 }
 
 /** Returns `/KIND/A` for `/KIND/A::Q`, also if `Q` is a pattern. Null: the name has no address. */
