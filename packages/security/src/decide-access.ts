@@ -175,7 +175,9 @@ class Decision {
         const isUsed = rules.grants(who, 'read', destination) || rules.grants(who, 'write', destination);
         return isUsed || rules.isWatcher(who, destination) || rules.isAdmin(who, destination) ? null : 'read';
       }
-      default:
+      case 'read':
+      case 'write':
+      case 'moveTo':
         return rules.missingPermission(who, need, destination, this.#directory.exists);
     }
   }

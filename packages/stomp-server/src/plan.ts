@@ -17,6 +17,14 @@ export interface PlanLine {
 
 export type Plan = readonly PlanLine[];
 
+/** Where the messages of a SEND go. It depends only on the destination and the permissions, so a producer can keep it. */
+export interface SendPlan {
+  readonly destination: string;
+  readonly lines: Plan;
+  /** The sender may not write to `Q`, so the message is only for the subscribers of `A::Q`. */
+  readonly isWithheld: boolean;
+}
+
 /** Returns the first line that the client may not carry out, with the reason as text; null: there is none. */
 export function findDenied(
   access: Access,

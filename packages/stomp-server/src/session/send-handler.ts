@@ -29,8 +29,9 @@ import type { NewMessage, StreamLimits } from '@lockstep/core';
 import type { ExchangeNames, StatisticsName } from '@lockstep/kernel';
 
 import type { Frame } from '../codec/index.ts';
+import type { SendPlan } from '../plan.ts';
 import type { FrameError } from './frame-error.ts';
-import type { DeclarationPlan, SendPlan } from './send-plan.ts';
+import type { DeclarationPlan } from './send-plan.ts';
 import type { SessionContext } from './session-context.ts';
 import type { StatisticsHandler } from './statistics-handler.ts';
 import type { SubscribeHandler } from './subscribe-handler.ts';

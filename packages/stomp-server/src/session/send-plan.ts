@@ -5,16 +5,8 @@ import { readQueueExpiry } from '../headers/queue-arguments.ts';
 import { findDenied, planUnqualified } from '../plan.ts';
 import type { DeclaringScope, Request, StreamLimits } from '@lockstep/core';
 import type { HeaderSource } from '../headers/header-rule.ts';
-import type { Plan } from '../plan.ts';
+import type { Plan, SendPlan } from '../plan.ts';
 import type { SessionContext } from './session-context.ts';
-
-/** Where the messages of a SEND go. It depends only on the destination and the permissions, so a producer can keep it. */
-export interface SendPlan {
-  readonly destination: string;
-  readonly lines: Plan;
-  /** The sender may not write to `Q`, so the message is only for the subscribers of `A::Q`. */
-  readonly isWithheld: boolean;
-}
 
 export function planSend(destination: string, { access }: SessionContext): SendPlan {
   const unqualified = planUnqualified('write', destination);

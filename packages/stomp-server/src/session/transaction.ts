@@ -4,7 +4,7 @@ import { quoteForError } from './frame-error.ts';
 import type { NewMessage, Settlement } from '@lockstep/core';
 import type { InputBudget } from '../input-budget.ts';
 import type { FrameError } from './frame-error.ts';
-import type { SendPlan } from './send-plan.ts';
+import type { SendPlan } from '../plan.ts';
 import type { StompLimits } from './limits.ts';
 import type { UnacknowledgedMessage, Subscription } from './subscription.ts';
 
