@@ -28,7 +28,10 @@ const broker = await GuardedNode.start(t, {
   ldap: { servers: [slapd.url], ...account, userBase, groupBase, timeout: '10m' },
   oidc: { issuer: issuer.url, audience, ca: tls.ca, timeout: '10m' },
   virtualHosts: ['shop', 'lab'].map((name) => ({ name, groups: [name] })),
-  permissions: [...permissions.slice(1), { host: '*', match: '>', read: ['*'], write: ['*'] }],
+  permissions: [
+    ...permissions.slice(1),
+    ...['shop', 'lab'].map((host) => ({ host, match: '>', read: ['*'], write: ['*'] })),
+  ],
 });
 const url = `ws://127.0.0.1:${broker.node.wsPort}`;
 const token = await issuer.token('shop', ['shop']);
@@ -40,6 +43,7 @@ t.test('a user enters only the hosts of its groups, over STOMP and HTTP', async 
   ] as const) {
     const enter = (host: string) => connect(url, { login, passcode, host, connectTimeoutMs: Infinity });
     await t.rejects(enter('lab'), /no access to virtual host lab/);
+    await t.rejects(enter('/'), /no permission in the default virtual host: connect with host:shop/);
     // A new broker reaches its feature level just after its start.
     await until('the host', async () => {
       await using client = await enter('shop').catch(() => null);

@@ -34,6 +34,7 @@ async function startSession() {
     generation: 0,
     denies: () => null,
     grantedPrefixes: () => null,
+    requiredHosts: () => [],
     roleIn: () => 'user' as const,
     recheckSessions() {},
   };

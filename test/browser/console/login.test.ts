@@ -14,7 +14,10 @@ import { ProgramRun } from '../../harness/program-runs.ts';
 import { looks, OpenConsole, startBrowser } from './open-console.ts';
 
 /** Starts a node with two users: ann may use the shop's queues, and kim has all permissions. */
-async function startWithUsers(t: Test): Promise<{ browser: Browser; adminPort: number; stompPort: number }> {
+async function startWithUsers(
+  t: Test,
+  operatorsOnly = false,
+): Promise<{ browser: Browser; adminPort: number; stompPort: number }> {
   const passwd = new ProgramRun(['passwd', 'ann', '--password', 'secret']);
   const password = (await passwd.ended).stdout.trim();
   const directory = await mkdtemp(join(tmpdir(), 'lockstep-login-'));
@@ -23,7 +26,7 @@ async function startWithUsers(t: Test): Promise<{ browser: Browser; adminPort: n
   const settings = {
     data: 'data',
     listeners: [{ stomp: stompPort }],
-    admin: '127.0.0.1:0',
+    admin: { listen: '127.0.0.1:0', operatorsOnly },
     users: [
       { name: 'ann', password, groups: ['shop', 'everybody-who-may-read-the-newsletters'] },
       { name: 'kim', password, groups: ['operators'] },
@@ -89,16 +92,23 @@ t.test('a user can log in and out, and sees only the buttons that the permission
   t.same(refused, [], 'the only errors are about refused requests');
 });
 
-t.test('the users page is accessible, and fits the windows of a desktop and a phone', async (t) => {
-  const { browser, adminPort } = await startWithUsers(t);
-  for (const [look, options] of Object.entries(looks)) {
-    const opened = await OpenConsole.at(browser, { adminPort }, options);
-    await logIn(opened, 'kim', 'secret');
-    await opened.page.getByText('Messages per second').waitFor();
-    await opened.go('users');
-    await opened.page.getByText('everybody-who-may-read-the-newsletters').first().waitFor();
-    t.same(await opened.accessibilityProblems(), [], `${look}: no accessibility problems`);
-    t.equal(await opened.overflow(), 0, `${look}: the page fits the window`);
-    await opened.close();
-  }
-});
+t.test(
+  'with operatorsOnly, others learn why they are refused; the users page is accessible and fits all windows',
+  async (t) => {
+    const { browser, adminPort } = await startWithUsers(t, true);
+    const refused = await OpenConsole.at(browser, { adminPort });
+    await logIn(refused, 'ann', 'secret');
+    await refused.page.getByRole('alert').getByText('user ann has neither admin nor watch permission').waitFor();
+    await refused.close();
+    for (const [look, options] of Object.entries(looks)) {
+      const opened = await OpenConsole.at(browser, { adminPort }, options);
+      await logIn(opened, 'kim', 'secret');
+      await opened.page.getByText('Messages per second').waitFor();
+      await opened.go('users');
+      await opened.page.getByText('everybody-who-may-read-the-newsletters').first().waitFor();
+      t.same(await opened.accessibilityProblems(), [], `${look}: no accessibility problems`);
+      t.equal(await opened.overflow(), 0, `${look}: the page fits the window`);
+      await opened.close();
+    }
+  },
+);
