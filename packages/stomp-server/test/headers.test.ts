@@ -54,6 +54,12 @@ t.test('an UNSUBSCRIBE with durable:true deletes a durable subscription by its i
   t.same(bench.client('UNSUBSCRIBE', { id: 's', durable: 'true' }).asked(), ['unsubscribe 1', 'endDurable _.s.a']);
 });
 
+t.test('an UNSUBSCRIBE from a queue deletes no durable subscription of the topic with that name', async (t) => {
+  const bench = SessionBench.connected('1.2');
+  bench.client('SUBSCRIBE', { id: 's', destination: '/queue/a' }).requests();
+  t.same(bench.client('UNSUBSCRIBE', { id: 's', durable: 'true' }).asked(), ['unsubscribe 1']);
+});
+
 t.test("ActiveMQ's prefixed headers and destination options are accepted", async (t) => {
   t.match(optionsOf({ destination: '/queue/a', 'activemq.browser': 'true' }), { browser: true });
   t.match(attributesOf({ 'activemq.selector': 'a = 1' }), { selector: 'a = 1' });

@@ -59,12 +59,12 @@ async function outcomesOf(
   policy: Policy,
   headersFor: (cell: Cell) => Headers,
 ): Promise<unknown[]> {
+  if (cells.length === 0) return [];
   if (probe.isGlobal === true && cells.length > 1) {
     const outcomes: unknown[] = [];
     for (const cell of cells) outcomes.push(...(await outcomesOf(probe, [cell], policy, headersFor)));
     return outcomes;
   }
-  if (cells.length === 0) return [];
   const rules = cells.flatMap(({ form }) => form.policies ?? []);
   const broker = await ProbeBroker.start(rules, { ...probe.always, ...policy });
   const tell = async (cell: Cell): Promise<unknown> => {
@@ -137,13 +137,8 @@ for (const [command, forms, probes] of [
   t.test(`each header of ${command} is obeyed, refused or without effect, as its table says`, async (t) => {
     for (const row of headerMatrices[command].rows as readonly Row[]) {
       const title = `${row.rule.names[0]}:${row.example}`;
-      if (process.env['ONLY'] && !new RegExp(process.env['ONLY']).test(`${command} ${title}`)) continue;
       const probe = findProbe(command, row, probes);
       const faults = probe === undefined ? ['it has no probe'] : await findFaults(command, row, forms, probe);
-      if (faults.length > 0)
-        console.error(
-          `${command} ${title} ${JSON.stringify(row.others ?? '')}\n  ${faults.join('\n  ').slice(0, 2500)}`,
-        );
       t.same(faults, [], title);
     }
   });

@@ -53,9 +53,12 @@ export interface KindDescription {
   readonly form: string;
   /** For errors: what follows the name of the destination. */
   readonly predicate: string;
+  /** The frame is no message, so the reference names this kind only for the headers that concern it. */
+  readonly isCommand?: boolean;
 }
 
 const describe = (label: string, predicate: string, form: string): KindDescription => ({ label, predicate, form });
+const describeCommand: typeof describe = (...texts) => ({ ...describe(...texts), isCommand: true });
 
 export const subscriptionKinds: Readonly<Record<SubscriptionKind, KindDescription>> = {
   queue: describe('queue', 'is a queue', 'one queue, such as `/queue/NAME`, `NAME` or `A::Q`'),
@@ -106,12 +109,12 @@ export const sendKinds: Readonly<Record<SendKind, KindDescription>> = {
   ),
   listedTopic: describe('topic in a list', 'is a topic in a list', 'a topic among several destinations'),
   temporaryTopic: subscriptionKinds.temporaryTopic,
-  request: describe(
+  request: describeCommand(
     'request',
     'is a request to the broker',
     'a request for [statistics](../clients/request-reply.md#ask-for-the-size-of-a-queue), or a new token',
   ),
-  jobCommand: describe(
+  jobCommand: describeCommand(
     'job command',
     'gets a command',
     '`/topic/ActiveMQ.Scheduler.Management` with `AMQ_SCHEDULER_ACTION`',

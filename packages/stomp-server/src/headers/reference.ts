@@ -64,22 +64,29 @@ export function headerReference(): string {
     KINDS_INTRODUCTION,
     `### Kinds for SEND\n\n${kindTable(SEND)}\n\n${matrixTable(SEND)}\n`,
     `### Kinds for SUBSCRIBE\n\n${kindTable(SUBSCRIBE)}\n\n${matrixTable(SUBSCRIBE)}\n`,
-    `### Kinds for UNSUBSCRIBE\n\nThe kind is that of the subscription that ends.\n\n${matrixTable(UNSUBSCRIBE)}\n`,
+    `### Kinds for UNSUBSCRIBE\n\nThe kind is that of the subscription that ends. A frame can also [name a durable subscription](../clients/topics.md#durable-subscriptions) that the connection does not use, and so delete it.\n\n${matrixTable(UNSUBSCRIBE)}\n`,
     `### Kinds for NACK\n\nThe kind is that of the message's subscription.\n\n${matrixTable(NACK)}\n`,
   );
   return sections.join('\n');
 }
 
 function kindTable<Kind extends string>({ kinds }: HeaderMatrix<Kind>): string {
-  const rows = Object.values<KindDescription>(kinds).map(({ label, form }) => [label, form]);
+  const rows = Object.values<KindDescription>(kinds).map(({ label, form, isCommand }) => [
+    label,
+    isCommand === true
+      ? `${form}. It is carried out at once, so a header has no effect unless its row names this kind.`
+      : form,
+  ]);
   return table(['kind', 'destination'], rows);
 }
 
 function matrixTable<Kind extends string>({ kinds, rows }: HeaderMatrix<Kind>): string {
   const lines = rows.flatMap(({ rule, example, others = {}, needsPolicy, treatments }) => {
     const name = rule.names[0]!;
-    const cells = (Object.keys(kinds) as Kind[]).map((kind) => [kinds[kind].label, treatments[kind]] as const);
-    if (name in idleArguments || cells.every(([, { is }]) => is === 'obeyed')) return [];
+    const cells = (Object.keys(kinds) as Kind[])
+      .filter((kind) => kinds[kind].isCommand !== true || treatments[kind].is !== 'without effect')
+      .map((kind) => [kinds[kind], treatments[kind]] as const);
+    if (name in idleArguments || Object.values<Treatment>(treatments).every(({ is }) => is === 'obeyed')) return [];
     const headers = [[name, example], ...Object.entries(others)].map((one) => code(one.join(':'))).join(' with ');
     const columns = (['obeyed', 'refused', 'without effect'] as const).map((is) => listKinds(cells, is));
     return [[needsPolicy === true ? `${headers}, if the policy agrees` : headers, ...columns]];
@@ -88,10 +95,13 @@ function matrixTable<Kind extends string>({ kinds, rows }: HeaderMatrix<Kind>): 
 }
 
 /** Lists the kinds with that treatment, grouped by the reason. The largest group of a row is "all others". */
-function listKinds(cells: readonly (readonly [label: string, treatment: Treatment])[], is: Treatment['is']): string {
+function listKinds(
+  cells: readonly (readonly [kind: KindDescription, treatment: Treatment])[],
+  is: Treatment['is'],
+): string {
   const groups = new Map<string, { readonly treatment: Treatment; readonly labels: string[] }>();
-  for (const [label, treatment] of cells) {
-    const key = treatment.is === 'without effect' ? treatment.reason : treatment.is;
+  for (const [{ label, isCommand = false }, treatment] of cells) {
+    const key = `${isCommand} ${treatment.is === 'without effect' ? treatment.reason : treatment.is}`;
     groups.set(key, { treatment, labels: [...(groups.get(key)?.labels ?? []), label] });
   }
   const largest = [...groups.values()].toSorted((a, b) => b.labels.length - a.labels.length)[0];
@@ -102,7 +112,7 @@ function listKinds(cells: readonly (readonly [label: string, treatment: Treatmen
       const labels = group !== largest ? group.labels.join(', ') : groups.size === 1 ? 'all' : 'all others';
       return group.treatment.is === 'without effect' ? `${labels}: ${group.treatment.reason}` : labels;
     });
-  return texts.join('<br>') || '–';
+  return texts.join(is === 'without effect' ? '<br>' : ', ') || '–';
 }
 
 function clientTable(headers: readonly HeaderRule<unknown>[]): string {

@@ -172,7 +172,9 @@ export class SubscribeHandler {
     const destination = frame.header('destination');
     const id = frame.header('id') ?? (frame.version === '1.0' ? destination : undefined);
     const [subscription, ...others] = id === undefined ? [] : this.#findSubscriptions(id);
-    const topic = subscription?.destination ?? this.#topicOf(destination);
+    const ending = subscription?.destination ?? this.#topicOf(destination);
+    // A queue must not stand for the topic of the same name, whose durable subscription may have the same id.
+    const topic = ending !== undefined && isNamedTopic(ending) ? ending : undefined;
     const asked = readHeaders(frame, durableHeaders);
     if ('message' in asked) return asked;
     const durableName = toDurableName(frame, asked, this.#context.clientId, topic);
