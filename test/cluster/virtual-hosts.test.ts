@@ -218,6 +218,8 @@ t.test('links join one host at each end, also through a slave and after a change
     });
   }
   const passer = await open(slave, 'dee', '/', '/queue/r');
+  await passer.send('/queue/r', 'local');
+  await passer.message('local');
   const waiting = await open(slave, 'ann', 'shop', '/queue/r');
   await labHere.send('/queue/r', 'before');
   await waiting.message('before');
