@@ -72,7 +72,7 @@ t.test('x-expires reaches the broker for queues and durable subscriptions', asyn
   for (const destination of ['/queue/a.>', '/dsub/other'])
     t.match(declare('SUBSCRIBE', { destination, 'x-expires': '900' }), {
       error: 'x-expires:900, but',
-      requests: { length: 0 },
+      requests: ['endSession clean'],
     });
   t.equal(declare('SUBSCRIBE', { 'x-expires': 'soon' }).error, 'SUBSCRIBE: bad x-expires: soon');
   t.equal(declare('SEND', { 'x-expires': 'soon' }).error, undefined, "it is the application's header");

@@ -127,6 +127,14 @@ t.test('a reader is refused if the declaration of its stream is still under way'
   await t.rejects(broker.run(subscribing), { message: /x-single-active-consumer:true, but it is a stream/ });
 });
 
+t.test('a connection cannot make its auto-delete queue exclusive later', async (t) => {
+  const broker = await ProbeBroker.start([]);
+  const client = await broker.run(broker.connect());
+  await broker.run(client.request('SUBSCRIBE', { id: 'a', destination: '/queue/q', 'auto-delete': 'true' }));
+  const subscribing = client.request('SUBSCRIBE', { id: 'b', destination: '/queue/q', exclusive: 'true' });
+  await t.rejects(broker.run(subscribing), { message: /can't become exclusive/ });
+});
+
 for (const [command, forms, probes] of [
   ['SEND', sendForms, sendProbes],
   ['SUBSCRIBE', subscriptionForms, subscribeProbes],

@@ -230,21 +230,26 @@ export const nackProbes: Probes = {
   requeue: story(rejection('NACK')),
 };
 
-/** What a subscriber finds when it returns at once. */
-const ending: Story = async (trial) => {
-  const headers = { ...manual, ...trial.form.headers };
-  await trial.open(headers, plain(1));
-  await trial.client.request('UNSUBSCRIBE', { id: 's', ...trial.probed });
-  await trial.feed('away');
-  return (await trial.subscribe({ ...headers, ...(trial.isStream && { 'x-stream-offset': 'first' }) })).labels;
-};
+/** What a subscriber finds when it returns at once. `isLate`: the probed frame follows a plain UNSUBSCRIBE. */
+function ending(isLate: boolean): Story {
+  return async (trial) => {
+    const headers = { ...manual, ...trial.form.headers };
+    await trial.open(headers, plain(1));
+    if (isLate) await trial.client.request('UNSUBSCRIBE', { id: 's' });
+    const { destination } = trial.form.headers;
+    await trial.client.request('UNSUBSCRIBE', { id: 's', destination: destination!, ...trial.probed });
+    await trial.feed('away');
+    return (await trial.subscribe({ ...headers, ...(trial.isStream && { retroactive: 'true' }) })).labels;
+  };
+}
 
-export const unsubscribeProbes: Probes = Object.fromEntries(
-  ['activemq.subscriptionName', 'x-queue-name', 'durable', 'persistent', 'auto-delete'].map((name) => [
-    name,
-    story(ending),
-  ]),
-);
+export const unsubscribeProbes: Probes = {
+  'activemq.subscriptionName': story(ending(false)),
+  'x-queue-name': story(ending(true), { holdsAnyway: ['x-queue-name'] }),
+  durable: story(ending(false)),
+  persistent: story(ending(false)),
+  'auto-delete': story(ending(false)),
+};
 
 async function send(trial: Trial, label: string, headers: Headers = trial.probed): Promise<void> {
   await trial.sender.request('SEND', { ...headers, n: label, run: trial.name }, label.padEnd(60));

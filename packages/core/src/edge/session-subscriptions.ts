@@ -159,7 +159,10 @@ export class SessionSubscriptions {
    */
   #declare(session: EdgeSession, { destination, options }: SessionSubscribeRequest): Refusal | null {
     const declares = options?.declares;
-    if (declares === undefined || session.declared?.has(destination) === true) return null;
+    if (declares === undefined) return null;
+    const first = session.declared?.get(destination);
+    if (first !== undefined)
+      return declares.isExclusive && first.kind !== 'exclusive' ? queueExists(destination) : null;
     const { declarations, queues } = this.#parts.state;
     if (declarations.get(destination) === undefined && (queues.get(destination)?.list.length ?? 0) > 0) {
       return declares.isExclusive ? queueExists(destination) : null;

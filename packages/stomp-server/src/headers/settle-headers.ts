@@ -14,7 +14,7 @@ export const nackHeaders: HeaderTable<NackHeaders> = {
   action: optionalHeader(
     'action',
     choiceType(['requeue', 'delay', 'dead-letter', 'discard']),
-    'Return the message to its place in the queue (the default), return it after `delay`, move it to the dead letters, or discard it.',
+    'Return the message to its place in the queue (the default), return it after `delay`, move it to the dead letters, or discard it. A subscriber of a topic has no dead letters, so its message is dropped.',
   ),
   delayMs: optionalHeader(
     'delay',

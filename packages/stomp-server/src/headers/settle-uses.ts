@@ -23,10 +23,7 @@ const transactionUses: Uses<typeof transactionHeaders> = {
 const nackUses: Uses<typeof nackHeaders> = {
   action: [
     { example: 'discard', treatments: removal },
-    {
-      example: 'dead-letter',
-      treatments: { ...inQueues, ...forSubscribers(noEffect('The message is dropped, as with `discard`.')) },
-    },
+    { example: 'dead-letter', treatments: removal },
   ],
   delayMs: { example: '1000', treatments: delay },
   isRequeued: { example: 'false', treatments: removal },
