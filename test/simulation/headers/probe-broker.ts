@@ -98,10 +98,7 @@ export class ProbeBroker {
     );
     broker.#node = await broker.run(BrokerNode.start({ ...options, destinations, exchangeNames: () => exchanges }));
     const node = broker.#node;
-    await world.simulation.runUntil(
-      () => node.readiness().ready && node.log.level > 1,
-      simulatedMsMax,
-    );
+    await world.simulation.runUntil(() => node.readiness().ready && node.log.level > 1, simulatedMsMax);
     return broker;
   }
 

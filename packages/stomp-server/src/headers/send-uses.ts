@@ -1,4 +1,6 @@
 // What each header of SEND does in each kind of destination.
+import { destinationName } from '@lockstep/kernel';
+
 import type { SendKind } from './destination-kinds.ts';
 import { messageHeaders, transactionHeaders } from './frame-headers.ts';
 import { forMessages, noEffect, obeyed, refused, rowsOf } from './header-use.ts';
@@ -74,7 +76,7 @@ const { queueType } = subscribeHeaders;
 
 export const sendRows: readonly HeaderRow<SendKind>[] = [
   ...rowsOf<typeof messageHeaders, SendKind>(messageHeaders, {
-    replyTo: { example: '/temp-queue/replies', treatments: { ...everyMessage, request: obeyed } },
+    replyTo: { example: destinationName('temp-queue', 'replies'), treatments: { ...everyMessage, request: obeyed } },
     userId: { example: 'ann', treatments: everyMessage },
     timestamp: { example: '1', treatments: everyMessage },
     correlationId: { example: '42', treatments: { ...everyMessage, request: obeyed } },
