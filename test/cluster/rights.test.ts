@@ -131,6 +131,13 @@ t.test('a consumer of /queue/A gets A::A, unless it is sent with MULTICAST', asy
   t.same(await receivedUpTo(await subscribe('pay', '/queue/payments.a::payments.a'), 'topic'), ['multicast', 'topic']);
 });
 
+t.test('a reader of the stream /queue/A gets A::A', async (t) => {
+  const reader = await subscribe('pay', '/queue/payments.s', stream);
+  await send('pay', 'payments.s::payments.s', 'qualified');
+  await send('pay', '/queue/payments.s', 'last');
+  t.same(await receivedUpTo(reader, 'last'), ['qualified', 'last']);
+});
+
 t.test("write alone declares only new queues that are not another user's", async (t) => {
   const tiny = { ...stream, 'x-max-length-bytes': '1' };
   const refused = /: only a user with read or admin permission can make this queue a stream$/;

@@ -2,6 +2,7 @@
 // ordinary ones, so only a routing type connects them with `A`.
 import { parseSelector, Selector, splitComposite } from '@lockstep/core';
 import {
+  addressOf,
   bareName,
   hasPrefix,
   isNamedQueue,
@@ -10,6 +11,7 @@ import {
   plainName,
   qualifiedTopicOf,
   queueNamed,
+  selfQualifiedName,
   splitQualifiedName,
 } from '@lockstep/kernel';
 import { ROUTE_HEADER } from '../codec/index.ts';
@@ -27,10 +29,18 @@ export function toQualifiedTargets(parts: readonly string[], context: SessionCon
 }
 
 function targetOf(literal: string, context: SessionContext): string {
-  if (!isNamedTopic(literal) || splitQualifiedName(literal) === null || context.broker.needsLiteralName(literal))
-    return literal;
-  const queue = queueNamed(bareName(literal));
-  return context.permits('write', queue) ? queue : literal;
+  const queue = findQueueBehind(literal, context);
+  return queue !== null && context.permits('write', queue) ? queue : literal;
+}
+
+/** The queue that takes the messages for a qualified name in its place; null: there is none. */
+function findQueueBehind(literal: string, { broker }: SessionContext): string | null {
+  if (splitQualifiedName(literal) === null) return null;
+  if (isNamedTopic(literal)) return broker.needsLiteralName(literal) ? null : queueNamed(bareName(literal));
+  // The readers of a stream cannot take messages from a second queue, as consumers do.
+  const address = addressOf(literal);
+  const isAlias = address !== null && literal === selfQualifiedName(address);
+  return isAlias && broker.isStream(address) && !broker.isStream(literal) ? address : null;
 }
 
 /** What a subscription needs to consume the queues `A::Q` beside its own one. `written`: its destination in the frame. */
