@@ -60,8 +60,7 @@ void t.test('clients and browsers cannot use up the files that the journal needs
     'the node warns at its start',
   );
 
-  // The node closes a connection that waits too long for the first master.
-  const producer = await until('a master', async () => RawClient.connected(stomp).catch(() => null));
+  const producer = await RawClient.connected(stomp);
   const clients = [...(await openConnections(stomp, 300)), ...(await openConnections(ws, 300))];
   const admins = await openConnections(admin, 300);
   // Enough data for many journal files and snapshots.

@@ -11,7 +11,6 @@ import { underModestLoad } from '../cluster/modest-load.ts';
 import { ControlClients } from '../harness/control-clients.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { RawClient } from '../harness/raw-client.ts';
-import { until } from '../harness/until.ts';
 import { readPodSettings } from './manifests.ts';
 
 // The suite's runner limits the time of this file.
@@ -70,9 +69,7 @@ t.test('a rolling update loses no receipted message, and clients of the other no
         t.equal(await terminate(node, stop), 0, `${node.id} stopped in its grace period`);
         cluster.revive(node);
         t.ok(await becomeReady(node), `${node.id} was ready before its liveness probe failed`);
-        // A ready node may still be catching up, and the next control clients try to connect only once.
-        const client = await until('an accepted client', () => RawClient.connected(node.stompPort).catch(() => null));
-        client.drop();
+        (await RawClient.connected(node.stompPort)).drop();
         await controlClients.progress(100);
         await controlClients.stop();
         t.same(controlClients.problems, []);

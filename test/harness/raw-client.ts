@@ -4,6 +4,9 @@ import { connect as connectTls } from 'node:tls';
 
 import { until } from './until.ts';
 
+/** A node without a master lets a CONNECT wait at least this long (docs/reference/differences.md). */
+const connectWaitMs = 1500;
+
 /** A frame, parsed leniently: header values are unescaped as in STOMP 1.2, whatever the version. */
 export interface RawFrame {
   readonly command: string;
@@ -52,17 +55,23 @@ export class RawClient {
   }
 
   /**
-   * Sends this CONNECT frame, and resolves when CONNECTED has arrived. A node that waits for a master closes the connection
-   * without a frame, which tells a client to connect again. Any other end is a failure.
+   * Sends this CONNECT frame, and resolves when CONNECTED has arrived. A node that has waited for a master in vain closes the
+   * connection without a frame, which tells a client to connect again. Any other end is a failure, and so is one before that wait
+   * is over. A busy machine only makes the wait longer.
    */
   static async accepted(port: number, connectFrame: string, ca?: string): Promise<RawClient> {
     return until('a node to accept a client', async () => {
+      const beganMs = performance.now();
       const client = await RawClient.open(port, ca);
       client.say(connectFrame);
       await until('an answer to CONNECT', () => client.frames.length > 0 || client.ended);
       if (client.frames.length > 0) return client.frame('CONNECTED').then(() => client);
       client.drop();
-      return null;
+      const waitedMs = Math.floor(performance.now() - beganMs);
+      if (waitedMs >= connectWaitMs) return null;
+      throw new Error(
+        `port ${port} gave no answer to CONNECT, and closed after ${waitedMs} ms: too early for a wait for a master`,
+      );
     });
   }
 

@@ -5,12 +5,15 @@ usage: tour_stomp_py.py NAME PORT... (the first one is the master's)
 import queue
 import sys
 import threading
+import time
 
 import stomp
 
 NAME, PORTS = sys.argv[1], [int(port) for port in sys.argv[2:]]
 PATIENCE = 60
 BEAT_MS = 3000
+# A node without a master lets a CONNECT wait at least this long, and then closes the connection.
+CONNECT_WAIT = 1.5
 OCTOPUS = "🐙 grüße"
 ALL_BYTES = bytes(range(256))
 
@@ -26,6 +29,9 @@ def check(condition, what):
 
 
 class Session(stomp.ConnectionListener):
+    # The port that has accepted the newest connection.
+    last_port = None
+
     def __init__(self, ports, heartbeats=(0, 0), headers=None, passcode="test"):
         self.messages = queue.Queue()
         self.receipts = queue.Queue()
@@ -37,6 +43,9 @@ class Session(stomp.ConnectionListener):
         self.connection.set_listener("", self)
         self.passcode = passcode
         self.connection.connect("test", passcode, wait=True, headers=headers or {})
+
+    def on_connecting(self, host_and_port):
+        Session.last_port = host_and_port[1]
 
     def on_message(self, frame):
         self.messages.put(frame)
@@ -177,12 +186,14 @@ last.send(queue_of("kept"), "before")
 print("ready", flush=True)
 check(last.lost.wait(PATIENCE), "the client notices the end of the master")
 while True:
+    Session.last_port, began = None, time.monotonic()
     try:
         last = Session(PORTS)
         break
     except (stomp.exception.StompException, OSError):
         # The port of a killed process may accept one more connection, and reset it before or after CONNECT.
-        continue
+        has_waited = Session.last_port is not None and time.monotonic() - began >= CONNECT_WAIT
+        check(Session.last_port == PORTS[0] or has_waited, "a running node accepts CONNECT, or waits for a master")
 last.subscribe(queue_of("kept"), "client-individual")
 last.send(queue_of("kept"), "after")
 held = last.bodies(2)
