@@ -3,6 +3,11 @@ import t from 'tap';
 import { leaveReasons } from '../../src/index.ts';
 import { QueueTraffic, TrafficTime } from '../../src/state/queue-traffic.ts';
 
+/** The rates of a queue whose messages leave only by acknowledgements. */
+function ratesOf(inPerSecond: number, outPerSecond: number): QueueTraffic['rates'] {
+  return { inPerSecond, outPerSecond, consumedPerSecond: outPerSecond, destroyedPerSecond: 0 };
+}
+
 t.test('rates are averages of the last five seconds', async (t) => {
   const time = new TrafficTime();
   const traffic = new QueueTraffic(time);
@@ -16,14 +21,14 @@ t.test('rates are averages of the last five seconds', async (t) => {
   time.isCounting = true;
   for (let ms = 10_000; ms < 20_000; ms += 100) advance(ms, 10, 5);
   time.update(20_000);
-  t.has(traffic.rates, { inPerSecond: 100, outPerSecond: 50 });
+  t.same(traffic.rates, ratesOf(100, 50));
   time.update(22_500);
-  t.has(traffic.rates, { inPerSecond: 50, outPerSecond: 25 }, 'there was no traffic in half of that time');
+  t.same(traffic.rates, ratesOf(50, 25), 'there was no traffic in half of that time');
   time.update(25_000);
-  t.has(traffic.rates, { inPerSecond: 0, outPerSecond: 0 });
+  t.same(traffic.rates, ratesOf(0, 0));
   advance(26_000, 5, 0);
   time.update(40_000);
-  t.has(traffic.rates, { inPerSecond: 0, outPerSecond: 0 }, 'earlier traffic does not count');
+  t.same(traffic.rates, ratesOf(0, 0), 'earlier traffic does not count');
 });
 
 t.test('destroyed and moved messages leave the queue, but are not consumed', async (t) => {

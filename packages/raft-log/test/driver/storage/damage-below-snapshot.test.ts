@@ -102,9 +102,10 @@ t.test('a flipped bit in the log costs the vote only if it is above the snapshot
       const below = index <= snapshotAt;
       const whole = recovered.lastIndex === 30 && recovered.hardState.standing === 'voter';
       const less = recovered.lastIndex < 30 && recovered.hardState.standing === 'abstaining';
-      // The zeros after the last write hold no entry.
-      if (index > 30 && recovered.lastIndex === 30) continue;
-      if (below ? whole : less) {
+      // The zeros after the last write hold no entry, but their first 32 bytes could be the header of another write.
+      const standingAfterZeros = index === 31 && (offset - 64) % 96 < 32 ? 'abstaining' : 'voter';
+      if (index > 30 && recovered.lastIndex === 30 && recovered.hardState.standing === standingAfterZeros) continue;
+      if (below ? whole : index <= 30 && less) {
         counts[below ? 'kept' : 'lost']++;
         continue;
       }
