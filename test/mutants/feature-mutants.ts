@@ -22,6 +22,19 @@ export const featureMutants: readonly (Mutant & { readonly edits: readonly Sourc
   broken('a reader that resumes is not told of removed messages', 'streams', [
     { file: 'core/build/src/edge/stream-cursor.js', from: 'through > 0 && through >= this.#offset', to: 'false' },
   ]),
+  broken(
+    'a topic retains one message too many',
+    'retroactive subscribers',
+    [
+      {
+        file: 'core/build/src/master/stream-trimmer.js',
+        from: 'messages > (retained ||',
+        to: 'messages > 1 + (retained ||',
+      },
+      { file: 'core/build/src/edge/retained-replay.js', from: 'list.length - kept;', to: 'list.length - kept - 1;' },
+    ],
+    ['transfer'],
+  ),
   broken('expired messages are delivered', 'expiry', [
     { file: queueDispatch, from: 'if (expiresAtMs !== 0 && expiresAtMs <= nowMs)', to: 'if (nowMs < 0)' },
     { file: 'core/build/src/master/expiry.js', from: 'if (expired.length > 0 && ', to: 'if (expired.length < 0 && ' },

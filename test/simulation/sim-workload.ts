@@ -43,6 +43,8 @@ export class ProducerScript implements ClientScript {
   #isPausing = false;
   /** SEND frames, including repetitions. */
   sends = 0;
+  /** The messages that had no receipt when a connection ended. The node of that connection may still store them. */
+  readonly repeated: Set<string> = new Set();
   #connected = false;
   readonly errors: string[] = [];
 
@@ -98,7 +100,10 @@ export class ProducerScript implements ClientScript {
   connected(client: SimClient): void {
     this.#connected = true;
     this.#receipts.clear();
-    for (const batch of this.#open) this.#send(client, batch);
+    for (const batch of this.#open) {
+      for (const id of batch.ids) this.repeated.add(id);
+      this.#send(client, batch);
+    }
     this.#fill(client);
   }
 

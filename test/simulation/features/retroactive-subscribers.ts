@@ -1,5 +1,6 @@
 import { DeliveryChecker } from '../../harness/delivery-checker.ts';
 import type { ClientScript, SimClient } from '../sim-client.ts';
+import { idOf } from '../sim-workload.ts';
 import type { ProducerScript } from '../sim-workload.ts';
 import { startClient, startProducer } from './feature.ts';
 import type { Feature, FeatureContext } from './feature.ts';
@@ -10,9 +11,12 @@ const destination = '/topic/retained.news';
 /** Subscribes with `activemq.retroactive:true` after the last message was sent. */
 class RetroactiveSubscriber implements ClientScript {
   received: number[] = [];
+  /** The ids of the messages that came after as many as the topic retains. */
+  further: string[] = [];
 
   connected(client: SimClient): void {
     this.received = [];
+    this.further = [];
     client.send('SUBSCRIBE', [
       ['id', '0'],
       ['destination', destination],
@@ -21,7 +25,9 @@ class RetroactiveSubscriber implements ClientScript {
   }
 
   frame(_client: SimClient, frame: Parameters<ClientScript['frame']>[1]): void {
-    if (frame.command === 'MESSAGE') this.received.push(Number(frame.header('message-id')));
+    if (frame.command !== 'MESSAGE') return;
+    if (this.received.length >= retained) this.further.push(idOf(frame));
+    this.received.push(Number(frame.header('message-id')));
   }
 
   disconnected(): void {}
@@ -63,8 +69,10 @@ export class RetroactiveSubscribers implements Feature {
     const differ = this.#subscribers.some(
       (one, at) => received[at] !== all.slice(all.length - one.received.length).join(' '),
     );
+    const surplus = this.#subscribers.flatMap((one) => one.further).find((id) => !this.#producer.repeated.has(id));
     return [
       ...this.#producer.errors,
+      ...(surplus === undefined ? [] : [`a late subscriber got ${surplus} after ${retained} retained messages`]),
       ...(differ ? [`late subscribers got different messages: ${received.join(', or ')}`] : []),
     ];
   }
