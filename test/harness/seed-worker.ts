@@ -1,45 +1,39 @@
 /** A process that runs seeds for `runSeeds` one after the other, and sends a report about each. */
 import { AssertionError } from '@lockstep/kernel';
 
+import { describeAccident } from '../mutants/accidents.ts';
 import { mutants } from '../mutants/index.ts';
+import type { Mutant } from '../mutants/mutant.ts';
 import type { SeedReport } from '../simulation/index.ts';
-import { reportOf } from './seed-pool.ts';
+import { reportOf, workerFailed } from './seed-pool.ts';
 import type { SeedJob } from './seed-pool.ts';
 
-/** An assertion of the product detects a bug too. Any other error is one of the trial. */
+/** An assertion of the product can detect a bug too. Any other error is one of the trial. */
 function violationOfAssertion(error: unknown): SeedReport['violation'] {
   if (!(error instanceof AssertionError)) throw error;
   return { invariant: error.message, detail: error.stack ?? '' };
 }
 
-async function work({ seed, mutant, nodes, steady, standby, federation }: SeedJob): Promise<void> {
-  const {
-    trial,
-    network,
-    mutation: mutationOf,
-    isSteady = steady === true,
-  } = mutants.find(({ name }) => name === mutant) ?? {};
-  if (trial !== undefined) {
-    process.send?.(reportOf(seed, await trial.run(seed).catch(violationOfAssertion)));
-    return;
-  }
+async function run({ seed, nodes, steady, standby, federation }: SeedJob, mutant?: Mutant): Promise<SeedReport> {
+  const { trial, network, mutation: mutationOf, isSteady = steady === true } = mutant ?? {};
+  if (trial !== undefined) return reportOf(seed, await trial.run(seed).catch(violationOfAssertion));
   // Loading whole brokers takes longer than most trials.
   const { runNetwork, runSeed, runStandbySeed, runSteadySeed } = await import('../simulation/index.ts');
-  if (standby === true) {
-    process.send?.(await runStandbySeed({ seed }));
-    return;
-  }
-  if (network !== undefined || federation === true) {
-    process.send?.(await runNetwork({ seed, choices: network ?? {} }));
-    return;
-  }
+  if (standby === true) return runStandbySeed({ seed });
+  if (network !== undefined || federation === true) return runNetwork({ seed, choices: network ?? {} });
   const mutation = mutationOf?.();
-  const report = await (isSteady ? runSteadySeed : runSeed)({
+  return (isSteady ? runSteadySeed : runSeed)({
     seed,
     ...(mutation === undefined ? {} : { mutation }),
     ...(nodes === undefined ? {} : { nodes }),
   });
-  process.send?.(report);
+}
+
+async function work(job: SeedJob): Promise<void> {
+  const mutant = mutants.find(({ name }) => name === job.mutant);
+  const report = await run(job, mutant);
+  const detail = mutant === undefined || report.violation === null ? null : describeAccident(mutant, report.violation);
+  process.send?.(detail === null ? report : { ...report, violation: { invariant: workerFailed, detail } });
 }
 
 process.on('message', (job: SeedJob) => void work(job));
