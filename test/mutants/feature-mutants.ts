@@ -35,6 +35,13 @@ export const featureMutants: readonly (Mutant & { readonly edits: readonly Sourc
     ],
     ['transfer'],
   ),
+  broken('a node overlooks the data of a client, and misses its heart-beats', 'groups', [
+    {
+      file: 'stomp-server/build/src/connection/heart-beats.js',
+      from: 'const silentMs = nowMs - this.#receivedMs;',
+      to: 'const silentMs = this.#silenceMsMax;',
+    },
+  ]),
   broken('expired messages are delivered', 'expiry', [
     { file: queueDispatch, from: 'if (expiresAtMs !== 0 && expiresAtMs <= nowMs)', to: 'if (nowMs < 0)' },
     { file: 'core/build/src/master/expiry.js', from: 'if (expired.length > 0 && ', to: 'if (expired.length < 0 && ' },
