@@ -1,4 +1,4 @@
-import { History, isClean, judge, lockstepDialect, monotonicMs } from '@lockstep/test/chaos';
+import { TimedHistory, isClean, judge, lockstepDialect, monotonicMs } from '@lockstep/test/chaos';
 import type { ClientContext, Verdict } from '@lockstep/test/chaos';
 import { until } from '@lockstep/test/harness';
 
@@ -87,7 +87,7 @@ async function playRound(
   round: number,
   isDisturbed: boolean,
 ): Promise<{ readonly messages: number; readonly verdict: Verdict }> {
-  const history = new History();
+  const history = new TimedHistory();
   const near: ClientContext = { history, places: brokers.places('near'), dialect: lockstepDialect };
   const far: ClientContext = { ...near, places: brokers.places('far') };
   const clients = new RoundClients(near, far, round, paceMs);

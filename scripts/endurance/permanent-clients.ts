@@ -1,4 +1,4 @@
-import { Consumer, History, judge, Producer } from '@lockstep/test/chaos';
+import { Consumer, TimedHistory, judge, Producer } from '@lockstep/test/chaos';
 import type { ClientContext, Verdict } from '@lockstep/test/chaos';
 
 export const permanentQueue = '/queue/endurance-permanent';
@@ -8,7 +8,7 @@ export const permanentQueue = '/queue/endurance-permanent';
  * clients stay connected during the whole run.
  */
 export class PermanentClients {
-  readonly #history = new History();
+  readonly #history = new TimedHistory();
   readonly #producer: Producer;
   readonly #consumer: Consumer;
   #sent = 0;

@@ -59,8 +59,8 @@ export class RoundClients {
     this.#produce({ ...queue('colours'), headers: 'colour:red\n' });
     this.#produce({ ...queue('colours'), headers: 'colour:blue\n' });
     this.#produce({ ...queue('large'), bodyBytes: 100_000, burst: 1 });
-    this.#produce({ ...queue('memory'), mayBeLost: true });
-    this.#produce({ destination: '/topic/endurance.prices', channel: 'prices', mayBeLost: true });
+    this.#produce({ ...queue('memory'), isTransient: true });
+    this.#produce({ destination: '/topic/endurance.prices', channel: 'prices', isTransient: true });
     this.#produce({ destination: '/topic/endurance-news', channel: 'durable' });
     this.#produce({ ...queue('in'), channel: 'relay', isUnique: true, burst: 10 });
     // Nobody consumes them.

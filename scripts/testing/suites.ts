@@ -43,7 +43,7 @@ const simulations = [
 
 /** Most files take less time than a process needs to load tap and the packages. */
 const sharing = {
-  together: ['packages/', 'scripts/build', 'test/build/chaos', 'test/build/docs'],
+  together: ['packages/', 'scripts/build', 'test/build/chaos', 'test/build/history', 'test/build/docs'],
   alone: [...commands, 'packages/platform/build/test', 'packages/server/build/test/instance'],
 };
 
@@ -75,6 +75,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
       'packages/*/build/test',
       'scripts/build',
       'test/build/chaos',
+      'test/build/history',
       'test/build/fences',
       'test/build/docs',
       'test/build/fuzz',

@@ -1,6 +1,6 @@
 import type { SourceEdit } from '../harness/index.ts';
 
-import type { Verdict } from './check/verdict.ts';
+import type { Verdict } from '../history/verdict.ts';
 
 export interface BrokenBuild {
   readonly edits: readonly SourceEdit[];

@@ -1,12 +1,13 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
 import { patience, until, WaitTimeoutError } from '../harness/index.ts';
-import { findMissed } from './check/delivery-rules.ts';
-import { hasPending, recordsOf } from './check/messages.ts';
-import { judge, omitRules } from './check/verdict.ts';
-import type { Verdict } from './check/verdict.ts';
+import { findMissed } from '../history/topic-rules.ts';
+import { hasPending, recordsOf } from '../history/records.ts';
+import { judge, omitRules } from '../history/verdict.ts';
+import type { Verdict } from '../history/verdict.ts';
 import { Clients } from './clients/clients.ts';
-import { History, monotonicMs } from './history.ts';
+import type { History } from '../history/history.ts';
+import { monotonicMs, TimedHistory } from './timed-history.ts';
 import { Run } from './run.ts';
 import type { System } from './systems/system.ts';
 
@@ -33,7 +34,7 @@ export interface Scenario<S extends System = System> {
 }
 
 export interface RunResult {
-  readonly history: History;
+  readonly history: TimedHistory;
   /** Without the system's exempt rules. */
   readonly verdict: Partial<Verdict>;
 }
@@ -44,7 +45,7 @@ export async function conduct(
   acts: readonly Act[],
   onFault: (what: string) => void = () => {},
 ): Promise<RunResult> {
-  const history = new History();
+  const history = new TimedHistory();
   const stopWatching = watchNodes(system, history);
   try {
     for (const act of acts) {
@@ -90,7 +91,7 @@ async function drain(
   const destinations = clients.queues.map(({ destination }) => destination);
   return until('the last messages', async () => {
     const leftovers = (await system.leftovers?.(destinations)) ?? [];
-    const last = history.events.findLast(({ type }) => type === 'delivered' || type === 'received');
+    const last = history.events.findLast(({ type }) => type === 'delivered');
     const silentMs = monotonicMs() - Math.max(sinceMs, last?.atMs ?? 0);
     const isEmpty = system.leftovers === null ? silentMs > duplicatesMs : leftovers.length === 0;
     const isComplete = isEmpty && hasAllMessages(history);

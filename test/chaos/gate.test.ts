@@ -6,7 +6,7 @@ import t from 'tap';
 
 import { nodeOptionsFor, ProcessCluster, SimRandom, until } from '../harness/index.ts';
 import { brokenBuilds } from './broken-builds.ts';
-import { judge } from './check/verdict.ts';
+import { judge } from '../history/verdict.ts';
 import { missingPackages } from './clients/program-client.ts';
 import { conduct } from './conductor.ts';
 import type { Act } from './conductor.ts';

@@ -1,8 +1,8 @@
 /** The harness for faults under load: one set of clients, one history and one checker, with many scenarios. */
 export { brokenBuildNames, brokenBuilds } from './broken-builds.ts';
 export type { BrokenBuild } from './broken-builds.ts';
-export { isClean, judge } from './check/verdict.ts';
-export type { Verdict } from './check/verdict.ts';
+export { isClean, judge } from '../history/verdict.ts';
+export type { Verdict } from '../history/verdict.ts';
 export type { ClientContext } from './clients/connection.ts';
 export { Consumer } from './clients/consumer.ts';
 export type { ConsumerPlan } from './clients/consumer.ts';
@@ -12,7 +12,7 @@ export { missingPackages } from './clients/program-client.ts';
 export { Relay } from './clients/relay.ts';
 export { conduct } from './conductor.ts';
 export type { Scenario } from './conductor.ts';
-export { History, monotonicMs } from './history.ts';
+export { monotonicMs, TimedHistory } from './timed-history.ts';
 export { hasFakeTime, nemeses } from './nemeses/index.ts';
 export { transferMastership } from './nemeses/lockstep-nemeses.ts';
 export type { Nemesis } from './nemeses/nemesis.ts';

@@ -1,7 +1,7 @@
 import { until } from '../harness/index.ts';
 import type { Clients } from './clients/clients.ts';
-import { monotonicMs } from './history.ts';
-import type { History } from './history.ts';
+import { monotonicMs } from './timed-history.ts';
+import type { History } from '../history/history.ts';
 
 /** What the faults of a scenario use to hit traffic, and to wait for it. */
 export class Run {

@@ -7,8 +7,6 @@ export { ClientSocket } from './client-socket.ts';
 export { readQueueCounts } from './queue-counts.ts';
 export type { QueueCounts } from './queue-counts.ts';
 export { freePorts } from './free-ports.ts';
-export { DeliveryChecker } from './delivery-checker.ts';
-export type { Delivery, DeliveryReport } from './delivery-checker.ts';
 export { ProcessCluster } from './process-cluster.ts';
 export type { ProcessClusterOptions, ProcessNode } from './process-cluster.ts';
 export { Network } from '../federation/network.ts';

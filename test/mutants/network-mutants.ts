@@ -148,16 +148,9 @@ export const networkMutants: readonly NetworkMutant[] = [
     from: '#markQueued(before, isExempt) {',
     to: '#markQueued(before, isExempt) { return;',
   }),
-  {
-    name: 'a repair gives new numbers to messages in transfer',
-    // Networks rarely detect it, because their ledger allows every loss that any later repair reports.
-    trial: {
-      of: 'a sender that loses one entry',
-      run: async (seed) => {
-        const violation = (await import('@lockstep/federation/trials')).findRepairViolation(seed);
-        return violation === null ? null : { invariant: violation, detail: '' };
-      },
-    },
-    edits: [{ file: commands, from: 'if (this.recovery.isActive)', to: 'if (position < 0)' }],
-  },
+  broken('a repair gives new numbers to messages in transfer', repairs, {
+    file: commands,
+    from: 'if (this.recovery.isActive)',
+    to: 'if (position < 0)',
+  }),
 ];

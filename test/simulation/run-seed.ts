@@ -2,7 +2,9 @@ import type { Logger } from '@lockstep/kernel';
 import { isJoint } from '@lockstep/raft-log';
 import { SimWorld } from '@lockstep/testkit';
 
-import type { DeliveryChecker } from '../harness/delivery-checker.ts';
+import type { History } from '../history/history.ts';
+import { judge } from '../history/verdict.ts';
+import type { Verdict } from '../history/verdict.ts';
 import type { FeatureName } from './features/names.ts';
 import { Nemesis } from './faults/nemesis.ts';
 import { Invariants, InvariantViolation } from './invariants.ts';
@@ -71,7 +73,7 @@ export async function runSeed({
   for (const node of cluster.nodes.slice(0, scenario.nodes.length))
     simulation.schedule(random.between(0, 300), 'start', null, () => cluster.start(node));
   const workload = new Workload(cluster, scenario.load, random);
-  const { checker } = workload;
+  const { history } = workload;
   if (scenario.witnesses.length > 0) watchWitnesses(cluster);
   const reader = scenario.readsMs === null ? null : new Reader(cluster, random.fork('reader'), scenario.readsMs);
   const settings = isMutated ? null : new SettingsChanges(cluster, random.fork('settings'));
@@ -79,7 +81,7 @@ export async function runSeed({
   let violation: SeedReport['violation'] = null;
   try {
     const step = stepper({ cluster, invariants });
-    await step(() => (checker.receipts > 5 ? null : 'no receipts'), convergeMs);
+    await step(() => (history.receipts > 5 ? null : 'no receipts'), convergeMs);
     nemesis = new Nemesis(cluster, random.fork('faults'), mutation.faults);
     const end = simulation.nowMs + scenario.faultsMs;
     await step(() => (simulation.nowMs >= end ? null : 'the faults continue'), Infinity);
@@ -107,8 +109,8 @@ export async function runSeed({
     trace: simulation.traceHash,
     simulatedMs: Math.round(simulation.nowMs),
     events: simulation.eventCount,
-    receipts: checker.receipts,
-    deliveries: checker.deliveries,
+    receipts: history.receipts,
+    deliveries: history.deliveries,
     faults: Object.fromEntries(nemesis?.faultCounts ?? []),
     seen: {
       ...invariants.seen,
@@ -201,13 +203,8 @@ export function findDifference(cluster: SimCluster): string | null {
 /** The error that producers get while the master's disk is full. */
 export const fullDiskError: RegExp = /: the disk is (full|more than 90 % full); try again later$/;
 
-function checkWorkload(
-  { checker, checkers, errors, faults, redeliveredAfterAck }: Workload,
-  diskWasFull: boolean,
-): void {
-  const { lost } = checker.report();
-  if (lost.length > 0) throw new InvariantViolation('no confirmed message is lost', lost.join(' '));
-  for (const one of checkers) checkDeliveries(one);
+function checkWorkload({ histories, errors, faults, redeliveredAfterAck }: Workload, diskWasFull: boolean): void {
+  for (const one of histories) checkDeliveries(one);
   if (redeliveredAfterAck.length > 0)
     throw new InvariantViolation('an ACK with a receipt is effective', redeliveredAfterAck.join('; '));
   for (const [name, found] of [['no ERROR without a cause', errors] as const, ...faults]) {
@@ -216,12 +213,20 @@ function checkWorkload(
   }
 }
 
-export function checkDeliveries(checker: DeliveryChecker): void {
-  const { phantoms, unmarkedRedeliveries, reordered, duplicates } = checker.report();
-  if (phantoms.length > 0)
-    throw new InvariantViolation('no message is delivered that was not sent', phantoms.join(' '));
-  if (unmarkedRedeliveries.length > 0)
-    throw new InvariantViolation('repeated deliveries are marked', unmarkedRedeliveries.join(' '));
-  if (duplicates.length > 0) throw new InvariantViolation('each message is stored once', duplicates.join('; '));
-  if (reordered.length > 0) throw new InvariantViolation('the order of each producer is kept', reordered.join('; '));
+/** The invariant for each rule that the histories of simulated clients can break, in the order of their reports. */
+const invariantsOfRules: Partial<Record<keyof Verdict, string>> = {
+  lost: 'no confirmed message is lost',
+  missed: 'no confirmed message is lost',
+  phantoms: 'no message is delivered that was not sent',
+  unmarkedRepeats: 'repeated deliveries are marked',
+  storedTwice: 'each message is stored once',
+  reordered: 'the order of each producer is kept',
+};
+
+/** @throws InvariantViolation for the first rule that the history breaks. */
+export function checkDeliveries({ events }: History): void {
+  const verdict = judge(events);
+  for (const rule of Object.keys({ ...invariantsOfRules, ...verdict }) as (keyof Verdict)[])
+    if (verdict[rule].length > 0)
+      throw new InvariantViolation(invariantsOfRules[rule] ?? `the rule \`${rule}\``, verdict[rule].join('; '));
 }

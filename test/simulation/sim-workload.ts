@@ -2,7 +2,7 @@ import type { Clock } from '@lockstep/kernel';
 import type { Frame } from '@lockstep/stomp-server/codec';
 import type { SimRandom } from '@lockstep/testkit';
 
-import type { DeliveryChecker } from '../harness/delivery-checker.ts';
+import type { Delivery, History } from '../history/history.ts';
 import { bodyText, isExpectedRefusal } from './sim-client.ts';
 import type { ClientScript, SimClient } from './sim-client.ts';
 
@@ -17,6 +17,12 @@ export function idOf(frame: Frame): string {
   return space < 0 ? text : text.slice(0, space);
 }
 
+/** Describes a MESSAGE of a broker without links, where the id of a stored message is its position in the log. */
+export function deliveryOf(frame: Frame, consumer: string): Omit<Delivery, 'channel'> {
+  const isMarked = frame.header('redelivered') === 'true';
+  return { id: idOf(frame), consumer, isMarked, position: Number(frame.header('message-id')) };
+}
+
 /** One message, or several in a transaction. A batch has one receipt, and is sent again as a whole. */
 interface Batch {
   readonly ids: readonly string[];
@@ -27,7 +33,7 @@ interface Batch {
 export class ProducerScript implements ClientScript {
   readonly #name: string;
   readonly #destination: string;
-  readonly #checker: Pick<DeliveryChecker, 'sent' | 'receipted'>;
+  readonly #history: Pick<History, 'sent' | 'confirmed'>;
   readonly #headersOf: (id: string) => readonly (readonly [string, string])[];
   readonly #destinationOf: (id: string) => string;
   readonly #random: SimRandom;
@@ -49,7 +55,7 @@ export class ProducerScript implements ClientScript {
   constructor(options: {
     name: string;
     destination: string;
-    checker: Pick<DeliveryChecker, 'sent' | 'receipted'>;
+    history: Pick<History, 'sent' | 'confirmed'>;
     /** Additional headers of SEND. */
     headersOf?: (id: string) => readonly (readonly [string, string])[];
     /** Replaces `destination` for each message. */
@@ -65,7 +71,7 @@ export class ProducerScript implements ClientScript {
   }) {
     this.#name = options.name;
     this.#destination = options.destination;
-    this.#checker = options.checker;
+    this.#history = options.history;
     this.#random = options.random;
     this.#windowMax = options.window;
     this.#left = options.messages;
@@ -108,7 +114,7 @@ export class ProducerScript implements ClientScript {
     const batch = this.#receipts.get(frame.header('receipt-id') ?? '');
     if (batch === undefined) return;
     this.#open.splice(this.#open.indexOf(batch), 1);
-    for (const id of batch.ids) this.#checker.receipted(id);
+    for (const id of batch.ids) this.#history.confirmed(id);
     this.#continue(client);
   }
 
@@ -145,7 +151,7 @@ export class ProducerScript implements ClientScript {
   #send(client: SimClient, batch: Batch): void {
     const receipt = `r${++this.#frames}`;
     this.#receipts.set(receipt, batch);
-    for (const id of batch.ids) this.#checker.sent(id);
+    for (const id of batch.ids) this.#history.sent(id);
     if (!batch.transaction) {
       this.#sendOne(client, batch.ids[0] ?? '', ['receipt', receipt]);
       return;
@@ -173,7 +179,7 @@ export class ProducerScript implements ClientScript {
 export class ConsumerScript implements ClientScript {
   readonly #name: string;
   readonly #destination: string;
-  readonly #checker: DeliveryChecker;
+  readonly #history: History;
   readonly #random: SimRandom;
   readonly #ackMode: 'client' | 'client-individual' | 'auto';
   readonly #prefetch: number;
@@ -190,14 +196,14 @@ export class ConsumerScript implements ClientScript {
   constructor(options: {
     name: string;
     destination: string;
-    checker: DeliveryChecker;
+    history: History;
     random: SimRandom;
     ackMode: 'client' | 'client-individual' | 'auto';
     prefetch: number;
   }) {
     this.#name = options.name;
     this.#destination = options.destination;
-    this.#checker = options.checker;
+    this.#history = options.history;
     this.#random = options.random;
     this.#ackMode = options.ackMode;
     this.#prefetch = options.prefetch;
@@ -234,7 +240,7 @@ export class ConsumerScript implements ClientScript {
     const queue = isDeadLetter ? (frame.header('original-destination') ?? '') : this.#destination;
     this.received.push({ queue, id: Number(messageId), isDeadLetter });
     const consumer = `${this.#name} (${this.#connections})`;
-    this.#checker.delivered({ consumer, id: idOf(frame), messageId, redelivered });
+    this.#history.delivered(deliveryOf(frame, consumer));
     if (this.#ackMode === 'auto') return;
     if (!this.isDraining && this.#random.chance(0.01)) {
       client.drop();

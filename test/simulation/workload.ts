@@ -1,6 +1,6 @@
 import type { SimRandom } from '@lockstep/testkit';
 
-import { DeliveryChecker } from '../harness/delivery-checker.ts';
+import { History } from '../history/history.ts';
 import { features } from './features/index.ts';
 import type { Feature } from './features/feature.ts';
 import type { FeatureName } from './features/names.ts';
@@ -17,9 +17,9 @@ const autoDestination = '/queue/automatic';
 
 /** All clients of a run, and the record of their messages. */
 export class Workload {
-  readonly checker: DeliveryChecker = new DeliveryChecker();
-  /** The checker of the queue whose consumer uses `ack:auto`. It may lose messages. */
-  readonly automatic: DeliveryChecker = new DeliveryChecker({ lossy: true });
+  readonly history: History = new History();
+  /** The history of the queue whose consumer uses `ack:auto`. It may lose messages. */
+  readonly automatic: History = new History({ mayBeLost: true });
   readonly producers: readonly ProducerScript[];
   readonly consumers: readonly ConsumerScript[];
   readonly #sessions: SessionWorkload | null;
@@ -37,7 +37,7 @@ export class Workload {
         new ProducerScript({
           name,
           destination,
-          checker: this.checker,
+          history: this.history,
           random: random.fork(name),
           clock: clients.clock,
           window: random.fork(name).pick([1, 5, 20]),
@@ -54,21 +54,21 @@ export class Workload {
       const forked = random.fork(name);
       const ackMode = forked.pick(['client', 'client-individual'] as const);
       const prefetch = forked.pick([1, 10, 100]);
-      const { checker } = this;
+      const { history } = this;
       return start(
         name,
-        new ConsumerScript({ name, destination, checker, random: forked, ackMode, prefetch, ...options }),
+        new ConsumerScript({ name, destination, history, random: forked, ackMode, prefetch, ...options }),
       );
     };
     const producers = ['p1', 'p2', 'p3'].slice(0, load.producers).map((name) => produce(name, {}));
     const consumers = ['c1', 'c2', 'c3'].slice(0, load.consumers).map((name) => consume(name, {}));
     if (load.automatic) {
-      const apart = { destination: autoDestination, checker: this.automatic };
+      const apart = { destination: autoDestination, history: this.automatic };
       producers.push(produce('pa', { ...apart, window: 3, messages: 60, fills: [0] }));
       consumers.push(consume('ca', { ...apart, ackMode: 'auto', prefetch: 10 }));
     }
     const startSessions = (): SessionWorkload =>
-      new SessionWorkload(clients, cluster.addresses, this.checker, random.fork('sessions'));
+      new SessionWorkload(clients, cluster.addresses, this.history, random.fork('sessions'));
     this.#sessions = load.sessions ? startSessions() : null;
     const { addresses } = cluster;
     const { sessions } = cluster;
@@ -103,7 +103,7 @@ export class Workload {
   get missing(): string | null {
     if (!this.producers.every(({ done }) => done)) return 'a producer still waits for receipts';
     if (this.#sessions?.done === false) return 'a slow producer still waits for the receipt of its transaction';
-    if (!this.checker.complete) return 'a confirmed message has not been delivered';
+    if (!this.history.isComplete) return 'a confirmed message has not been delivered';
     for (const { missing } of this.#features.values()) if (missing !== null) return missing;
     return null;
   }
@@ -119,8 +119,8 @@ export class Workload {
     return [...this.#features].map(([name, { errors }]) => [name, errors]);
   }
 
-  get checkers(): readonly DeliveryChecker[] {
-    return [this.checker, this.automatic, ...[...this.#features.values()].flatMap(({ checkers }) => checkers)];
+  get histories(): readonly History[] {
+    return [this.history, this.automatic, ...[...this.#features.values()].flatMap(({ histories }) => histories)];
   }
 
   /** What the clients of the two plain queues have done and seen. */

@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 
 import { ClientSocket, until } from '../../harness/index.ts';
 
-import type { AutoEnd } from '../history.ts';
+import type { AutoEnd } from '../../history/history.ts';
 import type { Place } from '../systems/system.ts';
 import type { ClientContext } from './connection.ts';
 import { idOf } from './message-body.ts';

@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { until } from '../../harness/index.ts';
 import type { SimRandom } from '../../harness/index.ts';
 
-import { monotonicMs } from '../history.ts';
+import { monotonicMs } from '../timed-history.ts';
 import { AutoConsumer } from './auto-consumer.ts';
 import type { ClientContext } from './connection.ts';
 import type { Source } from './consumer.ts';

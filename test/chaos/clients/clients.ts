@@ -1,5 +1,5 @@
 import { until } from '../../harness/index.ts';
-import type { QueueRole } from '../history.ts';
+import type { QueueRole } from '../../history/history.ts';
 import type { Place } from '../systems/system.ts';
 import { Connection } from './connection.ts';
 import type { ClientContext } from './connection.ts';

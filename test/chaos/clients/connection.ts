@@ -1,7 +1,7 @@
 import { patience, RawClient } from '../../harness/index.ts';
 import type { RawFrame } from '../../harness/index.ts';
 
-import type { History } from '../history.ts';
+import type { History } from '../../history/history.ts';
 import type { Dialect, Place } from '../systems/system.ts';
 
 const againMs = 50;

@@ -1,6 +1,6 @@
 import { until } from '../../harness/index.ts';
 import type { RawFrame } from '../../harness/index.ts';
-import { idOfCopy } from '../history.ts';
+import { idOfCopy } from '../../history/history.ts';
 import { Connection, marksOf } from './connection.ts';
 import type { ClientContext } from './connection.ts';
 import { idOf, probePrefix } from './message-body.ts';

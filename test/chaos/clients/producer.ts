@@ -1,5 +1,5 @@
-import { idOfCopy } from '../history.ts';
-import type { SentMessage } from '../history.ts';
+import { idOfCopy } from '../../history/history.ts';
+import type { SentMessage } from '../../history/history.ts';
 import { Connection } from './connection.ts';
 import type { ClientContext } from './connection.ts';
 import { bodyOf, idOf } from './message-body.ts';
@@ -20,12 +20,14 @@ export interface ProducerPlan {
   readonly isUnordered?: boolean;
   /** The consumers of its topic, each of which must get every message. */
   readonly subscribers?: readonly string[];
+  /** The subscribers to which its messages have several routes. */
+  readonly unorderedFor?: readonly string[];
   /** A temporary queue. A message counts as delivered when its reply arrives there. */
   readonly replyTo?: string;
   /** It loses its connection so often, right after a SEND. */
   readonly renewMs?: number;
   /** It sends with `persistent:false`, or to a topic without durable subscribers. */
-  readonly mayBeLost?: boolean;
+  readonly isTransient?: boolean;
   /** Messages that it sends at once. Default: 1. */
   readonly burst?: number;
   /** Default: as long as the message's id. */
@@ -123,7 +125,7 @@ export class Producer {
       ttlMs,
       isUnique,
       isUnordered,
-      mayBeLost,
+      isTransient,
       replyTo,
       bodyBytes = 0,
     } = this.#plan;
@@ -136,13 +138,20 @@ export class Producer {
       ...(ttlMs === undefined ? {} : { ttlMs }),
       ...(isUnique === undefined ? {} : { isUnique }),
       ...(isUnordered === undefined ? {} : { isUnordered }),
-      ...(mayBeLost === undefined ? {} : { mayBeLost }),
+      ...(isTransient === undefined ? {} : { isTransient }),
     };
-    for (const copy of this.#idsOf(number)) this.#context.history.add({ type: 'sent', ...message, id: copy });
+    const unordered = new Set(this.#plan.unorderedFor?.map((subscriber) => idOfCopy(subscriber, id)));
+    for (const copy of this.#idsOf(number))
+      this.#context.history.add({
+        type: 'sent',
+        ...message,
+        id: copy,
+        ...(unordered.has(copy) && { isUnordered: true }),
+      });
     const headers = [
       `destination:${destination}`,
       `receipt:${number}`,
-      `persistent:${mayBeLost !== true}`,
+      `persistent:${isTransient !== true}`,
       ...(group === undefined ? [] : [`JMSXGroupID:${group}`]),
       ...(ttlMs === undefined ? [] : [`ttl:${ttlMs}`]),
       ...(replyTo === undefined ? [] : [`reply-to:${replyTo}`]),

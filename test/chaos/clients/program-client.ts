@@ -4,7 +4,7 @@ import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 
-import type { ChaosEvent } from '../history.ts';
+import type { HistoryEvent } from '../../history/history.ts';
 import type { ClientContext } from './connection.ts';
 
 const sources = new URL('../../../chaos/clients/', import.meta.url);
@@ -75,7 +75,7 @@ export class ProgramClient {
       },
     );
     createInterface({ input: this.#child.stdout }).on('line', (line) => {
-      const { atMs, ...event } = JSON.parse(line) as ChaosEvent;
+      const { atMs, ...event } = JSON.parse(line) as HistoryEvent;
       history.add(event, atMs);
       if (event.type === 'sent') this.#open.add(event.id);
       else if (event.type === 'confirmed') this.#open.delete(event.id);

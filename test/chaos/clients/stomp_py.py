@@ -2,7 +2,7 @@
 
 usage: stomp_py.py CHANNEL DESTINATION PACE_MS CONNECT_HEADERS QUEUE_HEADERS NODE:PORT...   (headers as JSON)
 
-Lines out: events of the history as JSON (test/chaos/history.ts). A line in: nothing new is sent from now on.
+Lines out: events of the history as JSON (test/history/history.ts). A line in: nothing new is sent from now on.
 """
 import json
 import logging

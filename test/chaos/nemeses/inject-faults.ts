@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 
 import type { SimRandom } from '../../harness/index.ts';
 
-import { monotonicMs } from '../history.ts';
+import { monotonicMs } from '../timed-history.ts';
 import type { Run } from '../run.ts';
 import type { System } from '../systems/system.ts';
 import type { Nemesis } from './nemesis.ts';

@@ -1,13 +1,13 @@
 import t from 'tap';
 
-import { judge } from '../check/verdict.ts';
-import type { ChaosEvent } from '../history.ts';
+import { judge } from '../../history/verdict.ts';
+import type { HistoryEvent } from '../../history/history.ts';
 import { renderPage } from './page.ts';
 import { summarize } from './summary.ts';
 
 t.test('the report escapes HTML in the texts of users and brokers', (t) => {
   const evil = '<script>alert("1")</script>';
-  const events: ChaosEvent[] = [
+  const events: HistoryEvent[] = [
     { atMs: 0, type: 'master', node: evil },
     { atMs: 1, type: 'delivered', id: evil, channel: evil, consumer: evil, isMarked: false },
     { atMs: 2, type: 'refused', consumer: evil, reason: evil },
@@ -21,7 +21,7 @@ t.test('the report escapes HTML in the texts of users and brokers', (t) => {
 });
 
 t.test('the report shows a run without violations as passed', (t) => {
-  const events: ChaosEvent[] = [
+  const events: HistoryEvent[] = [
     { atMs: 0, type: 'master', node: 'a' },
     { atMs: 1, type: 'sent', id: 'p-0', channel: 'q' },
     { atMs: 5, type: 'confirmed', id: 'p-0' },

@@ -3,12 +3,12 @@ import { join } from 'node:path';
 
 import t from 'tap';
 
-import { judge } from '../check/verdict.ts';
-import type { ChaosEvent } from '../history.ts';
+import { judge } from '../../history/verdict.ts';
+import type { HistoryEvent } from '../../history/history.ts';
 import { ResultsFile } from './results-file.ts';
 import { describeTotals, summarize } from './summary.ts';
 
-const events: readonly ChaosEvent[] = [
+const events: readonly HistoryEvent[] = [
   { atMs: 1, type: 'sent', id: 'p-0', channel: 'q' },
   { atMs: 2, type: 'confirmed', id: 'p-0' },
   { atMs: 3, type: 'fault', kind: 'kill', what: 'SIGKILL of a', sinceMs: 2 },

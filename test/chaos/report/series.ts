@@ -1,4 +1,4 @@
-import type { ChaosEvent } from '../history.ts';
+import type { HistoryEvent } from '../../history/history.ts';
 
 /** One second of a run. */
 export interface Second {
@@ -22,7 +22,7 @@ export interface Timeline {
   readonly masters: readonly Span[];
 }
 
-function secondsOf(events: readonly ChaosEvent[], beginMs: number, lengthMs: number): readonly Second[] {
+function secondsOf(events: readonly HistoryEvent[], beginMs: number, lengthMs: number): readonly Second[] {
   const deliveries = Array.from({ length: Math.ceil(lengthMs / 1000) }, () => 0);
   const latencies = deliveries.map((): number[] => []);
   const sentMs = new Map<string, number>();
@@ -42,7 +42,7 @@ function secondsOf(events: readonly ChaosEvent[], beginMs: number, lengthMs: num
   });
 }
 
-export function timelineOf(history: readonly ChaosEvent[]): Timeline {
+export function timelineOf(history: readonly HistoryEvent[]): Timeline {
   const events = history.toSorted((a, b) => a.atMs - b.atMs);
   const beginMs = events[0]?.atMs ?? 0;
   const lengthMs = Math.max(1, (events.at(-1)?.atMs ?? 0) - beginMs);

@@ -1,5 +1,5 @@
-import type { Verdict } from '../check/verdict.ts';
-import type { ChaosEvent } from '../history.ts';
+import type { Verdict } from '../../history/verdict.ts';
+import type { HistoryEvent } from '../../history/history.ts';
 import { timelineOf } from './series.ts';
 import type { Timeline } from './series.ts';
 
@@ -41,7 +41,7 @@ function tally(texts: readonly string[]): Counts {
 export function summarize(
   system: string,
   seed: number,
-  events: readonly ChaosEvent[],
+  events: readonly HistoryEvent[],
   verdict: Partial<Verdict>,
 ): RunSummary {
   const types = tally(events.map(({ type }) => type));

@@ -2,7 +2,8 @@ import { until } from '../../harness/index.ts';
 import type { Clients } from '../clients/clients.ts';
 import type { Consumer } from '../clients/consumer.ts';
 import type { Act, RunResult } from '../conductor.ts';
-import { deadLetterChannel, monotonicMs, sweepChannel } from '../history.ts';
+import { deadLetterChannel, sweepChannel } from '../../history/history.ts';
+import { monotonicMs } from '../timed-history.ts';
 import { linkActiveMq, shapes } from '../systems/activemq-network.ts';
 import type { Shape } from '../systems/activemq-network.ts';
 import { startNetwork } from '../systems/network.ts';
@@ -143,7 +144,7 @@ const killedBroker: Trial = {
       workload: async (clients) => {
         await subscribeEverywhere(clients, places, '/topic/links');
         consumer = clients.consume({ name: 'c', ...queue, prefetch }, clients.at(places[2]!));
-        clients.produce({ name: 'p', ...queue, paceMs: 0, isUnordered: true }, clients.at(places[0]!));
+        clients.produce({ name: 'p', ...queue, paceMs: 0 }, clients.at(places[0]!));
       },
       faults: async (run) => {
         run.clients.send(999);

@@ -40,7 +40,7 @@ export interface NetworkOptions {
 }
 
 /** Clients of every broker send to a queue and a topic, and consume both. One sends requests to a distant broker. */
-async function addClients(clients: Clients, { moves }: NetworkOptions): Promise<void> {
+async function addClients(clients: Clients, { topology, moves }: NetworkOptions): Promise<void> {
   const { places } = clients.context;
   const subscribers = new Map<string, Consumer>();
   const contexts = places.map((place) => clients.at(place, place !== places.at(-1)));
@@ -63,14 +63,19 @@ async function addClients(clients: Clients, { moves }: NetworkOptions): Promise<
   clients.expect(requests);
   await clients.probe(topic.destination, [...subscribers.values()]);
 
-  // Messages that a link has refused or taken back lose their place, even where there is only one route.
-  const unordered = { paceMs: 0, isUnique: true, isUnordered: true };
-  const copies = { ...topic, ...unordered, subscribers: [...subscribers.keys()] };
+  const plan = { paceMs: 0, isUnique: true };
+  const hasSingleRoutes = links[topology].join('').length < places.length;
+  const names = [...subscribers.keys()];
   for (const [i, context] of contexts.entries()) {
-    clients.produce({ name: `${places[i]!.node}.queue`, ...queue, ...unordered }, context);
-    clients.produce({ name: `${places[i]!.node}.topic`, ...copies }, context);
+    const { node } = places[i]!;
+    // A message that moves on from a broker whose consumer is busy or has left arrives after later ones.
+    clients.produce({ name: `${node}.queue`, ...queue, ...plan, isUnordered: true }, context);
+    // Messages on different routes overtake each other.
+    const unorderedFor = hasSingleRoutes ? [] : names.filter((name) => !name.startsWith(`${node}.`));
+    clients.produce({ name: `${node}.topic`, ...topic, ...plan, subscribers: names, unorderedFor }, context);
   }
-  clients.produce({ name: 'requester', ...requests, ...unordered, replyTo: '/temp-queue/replies' }, steady.at(-1));
+  const asking = { ...requests, ...plan, isUnordered: !hasSingleRoutes, replyTo: '/temp-queue/replies' };
+  clients.produce({ name: 'requester', ...asking }, steady.at(-1));
 }
 
 /** Each fault comes with `share` messages of each producer. */

@@ -7,7 +7,8 @@ import { idOf } from '../clients/message-body.ts';
 import { installedPrograms, ProgramClient } from '../clients/program-client.ts';
 import { Relay } from '../clients/relay.ts';
 import { StreamClients } from '../clients/stream-clients.ts';
-import { monotonicMs, topicChannel } from '../history.ts';
+import { topicChannel } from '../../history/history.ts';
+import { monotonicMs } from '../timed-history.ts';
 import type { Place } from '../systems/system.ts';
 
 export interface FeatureOptions {
@@ -30,7 +31,7 @@ export async function addFeatureClients(clients: Clients, { paceMs, random, link
   const news = { destination: `/topic/chaos-${run}`, channel: 'subscription' };
   if (has.has('durable')) clients.consume({ name: `subscriber-${run}`, ...news, isDurable: true });
   if (has.has('topics')) {
-    const topic = { destination: `/topic/plain-${run}`, channel: topicChannel, mayBeLost: true };
+    const topic = { destination: `/topic/plain-${run}`, channel: topicChannel, isTransient: true };
     for (const first of context.places.keys()) addSubscriber(clients, topic.destination, first);
     for (const name of ['t1', 't2']) clients.produce({ name, ...topic, paceMs });
   }
@@ -103,7 +104,7 @@ function addSubscriber(clients: Clients, destination: string, first: number): vo
     begin: () => connection.say(`SUBSCRIBE\nid:0\ndestination:${destination}\nreceipt:subscribed\n\n\0`),
     hear: ({ command, body }, consumer) => {
       if (command === 'RECEIPT') history.add({ type: 'subscribed', consumer, channel: topicChannel });
-      else history.add({ type: 'received', message: idOf(body), consumer });
+      else history.add({ type: 'delivered', id: idOf(body), channel: topicChannel, consumer, isMarked: false });
     },
   });
   clients.add(connection);

@@ -8,7 +8,7 @@ import { ProgramClient } from '../clients/program-client.ts';
 import type { ProgramName } from '../clients/program-client.ts';
 import { Relay } from '../clients/relay.ts';
 import type { Act, Scenario } from '../conductor.ts';
-import type { History } from '../history.ts';
+import type { History } from '../../history/history.ts';
 import type { Run } from '../run.ts';
 import { clusterSystem } from '../systems/cluster.ts';
 import type { LockstepSystem } from '../systems/cluster.ts';

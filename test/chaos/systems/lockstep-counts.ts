@@ -4,7 +4,7 @@ import type { QueueStatus } from '@lockstep/core';
 import { readQueueCounts, until } from '../../harness/index.ts';
 import type { Network, ProcessCluster } from '../../harness/index.ts';
 
-import type { History, QueueRole } from '../history.ts';
+import type { History, QueueRole } from '../../history/history.ts';
 import type { Counts } from './system.ts';
 
 const logsOf = ({ nodes }: ProcessCluster): readonly string[] =>

@@ -1,5 +1,5 @@
-import type { Verdict } from '../check/verdict.ts';
-import type { History, QueueRole } from '../history.ts';
+import type { Verdict } from '../../history/verdict.ts';
+import type { History, QueueRole } from '../../history/history.ts';
 
 /** Where clients find a node. */
 export interface Place {

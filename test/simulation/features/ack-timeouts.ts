@@ -1,4 +1,4 @@
-import { DeliveryChecker } from '../../harness/delivery-checker.ts';
+import { History } from '../../history/history.ts';
 import type { ProducerScript } from '../sim-workload.ts';
 import { duplicateIdHeader, startProducer } from './feature.ts';
 import type { Feature, FeatureContext } from './feature.ts';
@@ -8,19 +8,19 @@ import { FeatureConsumer } from './feature-consumer.ts';
  * Consumers with an `ack-timeout` that never settle some of their messages. Other consumers must get these messages.
  */
 export class AckTimeouts implements Feature {
-  readonly checkers: readonly DeliveryChecker[] = [new DeliveryChecker({ once: true })];
+  readonly histories: readonly History[] = [new History({ isUnique: true })];
   readonly #consumers: readonly FeatureConsumer[];
   readonly #producer: ProducerScript;
   #ignored = 0;
 
   constructor(context: FeatureContext) {
-    const [checker] = this.checkers as [DeliveryChecker];
+    const [history] = this.histories as [History];
     const destination = '/queue/overdue';
     this.#consumers = ['overdue1', 'overdue2'].map((name) => {
       const random = context.random.fork(`${name} forgets`);
       const consumer = FeatureConsumer.start(context, name, {
         destination,
-        checker,
+        history,
         headers: [
           ['ack-timeout', '900'],
           ['prefetch-count', random.pick(['1', '5'])],
@@ -34,7 +34,7 @@ export class AckTimeouts implements Feature {
       return consumer;
     });
     const headersOf = (id: string): [readonly [string, string]] => [duplicateIdHeader(id)];
-    this.#producer = startProducer(context, 'overdue', { destination, checker, headersOf, messages: 80 });
+    this.#producer = startProducer(context, 'overdue', { destination, history, headersOf, messages: 80 });
   }
 
   close(): void {
@@ -44,7 +44,7 @@ export class AckTimeouts implements Feature {
 
   get missing(): string | null {
     if (!this.#producer.done) return 'the producer for consumers with an ack-timeout still waits for receipts';
-    return this.checkers[0]!.complete ? null : 'a message that a consumer ignored has not been delivered again';
+    return this.histories[0]!.isComplete ? null : 'a message that a consumer ignored has not been delivered again';
   }
 
   get errors(): readonly string[] {

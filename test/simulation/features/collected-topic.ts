@@ -1,6 +1,6 @@
-import { DeliveryChecker } from '../../harness/delivery-checker.ts';
+import { History } from '../../history/history.ts';
 import type { ProducerScript } from '../sim-workload.ts';
-import { combineCheckers, startProducer } from './feature.ts';
+import { combineHistories, startProducer } from './feature.ts';
 import type { Feature, FeatureContext } from './feature.ts';
 import { FeatureConsumer } from './feature-consumer.ts';
 
@@ -10,7 +10,7 @@ import { FeatureConsumer } from './feature-consumer.ts';
  * node it returns to.
  */
 export class CollectedTopic implements Feature {
-  readonly checkers: readonly DeliveryChecker[] = [new DeliveryChecker(), new DeliveryChecker(), new DeliveryChecker()];
+  readonly histories: readonly History[] = [new History(), new History(), new History()];
   readonly #consumers: readonly FeatureConsumer[];
   #producers: readonly ProducerScript[] | null = null;
   #closed = false;
@@ -20,14 +20,14 @@ export class CollectedTopic implements Feature {
     const begin = (): void => {
       // Messages that were published before a subscription are not for its subscriber.
       if (this.#closed || this.#producers !== null || !this.#consumers.every(({ subscribed }) => subscribed)) return;
-      const send = { destination: topic, checker: combineCheckers(this.checkers) };
+      const send = { destination: topic, history: combineHistories(this.histories) };
       this.#producers = ['k1', 'k2'].map((name) => startProducer(context, `${kind}${name}`, send));
     };
-    this.#consumers = this.checkers.map((checker, i) => {
+    this.#consumers = this.histories.map((history, i) => {
       const name = `${kind}${i + 1}`;
       const by =
         kind === 'durable' ? durable(topic, name, i) : { destination: `/queue/Consumer.${name}.VirtualTopic.kept` };
-      const common = { checker, isOnlyConsumer: true, transactions: true, onSubscribed: begin };
+      const common = { history, isOnlyConsumer: true, transactions: true, onSubscribed: begin };
       return FeatureConsumer.start(context, name, { ...common, ...by });
     });
   }
@@ -40,7 +40,7 @@ export class CollectedTopic implements Feature {
 
   get missing(): string | null {
     if (this.#producers?.every(({ done }) => done) === false) return 'a publisher still waits for receipts';
-    return this.checkers.every(({ complete }) => complete) ? null : 'a durable subscriber lacks a message';
+    return this.histories.every(({ isComplete }) => isComplete) ? null : 'a durable subscriber lacks a message';
   }
 
   get errors(): readonly string[] {

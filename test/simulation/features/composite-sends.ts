@@ -1,6 +1,6 @@
-import { DeliveryChecker } from '../../harness/delivery-checker.ts';
+import { History } from '../../history/history.ts';
 import type { ProducerScript } from '../sim-workload.ts';
-import { combineCheckers, duplicateIdHeader, startProducer } from './feature.ts';
+import { combineHistories, duplicateIdHeader, startProducer } from './feature.ts';
 import type { Feature, FeatureContext } from './feature.ts';
 import { FeatureConsumer } from './feature-consumer.ts';
 
@@ -8,7 +8,7 @@ const queues = ['/queue/both.a', '/queue/both.b'] as const;
 
 /** SENDs to two queues. Each message must arrive in both or in neither. */
 export class CompositeSends implements Feature {
-  readonly checkers: readonly DeliveryChecker[] = queues.map(() => new DeliveryChecker({ once: true }));
+  readonly histories: readonly History[] = queues.map(() => new History({ isUnique: true }));
   readonly #consumers: readonly FeatureConsumer[];
   readonly #producer: ProducerScript;
   /** The ids of the messages received from each queue. */
@@ -18,7 +18,7 @@ export class CompositeSends implements Feature {
     this.#consumers = queues.map((destination, i) =>
       FeatureConsumer.start(context, `both${i + 1}`, {
         destination,
-        checker: this.checkers[i]!,
+        history: this.histories[i]!,
         isOnlyConsumer: true,
         transactions: true,
         check: (frame) => {
@@ -30,7 +30,7 @@ export class CompositeSends implements Feature {
     const headersOf = (id: string): [readonly [string, string]] => [duplicateIdHeader(id)];
     this.#producer = startProducer(context, 'both', {
       destination: queues.join(),
-      checker: combineCheckers(this.checkers),
+      history: combineHistories(this.histories),
       headersOf,
     });
   }
@@ -42,7 +42,7 @@ export class CompositeSends implements Feature {
 
   get missing(): string | null {
     if (!this.#producer.done) return 'the producer for two queues still waits for receipts';
-    return this.checkers.every(({ complete }) => complete) ? null : 'one of two queues lacks a message';
+    return this.histories.every(({ isComplete }) => isComplete) ? null : 'one of two queues lacks a message';
   }
 
   get errors(): readonly string[] {

@@ -1,6 +1,6 @@
 import type { Frame } from '@lockstep/stomp-server/codec';
 
-import { DeliveryChecker } from '../../harness/delivery-checker.ts';
+import { History } from '../../history/history.ts';
 import { idOf } from '../sim-workload.ts';
 import type { ProducerScript } from '../sim-workload.ts';
 import { numberOf, duplicateIdHeader, startProducer } from './feature.ts';
@@ -19,7 +19,7 @@ function lifetimeOf(id: string): number {
  * message is delivered. This feature checks that messages with a long lifetime arrive, whatever the nodes' clocks show.
  */
 export class Expiry implements Feature {
-  readonly checkers: readonly DeliveryChecker[] = [new DeliveryChecker({ once: true })];
+  readonly histories: readonly History[] = [new History({ isUnique: true })];
   readonly #consumers: readonly FeatureConsumer[];
   readonly #producer: ProducerScript;
   readonly #received = new Set<string>();
@@ -32,7 +32,7 @@ export class Expiry implements Feature {
 
   constructor(context: FeatureContext) {
     this.#coldStarts = context.coldStarts;
-    const [checker] = this.checkers as [DeliveryChecker];
+    const [history] = this.histories as [History];
     const destination = '/queue/passing';
     const check = (frame: Frame): null => {
       this.#received.add(idOf(frame));
@@ -40,7 +40,7 @@ export class Expiry implements Feature {
     };
     this.#consumers = ['passing1', 'passing2'].map((name) => {
       const consumerOptions = { headers: [['prefetch-count', '1']], holdMs: [0, 100, 900], check } as const;
-      return FeatureConsumer.start(context, name, { destination, checker, ...consumerOptions });
+      return FeatureConsumer.start(context, name, { destination, history, ...consumerOptions });
     });
     const headersOf = (id: string): (readonly [string, string])[] => [
       duplicateIdHeader(id),
@@ -48,13 +48,13 @@ export class Expiry implements Feature {
     ];
     const expectations = {
       sent: (id: string) => {
-        checker.sent(id);
+        history.sent(id);
         if (lifetimeOf(id) === lifetimesMs.at(-1) && !this.#expected.has(id))
           this.#expected.set(id, context.coldStarts());
       },
-      receipted: () => {},
+      confirmed: () => {},
     };
-    this.#producer = startProducer(context, 'passing', { destination, checker: expectations, headersOf });
+    this.#producer = startProducer(context, 'passing', { destination, history: expectations, headersOf });
   }
 
   close(): void {

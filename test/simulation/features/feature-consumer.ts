@@ -1,21 +1,23 @@
 import type { Frame } from '@lockstep/stomp-server/codec';
 
-import type { DeliveryChecker } from '../../harness/delivery-checker.ts';
+import type { History } from '../../history/history.ts';
 import { isExpectedRefusal } from '../sim-client.ts';
 import type { ClientScript, SimClient } from '../sim-client.ts';
-import { idOf } from '../sim-workload.ts';
+import { deliveryOf, idOf } from '../sim-workload.ts';
 import { startClient } from './feature.ts';
 import type { FeatureContext } from './feature.ts';
 
 export interface FeatureConsumerOptions {
   readonly destination: string;
   /** Null if `check` records the messages itself. */
-  readonly checker: DeliveryChecker | null;
+  readonly history: History | null;
   /** Additional headers of SUBSCRIBE. */
   readonly headers?: readonly (readonly [string, string])[];
   readonly connectHeaders?: readonly (readonly [string, string])[];
   /** No other client consumes these messages. After an ACK has its receipt, the message must not arrive again. */
   readonly isOnlyConsumer?: boolean;
+  /** An exception to `isOnlyConsumer`: an operator may have taken back the ACK of this message. */
+  readonly mayReturn?: (id: string) => boolean;
   /** Some messages are acknowledged in transactions. */
   readonly transactions?: boolean;
   /** Delays before a message is settled, in milliseconds; one is selected for each message. */
@@ -96,15 +98,14 @@ export class FeatureConsumer implements ClientScript {
   }
 
   #receive(client: SimClient, frame: Frame): void {
-    const { checker, isOnlyConsumer, check, awayMs = [0, 0, 500, 3000], holdMs = [0, 0, 50, 800] } = this.#options;
+    const { history, isOnlyConsumer, check, awayMs = [0, 0, 500, 3000], holdMs = [0, 0, 50, 800] } = this.#options;
     this.received++;
     const messageId = frame.header('message-id') ?? '';
     const problem = check?.(frame, this.#connections) ?? null;
     if (problem !== null) this.errors.push(`${this.#name}: ${problem}`);
-    if (isOnlyConsumer === true && this.#acknowledged.has(messageId))
+    if (isOnlyConsumer === true && this.#acknowledged.has(messageId) && this.#options.mayReturn?.(idOf(frame)) !== true)
       this.errors.push(`${this.#name}: message ${messageId} was delivered again after the receipt of its ACK`);
-    const redelivered = frame.header('redelivered') === 'true';
-    checker?.delivered({ consumer: `${this.#name} (${this.#connections})`, id: idOf(frame), messageId, redelivered });
+    history?.delivered(deliveryOf(frame, `${this.#name} (${this.#connections})`));
     if (!this.isDraining && this.#random.chance(disconnectChance)) {
       client.drop(this.#random.pick(awayMs));
       return;

@@ -1,7 +1,7 @@
 import type { Address } from '@lockstep/kernel';
 import type { SimProcess, SimRandom } from '@lockstep/testkit';
 
-import type { DeliveryChecker } from '../../harness/delivery-checker.ts';
+import type { History } from '../../history/history.ts';
 import { SimClient } from '../sim-client.ts';
 import type { ClientScript } from '../sim-client.ts';
 import { ProducerScript } from '../sim-workload.ts';
@@ -14,8 +14,8 @@ export interface Feature {
   readonly missing: string | null;
   /** Wrong behaviour that clients have seen. Read at the end of the run. */
   readonly errors: readonly string[];
-  /** Checkers whose reports the run examines at the end. */
-  readonly checkers: readonly DeliveryChecker[];
+  /** The run applies the rules to them at the end. */
+  readonly histories: readonly History[];
   readonly seen: Readonly<Record<string, number>>;
 }
 
@@ -54,7 +54,7 @@ export function startClient<S extends ClientScript>(
 export function startProducer(
   stage: FeatureContext,
   name: string,
-  options: Pick<ConstructorParameters<typeof ProducerScript>[0], 'destination' | 'checker' | 'headersOf'> & {
+  options: Pick<ConstructorParameters<typeof ProducerScript>[0], 'destination' | 'history' | 'headersOf'> & {
     readonly messages?: number;
   },
 ): ProducerScript {
@@ -76,14 +76,14 @@ export function numberOf(id: string): number {
   return Number(id.slice(id.lastIndexOf('-') + 1));
 }
 
-/** Records the same messages in several checkers. */
-export function combineCheckers(checkers: readonly DeliveryChecker[]): Pick<DeliveryChecker, 'sent' | 'receipted'> {
+/** Records the same messages in several histories. */
+export function combineHistories(histories: readonly History[]): Pick<History, 'sent' | 'confirmed'> {
   return {
     sent: (id) => {
-      for (const checker of checkers) checker.sent(id);
+      for (const history of histories) history.sent(id);
     },
-    receipted: (id) => {
-      for (const checker of checkers) checker.receipted(id);
+    confirmed: (id) => {
+      for (const history of histories) history.confirmed(id);
     },
   };
 }

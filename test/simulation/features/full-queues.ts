@@ -1,10 +1,10 @@
 import type { Frame } from '@lockstep/stomp-server/codec';
 
-import { DeliveryChecker } from '../../harness/delivery-checker.ts';
+import { History } from '../../history/history.ts';
 import type { SimClient } from '../sim-client.ts';
 import { idOf } from '../sim-workload.ts';
 import type { ProducerScript } from '../sim-workload.ts';
-import { combineCheckers, duplicateIdHeader, startProducer } from './feature.ts';
+import { combineHistories, duplicateIdHeader, startProducer } from './feature.ts';
 import type { Feature, FeatureContext } from './feature.ts';
 import { FeatureConsumer } from './feature-consumer.ts';
 
@@ -16,9 +16,9 @@ const fullQueue = '/queue/narrow';
  * are processed. Each message must arrive in the second queue exactly once.
  */
 export class FullQueues implements Feature {
-  readonly checkers: readonly DeliveryChecker[] = [
-    new DeliveryChecker({ once: true }),
-    new DeliveryChecker({ once: true, shuffled: true }),
+  readonly histories: readonly History[] = [
+    new History({ isUnique: true }),
+    new History({ isUnique: true, isUnordered: true }),
   ];
   readonly #producer: ProducerScript;
   readonly #consumers: readonly FeatureConsumer[];
@@ -27,11 +27,11 @@ export class FullQueues implements Feature {
   #frames = 0;
 
   constructor(context: FeatureContext) {
-    const [sourceChecker, fullQueueChecker] = this.checkers as [DeliveryChecker, DeliveryChecker];
+    const [sourceHistory, fullQueueHistory] = this.histories as [History, History];
     const workers = ['worker1', 'worker2'].map((name) =>
       FeatureConsumer.start(context, name, {
         destination: sourceQueue,
-        checker: sourceChecker,
+        history: sourceHistory,
         settle: (client, frame) => this.#forward(client, frame),
         onReceipt: (client, frame) => this.#forwarded(client, frame),
       }),
@@ -39,7 +39,7 @@ export class FullQueues implements Feature {
     const holdMs = [20, 100, 250];
     const sink = FeatureConsumer.start(context, 'sink', {
       destination: fullQueue,
-      checker: fullQueueChecker,
+      history: fullQueueHistory,
       isOnlyConsumer: true,
       holdMs,
       headers: [['prefetch-count', '1']],
@@ -48,7 +48,7 @@ export class FullQueues implements Feature {
     const headersOf = (id: string): [readonly [string, string]] => [duplicateIdHeader(id)];
     this.#producer = startProducer(context, 'wide', {
       destination: sourceQueue,
-      checker: combineCheckers(this.checkers),
+      history: combineHistories(this.histories),
       headersOf,
       messages: 100,
     });
@@ -77,7 +77,7 @@ export class FullQueues implements Feature {
 
   get missing(): string | null {
     if (!this.#producer.done) return 'the producer for forwarding consumers still waits for receipts';
-    return this.checkers.every(({ complete }) => complete) ? null : 'a message has not passed the full queue';
+    return this.histories.every(({ isComplete }) => isComplete) ? null : 'a message has not passed the full queue';
   }
 
   get errors(): readonly string[] {

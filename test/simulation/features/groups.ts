@@ -1,4 +1,4 @@
-import { DeliveryChecker } from '../../harness/delivery-checker.ts';
+import { History } from '../../history/history.ts';
 import { idOf } from '../sim-workload.ts';
 import type { ProducerScript } from '../sim-workload.ts';
 import { numberOf, duplicateIdHeader, startProducer } from './feature.ts';
@@ -13,7 +13,7 @@ const groups = 5;
  */
 export class Groups implements Feature {
   /** Messages of different groups may change their order. */
-  readonly checkers: readonly DeliveryChecker[] = [new DeliveryChecker({ once: true, shuffled: true })];
+  readonly histories: readonly History[] = [new History({ isUnique: true, isUnordered: true })];
   readonly #consumers: readonly FeatureConsumer[];
   readonly #producer: ProducerScript;
   readonly #received = new Set<number>();
@@ -21,19 +21,19 @@ export class Groups implements Feature {
   #moves = 0;
 
   constructor(context: FeatureContext) {
-    const [checker] = this.checkers as [DeliveryChecker];
+    const [history] = this.histories as [History];
     const destination = '/queue/grouped';
     this.#consumers = ['grouped1', 'grouped2', 'grouped3'].map((name) => {
       const headers = [['prefetch-count', context.random.fork(name).pick(['1', '3', '50'])]] as const;
       const check = (frame: Parameters<typeof idOf>[0]): string | null => this.#check(numberOf(idOf(frame)), name);
-      return FeatureConsumer.start(context, name, { destination, checker, headers, check });
+      return FeatureConsumer.start(context, name, { destination, history, headers, check });
     });
     const headersOf = (id: string): (readonly [string, string])[] => [
       duplicateIdHeader(id),
       ['JMSXGroupID', `g${numberOf(id) % groups}`],
       ['persistent', String(numberOf(id) % 3 !== 0)],
     ];
-    this.#producer = startProducer(context, 'grouped', { destination, checker, headersOf, messages: 200 });
+    this.#producer = startProducer(context, 'grouped', { destination, history, headersOf, messages: 200 });
   }
 
   #check(number: number, name: string): string | null {
@@ -52,7 +52,7 @@ export class Groups implements Feature {
 
   get missing(): string | null {
     if (!this.#producer.done) return 'the producer of message groups still waits for receipts';
-    return this.checkers[0]!.complete ? null : 'a message of a group has not arrived';
+    return this.histories[0]!.isComplete ? null : 'a message of a group has not arrived';
   }
 
   get errors(): readonly string[] {

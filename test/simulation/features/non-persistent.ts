@@ -58,7 +58,7 @@ class Publisher implements ClientScript {
  * `redelivered` header, and their order stays.
  */
 export class NonPersistentMessages implements Feature {
-  readonly checkers: readonly [] = [];
+  readonly histories: readonly [] = [];
   readonly #consumer: FeatureConsumer;
   readonly #publisher: Publisher;
   /** The message-id of each received message, by its number. */
@@ -71,7 +71,7 @@ export class NonPersistentMessages implements Feature {
     const check = (frame: Frame, connection: number): string | null => this.#check(frame, connection);
     this.#consumer = FeatureConsumer.start(context, 'transient', {
       destination,
-      checker: null,
+      history: null,
       isOnlyConsumer: true,
       check,
     });

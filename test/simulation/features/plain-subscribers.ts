@@ -243,7 +243,7 @@ const drain: ClientScript = {
  * ends. On each connection, messages arrive once and in their publisher's order.
  */
 export class PlainSubscribers implements Feature {
-  readonly checkers: readonly [] = [];
+  readonly histories: readonly [] = [];
   readonly #ledger = new Ledger();
   readonly #publishers: readonly Publisher[];
   readonly #subscribers: readonly Subscriber[];

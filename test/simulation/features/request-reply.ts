@@ -1,7 +1,7 @@
 import type { Clock } from '@lockstep/kernel';
 import type { Frame } from '@lockstep/stomp-server/codec';
 
-import type { DeliveryChecker } from '../../harness/delivery-checker.ts';
+import type { History } from '../../history/history.ts';
 import type { ClientScript, SimClient } from '../sim-client.ts';
 import { idOf } from '../sim-workload.ts';
 import { startClient } from './feature.ts';
@@ -84,7 +84,7 @@ class Requester implements ClientScript {
  * other nodes.
  */
 export class RequestReply implements Feature {
-  readonly checkers: readonly DeliveryChecker[] = [];
+  readonly histories: readonly History[] = [];
   readonly #requester: Requester;
   readonly #responders: readonly FeatureConsumer[];
   #transactions = 0;
@@ -93,7 +93,7 @@ export class RequestReply implements Feature {
     this.#responders = ['answerer1', 'answerer2'].map((name) =>
       FeatureConsumer.start(context, name, {
         destination: requestQueue,
-        checker: null,
+        history: null,
         settle: (client, frame) => this.#reply(client, frame),
       }),
     );

@@ -1,4 +1,4 @@
-import { DeliveryChecker } from '../../harness/delivery-checker.ts';
+import { History } from '../../history/history.ts';
 import type { ClientScript, SimClient } from '../sim-client.ts';
 import type { ProducerScript } from '../sim-workload.ts';
 import { startClient, startProducer } from './feature.ts';
@@ -29,14 +29,14 @@ class RetroactiveSubscriber implements ClientScript {
 
 /** A topic with retained messages. New subscribers must get the same last messages in the same order at each node. */
 export class RetroactiveSubscribers implements Feature {
-  readonly checkers: readonly DeliveryChecker[] = [];
+  readonly histories: readonly History[] = [];
   readonly #context: FeatureContext;
   readonly #producer: ProducerScript;
   #subscribers: readonly RetroactiveSubscriber[] = [];
 
   constructor(context: FeatureContext) {
     this.#context = context;
-    this.#producer = startProducer(context, 'news', { destination, checker: new DeliveryChecker() });
+    this.#producer = startProducer(context, 'news', { destination, history: new History() });
   }
 
   close(): void {

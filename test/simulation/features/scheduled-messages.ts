@@ -1,6 +1,6 @@
 import type { Frame } from '@lockstep/stomp-server/codec';
 
-import type { DeliveryChecker } from '../../harness/delivery-checker.ts';
+import type { History } from '../../history/history.ts';
 import type { SimClient } from '../sim-client.ts';
 import { idOf } from '../sim-workload.ts';
 import type { ProducerScript } from '../sim-workload.ts';
@@ -54,7 +54,7 @@ interface DelayedNack {
  * must arrive the right number of times, also after a change of master.
  */
 export class ScheduledMessages implements Feature {
-  readonly checkers: readonly DeliveryChecker[] = [];
+  readonly histories: readonly History[] = [];
   readonly #clock: FeatureContext['clients']['clock'];
   readonly #consumers: readonly FeatureConsumer[];
   readonly #producer: ProducerScript;
@@ -81,23 +81,23 @@ export class ScheduledMessages implements Feature {
     this.#consumers = ['later1', 'later2'].map((name) =>
       FeatureConsumer.start(context, name, {
         destination,
-        checker: null,
+        history: null,
         check: (frame) => this.#check(frame),
         settle: (client, frame) => this.#nackWithDelay(client, frame),
         onReceipt: (_client, frame) => this.#nackReceipted(frame.header('receipt-id') ?? ''),
       }),
     );
-    const checker = {
+    const history = {
       sent: (id: string) => {
         if (this.#sentAt.has(id)) return;
         const ms = this.#clock.monotonicMs() - Math.min(context.timeLagMs(), timeLagMaxMs);
         this.#sentAt.set(id, { ms, coldStarts: context.coldStarts() });
       },
-      receipted: (id: string) => {
+      confirmed: (id: string) => {
         this.#receipted.add(id);
       },
     };
-    this.#producer = startProducer(context, 'later', { destination, checker, headersOf, messages: 100 });
+    this.#producer = startProducer(context, 'later', { destination, history, headersOf, messages: 100 });
   }
 
   #check(frame: Frame): string | null {

@@ -1,4 +1,4 @@
-import { DeliveryChecker } from '../../harness/delivery-checker.ts';
+import { History } from '../../history/history.ts';
 import type { ProducerScript } from '../sim-workload.ts';
 import { numberOf, duplicateIdHeader, startProducer } from './feature.ts';
 import type { Feature, FeatureContext } from './feature.ts';
@@ -11,12 +11,12 @@ const colours = ['red', 'green', 'blue'];
  * one consumer must not block those for another.
  */
 export class Selectors implements Feature {
-  readonly checkers: readonly DeliveryChecker[] = [new DeliveryChecker({ once: true })];
+  readonly histories: readonly History[] = [new History({ isUnique: true })];
   readonly #consumers: readonly FeatureConsumer[];
   readonly #producer: ProducerScript;
 
   constructor(context: FeatureContext) {
-    const [checker] = this.checkers as [DeliveryChecker];
+    const [history] = this.histories as [History];
     const destination = '/queue/chosen';
     const selectors = [
       ["colour = 'red'", /^red$/],
@@ -27,7 +27,7 @@ export class Selectors implements Feature {
     this.#consumers = selectors.map(([selector, pattern], i) =>
       FeatureConsumer.start(context, `chosen${i + 1}`, {
         destination,
-        checker,
+        history,
         headers: [
           ['selector', selector],
           ['prefetch-count', context.random.fork(selector).pick(['1', '10'])],
@@ -45,7 +45,7 @@ export class Selectors implements Feature {
       ['colour', colours[(numberOf(id) >> 2) % colours.length]!],
       ['number', String(numberOf(id))],
     ];
-    this.#producer = startProducer(context, 'chosen', { destination, checker, headersOf });
+    this.#producer = startProducer(context, 'chosen', { destination, history, headersOf });
   }
 
   close(): void {
@@ -55,7 +55,7 @@ export class Selectors implements Feature {
 
   get missing(): string | null {
     if (!this.#producer.done) return 'the producer for consumers with selectors still waits for receipts';
-    return this.checkers[0]!.complete ? null : 'a message that matches a selector has not arrived';
+    return this.histories[0]!.isComplete ? null : 'a message that matches a selector has not arrived';
   }
 
   get errors(): readonly string[] {

@@ -76,7 +76,7 @@ class Reader implements ClientScript {
  * in order, or `gap:true`, although it resumes at other nodes.
  */
 export class Streams implements Feature {
-  readonly checkers: readonly [] = [];
+  readonly histories: readonly [] = [];
   readonly #context: FeatureContext;
   readonly #sent = new Set<string>();
   readonly #receipted = new Set<string>();
@@ -142,12 +142,12 @@ export class Streams implements Feature {
     for (const name of ['event1', 'event2', 'chat1', 'chat2']) {
       const random = context.random.fork(name);
       const pace = { window: random.pick([1, 4, 10]), paceMs: Math.max(40, context.paceMs), messages: 100 };
-      const checker = {
+      const history = {
         sent: (id: string) => void this.#sent.add(id),
-        receipted: (id: string) => void this.#receipted.add(id),
+        confirmed: (id: string) => void this.#receipted.add(id),
       };
       const headersOf = (id: string) => [duplicateIdHeader(id), ...(destinationOf(id) === queue ? [declaration] : [])];
-      const sending = { name, destination: queue, destinationOf, headersOf, checker };
+      const sending = { name, destination: queue, destinationOf, headersOf, history };
       const fills = random.pick([[0], [0, 3000]]);
       this.#producers.push(
         startClient(context, name, new ProducerScript({ ...sending, ...pace, random, clock, fills })),

@@ -1,7 +1,7 @@
 import { featureLevels } from '@lockstep/core';
 import type { BrokerNodeOptions } from '@lockstep/node';
 import { fullAccess, HostAccess } from '@lockstep/stomp-server';
-import type { DeliveryChecker } from '../../harness/delivery-checker.ts';
+import type { History } from '../../history/history.ts';
 import { CollectedTopic } from './collected-topic.ts';
 import { CompositeSends } from './composite-sends.ts';
 import type { Feature, FeatureContext } from './feature.ts';
@@ -38,7 +38,7 @@ const kinds: readonly ((context: FeatureContext) => Feature)[] = [
 
 /**
  * Runs one feature in two virtual hosts, with the same destinations, client-ids and duplicate ids. Whatever passes from
- * one host to the other is missing or repeated for one of the checkers.
+ * one host to the other is missing or repeated for one of the histories.
  */
 export class VirtualHosts implements Feature {
   #features: readonly Feature[] = [];
@@ -68,8 +68,8 @@ export class VirtualHosts implements Feature {
     return this.#features.flatMap(({ errors }) => errors);
   }
 
-  get checkers(): readonly DeliveryChecker[] {
-    return this.#features.flatMap(({ checkers }) => checkers);
+  get histories(): readonly History[] {
+    return this.#features.flatMap(({ histories }) => histories);
   }
 
   get seen(): Readonly<Record<string, number>> {

@@ -16,8 +16,9 @@ const transfersMax = 64;
 interface Control {
   readonly type: string;
   readonly advert?: { readonly brokers: readonly { readonly ways: readonly { readonly path: string[] }[] }[] };
-  readonly refused?: readonly unknown[];
-  readonly progress?: { readonly refused: readonly unknown[] };
+  readonly series?: SeriesId;
+  readonly refused?: readonly { readonly number: number }[];
+  readonly progress?: { readonly id: SeriesId; readonly refused: NonNullable<Control['refused']> };
 }
 
 /** Adds a line about a node, a link or a client to the log of a run. */
@@ -33,6 +34,19 @@ function describeFrame(frame: Frame): string {
   return [idOf(frame), destination, ...headers].join(' ');
 }
 
+function seriesText({ incarnation, opened, broker, link }: SeriesId): string {
+  return `${incarnation} ${opened} ${broker} ${link}`;
+}
+
+/** The transfers of one series. */
+interface Series {
+  readonly to: string;
+  /** The id of the message with each number. */
+  readonly ids: Map<number, string>;
+  /** The sender has committed the answers up to this number. */
+  settled: number;
+}
+
 /** Reads all frames of all links, at the side that has accepted the connection. */
 export class LinkWatch {
   /** The first broken rule. */
@@ -44,8 +58,13 @@ export class LinkWatch {
   readonly #links: readonly LinkPlan[];
   readonly #events: EventCounter;
   readonly #log: NetworkLog | null;
-  /** The numbers with which each message was transferred, as `SERIES NUMBER`. */
-  readonly #transfers = new Map<string, Map<string, { readonly series: string; readonly number: number }>>();
+  /** The messages that a broker has refused. */
+  readonly refused: Set<string> = new Set();
+  readonly #series = new Map<string, Series>();
+  /** The latest series of each link and direction. */
+  readonly #current = new Map<string, Series>();
+  /** The number of transfers of each message. */
+  readonly #transfers = new Map<string, number>();
   /** The last settled number of each series that an operator has released. */
   readonly #released = new Map<string, number>();
 
@@ -58,13 +77,13 @@ export class LinkWatch {
   /** Observes the links that other brokers open at this port of the broker's node. */
   network(broker: string, network: Network, port: number): Network {
     return watchedNetwork(network, port, () => {
-      let peer = '';
+      let [peer, link] = ['', ''];
       return {
         frameReceived: (frame) => {
-          if (frame.command !== 'CONNECT') return this.#read(frame, peer, broker);
-          peer = this.#links.find(({ name }) => name === frame.header('lockstep-link'))!.from;
+          if (frame.command !== 'CONNECT') return this.#read(frame, link, peer, broker);
+          ({ from: peer, name: link } = this.#links.find(({ name }) => name === frame.header('lockstep-link'))!);
         },
-        frameSent: (frame) => this.#read(frame, broker, peer),
+        frameSent: (frame) => this.#read(frame, link, broker, peer),
         bytesReceived() {},
         readingPaused() {},
         closedByNode() {},
@@ -74,30 +93,37 @@ export class LinkWatch {
   }
 
   /** An operator takes back the messages of the series after this number. */
-  release({ incarnation, opened, broker, link }: SeriesId, settled: number): void {
-    const series = `${incarnation} ${opened} ${broker} ${link}`;
-    if (!this.#released.has(series)) this.#released.set(series, settled);
+  release(id: SeriesId, settled: number): void {
+    if (!this.#released.has(seriesText(id))) this.#released.set(seriesText(id), settled);
   }
 
-  /** How often an operator has taken the message back although the other broker may have had it. */
-  countReleases(id: string): number {
-    if (this.#released.size === 0) return 0;
-    const transfers = [...(this.#transfers.get(id)?.values() ?? [])];
-    return transfers.filter(({ series, number }) => number > (this.#released.get(series) ?? Infinity)).length;
+  /** The messages that an operator has taken back although the other broker may have had them, once for each time. */
+  get released(): readonly string[] {
+    return [...this.#released].flatMap(([series, settled]) => idsAfter(this.#series.get(series), settled));
   }
 
-  #read(frame: Frame, from: string, to: string): void {
+  /** The messages that were sent to the broker, and that their senders may still have. */
+  unsettledAt(broker: string): readonly string[] {
+    return [...this.#current.values()].filter(({ to }) => to === broker).flatMap((one) => idsAfter(one, one.settled));
+  }
+
+  #read(frame: Frame, link: string, from: string, to: string): void {
     this.frames++;
     const destination = frame.header('destination');
     this.#log?.(`${from}>${to}`, describeFrame(frame));
     if (frame.command === 'ERROR') this.#events.count(`links closed: ${frame.header('message')}`);
-    else if (destination === '/link') this.#readControl(JSON.parse(bodyText(frame)) as Control, from, to);
+    else if (destination === '/link') this.#readControl(JSON.parse(bodyText(frame)) as Control, link, from, to);
     else if (destination !== undefined) this.#readMessage(frame, destination, from, to);
   }
 
-  #readControl({ type, advert, progress, refused = progress?.refused ?? [] }: Control, from: string, to: string): void {
+  #readControl(control: Control, link: string, from: string, to: string): void {
+    const { type, advert, series, progress, refused = progress?.refused ?? [] } = control;
+    if (type === 'begin') this.#current.set(`${link} ${from}`, this.#seriesOf(seriesText(series!), to));
     if (type === 'ended') this.#events.count('series ended');
     if (refused.length > 0) this.#events.count('transfers refused');
+    const answered =
+      progress === undefined ? this.#current.get(`${link} ${to}`) : this.#series.get(seriesText(progress.id));
+    for (const { number } of refused) this.refused.add(answered?.ids.get(number) ?? '');
     for (const { path } of advert?.brokers.flatMap(({ ways }) => ways) ?? [])
       if (new Set([to, ...path]).size <= path.length)
         this.#report('no route has a loop', `${from} announces the route ${path.join()} to ${to}`);
@@ -108,17 +134,30 @@ export class LinkWatch {
     const series = frame.header('lockstep-series');
     if (series === undefined) return this.#events.count('non-persistent messages passed');
     const [id, number] = [idOf(frame), Number(frame.header('lockstep-number'))];
-    const transfers = this.#transfers.get(id) ?? new Map();
-    if (transfers.has(`${series} ${number}`)) return this.#events.count('transfers repeated');
-    this.#transfers.set(id, transfers.set(`${series} ${number}`, { series, number }));
+    const known = this.#seriesOf(series, to);
+    known.settled = Math.max(known.settled, Number(frame.header('lockstep-settled')));
+    if (known.ids.get(number) === id) return this.#events.count('transfers repeated');
+    known.ids.set(number, id);
+    const transfers = (this.#transfers.get(id) ?? 0) + 1;
+    this.#transfers.set(id, transfers);
     this.#events.count('transfers');
     const path = frame.header('lockstep-path')?.split(',') ?? [];
     if (path.includes(to)) this.#events.count('transfers back to a broker on the path');
-    if (transfers.size > transfersMax)
-      this.#report('no message loops', `${id} goes from ${from} to ${to}, in its transfer ${transfers.size}`);
+    if (transfers > transfersMax)
+      this.#report('no message loops', `${id} goes from ${from} to ${to}, in its transfer ${transfers}`);
+  }
+
+  #seriesOf(name: string, to: string): Series {
+    const series = this.#series.get(name) ?? { to, ids: new Map(), settled: 0 };
+    this.#series.set(name, series);
+    return series;
   }
 
   #report(invariant: string, detail: string): void {
     this.violation ??= new InvariantViolation(invariant, detail);
   }
+}
+
+function idsAfter(series: Series | undefined, settled: number): readonly string[] {
+  return [...(series?.ids ?? [])].filter(([number]) => number > settled).map(([, id]) => id);
 }

@@ -1,10 +1,14 @@
 import { destroyingReasons } from '@lockstep/core';
 
+import { findLost } from '../../history/delivery-rules.ts';
+import type { HistoryEvent } from '../../history/history.ts';
+import { copiesMax, mayBeLost, recordsOf } from '../../history/records.ts';
+import { findMissed } from '../../history/topic-rules.ts';
 import { retainedTopics } from '../features/policies.ts';
 import { InvariantViolation } from '../invariants.ts';
 import { findDifference } from '../run-seed.ts';
-import type { Ledger } from './ledger.ts';
 import type { LinkWatch } from './link-watch.ts';
+import type { NetworkHistory } from './network-history.ts';
 import type { LinkPlan } from './network-scenario.ts';
 import { queues } from './network-workload.ts';
 import { coverageOf } from './receivers.ts';
@@ -24,6 +28,24 @@ export function findStranded(brokers: readonly SimBroker[]): string | null {
       if (series.size > 0) return `${id} still has ${series.size} messages that are bound to ${link}`;
   }
   return null;
+}
+
+/** The confirmed messages that a queue or a subscription has not delivered. Each line begins with the id. */
+export function listLosses(events: readonly HistoryEvent[]): readonly string[] {
+  const records = recordsOf(events);
+  return [...findLost(records), ...findMissed(records)];
+}
+
+/** Checks that no repair has lost more messages than its report said. */
+export function checkRepairReports({ events, repairs }: NetworkHistory): void {
+  if (repairs.length === 0) return;
+  const unexcused = events.map((event) =>
+    event.type === 'excused' && event.excuse === 'destroyed' ? { ...event, excuse: 'returned' as const } : event,
+  );
+  const lost = new Set(listLosses(unexcused).map((line) => line.split(' ')[0]!));
+  for (const { destroyed, reportedMax } of repairs)
+    for (const id of [...destroyed].filter((one) => lost.has(one)).slice(0, reportedMax)) lost.delete(id);
+  if (lost.size > 0) throw new InvariantViolation('a repair reports its losses', [...lost].join(', '));
 }
 
 /** Describes a broker that does not know exactly the demand of all others; null if there is none. */
@@ -70,24 +92,29 @@ export function checkUnwanted(links: readonly LinkPlan[], watch: LinkWatch, rece
  * Checks the accounts of all brokers when the queues are empty. Each message that a broker has forwarded has entered
  * another one, so the network has stored and consumed as many messages as the producers have sent.
  */
-export function checkNetworkAccounts(brokers: readonly SimBroker[], ledger: Ledger): void {
+export function checkNetworkAccounts(brokers: readonly SimBroker[], history: NetworkHistory): void {
+  const messages = [...recordsOf(history.events).messages.values()];
   const statuses = brokers.map(({ master }) => master!.broker.status);
   const faults = statuses.flatMap((status) =>
     [...status.checkAccounts()].filter((imbalance) => imbalance !== null).map((one) => JSON.stringify(one)),
   );
   for (const queue of queues) {
-    const sent = ledger.entries.filter(({ destination }) => destination === queue);
-    const isInDoubt = sent.some((entry) => ledger.isInDoubt(entry));
-    let [stored, acknowledged] = [0, 0];
+    const sent = messages.filter(({ destination }) => destination === queue);
+    let [stored, acknowledged, lost] = [0, 0, 0];
     for (const { entered, left } of statuses.flatMap((status) => status.accountOf(queue) ?? [])) {
       stored += entered - left.forwarded;
       acknowledged += left.acknowledged;
+      lost += left.lost;
       for (const reason of destroyingReasons)
-        if (left[reason] > 0 && !(isInDoubt && reason === 'lost')) faults.push(`${queue}: ${left[reason]} ${reason}`);
+        if (left[reason] > 0 && reason !== 'lost') faults.push(`${queue}: ${left[reason]} ${reason}`);
     }
-    const copiesMax = sent.reduce((sum, entry) => sum + ledger.copiesMax(entry), 0);
-    if (!isInDoubt && (stored !== acknowledged || stored < sent.length || stored > copiesMax))
-      faults.push(`${queue}: ${sent.length} sent, ${stored} entered and not forwarded, ${acknowledged} acknowledged`);
+    const lostMax = sent.flatMap(({ excuses }) => excuses).filter((excuse) => excuse === 'destroyed').length;
+    if (lost > lostMax) faults.push(`${queue}: ${lost} lost, and ${lostMax} damaged`);
+    const consumed = acknowledged + (history.forgottenAcks.get(queue) ?? 0);
+    const least = history.hasLostCounts ? 0 : sent.filter((message) => !mayBeLost(message)).length;
+    const most = sent.reduce((sum, message) => sum + copiesMax(message), 0);
+    if (stored !== acknowledged + lost || consumed < least || consumed > most)
+      faults.push(`${queue}: ${least} to ${most} sent, ${stored} entered and not forwarded, ${consumed} acknowledged`);
   }
   if (faults.length > 0) throw new InvariantViolation('the accounts agree with the clients', faults.join('; '));
 }

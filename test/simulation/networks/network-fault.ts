@@ -1,8 +1,8 @@
 import type { SimRandom, SimWorld } from '@lockstep/testkit';
 
 import type { EventCounter } from '../event-counter.ts';
-import type { Ledger } from './ledger.ts';
 import type { LinkWatch, NetworkLog } from './link-watch.ts';
+import type { NetworkHistory } from './network-history.ts';
 import type { NetworkScenario } from './network-scenario.ts';
 import type { SimBroker } from './sim-broker.ts';
 
@@ -12,11 +12,11 @@ export interface NetworkStage {
   readonly scenario: NetworkScenario;
   readonly brokers: readonly SimBroker[];
   readonly watch: LinkWatch;
-  readonly ledger: Ledger;
+  readonly history: NetworkHistory;
   readonly events: EventCounter;
   readonly random: SimRandom;
   readonly log: NetworkLog | null;
-  /** Called when a broker returns with an older state. */
+  /** Called when a broker stops, and will return with an older state. */
   readonly onRestore: () => void;
   /** Called with the queue of a durable subscription that a repair has lost. */
   readonly onLostSubscription: (queue: string) => void;

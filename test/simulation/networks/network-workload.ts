@@ -4,11 +4,13 @@ import type { SimProcess, SimRandom } from '@lockstep/testkit';
 import type { EventCounter } from '../event-counter.ts';
 import { duplicateIdHeader, numberOf, startClient } from '../features/feature.ts';
 import type { FeatureContext } from '../features/feature.ts';
+import type { FeatureConsumerOptions } from '../features/feature-consumer.ts';
 import { RequestReply } from '../features/request-reply.ts';
 import { ProducerScript } from '../sim-workload.ts';
-import type { Inbox, Ledger } from './ledger.ts';
+import { channelOf } from './network-history.ts';
+import type { NetworkHistory, Reader } from './network-history.ts';
 import type { NetworkScenario } from './network-scenario.ts';
-import { Consumer, coverageOf, Subscriber } from './receivers.ts';
+import { Consumer, coverageOf, spreadMs, Subscriber, TopicSubscription } from './receivers.ts';
 import type { Receiver } from './receivers.ts';
 import type { SimBroker } from './sim-broker.ts';
 
@@ -23,19 +25,25 @@ const topics = ['/topic/t.1', '/topic/t.2', '/topic/u'];
 const subscribedNames = ['/topic/t.1', '/topic/t.>', '/topic/u', '/topic/>'];
 const colours = ['red', 'blue'];
 
-/** All brokers know a subscription after all links have been up for this time without a fault. */
-const spreadMs = 600;
 const tickMs = 50;
 
 /** What the clients of a network work with. */
 export interface WorkloadContext {
   readonly scenario: NetworkScenario;
   readonly brokers: readonly SimBroker[];
-  readonly ledger: Ledger;
+  readonly history: NetworkHistory;
   readonly events: EventCounter;
   readonly random: SimRandom;
   /** Whether a fault is in effect. */
   readonly isFaulty: () => boolean;
+}
+
+interface Durable {
+  readonly client: Consumer;
+  readonly clientId: string;
+  readonly subscription: TopicSubscription;
+  /** A repair has lost it, and its client has not made it again yet. */
+  isLost: boolean;
 }
 
 /** The clients of a network. Consumers and subscribers begin at once, and producers with `begin`. */
@@ -46,9 +54,8 @@ export class NetworkWorkload {
   readonly #random: SimRandom;
   readonly #clients: SimProcess;
   readonly #producers: ProducerScript[] = [];
-  readonly #queueInbox: Inbox;
   readonly #movingConsumers: Consumer[];
-  readonly #durables: Consumer[];
+  readonly #durables: readonly Durable[];
   #movingSubscriber: Subscriber;
   #requests: RequestReply | null = null;
   #calmMs = 0;
@@ -58,10 +65,9 @@ export class NetworkWorkload {
     this.#context = context;
     this.#random = context.random;
     this.#clients = context.brokers[0]!.cluster.world.host('clients').start();
-    const { ledger, scenario } = context;
-    this.#queueInbox = ledger.open('the consumers', (queue) => sharedQueues.includes(queue), 0);
+    const { scenario } = context;
     this.#movingConsumers = consumedNames.map((name) => this.#consumeShared(name, scenario.hasSelectors));
-    this.#consume(orderedQueue, ledger.open('the only consumer', coverageOf(orderedQueue), 0), {});
+    this.#consume(orderedQueue, {});
     this.#durables = [1, 2].map(() => this.#subscribeDurably());
     this.#subscribe();
     this.#movingSubscriber = this.#subscribe();
@@ -72,12 +78,13 @@ export class NetworkWorkload {
   get unready(): string | null {
     const unlinked = this.#context.brokers.find(({ isLinked }) => !isLinked);
     if (unlinked !== undefined) return `a link of ${unlinked.id} is down`;
-    if (!this.#durables.every(({ script }) => script.subscribed)) this.#calmMs = 0;
+    if (!this.#durables.every(({ client }) => client.script.subscribed)) this.#calmMs = 0;
     return this.#calmMs < spreadMs ? 'the subscriptions are not known everywhere' : null;
   }
 
   begin(): void {
     const { scenario, brokers } = this.#context;
+    for (const { subscription } of this.#durables) subscription.begin();
     for (const name of ['p1', 'p2']) this.#produce(name, sharedQueues);
     this.#produce('p3', [orderedQueue]);
     for (const name of ['t1', 't2']) this.#produce(name, topics);
@@ -113,14 +120,15 @@ export class NetworkWorkload {
 
   /** The brokers may have forgotten the subscriptions that are not durable. */
   forgetSubscriptions(): void {
-    for (const receiver of this.receivers)
-      if (receiver instanceof Subscriber && receiver.inbox !== null) receiver.inbox.owedFrom = Infinity;
+    for (const receiver of this.receivers) if (receiver instanceof Subscriber) receiver.spreadAgain();
   }
 
-  /** A repair has lost the entry that created this durable subscription, and with it the later messages. */
+  /** A repair has lost the entry that created the durable subscription with this queue, and with it the later messages. */
   loseDurable(queue: string): void {
-    for (const inbox of this.#context.ledger.inboxes)
-      if (queue.includes(inbox.name.split(' ')[0]!) && inbox.name.startsWith('durable')) inbox.owedFrom = Infinity;
+    for (const durable of this.#durables.filter(({ clientId }) => queue.includes(clientId))) {
+      durable.subscription.forget(true);
+      durable.isLost = true;
+    }
   }
 
   #featureContext(brokers: readonly SimBroker[]): FeatureContext {
@@ -137,7 +145,7 @@ export class NetworkWorkload {
   }
 
   #produce(name: string, destinations: readonly string[]): void {
-    const { brokers, ledger, scenario } = this.#context;
+    const { brokers, history, scenario } = this.#context;
     const random = this.#random.fork(name);
     const broker = random.pick(brokers);
     const isTopic = destinations === topics;
@@ -158,9 +166,15 @@ export class NetworkWorkload {
         ...(describe(id).hasDuplicateId ? [duplicateIdHeader(id)] : []),
         ...(describe(id).isPersistent ? [] : [['persistent', 'false'] as const]),
       ],
-      checker: {
-        sent: (id) => ledger.sent({ id, producer: name, broker: broker.id, ...describe(id) }),
-        receipted: (id) => ledger.receipted(id),
+      history: {
+        sent: (id) => {
+          const { destination, isPersistent, hasDuplicateId } = describe(id);
+          // Messages that move on when their consumers leave arrive after later ones.
+          const isUnordered = destinations === sharedQueues;
+          const traits = { destination, isUnordered, isUnique: hasDuplicateId, mayBeLost: !isPersistent };
+          history.sent(id, { channel: channelOf(destination), broker: broker.id, ...traits });
+        },
+        confirmed: (id) => history.confirmed(id),
       },
       random,
       clock: this.#clients.clock,
@@ -177,49 +191,51 @@ export class NetworkWorkload {
     const selects = maySelect && random.chance(0.6);
     const selector = selects ? [['selector', `colour = '${random.pick(colours)}'`] as const] : [];
     const headers = [['prefetch-count', random.pick(['1', '5', '20'])] as const, ...selector];
-    return this.#consume(destination, this.#queueInbox, { headers });
+    return this.#consume(destination, { headers });
   }
 
-  #subscribeDurably(): Consumer {
+  #subscribeDurably(): Durable {
+    const { history } = this.#context;
     const destination = this.#random.pick(subscribedNames);
-    const name = `durable${this.receivers.length}`;
-    const inbox = this.#context.ledger.open(`${name} of ${destination}`, coverageOf(destination), 0);
-    return this.#consume(destination, inbox, {
+    const clientId = `durable${this.receivers.length}`;
+    const client = this.#consume(destination, {
       headers: [['activemq.subscriptionName', 'kept']],
-      connectHeaders: [['client-id', name]],
-      // A repair or a restore may lose acknowledgements.
-      isOnlyConsumer: [null, 'release'].includes(this.#context.scenario.intervention),
+      connectHeaders: [['client-id', clientId]],
+      isOnlyConsumer: true,
+      mayReturn: (id) => history.isExcused(id),
+      onReceipt: (_client, frame) => {
+        if (!durable.isLost || frame.header('receipt-id') !== 'subscribed') return;
+        durable.isLost = false;
+        durable.subscription.confirm();
+      },
     });
+    const subscription = new TopicSubscription(history, client.reader);
+    const durable: Durable = { client, clientId, subscription, isLost: false };
+    return durable;
   }
 
-  #consume(destination: string, inbox: Inbox, more: Partial<ConstructorParameters<typeof Consumer>[3]>): Consumer {
+  #consume(destination: string, more: Partial<FeatureConsumerOptions>): Consumer {
     const broker = this.#random.pick(this.#context.brokers);
     const context = this.#featureContext([broker]);
-    const name = `consumer${this.receivers.length}`;
+    const reader = { ...readerOf(`consumer${this.receivers.length}`, broker, destination), mayReturn: true };
     const check = (frame: Frame): null => {
-      this.#context.ledger.delivered(inbox, frame, broker.id, inbox !== this.#queueInbox && this.#isOrdered);
+      this.#context.history.received(reader, frame);
       return null;
     };
-    const options = { destination, checker: null, check, transactions: true, holdMs: [0, 0, 10, 50, 300], ...more };
-    const consumer = new Consumer(context, name, broker.id, options).start(context, name);
+    const options = { destination, history: null, check, transactions: true, holdMs: [0, 0, 10, 50, 300], ...more };
+    const consumer = new Consumer(context, reader, options).start(context, reader.consumer);
     this.receivers.push(consumer);
     return consumer;
   }
 
   #subscribe(): Subscriber {
-    const { brokers, ledger } = this.#context;
+    const { brokers, history } = this.#context;
     const broker = this.#random.pick(brokers);
     const name = `subscriber${this.receivers.length}`;
     const destination = this.#random.pick(subscribedNames);
-    const subscriber = new Subscriber(name, broker.id, destination, ledger, () => this.#isOrdered);
+    const subscriber = new Subscriber(destination, readerOf(name, broker, destination), history);
     this.receivers.push(subscriber.start(this.#featureContext([broker]), name));
     return subscriber;
-  }
-
-  /** Messages can overtake each other after a refusal, and on different routes, which change with the demand. */
-  get #isOrdered(): boolean {
-    const { scenario, events } = this.#context;
-    return scenario.hasSingleRoutes && !events.counts.has('transfers refused');
   }
 
   #move(everyMs: number): void {
@@ -242,15 +258,15 @@ export class NetworkWorkload {
 
   /** From the time at which all brokers must know a subscription, it must get all messages. */
   #tick(): void {
-    const { brokers, ledger, isFaulty } = this.#context;
+    const { brokers, isFaulty } = this.#context;
     const isCalm = !isFaulty() && brokers.every(({ isLinked }) => isLinked);
     this.#calmMs = isCalm ? this.#calmMs + tickMs : 0;
-    for (const receiver of this.receivers) {
-      if (!(receiver instanceof Subscriber) || receiver.knownForMs === null || receiver.inbox === null) continue;
-      receiver.knownForMs = isCalm ? receiver.knownForMs + tickMs : 0;
-      if (receiver.knownForMs >= spreadMs)
-        receiver.inbox.owedFrom = Math.min(receiver.inbox.owedFrom, ledger.entries.length);
-    }
+    for (const { subscription } of [...this.#durables, ...this.receivers.filter((one) => one instanceof Subscriber)])
+      subscription?.pass(tickMs, isCalm);
     if (!this.#isClosed) this.#clients.clock.setTimer(tickMs, () => this.#tick());
   }
+}
+
+function readerOf(consumer: string, { id }: SimBroker, name: string): Reader {
+  return { consumer, broker: id, wanted: [...queues, ...topics].filter(coverageOf(name)) };
 }

@@ -1,6 +1,8 @@
 import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 
+import { listLosses } from './network-checks.ts';
+import type { NetworkHistory } from './network-history.ts';
 import { runNetwork } from './run-network.ts';
 import type { NetworkOptions } from './run-network.ts';
 
@@ -42,12 +44,40 @@ const rareStates = [
   'restore',
 ];
 
+/** The most messages in a transaction of a `ProducerScript`. */
+const transactionMax = 4;
+
+/** Removes all deliveries afterwards, and returns the confirmed messages of queues that are not reported as lost. */
+function findUnnoticed(history: NetworkHistory): readonly string[] {
+  const { events } = history;
+  const noticed = new Set(
+    listLosses(events.filter(({ type }) => type !== 'delivered')).map((line) => line.split(' ')[0]),
+  );
+  const ofQueues = events.flatMap((event) =>
+    event.type === 'confirmed' && !history.isOfTopic(event.id) ? [event.id] : [],
+  );
+  return ofQueues.filter((id) => !noticed.has(id));
+}
+
 t.setTimeout(1_800_000);
 
 t.test('a network delivers every message once, while links break and masters fail', async (t) => {
   const unseen = new Set(isShortRun ? [] : rareStates);
   const run = async (options: NetworkOptions): Promise<void> => {
-    const { violation, seen, faults } = await runNetwork(options);
+    const onPassed = (history: NetworkHistory): void => {
+      const unnoticed = findUnnoticed(history);
+      t.same(
+        unnoticed.filter((id) => !history.isExcused(id)),
+        [],
+        'the loss of any message without an excuse is noticed',
+      );
+      if (history.repairs.length > 0)
+        t.ok(
+          unnoticed.length <= transactionMax * history.repairs.length,
+          'a repair excuses the loss of one transaction at most',
+        );
+    };
+    const { violation, seen, faults } = await runNetwork({ ...options, onPassed });
     t.equal(violation, null, `${JSON.stringify(options)}: ${violation?.detail ?? 'no violation'}`);
     for (const [name, times] of Object.entries({ ...seen, ...faults })) if (times > 0) unseen.delete(name);
   };

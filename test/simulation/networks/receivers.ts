@@ -1,17 +1,56 @@
 import { DestinationPattern } from '@lockstep/core';
 import type { Frame } from '@lockstep/stomp-server/codec';
 
+import { topicChannel } from '../../history/history.ts';
 import type { FeatureContext } from '../features/feature.ts';
 import { FeatureConsumer } from '../features/feature-consumer.ts';
 import type { FeatureConsumerOptions } from '../features/feature-consumer.ts';
 import { SimClient } from '../sim-client.ts';
 import type { ClientScript } from '../sim-client.ts';
-import type { Inbox, Ledger } from './ledger.ts';
+import type { NetworkHistory, Reader } from './network-history.ts';
 
 /** Returns whether a name or pattern covers a destination. */
 export function coverageOf(name: string): (destination: string) => boolean {
   const pattern = DestinationPattern.parse(name)!;
   return (destination) => pattern.covers(destination);
+}
+
+/** All brokers know a subscription after all links have been up for this time without a fault. */
+export const spreadMs = 600;
+
+/** Tells the history from when a subscription of a topic must get all messages. */
+export class TopicSubscription {
+  readonly reader: Reader;
+  readonly #history: NetworkHistory;
+  /** For how long it has had its receipt while all links were up; null: it has none, or is known everywhere. */
+  #spreadingMs: number | null = null;
+
+  constructor(history: NetworkHistory, reader: Reader) {
+    [this.#history, this.reader] = [history, reader];
+  }
+
+  /** Its SUBSCRIBE has a receipt. */
+  confirm(): void {
+    this.#spreadingMs = 0;
+  }
+
+  pass(ms: number, isCalm: boolean): void {
+    if (this.#spreadingMs === null) return;
+    this.#spreadingMs = isCalm ? this.#spreadingMs + ms : 0;
+    if (this.#spreadingMs >= spreadMs) this.begin();
+  }
+
+  /** All brokers know it. */
+  begin(): void {
+    const { consumer, wanted } = this.reader;
+    this.#spreadingMs = null;
+    this.#history.add({ type: 'subscribed', consumer, channel: topicChannel, destinations: wanted });
+  }
+
+  forget(withMessages: boolean): void {
+    this.#spreadingMs = null;
+    this.#history.add({ type: 'forgotten', consumer: this.reader.consumer, withMessages });
+  }
 }
 
 /** A client that stays at one broker until it leaves for good. */
@@ -50,10 +89,12 @@ export abstract class Receiver implements ClientScript {
 /** The consumer of a queue or of a durable subscription. */
 export class Consumer extends Receiver {
   readonly script: FeatureConsumer;
+  readonly reader: Reader;
 
-  constructor(context: FeatureContext, name: string, broker: string, options: FeatureConsumerOptions) {
-    super(broker, options.destination);
-    this.script = new FeatureConsumer(context, name, options);
+  constructor(context: FeatureContext, reader: Reader, options: FeatureConsumerOptions) {
+    super(reader.broker, options.destination);
+    this.reader = reader;
+    this.script = new FeatureConsumer(context, reader.consumer, options);
   }
 
   get connectHeaders(): FeatureConsumer['connectHeaders'] {
@@ -80,25 +121,28 @@ export class Consumer extends Receiver {
 /** A subscriber of a topic or pattern whose subscription ends with each connection. */
 export class Subscriber extends Receiver {
   readonly errors: string[] = [];
-  /** The current subscription; null while there is none. */
-  inbox: Inbox | null = null;
-  /** For how long the current subscription has had its receipt while all links were up. */
-  knownForMs: number | null = null;
-  readonly #name: string;
-  readonly #ledger: Ledger;
-  readonly #isOrdered: () => boolean;
+  /** Null while there is none. */
+  subscription: TopicSubscription | null = null;
+  #isConfirmed = false;
+  readonly #reader: Reader;
+  readonly #history: NetworkHistory;
   #connections = 0;
 
-  constructor(name: string, broker: string, destination: string, ledger: Ledger, isOrdered: () => boolean) {
-    super(broker, destination);
-    this.#name = name;
-    this.#ledger = ledger;
-    this.#isOrdered = isOrdered;
+  constructor(destination: string, reader: Reader, history: NetworkHistory) {
+    super(reader.broker, destination);
+    [this.#reader, this.#history] = [reader, history];
+  }
+
+  /** Other brokers may have forgotten the subscription, and learn of it again. */
+  spreadAgain(): void {
+    if (!this.#isConfirmed) return;
+    this.subscription?.forget(false);
+    this.subscription?.confirm();
   }
 
   protected subscribe(client: SimClient): void {
-    const name = `${this.#name} (${++this.#connections}) of ${this.destination} at ${this.broker}`;
-    this.inbox = this.#ledger.open(name, coverageOf(this.destination), Infinity);
+    const consumer = `${this.#reader.consumer} (${++this.#connections}) of ${this.destination} at ${this.broker}`;
+    this.subscription = new TopicSubscription(this.#history, { ...this.#reader, consumer });
     client.send('SUBSCRIBE', [
       ['id', '0'],
       ['destination', this.destination],
@@ -107,18 +151,22 @@ export class Subscriber extends Receiver {
   }
 
   frame(_client: SimClient, frame: Frame): void {
-    const { inbox } = this;
-    if (inbox === null) return;
-    if (frame.command === 'RECEIPT') this.knownForMs = 0;
-    if (frame.command === 'MESSAGE') this.#ledger.delivered(inbox, frame, this.broker, this.#isOrdered());
+    const { subscription } = this;
+    if (subscription === null) return;
+    if (frame.command === 'RECEIPT') {
+      this.#isConfirmed = true;
+      subscription.confirm();
+    }
+    if (frame.command === 'MESSAGE') this.#history.received(subscription.reader, frame);
     const error = frame.command === 'ERROR' ? (frame.header('message') ?? '') : null;
-    if (error !== null && !error.includes('may have missed messages')) this.errors.push(`${inbox.name}: ${error}`);
+    if (error !== null && !error.includes('may have missed messages'))
+      this.errors.push(`${subscription.reader.consumer}: ${error}`);
   }
 
-  /** Messages that were on their way are not owed, but those that later ones should have followed are. */
   disconnected(): void {
-    const { inbox } = this;
-    if (inbox !== null) inbox.owedUpTo = new Map([...inbox.latest].map(([producer, { index }]) => [producer, index]));
-    this.inbox = this.knownForMs = null;
+    const consumer = this.subscription?.reader.consumer;
+    if (consumer !== undefined) this.#history.add({ type: 'disconnected', consumer, node: this.broker });
+    this.subscription = null;
+    this.#isConfirmed = false;
   }
 }

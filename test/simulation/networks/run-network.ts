@@ -3,11 +3,18 @@ import { SimWorld } from '@lockstep/testkit';
 
 import { EventCounter } from '../event-counter.ts';
 import { InvariantViolation } from '../invariants.ts';
-import { fullDiskError, stepper, violationOf } from '../run-seed.ts';
+import { checkDeliveries, fullDiskError, stepper, violationOf } from '../run-seed.ts';
 import type { SeedOptions, SeedReport } from '../run-seed.ts';
-import { Ledger } from './ledger.ts';
 import { LinkWatch } from './link-watch.ts';
-import { checkNetworkAccounts, checkUnwanted, findStranded, findWrongDemand } from './network-checks.ts';
+import {
+  checkNetworkAccounts,
+  checkRepairReports,
+  checkUnwanted,
+  findStranded,
+  findWrongDemand,
+  listLosses,
+} from './network-checks.ts';
+import { NetworkHistory } from './network-history.ts';
 import { NetworkNemesis } from './network-nemesis.ts';
 import { drawNetwork } from './network-scenario.ts';
 import type { NetworkChoices, NetworkScenario } from './network-scenario.ts';
@@ -16,6 +23,8 @@ import { SimBroker } from './sim-broker.ts';
 
 export interface NetworkOptions extends Pick<SeedOptions, 'seed' | 'log'> {
   readonly choices?: NetworkChoices;
+  /** Gets the history of a run that has passed. */
+  readonly onPassed?: (history: NetworkHistory) => void;
 }
 
 /**
@@ -32,6 +41,7 @@ export async function runNetwork(options: NetworkOptions): Promise<SeedReport> {
   try {
     await run.load(options.choices?.faults);
     await run.check();
+    options.onPassed?.(run.history);
     return run.report(options.seed, null);
   } catch (error) {
     return run.report(options.seed, violationOf(error));
@@ -39,11 +49,11 @@ export async function runNetwork(options: NetworkOptions): Promise<SeedReport> {
 }
 
 class NetworkRun {
+  readonly history: NetworkHistory;
   readonly #world: SimWorld;
   readonly #scenario: NetworkScenario;
   readonly #events = new EventCounter();
   readonly #watch: LinkWatch;
-  readonly #ledger: Ledger;
   readonly #brokers: readonly SimBroker[];
   readonly #nemesis: NetworkNemesis;
   readonly #workload: NetworkWorkload;
@@ -58,7 +68,7 @@ class NetworkRun {
     const nodeLog = log === undefined ? null : (node: string): Logger => log(node, () => simulation.nowMs);
     const networkLog = nodeLog && ((subject: string, text: string): void => nodeLog(subject).info(text));
     const watch = (this.#watch = new LinkWatch(scenario.links, events, networkLog));
-    const ledger = (this.#ledger = new Ledger(watch, events, networkLog));
+    const history = (this.history = new NetworkHistory(scenario.hasSingleRoutes, events, networkLog));
     const brokers = [...scenario.brokers.keys()].map(
       (id) => new SimBroker(id, { world, scenario, watch, log: nodeLog }),
     );
@@ -66,7 +76,7 @@ class NetworkRun {
     for (const { cluster } of brokers)
       for (const node of cluster.nodes)
         simulation.schedule(random.between(0, 300), 'start', null, () => cluster.start(node));
-    const shared = { scenario, brokers, ledger, events };
+    const shared = { scenario, brokers, history, events };
     this.#nemesis = new NetworkNemesis({
       ...shared,
       world,
@@ -96,10 +106,15 @@ class NetworkRun {
 
   /** Lets the network finish its work, and checks the result. */
   async check(): Promise<void> {
-    const [brokers, ledger, workload] = [this.#brokers, this.#ledger, this.#workload];
+    const [brokers, history, workload] = [this.#brokers, this.history, this.#workload];
     const findWork = (): string | null => workload.waiting ?? findStranded(brokers);
     await this.#reach('no message is stranded', findWork);
-    await this.#reach('no confirmed message is lost', () => ledger.findLoss());
+    let known = { events: 0, losses: [] as readonly string[] };
+    await this.#reach('no confirmed message is lost', () => {
+      if (known.events < history.events.length)
+        known = { events: history.events.length, losses: listLosses(history.events) };
+      return known.losses.length === 0 ? null : known.losses.join(', ');
+    });
     await this.#reach('all brokers know the demand', () => findWrongDemand(brokers, workload.receivers));
     const { simulation } = this.#world;
     let last = { frames: -1, atMs: 0 };
@@ -108,7 +123,15 @@ class NetworkRun {
       return simulation.nowMs - last.atMs < idleMs ? 'the links still send frames' : findWork();
     });
     for (const { cluster, invariants } of brokers) invariants.checkDeeply(cluster.views);
-    checkNetworkAccounts(brokers, ledger);
+    history.excuse('overtaken', this.#watch.refused);
+    // Topic messages have numbers, by which the receiver recognises them.
+    history.excuse(
+      'copied',
+      this.#watch.released.filter((id) => !history.isOfTopic(id)),
+    );
+    checkDeliveries(history);
+    checkRepairReports(history);
+    checkNetworkAccounts(brokers, history);
     checkUnwanted(this.#scenario.links, this.#watch, workload.receivers);
     const diskWasFull = this.#nemesis.faultCounts.has('fullDisk');
     const errors = workload.errors.filter((error) => !diskWasFull || !fullDiskError.test(error));
@@ -129,8 +152,8 @@ class NetworkRun {
       trace: simulation.traceHash,
       simulatedMs: Math.round(simulation.nowMs),
       events: simulation.eventCount,
-      receipts: this.#ledger.entries.filter(({ isReceipted }) => isReceipted).length,
-      deliveries: this.#ledger.deliveries,
+      receipts: this.history.receipts,
+      deliveries: this.history.deliveries,
       faults: Object.fromEntries(this.#nemesis.faultCounts),
       seen,
     };
@@ -147,7 +170,7 @@ class NetworkRun {
     const { simulation } = this.#world;
     const endMs = simulation.nowMs + convergeMs;
     return this.#step(() => {
-      const violation = this.#watch.violation ?? this.#ledger.violation;
+      const { violation } = this.#watch;
       if (violation !== null) throw violation;
       const missingNow = missing();
       if (missingNow !== null && simulation.nowMs > endMs) throw new InvariantViolation(invariant, missingNow);

@@ -1,7 +1,7 @@
 import type { Address } from '@lockstep/kernel';
 import type { SimProcess, SimRandom } from '@lockstep/testkit';
 
-import type { DeliveryChecker } from '../../harness/delivery-checker.ts';
+import type { History } from '../../history/history.ts';
 import { SimClient } from '../sim-client.ts';
 import type { ClientScript } from '../sim-client.ts';
 import { SlowConsumer, SlowProducer } from './slow-clients.ts';
@@ -19,7 +19,7 @@ export class SessionWorkload {
   readonly #senders: readonly SlowProducer[];
   readonly #soleConsumers: readonly SoleConsumer[];
 
-  constructor(clients: SimProcess, addresses: readonly Address[], checker: DeliveryChecker, random: SimRandom) {
+  constructor(clients: SimProcess, addresses: readonly Address[], history: History, random: SimRandom) {
     const start = <S extends ClientScript>(name: string, i: number, script: S): S => {
       const home = addresses[i % addresses.length]!;
       new SimClient(name, clients, [...addresses, ...Array.from({ length: homeNodeWeight - 1 }, () => home)], script);
@@ -27,9 +27,9 @@ export class SessionWorkload {
     };
     const shared = (
       name: string,
-    ): { name: string; checker: DeliveryChecker; random: SimRandom; clock: SimProcess['clock'] } => ({
+    ): { name: string; history: History; random: SimRandom; clock: SimProcess['clock'] } => ({
       name,
-      checker,
+      history,
       random: random.fork(name),
       clock: clients.clock,
     });

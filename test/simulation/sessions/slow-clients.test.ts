@@ -3,7 +3,8 @@ import { FrameParser } from '@lockstep/stomp-server/codec';
 import { SimRandom, SimWorld } from '@lockstep/testkit';
 import t from 'tap';
 
-import { DeliveryChecker } from '../../harness/delivery-checker.ts';
+import { History } from '../../history/history.ts';
+import { judge } from '../../history/verdict.ts';
 import type { SimClient } from '../sim-client.ts';
 import { slowQueue, SlowConsumer } from './slow-clients.ts';
 
@@ -11,7 +12,7 @@ const limits = { headerBytesMax: 1000, headersMax: 10, bodyBytesMax: 1000 };
 
 /** A consumer that receives messages and settles none. */
 class TestConsumer {
-  readonly checker: DeliveryChecker = new DeliveryChecker();
+  readonly history: History = new History();
   readonly #client = { open: false, send() {} } as unknown as SimClient;
   readonly #consumer: SlowConsumer;
 
@@ -19,7 +20,7 @@ class TestConsumer {
     const { clock } = new SimWorld(1).host('clients').start();
     this.#consumer = new SlowConsumer({
       name: 'hc1',
-      checker: this.checker,
+      history: this.history,
       random: new SimRandom(1),
       clock,
       prefetch: 4,
@@ -37,7 +38,7 @@ class TestConsumer {
 
   /** Delivers the producer's message with this number, which is also its position in the log. */
   receive(number: number): void {
-    this.checker.sent(`hs1-${number}`);
+    this.history.sent(`hs1-${number}`);
     const parser = new FrameParser(limits);
     parser.version = '1.2';
     const headers = `destination:${slowQueue}\nmessage-id:${number}\nsubscription:0\nack:${number}`;
@@ -50,7 +51,7 @@ t.test('a change of a producer’s order on one connection is reported', (t) => 
   const consumer = new TestConsumer();
   consumer.receive(23);
   consumer.receive(17);
-  t.same(consumer.checker.report().reordered, ['hs1-17 after hs1-23 at hc1 (1)']);
+  t.same(judge(consumer.history.events).reordered, ['hs1-17 after 23, hs1/ at hc1 (1)']);
   t.end();
 });
 
@@ -61,6 +62,6 @@ t.test('a consumer may receive older messages after a reconnect', (t) => {
   consumer.connect();
   consumer.receive(17);
   consumer.receive(29);
-  t.same(consumer.checker.report().reordered, []);
+  t.same(judge(consumer.history.events).reordered, []);
   t.end();
 });

@@ -2,16 +2,16 @@ import type { Clock } from '@lockstep/kernel';
 import type { Frame } from '@lockstep/stomp-server/codec';
 import type { SimRandom } from '@lockstep/testkit';
 
-import type { DeliveryChecker } from '../../harness/delivery-checker.ts';
+import type { History } from '../../history/history.ts';
 import { isExpectedRefusal } from '../sim-client.ts';
 import type { ClientScript, SimClient } from '../sim-client.ts';
-import { idOf } from '../sim-workload.ts';
+import { deliveryOf } from '../sim-workload.ts';
 
 export const slowQueue = '/queue/held';
 
 interface Shared {
   readonly name: string;
-  readonly checker: DeliveryChecker;
+  readonly history: History;
   readonly random: SimRandom;
   readonly clock: Clock;
 }
@@ -49,10 +49,9 @@ export class SlowConsumer implements ClientScript {
   frame(client: SimClient, frame: Frame): void {
     if (frame.command === 'ERROR') this.#error(frame.header('message') ?? '');
     if (frame.command !== 'MESSAGE') return;
-    const { checker, name, random } = this.#options;
-    const redelivered = frame.header('redelivered') === 'true';
+    const { history, name, random } = this.#options;
     const consumer = `${name} (${this.#connections})`;
-    checker.delivered({ consumer, id: idOf(frame), messageId: frame.header('message-id') ?? '', redelivered });
+    history.delivered(deliveryOf(frame, consumer));
     const ack = frame.header('ack') ?? '';
     const inTransaction = random.chance(0.3);
     this.#schedule(client, () => {
@@ -126,10 +125,10 @@ export class SlowProducer implements ClientScript {
   }
 
   frame(client: SimClient, frame: Frame): void {
-    const { name, checker } = this.#options;
+    const { name, history } = this.#options;
     if (frame.command === 'ERROR') this.errors.push(`${name}: ${frame.header('message')}`);
     if (frame.command !== 'RECEIPT' || frame.header('receipt-id') !== this.#receipt) return;
-    for (const id of this.#batch) checker.receipted(id);
+    for (const id of this.#batch) history.confirmed(id);
     this.#batch = [];
     this.#draw();
     this.#send(client);
@@ -166,7 +165,7 @@ export class SlowProducer implements ClientScript {
         ]);
         return;
       }
-      this.#options.checker.sent(id);
+      this.#options.history.sent(id);
       client.send('SEND', headers, id);
       this.#schedule(() => next(i + 1));
     };

@@ -1,7 +1,7 @@
 import type { Logger } from '@lockstep/kernel';
 import { SimWorld } from '@lockstep/testkit';
 
-import { DeliveryChecker } from '../../harness/delivery-checker.ts';
+import { History } from '../../history/history.ts';
 import { Invariants, InvariantViolation } from '../invariants.ts';
 import { checkDeliveries, stepper, findDifference, violationOf } from '../run-seed.ts';
 import type { SeedOptions, SeedReport } from '../run-seed.ts';
@@ -32,9 +32,9 @@ export async function runSteadySeed({ seed, mutation = {}, log }: SeedOptions): 
   makeSteady(world, [...names, 'clients']);
   for (const node of cluster.nodes) cluster.start(node);
   const invariants = new Invariants();
-  const checker = new DeliveryChecker();
-  const producer = new SteadyProducer(checker, clients.clock, scenario.load);
-  const consumer = new SteadyConsumer(checker);
+  const history = new History();
+  const producer = new SteadyProducer(history, clients.clock, scenario.load);
+  const consumer = new SteadyConsumer(history);
   const watch = new StarvationWatch(cluster, scenario, producer);
   let violation: SeedReport['violation'] = null;
   try {
@@ -42,7 +42,7 @@ export async function runSteadySeed({ seed, mutation = {}, log }: SeedOptions): 
     await step(() => (cluster.leader?.node?.log.raft?.isServing === true ? null : 'there is no leader'), settleMs);
     new SimClient('consumer', clients, cluster.addresses, consumer);
     new SimClient('producer', clients, cluster.addresses, producer);
-    await step(() => (checker.receipts > 5 ? null : 'no receipts'), settleMs);
+    await step(() => (history.receipts > 5 ? null : 'no receipts'), settleMs);
     const { leader } = cluster;
     const slowMember = cluster.nodes.find((member) => (member === leader) === scenario.onLeader) ?? cluster.nodes[0]!;
     applyCondition(
@@ -61,11 +61,11 @@ export async function runSteadySeed({ seed, mutation = {}, log }: SeedOptions): 
     cluster.underLoad = false;
     await step(
       () =>
-        producer.isDone && checker.complete ? findDifference(cluster) : 'clients still wait for receipts or messages',
+        producer.isDone && history.isComplete ? findDifference(cluster) : 'clients still wait for receipts or messages',
       settleMs,
     );
     invariants.checkDeeply(cluster.views);
-    checkDeliveries(checker);
+    checkDeliveries(history);
     const errors = [...producer.errors, ...consumer.errors];
     if (errors.length > 0) throw new InvariantViolation('no ERROR without a cause', errors.join('; '));
   } catch (error) {
@@ -79,8 +79,8 @@ export async function runSteadySeed({ seed, mutation = {}, log }: SeedOptions): 
     trace: simulation.traceHash,
     simulatedMs: Math.round(simulation.nowMs),
     events: simulation.eventCount,
-    receipts: checker.receipts,
-    deliveries: checker.deliveries,
+    receipts: history.receipts,
+    deliveries: history.deliveries,
     faults: { [kind === 'nothing' ? 'identical machines' : `constant difference: ${kind}`]: 1 },
     seen: { ...invariants.seen, ...Object.fromEntries(cluster.events.counts) },
   };

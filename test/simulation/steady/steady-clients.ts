@@ -1,9 +1,9 @@
 import type { Clock } from '@lockstep/kernel';
 import type { Frame } from '@lockstep/stomp-server/codec';
 
-import type { DeliveryChecker } from '../../harness/delivery-checker.ts';
+import type { History } from '../../history/history.ts';
 import type { ClientScript, SimClient } from '../sim-client.ts';
-import { bodyOf, idOf } from '../sim-workload.ts';
+import { deliveryOf, bodyOf } from '../sim-workload.ts';
 
 const destination = '/queue/steady';
 
@@ -15,7 +15,7 @@ export interface SteadyLoad {
 
 /** Sends a message with a receipt at each interval, without waiting for earlier receipts. */
 export class SteadyProducer implements ClientScript {
-  readonly #checker: DeliveryChecker;
+  readonly #history: History;
   readonly #clock: Clock;
   readonly #load: SteadyLoad;
   /** Messages without a receipt, and the time at which each was first sent. */
@@ -25,8 +25,8 @@ export class SteadyProducer implements ClientScript {
   #isClosed = false;
   readonly errors: string[] = [];
 
-  constructor(checker: DeliveryChecker, clock: Clock, load: SteadyLoad) {
-    this.#checker = checker;
+  constructor(history: History, clock: Clock, load: SteadyLoad) {
+    this.#history = history;
     this.#clock = clock;
     this.#load = load;
     this.#tick();
@@ -54,7 +54,7 @@ export class SteadyProducer implements ClientScript {
   frame(_client: SimClient, frame: Frame): void {
     if (frame.command === 'ERROR') this.errors.push(frame.header('message') ?? '');
     const id = frame.command === 'RECEIPT' ? frame.header('receipt-id') : undefined;
-    if (id !== undefined && this.#open.delete(id)) this.#checker.receipted(id);
+    if (id !== undefined && this.#open.delete(id)) this.#history.confirmed(id);
   }
 
   disconnected(): void {
@@ -74,7 +74,7 @@ export class SteadyProducer implements ClientScript {
   }
 
   #send(client: SimClient, id: string): void {
-    this.#checker.sent(id);
+    this.#history.sent(id);
     const headers = [
       ['destination', destination],
       ['receipt', id],
@@ -85,12 +85,12 @@ export class SteadyProducer implements ClientScript {
 
 /** Acknowledges each message at once. */
 export class SteadyConsumer implements ClientScript {
-  readonly #checker: DeliveryChecker;
+  readonly #history: History;
   #connections = 0;
   readonly errors: string[] = [];
 
-  constructor(checker: DeliveryChecker) {
-    this.#checker = checker;
+  constructor(history: History) {
+    this.#history = history;
   }
 
   connected(client: SimClient): void {
@@ -107,8 +107,7 @@ export class SteadyConsumer implements ClientScript {
     if (frame.command === 'ERROR') this.errors.push(frame.header('message') ?? '');
     if (frame.command !== 'MESSAGE') return;
     const consumer = `consumer (${this.#connections})`;
-    const redelivered = frame.header('redelivered') === 'true';
-    this.#checker.delivered({ consumer, id: idOf(frame), messageId: frame.header('message-id') ?? '', redelivered });
+    this.#history.delivered(deliveryOf(frame, consumer));
     client.send('ACK', [['id', frame.header('ack') ?? '']]);
   }
 

@@ -1,9 +1,9 @@
-import { leaveReasons } from '../../harness/index.ts';
-import type { LeaveReason, QueueAccount } from '../../harness/index.ts';
+import { leaveReasons } from '../harness/index.ts';
+import type { LeaveReason, QueueAccount } from '../harness/index.ts';
 import t from 'tap';
 
-import { History } from '../history.ts';
-import type { QueueRole, SentMessage } from '../history.ts';
+import { History } from './history.ts';
+import type { QueueRole, SentMessage } from './history.ts';
 import { judge } from './verdict.ts';
 
 type Step = Parameters<History['add']>[0];

@@ -1,7 +1,8 @@
 import t from 'tap';
 
-import { deadLetterChannel, sweepChannel } from '../history.ts';
+import { deadLetterChannel, History, sweepChannel } from './history.ts';
 import { acknowledged, broken, confirmed, delivered, processed, sent, settled, verdictOf } from './test-histories.ts';
+import type { Excuse } from './history.ts';
 import type { Step } from './test-histories.ts';
 
 const stored = [sent('p-0'), confirmed('p-0')];
@@ -38,12 +39,50 @@ t.test('a message may come again only if its consumer has ended without a confir
   t.end();
 });
 
-t.test('a plain subscriber must get each topic message at most once, and no other', (t) => {
-  const published = sent('t-0', { channel: 'topic', mayBeLost: true });
-  const received = (consumer: string): Step => ({ type: 'received', message: 't-0', consumer });
-  t.same(broken(published, received('s'), received('u')), []);
-  t.same(broken(published, received('s'), received('s')), ['repeated']);
-  t.same(broken(received('s')), ['phantoms']);
+t.test('a message must arrive with its destination, at a consumer that wants it', (t) => {
+  const message = sent('p-0', { destination: 'a' });
+  const arrived = (destination: string, ...wanted: string[]): Step =>
+    delivered('p-0', 'c', false, { address: { destination, wanted } });
+  t.same(broken(message, arrived('a', 'a', 'b')), []);
+  t.same(broken(message, arrived('b', 'a', 'b')), ['phantoms']);
+  t.same(broken(message, arrived('a', 'b')), ['phantoms']);
+  t.end();
+});
+
+t.test('an excuse allows only what it names, for its own message', (t) => {
+  const excused = (excuse: Excuse, id = 'p-0'): Step => ({ type: 'excused', id, excuse });
+  const unique = (id: string): Step[] => [sent(id, { isUnique: true }), confirmed(id)];
+  const histories: Readonly<Record<string, readonly Step[]>> = {
+    late: [...unique('p-0'), ...unique('p-1'), delivered('p-1'), delivered('p-0')],
+    marked: [...unique('p-0'), ...processed('p-0'), delivered('p-0', 'd', true)],
+    unmarked: [...unique('p-0'), ...processed('p-0'), delivered('p-0', 'd')],
+    resent: [...unique('p-0'), ...unique('p-0'), ...processed('p-0'), delivered('p-0', 'd')],
+    thrice: [...unique('p-0'), ...processed('p-0'), delivered('p-0', 'd', true), delivered('p-0', 'e', true)],
+    lost: unique('p-0'),
+  };
+  const allowed = (excuse: Step): readonly string[] =>
+    Object.keys(histories).filter((name) => broken(...histories[name]!, excuse).length === 0);
+  t.same(allowed(excused('overtaken')), ['late']);
+  t.same(allowed(excused('returned')), ['late', 'marked']);
+  t.same(allowed(excused('copied')), ['late', 'marked', 'unmarked', 'resent']);
+  t.same(allowed(excused('destroyed')), ['late', 'marked', 'resent', 'lost']);
+  t.same(allowed(excused('destroyed', 'p-2')), []);
+  t.end();
+});
+
+t.test('the rules apply to clients that record only their messages', (t) => {
+  const history = new History({ isUnique: true });
+  const rules = (): readonly string[] => broken(...history.events);
+  for (const id of ['p-0', 'p-0', 'p-1']) history.sent(id);
+  history.confirmed('p-0');
+  t.same([history.isComplete, rules()], [false, ['lost']]);
+  history.delivered({ id: 'p-0', consumer: 'c', isMarked: false, position: 1 });
+  history.delivered({ id: 'p-0', consumer: 'c', isMarked: true, position: 1 });
+  history.delivered({ id: 'p-1', consumer: 'c', isMarked: false, position: 2 });
+  history.confirmed('p-1');
+  t.same([history.isComplete, history.receipts, history.deliveries, rules()], [true, 2, 3, []]);
+  history.delivered({ id: 'p-0', consumer: 'd', isMarked: false, position: 3 });
+  t.same(rules(), ['storedTwice', 'unmarkedRepeats']);
   t.end();
 });
 
@@ -69,6 +108,9 @@ t.test('the first copies of messages that were sent again keep their order', (t)
   t.same(broken(...twice, copy('p-0', 1), copy('p-1', 2), copy('p-0', 3), copy('p-1', 4)), []);
   t.same(broken(...twice, copy('p-1', 2), copy('p-0', 1)), ['reordered']);
   t.same(broken(...twice, copy('p-1', 2), copy('p-0', 3), copy('p-0', 1, 'd')), [], 'a second copy may come later');
+  const lossy = ['p-0', 'p-1', 'p-0'].map((id) => sent(id, { mayBeLost: true }));
+  t.same(broken(...lossy, copy('p-1', 2), copy('p-0', 3)), [], 'the first copy may be lost');
+  t.same(broken(...lossy.slice(0, 2), copy('p-1', 2), copy('p-0', 3)), ['reordered']);
   t.end();
 });
 
@@ -77,6 +119,7 @@ t.test('transactions keep the order of their messages, and several routes do not
   const inTransaction = ['p-0', 'p-1'].map((id) => sent(id, { transaction: 't' }));
   t.same(broken(...inTransaction, { type: 'committed', transaction: 't' }, ...swapped), ['reordered']);
   t.same(broken(...['p-0', 'p-1'].map((id) => sent(id, { isUnordered: true })), ...swapped), []);
+  t.same(broken(sent('p-0'), sent('p-1'), delivered('p-1'), delivered('p-0', 'c', false, { isUnordered: true })), []);
   t.end();
 });
 

@@ -1,10 +1,10 @@
-import type { LeaveReason } from '../../harness/index.ts';
+import type { LeaveReason } from '../harness/index.ts';
 
-import type { ChaosEvent, QueueRole } from '../history.ts';
-import { copiesMax } from './messages.ts';
-import type { Message, Records } from './messages.ts';
+import type { HistoryEvent, QueueRole } from './history.ts';
+import { copiesMax } from './records.ts';
+import type { Message, Records } from './records.ts';
 
-type Counted = Extract<ChaosEvent, { readonly type: 'counted' }>;
+type Counted = Extract<HistoryEvent, { readonly type: 'counted' }>;
 /** The least and the most, both included. */
 type Range = readonly [number, number];
 type Ranges = Readonly<Partial<Record<'entered' | LeaveReason, Range>>>;

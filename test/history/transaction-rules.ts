@@ -1,4 +1,5 @@
-import type { Records } from './messages.ts';
+import { copiesMax } from './records.ts';
+import type { Records } from './records.ts';
 
 interface Effects {
   readonly sends: string[];
@@ -36,8 +37,7 @@ export function findHalfTransactions(records: Records): readonly string[] {
   for (const id of inputs) {
     const by = processed.get(id) ?? [];
     const message = messages.get(id)!;
-    if (by.length > (message.isUnique === true ? 1 : message.sends))
-      found.push(`${id} was processed by ${by.join(' and ')}`);
+    if (by.length > copiesMax(message)) found.push(`${id} was processed by ${by.join(' and ')}`);
     if (by.length === 0 && message.confirmedMs !== null)
       found.push(`${id} is settled, and no transaction that settled it has sent anything`);
   }

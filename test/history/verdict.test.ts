@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import type { AutoEnd, ChaosEvent } from '../history.ts';
+import type { AutoEnd, HistoryEvent } from './history.ts';
 import {
   acknowledged,
   at,
@@ -14,19 +14,6 @@ import {
 } from './test-histories.ts';
 import type { Step } from './test-histories.ts';
 import { isClean, judge, omitRules } from './verdict.ts';
-
-t.test('a confirmed topic message must reach a subscription that was open before it', (t) => {
-  const subscribed: Step = { type: 'subscribed', consumer: 's', channel: 'topic' };
-  const published = (id: string): Step[] => [sent(id, { channel: 'topic', mayBeLost: true }), confirmed(id)];
-  const received = (message: string): Step => ({ type: 'received', message, consumer: 's' });
-  const ended: Step = { type: 'disconnected', consumer: 's', node: 'a' };
-  const history = [...published('t-0'), subscribed, ...published('t-1'), ...published('t-2')];
-  t.same(verdictOf(...history, received('t-1'), received('t-2')).missed, []);
-  t.same(verdictOf(...history, received('t-1')).missed, ['t-2 at s']);
-  t.same(verdictOf(...history, received('t-1'), ended).missed, []);
-  t.same(verdictOf(...history, received('t-2'), ended).missed, ['t-1 at s']);
-  t.end();
-});
 
 t.test('a message that is sent, delivered and settled once breaks no rule', (t) => {
   t.ok(isClean(verdictOf(sent('p-0'), confirmed('p-0'), ...processed('p-0'))));
@@ -140,7 +127,7 @@ t.test('a message group is reported if two consumers hold its messages at the sa
 
 t.test('an expired message is reported if its consumer subscribed after the expiry', (t) => {
   const early = [at(0, sent('p-0', { ttlMs: 100 })), at(10, confirmed('p-0'))];
-  const subscribed = (atMs: number): ChaosEvent => at(atMs, { type: 'subscribed', consumer: 'c', channel: 'q' });
+  const subscribed = (atMs: number): HistoryEvent => at(atMs, { type: 'subscribed', consumer: 'c', channel: 'q' });
   t.ok(
     isClean(judge([...early, subscribed(500), at(9000, delivered('p-0'))])),
     'the message was in flight when it expired',

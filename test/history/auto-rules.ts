@@ -1,4 +1,4 @@
-import type { Records } from './messages.ts';
+import type { Records } from './records.ts';
 
 /**
  * Confirmed messages that a consumer with `ack:auto` has lost, and must not have. After an orderly end, none may be

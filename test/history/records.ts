@@ -1,10 +1,10 @@
-import { deadLetterChannel } from '../history.ts';
-import type { ChaosEvent, SentMessage } from '../history.ts';
+import { deadLetterChannel, idOfCopy, topicChannel } from './history.ts';
+import type { Excuse, HistoryEvent, SentMessage } from './history.ts';
 
 export type TransactionOutcome = 'committed' | 'unknown' | 'aborted';
-type Of<T extends ChaosEvent['type']> = Extract<ChaosEvent, { readonly type: T }>;
+type Of<T extends HistoryEvent['type']> = Extract<HistoryEvent, { readonly type: T }>;
 
-/** All that happened to one message. */
+/** All that happened to one message, or to the copy of a topic's message that one subscription has got. */
 export interface Message extends SentMessage {
   /** SENDs, the first of which says what the message is. */
   sends: number;
@@ -12,6 +12,7 @@ export interface Message extends SentMessage {
   readonly sentMs: number;
   /** Its last receipt; null: none came. */
   confirmedMs: number | null;
+  readonly excuses: Excuse[];
   readonly deliveries: Of<'delivered'>[];
   /** Whether an ACK of it was written. */
   isAcknowledged: boolean;
@@ -25,7 +26,7 @@ export interface Records {
   readonly outcomes: ReadonlyMap<string, TransactionOutcome>;
   /** Acknowledgements in transactions. */
   readonly transactionAcks: readonly Of<'acknowledged'>[];
-  /** Delivered, but never sent. */
+  /** Delivered, but never sent, or sent to another destination. */
   readonly unknownIds: readonly string[];
   readonly stranded: ReadonlySet<string>;
   /** Consumers whose connections have ended. */
@@ -34,10 +35,10 @@ export interface Records {
   readonly deadLetters: ReadonlySet<string>;
   /** By channel. */
   readonly autoEnds: ReadonlyMap<string, Of<'autoEnded'>>;
-  readonly events: readonly ChaosEvent[];
+  readonly events: readonly HistoryEvent[];
 }
 
-function outcomesOf(events: readonly ChaosEvent[]): Map<string, TransactionOutcome> {
+function outcomesOf(events: readonly HistoryEvent[]): Map<string, TransactionOutcome> {
   const outcomes = new Map<string, TransactionOutcome>();
   for (const event of events) {
     // A transaction whose connection ends before its COMMIT is aborted by the broker.
@@ -56,7 +57,7 @@ const leaseMs = 10_000;
  * Consumers at a node whose lease expired. What they held went to others as redelivered, and when the node is back, the
  * broker accepts the acknowledgements of both.
  */
-function strandedOf(events: readonly ChaosEvent[]): ReadonlySet<string> {
+function strandedOf(events: readonly HistoryEvent[]): ReadonlySet<string> {
   const expiries = events.filter((event): event is Of<'leaseExpired'> => event.type === 'leaseExpired');
   const stranded = new Set<string>();
   const left = new Map<string, number>();
@@ -71,7 +72,54 @@ function strandedOf(events: readonly ChaosEvent[]): ReadonlySet<string> {
   return stranded;
 }
 
-export function recordsOf(history: readonly ChaosEvent[]): Records {
+/** Lines of other processes come late, but their times are right; only SENDs must be known before the rest. */
+function messagesOf(events: readonly HistoryEvent[]): Map<string, Message> {
+  const messages = new Map<string, Message>();
+  for (const event of events) {
+    if (event.type !== 'sent') continue;
+    const known = messages.get(event.id);
+    if (known !== undefined) known.sends++;
+    else
+      messages.set(event.id, {
+        sends: 1,
+        sentMs: event.atMs,
+        confirmedMs: null,
+        excuses: [],
+        deliveries: [],
+        isAcknowledged: false,
+        settledBy: [],
+        ...event,
+      });
+  }
+  for (const event of events) {
+    const message = 'id' in event ? messages.get(event.id) : undefined;
+    if (message !== undefined && event.type === 'confirmed') message.confirmedMs = event.atMs;
+    if (event.type === 'excused') message?.excuses.push(event.excuse);
+  }
+  return messages;
+}
+
+/** Returns false if nobody has sent such a message to that consumer. */
+function addDelivery(messages: Map<string, Message>, delivery: Of<'delivered'>): boolean {
+  const { address, consumer, mayReturn } = delivery;
+  let message = messages.get(delivery.id);
+  if (message === undefined) return false;
+  if (
+    address !== undefined &&
+    (address.destination !== message.destination || !address.wanted.includes(address.destination))
+  )
+    return false;
+  if (message.channel === topicChannel) {
+    const id = idOfCopy(consumer, message.id);
+    message = messages.get(id) ?? { ...message, id, deliveries: [], settledBy: [] };
+    messages.set(id, message);
+    if (mayReturn !== true) message.settledBy.push(consumer);
+  }
+  message.deliveries.push(delivery);
+  return true;
+}
+
+export function recordsOf(history: readonly HistoryEvent[]): Records {
   const found = history
     .filter((event) => event.type === 'delivered')
     .filter((one) => one.channel === deadLetterChannel);
@@ -80,39 +128,20 @@ export function recordsOf(history: readonly ChaosEvent[]): Records {
     .filter((event) => !('consumer' in event && finders.has(event.consumer)))
     .sort((a, b) => a.atMs - b.atMs);
   const outcomes = outcomesOf(events);
-  const messages = new Map<string, Message>();
+  const messages = messagesOf(events);
   const unknownIds: string[] = [];
   const transactionAcks: Of<'acknowledged'>[] = [];
-  // Lines of other processes come late, but their times are right; only SENDs must be known before the rest.
   for (const event of events) {
-    if (event.type !== 'sent') continue;
-    const known = messages.get(event.id);
-    if (known !== undefined) known.sends++;
-    else
-      messages.set(event.id, {
-        ...event,
-        sends: 1,
-        sentMs: event.atMs,
-        confirmedMs: null,
-        deliveries: [],
-        isAcknowledged: false,
-        settledBy: [],
-      });
-  }
-  for (const event of events) {
-    if (!('id' in event) || event.type === 'sent') continue;
+    if (event.type === 'delivered' && !addDelivery(messages, event))
+      unknownIds.push(`${event.id} at ${event.consumer}`);
+    if (event.type === 'settled') messages.get(event.id)?.settledBy.push(event.consumer);
+    if (event.type !== 'acknowledged') continue;
     const message = messages.get(event.id);
-    if (message === undefined) {
-      if (event.type === 'delivered') unknownIds.push(event.id);
-    } else if (event.type === 'confirmed') message.confirmedMs = event.atMs;
-    else if (event.type === 'delivered') message.deliveries.push(event);
-    else if (event.type === 'settled') message.settledBy.push(event.consumer);
-    else {
-      message.isAcknowledged = true;
-      if (event.transaction === undefined) continue;
-      transactionAcks.push(event);
-      if (outcomes.get(event.transaction) === 'committed') message.settledBy.push(event.consumer);
-    }
+    if (message === undefined) continue;
+    message.isAcknowledged = true;
+    if (event.transaction === undefined) continue;
+    transactionAcks.push(event);
+    if (outcomes.get(event.transaction) === 'committed') message.settledBy.push(event.consumer);
   }
   const autoEnds = new Map(events.filter((event) => event.type === 'autoEnded').map((end) => [end.channel, end]));
   return {
@@ -128,16 +157,38 @@ export function recordsOf(history: readonly ChaosEvent[]): Records {
   };
 }
 
-/** The broker has promised to deliver it. */
+/** Whether it, or one of its copies, may never be delivered. */
+export function mayBeLost(message: Message): boolean {
+  return message.mayBeLost === true || message.ttlMs !== undefined || message.excuses.includes('destroyed');
+}
+
+/** The broker has promised to deliver it. `findMissed` knows what a topic owes to its subscriptions. */
 export function mustArrive(message: Message, outcomes: Records['outcomes']): boolean {
-  if (message.ttlMs !== undefined || message.mayBeLost === true) return false;
+  if (mayBeLost(message) || message.isTransient === true || message.channel === topicChannel) return false;
   if (message.transaction === undefined) return message.confirmedMs !== null;
   return outcomes.get(message.transaction) === 'committed';
 }
 
+/** The most deliveries of it that may lack `redelivered:true`. */
+export function unmarkedMax({ isUnique, sends, excuses }: Message): number {
+  const stored = isUnique === true && !excuses.includes('destroyed') ? 1 : sends;
+  return stored + excuses.filter((excuse) => excuse === 'copied').length;
+}
+
 /** The most messages that its SENDs can have made. */
 export function copiesMax(message: Message): number {
-  return message.isUnique === true ? 1 : message.sends;
+  return unmarkedMax(message) + message.excuses.filter((one) => one === 'returned' || one === 'destroyed').length;
+}
+
+/** Whether no later message of its producer may overtake it. */
+export function keepsOrder({ isUnordered, excuses }: Message): boolean {
+  return isUnordered !== true && excuses.length === 0;
+}
+
+/** Splits the id of a message, or of a copy. */
+export function splitId(id: string): readonly [producer: string, number: number] {
+  const dash = id.lastIndexOf('-');
+  return [id.slice(0, dash), Number(id.slice(dash + 1))];
 }
 
 /** Messages that must arrive, and that no consumer has acknowledged or still holds. Channels with `ack:auto` are left out. */

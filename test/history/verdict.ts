@@ -1,4 +1,4 @@
-import type { ChaosEvent } from '../history.ts';
+import type { HistoryEvent } from './history.ts';
 import { findAutoLost } from './auto-rules.ts';
 import { findMiscounted } from './count-rules.ts';
 import {
@@ -7,7 +7,6 @@ import {
   findExpired,
   findIdleFaults,
   findLost,
-  findMissed,
   findPhantoms,
   findRefused,
   findRepeated,
@@ -16,8 +15,9 @@ import {
   findUnmarked,
 } from './delivery-rules.ts';
 import { findSharedGroups } from './group-rules.ts';
-import { recordsOf } from './messages.ts';
+import { recordsOf } from './records.ts';
 import { findReordered } from './order-rules.ts';
+import { findMissed } from './topic-rules.ts';
 import { findHalfTransactions } from './transaction-rules.ts';
 
 /** What the broker broke, in words. All lists are empty if it kept its promises. */
@@ -25,7 +25,7 @@ export interface Verdict {
   readonly lost: readonly string[];
   /** Losses of consumers with `ack:auto` beyond their bounds. */
   readonly autoLost: readonly string[];
-  /** Topic messages that a plain subscription lacks. */
+  /** Topic messages that a subscription lacks. */
   readonly missed: readonly string[];
   readonly stuck: readonly string[];
   /** Dead letters that no consumer had rejected. */
@@ -51,7 +51,7 @@ export interface Verdict {
   readonly idleFaults: readonly string[];
 }
 
-export function judge(history: readonly ChaosEvent[]): Verdict {
+export function judge(history: readonly HistoryEvent[]): Verdict {
   const records = recordsOf(history);
   return {
     lost: findLost(records),

@@ -1,6 +1,6 @@
-import { sweepChannel, topicChannel } from '../history.ts';
-import { copiesMax, findMissing } from './messages.ts';
-import type { Records } from './messages.ts';
+import { sweepChannel } from './history.ts';
+import { copiesMax, findMissing, unmarkedMax } from './records.ts';
+import type { Records } from './records.ts';
 
 /** Confirmed, and never delivered, or only to consumers that ended without an ACK. */
 export function findLost(records: Records): readonly string[] {
@@ -21,42 +21,13 @@ export function findDeadLetters({ messages, deadLetters }: Records): readonly st
   return [...deadLetters].filter((id) => messages.get(id)?.deliveries.length === 0);
 }
 
-/**
- * Confirmed topic messages that a subscription lacks, although they were sent after it began. A subscription that has
- * ended must have the messages that were confirmed before the last one that it got was sent.
- */
-export function findMissed({ messages, events }: Records): readonly string[] {
-  const subscriptions = new Map<string, { sinceMs: number; hasEnded: boolean; received: Set<string> }>();
-  for (const event of events) {
-    if (event.type === 'subscribed' && event.channel === topicChannel)
-      subscriptions.set(event.consumer, { sinceMs: event.atMs, hasEnded: false, received: new Set() });
-    const subscription = 'consumer' in event ? subscriptions.get(event.consumer) : undefined;
-    if (event.type === 'received') subscription?.received.add(event.message);
-    if (event.type === 'disconnected' && subscription !== undefined) subscription.hasEnded = true;
-  }
-  const sent = [...messages.values()].filter(({ channel }) => channel === topicChannel);
-  return [...subscriptions].flatMap(([consumer, { sinceMs, hasEnded, received }]) => {
-    const untilMs = hasEnded ? (sent.findLast(({ id }) => received.has(id))?.sentMs ?? 0) : Infinity;
-    return sent
-      .filter(
-        ({ id, sentMs, confirmedMs }) => sentMs > sinceMs && (confirmedMs ?? Infinity) < untilMs && !received.has(id),
-      )
-      .map(({ id }) => `${id} at ${consumer}`);
-  });
-}
-
 /** Delivered, and never sent, or sent in a transaction that was not committed. */
-export function findPhantoms({ messages, outcomes, unknownIds, events }: Records): readonly string[] {
-  const unknown = events.flatMap((one) => (one.type === 'received' && !messages.has(one.message) ? [one.message] : []));
+export function findPhantoms({ messages, outcomes, unknownIds }: Records): readonly string[] {
   const aborted = [...messages.values()].filter(
     ({ transaction, deliveries }) =>
       transaction !== undefined && outcomes.get(transaction) === 'aborted' && deliveries.length > 0,
   );
-  return [
-    ...unknownIds,
-    ...unknown,
-    ...aborted.map(({ id, transaction }) => `${id} of ${transaction}, which was aborted`),
-  ];
+  return [...unknownIds, ...aborted.map(({ id, transaction }) => `${id} of ${transaction}, which was aborted`)];
 }
 
 /**
@@ -76,7 +47,7 @@ export function findDoubled({ messages, stranded }: Records): readonly string[] 
 export function findUnmarked({ messages }: Records): readonly string[] {
   return [...messages.values()]
     .map((message) => ({ message, fresh: message.deliveries.filter(({ isMarked }) => !isMarked) }))
-    .filter(({ message, fresh }) => fresh.length > copiesMax(message))
+    .filter(({ message, fresh }) => fresh.length > unmarkedMax(message))
     .map(({ message, fresh }) => `${message.id} at ${fresh.map(({ consumer }) => consumer).join(', ')}`);
 }
 
@@ -84,28 +55,21 @@ export function findUnmarked({ messages }: Records): readonly string[] {
  * Delivered again, although an earlier consumer has settled it or is still connected. An unmarked delivery to a consumer
  * that ends does not count: it may be the first one, which was read late from the socket of a dead node.
  */
-export function findRepeated({ messages, events, stranded, ended }: Records): readonly string[] {
+export function findRepeated({ messages, stranded, ended }: Records): readonly string[] {
   const found: string[] = [];
   for (const message of messages.values()) {
     if (message.deliveries.some(({ consumer }) => stranded.has(consumer))) continue;
     const holders: string[] = [];
     // A consumer may get two copies of a message that was sent twice, and settle only one.
     const settlers = [...message.settledBy];
-    for (const { consumer, isMarked } of message.deliveries) {
+    for (const { consumer, isMarked, mayReturn } of message.deliveries) {
       const at = settlers.indexOf(consumer);
       if (at >= 0) settlers.splice(at, 1);
-      const holds = !ended.has(consumer) || at >= 0;
+      const holds = (mayReturn !== true && !ended.has(consumer)) || at >= 0;
       if ((holds || isMarked || holders.includes(consumer)) && holders.length >= copiesMax(message))
         found.push(`${message.id} at ${consumer}, after ${holders.join(', ')}`);
       if (holds) holders.push(consumer);
     }
-  }
-  const copies = new Map<string, number>();
-  for (const event of events) {
-    if (event.type !== 'received' || !messages.has(event.message)) continue;
-    const key = `${event.message} at ${event.consumer}`;
-    copies.set(key, (copies.get(key) ?? 0) + 1);
-    if (copies.get(key)! > copiesMax(messages.get(event.message)!)) found.push(key);
   }
   return found;
 }

@@ -1,10 +1,10 @@
-import type { ChaosEvent, SentMessage, WithoutTime } from '../history.ts';
+import type { Delivery, HistoryEvent, SentMessage, WithoutTime } from './history.ts';
 import { judge } from './verdict.ts';
 import type { Verdict } from './verdict.ts';
 
-export type Step = WithoutTime<ChaosEvent>;
+export type Step = WithoutTime<HistoryEvent>;
 
-export const at = (atMs: number, step: Step): ChaosEvent => ({ ...step, atMs });
+export const at = (atMs: number, step: Step): HistoryEvent => ({ ...step, atMs });
 
 export const verdictOf = (...steps: readonly Step[]): Verdict => judge(steps.map((step, i) => at(i, step)));
 /** The rules that a history breaks. */
@@ -20,12 +20,18 @@ export const sent = (id: string, more: Partial<SentMessage> = {}): Step => ({
   ...more,
 });
 export const confirmed = (id: string): Step => ({ type: 'confirmed', id });
-export const delivered = (id: string, consumer: string = 'c', isMarked: boolean = false): Step => ({
+export const delivered = (
+  id: string,
+  consumer: string = 'c',
+  isMarked: boolean = false,
+  more: Partial<Delivery> = {},
+): Step => ({
   type: 'delivered',
   id,
   channel: 'q',
   consumer,
   isMarked,
+  ...more,
 });
 export const acknowledged = (id: string, consumer: string = 'c', transaction?: string): Step => ({
   type: 'acknowledged',

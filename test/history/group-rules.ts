@@ -1,4 +1,4 @@
-import type { Records } from './messages.ts';
+import type { Records } from './records.ts';
 
 interface Held {
   readonly consumer: string;
