@@ -682,9 +682,6 @@ importers:
       '@lockstep/core':
         specifier: workspace:*
         version: link:../packages/core
-      '@lockstep/federation':
-        specifier: workspace:*
-        version: link:../packages/federation
       '@lockstep/kernel':
         specifier: workspace:*
         version: link:../packages/kernel

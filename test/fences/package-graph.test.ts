@@ -37,7 +37,6 @@ const subpaths: Readonly<Record<string, readonly string[]>> = {
   client: ['./connection', './sockets'],
   'stomp-server': ['./codec'],
   core: ['./trials'],
-  federation: ['./trials'],
   'raft-log': ['./offline', './trials'],
   platform: ['./program', './testing'],
   config: ['./yaml'],

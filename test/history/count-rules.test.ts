@@ -1,5 +1,5 @@
-import { leaveReasons } from '../harness/index.ts';
-import type { LeaveReason, QueueAccount } from '../harness/index.ts';
+import { leaveReasons } from '@lockstep/core';
+import type { LeaveReason, QueueAccount } from '@lockstep/core';
 import t from 'tap';
 
 import { History } from './history.ts';

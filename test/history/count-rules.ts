@@ -1,4 +1,4 @@
-import type { LeaveReason } from '../harness/index.ts';
+import type { LeaveReason } from '@lockstep/core';
 
 import type { HistoryEvent, QueueRole } from './history.ts';
 import { copiesMax } from './records.ts';

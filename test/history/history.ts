@@ -1,4 +1,4 @@
-import type { QueueCounts } from '../harness/index.ts';
+import type { QueueCounts } from '../harness/queue-counts.ts';
 
 /** The channel of a topic's messages, of which each subscription gets a copy. Its `consumer` names the subscription. */
 export const topicChannel = 'topic';

@@ -71,5 +71,5 @@ export const firstSeeds: Readonly<Record<string, number>> = {
   'topic copies that return from a series are deleted': 11,
   'a received non-persistent message does not wait for the stored ones': 7,
   'a repair does not mark the messages that a lost entry may have sent': 8,
-  'a repair gives new numbers to messages in transfer': 12,
+  'a repair gives new numbers to messages in transfer': 7,
 };

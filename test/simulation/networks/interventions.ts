@@ -10,7 +10,7 @@ import { InvariantViolation } from '../invariants.ts';
 import type { NetworkFault, NetworkStage } from './network-fault.ts';
 import type { Intervention } from './network-scenario.ts';
 import type { SimBroker } from './sim-broker.ts';
-import { addedSince, heldOnlyBy, StoredMessages } from './stored-messages.ts';
+import { addedSince, movedSince, StoredMessages } from './stored-messages.ts';
 
 /** What operators do to a network, with the code of the commands. The brokers' present data is their first backup. */
 export function interventions({ brokers }: NetworkStage): Readonly<Record<Intervention, NetworkFault>> {
@@ -150,7 +150,7 @@ async function examineEntry(stage: NetworkStage, stored: StoredMessages, positio
     history.excuse('destroyed', destroyed);
     if (around === null) return destroyed;
     const [before, after] = around;
-    history.excuse('returned', heldOnlyBy(before, after));
+    history.excuse('returned', movedSince(before, after));
     for (const queue of after.replica.boundQueues())
       if (!before.replica.boundQueues().includes(queue)) onLostSubscription(queue);
     if (after.replica.state.accounts.isEnabled && !before.replica.state.accounts.isEnabled)

@@ -41,8 +41,8 @@ function seriesText({ incarnation, opened, broker, link }: SeriesId): string {
 /** The transfers of one series. */
 interface Series {
   readonly to: string;
-  /** The id of the message with each number. */
-  readonly ids: Map<number, string>;
+  /** By number. */
+  readonly messages: Map<number, { readonly id: string; readonly destination: string }>;
   /** The sender has committed the answers up to this number. */
   settled: number;
 }
@@ -58,8 +58,10 @@ export class LinkWatch {
   readonly #links: readonly LinkPlan[];
   readonly #events: EventCounter;
   readonly #log: NetworkLog | null;
-  /** The messages that a broker has refused. */
-  readonly refused: Set<string> = new Set();
+  /** The messages that a broker has refused, and the later ones of their topics, which the link may have held back. */
+  readonly delayed: Set<string> = new Set();
+  /** As `BROKER DESTINATION`. */
+  readonly #refusedDestinations = new Set<string>();
   readonly #series = new Map<string, Series>();
   /** The latest series of each link and direction. */
   readonly #current = new Map<string, Series>();
@@ -123,7 +125,10 @@ export class LinkWatch {
     if (refused.length > 0) this.#events.count('transfers refused');
     const answered =
       progress === undefined ? this.#current.get(`${link} ${to}`) : this.#series.get(seriesText(progress.id));
-    for (const { number } of refused) this.refused.add(answered?.ids.get(number) ?? '');
+    for (const { id, destination } of refused.flatMap(({ number }) => answered?.messages.get(number) ?? [])) {
+      this.delayed.add(id);
+      this.#refusedDestinations.add(`${from} ${destination}`);
+    }
     for (const { path } of advert?.brokers.flatMap(({ ways }) => ways) ?? [])
       if (new Set([to, ...path]).size <= path.length)
         this.#report('no route has a loop', `${from} announces the route ${path.join()} to ${to}`);
@@ -136,8 +141,10 @@ export class LinkWatch {
     const [id, number] = [idOf(frame), Number(frame.header('lockstep-number'))];
     const known = this.#seriesOf(series, to);
     known.settled = Math.max(known.settled, Number(frame.header('lockstep-settled')));
-    if (known.ids.get(number) === id) return this.#events.count('transfers repeated');
-    known.ids.set(number, id);
+    if (known.messages.get(number)?.id === id) return this.#events.count('transfers repeated');
+    known.messages.set(number, { id, destination });
+    if (destination.startsWith('/topic/') && this.#refusedDestinations.has(`${to} ${destination}`))
+      this.delayed.add(id);
     const transfers = (this.#transfers.get(id) ?? 0) + 1;
     this.#transfers.set(id, transfers);
     this.#events.count('transfers');
@@ -148,7 +155,7 @@ export class LinkWatch {
   }
 
   #seriesOf(name: string, to: string): Series {
-    const series = this.#series.get(name) ?? { to, ids: new Map(), settled: 0 };
+    const series = this.#series.get(name) ?? { to, messages: new Map(), settled: 0 };
     this.#series.set(name, series);
     return series;
   }
@@ -159,5 +166,5 @@ export class LinkWatch {
 }
 
 function idsAfter(series: Series | undefined, settled: number): readonly string[] {
-  return [...(series?.ids ?? [])].filter(([number]) => number > settled).map(([, id]) => id);
+  return [...(series?.messages ?? [])].filter(([number]) => number > settled).map(([, { id }]) => id);
 }

@@ -123,7 +123,7 @@ class NetworkRun {
       return simulation.nowMs - last.atMs < idleMs ? 'the links still send frames' : findWork();
     });
     for (const { cluster, invariants } of brokers) invariants.checkDeeply(cluster.views);
-    history.excuse('overtaken', this.#watch.refused);
+    history.excuse('overtaken', this.#watch.delayed);
     // Topic messages have numbers, by which the receiver recognises them.
     history.excuse(
       'copied',

@@ -88,9 +88,11 @@ export class StoredMessages {
   }
 }
 
-/** The ids of the messages that `one` holds at a place where `other` does not. */
-export function heldOnlyBy(one: Holdings, other: Holdings): ReadonlySet<string> {
-  return new Set([...one.places].filter(([place]) => !other.places.has(place)).map(([, id]) => id));
+/** The ids of the messages of `earlier` that have left a place or reached a further one in `later`. */
+export function movedSince(earlier: Holdings, later: Holdings): ReadonlySet<string> {
+  const old = new Set(earlier.places.values());
+  const changed = [...earlier.places, ...later.places].filter(([place]) => earlier.places.has(place) !== later.places.has(place));
+  return new Set(changed.map(([, id]) => id).filter((id) => old.has(id)));
 }
 
 /** The ids of the messages in records that `later` holds and `earlier` does not. */

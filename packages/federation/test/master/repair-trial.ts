@@ -121,13 +121,3 @@ export function repair(
     imbalances: [...sender.broker.status.checkAccounts()].filter((one) => one !== null),
   };
 }
-
-/** Repairs a log that has lost the entry that the seed selects. Returns the broken rule, or null. */
-export function findRepairViolation(seed: number): string | null {
-  const all = Object.values(stories);
-  const scene = play(all[seed % all.length]!);
-  const position = 1 + (Math.floor(seed / all.length) % scene.sender.log.commands.length);
-  const { lost, unmarked } = repair(scene, [position]);
-  if (lost.some((one) => one !== position)) return 'a lost entry costs at most its own message';
-  return unmarked.length > 0 ? 'repeated deliveries are marked' : null;
-}
