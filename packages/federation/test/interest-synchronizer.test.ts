@@ -68,3 +68,10 @@ t.test('a new master keeps the stored interests until newer demand ends them', (
   t.same(bench.at(5000), []);
   t.end();
 });
+
+t.test('an interest does not expire while demand with an earlier time is announced', (t) => {
+  const bench = new Bench([{ destination: '/topic/t', broker: 'c', since: [1, 9, 1], durable: false }]);
+  bench.tell([1, 8, 1], false);
+  t.same(bench.at(5000), ['c']);
+  t.end();
+});

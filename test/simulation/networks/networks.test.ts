@@ -18,6 +18,8 @@ const drawn: readonly NetworkOptions[] = [
   { seed: 204 },
   // A repair reported no loss, although another broker had not received the lost topic message.
   { seed: 220 },
+  // Two restores of one backup took the same incarnation, because the clock was behind.
+  { seed: 8_123_016 },
 ];
 
 /** The states that the chosen and the drawn runs must reach together. */

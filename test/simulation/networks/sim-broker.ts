@@ -12,7 +12,7 @@ import type { LinkPlan, NetworkScenario } from './network-scenario.ts';
 type LinkSettings = NonNullable<BrokerNodeOptions['links']>['settings'][number];
 
 /** Links have a listener of their own, so that the checks of client sessions do not apply to them. */
-const linkPort = 61_614;
+export const linkPort = 61_614;
 
 /** What the brokers of a network share. */
 export interface NetworkContext {
@@ -83,7 +83,7 @@ export class SimBroker {
   }
 }
 
-function settingsOf(link: LinkPlan, { brokers }: NetworkScenario): LinkSettings {
+export function settingsOf(link: LinkPlan, { brokers }: Pick<NetworkScenario, 'brokers'>): LinkSettings {
   const addresses = brokers.get(link.to)!.nodes.map((node) => `tcp://${node}:${linkPort}`);
   return {
     name: link.name,

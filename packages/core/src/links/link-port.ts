@@ -134,7 +134,7 @@ export interface BacklogPort {
  * docs/internals/federation.md.
  */
 export interface LinkPort {
-  /** Log position of the entry with which the mastership began. */
+  /** Log position of the entry with which the mastership began, or which followed the end of its previous port. */
   readonly startPosition: number;
   readonly backlogs: BacklogPort;
   /** See `BrokerOptions.checksInvariants`. */
@@ -143,6 +143,8 @@ export interface LinkPort {
   now(): number;
   /** Returns this broker's identity for others; null: it was proposed and is not in the log yet. `broker`: its id. */
   identify(broker: string): LinkedBroker | null;
+  /** Proposes an incarnation above `known`, which the next port has. False: the log accepts nothing now. */
+  renewIncarnation(known: number): boolean;
   /** True if every node has reported its clients' demand or was given up. */
   readonly isComplete: boolean;
 

@@ -19,6 +19,18 @@ export interface LinkedBroker {
   readonly incarnation: number;
 }
 
+/** Two restores of one backup get the same incarnation only if their clocks differ by a multiple of this. */
+const incarnationSpreadMs = 1_000_000;
+
+/**
+ * Returns an incarnation after `last`: the time, unless the clock is behind. Even then it depends on the time, because
+ * a backup can be restored twice, and other brokers would take the second one's messages for those of the first.
+ */
+export function nextIncarnation(last: number, nowMs: number): number {
+  const now = Math.floor(nowMs);
+  return now > last ? now : last + 1 + (now % incarnationSpreadMs);
+}
+
 /** Compares two series of the same broker and link by age: negative, 0 or positive, as for sorting. */
 export function compareSeries(left: SeriesId, right: SeriesId): number {
   return left.incarnation - right.incarnation || left.opened - right.opened;

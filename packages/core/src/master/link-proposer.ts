@@ -35,6 +35,15 @@ export class LinkProposer {
     return this.#ports.proposer.propose(entry.type === 'interests' ? [command, command] : [command]) !== null;
   }
 
+  /** The note names no series. It tells `LinkRecovery` that the entry does not finish a repair. */
+  proposeRenewal(incarnation: number): boolean {
+    const { state, proposer } = this.#ports;
+    const self = { ...state.links.self, incarnation };
+    const note = { series: { ...self, link: '', opened: 0 }, last: 0, lastRefused: 0, topics: [] };
+    const command = linkCommand({ type: 'setIncarnation', after: state.links.self.incarnation, self }, note);
+    return proposer.propose([command]) !== null;
+  }
+
   #proposeNoted(entry: SeriesEntry, link: string): boolean {
     const { state, proposer } = this.#ports;
     const series = state.links.bound.get(link)?.series;

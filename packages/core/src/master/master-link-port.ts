@@ -15,6 +15,7 @@ import type { LinkCommand } from '../links/link-command.ts';
 import type { LinkPort, LocalCapacity, LocalDemand, QueueOnLink, RemoteDemandSource } from '../links/link-port.ts';
 import type { TransferRefusal, SeriesProgress } from '../links/received-series.ts';
 import type { RemoteInterest } from '../links/remote-interests.ts';
+import { nextIncarnation } from '../links/series-id.ts';
 import type { LinkedBroker } from '../links/series-id.ts';
 import { readMessage, readMessageOrigin, readOriginInQueue } from '../model/read-message.ts';
 import { toTopicDelivery } from '../protocol/to-topic-delivery.ts';
@@ -50,6 +51,7 @@ export class MasterLinkPort implements LinkPort {
   readonly backlogs: RemoteBacklogs;
   readonly limits: StoreLimits;
   readonly topicMessages: OutgoingTopicMessages;
+  isClosed = false;
   readonly #context: MasterContext;
   readonly #state: ReplicatedState;
   readonly #localDemand: LocalDemandTracker;
@@ -89,6 +91,7 @@ export class MasterLinkPort implements LinkPort {
   }
 
   close(): void {
+    this.isClosed = true;
     this.#localDemand.close();
     this.#context.topicDispatcher.outgoing = null;
     this.#state.links.changes = null;
@@ -107,10 +110,14 @@ export class MasterLinkPort implements LinkPort {
     // A new incarnation also finishes an interrupted repair (`LinkRecovery`).
     if (self.broker === broker && self.incarnation > 0 && numberOffset === 0) return self;
     if (this.#proposed === self.incarnation) return null;
-    const incarnation = Math.max(Math.floor(this.now()), self.incarnation + 1);
+    const incarnation = nextIncarnation(self.incarnation, this.now());
     if (this.propose({ type: 'setIncarnation', after: self.incarnation, self: { broker, incarnation } }))
       this.#proposed = self.incarnation;
     return null;
+  }
+
+  renewIncarnation(known: number): boolean {
+    return this.#proposer.proposeRenewal(nextIncarnation(known, this.now()));
   }
 
   get isComplete(): boolean {

@@ -2,6 +2,7 @@ import { TurnList } from '@lockstep/kernel';
 import type { LogPosition, TurnBudget } from '@lockstep/kernel';
 
 import type { LinkPort } from '../links/link-port.ts';
+import { linkCommand } from '../model/commands/links.ts';
 import type { DispatchDetails } from '../model/status.ts';
 import type { MasterMessage, NodeMessage } from '../protocol/messages.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
@@ -65,6 +66,8 @@ export class Mastership {
     },
   };
   #links: MasterLinkPort | null = null;
+  /** Position of the entry that follows all proposals of the last closed port; 0: none was closed. */
+  #linksRestartPosition = 0;
 
   constructor({ state, options, names, timers, log, gap, expired }: MastershipOptions) {
     const limits = new StoreLimits(state, options, names, () => this.dispatcher);
@@ -121,12 +124,19 @@ export class Mastership {
   }
 
   /**
-   * The port for links to other brokers, created on first use. Null: the commands of earlier masters are not all
-   * applied yet.
+   * The port for links to other brokers, created on first use, and again after it was closed. Null: the commands of
+   * earlier masters and ports are not all applied yet.
    */
   get links(): LinkPort | null {
     const { starts, state } = this.#context;
-    const { startPosition } = starts;
+    if (this.#links?.isClosed === true) {
+      // The entry changes nothing. Its position puts the next announcements of demand after the earlier ones.
+      const position = this.proposer.propose([linkCommand({ type: 'interests', changes: [] })]);
+      if (position === null) return null;
+      this.#linksRestartPosition = position;
+      this.#links = null;
+    }
+    const startPosition = this.#linksRestartPosition || starts.startPosition;
     if (startPosition === null || state.applied < startPosition) return null;
     return (this.#links ??= new MasterLinkPort(this.#context, startPosition, () => this.timekeeping.steadyMs));
   }

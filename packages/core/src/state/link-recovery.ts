@@ -4,7 +4,7 @@ import { renumberedFrom } from '../links/forwarded-message.ts';
 import type { ForwardingTarget } from '../links/forwarded-message.ts';
 import type { TopicBinding } from '../links/link-command.ts';
 import type { RefusedNumber } from '../links/received-series.ts';
-import { compareSeries, isRemovalSeries } from '../links/series-id.ts';
+import { compareSeries, isRemovalSeries, nextIncarnation } from '../links/series-id.ts';
 import type { SeriesId } from '../links/series-id.ts';
 import type { LinkEntry, SeriesNote } from '../model/commands/links.ts';
 import type { LiveMessage } from './live-messages.ts';
@@ -89,8 +89,10 @@ export class LinkRecovery {
   apply(entry: LinkEntry, note: SeriesNote | null): void {
     const { links } = this.#state;
     if (entry.type === 'setIncarnation' && entry.after === links.self.incarnation) {
-      // The broker's first link comes after the loss, or a master has found the repair unfinished.
-      if (entry.after === 0 || entry.self.broker === links.self.broker) this.finish(0, noFurtherLosses);
+      // The broker's first link comes after the loss, or a master has found the repair unfinished. An entry with a
+      // note renews the incarnation, and its master knew nothing of the loss.
+      if (note === null && (entry.after === 0 || entry.self.broker === links.self.broker))
+        this.finish(0, noFurtherLosses);
       return links.setIdentity(entry.self);
     }
     this.#hasLinkEntries = true;
@@ -117,7 +119,7 @@ export class LinkRecovery {
       }
       for (const position of records) this.#dropForward(position);
       const { broker, incarnation } = links.self;
-      links.setIdentity({ broker, incarnation: Math.max(Math.floor(nowMs), incarnation + 1) });
+      links.setIdentity({ broker, incarnation: nextIncarnation(incarnation, nowMs) });
     }
     this.#deactivate();
   }

@@ -206,8 +206,11 @@ function readMessage(fields: Fields): ControlMessage | null {
     case 'closeAccounts':
       return { type: 'closeCredit', creditKeys: readArray(fields['accounts'], readString) };
     case 'begin':
-    case 'end':
-      return { type, series: readSeries(fields['series']) };
+    case 'end': {
+      const { series, laterIncarnation } = fields;
+      const later = laterIncarnation === undefined ? {} : { laterIncarnation: readNatural(laterIncarnation) };
+      return { type, series: readSeries(series), ...later };
+    }
     case 'begun':
       return { type: 'progress', progress: readProgress(fields['progress']) };
     case 'taken':

@@ -1,3 +1,7 @@
+import type { LinkedBroker } from '@lockstep/core';
+
+import type { LinkAction, LinkMessage } from './messages.ts';
+
 /**
  * Reasons why a link transfers nothing although it can connect. It reports the fault, and retries at the longest
  * interval.
@@ -7,6 +11,8 @@ export type LinkFault =
   | 'same-id'
   /** Another link is connected to a different broker with the same id. */
   | 'twin'
+  /** The remote broker knows a later incarnation of this broker. It ends when this broker has taken a new one. */
+  | 'outdated'
   /**
    * The remote broker has lost messages that it had confirmed: it was restored from a backup without a new incarnation.
    */
@@ -27,11 +33,34 @@ export type LinkFault =
 export const faultTexts: Readonly<Record<LinkFault, string>> = {
   'same-id': 'the remote broker has the same id as this broker: give each logical broker its own id (`broker`)',
   twin: 'another link is connected to a different broker with the same id: give each logical broker its own id (`broker`)',
+  outdated:
+    'the clock of this broker was behind when it was restored or set up again, or ahead before that: its links start again',
   'peer-went-back':
-    'the remote broker has lost messages that it had confirmed: it was restored from a copy of its data without `lockstep import`',
+    'the remote broker has lost messages that it had confirmed: it was started with an old copy of its data; stop it, and run `lockstep recover` there',
   'we-went-back':
-    'this broker has lost the record of messages that it had transferred: it was restored from a copy of its data without `lockstep import`',
+    'this broker has lost the record of messages that it had transferred: it was started with an old copy of its data; stop it, and run `lockstep recover`',
   'bound-to-another':
     'messages wait for a different broker than the one that answers: connect the link to that broker, or return the messages to their queues with `lockstep links release`',
   protocol: 'the remote broker violates the link protocol: check that both brokers run compatible versions',
 };
+
+/** No clock reaches it, and the incarnations after it are still exact numbers. */
+const incarnationMax = 2 ** 52;
+
+/**
+ * Asks for a new incarnation if the message shows that the remote broker knows a later one than `self`. It would
+ * otherwise take this broker's series and demand for outdated ones.
+ */
+export function checkIncarnation<M>(
+  self: LinkedBroker,
+  message: LinkMessage<M>,
+  out: LinkAction<M>[],
+): LinkFault | null {
+  let known = 0;
+  if (message.type === 'progress') known = message.progress.id.incarnation;
+  else if (message.type === 'begin' || message.type === 'end') known = message.laterIncarnation ?? 0;
+  if (known <= self.incarnation) return null;
+  if (known > incarnationMax) return 'protocol';
+  out.push({ type: 'renewIncarnation', known });
+  return 'outdated';
+}

@@ -10,7 +10,7 @@ import type { LinkCapacity } from '../routing/message-router.ts';
 import type { LinkAction, LinkHello, LinkMessage } from './messages.ts';
 import { checkAction } from './check-action.ts';
 import { IncomingMessages } from './incoming-messages.ts';
-import { faultTexts } from './link-fault.ts';
+import { checkIncarnation, faultTexts } from './link-fault.ts';
 import type { LinkFault } from './link-fault.ts';
 import type { LinkDetails, LinkInput, LinkOptions, LinkPhase, LinkStore } from './link-types.ts';
 import { OutgoingMessages } from './outgoing-messages.ts';
@@ -352,8 +352,9 @@ export class Link<M> implements LinkCapacity {
       this.#acceptHello(message, nowMs, out);
       return;
     }
-    const fault = this.#peer === null ? 'protocol' : this.#handleMessage(message, this.#peer, nowMs, out);
-    this.#fail(fault, nowMs, out);
+    if (this.#peer === null) return this.#fail('protocol', nowMs, out);
+    const fault = checkIncarnation(this.#options.self, message, out);
+    this.#fail(fault ?? this.#handleMessage(message, this.#peer, nowMs, out), nowMs, out);
   }
 
   #noteRefusals(upTo: number, refused: readonly RefusedNumber[]): void {

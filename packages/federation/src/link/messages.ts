@@ -42,8 +42,11 @@ export type LinkMessage<M> =
    * Both sides forget their credit, and a later grant counts from 0.
    */
   | { readonly type: 'closeCredit'; readonly creditKeys: readonly string[] }
-  /** From the sender: continues this series. */
-  | { readonly type: 'begin'; readonly series: SeriesId }
+  /**
+   * From the sender: continues this series. `laterIncarnation`: the sender knows this incarnation of the receiver,
+   * which is above the one in its hello. Versions up to 0.4.0 ignore it.
+   */
+  | { readonly type: 'begin'; readonly series: SeriesId; readonly laterIncarnation?: number }
   /**
    * The reply to `begin`: the sender continues after `received`. Also sent unasked when a transfer in between was not
    * stored.
@@ -64,7 +67,7 @@ export type LinkMessage<M> =
   /** The receiver has committed every number up to this one: all messages are stored except the refused ones. */
   | { readonly type: 'taken'; readonly upTo: number; readonly refused: readonly RefusedNumber[] }
   /** From the sender: takes back the messages that the receiver has not stored. */
-  | { readonly type: 'end'; readonly series: SeriesId }
+  | { readonly type: 'end'; readonly series: SeriesId; readonly laterIncarnation?: number }
   /**
    * The receiver has committed that it accepts no more of the series. `progress` belongs to a later series if this one
    * ended long ago.
@@ -97,5 +100,7 @@ export type LinkAction<M> =
     }
   /** A transient message has arrived, for consumers here and for the remote brokers that it is addressed to. */
   | { readonly type: 'passOn'; readonly message: M }
+  /** The broker needs an incarnation above `known`, with which all its links start again. */
+  | { readonly type: 'renewIncarnation'; readonly known: number }
   /** An entry for the log. It can be lost when the mastership ends, and then the connection ends too. */
   | { readonly type: 'propose'; readonly command: LinkCommand<M> };

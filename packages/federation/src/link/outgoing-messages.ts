@@ -27,6 +27,8 @@ export interface SendingStore {
    * sent.
    */
   isWanted(message: BoundMessage): boolean;
+  /** The latest incarnation of that broker whose demand or series the log knows; 0: none. */
+  latestIncarnation(broker: string): number;
 }
 
 /** A message that ends the connection this many times counts as refused by the remote broker. */
@@ -127,7 +129,9 @@ export class OutgoingMessages<M> {
     } else if (this.#phase === 'starting' || this.#phase === 'opening') {
       this.#phase = this.mustEnd(series, this.#peer) ? 'ending' : 'asking';
       const type = this.#phase === 'ending' ? 'end' : 'begin';
-      out.push({ type: 'send', message: { type, series: series.id } });
+      const laterIncarnation = this.#store.latestIncarnation(this.#peer.broker);
+      const later = laterIncarnation > this.#peer.incarnation ? { laterIncarnation } : {};
+      out.push({ type: 'send', message: { type, series: series.id, ...later } });
     } else if (this.#phase === 'open') this.#sendBound(series, out);
   }
 

@@ -17,7 +17,8 @@ import type { ReplayDelay } from '../routing/message-router.ts';
  *   links.notify('north', { type: 'connected' });   // and `received`, `disconnected`, `pause`, `resume`
  *   // In each turn of the event loop, and when `links.nextTurnInMs` has passed:
  *   broker.flush(…); links.processTurn();
- *   links.close();                            // at the end of the mastership; the caller closes the connections
+ *   // At the end of the mastership, or to open new links with a new port; the caller closes the connections:
+ *   links.close();
  *
  * A link's name is unique in its broker and survives a fail-over, since messages are bound to it. A link that another
  * broker opens is called `<its broker id>/<its name for the link>` here, because many brokers may use the same name,

@@ -87,3 +87,11 @@ export function linkRefusals(links: Links, nowMs: number): readonly LinkRefusal[
     link.refusals(nowMs).map((refusal) => ({ ...refusal, link: link.name, broker: link.details.peer ?? '' })),
   );
 }
+
+/** See `SendingStore.latestIncarnation`. */
+export function latestIncarnation(port: LinkPort, link: string, broker: string): number {
+  const peer = port.bound(link)?.peer;
+  let latest = peer?.broker === broker ? peer.incarnation : 0;
+  for (const interest of port.interests()) if (interest.broker === broker) latest = Math.max(latest, interest.since[0]);
+  return latest;
+}

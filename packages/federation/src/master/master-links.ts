@@ -8,7 +8,7 @@ import { Link } from '../link/link.ts';
 import type { LinkDetails, LinkInput, LinkStore } from '../link/link-types.ts';
 import { InterestSynchronizer } from '../routing/interest-synchronizer.ts';
 import { MessageRouter } from '../routing/message-router.ts';
-import { absentLinks, isIncomingLink, linkRefusals, remoteCapacityFor } from './link-status.ts';
+import { absentLinks, isIncomingLink, latestIncarnation, linkRefusals, remoteCapacityFor } from './link-status.ts';
 import { AwayBrokers } from './away-brokers.ts';
 import type {
   BrokerLink,
@@ -57,6 +57,7 @@ export class MasterLinks {
   readonly #startedMs: number;
   /** The dispatcher may have messages for links. */
   #isFlushDue = false;
+  #isOutdated = false;
 
   /**
    * Returns null until this broker's identity is committed and its own demand is complete: other brokers would take a
@@ -159,6 +160,11 @@ export class MasterLinks {
     let nextMs = Math.min(this.#interests.nextMs, this.#forwards.nextMs);
     for (const link of this.#links.values()) nextMs = Math.min(nextMs, link.nextMs);
     return Math.max(0, nextMs - this.#port.now());
+  }
+
+  /** The broker takes a new incarnation. The host closes these links and their connections, and opens new ones. */
+  get isOutdated(): boolean {
+    return this.#isOutdated;
   }
 
   get details(): readonly LinkDetails[] {
@@ -292,6 +298,7 @@ export class MasterLinks {
       bound: () => port.bound(name),
       received: (lane) => port.received(lane),
       isWanted: ({ destination }) => isAddressed(destination) || this.#router.isWanted(destination, name),
+      latestIncarnation: (broker) => latestIncarnation(port, name, broker),
       refusalFor: (message) => port.refusalOf(message),
       availableCredit: (all) => {
         if (all) this.#creditWatch.open(name);
@@ -334,6 +341,10 @@ export class MasterLinks {
             ? this.#port.receiveMessage(action.command)
             : this.#port.propose(action.command),
         );
+        break;
+      case 'renewIncarnation':
+        // If the log accepts nothing now, the link asks again after its next connection.
+        this.#isOutdated ||= this.#port.renewIncarnation(action.known);
         break;
       case 'passOn':
         this.#forwardTransient(action.message);

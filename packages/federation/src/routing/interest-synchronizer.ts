@@ -104,10 +104,11 @@ export class InterestSynchronizer {
     }
     const { since, want } = route;
     const order = known === undefined ? 1 : compareStamps(since, known.since);
+    // Also after an outdated announcement: that of a bridge is ordered by a clock, which may have been set back.
+    if (want !== null) this.#unreachableSince.get(destination)?.delete(broker);
     // An outdated announcement that took a longer path.
     if (order < 0) return null;
     if (want === null) return known === undefined ? null : this.#end(destination, broker);
-    this.#unreachableSince.get(destination)?.delete(broker);
     if (order === 0 && known!.durable === want.durable) return null;
     const interest = { destination, broker, since, durable: want.durable };
     this.#interests.set(interest);

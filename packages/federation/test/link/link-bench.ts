@@ -46,6 +46,7 @@ export class Side {
         bound: () => state.series,
         received: (lane) => state.received.get(lane)?.progress,
         isWanted: ({ destination }) => this.demand.routesFor(destination).length > 0,
+        latestIncarnation: () => state.series?.peer.incarnation ?? 0,
         refusalFor: () => this.refuses,
         availableCredit: () => [
           {
@@ -108,6 +109,7 @@ export class Side {
         this.state.apply(action.command);
         this.step({ type: 'tick' });
         break;
+      case 'renewIncarnation':
       case 'passOn':
         break;
     }

@@ -152,3 +152,15 @@ t.test('messages wait for an operator if their broker is renamed before it has s
   net.run(20_000);
   t.same(deliveriesOf(net), all);
 });
+
+t.test('a broker keeps its incarnation if another one claims to know an impossible one', (t) => {
+  const net = pair();
+  const { self } = net.at('a').broker.replica.state.links;
+  const laterIncarnation = Number.MAX_SAFE_INTEGER;
+  net.tamper = (from, said) => [from.name === 'b' && said.type === 'begin' ? { ...said, laterIncarnation } : said];
+  net.break('a-b', null);
+  net.run();
+  t.equal(net.at('a').links!.details[0]!.lastError?.reason, faultTexts.protocol);
+  t.same(net.at('a').broker.replica.state.links.self, self);
+  t.end();
+});

@@ -78,3 +78,21 @@ t.test('the next master finishes a repair that was interrupted before its snapsh
   t.notOk(scene.sender.broker.replica.linkRecovery.isUnfinished);
   t.end();
 });
+
+t.test('a lost entry before a renewal of the incarnation costs only its own message', (t) => {
+  const scene = play(({ net, sender }, send) => {
+    send('/topic/t', 2);
+    const laterIncarnation = sender.broker.replica.state.links.self.incarnation + 5000;
+    net.tamper = (from, said) => [from !== sender && said.type === 'begin' ? { ...said, laterIncarnation } : said];
+    net.break('a-b', null);
+    net.run(500);
+    t.ok(sender.broker.replica.state.links.self.incarnation > laterIncarnation);
+    send('/topic/t', 2);
+    net.down.add('a-b');
+    net.break('a-b', null);
+    send('/topic/t', 2);
+  });
+  t.equal(scene.receiver.given.length, 4);
+  t.same(repair(scene, [scene.sent.get('topic <0>')!]), { ...clean, lost: [], repeated: [] });
+  t.end();
+});

@@ -251,6 +251,11 @@ export class Site implements ConnectionPort {
       for (const plan of this.plans) this.links?.add(plan);
     }
     this.links?.processTurn();
+    if (this.links?.isOutdated === true) {
+      this.links.close();
+      this.links = null;
+      this.net.breakAll(this);
+    }
     return !isQuiet || effects.length > 0 || this.links?.nextTurnInMs === 0;
   }
 

@@ -178,11 +178,9 @@ export class NodeLinks implements ConnectionPort {
     const links = this.#links;
     if (links === null) return this.#ports.wake();
     const known = [...before.values()];
-    if (JSON.stringify(networkOptions(known)) !== JSON.stringify(networkOptions(settings))) {
-      // These options apply to all links.
-      this.end('the configuration has changed');
-      return this.#ports.wake();
-    }
+    // These options apply to all links.
+    if (JSON.stringify(networkOptions(known)) !== JSON.stringify(networkOptions(settings)))
+      return this.#restart('the configuration has changed');
     for (const name of before.keys()) if (!this.#settings.has(name)) this.#removeLink(name, links);
     for (const link of settings) {
       const previous = before.get(link.name);
@@ -229,6 +227,7 @@ export class NodeLinks implements ConnectionPort {
     this.#logger.logChanges(this.#links);
     this.#turnTimer.schedule(this.#links.nextTurnInMs);
     if (this.#ports.checksInvariants) this.#checkInvariants(this.#links);
+    if (this.#links.isOutdated) this.#restart(faultTexts.outdated);
   }
 
   /** Closes all connections and ends the links of this mastership. */
@@ -305,6 +304,11 @@ export class NodeLinks implements ConnectionPort {
     for (const { name } of connected) assert(this.#connections.has(name), 'a connected link has a connection');
     assert(connected.length === this.#connections.size, 'each connection belongs to a connected link');
     for (const hello of this.#unnamed.values()) assert(hello === null, 'no hello waits while the links are open');
+  }
+
+  #restart(reason: string): void {
+    this.end(reason);
+    this.#turnTimer.schedule(0);
   }
 
   #openLinks(): void {

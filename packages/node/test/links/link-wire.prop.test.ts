@@ -94,6 +94,7 @@ const control: fc.Arbitrary<Message> = fc.oneof(
     limits: list(fc.tuple(text, fc.oneof(natural, fc.constant(Infinity)))),
   }),
   objectOf({ type: fc.constantFrom('begin' as const, 'end' as const), series }),
+  objectOf({ type: fc.constantFrom('begin' as const, 'end' as const), series, laterIncarnation: natural }),
   objectOf({ type: fc.constant('progress' as const), progress }),
   objectOf({ type: fc.constant('taken' as const), upTo: natural, refused }),
   objectOf({ type: fc.constant('ended' as const), series, progress }),

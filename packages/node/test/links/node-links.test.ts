@@ -48,6 +48,7 @@ const frozenClock: Clock = {
 class FakeLinks implements BrokerLinks {
   readonly calls: string[] = [];
   readonly nextTurnInMs = Infinity;
+  readonly isOutdated = false;
   readonly #states = new Map<string, LinkDetails>();
 
   get details(): readonly LinkDetails[] {
