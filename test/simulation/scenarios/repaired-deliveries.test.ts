@@ -1,14 +1,19 @@
+import { isDeepStrictEqual } from 'node:util';
+
 import { repairDisk } from '@lockstep/cli/offline';
 import { inspectCommand } from '@lockstep/core';
 import { silentLogger } from '@lockstep/kernel';
 import { createRecoveryMachine } from '@lockstep/node';
+import type { BrokerNodeOptions } from '@lockstep/node';
 import { recordHeaderBytes, takeOver } from '@lockstep/raft-log/offline';
 import type { ClientCommand } from '@lockstep/stomp-server/codec';
 import { isShortRun, SimWorld } from '@lockstep/testkit';
 import type { SimDevice, SimHost, SimProcess } from '@lockstep/testkit';
 import t from 'tap';
+import type { Test } from 'tap';
 
 import { survey } from '../networks/interventions.ts';
+import { settingsOf } from '../networks/sim-broker.ts';
 import { bodyText } from '../sim-client.ts';
 import { SimCluster } from '../sim-cluster.ts';
 import { ScriptedClient, scenario } from './scripted-cluster.ts';
@@ -36,8 +41,8 @@ class Bench {
     if (disk !== undefined) this.host.replaceDisk(disk.crashClone(1));
   }
 
-  async start(): Promise<void> {
-    this.#cluster = new SimCluster(this.world, { ...scenario, nodes: ['n1'] }, {}, null);
+  async start(options = (plain: BrokerNodeOptions): BrokerNodeOptions => plain): Promise<void> {
+    this.#cluster = new SimCluster(this.world, { ...scenario, nodes: ['n1'] }, { options }, null);
     const node = this.#cluster.nodes[0]!;
     this.#cluster.start(node);
     this.#clients = this.world.host('clients').start();
@@ -85,6 +90,25 @@ class Bench {
 
   repair(): Promise<void> {
     return this.offline(async (process) => repairDisk(process.disk, await survey(process), async () => {}, process));
+  }
+
+  /** Runs the command, and returns the disks that a kill and a power failure leave before each of its changes. */
+  async interrupt(
+    command: (process: SimProcess) => Promise<unknown>,
+  ): Promise<readonly (readonly [string, SimDevice])[]> {
+    const { device } = this.host;
+    const disks: [string, SimDevice][] = [];
+    device.onOperation = (operation, path) => {
+      if (['read', 'size', 'list', 'space', 'close'].includes(operation)) return;
+      const name = `before ${operation} ${path} (${disks.length})`;
+      if (operation !== 'open' || path.endsWith('.tmp')) disks.push([`killed ${name}`, device.crashClone(1)]);
+      if (operation.startsWith('sync')) {
+        for (const survival of [0, 0.5]) disks.push([`power failure ${name}`, device.crashClone(survival)]);
+      }
+    };
+    await this.offline(command);
+    device.onOperation = null;
+    return disks;
   }
 
   /** Starts the node, and receives all waiting messages and a new one from each destination. */
@@ -154,6 +178,10 @@ async function listRecords(bench: Bench) {
 
 function sample<Item>(items: readonly Item[]): readonly Item[] {
   return isShortRun ? items.filter((_, i) => i % 13 === 2) : items;
+}
+
+function recover({ disk, clock, random }: SimProcess): Promise<string> {
+  return takeOver({ disk, clock, random, log: silentLogger }, createRecoveryMachine(clock));
 }
 
 const original = await play('killed');
@@ -226,8 +254,133 @@ t.test('`recover` marks the messages of durable subscriptions', async (t) => {
   await bench.start();
   await bench.send(topic, 'waiting');
   await bench.stop('killed');
-  await bench.offline(({ disk, clock, random }) =>
-    takeOver({ disk, clock, random, log: silentLogger }, createRecoveryMachine(clock)),
-  );
+  await bench.offline(recover);
   t.same((await bench.drain()).marked, ['waiting']);
+});
+
+/** Adds a stream and a link to the original log, and stops cleanly. */
+async function addStreamAndLink(): Promise<Bench> {
+  const plan = { name: 'l', from: 'a', to: 'b', duplex: true, include: [], inFlightMax: 1, preferLocal: true };
+  const settings = [settingsOf(plan, { brokers: new Map([['b', { ...scenario, nodes: ['clients'] }]]) })];
+  const bench = new Bench(original.host.device);
+  await bench.start((plain) => ({ ...plain, links: { settings } }));
+  await bench.request('SEND', { destination: '/queue/stream', 'x-queue-type': 'stream' }, 'streamed');
+  await bench.send('/queue/other', 'final');
+  await bench.stop('cleanly');
+  return bench;
+}
+
+/** Everything that a repair or `recover` must achieve. */
+async function describeResult(process: SimProcess) {
+  const { survey: found, state, damages } = await survey(process);
+  const { replica, status } = state.broker;
+  const { queues: all, links, messages } = replica.state;
+  const { holes, isEndLost, lostThrough } = messages.streams;
+  const waiting = [...replica.messages()].map(({ destination, position }) => {
+    const queue = all.get(destination)!;
+    return `${position} ${queue.list.find(position) ? queue.foundCounts : 'unlisted'}`;
+  });
+  return {
+    damages: damages.filter(({ kind }) => kind !== 'torn').map(({ detail }) => detail),
+    waiting,
+    counts: [...all.keys()].toSorted().map((queue) => status.accountOf(queue)),
+    hasJumped: found.log.lastIndex > 1e9,
+    hasGap: isEndLost || lostThrough > 0 || holes.all.length > 0,
+    incarnation: links.self.incarnation,
+    members: found.members,
+  };
+}
+
+/** Repeats the command after each interruption, and compares the result and the report with those of a single run. */
+async function checkInterruptions(t: Test, bench: Bench, command: (process: SimProcess) => Promise<unknown>) {
+  const { incarnation: former } = await bench.offline(describeResult);
+  const describe = async (one: Bench) => {
+    const result = await one.offline(describeResult);
+    return { ...result, incarnation: result.incarnation > former };
+  };
+  let report: unknown;
+  const disks = await bench.interrupt(async (process) => (report = await command(process)));
+  const expected = await describe(bench);
+  t.same([expected.damages, expected.incarnation], [[], true]);
+  const wrong = [];
+  for (const [name, disk] of isShortRun ? disks.filter((_, i) => i % 4 === 0) : disks) {
+    const repeated = new Bench(disk);
+    // Null: the command has found nothing to do, which is right only after its report.
+    const again = (await repeated.offline(command)) ?? (/repair.json|syncDirectory \./.test(name) ? report : null);
+    if (!isDeepStrictEqual([await describe(repeated), again], [expected, report])) wrong.push(name);
+  }
+  t.same(wrong, [], `${disks.length} interruptions`);
+  return expected;
+}
+
+/** Returns what `repair` reports. */
+async function repairAndReport(process: SimProcess): Promise<unknown> {
+  const found = await survey(process);
+  if (found.damages.every(({ kind }) => kind === 'torn')) return null;
+  let report: unknown = null;
+  await repairDisk(
+    process.disk,
+    found,
+    async () => {},
+    process,
+    async ({ damages, abandoned, lossText }) => {
+      report = { damages, abandoned, lossText };
+    },
+  );
+  return report;
+}
+
+const linked = await addStreamAndLink();
+
+t.test('wherever a repair is interrupted, the next one has the same result and report', async (t) => {
+  await t.test('a lost mark and a lost message', async (t) => {
+    const bench = new Bench(linked.host.device);
+    const mark = records.findLast(({ payload }) => payload[1] === 10)!;
+    const message = records.findLast(({ kind }) => kind === 'message')!;
+    for (const { path, offset, payload } of [mark, message])
+      bench.host.device.rot(path, offset + recordHeaderBytes + payload.length - 1);
+    const { counts } = await checkInterruptions(t, bench, repairAndReport);
+    t.equal(counts.filter((one) => one?.left.lost === 1).length, 1);
+    t.same(findWrong(await bench.drain()), []);
+  });
+
+  await t.test('a lost end', async (t) => {
+    const bench = new Bench(linked.host.device);
+    const { path, offset } = (await listRecords(bench)).findLast(({ kind }) => kind === 'message')!;
+    await bench.offline(async ({ disk }) => {
+      const file = await disk.open(path, 'update');
+      await file.truncate(offset);
+      await file.sync();
+      await file.close();
+    });
+    t.ok((await checkInterruptions(t, bench, repairAndReport)).hasGap);
+  });
+
+  await t.test('a damaged file of the record store', async (t) => {
+    const bench = new Bench(linked.host.device);
+    await bench.offline(recover);
+    const { path } = (await bench.offline(survey)).survey.stored[0]!;
+    bench.host.device.rot(path, Buffer.from(bench.host.device.contentOf(path)).indexOf('final'));
+    await checkInterruptions(t, bench, repairAndReport);
+  });
+});
+
+t.test('wherever `recover` is interrupted, the next one has the same result', async (t) => {
+  await checkInterruptions(t, new Bench(linked.host.device), async (process) => {
+    const { damages } = (await survey(process)).survey;
+    // The command refuses damaged data.
+    return damages.every(({ kind }) => kind === 'torn') && (await recover(process)) !== '';
+  });
+});
+
+t.test('no node starts after an interrupted repair, whose damaged plan marks all messages', async (t) => {
+  const bench = new Bench(original.host.device);
+  const { path, offset, payload } = records.find(({ kind }) => kind === 'message')!;
+  bench.host.device.rot(path, offset + recordHeaderBytes + payload.length - 1);
+  const [, disk] = (await bench.interrupt(repairAndReport)).find(([name]) => name.includes('remove repair.json ('))!;
+  await t.rejects(new Bench(disk).start(), /interrupted: finish it with "lockstep repair --yes"/);
+  const repeated = new Bench(disk);
+  repeated.host.device.rot('repair.json', 50);
+  t.match(await repeated.offline(repairAndReport), { lossText: /losses of the interrupted repair are unknown/ });
+  t.ok((await repeated.drain()).marked.includes('idle'));
 });

@@ -53,7 +53,10 @@ export async function assessDamage(
   return assessed;
 }
 
-/** An interrupted repair has replaced lost parts of a transaction or an import, but not its end, which still counts them. */
+/**
+ * An interrupted repair has replaced lost parts of a transaction or an import, but not its end, which still counts them.
+ * Versions up to 0.4.0 leave no other trace of it.
+ */
 function interruptedRepair(index: number, { log, paths, records }: Survey): AssessedDamage {
   const row = log.row(index)!;
   const place = { file: paths[records.file(row)]!, offset: records.offset(row), bytes: records.length(row) };
@@ -120,6 +123,8 @@ async function assessConsequences(
       return consequences('fatal', 'identity: the cluster of this node is unknown');
     case 'snapshot':
       return consequences('fatal', 'snapshot: older messages can no longer be distinguished from acknowledged ones');
+    case 'repair':
+      return consequences('lost', 'the node does not start until `lockstep repair --yes` has finished it');
     case 'newer':
       return consequences('fatal', 'use the newer version of Lockstep');
     case 'segment':

@@ -2,6 +2,7 @@
 export { assessDamage } from './assess-damage.ts';
 export type { OfflineData } from './offline-data.ts';
 export { loadOfflineState } from './offline-state.ts';
-export { lossText, repairDisk } from './repair.ts';
+export { lossText } from './repair-plan.ts';
+export { repairDisk } from './repair.ts';
 export { SingleMemberLog } from './single-member-log.ts';
 export { findObstacle } from './verify.ts';

@@ -58,6 +58,14 @@ export async function requireKnownFormats(directory: string): Promise<void> {
 /** Surveys all data, read-only. `fromEntry`: see `OfflineState.earlier`. @throws CommandError */
 export async function surveyOfflineData(path: string, quiet: boolean, fromEntry = 0): Promise<OfflineData> {
   const directory = await requireStoppedNode(path);
+  const found = await surveyDisk(directory, quiet, fromEntry);
+  // A node that was started in the meantime would have changed the data.
+  await requireStoppedNode(directory);
+  return found;
+}
+
+/** The same for a directory that this process may have locked. @throws CommandError */
+export async function surveyDisk(directory: string, quiet: boolean, fromEntry = 0): Promise<OfflineData> {
   const disk: ReadableDisk = new NodeDisk(directory);
   try {
     const entries = await disk.list('.');
@@ -71,8 +79,6 @@ export async function surveyOfflineData(path: string, quiet: boolean, fromEntry 
     const replayBar = new ProgressBar('applying', quiet);
     const state = await loadOfflineState(disk, survey, replayBar.update, fromEntry);
     replayBar.end();
-    // A node that was started in the meantime would have changed the data.
-    await requireStoppedNode(directory);
     const damages = [...ownerDamage(directory, survey), ...(await assessDamage(disk, survey, state))];
     return { directory, disk, survey, state, damages };
   } catch (error) {

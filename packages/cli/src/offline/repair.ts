@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { link, mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 
@@ -10,23 +11,24 @@ import {
   acceptMissingSegments,
   createMissingSegments,
   historyPath,
+  removeRepairFile,
   resetHardState,
   rewriteRecords,
   rewriteSegments,
   surveyData,
+  writeRepairFile,
 } from '@lockstep/raft-log/offline';
 import type { Survey } from '@lockstep/raft-log/offline';
 
-import { surveyOfflineData } from './offline-data.ts';
+import { surveyDisk, surveyOfflineData } from './offline-data.ts';
 import type { OfflineData } from './offline-data.ts';
-import { damageJson, abandonedMessages } from './assess-damage.ts';
-import type { AssessedDamage } from './assess-damage.ts';
-import { findLosses, lacksEnd } from './find-losses.ts';
+import { damageJson } from './assess-damage.ts';
+import { planRepair } from './repair-plan.ts';
+import type { RepairPlan } from './repair-plan.ts';
 import { SingleMemberLog, systemPorts } from './single-member-log.ts';
 import type { OfflinePorts } from './single-member-log.ts';
 import { loadOfflineState } from './offline-state.ts';
 import type { OfflineState } from './offline-state.ts';
-import { discardedText, formatCount } from './texts.ts';
 import { findObstacle, formatDamage } from './verify.ts';
 
 export interface RepairFlags {
@@ -38,101 +40,100 @@ export interface RepairFlags {
 export async function repair(data: string, flags: RepairFlags): Promise<void> {
   const quiet = flags.json === true;
   const offlineData = await surveyOfflineData(data, quiet);
-  const { directory, damages } = offlineData;
-  const realDamages = damages.filter(({ kind }) => kind !== 'torn');
-  const messages = realDamages.flatMap((damage) => damage.messages);
+  const { directory } = offlineData;
+  const ports = systemPorts();
+  const plan = await planRepair(offlineData, ports.clock.wallMs()).catch((error) => failRepair(error, directory));
   const print = (text: string): void => void (quiet || printText(text));
-  for (const damage of realDamages) print(formatDamage(damage));
-  const report = (repaired: boolean, backupDirectory: string | null): void => {
+  if (offlineData.damages.some(({ kind }) => kind === 'repair')) print(`${directory}: a repair was interrupted`);
+  for (const damage of plan.damages) print(formatDamage(damage));
+  const report = (repaired: boolean, aside: string | null): void => {
+    const { damages, abandoned } = plan;
+    const lost = damages.flatMap((damage) => damage.messages);
     if (quiet)
-      printText(
-        jsonText({
-          data: directory,
-          repaired,
-          aside: backupDirectory,
-          lost: messages,
-          abandoned: abandonedMessages(offlineData.state),
-          damages: realDamages.map(damageJson),
-        }),
-      );
+      printText(jsonText({ data: directory, repaired, aside, lost, abandoned, damages: damages.map(damageJson) }));
   };
-  if (realDamages.length === 0) {
+  if (plan.damages.length === 0) {
     print(`${directory}: nothing to repair`);
     report(false, null);
     return;
   }
-  if (offlineData.state.broker.replica.linkRecovery.isUnfinished)
-    print('messages that were sent over links may arrive again, with `redelivered:true`');
+  if (plan.repeatsTransfers) print('messages that were sent over links may arrive again, with `redelivered:true`');
   const reason = findObstacle(offlineData);
-  if (reason === null && findLosses(offlineData).mayHideDeliveries)
+  if (reason === null && plan.mayHideDeliveries)
     print('all waiting messages get `redelivered:true`, because the lost entries may have shown their delivery');
   if (reason !== null || flags.yes !== true) {
     report(false, null);
-    const hint =
-      reason ??
-      `\`--yes\` discards the data listed above (${lossText(offlineData, realDamages)}), and keeps the old files`;
+    const hint = reason ?? `\`--yes\` discards the data listed above (${plan.lossText}), and keeps the old files`;
     throw new CommandError(exitCodes.failed, `${directory} was not changed: ${hint}`);
   }
-  const backupDirectory = await applyRepair(offlineData);
-  await verifyRepair(directory, quiet);
-  report(true, backupDirectory);
-  const oldFiles = backupDirectory === null ? '' : `; the old files are in ${backupDirectory}`;
-  print(`${directory} is repaired: ${lossText(offlineData, realDamages)}${oldFiles}`);
+  await applyRepair(offlineData, ports, async ({ backupName }) => {
+    await verifyRepair(directory, quiet);
+    const backupDirectory = join(directory, backupName);
+    const hasKept = existsSync(backupDirectory);
+    report(true, hasKept ? backupDirectory : null);
+    print(`${directory} is repaired: ${plan.lossText}${hasKept ? `; the old files are in ${backupDirectory}` : ''}`);
+  });
 }
 
-/** Includes the intact entries that have no effect without the damaged ones, so that nobody adds `--yes` unaware of them. */
-export function lossText(data: OfflineData, damages: readonly AssessedDamage[]): string {
-  const damagedText = damagedMessagesText(data, damages);
-  const entries = discardedText(data.state);
-  if (entries === null) return damagedText ?? 'no message is lost';
-  return damagedText === null ? `without ${entries}` : `${damagedText}, and ${entries}`;
-}
-
-/** Null: the damage itself costs no message. */
-function damagedMessagesText({ state }: OfflineData, damages: readonly AssessedDamage[]): string | null {
-  const costsNothing = ({ severity, kind }: AssessedDamage): boolean =>
-    severity === 'harmless' || kind === 'votes' || (kind === 'segment' && state.lost.length === 0);
-  if (damages.every(costsNothing)) return null;
-  const lost = new Set(damages.flatMap(({ messages }) => messages.map(({ id }) => id)));
-  for (const index of state.lost) if (!state.settled.has(index)) lost.add(String(index));
-  for (const index of state.broker.replica.linkRecovery.unforwarded) lost.add(String(index));
-  if (lost.size === 0) return 'the data listed above is lost';
-  return `at ${lacksEnd(damages) ? 'least' : 'most'} ${formatCount(lost.size, 'message')} lost`;
-}
-
-/** Repairs the data, and returns the directory with the old files; null: no file was replaced. */
-async function applyRepair(found: OfflineData): Promise<string | null> {
+async function applyRepair(
+  found: OfflineData,
+  ports: OfflinePorts,
+  conclude: (plan: RepairPlan) => Promise<void>,
+): Promise<void> {
   const { directory } = found;
   const fail = (error: unknown): never => failRepair(error, directory);
   const lock = await lockDataDirectory(directory).catch(fail);
+  const keep = async (path: string, backupName: string): Promise<void> => {
+    const kept = join(directory, backupName, path);
+    await mkdir(dirname(kept), { recursive: true, mode: 0o700 });
+    // The new file replaces this name; the link preserves the old bytes. An interrupted repair may have made it.
+    if (!existsSync(kept)) await link(join(directory, path), kept);
+  };
   try {
-    const disk = lock.protect(new NodeDisk(directory));
-    const backupDirectory = join(directory, `before-repair-${new Date().toISOString().replace(/[:.]/g, '-')}`);
-    let hasKept = false;
-    const keep = async (path: string): Promise<void> => {
-      hasKept = true;
-      await mkdir(dirname(join(backupDirectory, path)), { recursive: true, mode: 0o700 });
-      // The new file replaces this name; the link preserves the old bytes.
-      await link(join(directory, path), join(backupDirectory, path));
-    };
-    await repairDisk(disk, found, keep, systemPorts());
-    return hasKept ? backupDirectory : null;
+    await repairDisk(lock.protect(new NodeDisk(directory)), found, keep, ports, conclude);
   } catch (error) {
-    return fail(error);
+    fail(error);
   } finally {
     await lock.release();
   }
 }
 
-/** Discards the damaged data. `keep` is called with the path of each file before it is replaced. */
+/**
+ * Discards the damaged data. After a crash at any point, no node starts until another call has done the rest.
+ * @param keep is called with the path of each file before it is replaced, and with `RepairPlan.backupName`.
+ * @param conclude is called when the data is repaired, while a crash would still lead to another call.
+ */
 export async function repairDisk(
   disk: Disk,
   found: OfflineData,
-  keep: (path: string) => Promise<void>,
+  keep: (path: string, backupName: string) => Promise<void>,
   ports: OfflinePorts,
+  conclude: (plan: RepairPlan) => Promise<void> = async () => {},
 ): Promise<void> {
+  const plan = await planRepair(found, ports.clock.wallMs());
   // It describes the entries as they were before the repair.
   await disk.remove(historyPath);
+  await writeRepairFile(disk, plan);
+  const { survey, state } = await rewriteFiles(disk, found, (path) => keep(path, plan.backupName));
+  const { isEndLost, mayHideDeliveries, messages, repeatsTransfers, uncounted } = plan;
+  const records = new Set(state.bodiless.map(({ position }) => position));
+  // Linked brokers must not continue their series with one that has forgotten some of its numbers.
+  const affectsLinks = repeatsTransfers || (state.broker.replica.hasLinked && records.size > 0);
+  if (mayHideDeliveries || affectsLinks) {
+    const losses = { isEndLost, mayHideDeliveries, messages: new Set(messages), records };
+    await SingleMemberLog.skipLostEnd(disk, ports.clock, losses);
+  }
+  await discardLostMessages(disk, survey, state, uncounted, ports);
+  await conclude(plan);
+  await removeRepairFile(disk);
+}
+
+/** Replaces the damaged files and creates the missing ones. Returns the data from which it has rewritten them. */
+async function rewriteFiles(
+  disk: Disk,
+  found: OfflineData,
+  keep: (path: string) => Promise<void>,
+): Promise<Pick<OfflineData, 'survey' | 'state'>> {
   const { damages } = found;
   let { survey, state } = found;
   const { replacements: known } = state;
@@ -150,16 +151,7 @@ export async function repairDisk(
     if ((await disk.list('.')).includes('hard-state')) await keep('hard-state');
     await resetHardState(disk, survey);
   } else await acceptMissingSegments(disk);
-  const losses = findLosses(found);
-  const records = new Set(state.bodiless.map(({ position }) => position));
-  // Linked brokers must not continue their series with one that has forgotten some of its numbers.
-  if (losses.mayHideDeliveries || affectsLinks(found.state))
-    await SingleMemberLog.skipLostEnd(disk, ports.clock, { ...losses, records });
-  await discardLostMessages(disk, survey, state, findUnstoredMessages(damages, found.state), ports);
-}
-
-function affectsLinks({ broker: { replica }, bodiless }: OfflineState): boolean {
-  return replica.linkRecovery.isUnfinished || (replica.hasLinked && bodiless.length > 0);
+  return { survey, state };
 }
 
 function failRepair(error: unknown, directory: string): never {
@@ -172,35 +164,24 @@ function failRepair(error: unknown, directory: string): never {
   );
 }
 
-type PlacedMessage = { readonly position: number; readonly destination: string };
-
-/** The lost messages that never reach the state, as far as their destinations are known. */
-function findUnstoredMessages(damages: readonly AssessedDamage[], state: OfflineState): readonly PlacedMessage[] {
-  const stored = new Set<number>(state.bodiless.map(({ position }) => position));
-  const destinations = new Map<number, string>();
-  for (const { id, queue } of [...damages.flatMap(({ messages }) => messages), ...abandonedMessages(state)])
-    if (queue !== null && !stored.has(Number(id))) destinations.set(Number(id), queue);
-  return Array.from(destinations, ([position, destination]) => ({ position, destination }));
-}
-
 /** Removes messages whose records are missing from the state, and counts all lost ones, through the log. */
 async function discardLostMessages(
   disk: Disk,
   { identity }: Survey,
   { bodiless }: OfflineState,
-  unstored: readonly PlacedMessage[],
+  uncounted: RepairPlan['uncounted'],
   ports: OfflinePorts,
 ): Promise<void> {
-  if (bodiless.length + unstored.length === 0 || identity === null) return;
-  const log = await SingleMemberLog.open(disk, identity, ports);
+  if (bodiless.length + uncounted.length === 0 || identity === null) return;
+  const log = await SingleMemberLog.open(disk, identity, ports, true);
   await log.discard(bodiless);
-  await log.countLost(unstored);
+  await log.countLost(uncounted);
   await log.close();
 }
 
 async function verifyRepair(directory: string, quiet: boolean): Promise<void> {
-  const { damages } = await surveyOfflineData(directory, quiet);
-  const left = damages.filter(({ kind }) => kind !== 'torn');
+  const { damages } = await surveyDisk(directory, quiet);
+  const left = damages.filter(({ kind }) => kind !== 'torn' && kind !== 'repair');
   if (left.length === 0) return;
   const text = left.map((damage) => formatDamage(damage)).join('\n');
   throw new CommandError(exitCodes.failed, `${directory} is still damaged:\n${text}`);

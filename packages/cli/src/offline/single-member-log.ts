@@ -60,11 +60,12 @@ export class SingleMemberLog {
     this.#clock = clock;
   }
 
-  /** Resolves when the log accepts proposals. */
+  /** Resolves when the log accepts proposals. `isRepairing`: see `ReplicatedLogOptions`. */
   static async open(
     disk: Disk,
     { broker, node }: DataOwner,
     ports: OfflinePorts = systemPorts(),
+    isRepairing = false,
   ): Promise<SingleMemberLog> {
     const singleLog = new SingleMemberLog(ports.clock);
     const id = node as NodeId;
@@ -81,6 +82,7 @@ export class SingleMemberLog {
       network: ports.network,
       log: silentLogger,
       machine: singleLog.#createStateMachine(),
+      isRepairing,
       program: programVersion(),
       settings: { payloadBytesMax: entryBytesMax },
     });

@@ -74,7 +74,7 @@ function adviceFor(data: OfflineData): string {
 
 /** Formats the damage as text: its location, its kind and its consequences. */
 export function formatDamage({ file, offset, kind, detail, consequence }: AssessedDamage): string {
-  const place = kind === 'missing' || kind === 'newer' ? file : `${file}, byte ${offset}`;
+  const place = ['missing', 'newer', 'repair'].includes(kind) ? file : `${file}, byte ${offset}`;
   return `${place}: ${detail}\n  ${consequence}`;
 }
 

@@ -39,6 +39,8 @@ export interface ReplicatedLogOptions {
   readonly machine: StateMachine;
   /** Makes the second, empty state machine that a takeover needs. Left out: this node can't lead one. */
   readonly recoveryMachine?: () => RecoveryMachine;
+  /** The caller carries out an offline repair. All others are refused while a repair is unfinished. */
+  readonly isRepairing?: boolean;
   readonly settings?: Partial<ReplicatedLogSettings>;
   /**
    * The program's version, stored in the data directory so that an older program can name it. Left out: no version is

@@ -23,6 +23,7 @@ import { finishTakeover, takeOver } from './standby/take-over.ts';
 import type { TakeoverOrder } from './standby/take-over.ts';
 import type { TakeoverRequest, TakeoverResult } from './standby/takeover-plan.ts';
 import { readIdentity } from './storage/identity-file.ts';
+import { hasRepairFile, InterruptedRepairError } from './storage/repair-file.ts';
 import { CorruptionError } from './storage-types.ts';
 import { writeStoredFormats } from './storage/formats-file.ts';
 
@@ -399,6 +400,7 @@ async function openFinishedDirectory(
   settings: ReplicatedLogSettings,
 ): Promise<DataDirectory> {
   const { disk, node, broker, log, recoveryMachine } = options;
+  if (options.isRepairing !== true && (await hasRepairFile(disk))) throw new InterruptedRepairError();
   // `openDataDirectory` reports an identity that can't be read.
   const identity = await readIdentity(disk).catch(() => null);
   if (identity?.unfinished !== undefined && identity.node === node && identity.broker === broker) {

@@ -7,6 +7,7 @@
  * - `snapshot`, `votes`, `identity`: the file of that name.
  * - `missing`: data that should exist but is in no file.
  * - `newer`: data that a newer program wrote.
+ * - `repair`: a repair has begun and not ended.
  */
 export type DamageKind =
   | 'torn'
@@ -18,7 +19,8 @@ export type DamageKind =
   | 'votes'
   | 'identity'
   | 'missing'
-  | 'newer';
+  | 'newer'
+  | 'repair';
 
 export interface Damage {
   /** Path in the data directory. */

@@ -3,6 +3,7 @@ import { journalDirectory, findLogStart } from '../driver/storage/segment-format
 import type { SegmentFile } from '../driver/storage/segment-format.ts';
 import { findLostEnd } from '../driver/storage/recover-journal.ts';
 import { snapshotDirectory } from '../driver/storage/snapshot-store.ts';
+import { lacksEntriesBefore } from '../driver/standby/takeover-notice.ts';
 import { indexBeforeLog } from './survey-journal.ts';
 import { damageAt } from './damage.ts';
 import type { FoundDamage } from './damage.ts';
@@ -85,7 +86,7 @@ function reportLostEnd({ snapshot, segments, records, ends }: SurveyedFiles, fou
   const last = segments.at(-1)!;
   const hasRecords = records.count > 0 && records.file(records.count - 1) === segments.length - 1;
   const lastIndex = hasRecords ? records.index(records.count - 1) : last.previousIndex;
-  if (lastIndex >= snapshot.index) return false;
+  if (!lacksEntriesBefore(snapshot.index, lastIndex)) return false;
   const detail = `the log ends at entry ${lastIndex}, but the snapshot covers entries up to ${snapshot.index}: the end of the file or a newer file is missing`;
   const { damage } = damageAt(last.path, ends.at(-1)!, 0, 'record', detail);
   const entries = { from: lastIndex + 1, to: snapshot.index };

@@ -19,6 +19,14 @@ export interface TakeoverNotice {
 /** The positions that a takeover leaves out: more entries than a log is expected to have lost at its end. */
 export const skippedEntries = 1_000_000_000;
 
+/**
+ * Whether a log that ends at `lastIndex` has lost entries that its snapshot covers. It has not if a crash came between
+ * the snapshot that skips entries and the reset of the log.
+ */
+export function lacksEntriesBefore(snapshotIndex: number, lastIndex: number): boolean {
+  return lastIndex < snapshotIndex && lastIndex + skippedEntries !== snapshotIndex;
+}
+
 /** As many as fit into a hello. */
 export const formersMax = 5;
 

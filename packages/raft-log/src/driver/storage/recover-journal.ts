@@ -3,6 +3,7 @@ import type { Disk, Logger } from '@lockstep/kernel';
 import { ReplayedJournal } from './replay-journal.ts';
 import type { JournalTail } from './replay-journal.ts';
 import type { ConfigurationAt } from '../../node/index.ts';
+import { lacksEntriesBefore } from '../standby/takeover-notice.ts';
 import { CorruptionError } from '../storage-types.ts';
 import type { StoredHardState } from './hard-state-file.ts';
 import { removeTemporaries, createAtomically, directoryOf, withFile, readAll, salvaging } from './files.ts';
@@ -37,8 +38,8 @@ interface RecoveryPorts {
 /**
  * Truncates a torn write, and removes files that are no longer part of the
  * journal. The recovered journal is entirely on disk. A journal that ends before the snapshot or disagrees with it was
- * left by an interrupted installation of that snapshot, and is void. A node without other members installs no
- * snapshots, so its journal has lost its end.
+ * left by an interrupted installation of that snapshot, and is void. A node without other members installs only
+ * snapshots that skip entries; with any other, its journal has lost its end.
  *
  * `ReplayedJournal` defines the consequences of damage that no crash explains. Intact committed records before the damage
  * go to the record store. Damage below the snapshot changes nothing else: the damaged file stays as it is until it
@@ -72,7 +73,7 @@ export async function recoverJournal(
   const wasTruncated = replayed !== found;
   const { index, configurations, detachedEntries, remnants, tail } = replayed;
   for (const damage of replayed.skippedDamages) beforeSkip(damage);
-  if (index.lastIndex < snapshot.index && index.segments.length > 0 && !wasTruncated) {
+  if (lacksEntriesBefore(snapshot.index, index.lastIndex) && index.segments.length > 0 && !wasTruncated) {
     await ports.beforeReset(describeLostEnd(index, snapshot), tail !== null && tail.size > tail.end);
   }
   const lostEnd = tail === null || wasTruncated ? null : findLostEnd(ports.hardState, index.active.sequence, tail);

@@ -1,0 +1,33 @@
+import type { Disk } from '@lockstep/kernel';
+import { CorruptionError } from '../storage-types.ts';
+import { parseCheckedJson, readFile, writeCheckedJson } from './files.ts';
+import type { ReadableDisk } from './files.ts';
+
+/** Exists from the first change of an offline repair to its end, and holds what the repair must not forget. */
+export const repairPath = 'repair.json';
+
+/** The log may look intact, but lacks the effects of what it has lost. */
+export class InterruptedRepairError extends CorruptionError {
+  constructor() {
+    super(repairPath, 0, 'a repair was interrupted');
+    this.message = 'a repair of this data directory was interrupted: finish it with "lockstep repair --yes"';
+  }
+}
+
+export async function hasRepairFile(disk: ReadableDisk): Promise<boolean> {
+  return (await disk.list('.')).includes(repairPath);
+}
+
+/** Null: the file is damaged. */
+export async function readRepairFile(disk: ReadableDisk): Promise<object | null> {
+  return parseCheckedJson(await readFile(disk, repairPath), 'repair');
+}
+
+export function writeRepairFile(disk: Disk, plan: object): Promise<void> {
+  return writeCheckedJson(disk, repairPath, 'repair', plan);
+}
+
+export async function removeRepairFile(disk: Disk): Promise<void> {
+  await disk.remove(repairPath);
+  await disk.syncDirectory('.');
+}
