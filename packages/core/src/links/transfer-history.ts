@@ -29,7 +29,8 @@ class TransferRing {
   constructor(length: number) {
     this.positions = new Float64Array(length);
     this.numbers = new Float64Array(length);
-    this.paths = Array.from({ length }, () => null);
+    // oxlint-disable-next-line unicorn/no-new-array -- `Array.from` takes milliseconds, in the turn of the first transfer
+    this.paths = new Array<TransferPath | null>(length).fill(null);
   }
 }
 
