@@ -23,7 +23,7 @@ import { finishTakeover, takeOver } from './standby/take-over.ts';
 import type { TakeoverOrder } from './standby/take-over.ts';
 import type { TakeoverRequest, TakeoverResult } from './standby/takeover-plan.ts';
 import { readIdentity } from './storage/identity-file.ts';
-import { hasRepairFile, InterruptedRepairError } from './storage/repair-file.ts';
+import { InterruptedRepairError, repairPath } from './storage/repair-file.ts';
 import { CorruptionError } from './storage-types.ts';
 import { writeStoredFormats } from './storage/formats-file.ts';
 
@@ -400,9 +400,10 @@ async function openFinishedDirectory(
   settings: ReplicatedLogSettings,
 ): Promise<DataDirectory> {
   const { disk, node, broker, log, recoveryMachine } = options;
-  if (options.isRepairing !== true && (await hasRepairFile(disk))) throw new InterruptedRepairError();
+  const names = await disk.list('.');
+  if (options.isRepairing !== true && names.includes(repairPath)) throw new InterruptedRepairError();
   // `openDataDirectory` reports an identity that can't be read.
-  const identity = await readIdentity(disk).catch(() => null);
+  const identity = await readIdentity(disk, names).catch(() => null);
   if (identity?.unfinished !== undefined && identity.node === node && identity.broker === broker) {
     if (recoveryMachine === undefined) throw new Error('a takeover or `recover` was interrupted: start the node once');
     log.warn('this node finishes a takeover that was interrupted');

@@ -6,7 +6,7 @@ import { readHardState } from '../driver/storage/hard-state-file.ts';
 import { readIdentity } from '../driver/storage/identity-file.ts';
 import { NewerFormatError } from '../driver/storage/newer-format-error.ts';
 import { recordHeaderBytes } from '../driver/storage/record.ts';
-import { hasRepairFile, repairPath } from '../driver/storage/repair-file.ts';
+import { repairPath } from '../driver/storage/repair-file.ts';
 import { scanSnapshot } from '../driver/storage/snapshot-format.ts';
 import { findNewestSnapshot } from '../driver/storage/snapshot-store.ts';
 import { LogRows } from './record-table.ts';
@@ -112,7 +112,8 @@ export async function surveyData(disk: ReadableDisk, onProgress: OnProgress): Pr
   reportMissingFiles({ identity, votes, snapshot, segments, records: table, ends, alone }, found);
   reportMissingSegments({ segments, records: table, snapshot }, found);
   reportHoles(log, segments, found);
-  if (await hasRepairFile(disk)) found.push(damageAt(repairPath, 0, 0, 'repair', 'a repair was interrupted'));
+  if ((await disk.list('.')).includes(repairPath))
+    found.push(damageAt(repairPath, 0, 0, 'repair', 'a repair was interrupted'));
   return {
     identity,
     members,

@@ -10,11 +10,14 @@ const identityPath = 'identity.json';
 export const identityVersion = 2;
 
 /**
- * Null when there is none.
+ * Null when there is none. `names`: those in the data directory, if the caller has listed them.
  * @throws CorruptionError, NewerFormatError
  */
-export async function readIdentity(disk: Pick<Disk, 'list' | 'open'>): Promise<Identity | null> {
-  if (!(await disk.list('.')).includes(identityPath)) return null;
+export async function readIdentity(
+  disk: Pick<Disk, 'list' | 'open'>,
+  names?: readonly string[],
+): Promise<Identity | null> {
+  if (!(names ?? (await disk.list('.'))).includes(identityPath)) return null;
   const identity = parseCheckedJson(await readFile(disk, identityPath), 'identity') as Identity | null;
   if (identity === null) throw new CorruptionError(identityPath, 0, 'its checksum does not match its content');
   refuseNewer(identityPath, 'identity format', identity.formatVersion, identityVersion);

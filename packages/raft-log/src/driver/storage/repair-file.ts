@@ -14,10 +14,6 @@ export class InterruptedRepairError extends CorruptionError {
   }
 }
 
-export async function hasRepairFile(disk: ReadableDisk): Promise<boolean> {
-  return (await disk.list('.')).includes(repairPath);
-}
-
 /** Null: the file is damaged. */
 export async function readRepairFile(disk: ReadableDisk): Promise<object | null> {
   return parseCheckedJson(await readFile(disk, repairPath), 'repair');
