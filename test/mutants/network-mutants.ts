@@ -86,7 +86,7 @@ export const networkMutants: readonly NetworkMutant[] = [
   }),
   broken('a restored broker keeps its incarnation', restores, {
     file: recovery,
-    from: 'Math.max(Math.floor(nowMs), incarnation + 1)',
+    from: 'nextIncarnation(incarnation, nowMs)',
     to: 'incarnation',
   }),
   broken(
