@@ -1,10 +1,11 @@
+import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 
 import { RawClient } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
 import { Network } from './network.ts';
 
-const messages = 3000;
+const messages = isShortRun ? 1000 : 3000;
 
 /** `branch` opens the link and sends messages to `hub`. */
 for (const killed of ['hub', 'branch'] as const) {

@@ -17,7 +17,7 @@ export { patience, until, WaitTimeoutError } from './until.ts';
 export { ControlClients } from './control-clients.ts';
 export type { Launch } from './program-runs.ts';
 export { patientSettings } from './patient-settings.ts';
-export { buildCommit, buildReleased, newestRelease, releasedVersions } from './released-build.ts';
+export { buildCommit, buildReleased, newestRelease, testedReleases } from './released-build.ts';
 export type { ReleasedVersion } from './released-build.ts';
 export { nodeOptionsFor } from './source-edits.ts';
 export type { SourceEdit } from '../mutants/mutant.ts';

@@ -5,6 +5,8 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
+import { isShortRun } from '@lockstep/testkit';
+
 const run = promisify(execFile);
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 
@@ -18,10 +20,12 @@ const releasedCommits = {
 export type ReleasedVersion = keyof typeof releasedCommits;
 
 /** The oldest comes first. */
-export const releasedVersions = Object.keys(releasedCommits) as readonly ReleasedVersion[];
+const releasedVersions = Object.keys(releasedCommits) as readonly ReleasedVersion[];
 export const newestRelease: ReleasedVersion = releasedVersions.at(-1)!;
-/** For slow tests, in which the versions between these two behave like one of them. */
-export const oldestAndNewest: readonly ReleasedVersion[] = [releasedVersions[0]!, newestRelease];
+/** The releases that this run tests. Each one takes a build. */
+export const testedReleases: readonly ReleasedVersion[] = isShortRun ? [newestRelease] : releasedVersions;
+/** The oldest and the newest of `testedReleases`: for slow tests, in which the versions between them behave like one of them. */
+export const oldestAndNewest: readonly ReleasedVersion[] = [...new Set([testedReleases[0]!, newestRelease])];
 
 /** Removes tap's settings, which are only for test processes. */
 async function runIn(directory: string, command: string, ...args: readonly string[]): Promise<void> {

@@ -22,12 +22,13 @@ import { findNode, freshEnvironment, root, runCommand, testedTarball } from './r
 t.setTimeout(0);
 
 const gitUrl = `git+${pathToFileURL(root).href}`;
+/** An installation from git builds the package. */
+const costlySource = isShortRun ? 'tarball' : 'git';
 const combinations = [
   { node: '20', manager: 'npm', source: 'tarball' },
   { node: '22', manager: 'pnpm', source: 'tarball' },
-  { node: '24', manager: 'npm', source: 'git' },
-  // pnpm builds a package from git with `prepack`, which `fresh-clone.test.ts` runs too.
-  { node: '26', manager: 'pnpm', source: isShortRun ? 'tarball' : 'git' },
+  { node: '24', manager: 'npm', source: costlySource },
+  { node: '26', manager: 'pnpm', source: costlySource },
 ] as const;
 
 const program = `

@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
+import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 
 import { nodeOptionsFor } from '../harness/source-edits.ts';
@@ -130,15 +131,17 @@ t.test('no turn does work in proportion to all queues, clients or messages', asy
     t.ok(isWithinBudget(event, work), `${event}: ${JSON.stringify(work)}`);
 });
 
-t.test('the budgets detect inserted bugs', async (t) => {
-  for (const [groups, inserted] of [
-    [allGroups, faults],
-    [['messages'], [delayFault]],
-  ] as const) {
-    const events = await measure(groups, inserted);
-    for (const { name, shownBy } of inserted) {
-      for (const event of shownBy)
-        t.notOk(isWithinBudget(event, events[event]!), `${name}: ${event}: ${JSON.stringify(events[event])}`);
+if (!isShortRun) {
+  t.test('the budgets detect inserted bugs', async (t) => {
+    for (const [groups, inserted] of [
+      [allGroups, faults],
+      [['messages'], [delayFault]],
+    ] as const) {
+      const events = await measure(groups, inserted);
+      for (const { name, shownBy } of inserted) {
+        for (const event of shownBy)
+          t.notOk(isWithinBudget(event, events[event]!), `${name}: ${event}: ${JSON.stringify(events[event])}`);
+      }
     }
-  }
-});
+  });
+}

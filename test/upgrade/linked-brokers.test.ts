@@ -7,7 +7,7 @@ import { startNetwork } from '../chaos/systems/network.ts';
 import type { NetworkSystem } from '../chaos/systems/network.ts';
 import { testScenario } from '../chaos/testing.ts';
 import type { Launch } from '../harness/program-runs.ts';
-import { buildReleased, newestRelease, oldestAndNewest, releasedVersions } from '../harness/released-build.ts';
+import { buildReleased, newestRelease, testedReleases } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
 
 const today = {};
@@ -62,7 +62,7 @@ const orders = [
   ['rome', 'paris'],
 ];
 
-for (const [i, version] of (isShortRun ? oldestAndNewest : releasedVersions).entries()) {
+for (const [i, version] of testedReleases.entries()) {
   const build = await buildReleased(version);
   // The releases take turns with the orders. In a full run, the newest has both.
   for (const order of version === newestRelease && !isShortRun ? orders : [orders[i % orders.length]!])

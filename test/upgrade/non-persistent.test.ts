@@ -1,4 +1,3 @@
-import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 import type { Test } from 'tap';
 
@@ -8,7 +7,7 @@ import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { RawClient } from '../harness/raw-client.ts';
 import type { RawFrame } from '../harness/raw-client.ts';
-import { buildReleased, newestRelease, oldestAndNewest } from '../harness/released-build.ts';
+import { buildReleased, oldestAndNewest } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
 
 const bodies = Array.from({ length: 50 }, (_, i) => `${i}`);
@@ -69,7 +68,7 @@ async function upgrade(cluster: ProcessCluster, node: ProcessNode): Promise<void
   await cluster.settled();
 }
 
-for (const version of isShortRun ? [newestRelease] : oldestAndNewest) {
+for (const version of oldestAndNewest) {
   const launch = { build: await buildReleased(version) };
 
   t.test(`non-persistent messages pass between nodes of ${version} and today’s, whichever is master`, async (t) => {

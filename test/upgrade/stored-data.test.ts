@@ -8,7 +8,7 @@ import type { Test } from 'tap';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { program } from '../harness/program-runs.ts';
-import { buildReleased, newestRelease, oldestAndNewest, releasedVersions } from '../harness/released-build.ts';
+import { buildReleased, oldestAndNewest, testedReleases } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
 import { check, churn, fill } from './stored-data.ts';
 
@@ -102,12 +102,10 @@ async function openRecords(t: Test, released: string, withDamage: boolean): Prom
   }
 }
 
-const damagedVersions = isShortRun ? [newestRelease] : oldestAndNewest;
-
-for (const version of releasedVersions) {
+for (const version of testedReleases) {
   const released = await buildReleased(version);
   t.test(`the current version opens the journal of a killed node of ${version}`, async (t) => openJournal(t, released));
   t.test(`the current version opens the snapshot and records of ${version}`, async (t) =>
-    openRecords(t, released, damagedVersions.includes(version)),
+    openRecords(t, released, oldestAndNewest.includes(version)),
   );
 }

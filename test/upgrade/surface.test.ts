@@ -1,12 +1,12 @@
 import t from 'tap';
 
 import { program } from '../harness/program-runs.ts';
-import { buildReleased, releasedVersions } from '../harness/released-build.ts';
+import { buildReleased, testedReleases } from '../harness/released-build.ts';
 import { surfaceOf } from './surface.ts';
 
 const today = await surfaceOf(program);
 
-for (const version of releasedVersions)
+for (const version of testedReleases)
   t.test(`every command, flag, setting, route, field and metric of ${version} still exists`, async (t) => {
     const released = await surfaceOf(await buildReleased(version));
     t.comment(`${released.size} names of the released version, ${today.size} today`);

@@ -1,4 +1,5 @@
 /** Checks the content, accessibility and layout of every page of the console. */
+import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 
 import { ProcessCluster } from '../../harness/process-cluster.ts';
@@ -33,7 +34,8 @@ const pages: Readonly<Record<string, string>> = {
   nowhere: 'There is no such page',
 };
 
-for (const [look, options] of Object.entries(looks)) {
+// Other files check single pages in the wide, light look.
+for (const [look, options] of Object.entries(looks).slice(isShortRun ? -1 : 0)) {
   t.test(`every page shows its data, is accessible and fits the window: ${look}`, async (t) => {
     const opened = await OpenConsole.at(browser, cluster.nodes[1]!, options);
     for (const [place, text] of Object.entries(pages)) {

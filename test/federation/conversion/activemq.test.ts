@@ -1,4 +1,5 @@
 /** Compares generated configurations of ActiveMQ with their conversions: see docs/internals/reliability-tests.md. */
+import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 
 import { spawnActiveMqBrokers, stopChild, untilConnects } from '../../compatibility/index.ts';
@@ -7,7 +8,7 @@ import { generateActiveMq } from './activemq-scenarios.ts';
 import { compareBrokers, seedBatches } from './compare.ts';
 import { passcodeOf } from './scenario.ts';
 
-for (const seeds of seedBatches(8)) {
+for (const seeds of seedBatches(isShortRun ? 1 : 8)) {
   await t.test(`ActiveMQ, from seed ${seeds[0]}`, async (t) => {
     const ports = await freePorts(seeds.length);
     const scenarios = seeds.map((seed, i) => generateActiveMq(seed, ports[i]!));

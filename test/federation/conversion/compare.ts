@@ -14,7 +14,7 @@ import type { Difference, Scenario, Traffic } from './scenario.ts';
 /** The brokers agree only if neither has delivered anything for this long. */
 const quietMs = 300;
 
-/** `CONVERSION_SEEDS=FIRST-LAST` selects other seeds than the few of the gate. */
+/** `CONVERSION_SEEDS=FIRST-LAST` selects other seeds than the first `count`. */
 export function seedBatches(count: number): readonly (readonly number[])[] {
   const [first = 1, last = first] = (process.env['CONVERSION_SEEDS'] ?? `1-${count}`).split('-').map(Number);
   const seeds = Array.from({ length: last - first + 1 }, (_, i) => first + i);

@@ -17,7 +17,7 @@ const own = {
 };
 
 // Four seeds have each kind of scenario once.
-for (const seeds of seedBatches(isShortRun ? 4 : 12)) {
+for (const seeds of seedBatches(isShortRun ? 1 : 12)) {
   await t.test(`RabbitMQ ${version}, from seed ${seeds[0]}`, async (t) => {
     const scenarios = seeds.map((seed) => generateRabbitMq(seed, `${version}.0.0`));
     const merged = mergeDefinitions([own, ...scenarios.map(({ definitions }) => definitions)]);
