@@ -1,5 +1,5 @@
 /** How all commands of the repository read their arguments: `--help` describes them, and a wrong one ends the command with exit code 2. */
-import { Command, Help, InvalidArgumentError, Option } from '@commander-js/extra-typings';
+import { Argument, Command, Help, InvalidArgumentError, Option } from '@commander-js/extra-typings';
 import type { CommandUnknownOpts } from '@commander-js/extra-typings';
 
 const usageError = 2;
@@ -69,5 +69,5 @@ export function print(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-export { Option };
+export { Argument, Option };
 export type { Command };

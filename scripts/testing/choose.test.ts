@@ -4,6 +4,7 @@ import t from 'tap';
 
 import { choose } from './choose.ts';
 import { sourceOf } from './test-files.ts';
+import type { Choice } from './test-files.ts';
 
 const root = join(import.meta.dirname, '../../..');
 
@@ -24,7 +25,7 @@ t.test('a name selects a suite, or files by a part of their path', async (t) => 
     'a file that belongs to three suites is chosen once',
   );
   t.same(chosen('cluster/members', 'mutants/parts'), [
-    'simulation: test/mutants/parts.test.ts',
+    'mutants: test/mutants/parts.test.ts',
     'cluster: test/cluster/members.test.ts',
   ]);
   t.same(chosen('versions', 'testing/choose'), ['versions: scripts/testing/choose.test.ts']);
@@ -33,6 +34,15 @@ t.test('a name selects a suite, or files by a part of their path', async (t) => 
     ['clients: test/clients/tours.test.ts', 'threads: test/clients/tours.test.ts'],
     'each of the named suites runs its files',
   );
+});
+
+t.test('a short run leaves out the nightly files of a suite, unless they are named', async (t) => {
+  const has = (names: readonly string[], isShort: boolean): boolean =>
+    (choose(root, names, isShort) as readonly Choice[])[0]!.files.includes('test/build/federation/move.test.js');
+  t.equal(has(['federation'], false), true);
+  t.equal(has(['federation'], true), false);
+  t.equal(has(['federation', 'move'], true), true);
+  t.equal(has(['federation/move'], true), true);
 });
 
 t.test('a name that selects no test file is an error, even among valid names', async (t) => {

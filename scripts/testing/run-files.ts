@@ -4,8 +4,8 @@
  */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
 import { readdir, rm } from 'node:fs/promises';
-import { cpus } from 'node:os';
 import { join } from 'node:path';
 
 import { cpuSecondsOfChildren } from '../shared/cpu-time.ts';
@@ -17,6 +17,8 @@ export interface RunOptions {
   readonly root: string;
   /** Variables for all files, besides those of their suite. */
   readonly env: Readonly<Record<string, string>>;
+  /** The path of each major version of Node.js that a suite names. */
+  readonly nodes: ReadonlyMap<string, string>;
 }
 
 export interface GroupResult {
@@ -34,6 +36,10 @@ interface Ended {
   readonly ms: number;
 }
 
+interface Measured extends Ended {
+  readonly cpuSeconds: number;
+}
+
 /** Relative to the root. */
 const togetherProgram = 'scripts/build/testing/together.js';
 
@@ -45,79 +51,100 @@ const portsOfGroup = 200;
 const firstPort = 10_000;
 const portCount = 22_000;
 
-/** Processes that run at the same time on busy cores, and while cores are idle because the tests wait. */
-const jobs = 2;
-const jobsMax = 6;
-/** Another group starts if the cores were idle for this share of the time since the previous check. */
-const idleShareMin = 0.15;
-/** Long enough for a file to begin its work, so that the next check counts it. */
-const idleCheckMs = 2000;
-
 /**
  * Node.js 20 optimises functions so early that compiling takes up to a third of a test's CPU time. Later versions have no
  * such flag.
  */
-const lateOptimisation = process.version.startsWith('v20.') ? ['--interrupt-budget=1000000'] : [];
+function lateOptimisation(version: string): readonly string[] {
+  return Number.parseInt(version) === 20 ? ['--interrupt-budget=1000000'] : [];
+}
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-/** Returns the first waiting group that may start beside the running ones. */
-export function nextGroup(waiting: readonly Group[], running: readonly Group[]): Group | undefined {
-  return waiting.find(
-    ({ suite, files }) =>
-      running.filter((other) => other.suite === suite).length < (suite.jobsMax ?? jobsMax) &&
-      // A file that belongs to two suites has one folder for its fixtures.
-      !running.some((other) => other.files.some((file) => files.includes(file))),
-  );
-}
+/** Runs groups of test files and other programs, and ends them when this process is stopped. */
+export class ProcessRunner {
+  readonly #options: RunOptions;
+  readonly #children = new Set<ChildProcess>();
+  #ports = Math.floor(Math.random() * portCount);
+  #cpuCounted: number;
 
-/** Starts the groups in their order, as far as `nextGroup` allows, and calls `report` at the end of each. */
-export async function runFiles(
-  groups: readonly Group[],
-  { root, env }: RunOptions,
-  report: (group: Group, result: GroupResult) => void,
-): Promise<void> {
-  const children = new Set<ChildProcess>();
-  const stop = (signal: NodeJS.Signals): void => {
-    for (const child of children) child.kill('SIGKILL');
+  private constructor(options: RunOptions, cpuCounted: number) {
+    this.#options = options;
+    this.#cpuCounted = cpuCounted;
+    for (const signal of signals) process.once(signal, this.#stop);
+  }
+
+  static async open(options: RunOptions): Promise<ProcessRunner> {
+    return new ProcessRunner(options, (await cpuSecondsOfChildren()) ?? 0);
+  }
+
+  /** A group of one file runs as the plain program that people start. */
+  async runGroup({ suite, files }: Group): Promise<GroupResult> {
+    const { root, nodes } = this.#options;
+    this.#ports = (this.#ports + portsOfGroup) % portCount;
+    const isAlone = files.length === 1;
+    const seconds = suite.fileSecondsMax * files.length;
+    const usesRegistry = suite.needs?.some((need) => need !== 'console') === true;
+    const env = {
+      // Only package managers need the machine's certificates, and reading them delays each start of Node.js.
+      ...(usesRegistry ? {} : { NODE_EXTRA_CA_CERTS: undefined }),
+      ...suite.env,
+      TEST_FIRST_PORT: String(firstPort + this.#ports),
+      TAP_SAVE_FIXTURE: isAlone ? '1' : '0',
+      TAP_TIMEOUT: String(seconds),
+      TAP_FAIL_SKIP: '1',
+    };
+    const flags = ['--enable-source-maps', ...lateOptimisation(suite.node ?? process.versions.node)];
+    const args = [...flags, ...(isAlone ? files : [join(root, togetherProgram), ...files])];
+    const node = suite.node === undefined ? process.execPath : nodes.get(suite.node)!;
+    const ended = await this.#run([node, ...args], env, seconds + graceSeconds, 'inherit');
+    const failure = ended.failure ?? (hasFulfilledPlan(ended.output) ? null : 'ended before its tests did');
+    if (isAlone) await removeFixtures(root, files[0]!);
+    const { ms, cpuSeconds } = ended;
+    return { lines: [...asSubtests(files, { ...ended, failure }, cpuSeconds)], ms, cpuSeconds };
+  }
+
+  /** Runs Node.js with these arguments. The output includes that of standard error. */
+  async runProgram(args: readonly string[], secondsMax: number): Promise<Measured> {
+    return this.#run([process.execPath, ...lateOptimisation(process.versions.node), ...args], {}, secondsMax, 'pipe');
+  }
+
+  close(): void {
+    for (const signal of signals) process.off(signal, this.#stop);
+  }
+
+  readonly #stop = (signal: NodeJS.Signals): void => {
+    for (const child of this.#children) child.kill('SIGKILL');
     process.kill(process.pid, signal);
   };
-  for (const signal of signals) process.once(signal, stop);
-  const waiting = new Set(groups);
-  const running = new Map<Group, Promise<void>>();
-  let ports = Math.floor(Math.random() * portCount);
-  let cpuCounted = (await cpuSecondsOfChildren()) ?? 0;
-  const run = async (group: Group): Promise<void> => {
-    ports = (ports + portsOfGroup) % portCount;
-    const isAlone = group.files.length === 1;
-    const own = { TEST_FIRST_PORT: String(firstPort + ports), TAP_SAVE_FIXTURE: isAlone ? '1' : '0' };
-    const ended = await runGroup(group, { root, env: { ...env, ...group.suite.env, ...own } }, children);
+
+  async #run(
+    [program, ...args]: readonly [string, ...string[]],
+    env: NodeJS.ProcessEnv,
+    secondsMax: number,
+    errors: 'inherit' | 'pipe',
+  ): Promise<Measured> {
+    const started = performance.now();
+    const child = spawn(program, args, {
+      cwd: this.#options.root,
+      env: { ...process.env, ...this.#options.env, ...env },
+      stdio: ['ignore', 'pipe', errors],
+      timeout: secondsMax * 1000,
+      killSignal: 'SIGKILL',
+    });
+    this.#children.add(child);
+    let output = '';
+    for (const stream of [child.stdout, child.stderr])
+      stream?.setEncoding('utf8').on('data', (text: string) => (output += text));
+    const [code, signal] = (await once(child, 'close')) as [number | null, NodeJS.Signals | null];
+    this.#children.delete(child);
+    const failure = code === 0 ? null : signal === null ? `exit code ${code}` : `ended by ${signal}`;
     // The system adds the time of a process to this sum when the process ends.
     const cpu = (await cpuSecondsOfChildren()) ?? 0;
-    const cpuSeconds = cpu - cpuCounted;
-    cpuCounted = cpu;
-    if (isAlone) await removeFixtures(root, group.files[0]!);
-    report(group, { lines: [...asSubtests(group.files, ended, cpuSeconds)], ms: ended.ms, cpuSeconds });
-  };
-  const startNext = (): Promise<void> | null => {
-    const group = nextGroup([...waiting], [...running.keys()]);
-    if (group === undefined) return null;
-    waiting.delete(group);
-    const done = run(group).finally(() => running.delete(group));
-    running.set(group, done);
-    return done;
-  };
-  const work = async (): Promise<void> => {
-    while (waiting.size > 0) await (startNext() ?? Promise.race(running.values()));
-  };
-  const idle = new IdleCores();
-  const timer = setInterval(() => {
-    if (idle.take() >= idleShareMin && running.size < jobsMax) void startNext();
-  }, idleCheckMs);
-  await Promise.all(Array.from({ length: jobs }, work));
-  clearInterval(timer);
-  await Promise.all(running.values());
-  for (const signal of signals) process.off(signal, stop);
+    const cpuSeconds = cpu - this.#cpuCounted;
+    this.#cpuCounted = cpu;
+    return { output, failure, ms: performance.now() - started, cpuSeconds };
+  }
 }
 
 /**
@@ -129,32 +156,6 @@ async function removeFixtures(root: string, file: string): Promise<void> {
   const prefix = file.replaceAll(/[^\w.-]+/g, '-');
   for (const name of await readdir(folder).catch(() => []))
     if (name.startsWith(prefix)) await rm(join(folder, name), { recursive: true, force: true }).catch(() => {});
-}
-
-/** A group of one file runs as the plain program that people start. */
-function runGroup({ suite, files }: Group, options: RunOptions, running: Set<ChildProcess>): Promise<Ended> {
-  return new Promise((resolve, reject) => {
-    const started = performance.now();
-    const seconds = suite.fileSecondsMax * files.length;
-    const program = files.length === 1 ? files : [join(options.root, togetherProgram), ...files];
-    const child = spawn(process.execPath, ['--enable-source-maps', ...lateOptimisation, ...program], {
-      cwd: options.root,
-      env: { ...process.env, ...options.env, TAP_TIMEOUT: String(seconds), TAP_FAIL_SKIP: '1' },
-      stdio: ['ignore', 'pipe', 'inherit'],
-      timeout: (seconds + graceSeconds) * 1000,
-      killSignal: 'SIGKILL',
-    });
-    running.add(child);
-    let output = '';
-    child.stdout.setEncoding('utf8').on('data', (text: string) => (output += text));
-    child.on('error', reject);
-    child.on('close', (code, signal) => {
-      running.delete(child);
-      const how = signal === null ? `exit code ${code}` : `ended by ${signal}`;
-      const failure = code !== 0 ? how : hasFulfilledPlan(output) ? null : 'ended before its tests did';
-      resolve({ output, failure, ms: performance.now() - started });
-    });
-  });
 }
 
 /** Exit code 0 does not suffice: a test may end its process early. */
@@ -191,27 +192,4 @@ export function* asSubtests(
   const isUnexplained = unfinished.length === 0 && ![...results.values()].includes('not ok');
   if (isUnexplained) yield* [`# Subtest: ${first}`, `    # ${failure}`, `not ok 1 - ${first} and the files after it`];
   yield `${repeatPrefix}node ${togetherProgram} ${group.join(' ')}`;
-}
-
-/** Tells how idle this machine's cores were. */
-class IdleCores {
-  #before = totals();
-
-  /** The idle share of all cores since the previous call, from 0 to 1. */
-  take(): number {
-    const before = this.#before;
-    this.#before = totals();
-    const passed = this.#before.all - before.all;
-    return passed === 0 ? 0 : (this.#before.idle - before.idle) / passed;
-  }
-}
-
-/** CPU time of all cores since the machine started, in milliseconds. */
-function totals(): { readonly idle: number; readonly all: number } {
-  let [idle, all] = [0, 0];
-  for (const { times } of cpus()) {
-    idle += times.idle;
-    all += times.user + times.nice + times.sys + times.irq + times.idle;
-  }
-  return { idle, all };
 }

@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { createWriteStream, mkdirSync } from 'node:fs';
 import type { WriteStream } from 'node:fs';
@@ -8,16 +7,18 @@ import { fileURLToPath } from 'node:url';
 import { commandOf, print, wholeNumber } from '../shared/command-line.ts';
 import { cleanStale } from './clean-stale.ts';
 import { choose } from './choose.ts';
-import { runFiles } from './run-files.ts';
+import { prepare } from './prepare.ts';
+import { ProcessRunner } from './run-files.ts';
 import type { GroupResult } from './run-files.ts';
+import { mayStart, runSideBySide } from './schedule.ts';
 import { seededSuite, suites } from './suites.ts';
 import { TapReport } from './tap-report.ts';
 import type { Counts } from './tap-report.ts';
-import { filesOf, groupsOf, hasProperties, sourceOf } from './test-files.ts';
+import { filesOf, groupsOf, hasProperties, nameOf, sourceOf } from './test-files.ts';
 import type { Choice } from './test-files.ts';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '../../..');
-/** How many files are named at the end of a run. */
+/** How many files for each suite are named at the end of a run: by their duration, and by their CPU time. */
 const slowestCount = 5;
 
 const program = commandOf(
@@ -41,27 +42,6 @@ pnpm test simulation storage  test files of one suite`,
   .parse();
 const [names] = program.processedArgs;
 const { seeds } = program.opts();
-
-/** Builds what the files need, each thing once. No file may do so, because it would replace what others are using. */
-async function prepare(choices: readonly Choice[]): Promise<Record<string, string>> {
-  const pnpm = (...args: readonly string[]): void =>
-    void execFileSync('npx', ['--yes', 'pnpm@12', ...args], { cwd: root, stdio: ['ignore', 'ignore', 'inherit'] });
-  const needs = new Set(choices.flatMap(({ suite }) => suite.needs ?? []));
-  const tarball = join(root, 'build/tested.tgz');
-  // Packing builds the console, too.
-  if (needs.has('tarball')) pnpm('pack', '--out', tarball);
-  else if (needs.has('console')) pnpm('--filter', '@lockstep/console', 'build');
-  const startsProgram = ({ suite, files }: Choice): boolean =>
-    (suite.startsProgram ?? []).some((folder) => files.some((file) => file.startsWith(folder)));
-  if (choices.some(startsProgram)) {
-    execFileSync(process.execPath, ['scripts/package/bundle-program.js'], { cwd: root, stdio: 'inherit' });
-  }
-  if (needs.has('releases')) {
-    const { buildReleased, releasedVersions } = await import('@lockstep/test/harness');
-    await Promise.all(releasedVersions.map(buildReleased));
-  }
-  return needs.has('tarball') ? { TEST_TARBALL: tarball } : {};
-}
 
 /** Collects the results of one suite, and writes its TAP stream to `.tap/NAME.tap`. */
 class SuiteResults {
@@ -111,10 +91,20 @@ class SuiteResults {
 
 /** Runs the files of all suites side by side, so that those of one suite use the cores while those of another wait. */
 async function run(choices: readonly Choice[]): Promise<readonly Counts[]> {
-  const env = await prepare(choices);
+  const runner = await ProcessRunner.open(await prepare(root, choices));
   const results = new Map(choices.map((choice) => [choice.suite, new SuiteResults(choice)]));
-  await runFiles(groupsOf(choices), { root, env }, ({ suite }, result) => results.get(suite)!.add(result));
-  return [...results.values()].map((one) => one.finish());
+  const costs: (GroupResult & { readonly name: string })[] = [];
+  await runSideBySide(groupsOf(choices), mayStart, async (group) => {
+    const result = await runner.runGroup(group);
+    results.get(group.suite)!.add(result);
+    costs.push({ ...result, lines: [], name: nameOf(group) });
+  });
+  runner.close();
+  const counts = [...results.values()].map((one) => one.finish());
+  costs.sort((a, b) => b.cpuSeconds - a.cpuSeconds);
+  for (const { name, cpuSeconds, ms } of costs.slice(0, slowestCount * choices.length))
+    print(`# ${Math.round(cpuSeconds)} s of CPU time in ${Math.round(ms / 1000)} s, ${name}`);
+  return counts;
 }
 
 /** The files with property tests, once for each seed. */
@@ -127,7 +117,7 @@ function chooseSeeds(count: number): readonly Choice[] {
 
 const stale = cleanStale(root);
 if (stale.length > 0) print(`# removed ${stale.length} compiled files that have no source any more`);
-const chosen = seeds === undefined ? choose(root, names) : chooseSeeds(seeds);
+const chosen = seeds === undefined ? choose(root, names, process.env['SHORT_RUN'] === '1') : chooseSeeds(seeds);
 const choices = typeof chosen === 'string' ? program.error(`error: ${chosen}`) : chosen;
 const total = { passed: 0, failed: 0 };
 // All seeds have the same files, so they take turns.

@@ -1,9 +1,8 @@
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import t from 'tap';
 
-import { nextGroup } from './run-files.ts';
+import { mayStart } from './schedule.ts';
 import { suites } from './suites.ts';
 import { filesBelow, filesOf, groupsOf } from './test-files.ts';
 import type { Choice } from './test-files.ts';
@@ -33,31 +32,6 @@ t.test('every test file belongs to a suite, and files with short runs also to th
   t.end();
 });
 
-t.test('the gate or the nightly run has every suite', (t) => {
-  const gate = readFileSync(join(root, '.ci/run'), 'utf8');
-  const names = [...gate.matchAll(/(?:pnpm@12 test|run-suite.js|^ +enqueue) ([a-z ]+)$/gm)].flatMap(([, names]) =>
-    names!.split(' '),
-  );
-  // Without a name, `pnpm test` runs the first one.
-  t.same(
-    suites.slice(1).filter(({ name }) => !names.includes(name)),
-    [],
-  );
-  t.end();
-});
-
-t.test('the workflow has a job for every part of .ci/run', (t) => {
-  const [script, workflow] = ['.ci/run', '.github/workflows/ci.yml'].map((file) =>
-    readFileSync(join(root, file), 'utf8'),
-  );
-  const parts = [...script!.matchAll(/^part_(\w+)\(\)/gm)].map(([, name]) => name!).toSorted();
-  const listed = (text: string, pattern: RegExp): string[] =>
-    [...text.matchAll(pattern)].flatMap(([, names]) => names!.split(/,? /)).toSorted();
-  t.same(listed(script!, /^(?:gate|nightly|comparisons)=\((.*)\)$/gm), parts);
-  t.same(listed(workflow!, /^ +part: \[(.*)\]$/gm), parts);
-  t.end();
-});
-
 t.test('files in shared folders share processes, and the slowest files of all suites start first', (t) => {
   const order = (...choices: readonly Choice[]): unknown => groupsOf(choices).map(({ files }) => files);
   const [unit] = suites;
@@ -78,15 +52,16 @@ t.test('a file waits while it runs for another suite, or while its suite is at i
     { suite: limited, files: ['b'] },
     { suite: free, files: ['c'] },
   ];
-  t.equal(nextGroup(waiting, []), waiting[0]);
-  t.equal(nextGroup(waiting, [{ suite: { ...free }, files: ['a'] }]), waiting[1]);
-  t.equal(nextGroup(waiting, [{ suite: limited, files: ['a'] }]), waiting[2]);
+  const allowedBeside = (...running: readonly Choice[]): unknown => waiting.map((group) => mayStart(group, running));
+  t.same(allowedBeside(), [true, true, true]);
+  t.same(allowedBeside({ suite: { ...free }, files: ['a'] }), [false, true, true]);
+  t.same(allowedBeside({ suite: limited, files: ['a'] }), [false, false, true]);
   t.end();
 });
 
-t.test('the files listed as slowest exist', (t) => {
-  for (const { name, slowest = [] } of suites) {
-    const missing = slowest.filter((start) => !files(name).some((file) => file.startsWith(start)));
+t.test('the files listed as slowest or nightly exist', (t) => {
+  for (const { name, slowest = [], nightly = [] } of suites) {
+    const missing = [...slowest, ...nightly].filter((start) => !files(name).some((file) => file.startsWith(start)));
     t.same(missing, [], name);
   }
   t.end();

@@ -9,6 +9,8 @@ export interface Suite {
   readonly searchesIn?: readonly string[];
   /** Exceptions: beginnings and ends of paths. */
   readonly without?: readonly string[];
+  /** Files that a short run (`SHORT_RUN=1`) leaves to the nightly run, unless they are named; beginnings of paths. */
+  readonly nightly?: readonly string[];
   /** Folders whose files share processes, a few in each; the others have one each. */
   readonly together?: readonly string[];
   /** Exceptions from `together`: files that start programs, or watch their own process. */
@@ -25,6 +27,8 @@ export interface Suite {
   readonly fileSecondsMax: number;
   /** The most processes of this suite that run at the same time. Default: as many as the runner starts. */
   readonly jobsMax?: number;
+  /** The major version of Node.js that runs the files. Default: that of the runner. */
+  readonly node?: string;
   readonly env: Readonly<Record<string, string>>;
 }
 
@@ -34,12 +38,8 @@ const commands = ['packages/cli/build/test', 'packages/broker/build/test'];
 /** Minutes of faults and of load on real processes. */
 const chaos = ['test/build/chaos/gate.test.js', 'scripts/build/endurance/short-run.test.js'];
 
-/** More seeds than in the unit tests, and bugs in single parts. */
-const simulations = [
-  'test/build/simulation/seeds.test.js',
-  'test/build/simulation/networks/networks.test.js',
-  'test/build/mutants/parts.test.js',
-];
+/** It has the gate's numbers of seeds. */
+const furtherSeeds = 'test/build/simulation/further-seeds.test.js';
 
 /** Most files take less time than a process needs to load tap and the packages. */
 const sharing = {
@@ -81,25 +81,26 @@ export const suites: readonly [Suite, ...Suite[]] = [
       'test/build/simulation',
     ],
     files: ['test/build/deploy/manifests.test.js'],
-    without: [...chaos, 'test/build/simulation/steady'],
+    without: [...chaos, furtherSeeds, 'test/build/simulation/steady'],
     slowest: named('simulation', 'seeds'),
     ...sharing,
     startsProgram: commands,
     fileSecondsMax: 600,
     env: { SHORT_RUN: '1' },
   },
-  // For other versions of Node, once `unit` has passed on one.
+  // Nightly, for other versions of Node.js.
   { name: 'versions', ...inProcess, ...sharing },
   // The same in the opposite order: a file that needs what another one left behind fails in one of the two.
   { name: 'reversed', ...inProcess, ...sharing, isReversed: true },
   {
     name: 'simulation',
-    folders: ['test/build/simulation/steady', 'test/build/turns'],
-    files: simulations,
-    slowest: simulations,
+    folders: ['test/build/simulation/laws', 'test/build/simulation/steady'],
+    files: [furtherSeeds, 'test/build/simulation/networks/networks.test.js'],
+    slowest: ['test/build/simulation'],
     fileSecondsMax: 3600,
-    env: { SHORT_RUN: '0', SIMULATION_SEEDS: '12' },
+    env: { SHORT_RUN: '0' },
   },
+  { name: 'turns', folders: ['test/build/turns'], fileSecondsMax: 3600, env: {} },
   // Nightly, like the next one.
   {
     name: 'searches',
@@ -114,26 +115,31 @@ export const suites: readonly [Suite, ...Suite[]] = [
     fileSecondsMax: 4 * 3600,
     env: {},
   },
-  // To add a suite of processes: a line here, and one in `.ci/run`.
+  // To add a suite of processes: a line here, and its name in `.ci/run`.
   processSuite('clients', ['test/build/clients', 'test/build/compatibility'], { slowest: slowClients }),
   // Chromium takes both cores at times. So its files take turns, and begin early.
   processSuite('browser', ['test/build/browser'], { needs: ['console'], jobsMax: 1, slowest: ['test/build/browser'] }),
   processSuite('cluster', ['test/build/cluster'], {
     files: ['test/build/deploy/rolling-update.test.js', 'test/build/deploy/chart.test.js'],
     slowest: named('cluster', 'alarms', 'bad-input', 'member-alarms', 'members', 'settings', 'surviving-clients'),
+    // It tests a measurement, under full load.
+    nightly: named('cluster', 'bench'),
   }),
-  // One to two minutes of CPU time, a third of it npm's build from git.
   processSuite('package', ['test/build/package'], {
     files: ['test/build/deploy/image.test.js'],
     needs: ['tarball'],
-    slowest: named('package', 'applications', 'install'),
+    slowest: [...named('package', 'applications', 'install'), ...named('deploy', 'image')],
+    // `image` also packs a copy of the sources that has no installed packages.
+    nightly: named('package', 'fresh-clone'),
   }),
   processSuite('embedded', ['test/build/embedded'], { needs: ['tarball'] }),
   processSuite('logins', ['test/build/logins']),
   processSuite('federation', ['test/build/federation'], {
-    slowest: [
-      ...named('federation', 'activemq', 'client-with-peers', 'move', 'rabbitmq', 'rabbitmq-limits'),
-      ...named('federation/conversion', 'activemq', 'rabbitmq'),
+    slowest: named('federation', 'activemq', 'client-with-peers', 'drains', 'move', 'rabbitmq', 'rabbitmq-limits'),
+    // Each start of another broker is costly. The gate links to each one, and compares one converted configuration with each kind.
+    nightly: [
+      ...named('federation', 'client-with-peers', 'migration-guides', 'move', 'rabbitmq-limits'),
+      ...named('federation/conversion', 'without-advisories'),
     ],
     // ActiveMQ runs too briefly to gain from Java's optimising compiler.
     env: { JDK_JAVA_OPTIONS: '-XX:TieredStopAtLevel=1 -XX:+UseSerialGC' },
@@ -143,10 +149,28 @@ export const suites: readonly [Suite, ...Suite[]] = [
   processSuite('threads', ['test/build/clients'], {
     without: named('clients', 'clock-jump', 'prometheus', 'quickstart'),
     slowest: slowClients,
+    // The gate keeps the tours, in which every library passes all steps of the protocol and a fail-over.
+    nightly: named(
+      'clients',
+      'examples',
+      'exchanges',
+      'programs',
+      'staying',
+      'stompit',
+      'syslog-ng',
+      'vanished-clients',
+    ),
     env: { TEST_CLIENT_THREADS: '2' },
   }),
   { name: 'chaos', folders: [], files: chaos, slowest: chaos, startsProgram: chaos, fileSecondsMax: 1200, env: {} },
 ];
+
+/** Returns the suite with this name. */
+export function suiteNamed(name: string): Suite {
+  const suite = suites.find((one) => one.name === name);
+  if (suite === undefined) throw new Error(`there is no suite ${name}`);
+  return suite;
+}
 
 /** Property tests with new random seeds, one process for each file, so that a failure can be repeated alone. */
 export function seededSuite(seed: number): Suite {

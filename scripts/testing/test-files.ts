@@ -28,7 +28,7 @@ export function filesBelow(root: string, folder: string): readonly string[] {
 }
 
 /** Does the file search less in a short run? */
-function hasShortRun(root: string, file: string): boolean {
+export function hasShortRun(root: string, file: string): boolean {
   return /\bisShortRun\b/.test(readFileSync(join(root, file), 'utf8'));
 }
 
@@ -45,6 +45,11 @@ export function isNamedBy(file: string, part: string): boolean {
 /** The source of a compiled test, relative to the root. */
 export function sourceOf(file: string): string {
   return file.replace('build/', '').replace(/\.js$/, '.ts');
+}
+
+/** Names a group for people: its suite and its first file. */
+export function nameOf({ suite, files }: Group): string {
+  return `${suite.name}: ${sourceOf(files[0]!)}${files.length > 1 ? ` and ${files.length - 1} more` : ''}`;
 }
 
 /** The files of a suite, relative to the root; with `parts`, those that have one of them in their path. */
