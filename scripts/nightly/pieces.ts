@@ -23,8 +23,8 @@ export interface PlanInput {
   readonly fuzzTargets: readonly string[];
 }
 
-/** The suites that the gate runs in short, in part, or not at all. */
-const fullSuites = ['federation', 'upgrade', 'chaos', 'package', 'cluster', 'browser', 'threads', 'turns', 'searches'];
+/** The suites that the gate runs in short, in part, or not at all. The first has the longest piece. */
+const fullSuites = ['searches', 'federation', 'upgrade', 'chaos', 'package', 'cluster', 'browser', 'threads', 'turns'];
 const nodeVersions = ['20', '22', '24', '26'];
 const propertySeeds = 10;
 const conversions = { seeds: 80, batch: 20 };

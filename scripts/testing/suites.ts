@@ -106,7 +106,9 @@ export const suites: readonly [Suite, ...Suite[]] = [
     name: 'searches',
     folders: [],
     searchesIn: ['packages/*/build/test', 'test/build/fuzz', 'test/build/simulation'],
-    fileSecondsMax: 3600,
+    // It takes up to a thousand seeds to see every rare state.
+    slowest: named('simulation', 'seeds'),
+    fileSecondsMax: 4 * 3600,
     env: { SHORT_RUN: '0', SIMULATION_SEEDS: '100' },
   },
   {

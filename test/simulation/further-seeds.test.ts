@@ -5,8 +5,8 @@ import { runSeeds } from '../harness/seed-pool.ts';
 import type { SeedJob } from '../harness/seed-pool.ts';
 import { knownSeeds } from './known-seeds.ts';
 
-/** How many seeds of each kind run. With these numbers, the simulation takes a fifth of the gate's CPU time. */
-const counts = { clusters: 20, known: 6, networks: 6, standby: 4, steady: 0 };
+/** How many seeds of each kind run. They are sized so that the suite `simulation` takes a fifth of the gate's CPU time. */
+const counts = { clusters: 18, known: 6, networks: 4, standby: 4, steady: 0 };
 
 function range(from: number, count: number): readonly number[] {
   return Array.from({ length: count }, (_, i) => from + i);
@@ -16,7 +16,7 @@ function range(from: number, count: number): readonly number[] {
 const kinds: readonly { readonly flag?: 'federation' | 'standby' | 'steady'; readonly seeds: readonly number[] }[] = [
   { seeds: range(3, counts.clusters) },
   { seeds: knownSeeds.slice(-2 - counts.known, -2).map(({ seed }) => seed) },
-  { flag: 'federation', seeds: range(8, counts.networks) },
+  { flag: 'federation', seeds: range(11, counts.networks) },
   { flag: 'standby', seeds: range(3, counts.standby) },
   { flag: 'steady', seeds: range(9, counts.steady) },
 ];
