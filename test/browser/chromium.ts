@@ -8,8 +8,8 @@ import { createInterface } from 'node:readline';
 
 import { WebSocket } from 'ws';
 
-/** The path of Debian's package. */
-const program = '/usr/bin/chromium';
+/** A script that starts Debian's Chromium, and takes its arguments. */
+export const chromiumProgram: string = join(import.meta.dirname, '../../browser/start-chromium.sh');
 
 interface Reply {
   readonly id?: number;
@@ -50,7 +50,9 @@ export class Chromium {
       `--user-data-dir=${profile}`,
       'about:blank',
     ];
-    const child = spawn('env', ['-u', 'NODE_OPTIONS', program, ...flags], { stdio: ['ignore', 'ignore', 'pipe'] });
+    const child = spawn('env', ['-u', 'NODE_OPTIONS', chromiumProgram, ...flags], {
+      stdio: ['ignore', 'ignore', 'pipe'],
+    });
     const said: string[] = [];
     const address = await new Promise<string>((resolve, reject) => {
       createInterface({ input: child.stderr }).on('line', (line) => {
@@ -59,7 +61,7 @@ export class Chromium {
         if (url !== undefined) resolve(url);
       });
       child.once('error', reject);
-      child.once('exit', () => reject(new Error(`${program} ended: ${said.join('\n')}`)));
+      child.once('exit', () => reject(new Error(`Chromium ended: ${said.join('\n')}`)));
     });
     const devTools = new WebSocket(address, { maxPayload: 1 << 28, perMessageDeflate: false });
     await once(devTools, 'open');

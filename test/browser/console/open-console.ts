@@ -5,6 +5,7 @@ import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 
 import type { ProcessNode } from '../../harness/process-cluster.ts';
 import { until } from '../../harness/until.ts';
+import { chromiumProgram } from '../chromium.ts';
 
 const triesMax = 5;
 /** Only turns a hang into a failure. On a busy machine, elections take long. */
@@ -20,7 +21,7 @@ export async function startBrowser(): Promise<Browser> {
   const env = { ...process.env, NODE_OPTIONS: '' };
   // Chromium cannot use its sandbox as root.
   const args = process.getuid?.() === 0 ? ['--no-sandbox'] : [];
-  return chromium.launch({ executablePath: '/usr/bin/chromium', args, env });
+  return chromium.launch({ executablePath: chromiumProgram, args, env });
 }
 
 /** The console in a page of its own, with the errors that the browser reports. */
@@ -82,7 +83,7 @@ export class OpenConsole {
 
   /** Returns the violations of WCAG 2.2 AA that axe finds, one line each. */
   async accessibilityProblems(): Promise<readonly string[]> {
-    await this.page.evaluate(axe.source);
+    if (await this.page.evaluate('typeof axe === "undefined"')) await this.page.evaluate(axe.source);
     const tags = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice'];
     const { violations } = (await this.page.evaluate(`axe.run({ runOnly: ${JSON.stringify(tags)} })`)) as AxeResults;
     return violations.flatMap(({ id, nodes }) =>
