@@ -1,8 +1,18 @@
 import type { ForwardedMessage, LinkPort, LinkedBroker, RemoteBacklog, TopicForward } from '@lockstep/core';
-import { allQueues, assert, defaultHost, inHost, isTemporary, temporaryDestinationDemand } from '@lockstep/kernel';
+import {
+  allQueues,
+  assert,
+  defaultHost,
+  inHost,
+  isTemporary,
+  temporaryDestinationDemand,
+  unqualifiedQueueOf,
+} from '@lockstep/kernel';
 import type { Random } from '@lockstep/kernel';
+import { markWithheld } from '@lockstep/stomp-server/codec';
 
-import { NetworkDemand, isTopicDemand } from '../demand/network-demand.ts';
+import { isTopicDemand, NetworkDemand } from '../demand/network-demand.ts';
+import { isPresence } from '../demand/demand-route.ts';
 import type { LinkAction } from '../link/messages.ts';
 import { Link } from '../link/link.ts';
 import type { LinkDetails, LinkInput, LinkStore } from '../link/link-types.ts';
@@ -256,7 +266,7 @@ export class MasterLinks {
     if (changes.length > 0) this.#propose(() => this.#port.propose({ type: 'interests', changes }));
     const queues = new Set<string>();
     for (const { destination } of demanded)
-      if (destination !== '' && !isTopicDemand(destination)) queues.add(destination);
+      if (!isPresence(destination) && !isTopicDemand(destination)) queues.add(destination);
     if (queues.size === 0) return;
     for (const queue of queues) this.#creditWatch.markChanged(queue, null);
     this.#port.handleDemandChange(queues);
@@ -301,7 +311,7 @@ export class MasterLinks {
       latestIncarnation: (broker) => latestIncarnation(port, name, broker),
       refusalFor: (message) => port.refusalOf(message),
       availableCredit: (all) => {
-        if (all) this.#creditWatch.open(name);
+        if (all) this.#creditWatch.open(name, this.#linkOptions.get(name)!.filter.host);
         return this.#creditWatch.availableFor(name, this.#links.get(name)!.peer);
       },
       canReroute: () => this.#forwards.canReroute(port, name),
@@ -335,21 +345,29 @@ export class MasterLinks {
       case 'sendBound':
         this.#outboxes.get(name)!.push(action);
         break;
-      case 'propose':
-        this.#propose(() =>
-          action.command.type === 'takeOver'
-            ? this.#port.receiveMessage(action.command)
-            : this.#port.propose(action.command),
-        );
+      case 'propose': {
+        const { command } = action;
+        if (command.type === 'takeOver') {
+          const received = { ...command, message: this.#withinFilter(name, command.message) };
+          this.#propose(() => this.#port.receiveMessage(received));
+        } else this.#propose(() => this.#port.propose(command));
         break;
+      }
       case 'renewIncarnation':
         // If the log accepts nothing now, the link asks again after its next connection.
         this.#isOutdated ||= this.#port.renewIncarnation(action.known);
         break;
       case 'passOn':
-        this.#forwardTransient(action.message);
+        this.#forwardTransient(this.#withinFilter(name, action.message));
         break;
     }
+  }
+
+  /** A message for `A::Q` reaches the subscribers of `Q` only if the link's filter passes `Q`. */
+  #withinFilter(link: string, message: ForwardedMessage): ForwardedMessage {
+    const queue = message.destination.includes('::') ? unqualifiedQueueOf(message.destination) : null;
+    if (queue === null || this.#linkOptions.get(link)!.filter.passes(queue)) return message;
+    return { ...message, headerBlock: markWithheld(message.headerBlock) };
   }
 
   #forwardTransient(message: ForwardedMessage): void {
