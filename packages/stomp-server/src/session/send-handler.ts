@@ -1,8 +1,7 @@
-import { isComposite, splitComposite } from '@lockstep/core';
+import { splitComposite } from '@lockstep/core';
 import {
   artemisManagementQueue,
   hasPrefix,
-  isNamedTopic,
   isOwnTemporary,
   jobCommandTopic,
   mayBeQualified,
@@ -12,8 +11,8 @@ import {
 
 import { TOKEN_DESTINATION } from '../access.ts';
 import { stripHeaders, HeaderSearch, markWithheld } from '../codec/index.ts';
+import { refuseRequestHeaders, refuseSendHeaders } from '../headers/check-headers.ts';
 import { readHeaders } from '../headers/header-rule.ts';
-import { refuseQueueArguments } from '../headers/queue-arguments.ts';
 import { routingHeaders } from '../headers/send-headers.ts';
 import { readStreamDeclaration } from '../headers/stream-headers.ts';
 import { NOT_STORED, NOT_STORED_WITH_ATTRIBUTES, readSendHeaders } from './attributes.ts';
@@ -30,8 +29,9 @@ import type { NewMessage, StreamLimits } from '@lockstep/core';
 import type { ExchangeNames, StatisticsName } from '@lockstep/kernel';
 
 import type { Frame } from '../codec/index.ts';
+import type { SendPlan } from '../plan.ts';
 import type { FrameError } from './frame-error.ts';
-import type { DeclarationPlan, SendPlan } from './send-plan.ts';
+import type { DeclarationPlan } from './send-plan.ts';
 import type { SessionContext } from './session-context.ts';
 import type { StatisticsHandler } from './statistics-handler.ts';
 import type { SubscribeHandler } from './subscribe-handler.ts';
@@ -81,9 +81,10 @@ export class SendHandler {
     const { access } = this.#context;
     const routing = routingOf(frame, written);
     if (!this.#isCached(written, routing) || access.generation !== this.#lastGeneration) {
-      if (written === TOKEN_DESTINATION) return this.#renewToken(frame);
+      if (written === TOKEN_DESTINATION) return refuseRequestHeaders(frame, written) ?? this.#renewToken(frame);
       const asked = this.#statistics === null ? null : parseStatisticsName(written);
-      if (asked !== null && frame.header('reply-to')) return this.#requestStatistics(frame, asked);
+      if (asked !== null && frame.header('reply-to'))
+        return refuseRequestHeaders(frame, written) ?? this.#requestStatistics(frame, asked);
       const parts = this.#resolveDestinations(frame, written, this.#context.temporary);
       if ('message' in parts) return parts;
       const resolved = toSendDestination(parts);
@@ -108,18 +109,6 @@ export class SendHandler {
     const declared = this.#declared;
     this.#declared = null;
     if ('message' in message) return message;
-    if (
-      message.attributes !== null &&
-      message.attributes.schedule !== null &&
-      isComposite(destination) &&
-      splitComposite(destination).some(isNamedTopic)
-    ) {
-      return unsupportedFeature(
-        'SEND',
-        'a schedule for a topic among several destinations',
-        'Send it to each destination separately.',
-      );
-    }
     const bytes = message.headerBlock.length + message.body.length;
     // A full host can still delete its jobs.
     const isFull = this.#context.isHostFull(bytes) && !(this.#isJobCommand && jobsDeletedBy(message) !== null);
@@ -246,7 +235,7 @@ export class SendHandler {
     this.#declared = planDeclarations(frame, destination, stream, context);
     const fault = context.check('SEND', this.#declared.lines);
     if (fault !== null || !hasArguments) return fault;
-    return refuseQueueArguments(frame, destination, (part) => context.broker.policyOf(part));
+    return refuseSendHeaders(frame, destination, stream !== null, context.broker);
   };
 
   #resolveDestinations(frame: Frame, written: string, temporary: TemporaryNames): readonly string[] | FrameError {

@@ -1,9 +1,17 @@
-import { splitComposite } from '@lockstep/core';
-import { durableQueueName, hasPrefix, isDurableQueue, isNamedTopic, isOfKind, isTopic } from '@lockstep/kernel';
+import { DestinationPattern, splitComposite } from '@lockstep/core';
+import {
+  durableQueueName,
+  hasPrefix,
+  isDurableQueue,
+  isNamedTopic,
+  isOfKind,
+  isTopic,
+  virtualTopicOf,
+} from '@lockstep/kernel';
+import { checkSubscribeHeaders } from '../headers/check-headers.ts';
 import { readHeaders } from '../headers/header-rule.ts';
-import { refuseQueueArguments } from '../headers/queue-arguments.ts';
 import { durableHeaders } from '../headers/subscribe-headers.ts';
-import { resolveDestination } from './destination.ts';
+import { resolveDestination, withConsumerOptions } from './destination.ts';
 import { toDurableName } from './durable-name.ts';
 import { missingHeader, quoteForError } from './frame-error.ts';
 import { toQualifiedOptions, withQualifiedSources } from './qualified-names.ts';
@@ -67,10 +75,10 @@ export class SubscribeHandler {
     const written = frame.header('destination')!;
     const request = withDurableOwner(withQualifiedSources(parsed, written, context), context);
     const { destination, options } = request;
-    const refused =
+    const checked =
       context.check('SUBSCRIBE', planSubscribe(request, context)) ??
-      refuseQueueArguments(frame, destination, (part) => context.broker.policyOf(part));
-    if (refused !== null) return refused;
+      checkSubscribeHeaders(withConsumerOptions(frame, written), { ...parsed, options }, context.broker);
+    if ('message' in checked) return checked;
     const durable = options?.durableName ? durableQueueName(options.durableName) : null;
     const namesDurable = splitComposite(destination).some(isDurableQueue);
     // A browser, and a consumer of another client's durable subscription, have no say in how long a queue is kept.
@@ -79,7 +87,7 @@ export class SubscribeHandler {
     const recheck = durable !== null || namesDurable ? context.recheckOf(() => planSubscribe(request, context)) : null;
     const replySubscription = this.#replySubscriptions.get(destination);
     if (replySubscription !== undefined) this.#endSubscription(replySubscription, undefined);
-    const more = { ...toQualifiedOptions(destination, written, context), ...(recheck && { recheck }) };
+    const more = { ...checked, ...toQualifiedOptions(destination, written, context), ...(recheck && { recheck }) };
     const fault = this.#addSubscription(request, frame.header('receipt'), more);
     if (fault !== null) return fault;
     const wantsJson = /-json$/i.test(frame.header('transformation')?.trim() ?? '');
@@ -107,15 +115,17 @@ export class SubscribeHandler {
 
   /** Whether the client has subscribed to the destination with a `transformation` to JSON. */
   wantsJson(destination: string): boolean {
+    const covers = (part: string): boolean =>
+      part === destination || DestinationPattern.parse(virtualTopicOf(part) ?? part)?.covers(destination) === true;
     for (const [one, { wantsJson }] of this.#asked)
-      if (wantsJson && splitComposite(one.destination).includes(destination)) return true;
+      if (wantsJson && splitComposite(one.destination).some(covers)) return true;
     return false;
   }
 
   #addSubscription(
     parsed: ParsedSubscribe,
     receipt: string | undefined,
-    more: Pick<SubscribeRequest, 'qualifiedSelector' | 'isBare' | 'recheck'> = {},
+    more: Pick<SubscribeRequest, 'qualifiedSelector' | 'isBare' | 'recheck' | 'refusalAsReader'> = {},
   ): FrameError | null {
     const { id, destination, mode, prefetchMessages, attributes, options, exchanges, showsTopics = false } = parsed;
     if (this.#context.deliveries.findById(id) !== undefined) {
@@ -162,7 +172,9 @@ export class SubscribeHandler {
     const destination = frame.header('destination');
     const id = frame.header('id') ?? (frame.version === '1.0' ? destination : undefined);
     const [subscription, ...others] = id === undefined ? [] : this.#findSubscriptions(id);
-    const topic = subscription?.destination ?? this.#topicOf(destination);
+    const ending = subscription?.destination ?? this.#topicOf(destination);
+    // A queue must not stand for the topic of the same name, whose durable subscription may have the same id.
+    const topic = ending !== undefined && isNamedTopic(ending) ? ending : undefined;
     const asked = readHeaders(frame, durableHeaders);
     if ('message' in asked) return asked;
     const durableName = toDurableName(frame, asked, this.#context.clientId, topic);
