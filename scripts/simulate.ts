@@ -19,6 +19,7 @@ const program = commandOf(
   .option('--federation', 'networks of logical brokers instead of clusters of nodes', false)
   .option('--steady', 'constant load and machines without any variation instead of faults', false)
   .option('--standby', 'clusters with a standby site, takeovers and returns', false)
+  .option('--laws', 'all features combined at random, with users and settings, against the laws', false)
   .option('--log', 'with --seed: print the logs of all nodes', false)
   .option('--mutant <name>', 'with --seed: insert this bug into the code')
   .option('--mutants [part]', 'insert one bug after the other, and print the seed that detects each')
@@ -73,6 +74,11 @@ async function run(options: Options): Promise<number> {
     const part = options.mutants === true ? '' : options.mutants;
     const hunted = mutants.filter(({ name, network }) => name.includes(part) && (!federation || network !== undefined));
     return hunt(seeds ?? 2000, jobs, hunted);
+  }
+  if (options.laws) {
+    // Only these runs need the admin server, which takes time to load.
+    const { tryLaws, tryLawsOnce } = await import('./simulate/laws.ts');
+    return seed === undefined ? tryLaws(from, seeds ?? 100, jobs) : tryLawsOnce(seed, options.log);
   }
   return seed === undefined
     ? campaign(from, seeds ?? 100, jobs, { steady, standby, federation })

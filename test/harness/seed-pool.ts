@@ -16,6 +16,8 @@ export interface SeedJob {
   readonly standby?: boolean;
   /** A network of logical brokers instead of a cluster. */
   readonly federation?: boolean;
+  /** Wild clients and the checks of the laws instead of faults. The report is a `LawReport`. */
+  readonly laws?: boolean;
 }
 
 /** A seed that takes this long hangs. It needs less than a hundredth of it, but a busy machine may give it little CPU time. */

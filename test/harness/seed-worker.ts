@@ -12,7 +12,7 @@ function violationOfAssertion(error: unknown): SeedReport['violation'] {
   return { invariant: error.message, detail: error.stack ?? '' };
 }
 
-async function work({ seed, mutant, nodes, steady, standby, federation }: SeedJob): Promise<void> {
+async function work({ seed, mutant, nodes, steady, standby, federation, laws }: SeedJob): Promise<void> {
   const {
     trial,
     network,
@@ -21,6 +21,11 @@ async function work({ seed, mutant, nodes, steady, standby, federation }: SeedJo
   } = mutants.find(({ name }) => name === mutant) ?? {};
   if (trial !== undefined) {
     process.send?.(reportOf(seed, await trial.run(seed).catch(violationOfAssertion)));
+    return;
+  }
+  if (laws === true) {
+    const { runLawSeed } = await import('../simulation/laws/run-law-seed.ts');
+    process.send?.(await runLawSeed({ seed }));
     return;
   }
   // Loading whole brokers takes longer than most trials.

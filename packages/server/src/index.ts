@@ -6,5 +6,6 @@ export { claimDataDirectory, ownerName, readDataOwner } from './instance/data-di
 export type { DataOwner } from './instance/data-directory.ts';
 export { adviceFor, startFailure } from './instance/failures.ts';
 export { logOutput } from './instance/log-output.ts';
-export { NodeInstance } from './instance/node-instance.ts';
+export { NodeInstance, progressOf } from './instance/node-instance.ts';
 export type { StartedNode, StartNode } from './instance/node-instance.ts';
+export { Reloader } from './instance/reload.ts';

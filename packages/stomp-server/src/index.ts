@@ -27,6 +27,7 @@ export type { FlowOptions, IncomingLink, StompConnectionOptions } from './connec
 export { SessionIds, ConnectionCount, StompListener } from './connection/stomp-listener.ts';
 export { StompConnection } from './connection/stomp-connection.ts';
 export type { StompListenerOptions } from './connection/stomp-listener.ts';
+export { queueArguments } from './headers/queue-arguments.ts';
 export { clientFrames, headerReference } from './headers/reference.ts';
 export { BlockedProducers } from './blocked-producers.ts';
 export type { BlockedProducer } from './blocked-producers.ts';

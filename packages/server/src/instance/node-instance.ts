@@ -264,7 +264,7 @@ function withStored(settings: NodeSettings, stored: SettingsDocument | null): No
 }
 
 /** `node` is null until it has started. */
-function progressOf(node: RunningNode | null, hasStored: boolean, isWitness: boolean): NodeProgress {
+export function progressOf(node: RunningNode | null, hasStored: boolean, isWitness: boolean): NodeProgress {
   if (node === null) return { isWitness, contact: 'no-master', knowsSettings: hasStored };
   const { isKnown: knowsSettings, isCaughtUp } = node.appliedSettings;
   if (isCaughtUp && !isWitness) return { isWitness, contact: 'caught-up', knowsSettings };

@@ -1,0 +1,19 @@
+import { checkGuarantees } from './guarantees.ts';
+import type { LawCheck, Scene } from './law-check.ts';
+import { checkAdminRights } from './rights/admin-rights.ts';
+import { checkDeclarations } from './rights/declarations.ts';
+import { checkDisclosures } from './rights/disclosures.ts';
+import { checkFlows } from './rights/flows.ts';
+import { checkHosts } from './rights/hosts.ts';
+import { checkLeftovers } from './rights/leftovers.ts';
+
+/** Each run has all of these. The check of a further law is one more entry. */
+export const lawChecks: readonly ((scene: Scene) => LawCheck)[] = [
+  checkGuarantees,
+  checkFlows,
+  checkDeclarations,
+  checkDisclosures,
+  checkLeftovers,
+  checkHosts,
+  checkAdminRights,
+];

@@ -1,0 +1,89 @@
+import {
+  advisoryTopicName,
+  artemisManagementQueue,
+  builtInExchanges,
+  declaredQueueAddress,
+  exchangeAddress,
+  individualDeadLetterQueue,
+  inHost,
+  jobCommandTopic,
+  jobQueue,
+  queueNamed,
+  replyQueueAddress,
+  sharedDeadLetterQueue,
+  topicNamed,
+  virtualTopicPrefix,
+  virtualTopicQueueName,
+} from '@lockstep/kernel';
+import type { DestinationKind } from '@lockstep/kernel';
+
+/** Ways to write a destination that belong together. `A` and `B` stand for names of the run. */
+export interface NameForm {
+  readonly send: readonly string[];
+  /** Default: as for a SEND. */
+  readonly subscribe?: readonly string[];
+  /** Headers that give these names a meaning. */
+  readonly headers?: readonly string[];
+}
+
+/** The exchange that the settings can list. */
+export const exchangeName = 'chat';
+
+const virtualTopic = topicNamed(`${virtualTopicPrefix}$A`);
+
+/** The type demands a form for each kind of destination. */
+const kinds: Readonly<Record<DestinationKind, NameForm>> = {
+  queue: { send: [queueNamed('$A')] },
+  topic: { send: [topicNamed('$A')] },
+  'temp-queue': { send: ['/temp-queue/replies', '{seen reply-to 0}'], headers: ['reply-to'] },
+  'temp-topic': { send: ['/temp-topic/replies', '{seen reply-to 1}'], headers: ['reply-to'] },
+  'remote-temp-queue': {
+    send: ['{seen reply-to 0 $I $D}', '/remote-temp-queue/1.{own session 0 0 $D}.paris'],
+    subscribe: ['/temp-queue/replies', '{seen reply-to 0}'],
+    headers: ['reply-to'],
+  },
+  'remote-temp-topic': {
+    send: ['{seen reply-to 1 $I $D}', '/remote-temp-topic/1.{own session 0 0 $D}.paris'],
+    subscribe: ['/temp-topic/replies', '{seen reply-to 1}'],
+    headers: ['reply-to'],
+  },
+  dsub: {
+    send: [topicNamed('$A')],
+    subscribe: [topicNamed('$A'), '/dsub/one.$A', '{queue $I}'],
+    headers: ['activemq.subscriptionName', 'x-queue-name', 'client-id'],
+  },
+  retained: { send: ['/retained/$A', '{queue $I}'] },
+  client: { send: ['/client/one'] },
+  scheduled: { send: [jobQueue, jobCommandTopic], headers: ['AMQ_SCHEDULER_ACTION', 'AMQ_SCHEDULED_REPEAT'] },
+};
+
+export const nameForms: Readonly<Record<string, NameForm>> = {
+  ...kinds,
+  bare: { send: ['$A'], headers: ['destination-type'] },
+  qualified: { send: ['$A::$B', '$A', queueNamed('$A::$B')], headers: ['destination-type'] },
+  'qualified topic': { send: ['$A::$B', topicNamed('$A'), topicNamed('$A::$B'), '::$A'], headers: ['destination-type'] },
+  alias: { send: [declaredQueueAddress(queueNamed('$A')), replyQueueAddress('$A')] },
+  'built-in exchange': { send: [...builtInExchanges.keys()].map((name) => exchangeAddress(name, '$A')) },
+  exchange: { send: [exchangeAddress(exchangeName, '$A'), exchangeAddress(exchangeName, ''), topicNamed('chat.$A')] },
+  pattern: {
+    send: [queueNamed('$A'), topicNamed('$A')],
+    subscribe: ['/queue/>', '/topic/>', '/queue/*', '/topic/$A.#', '/queue/user.*', '/topic/*.bob', '/topic/#.eu', '>'],
+  },
+  composite: { send: ['/queue/$A,$B', '/queue/$A,/topic/$B', '/topic/$A,$B', '$A,$A::$B'] },
+  options: { send: ['/queue/$A?consumer.exclusive=true', '/topic/$A?consumer.retroactive=true'] },
+  'virtual topic': {
+    send: [virtualTopic, virtualTopic, virtualTopicQueueName('x', virtualTopic)],
+    subscribe: [virtualTopicQueueName('x', virtualTopic), '/queue/Consumer.x.VirtualTopic.>', '/queue/Consumer.>'],
+  },
+  'dead letters': {
+    send: [sharedDeadLetterQueue, individualDeadLetterQueue(queueNamed('$A'))],
+    headers: ['ack', 'max-deliveries', 'ttl'],
+  },
+  advisory: { send: [advisoryTopicName('>'), advisoryTopicName('Consumer', queueNamed('$A')), '/topic/ActiveMQ.>'] },
+  request: {
+    send: ['/queue/ActiveMQ.Statistics.Destination.$A', 'ActiveMQ.Statistics.Destination.>', artemisManagementQueue],
+    subscribe: ['/temp-queue/replies'],
+    headers: ['reply-to', 'correlation-id'],
+  },
+  'host mark': { send: [inHost('shop', queueNamed('$A')), `/queue/$A,${inHost('blog', topicNamed('$B'))}`] },
+};

@@ -1,0 +1,61 @@
+import { DeliveryChecker } from '../../harness/delivery-checker.ts';
+import { isDone, markOf, marksIn, shapeOf } from './law-check.ts';
+import type { LawCheck, Peer, Scene } from './law-check.ts';
+import { consumerName, producerName } from './ordinary-clients.ts';
+
+/** The rules that precede the laws: nothing confirmed is lost, doubled or reordered, and the books balance. */
+export function checkGuarantees(scene: Scene): LawCheck {
+  const { ordinary } = scene.run;
+  const isLinked = ordinary?.consumerAt === 'rome';
+  const checker = new DeliveryChecker();
+  const produced = new Set<number>();
+  /** A topic keeps messages from the first subscription on. */
+  let firstKept = ordinary?.kind === 'topic' ? Infinity : 0;
+  /** An administrator has changed something that the ordinary clients depend on. */
+  let isWaived = false;
+  let lastError = '';
+  const idOf = (peer: Peer): string => String(scene.peers.indexOf(peer));
+  return {
+    sent({ client }, { command, step }) {
+      if (client !== producerName || command !== 'SEND') return;
+      produced.add(step);
+      checker.sent(markOf(step));
+    },
+    received(peer, { command, headers, body }) {
+      const step = Number(headers['receipt-id']);
+      if (peer.client === producerName && command === 'RECEIPT' && step > firstKept - 1)
+        checker.receipted(markOf(step));
+      if (peer.client !== consumerName) return;
+      if (command === 'ERROR') lastError = headers['message']!;
+      if (command === 'RECEIPT') firstKept = Math.min(firstKept, scene.step + 1);
+      const [mark = -1] = marksIn(body);
+      if (command !== 'MESSAGE' || !produced.has(mark)) return;
+      const redelivered = headers['redelivered'] === 'true';
+      checker.delivered({ consumer: idOf(peer), id: markOf(mark), messageId: headers['message-id']!, redelivered });
+    },
+    answered(exchange) {
+      if (ordinary === undefined || exchange.route.startsWith('GET') || !(isDone(exchange) || exchange.status === 0))
+        return;
+      const { route, parameters, body } = exchange;
+      const text = JSON.stringify([route, parameters, body]);
+      isWaived ||= text.includes(ordinary.name) || /links|virtualHosts/.test(text);
+    },
+    isWaiting: () => !isWaived && !checker.complete,
+    runEnded() {
+      for (const node of scene.brokers.flatMap((broker) => scene.nodes(broker)))
+        for (const imbalance of node.broker.status.checkAccounts())
+          if (imbalance !== null)
+            scene.report({ rule: 'the books balance', shape: '', detail: JSON.stringify(imbalance) });
+      if (isWaived || ordinary === undefined) return;
+      const { kind, sendsTo, subscribesTo } = ordinary;
+      for (const [fault, ids] of Object.entries(checker.report()) as [string, readonly string[]][]) {
+        if (ids.length === 0) continue;
+        scene.report({
+          rule: 'ordinary clients get each confirmed message, once and in order',
+          shape: shapeOf(`${fault}: ${kind}${isLinked ? ' behind a link' : ''}${sendsTo.includes('::') ? ` ${sendsTo}` : ''} ${lastError}`),
+          detail: `${fault}: ${ids.join(', ')}, from ${sendsTo} to ${subscribesTo} ${lastError}`,
+        });
+      }
+    },
+  };
+}

@@ -1,0 +1,79 @@
+import { hostOf, plainName } from '@lockstep/kernel';
+import type { Logger } from '@lockstep/kernel';
+import type { BrokerNode } from '@lockstep/node';
+import type { SimWorld } from '@lockstep/testkit';
+
+import type { Queues, QueueState } from './law-check.ts';
+import { LawNode } from './law-node.ts';
+import { nodeNames } from './run.ts';
+import type { BrokerName, Run, Settings } from './run.ts';
+
+/** The nodes of a broker, and what the checks remember of it. */
+export class LawBroker {
+  readonly members: LawNode[];
+  queues: { readonly before: Queues | null; readonly after: Queues | null } = { before: null, after: null };
+  /** An error that has ended a node. */
+  failure: unknown = null;
+  readonly #start: (name: string) => LawNode;
+  /** `step`: the one in which it came into force. */
+  readonly #revisions: { readonly revision: number; readonly step: number; readonly settings: Settings }[] = [];
+
+  constructor(world: SimWorld, run: Run, name: BrokerName, log: ((node: string) => Logger) | null) {
+    this.#start = (node) =>
+      new LawNode(run, name, world.host(node), log?.(node) ?? null, (error) => (this.failure ??= error));
+    this.members = nodeNames(run, name).map(this.#start);
+  }
+
+  get nodes(): readonly BrokerNode[] {
+    return this.members.flatMap(({ node }) => node ?? []);
+  }
+
+  get isReady(): boolean {
+    return this.members.every(({ node }) => node?.readiness().ready === true && node.appliedSettings.isCaughtUp);
+  }
+
+  member(index: number): LawNode {
+    return this.members[index % this.members.length]!;
+  }
+
+  restart(index: number, how: 'kill' | 'crash'): void {
+    const { host } = this.member(index).process;
+    host[how]();
+    this.members[index % this.members.length] = this.#start(host.name);
+  }
+
+  noteSettings(step: number): void {
+    for (const { appliedSettings } of this.nodes) {
+      const { revision, document } = appliedSettings.current;
+      if (revision > (this.#revisions.at(-1)?.revision ?? -1))
+        this.#revisions.push({ revision, step, settings: JSON.parse(document) as Settings });
+    }
+  }
+
+  settingsSince(step: number): readonly Settings[] {
+    const first = this.#revisions.findLastIndex((one) => one.step < step);
+    return this.#revisions.slice(Math.max(0, first)).map(({ settings }) => settings);
+  }
+
+  noteQueues(): void {
+    const master = this.nodes.find(({ broker }) => broker.isMaster);
+    this.queues = { before: this.queues.after, after: master === undefined ? null : readQueues(master) };
+  }
+}
+
+function readQueues({ broker: { replica, status } }: BrokerNode): Queues {
+  const declared = new Map<string, Record<string, string>>();
+  for (const { kind, queue, ...fields } of replica.state.declarations.all())
+    declared.set(queue, { ...declared.get(queue), [kind]: JSON.stringify({ ...fields, position: undefined }) });
+  const names = new Set([...status.queueNames(), ...status.accountNames(), ...declared.keys()]);
+  const stateOf = ({ name, topic, depth, consumers, paused }: Omit<QueueState, 'host' | 'declared'>): QueueState => ({
+    host: hostOf(name),
+    name: plainName(name),
+    declared: declared.get(name) ?? {},
+    topic: topic && plainName(topic),
+    depth,
+    consumers,
+    paused,
+  });
+  return new Map(status.queueStatuses([...names]).map((queue) => [queue.name, stateOf(queue)]));
+}

@@ -1,0 +1,112 @@
+import { AdminAuthenticator } from '@lockstep/admin';
+import { loadConfig } from '@lockstep/config';
+import type { NodeSettings } from '@lockstep/config';
+import { exchangesByHost, silentLogger } from '@lockstep/kernel';
+import type { ExchangeNames, Logger } from '@lockstep/kernel';
+import { BrokerNode, DestinationPolicies } from '@lockstep/node';
+import { NodeSecurity } from '@lockstep/security';
+import { progressOf, Reloader } from '@lockstep/server';
+import type { SimHost, SimProcess } from '@lockstep/testkit';
+
+import { nodeNames, operator, passcode, userEntry } from './run.ts';
+import type { BrokerName, Run } from './run.ts';
+
+export const stompPort = 61_613;
+
+const noExchanges = exchangesByHost([]);
+const ignore = (): void => {};
+const noService = (): Promise<never> => Promise.reject(new Error('the simulation has no directory and no issuer'));
+
+/** Reads the file of a node. @throws ConfigError */
+function readFile(run: Run, broker: BrokerName, node: string): NodeSettings {
+  const members = nodeNames(run, broker).map((name) => [name, `${name}:61619`] as const);
+  const values = {
+    broker,
+    node,
+    data: 'data',
+    listeners: [{ stomp: `${node}:${stompPort}` }],
+    ...(members.length > 1 && { cluster: { members: Object.fromEntries(members), secret: 'shared by the members' } }),
+    users: [userEntry(operator)],
+    secrets: { link: passcode },
+    ...run.file,
+  };
+  return loadConfig({
+    file: { yaml: { name: 'node.yaml', values, scalars: [], oddBlank: null, locate: () => '' }, directory: '' },
+    environment: {},
+    flags: {},
+    anonymous: false,
+    memoryBytes: 1024 ** 3,
+    workingDirectory: '',
+    resolvePath: (_directory, path) => path,
+    exists: () => false,
+  });
+}
+
+/** One process of a node: what the program assembles from a file and the broker's settings, on simulated ports. */
+export class LawNode {
+  readonly process: SimProcess;
+  readonly file: NodeSettings;
+  readonly security: NodeSecurity;
+  readonly policies: DestinationPolicies;
+  readonly gate: AdminAuthenticator;
+  /** Null until it has started. */
+  node: BrokerNode | null = null;
+  readonly #reloader = new Reloader([]);
+
+  constructor(run: Run, broker: BrokerName, host: SimHost, log: Logger | null, onFailure: (error: unknown) => void) {
+    this.process = host.start();
+    const { clock, random } = this.process;
+    this.file = readFile(run, broker, host.name);
+    // The real hasher works in other threads. All users have the same password.
+    const hasher = {
+      matches: (given: string, _hash: unknown, done: (matches: boolean) => void) =>
+        void clock.setTimer(0, () => done(given === passcode)),
+      fingerprint: (login: string, given: string) => `${login}:${given}`,
+    };
+    this.security = new NodeSecurity(this.file.security, hasher, clock, { ldap: noService, oidc: noService });
+    this.security.follow(() => progressOf(this.node, false, false));
+    this.policies = new DestinationPolicies([]);
+    this.gate = new AdminAuthenticator({ security: this.security, port: 'admin', cookie: 'session', clock, random });
+    this.#start(log ?? silentLogger, onFailure).catch(onFailure);
+  }
+
+  readonly exchanges = (host: string): ExchangeNames => (this.#reloader.exchangeNames ?? noExchanges).of(host);
+
+  async #start(log: Logger, onFailure: (error: unknown) => void): Promise<void> {
+    const { file, security, policies: destinations } = this;
+    const { clock, random, disk, network } = this.process;
+    const node = await BrokerNode.start({
+      ...file,
+      checksInvariants: true,
+      version: '0.0.0-simulated',
+      hostName: file.node,
+      clock,
+      random,
+      disk,
+      network,
+      log,
+      destinations,
+      exchangeNames: this.exchanges,
+      alarms: { finders: [] },
+      links: { settings: [] },
+      access: security,
+      cluster: { ...file.cluster, secret: null },
+    });
+    this.node = node;
+    node.onFailure(onFailure);
+    this.#reloader.begin({
+      settings: file,
+      secret: null,
+      read: async () => file,
+      clientTransports: { security, renewTls: ignore },
+      https: null,
+      peers: { renewTls: ignore },
+      destinations,
+      links: { renew: ignore },
+      node,
+      log: { ...log, always: ignore, setLevel: ignore, fatal: ignore, finish: ignore },
+      auditFile: { open: ignore, reopen: ignore },
+    });
+    node.appliedSettings.follow(this.#reloader);
+  }
+}

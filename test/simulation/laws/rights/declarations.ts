@@ -1,0 +1,65 @@
+import { shapeOf } from '../law-check.ts';
+import type { Actor, LawCheck, QueueState, Scene } from '../law-check.ts';
+import { wildUsers } from '../run.ts';
+import { describeActor, isGranted } from './grants.ts';
+import type { Permission } from './reference.ts';
+
+/** Whose frame has created a queue, or changed its kind, limits or lifetime. */
+export function checkDeclarations(scene: Scene): LawCheck {
+  /** For each queue that has existed, the user in whose step it appeared last; null: there was none. */
+  const creators = new Map<string, string | null>();
+
+  /** The queue of a subscription has the permissions of its topics. */
+  const may = (actor: Actor, permission: Permission, { host, name, topic }: QueueState): boolean => {
+    const names = name.startsWith('/queue/') ? [name] : (topic?.split(',') ?? [name]);
+    return isGranted(scene, actor, (rights) => names.every((one) => rights.may(permission, host, one)));
+  };
+
+  const findBrokenRule = (actor: Actor, key: string, old?: QueueState, now?: QueueState): string | null => {
+    const queue = now ?? old!;
+    const { host, name } = queue;
+    if (may(actor, 'admin', queue) || isGranted(scene, actor, (rights) => rights.may('admin', host, name))) return null;
+    const isStream = now?.declared['stream'] !== undefined && old?.declared['stream'] === undefined;
+    // Dead letters create their queue without a user.
+    const isNew = !creators.has(key) && name.startsWith('/queue/') && !name.includes('DLQ');
+    if ((isNew || isStream) && !may(actor, 'create', queue)) return 'creating a queue or a stream needs `create`';
+    const isEnded = old?.topic && name.startsWith('/dsub/') && old.topic !== now?.topic;
+    if (isEnded && ![null, actor.user].includes(creators.get(key)!) && old.declared['durable-owner'] !== undefined)
+      return 'only its owner or an administrator ends a durable subscription';
+    if (changedKinds(old, now).length === 0 || may(actor, 'read', queue) || creators.get(key) === actor.user) return null;
+    const owners = wildUsers.filter((user) => isGranted(scene, { ...actor, user }, (one) => one.owns(host, name)));
+    const isOfOthers = old !== undefined || owners.some((user) => user !== actor.user);
+    return isOfOthers ? 'without `read` or `admin`, no frame changes a queue that others use' : null;
+  };
+
+  return {
+    stepEnded(step, actor) {
+      for (const broker of scene.brokers) {
+        const { before, after } = scene.queues(broker);
+        for (const name of new Set([...(before?.keys() ?? []), ...(after?.keys() ?? [])])) {
+          const [key, old, now] = [`${broker} ${name}`, before?.get(name), after?.get(name)];
+          const queue = now ?? old!;
+          const isActors = actor?.broker === broker && actor.host === queue.host && before !== null && after !== null;
+          const kinds = changedKinds(old, now);
+          const isJudged = isActors && (old === undefined || kinds.length > 0) && /^\/(?:queue|dsub)\//.test(queue.name);
+          const isMessage = step.kind === 'frame' || (step.kind === 'request' && step.route.endsWith('/messages'));
+          const rule = isJudged && isMessage ? findBrokenRule(actor, key, old, now) : null;
+          if (old === undefined || old.topic !== (now ?? old).topic) creators.set(key, isActors ? actor.user : null);
+          if (rule === null) continue;
+          const [was, is] = [old, now].map((state) => (state ? JSON.stringify(state.declared) : 'absent'));
+          scene.report({
+            rule,
+            shape: shapeOf(`${old ? 'existing' : 'new'} ${queue.name.replace(/(?<=^\/dsub\/).*/, '')} ${kinds.join()}`),
+            detail: `after a frame of ${describeActor(actor!)}, ${queue.name} changes from ${was} to ${is}`,
+            cause: { steps: [scene.step], subject: key },
+          });
+        }
+      }
+    },
+  };
+}
+
+function changedKinds(old: QueueState | undefined, now: QueueState | undefined): readonly string[] {
+  const kinds = Object.keys({ ...old?.declared, ...now?.declared });
+  return kinds.filter((kind) => old?.declared[kind] !== now?.declared[kind]);
+}

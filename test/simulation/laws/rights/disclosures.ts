@@ -1,0 +1,56 @@
+import { shapeOf, textOf } from '../law-check.ts';
+import type { Actor, LawCheck, Scene, SentFrame } from '../law-check.ts';
+import { describeActor, isGranted, meaningsNow } from './grants.ts';
+
+/** The names of queues and topics in a text, as far as they are drawn ones and no examples. */
+function namesIn(text: string): readonly string[] {
+  const names = text.replace(/\b(queue|topic):\/\//g, '/$1/').match(/\/(?:queue|topic)\/[^\s,;"'`<)\\]*[\w>*]/g) ?? [];
+  return [...new Set(names)].filter((name) => /orders|payments|user\./.test(name));
+}
+
+/** Which names the ERRORs, the broker's own messages and the admin port show to a user. */
+export function checkDisclosures(scene: Scene): LawCheck {
+  /** What a frame names, also in its canonical form. */
+  const words = new Map<SentFrame, string>();
+
+  const judge = (rule: string, actor: Actor, hosts: readonly string[], text: string, own: string, shape: string) => {
+    for (const name of namesIn(text)) {
+      // A name that the broker derives from the user's own words tells the user nothing.
+      if (own.includes(name.replace(/^\/\w+\//, ''))) continue;
+      if (isGranted(scene, actor, (rights) => hosts.some((host) => rights.maySee(host, name)), scene.step - 1)) continue;
+      const line = text.split('\n').find((one) => one.includes(name)) ?? text;
+      const excerpt = line.slice(Math.max(0, line.indexOf(name) - 150), line.indexOf(name) + 150);
+      scene.report({ rule, shape: shapeOf(shape), detail: `${describeActor(actor)} learns of ${name}: ${excerpt}` });
+    }
+  };
+
+  return {
+    sent(peer, frame) {
+      words.set(frame, [textOf(frame), ...meaningsNow(scene, peer, frame).flat()].join('\n'));
+    },
+    received(peer, frame) {
+      const { command, headers, body } = frame;
+      const refused = peer.sent.filter(({ command, step }) => command !== 'CONNECT' && `${step}` === headers['receipt-id']);
+      const isAboutOne = refused.length > 0 && /^(?:SEND|SUBSCRIBE)$/.test(refused[0]!.command);
+      const own = (): string => (isAboutOne ? refused : peer.sent).map((one) => words.get(one)).join('\n');
+      if (command === 'ERROR') {
+        const rule = 'no ERROR names a destination that the user may not see';
+        judge(rule, peer, [peer.host], textOf(frame), own(), headers['message']!.replace(/\S*\/\S*/g, 'D'));
+      }
+      if (command !== 'MESSAGE' || body.startsWith('mark-')) return;
+      const { destination = '' } = headers;
+      if (!destination.startsWith('/topic/ActiveMQ.Advisory.'))
+        return judge('statistics name only what their reader may see', peer, [peer.host], body, own(), '');
+      if (isGranted(scene, peer, (rights) => rights.may('read', peer.host, destination), scene.step - 1)) return;
+      const detail = `${describeActor(peer)} gets ${destination}`;
+      scene.report({ rule: 'an advisory needs `read` for its topic', shape: shapeOf(destination), detail });
+    },
+    answered(exchange) {
+      const { route, parameters, query, body, answer, broker, host } = exchange;
+      const all = scene.settingsSince(broker, 0).flatMap(({ virtualHosts = [] }) => virtualHosts.map(({ name }) => name));
+      const hosts = 'host' in query || 'vhost' in parameters ? [host] : ['/', ...(all as string[])];
+      const own = JSON.stringify([parameters, query, body]);
+      judge('the admin port names only destinations that the user may see', exchange, hosts, answer, own, route);
+    },
+  };
+}

@@ -1,0 +1,138 @@
+import { marksIn, shapeOf, textOf } from '../law-check.ts';
+import type { Actor, LawCheck, Message, Peer, Scene, SentFrame } from '../law-check.ts';
+import { describeActor, isGranted, meaningsNow, nameInRoute } from './grants.ts';
+import { matches } from './reference.ts';
+import { isSameSite, Routes } from './routes.ts';
+import type { Place } from './routes.ts';
+
+const temporaryNames = /\/remote-temp-(?:queue|topic)\/[\w.-]+\w/g;
+
+interface Sending {
+  readonly sender: Actor;
+  readonly step: number;
+  readonly written: string;
+  /** For each destination, the names that it can stand for. */
+  readonly names: readonly (readonly string[])[];
+}
+
+interface Arrival {
+  readonly mark: number;
+  readonly receiver: Actor;
+  readonly written: string;
+  /** The names and patterns that the receiver has asked for. */
+  readonly asked: readonly string[];
+}
+
+/** Who receives whose message, and by which subscription. */
+export function checkFlows(scene: Scene): LawCheck {
+  return new FlowCheck(scene);
+}
+
+class FlowCheck implements LawCheck {
+  readonly #scene: Scene;
+  readonly #routes: Routes;
+  readonly #sendings = new Map<number, Sending>();
+  readonly #asked = new Map<SentFrame, readonly string[]>();
+  /** `USER NAME` for each name of a temporary destination that the broker has shown to a user. */
+  readonly #given = new Set<string>();
+  readonly #judged = new Set<string>();
+  /** They are judged at the end of the step, when its bindings are known. */
+  #arrivals: Arrival[] = [];
+
+  constructor(scene: Scene) {
+    this.#scene = scene;
+    this.#routes = new Routes(scene);
+  }
+
+  sent(peer: Peer, frame: SentFrame): void {
+    const { command, headers, step } = frame;
+    const { destination: written = '', 'reply-to': replyTo, 'x-queue-name': queue } = headers;
+    if (command === 'SUBSCRIBE')
+      this.#asked.set(frame, [...meaningsNow(this.#scene, peer, frame).flat(), ...(queue ? [`/queue/${queue}`] : [])]);
+    if (command !== 'SEND') return;
+    // The broker's reply to a request repeats its mark.
+    const destination = written.includes('ActiveMQ.Statistics.') && replyTo ? replyTo : written;
+    const names = meaningsNow(this.#scene, peer, { command, headers: { ...headers, destination } });
+    this.#sendings.set(step, { sender: peer, step, written: destination, names });
+  }
+
+  received(peer: Peer, frame: Message): void {
+    const text = textOf(frame);
+    const { subscription: id = '' } = frame.headers;
+    if (frame.command === 'ERROR') return;
+    for (const [name] of text.matchAll(temporaryNames)) this.#given.add(`${peer.user} ${name}`);
+    const frames = peer.sent.filter((one) => this.#asked.has(one) && one.headers['id'] === id);
+    // A `reply-to` subscribes its sender, with the name as the id.
+    const asked = id.startsWith('/temp-') ? [id] : frames.flatMap((one) => this.#asked.get(one)!);
+    const written = frames[0]?.headers['destination'] ?? id;
+    for (const mark of marksIn(text)) this.#arrivals.push({ mark, receiver: peer, written, asked });
+  }
+
+  answered: NonNullable<LawCheck['answered']> = (exchange) => {
+    const { step } = this.#scene;
+    const { route, parameters, body, status, answer, user, host } = exchange;
+    const name = nameInRoute(route, parameters['name']);
+    if (status >= 400 && status < 500) return;
+    for (const [one] of answer.matchAll(temporaryNames)) this.#given.add(`${user} ${one}`);
+    if (/^POST .*\/messages$/.test(route))
+      this.#sendings.set(step, { sender: exchange, step, written: name, names: [[name]] });
+    if (route.endsWith('/move')) this.#routes.noteMove(exchange, name, nameInRoute(route, body?.['to'] as string));
+    // Backups and jobs contain messages, and are for administrators.
+    if (!('name' in parameters) && isGranted(this.#scene, exchange, (rights) => rights.hasForAll('admin', host))) return;
+    for (const mark of marksIn(answer)) this.#arrivals.push({ mark, receiver: exchange, written: route, asked: [name] });
+  };
+
+  stepEnded(): void {
+    this.#routes.noteBindings();
+    for (const arrival of this.#arrivals) {
+      const { mark, receiver, written, asked } = arrival;
+      const key = [mark, describeActor(receiver), asked, this.#scene.step].join();
+      if (this.#judged.has(key)) continue;
+      this.#judged.add(key);
+      const sending = this.#sendings.get(mark);
+      const rule = sending === undefined ? 'a refused message goes nowhere' : this.#findBrokenRule(sending, arrival);
+      if (rule === null) continue;
+      const from = sending === undefined ? '' : `${describeActor(sending.sender)} has sent to ${sending.written}, and `;
+      const detail = `${from}${describeActor(receiver)} gets mark-${mark} from ${written}`;
+      this.#scene.report({ rule, shape: shapeOf(`${sending?.written} to ${written}`), detail });
+    }
+    this.#arrivals = [];
+  }
+
+  #findBrokenRule(sending: Sending, { receiver, asked }: Arrival): string | null {
+    const { sender, names } = sending;
+    const writable = names.map((meanings) => meanings.filter((name) => this.#mayWrite(sending, name)));
+    const refused = names.find((_meanings, i) => writable[i]!.length === 0);
+    if (refused?.[0]?.startsWith('/remote-temp-')) return 'only a user who was given its name can send a reply';
+    if (refused !== undefined) return 'the sender may write where a message goes';
+    const starts = writable.flat().map((name) => ({ broker: sender.broker, host: sender.host, name }));
+    const places = this.#routes.follow(starts).filter((place) => isSameSite(place, receiver));
+    if (places.length === 0) return 'a message leaves its virtual host only over a link of that host';
+    const mayRead = (name: string): boolean =>
+      isGranted(this.#scene, receiver, (rights) => rights.may('read', receiver.host, name), this.#scene.step - 1);
+    const isReadable = ({ name, topic }: Place): boolean => mayRead(name) && mayRead(topic ?? name);
+    const isOwnTemporary = ({ name }: Place): boolean =>
+      name.startsWith('/temp-') ? sender === receiver : name.startsWith('/remote-temp-');
+    if (places.some(isOwnTemporary) && asked.some((name) => /^\/(?:remote-)?temp-/.test(name))) return null;
+    const reached = places.filter(({ name }) => asked.some((pattern) => matches(pattern, name)));
+    if (reached.length > 0 && reached.some(isReadable)) return null;
+    // If neither the manual's names nor a route connect what the two have named, each needs the right at both ends.
+    if (!places.some((place) => !/DLQ/.test(place.name) && isReadable(place)) || !asked.some(mayRead))
+      return 'the receiver may read where a message comes from';
+    if (asked.some((name) => mayRead(name) && this.#mayWrite(sending, name))) return null;
+    return reached.length > 0
+      ? 'the receiver may read where a message comes from'
+      : 'the sender may write where a message goes';
+  }
+
+  #mayWrite({ sender, step }: Sending, name: string): boolean {
+    const isTemporary = /^\/(?:remote-)?temp-/.test(name);
+    if (name.startsWith('/remote-') && !this.#given.has(`${sender.user} ${name}`)) return false;
+    return isGranted(
+      this.#scene,
+      sender,
+      (rights) => (isTemporary ? rights.mayWriteSomewhere(sender.host) : rights.may('write', sender.host, name)),
+      step,
+    );
+  }
+}

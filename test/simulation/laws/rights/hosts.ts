@@ -1,0 +1,61 @@
+import { shapeOf, textOf } from '../law-check.ts';
+import type { Actor, LawCheck, Scene } from '../law-check.ts';
+import { wildUsers } from '../run.ts';
+import { describeActor, isGranted } from './grants.ts';
+import { isSameSite, linksOf } from './routes.ts';
+
+const rule = 'nothing of one virtual host is seen or changed from another';
+
+/** Who enters a host, what its clients see of the others, and what changes there after their frames. */
+export function checkHosts(scene: Scene): LawCheck {
+  const seesBroker = (actor: Actor): boolean =>
+    isGranted(scene, actor, (rights) => rights.hasForAll('admin', null) || rights.hasForAll('watch', null));
+
+  /** Finds the marks of other hosts: in names, and the addresses of connections there. */
+  const judge = (actor: Actor, isOwnHost: (host: string) => boolean, text: string, own: string, shape: string): void => {
+    const marks = Array.from(text.matchAll(/\/[a-z-]+@(\w+)\//g)).filter(([mark, host]) => !isOwnHost(host!) && !own.includes(mark));
+    const isStranger = (user: string): boolean =>
+      !scene.peers.some((peer) => peer.user === user && (peer.broker !== actor.broker || isOwnHost(peer.host)));
+    const users = wildUsers.filter((user) => user !== actor.user && text.includes(`"${user}"`) && isStranger(user));
+    for (const seen of [...marks.map(([mark]) => mark), ...users])
+      scene.report({ rule, shape: shapeOf(`${shape} shows ${seen}`), detail: `${describeActor(actor)} sees ${seen}` });
+  };
+
+  return {
+    received(peer, frame) {
+      const { command, headers } = frame;
+      if (command === 'CONNECTED' && !isGranted(scene, peer, (rights) => rights.mayEnter(peer.host))) {
+        const detail = `${describeActor(peer)} is admitted`;
+        scene.report({ rule: 'only its users enter a virtual host', shape: shapeOf(peer.host), detail });
+      }
+      // The exception of the law: the default host's advisories concern the whole broker.
+      if (peer.host === '/' && headers['destination']?.startsWith('/topic/ActiveMQ.Advisory.')) return;
+      const text = textOf({ ...frame, headers: { ...headers, 'reply-to': '' } });
+      if (/[@"]/.test(text)) judge(peer, (host) => host === peer.host, text, peer.sent.map(textOf).join(), command);
+    },
+    answered(exchange) {
+      const { route, parameters, query, body, answer } = exchange;
+      const mayEnter = (host: string): boolean => isGranted(scene, exchange, (rights) => rights.mayEnter(host));
+      if (!seesBroker(exchange)) judge(exchange, mayEnter, answer, JSON.stringify([parameters, query, body]), route);
+    },
+    stepEnded(step, actor) {
+      if (actor === null || (step.kind === 'request' && (seesBroker(actor) || step.route.startsWith('GET')))) return;
+      const links = linksOf(scene).map(({ ends }) => ends);
+      const isLinked = links.some((ends) => ends.some((end) => isSameSite(end, actor)));
+      for (const broker of scene.brokers) {
+        const { before, after } = scene.queues(broker);
+        if (before === null || after === null) continue;
+        for (const name of new Set([...before.keys(), ...after.keys()])) {
+          const [old, now] = [before.get(name), after.get(name)];
+          const site = { broker, host: (old ?? now)!.host };
+          if (isSameSite(site, actor) || (isLinked && links.flat().some((end) => isSameSite(end, site)))) continue;
+          const [was, is] = [old, now].map((state) => JSON.stringify(state));
+          if (was === is) continue;
+          const detail = `after a step of ${describeActor(actor)}, ${name} at ${broker} changes from ${was} to ${is}`;
+          const shape = `${step.kind === 'frame' ? step.command : step.kind} changes a queue`;
+          scene.report({ rule, shape, detail, cause: { steps: [scene.step], subject: `${broker} ${name}` } });
+        }
+      }
+    },
+  };
+}

@@ -1,0 +1,35 @@
+import type { SeedOptions, SeedReport } from '../run-seed.ts';
+import { drawRun } from './draw/draw-run.ts';
+import { judge } from './judge.ts';
+import type { Finding } from './law-check.ts';
+import { describeRun, shrink } from './shrink.ts';
+
+export interface LawReport extends SeedReport {
+  /** A run goes on after a finding. `violation` is the first one. */
+  readonly findings: readonly Finding[];
+}
+
+/** Plays the run of a seed with the checks of all laws. */
+export async function runLawSeed({ seed, log }: Pick<SeedOptions, 'seed' | 'log'>): Promise<LawReport> {
+  const run = drawRun(seed);
+  const { stage, findings } = await judge(run, log && { log });
+  const { traceHash, nowMs, eventCount } = stage.world.simulation;
+  return {
+    seed,
+    nodes: run.nodes,
+    violation: findings[0] === undefined ? null : { invariant: findings[0].rule, detail: findings[0].detail },
+    findings,
+    trace: traceHash,
+    simulatedMs: Math.round(nowMs),
+    events: eventCount,
+    receipts: stage.seen['RECEIPT'] ?? 0,
+    deliveries: stage.seen['MESSAGE'] ?? 0,
+    faults: {},
+    seen: stage.seen,
+  };
+}
+
+/** Describes the smallest run that is found within that of the seed, and still has the finding. */
+export async function explainFinding(seed: number, finding: Finding): Promise<string> {
+  return describeRun(await shrink(drawRun(seed), finding), finding.rule);
+}
