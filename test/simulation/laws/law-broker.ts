@@ -63,8 +63,10 @@ export class LawBroker {
 
 function readQueues({ broker: { replica, status } }: BrokerNode): Queues {
   const declared = new Map<string, Record<string, string>>();
-  for (const { kind, queue, ...fields } of replica.state.declarations.all())
-    declared.set(queue, { ...declared.get(queue), [kind]: JSON.stringify({ ...fields, position: undefined }) });
+  for (const { kind, queue, ...fields } of replica.state.declarations.all()) {
+    const text = JSON.stringify({ ...fields, key: undefined, usedMs: undefined }).replaceAll('"', '');
+    declared.set(queue, { ...declared.get(queue), [kind]: text });
+  }
   const names = new Set([...status.queueNames(), ...status.accountNames(), ...declared.keys()]);
   const stateOf = ({ name, topic, depth, consumers, paused }: Omit<QueueState, 'host' | 'declared'>): QueueState => ({
     host: hostOf(name),

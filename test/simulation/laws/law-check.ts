@@ -40,7 +40,7 @@ export interface QueueState {
   readonly host: string;
   /** Without the mark of its host. */
   readonly name: string;
-  /** All lasting statements about it, by kind, as JSON. They determine its kind, limits and lifetime. */
+  /** All lasting statements about it, by kind. They determine its kind, limits and lifetime. */
   readonly declared: Readonly<Record<string, string>>;
   readonly topic: string | null;
   readonly depth: number;

@@ -130,7 +130,9 @@ export class Stage implements Scene {
     const endMs = this.nowMs + endWaitMs;
     this.step = this.run.steps.length;
     while (this.#checks.some((check) => check.isWaiting?.()) && this.nowMs < endMs) {
-      await this.#perform({ kind: 'drop', client: null });
+      // The host may have room for only one connection.
+      for (const peer of this.peers) if (peer.client !== consumerName) peer.close();
+      await this.#pass(stepMs);
       await this.#ordinary?.consume(this.step);
       await this.#endStep({ kind: 'consume' }, null, Math.max(100, endWaitMs - (endMs - this.nowMs)));
     }

@@ -31,11 +31,11 @@ class RunDraw {
     this.#swarm = swarm;
     this.#random = random;
     this.#entries = new SettingsDraw(swarm);
-    this.#brokers = random.chance(0.25) ? ['paris', 'rome'] : ['paris'];
+    this.#brokers = random.chance(swarm.hosts.length > 0 ? 0.4 : 0.12) ? ['paris', 'rome'] : ['paris'];
     this.#routes = swarm.some(routeTable, random.pick([3, 10, 30]));
-    const nodes = random.chance(0.12) ? 3 : 1;
+    const nodes = random.chance(0.08) ? 3 : 1;
     const settings = this.#drawSettings(nodes);
-    const ordinary = random.chance(0.5) && { ordinary: this.#drawOrdinary(settings) };
+    const ordinary = random.chance(this.#link === null ? 0.3 : 0.7) && { ordinary: this.#drawOrdinary(settings) };
     const clients = this.#drawClients(settings);
     this.run = { seed, nodes, file: this.#entries.file(), settings, clients, ...ordinary, steps: this.#steps };
     this.#drawSteps();
@@ -78,10 +78,11 @@ class RunDraw {
 
   #drawClients({ paris }: Run['settings']): Run['clients'] {
     const random = this.#random;
+    const hosts = ['/', ...this.#swarm.hosts];
+    const busy = random.pick(hosts);
     const draw = (user: string): Client => {
-      const hosts = ['/', ...this.#swarm.hosts];
       const own = hosts.filter((host) => new Rights(paris, user).mayEnter(host));
-      const host = random.pick(own.length > 0 && random.chance(0.85) ? own : hosts);
+      const host = random.pick(own.length > 0 && random.chance(0.9) ? (own.includes(busy) ? [busy, busy, ...own] : own) : hosts);
       const headers = { ...this.#swarm.headers('CONNECT'), ...(host !== '/' && { host }) };
       return { user, broker: random.pick(this.#brokers), node: random.below(3), headers };
     };
@@ -93,12 +94,12 @@ class RunDraw {
     const names = Object.keys(this.run.clients);
     const often = (weight: number, chance: number): number => (random.chance(chance) ? weight : 0);
     const ofOrdinary = this.run.ordinary === undefined ? 0 : 1;
-    const frame = (command: FrameStep['command']) => () => this.#frame(random.pick(names), command);
-    const settling = often(5, 0.5);
+    const frame = (command: FrameStep['command']) => () => this.#frame(names, command);
+    const settling = often(3, 0.4);
     const transacting = this.#swarm.hasHeader('transaction') ? 4 : 0;
     const choices: readonly (readonly [weight: number, draw: () => Step])[] = [
       [30, frame('SEND')],
-      [random.pick([10, 25]), frame('SUBSCRIBE')],
+      [random.pick([15, 30]), frame('SUBSCRIBE')],
       [often(5, 0.6), frame('UNSUBSCRIBE')],
       [settling, frame('ACK')],
       [settling, frame('NACK')],
@@ -115,7 +116,7 @@ class RunDraw {
       [2 * ofOrdinary, () => ({ kind: random.pick(['consume', 'consume', 'leave']) })],
     ];
     const total = choices.reduce((sum, [weight]) => sum + weight, 0);
-    for (let count = random.pick([60, 120, 200]); count > 0; count--) {
+    for (let count = random.pick([50, 80, 120]); count > 0; count--) {
       let left = random.fraction() * total;
       this.#steps.push(choices.find(([weight]) => (left -= weight) < 0)![1]());
     }
@@ -123,33 +124,43 @@ class RunDraw {
     // One user comes back alone, and finds what the others have left.
     this.#steps.push({ kind: 'drop', client: null }, { kind: 'wait', ms: goneAfterMs + 100 });
     const user = random.pick(wildUsers);
-    for (let count = 0; count < 12; count++) {
-      const client = random.pick(names.filter((name) => name.startsWith(user)));
-      this.#steps.push(this.#frame(client, random.pick(['SEND', 'SUBSCRIBE', 'SUBSCRIBE'])), { kind: 'drop', client });
+    const own = names.filter((name) => name.startsWith(user));
+    for (let count = 0; count < 10; count++) {
+      const step = this.#frame(own, random.pick(['SEND', 'SUBSCRIBE', 'SUBSCRIBE']));
+      this.#steps.push(step, { kind: 'drop', client: step.client });
     }
   }
 
-  #frame(client: string, command: FrameStep['command']): FrameStep {
+  /** An ERROR ends all subscriptions of the connection, so most frames come from a client that should get none. */
+  #frame(clients: readonly string[], command: FrameStep['command']): FrameStep {
     const random = this.#random;
     const headers = this.#swarm.headers(command);
-    const step = { kind: 'frame', client, command, headers } as const;
     if (/^(?:BEGIN|COMMIT|ABORT)$/.test(command)) headers['transaction'] = 't';
-    if (command.endsWith('ACK')) headers['id'] = random.pick(['{own ack 0}', '{own ack 1}', '{seen ack 0 0 1}']);
-    if (command.endsWith('SUBSCRIBE')) headers['id'] = String(1 + random.below(random.pick([2, 50])));
-    if (command !== 'SEND' && !command.endsWith('SUBSCRIBE')) return step;
-    // An ERROR ends all subscriptions of the connection, so most frames should get none.
-    for (let tries = random.pick([1, 4, 4, 4]); tries > 0; tries--) {
-      headers['destination'] = this.#swarm.destination(command === 'SEND' ? command : 'SUBSCRIBE');
-      if (this.#seemsPermitted(step)) break;
+    if (command.endsWith('ACK')) headers['id'] = random.pick(['{own ack 0}', '{own ack 0}', '{seen ack 0 0 1}']);
+    if (command.endsWith('SUBSCRIBE')) headers['id'] = String(1 + random.below(random.pick([2, 50, 50])));
+    const padding = command === 'SEND' && random.chance(0.1) && { padding: 900 };
+    for (let tries = random.chance(0.15) ? 1 : 12; ; tries--) {
+      if (command === 'SEND' || command.endsWith('SUBSCRIBE'))
+        headers['destination'] = this.#swarm.destination(command === 'SEND' ? command : 'SUBSCRIBE');
+      const step = { kind: 'frame', client: random.pick(clients), command, headers, ...padding } as const;
+      if (tries === 1 || (this.#seemsPermitted(step) && this.#fitsEarlierSteps(step))) return step;
     }
-    return command === 'SEND' && random.chance(0.1) ? { ...step, padding: 900 } : step;
+  }
+
+  #fitsEarlierSteps({ client, command, headers }: FrameStep): boolean {
+    const earlier = this.#steps.flatMap((step) => (step.kind === 'frame' && step.client === client ? step.command : []));
+    const isInTransaction = earlier.findLast((one) => /^(?:BEGIN|COMMIT|ABORT|DISCONNECT)$/.test(one)) === 'BEGIN';
+    if (headers['transaction'] !== undefined && isInTransaction === (command === 'BEGIN')) return false;
+    return !/^(?:N?ACK|UNSUBSCRIBE)$/.test(command) || earlier.slice(-3).includes('SUBSCRIBE');
   }
 
   #seemsPermitted(step: FrameStep): boolean {
     const { user, broker, headers } = this.run.clients[step.client]!;
     const [settings, host] = [this.run.settings[broker]!, headers['host'] ?? '/'];
+    const rights = new Rights(settings, user);
+    if (step.headers['destination'] === undefined || !rights.mayEnter(host)) return rights.mayEnter(host);
     const may = (name: string): boolean =>
-      /temp-|\{/.test(name) || new Rights(settings, user).may(step.command === 'SEND' ? 'write' : 'read', host, name);
+      /temp-|\{/.test(name) || rights.may(step.command === 'SEND' ? 'write' : 'read', host, name);
     return meaningsOf(step, entriesOf(settings.exchanges, host)).every((names) => names.some(may));
   }
 

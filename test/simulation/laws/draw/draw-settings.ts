@@ -25,10 +25,12 @@ export class SettingsDraw {
     const { random, hosts } = this.#swarm;
     const many = (section: Section, counts: readonly number[]): Entry[] =>
       Array.from({ length: random.pick(counts) }, () => this.entry(section));
-    const ofAll = this.#swarm.some(['*', '/', ...hosts], hosts.length === 0 ? random.pick([0, 1, 1]) : 3);
+    const ofAll = this.#swarm.some(['*', '/', ...hosts], hosts.length === 0 ? random.pick([0, 1, 1, 1, 1]) : random.pick([2, 3]));
+    // With a few exceptions from a general permission, a way around one of them has an effect.
+    const everybody = random.chance(0.6) && { read: ['*'], write: ['*'] };
     const permissions = [
-      ...many('permissions', [1, 2, 4, 6]),
-      ...ofAll.map((host) => ({ ...this.entry('permissions'), host, match: '>' })),
+      ...many('permissions', [1, 2, 3, 5]),
+      ...ofAll.map((host) => ({ ...this.entry('permissions'), host, match: '>', ...everybody })),
     ];
     return {
       users: [...wildUsers, linkUser].map(userEntry),
@@ -51,7 +53,7 @@ export class SettingsDraw {
   /** Keys of a node's file. Most seeds leave the limits at their defaults. */
   file(): Entry {
     const { random } = this.#swarm;
-    const limits = { subscriptions: 3, transactionFrames: 2, sendWait: '200ms', topicBacklogBytes: '2KiB' };
+    const limits = { subscriptions: 3, transactionFrames: 2, sendWait: '1s', topicBacklogBytes: '2KiB' };
     return random.chance(0.7) ? {} : { limits: Object.fromEntries(this.#swarm.some(Object.entries(limits), 2)) };
   }
 
@@ -67,7 +69,7 @@ export class SettingsDraw {
       case 'users':
         return { name: random.pick(wildUsers), password: passwordHash, groups: this.#groups(), link: false };
       case 'virtualHosts':
-        return { name: random.pick(['shop', 'blog']), groups: [...this.#groups(), groupOf(linkUser), ofOperator] };
+        return { name: random.pick(['shop', 'blog']), groups: [...this.#groups(), ...this.#groups(), groupOf(linkUser), ofOperator] };
       case 'permissions': {
         const admin = [...(random.chance(0.2) ? this.#groups() : []), ofOperator];
         const isOwn = this.#swarm.names.some((name) => name.startsWith('user.')) && random.chance(0.3);
@@ -89,9 +91,9 @@ export class SettingsDraw {
     const { random } = this.#swarm;
     if (!this.#keys.has(section)) {
       const optional = [...keysOf(section)].filter(([key]) => !/^(?:host|localHost|match|name)$/.test(key));
-      this.#keys.set(section, this.#swarm.some(optional, random.pick([1, 3, 5, 8])));
+      this.#keys.set(section, this.#swarm.some(optional, random.pick([2, 4, 8])));
     }
-    const keys = this.#keys.get(section)!.filter(() => random.chance(0.5));
+    const keys = this.#keys.get(section)!.filter(() => random.chance(section === 'links' ? 0.25 : 0.5));
     return Object.fromEntries(keys.map(([key, schema]) => [key, this.#value(section, schema)]));
   }
 

@@ -79,7 +79,7 @@ export const nameForms: Readonly<Record<string, NameForm>> = {
     send: [sharedDeadLetterQueue, individualDeadLetterQueue(queueNamed('$A'))],
     headers: ['ack', 'max-deliveries', 'ttl'],
   },
-  advisory: { send: [advisoryTopicName('>'), advisoryTopicName('Consumer', queueNamed('$A')), '/topic/ActiveMQ.>'] },
+  advisory: { send: [topicNamed('$A'), queueNamed('$A')], subscribe: [advisoryTopicName('>'), advisoryTopicName('Consumer', queueNamed('$A')), '/topic/ActiveMQ.>'] },
   request: {
     send: ['/queue/ActiveMQ.Statistics.Destination.$A', 'ActiveMQ.Statistics.Destination.>', artemisManagementQueue],
     subscribe: ['/temp-queue/replies'],

@@ -24,11 +24,11 @@ export class Swarm {
     this.random = random;
     this.names = this.some(allNames, random.pick([1, 2, 2, 3]));
     this.hosts = random.chance(0.4) ? ['shop', 'blog'] : [];
-    this.#forms = [...this.some(['queue', 'topic'], random.pick([1, 2])), ...this.some(Object.keys(nameForms), random.pick([1, 2, 4]))];
-    this.#headerChance = random.pick([0.15, 0.3, 0.5]);
+    this.#forms = [...this.some(['queue', 'topic'], random.pick([1, 2])), ...this.some(Object.keys(nameForms), random.pick([1, 2, 3]))];
+    this.#headerChance = random.pick([0.2, 0.35, 0.5]);
     const wanted = this.#forms.flatMap((form) => nameForms[form]!.headers ?? []);
     for (const entry of headerTable) if (wanted.includes(entry.names[0]!) && random.chance(0.8)) this.#enable(entry);
-    for (const entry of this.some(headerTable, random.pick([2, 5, 10, 20]))) this.#enable(entry);
+    for (const entry of this.some(headerTable, random.pick([3, 6, 12]))) this.#enable(entry);
   }
 
   /** Up to `count` different items. */
@@ -47,18 +47,25 @@ export class Swarm {
     });
   }
 
-  /** Some of the seed's headers. Clients also put those of a SUBSCRIBE into a SEND. */
+  /** Some of the seed's headers, often with those that their descriptions mention. */
   headers(command: string): Record<string, string> {
     const { random } = this;
     const headers: Record<string, string> = {};
-    for (const [{ names, commands }, values] of this.#headers) {
-      const isListed = commands.includes(command);
-      const weight = isListed ? (command === 'CONNECT' ? 2 : 1) : command === 'SEND' && commands.includes('SUBSCRIBE') ? 0.7 : 0;
-      if (!random.chance(this.#headerChance * weight)) continue;
-      const [name, value] = [random.chance(0.8) ? names[0]! : random.pick(names), random.pick(values)];
-      if (isListed) this.drawn.add(`header ${name} of ${commands.join()}`);
-      headers[name] = value === 'NAME' ? random.pick(this.names) : value === 'DESTINATION' ? this.destination('SEND') : value;
-    }
+    const add = (entry: HeaderEntry, value = random.pick(this.#headers.get(entry)!)): void => {
+      const { names, commands } = entry;
+      const name = random.chance(0.8) ? names[0]! : random.pick(names);
+      // Clients also put the headers of a SUBSCRIBE into a SEND.
+      const isUsed = commands.includes(command) || (command === 'SEND' && commands.includes('SUBSCRIBE'));
+      if (!isUsed || names.some((one) => one in headers)) return;
+      this.drawn.add(`header ${name} of ${commands.join()}`);
+      const drawn = value === 'NAME' ? random.pick(this.names) : value;
+      headers[name] = value === 'DESTINATION' ? this.destination('SEND') : drawn;
+      for (const [other, mentioned] of companionsOf(entry))
+        if (this.#headers.has(other) && random.chance(0.7)) add(other, mentioned);
+    };
+    if (command !== 'CONNECT' && random.chance(0.3)) return headers;
+    for (const entry of this.#headers.keys())
+      if (random.chance(command === 'CONNECT' ? 0.5 : this.#headerChance * (entry.needsPolicy ? 0.15 : 1))) add(entry);
     return headers;
   }
 
@@ -69,9 +76,14 @@ export class Swarm {
   #enable(entry: HeaderEntry, value?: string): void {
     if (this.#headers.has(entry)) return;
     this.#headers.set(entry, value === undefined ? this.some(entry.values, 2) : [value]);
-    for (const [name, mentioned] of entry.mentions.map((span) => span.split(':'))) {
-      const other = headerTable.find(({ names }) => names.includes(name!));
-      if (other !== undefined && this.random.chance(0.6)) this.#enable(other, mentioned);
-    }
+    for (const [other, mentioned] of companionsOf(entry)) if (this.random.chance(0.7)) this.#enable(other, mentioned);
   }
+}
+
+function companionsOf({ mentions }: HeaderEntry): readonly (readonly [HeaderEntry, value: string | undefined])[] {
+  return mentions.flatMap((mention) => {
+    const [name, value] = mention.split(':');
+    const other = headerTable.find(({ names }) => names.includes(name!));
+    return other === undefined ? [] : [[other, value] as const];
+  });
 }

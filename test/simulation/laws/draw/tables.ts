@@ -10,8 +10,10 @@ export interface HeaderEntry {
   readonly commands: readonly string[];
   /** `NAME` stands for one of the names of the run, and `DESTINATION` for any destination. */
   readonly values: readonly string[];
-  /** The code spans of its description. They name the headers with which it has an effect. */
+  /** `HEADER` or `HEADER:VALUE` for what its description mentions. It often has an effect only with these. */
   readonly mentions: readonly string[];
+  /** The frame is refused unless a policy agrees, which is rare. */
+  readonly needsPolicy?: boolean;
 }
 
 /** Entries that no run has, each with the reason. */
@@ -52,7 +54,19 @@ const textValues: Readonly<Record<string, readonly string[]>> = {
   subscription: ['{own subscription 0}'],
 };
 
-const spansOf = (text: string): string[] => Array.from(text.matchAll(/`([^`]+)`/g), ([, span]) => span!);
+/** `HEADER:WORD` for each word of the headers that allow a few. */
+const choices = clientFrames.flatMap(([, rules]) =>
+  rules.flatMap(({ names: [name], type }) => {
+    const words = type.allowed.split(/, | or /).filter((word) => type.parse(word) === word);
+    return type.parse('any text') === undefined ? words.map((word) => [word, `${name}:${word}`] as const) : [];
+  }),
+);
+
+function mentionsIn(text: string): readonly string[] {
+  const words = text.split(/\W+/);
+  const spans = Array.from(text.matchAll(/`([^`]+)`/g), ([, span]) => span!);
+  return [...spans, ...choices.flatMap(([word, header]) => (words.includes(word) ? header : []))];
+}
 
 const ofFrames = clientFrames.flatMap(([frames, rules]) =>
   rules.map(({ names, type, meaning }): HeaderEntry => {
@@ -60,14 +74,14 @@ const ofFrames = clientFrames.flatMap(([frames, rules]) =>
     const isFlag = typeof type.parse('true') === 'boolean';
     const values = isFlag ? ['true', 'true', 'false'] : tried.filter((value) => type.parse(value) !== undefined);
     const commands = frames.match(/[A-Z]+/g)!;
-    return { names, commands, values: textValues[names[0]!] ?? values, mentions: spansOf(meaning) };
+    return { names, commands, values: textValues[names[0]!] ?? values, mentions: mentionsIn(meaning) };
   }),
 );
 
 const ofArguments = queueArguments.map(({ name, hint, demand }): HeaderEntry => {
   const tried = ['1', '2', '300', '1500', ...(hint.match(/[a-z]+-[a-z]+/g) ?? [])];
   const values = tried.filter((value) => demand?.(value, () => undefined) !== null);
-  return { names: [name], commands: ['SEND', 'SUBSCRIBE'], values, mentions: spansOf(hint) };
+  return { names: [name], commands: ['SEND', 'SUBSCRIBE'], values, mentions: mentionsIn(hint), needsPolicy: demand !== undefined };
 });
 
 /** Each frame gets its `destination`, `id` and `host` from the generator. */

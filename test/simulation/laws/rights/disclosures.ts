@@ -1,4 +1,4 @@
-import { shapeOf, textOf } from '../law-check.ts';
+import { isDone, shapeOf, textOf } from '../law-check.ts';
 import type { Actor, LawCheck, Scene, SentFrame } from '../law-check.ts';
 import { describeActor, isGranted, meaningsNow } from './grants.ts';
 
@@ -47,6 +47,8 @@ export function checkDisclosures(scene: Scene): LawCheck {
     },
     answered(exchange) {
       const { route, parameters, query, body, answer, broker, host } = exchange;
+      // A message names its origin to all who may read it.
+      if (route.endsWith('/messages') && isDone(exchange)) return;
       const all = scene.settingsSince(broker, 0).flatMap(({ virtualHosts = [] }) => virtualHosts.map(({ name }) => name));
       const hosts = 'host' in query || 'vhost' in parameters ? [host] : ['/', ...(all as string[])];
       const own = JSON.stringify([parameters, query, body]);

@@ -101,7 +101,9 @@ class FlowCheck implements LawCheck {
 
   #findBrokenRule(sending: Sending, { receiver, asked }: Arrival): string | null {
     const { sender, names } = sending;
-    const writable = names.map((meanings) => meanings.filter((name) => this.#mayWrite(sending, name)));
+    const isKnown = (name: string): boolean =>
+      !name.startsWith('/remote-') || sender.user === receiver.user || this.#given.has(`${sender.user} ${name}`);
+    const writable = names.map((all) => all.filter((name) => isKnown(name) && this.#mayWrite(sending, name)));
     const refused = names.find((_meanings, i) => writable[i]!.length === 0);
     if (refused?.[0]?.startsWith('/remote-temp-')) return 'only a user who was given its name can send a reply';
     if (refused !== undefined) return 'the sender may write where a message goes';
@@ -127,7 +129,6 @@ class FlowCheck implements LawCheck {
 
   #mayWrite({ sender, step }: Sending, name: string): boolean {
     const isTemporary = /^\/(?:remote-)?temp-/.test(name);
-    if (name.startsWith('/remote-') && !this.#given.has(`${sender.user} ${name}`)) return false;
     return isGranted(
       this.#scene,
       sender,

@@ -6,7 +6,7 @@ import { ordinaryUser } from '../run.ts';
 export const goneAfterMs = 2500;
 
 /** Refusals that follow from the frame and the settings alone. Leaving them out only saves replays. */
-const ofFrameAlone = /: (?:bad |no such kind|a wildcard|no access to virtual host|to an advisory|queue argument)|is not supported/;
+const ofFrameAlone = /: (?:bad |no such kind|a wildcard|no access to virtual host|to an advisory|queue argument)|is not supported|maxConnections/;
 
 /** Whether a user is refused because of other users who have long left. */
 export function checkLeftovers(scene: Scene): LawCheck {
@@ -18,13 +18,14 @@ export function checkLeftovers(scene: Scene): LawCheck {
         if (user !== ordinaryUser) presentMs.set(user, scene.nowMs);
     },
     received({ user }, { command, headers: { message = '' } }) {
-      if (command !== 'ERROR' || ofFrameAlone.test(message)) return;
+      if (command !== 'ERROR' || user === ordinaryUser || ofFrameAlone.test(message)) return;
       if ([...presentMs].some(([other, ms]) => other !== user && scene.nowMs - ms < goneAfterMs)) return;
       const { steps, clients } = scene.run;
       const ofOthers = steps
         .slice(0, scene.step)
         .flatMap((step, index) => (step.kind === 'frame' && clients[step.client]?.user !== user ? [index] : []));
-      if (ofOthers.length === 0) return;
+      // Without the others, a placeholder would stand for something else.
+      if (ofOthers.length === 0 || /\{(?:own|seen|queue) /.test(JSON.stringify(steps[scene.step]))) return;
       scene.report({
         rule: 'nobody leaves something behind that shuts another user out',
         shape: shapeOf(message.replace(/\S*\/\S*/g, 'D')),

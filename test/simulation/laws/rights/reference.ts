@@ -51,8 +51,9 @@ export class Rights {
   may(permission: Permission, host: string, name: string): boolean {
     if (!this.mayEnter(host)) return false;
     if (this.#settings.permissions === undefined) return true;
-    const entry = this.#entryFor(host, name);
-    return permission === 'create' && entry?.['create'] === undefined ? true : this.#isIn(entry, permission);
+    const grants = (entry: Entry | undefined): boolean =>
+      (permission === 'create' && entry?.['create'] === undefined) || this.#isIn(entry, permission);
+    return this.#entriesFor(host, name).every(grants);
   }
 
   maySee(host: string, name: string): boolean {
@@ -78,12 +79,18 @@ export class Rights {
 
   /** Whether an entry with `{user}` gives this name to the user. */
   owns(host: string, name: string): boolean {
-    return String(this.#entryFor(host, name)?.['match']).includes('{user}');
+    return this.#entriesFor(host, name).some((entry) => String(entry?.['match']).includes('{user}'));
   }
 
-  #entryFor(host: string, name: string): Entry | undefined {
+  /** `A::Q` also needs the permission for `A`, and `A::A` only that, unless its entry has `::`. */
+  #entriesFor(host: string, name: string): readonly (Entry | undefined)[] {
     const entries = entriesOf(this.#settings.permissions, host);
-    return entries.find(({ match }) => matches(String(match).replace('{user}', this.#user), name));
+    const entryFor = (one: string): Entry | undefined =>
+      entries.find(({ match }) => matches(String(match).replace('{user}', this.#user), one));
+    const [, prefix, address, queue] = /^(\/\w+\/)(.+)::(.+)$/.exec(name) ?? [];
+    const own = entryFor(name);
+    if (prefix === undefined || String(own?.['match']).includes('::')) return [own];
+    return address === queue ? [entryFor(prefix + address)] : [own, entryFor(prefix + address!)];
   }
 
   #isIn(entry: Entry | undefined, key: string): boolean {
@@ -109,7 +116,6 @@ export function meaningsOf(
     if (queue === undefined || written.startsWith('/')) return [name];
     if (name.startsWith('/topic/'))
       return [name, `/queue/${address}::${queue}`, ...(isSubscribe ? [`/topic/${address}`] : [])];
-    if (address === queue) return [`/queue/${queue}`];
     return isSubscribe && routing === 'ANYCAST' ? [name, `/queue/${address || queue}`] : [name];
   });
 }

@@ -36,6 +36,9 @@ export function linksOf(scene: Scene): readonly { readonly link: Entry; readonly
   });
 }
 
+/** An operator who brings messages to `A::Q` also brings them to the subscribers of `Q`. */
+const chosen = (name: string): Pick<Place, 'name'>[] => [{ name }, { name: name.replace(/[^/]*::/, '') }];
+
 /** The ways by which the broker passes messages on: bindings, policies, dead letters, links, and operators' moves. */
 export class Routes {
   readonly #scene: Scene;
@@ -81,9 +84,9 @@ export class Routes {
     if (!bare.startsWith('DLQ.DLQ.')) yield { name: `/queue/DLQ.${bare}` };
     for (const policy of policies) {
       if (policy['deadLetterQueue'] !== undefined) yield { name: policy['deadLetterQueue'] as string };
-      if (listOf(policy, 'topics').some((topic) => matches(topic, name))) yield { name: policy['match'] as string };
+      if (listOf(policy, 'topics').some((topic) => matches(topic, name))) yield* chosen(policy['match'] as string);
     }
-    for (const move of this.#moves) if (isSameSite(move, place) && move.from === name) yield { name: move.to };
+    for (const move of this.#moves) if (isSameSite(move, place) && move.from === name) yield* chosen(move.to);
     if (name.startsWith('/topic/')) yield { name: `/retained/${bare}`, topic: name };
     for (const { queue, topic, ...site } of this.#bindings.values()) {
       if (!isSameSite(site, place) || !matches(topic, name)) continue;
