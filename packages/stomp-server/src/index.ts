@@ -7,6 +7,8 @@
  * and for the unfinished frames and transactions of all clients together.
  */
 export { explainDenial, fullAccess, openAccess } from './access.ts';
+export { findDenied, planUnqualified } from './plan.ts';
+export type { Plan } from './plan.ts';
 export type {
   Access,
   AccessControl,
@@ -28,6 +30,9 @@ export { SessionIds, ConnectionCount, StompListener } from './connection/stomp-l
 export { StompConnection } from './connection/stomp-connection.ts';
 export type { StompListenerOptions } from './connection/stomp-listener.ts';
 export { queueArguments } from './headers/queue-arguments.ts';
+export type { SendKind, SubscriptionKind } from './headers/destination-kinds.ts';
+export { headerMatrices } from './headers/header-matrix.ts';
+export type { HeaderRow } from './headers/header-use.ts';
 export { clientFrames, headerReference } from './headers/reference.ts';
 export { BlockedProducers } from './blocked-producers.ts';
 export type { BlockedProducer } from './blocked-producers.ts';

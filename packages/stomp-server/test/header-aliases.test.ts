@@ -82,7 +82,10 @@ function outcome(command: 'SUBSCRIBE' | 'UNSUBSCRIBE' | 'SEND' | 'NACK', headers
   const own = { SUBSCRIBE: { id: 's', ...queue }, UNSUBSCRIBE: { id: 's' }, SEND: queue, NACK: { id: '11' } }[command];
   const requests = bench.client(command, { ...own, ...headers }).requests();
   const asked = requests.map((request) =>
-    request.type === 'send' ? { ...request, message: request.message.attributes } : request,
+    request.type === 'send'
+      ? { ...request, message: request.message.attributes }
+      : // An error repeats the client's own name for the header.
+        { ...request, refusalAsReader: 'refusalAsReader' in request },
   );
   return [asked, bench.written()];
 }

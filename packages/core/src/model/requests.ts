@@ -2,7 +2,7 @@ import type { SessionId } from '@lockstep/kernel';
 
 import type { MessageAttributes } from './attributes.ts';
 import type { ConsumerAttributes } from './consumer-attributes.ts';
-import type { QueueDeclaration, StreamLimits } from './declarations.ts';
+import type { QueueDeclaration, StreamDeclaration } from './declarations.ts';
 
 /** How the messages of a subscription are settled. `auto`: the protocol side settles each message after writing it. */
 export type AckMode = 'auto' | 'client' | 'client-individual';
@@ -36,7 +36,7 @@ export interface SubscriptionOptions {
   readonly browser: boolean;
   /** Topics: exclude messages that the session itself sends. */
   readonly noLocal: boolean;
-  /** Topics: deliver the retained messages first. */
+  /** Topics and streams: deliver the stored messages first. */
   readonly retroactive: boolean;
   /** Topics: name of the durable subscription, unique in the logical broker; null: the subscription is not durable. */
   readonly durableName: string | null;
@@ -54,9 +54,15 @@ export interface SubscriptionOptions {
    * Absent: ownership is not checked.
    */
   readonly owner?: string;
-  /** The subscription reads a stream. Absent: it reads from `next` if its queue is a stream. */
+  /** The subscription reads a stream. Absent: if its queue is a stream, it reads from `next`, or with `retroactive` from `first`. */
   readonly start?: StreamStart;
 }
+
+/**
+ * Returns the selector with which a subscriber of `Q` consumes a queue `A::Q`; null: it leaves that queue out.
+ * `isCollector`: a policy fills the queue from topics. `selector`: the subscriber's own one.
+ */
+export type QualifiedSelector = (queue: string, isCollector: boolean, selector: string) => string | null;
 
 export interface Settlement {
   /** The session's number of the subscription. */
@@ -86,7 +92,7 @@ export type Request =
       /** The client has not asked for a receipt. */
       readonly canWait?: boolean;
       /** Declares the named queues of the destination as streams first. */
-      readonly stream?: StreamLimits;
+      readonly stream?: StreamDeclaration;
     }
   | {
       readonly type: 'subscribe';
@@ -102,10 +108,19 @@ export type Request =
       readonly attributes: ConsumerAttributes | null;
       /** Usually null: there are none. */
       readonly options: SubscriptionOptions | null;
-      /** The client has named one queue `Q` without a prefix, and so also consumes each `/queue/A::Q`. */
+      /** If present, a subscription to the one queue `Q` also consumes `/queue/Q::Q`. */
+      readonly qualifiedSelector?: QualifiedSelector;
+      /** The client has named that queue without a prefix, and so consumes each `/queue/A::Q`. */
       readonly isBare?: boolean;
+      /** Called when this node has caught up with the master. Returns the reason to refuse the request, or null. */
+      readonly recheck?: () => string | null;
       /** Declares the queue, or that of the durable subscription, as a stream first. */
-      readonly stream?: StreamLimits;
+      readonly stream?: StreamDeclaration;
+      /**
+       * Why the request is refused if its queue is a stream when its turn comes. An earlier request of the session may
+       * still declare it. Absent: it then reads the stream.
+       */
+      readonly refusalAsReader?: string;
     }
   /** Declares the named queues of the destination as streams, for a SEND in a transaction. */
   | {
@@ -113,7 +128,7 @@ export type Request =
       readonly session: SessionId;
       readonly token: number;
       readonly destination: string;
-      readonly stream: StreamLimits;
+      readonly stream: StreamDeclaration;
     }
   /**
    * Registers the owner of the session's temporary queues, whose names contain `owner` (`temporaryName`). They accept
@@ -130,6 +145,8 @@ export type Request =
       readonly token: number;
       readonly durableName: string;
       readonly host?: string;
+      /** As in `subscribe`. */
+      readonly recheck?: () => string | null;
     }
   /**
    * Messages that the subscription no longer holds (already settled, or delivered to another consumer) are ignored.

@@ -1,6 +1,7 @@
 import { defaultPriority, parseSelector, Selector } from '@lockstep/core';
 import { assert, plainName, toActiveMqName } from '@lockstep/kernel';
-import { HeaderSearch } from '../codec/index.ts';
+import { HeaderSearch, ROUTE_HEADER } from '../codec/index.ts';
+import { routingHeaders } from '../headers/send-headers.ts';
 import { hasOwnTimestamp, versionOf } from './message-frame.ts';
 import type { Message, PropertySource, FilterKey, MessageFilter } from '@lockstep/core';
 
@@ -14,6 +15,8 @@ interface Delivery {
 }
 
 const TIMESTAMP = new HeaderSearch('timestamp');
+const STORED_ROUTE = new HeaderSearch(ROUTE_HEADER);
+const ROUTING_TYPES = routingHeaders.routing.names.map((name) => new HeaderSearch(name));
 
 /**
  * Properties that the broker determines. They take precedence over the sender's headers of the same name
@@ -44,6 +47,7 @@ const BROKER_PROPERTIES = new Map<string, (delivery: Delivery) => Property>([
   ['content-length', ({ message }) => message.body.length],
   ['dead-letter-reason', ({ message }) => message.deadLetter?.reason ?? null],
   ['original-destination', ({ message }) => message.deadLetter && plainName(message.deadLetter.originalDestination)],
+  [ROUTE_HEADER, route],
 ]);
 
 /** JMS properties that correspond to the sender's STOMP headers. */
@@ -132,6 +136,15 @@ function messageId({ message }: Delivery): string {
 function shownTimestamp({ message }: Delivery): string | number | null {
   const { envelope, headerBlock, timestampMs } = message;
   return hasOwnTimestamp(envelope) ? TIMESTAMP.valueIn(headerBlock, versionOf(envelope)) : timestampMs;
+}
+
+/** How a message has entered a queue `A::Q`: `withheld`, `topic`, `multicast`, or null. */
+function route({ message: { envelope, headerBlock, topic } }: Delivery): string | null {
+  const valueOf = (search: HeaderSearch): string | null => search.valueIn(headerBlock, versionOf(envelope));
+  if (valueOf(STORED_ROUTE) === 'withheld') return 'withheld';
+  if (topic !== null) return 'topic';
+  const routing = ROUTING_TYPES.map(valueOf).find(Boolean) ?? '';
+  return routingHeaders.routing.type.parse(routing) === 'MULTICAST' ? 'multicast' : null;
 }
 
 function priority({ message }: Delivery): number {

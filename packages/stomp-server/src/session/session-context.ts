@@ -1,15 +1,15 @@
-import { hasWildcard, splitComposite } from '@lockstep/core';
-import { defaultHost, isDurableQueue, isNamedQueue, isVirtualTopicQueue } from '@lockstep/kernel';
-import { fullAccess, explainDenial } from '../access.ts';
-import { refuseQueueArguments, readQueueExpiry } from '../headers/queue-arguments.ts';
+import { defaultHost } from '@lockstep/kernel';
+import { fullAccess } from '../access.ts';
+import { findDenied } from '../plan.ts';
+import type { Plan } from '../plan.ts';
 import { Deliveries } from './deliveries.ts';
 import { ExchangeDestinations } from './exchange-destinations.ts';
 import { PendingBrokerRequests } from './pending-broker-request.ts';
-import type { SharedBytes } from './pending-broker-request.ts';
+import type { PendingBrokerRequest, SharedBytes } from './pending-broker-request.ts';
 import { TemporaryDestinations } from './temporary-destinations.ts';
 import { OpenTransactions } from './transaction.ts';
 import type { Transaction } from './transaction.ts';
-import type { ExchangeNames, SessionId } from '@lockstep/kernel';
+import type { ExchangeNames, Random, SessionId } from '@lockstep/kernel';
 import type { Access, ConnectCredentials, Action } from '../access.ts';
 import type { Frame, FrameWriter } from '../codec/index.ts';
 import type { HeartBeat } from '../connection/heart-beats.ts';
@@ -26,6 +26,8 @@ import type { SessionBroker } from './host-broker.ts';
 export interface SessionOptions {
   /** Never reused in the logical broker (`SessionIds`). */
   readonly session: SessionId;
+  /** Source of the secrets in the names of temporary destinations. */
+  readonly secrets: Pick<Random, 'below'>;
   readonly self: BrokerIdentity;
   readonly limits: StompLimits;
   /** Shared by all connections of the node. */
@@ -91,7 +93,7 @@ export class SessionContext {
   readonly #hostSpace: SessionOptions['hostSpace'];
 
   constructor(options: SessionOptions, writer: FrameWriter, broker: SessionBroker, events: SessionEvents) {
-    const { session, self, limits, budget, exchanges } = options;
+    const { session, secrets, self, limits, budget, exchanges } = options;
     this.id = session;
     this.limits = limits;
     this.writer = writer;
@@ -99,10 +101,15 @@ export class SessionContext {
     this.#hostSpace = options.hostSpace;
     this.events = events;
     this.temporaryOwner = `${session}.${self.broker}`;
-    this.temporary = new TemporaryDestinations(this.temporaryOwner, limits.subscriptions, (owner, command, written) => {
-      const token = this.unanswered.add(command, written, undefined, 0);
-      broker.submit({ type: 'registerOwner', session, token, owner });
-    });
+    this.temporary = new TemporaryDestinations(
+      this.temporaryOwner,
+      limits.subscriptions,
+      secrets,
+      (owner, command, written) => {
+        const token = this.unanswered.add(command, written, undefined, 0);
+        broker.submit({ type: 'registerOwner', session, token, owner });
+      },
+    );
     this.exchanges = new ExchangeDestinations(exchanges && (() => exchanges(this.broker.host)));
     this.deliveries = new Deliveries(writer, this.temporary, broker);
     this.transactions = new OpenTransactions(limits, budget);
@@ -132,36 +139,39 @@ export class SessionContext {
     };
   }
 
-  /** Returns the error if the client lacks the permission for one of the named destinations; otherwise null. */
-  findForbidden(command: string, action: Action, destination: string): FrameError | null {
-    const denial = this.access.denies(action, destination, this.temporaryOwner);
-    if (denial === null) return null;
+  /** Returns the error if the client may not carry out each line of the plan; otherwise null. */
+  check(command: string, plan: Plan): FrameError | null {
+    const denied = findDenied(this.access, plan, this.temporaryOwner);
+    if (denied === null) return null;
+    const { role } = denied.line;
     return {
-      message: `${command} ${explainDenial(this.access, destination, denial)}`,
+      message: `${command}${role === undefined ? '' : `: ${role}`} ${denied.reason}`,
       hint: 'An administrator grants permissions with `lockstep permissions set`, or with `permissions` in the configuration.',
     };
   }
 
-  /** Returns the error if the frame declares its queue with arguments that the policy does not fulfil. */
-  refuseQueueArguments(frame: Frame, destination: string): FrameError | null {
-    return refuseQueueArguments(frame, destination, (part) => this.broker.policyOf(part));
+  /** For the part of a frame that is left out, and not refused, if the client lacks the permission. */
+  permits(action: Action, destination: string | null): boolean {
+    return this.access.denies(action, destination, this.temporaryOwner) === null;
   }
 
-  /** Passes the frame's `x-expires` on, for each single queue or durable subscription in the destination. */
-  declareExpiry(frame: Frame, destination: string): void {
-    const unusedMs = readQueueExpiry(frame);
-    if (unusedMs === null) return;
-    for (const queue of splitComposite(destination)) {
-      if (!isNamedQueue(queue) && !isDurableQueue(queue)) continue;
-      if (hasWildcard(queue) && !isVirtualTopicQueue(queue)) continue;
-      this.broker.submit({
-        type: 'expireQueue',
-        session: this.id,
-        queue,
-        unusedMs,
-        onlyIfNew: frame.command === 'SEND',
-      });
-    }
+  /**
+   * Lets the broker check a plan again when this node has caught up with the master. The rights to a durable
+   * subscription depend on its owner and topics, which a slave may not know yet. Undefined: the broker has no users.
+   */
+  recheckOf(makePlan: () => Plan): (() => string | null) | undefined {
+    if (this.access.owner === null) return undefined;
+    return () => findDenied(this.access, makePlan(), this.temporaryOwner)?.reason ?? null;
+  }
+
+  /** The broker's refusal can name a queue behind the request's destination, such as a full one that collects a topic. */
+  withoutHiddenNames(refusal: string, { destination }: PendingBrokerRequest): string {
+    return refusal.replace(/(?<=^|: )\/\S+(?=: )/g, (name) => {
+      const start = name.replace(/\.{3}$/, '');
+      const isOwn = start === name ? destination.split(',').includes(name) : destination.includes(start);
+      // The end of a shortened name might decide.
+      return isOwn || this.permits('see', start === name ? name : null) ? name : 'a receiving queue';
+    });
   }
 
   /** Writes the receipt immediately, for frames that affect only this session. */
