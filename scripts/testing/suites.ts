@@ -38,6 +38,7 @@ const chaos = ['test/build/chaos/gate.test.js', 'scripts/build/endurance/short-r
 const simulations = [
   'test/build/simulation/seeds.test.js',
   'test/build/simulation/networks/networks.test.js',
+  'test/build/simulation/laws/laws.test.js',
   'test/build/mutants/parts.test.js',
 ];
 

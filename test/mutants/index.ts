@@ -2,6 +2,7 @@ import { diskMutants } from './disk-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { featureMutants } from './feature-mutants.ts';
 import { networkMutants } from './network-mutants.ts';
+import { rightsMutants } from './rights-mutants.ts';
 import { sourceMutants } from './source-mutants.ts';
 import { sequenceMutants } from './sequence-mutants.ts';
 
@@ -12,4 +13,5 @@ export const mutants: readonly Mutant[] = [
   ...diskMutants,
   ...sourceMutants,
   ...networkMutants,
+  ...rightsMutants,
 ];

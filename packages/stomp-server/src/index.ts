@@ -29,7 +29,6 @@ export type { FlowOptions, IncomingLink, StompConnectionOptions } from './connec
 export { SessionIds, ConnectionCount, StompListener } from './connection/stomp-listener.ts';
 export { StompConnection } from './connection/stomp-connection.ts';
 export type { StompListenerOptions } from './connection/stomp-listener.ts';
-export { queueArguments } from './headers/queue-arguments.ts';
 export type { SendKind, SubscriptionKind } from './headers/destination-kinds.ts';
 export { headerMatrices } from './headers/header-matrix.ts';
 export type { HeaderRow } from './headers/header-use.ts';

@@ -2,6 +2,8 @@ import { DeliveryChecker } from '../../harness/delivery-checker.ts';
 import { isDone, markOf, marksIn, shapeOf } from './law-check.ts';
 import type { LawCheck, Peer, Scene } from './law-check.ts';
 import { consumerName, producerName } from './ordinary-clients.ts';
+import { Routes } from './rights/routes.ts';
+import { destinationOf } from './run.ts';
 
 /** The rules that precede the laws: nothing confirmed is lost, doubled or reordered, and the books balance. */
 export function checkGuarantees(scene: Scene): LawCheck {
@@ -13,6 +15,8 @@ export function checkGuarantees(scene: Scene): LawCheck {
   let firstKept = ordinary?.kind === 'topic' ? Infinity : 0;
   /** An administrator has changed something that the ordinary clients depend on. */
   let isWaived = false;
+  /** Shrinking can remove what the link needs. */
+  let hasRoute = !isLinked;
   let lastError = '';
   const idOf = (peer: Peer): string => String(scene.peers.indexOf(peer));
   return {
@@ -40,13 +44,20 @@ export function checkGuarantees(scene: Scene): LawCheck {
       const text = JSON.stringify([route, parameters, body]);
       isWaived ||= text.includes(ordinary.name) || /links|virtualHosts/.test(text);
     },
-    isWaiting: () => !isWaived && !checker.complete,
+    stepEnded() {
+      if (hasRoute || ordinary === undefined) return;
+      const start = { broker: 'paris', host: ordinary.hosts.paris, name: destinationOf(ordinary) } as const;
+      hasRoute =
+        scene.nodes('paris').some(({ services }) => services.links.details.some(({ state }) => state === 'open')) &&
+        new Routes(scene).follow([start]).some(({ broker, host }) => broker === 'rome' && host === ordinary.hosts.rome);
+    },
+    isWaiting: () => hasRoute && !isWaived && !checker.complete,
     runEnded() {
       for (const node of scene.brokers.flatMap((broker) => scene.nodes(broker)))
         for (const imbalance of node.broker.status.checkAccounts())
           if (imbalance !== null)
             scene.report({ rule: 'the books balance', shape: '', detail: JSON.stringify(imbalance) });
-      if (isWaived || ordinary === undefined) return;
+      if (isWaived || !hasRoute || ordinary === undefined) return;
       const { kind, sendsTo, subscribesTo } = ordinary;
       for (const [fault, ids] of Object.entries(checker.report()) as [string, readonly string[]][]) {
         if (ids.length === 0) continue;

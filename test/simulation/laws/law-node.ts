@@ -66,7 +66,8 @@ export class LawNode {
     this.security = new NodeSecurity(this.file.security, hasher, clock, { ldap: noService, oidc: noService });
     this.security.follow(() => progressOf(this.node, false, false));
     this.policies = new DestinationPolicies([]);
-    this.gate = new AdminAuthenticator({ security: this.security, port: 'admin', cookie: 'session', clock, random });
+    const port = { port: 'admin', cookie: 'session', isForOperators: this.file.adminIsForOperators } as const;
+    this.gate = new AdminAuthenticator({ ...port, security: this.security, clock, random });
     this.#start(log ?? silentLogger, onFailure).catch(onFailure);
   }
 

@@ -38,9 +38,9 @@ export function fillPlaceholders(headers: Headers, known: Knowledge): Headers {
 }
 
 function changeNumber(text: string, place: number, change: number): string {
-  const numbers = [...text.matchAll(/\b\d{1,9}\b/g)];
+  const numbers = [...text.matchAll(/\b\d+\b/g)];
   const found = numbers.at(-1 - (place % numbers.length));
   if (found === undefined || change === 0) return text;
-  const changed = Math.max(0, Number(found[0]) + change);
+  const changed = BigInt(found[0]) + BigInt(change);
   return `${text.slice(0, found.index)}${changed}${text.slice(found.index + found[0].length)}`;
 }

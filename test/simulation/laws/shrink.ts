@@ -68,7 +68,7 @@ export async function describeRun(run: Run, rule: string): Promise<string> {
   for (const broker of Object.keys(run.settings) as BrokerName[]) {
     lines.push(`settings of ${broker}${broker === 'paris' && run.nodes > 1 ? ` (${run.nodes} nodes)` : ''}:`);
     for (const [section, entries] of Object.entries(firstSettings(run, broker))) {
-      const texts = (entries as unknown[]).map((entry) => flow(entry).replace(` password: "${passwordHash}",`, ''));
+      const texts = (entries as unknown[]).map((entry) => flow(entry).replace(`, password: "${passwordHash}"`, ''));
       lines.push(`  ${section}:`, ...texts.map((text) => `    - ${text}`));
     }
   }

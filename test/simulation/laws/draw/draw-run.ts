@@ -113,16 +113,18 @@ class RunDraw {
       [often(3, 0.35), () => this.#request(operator, 'POST /api/v1/settings/entries')],
       [often(1, 0.25), () => ({ kind: random.pick(['kill', 'crash']), ...this.#drawNode() })],
       [6 * ofOrdinary, () => ({ kind: 'produce' })],
-      [2 * ofOrdinary, () => ({ kind: random.pick(['consume', 'consume', 'leave']) })],
+      [ofOrdinary * often(2, 0.5), () => ({ kind: random.pick(['consume', 'consume', 'leave']) })],
     ];
+    if (random.chance(0.7)) this.#steps.push({ kind: 'consume' });
     const total = choices.reduce((sum, [weight]) => sum + weight, 0);
     for (let count = random.pick([50, 80, 120]); count > 0; count--) {
       let left = random.fraction() * total;
       this.#steps.push(choices.find(([weight]) => (left -= weight) < 0)![1]());
     }
+    this.#steps.push({ kind: 'drop', client: null }, { kind: 'produce' });
     if (random.chance(0.5)) return;
     // One user comes back alone, and finds what the others have left.
-    this.#steps.push({ kind: 'drop', client: null }, { kind: 'wait', ms: goneAfterMs + 100 });
+    this.#steps.push({ kind: 'wait', ms: goneAfterMs + 100 });
     const user = random.pick(wildUsers);
     const own = names.filter((name) => name.startsWith(user));
     for (let count = 0; count < 10; count++) {

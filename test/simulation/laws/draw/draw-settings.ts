@@ -54,7 +54,10 @@ export class SettingsDraw {
   file(): Entry {
     const { random } = this.#swarm;
     const limits = { subscriptions: 3, transactionFrames: 2, sendWait: '1s', topicBacklogBytes: '2KiB' };
-    return random.chance(0.7) ? {} : { limits: Object.fromEntries(this.#swarm.some(Object.entries(limits), 2)) };
+    return {
+      ...(random.chance(0.3) && { limits: Object.fromEntries(this.#swarm.some(Object.entries(limits), 2)) }),
+      ...(random.chance(0.3) && { admin: { listen: 8161, operatorsOnly: true } }),
+    };
   }
 
   entry(section: Section): Entry {
@@ -91,9 +94,10 @@ export class SettingsDraw {
     const { random } = this.#swarm;
     if (!this.#keys.has(section)) {
       const optional = [...keysOf(section)].filter(([key]) => !/^(?:host|localHost|match|name)$/.test(key));
-      this.#keys.set(section, this.#swarm.some(optional, random.pick([2, 4, 8])));
+      const chance = section === 'permissions' ? 0.7 : random.pick([0.1, 0.3]);
+      this.#keys.set(section, optional.filter(() => random.chance(chance)));
     }
-    const keys = this.#keys.get(section)!.filter(() => random.chance(section === 'links' ? 0.25 : 0.5));
+    const keys = this.#keys.get(section)!.filter(() => random.chance(0.6));
     return Object.fromEntries(keys.map(([key, schema]) => [key, this.#value(section, schema)]));
   }
 

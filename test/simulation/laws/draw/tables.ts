@@ -1,6 +1,7 @@
 /** What the generator draws from: the product's tables of headers, keys and routes, each with values that it accepts. */
 import { configJsonSchema } from '@lockstep/config';
-import { clientFrames, queueArguments } from '@lockstep/stomp-server';
+import { clientFrames, headerMatrices } from '@lockstep/stomp-server';
+import type { HeaderRow } from '@lockstep/stomp-server';
 
 import { adminRoutes } from '../admin-port.ts';
 import type { Section } from '../run.ts';
@@ -13,7 +14,7 @@ export interface HeaderEntry {
   /** `HEADER` or `HEADER:VALUE` for what its description mentions. It often has an effect only with these. */
   readonly mentions: readonly string[];
   /** The frame is refused unless a policy agrees, which is rare. */
-  readonly needsPolicy?: boolean;
+  readonly needsPolicy: boolean;
 }
 
 /** Entries that no run has, each with the reason. */
@@ -46,6 +47,7 @@ const textValues: Readonly<Record<string, readonly string[]>> = {
   'user-id': ['ann', 'bob'],
   'correlation-id': ['{mark}'],
   transaction: ['t'],
+  'x-expires': ['300', '1500', '60000'],
   selector: ['priority > 4', 'priority < 5'],
   transformation: ['jms-map-json'],
   AMQ_SCHEDULED_CRON: ['* * * * *'],
@@ -68,21 +70,34 @@ function mentionsIn(text: string): readonly string[] {
   return [...spans, ...choices.flatMap(([word, header]) => (words.includes(word) ? header : []))];
 }
 
-const ofFrames = clientFrames.flatMap(([frames, rules]) =>
-  rules.map(({ names, type, meaning }): HeaderEntry => {
-    const tried = type.parse('any text') === 'any text' ? ['NAME'] : [...anyValues, ...type.allowed.split(/,? /)];
-    const isFlag = typeof type.parse('true') === 'boolean';
-    const values = isFlag ? ['true', 'true', 'false'] : tried.filter((value) => type.parse(value) !== undefined);
-    const commands = frames.match(/[A-Z]+/g)!;
-    return { names, commands, values: textValues[names[0]!] ?? values, mentions: mentionsIn(meaning) };
-  }),
+const rows = Object.entries(headerMatrices).flatMap(([command, matrix]) =>
+  (matrix.rows as readonly HeaderRow<never>[]).map((row) => ({ ...row, command })),
 );
 
-const ofArguments = queueArguments.map(({ name, hint, demand }): HeaderEntry => {
-  const tried = ['1', '2', '300', '1500', ...(hint.match(/[a-z]+-[a-z]+/g) ?? [])];
-  const values = tried.filter((value) => demand?.(value, () => undefined) !== null);
-  return { names: [name], commands: ['SEND', 'SUBSCRIBE'], values, mentions: mentionsIn(hint), needsPolicy: demand !== undefined };
-});
+function entryOf({ names, type, meaning }: HeaderRow<never>['rule'], commands: readonly string[]): HeaderEntry {
+  const uses = rows.filter(({ rule, command }) => rule.names[0] === names[0] && commands.includes(command));
+  const words = type.allowed.split(/,? /).filter((word) => type.parse(word) === word);
+  const needsPolicy = uses.length > 0 && uses.every((use) => use.needsPolicy);
+  const isText = type.parse('any text') === 'any text';
+  const tried = typeof type.parse('true') === 'boolean' ? ['true', 'false'] : [...anyValues, ...words];
+  const values = isText ? [needsPolicy ? '1' : 'NAME'] : tried.filter((value) => type.parse(value) !== undefined);
+  const others = uses.flatMap(({ others = {} }) => Object.entries(others).map((header) => header.join(':')));
+  return {
+    names,
+    commands,
+    values: textValues[names[0]!] ?? [...values, ...uses.map(({ example }) => example)],
+    mentions: [...new Set([...others, ...mentionsIn(meaning)])],
+    needsPolicy,
+  };
+}
+
+const ofFrames = clientFrames.flatMap(([frames, rules]) => rules.map((rule) => entryOf(rule, frames.match(/[A-Z]+/g)!)));
+
+/** RabbitMQ's queue arguments, which only the matrices list. */
+const ofArguments = rows
+  .filter(({ rule, command }) => !ofFrames.some((one) => one.names[0] === rule.names[0] && one.commands.includes(command)))
+  .filter(({ rule }, i, all) => all.findIndex((one) => one.rule.names[0] === rule.names[0]) === i)
+  .map(({ rule }) => entryOf(rule, ['SEND', 'SUBSCRIBE']));
 
 /** Each frame gets its `destination`, `id` and `host` from the generator. */
 export const headerTable: readonly HeaderEntry[] = [...ofFrames, ...ofArguments].filter(
@@ -100,10 +115,9 @@ export interface KeySchema {
 
 const schema = configJsonSchema() as KeySchema;
 
-/** The keys of an entry of that section of the settings, or those of a section of a node's file. */
-export function keysOf(section: Section | 'limits' | 'duplicates'): ReadonlyMap<string, KeySchema> {
-  const part = schema.properties![section]!;
-  const keys = Object.entries((part.items ?? part).properties!);
+/** The keys of an entry of that section of the settings. */
+export function keysOf(section: Section): ReadonlyMap<string, KeySchema> {
+  const keys = Object.entries(schema.properties![section]!.items!.properties!);
   return new Map(keys.filter(([key]) => !(`${section}.${key}` in neverDrawn)));
 }
 

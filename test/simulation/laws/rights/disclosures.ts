@@ -47,6 +47,8 @@ export function checkDisclosures(scene: Scene): LawCheck {
     },
     answered(exchange) {
       const { route, parameters, query, body, answer, broker, host } = exchange;
+      // The manual shows these to all who may use the port, which `operatorsOnly` restricts.
+      if (/\/(?:metrics|connections|links|backlogs)$/.test(route)) return;
       // A message names its origin to all who may read it.
       if (route.endsWith('/messages') && isDone(exchange)) return;
       const all = scene.settingsSince(broker, 0).flatMap(({ virtualHosts = [] }) => virtualHosts.map(({ name }) => name));

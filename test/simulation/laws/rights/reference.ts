@@ -77,6 +77,16 @@ export class Rights {
     return host !== null && this.mayEnter(host) && this.#isIn(entriesOf(all, host)[0], permission);
   }
 
+  /** Whether the user has `admin` or `watch` for anything but a destination of their own. */
+  get isOperator(): boolean {
+    const { permissions, virtualHosts = [] } = this.#settings;
+    const hosts = ['/', ...virtualHosts.map(({ name }) => name as string)].filter((host) => this.mayEnter(host));
+    const entries = hosts.flatMap((host) => entriesOf(permissions, host));
+    const counts = (entry: Entry): boolean =>
+      !String(entry['match']).includes('{user}') && (this.#isIn(entry, 'admin') || this.#isIn(entry, 'watch'));
+    return permissions === undefined || entries.some(counts);
+  }
+
   /** Whether an entry with `{user}` gives this name to the user. */
   owns(host: string, name: string): boolean {
     return this.#entriesFor(host, name).some((entry) => String(entry?.['match']).includes('{user}'));
