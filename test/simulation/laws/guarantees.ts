@@ -1,4 +1,5 @@
-import { DeliveryChecker } from '../../harness/delivery-checker.ts';
+import { History } from '../../history/history.ts';
+import { judge } from '../../history/verdict.ts';
 import { isDone, markOf, marksIn, shapeOf } from './law-check.ts';
 import type { LawCheck, Peer, Scene } from './law-check.ts';
 import { consumerName, producerName } from './ordinary-clients.ts';
@@ -9,7 +10,7 @@ import { destinationOf } from './run.ts';
 export function checkGuarantees(scene: Scene): LawCheck {
   const { ordinary } = scene.run;
   const isLinked = ordinary?.consumerAt === 'rome';
-  const checker = new DeliveryChecker();
+  const history = new History();
   const produced = new Set<number>();
   /** A topic keeps messages from the first subscription on. */
   let firstKept = ordinary?.kind === 'topic' ? Infinity : 0;
@@ -23,19 +24,19 @@ export function checkGuarantees(scene: Scene): LawCheck {
     sent({ client }, { command, step }) {
       if (client !== producerName || command !== 'SEND') return;
       produced.add(step);
-      checker.sent(markOf(step));
+      history.sent(markOf(step));
     },
     received(peer, { command, headers, body }) {
       const step = Number(headers['receipt-id']);
       if (peer.client === producerName && command === 'RECEIPT' && step > firstKept - 1)
-        checker.receipted(markOf(step));
+        history.confirmed(markOf(step));
       if (peer.client !== consumerName) return;
       if (command === 'ERROR') lastError = headers['message']!;
       if (command === 'RECEIPT') firstKept = Math.min(firstKept, scene.step + 1);
       const [mark = -1] = marksIn(body);
       if (command !== 'MESSAGE' || !produced.has(mark)) return;
-      const redelivered = headers['redelivered'] === 'true';
-      checker.delivered({ consumer: idOf(peer), id: markOf(mark), messageId: headers['message-id']!, redelivered });
+      const isMarked = headers['redelivered'] === 'true';
+      history.delivered({ consumer: idOf(peer), id: markOf(mark), position: Number(headers['message-id']), isMarked });
     },
     answered(exchange) {
       if (ordinary === undefined || exchange.route.startsWith('GET') || !(isDone(exchange) || exchange.status === 0))
@@ -51,7 +52,7 @@ export function checkGuarantees(scene: Scene): LawCheck {
         scene.nodes('paris').some(({ services }) => services.links.details.some(({ state }) => state === 'open')) &&
         new Routes(scene).follow([start]).some(({ broker, host }) => broker === 'rome' && host === ordinary.hosts.rome);
     },
-    isWaiting: () => hasRoute && !isWaived && !checker.complete,
+    isWaiting: () => hasRoute && !isWaived && !history.isComplete,
     runEnded() {
       for (const node of scene.brokers.flatMap((broker) => scene.nodes(broker)))
         for (const imbalance of node.broker.status.checkAccounts())
@@ -59,7 +60,7 @@ export function checkGuarantees(scene: Scene): LawCheck {
             scene.report({ rule: 'the books balance', shape: '', detail: JSON.stringify(imbalance) });
       if (isWaived || !hasRoute || ordinary === undefined) return;
       const { kind, sendsTo, subscribesTo } = ordinary;
-      for (const [fault, ids] of Object.entries(checker.report()) as [string, readonly string[]][]) {
+      for (const [fault, ids] of Object.entries(judge(history.events)) as [string, readonly string[]][]) {
         if (ids.length === 0) continue;
         scene.report({
           rule: 'ordinary clients get each confirmed message, once and in order',
