@@ -7,7 +7,7 @@ import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { RawClient } from '../harness/raw-client.ts';
 import type { RawFrame } from '../harness/raw-client.ts';
-import { buildReleased, oldestAndNewest } from '../harness/released-build.ts';
+import { buildReleased, testedReleases } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
 
 const bodies = Array.from({ length: 50 }, (_, i) => `${i}`);
@@ -68,7 +68,7 @@ async function upgrade(cluster: ProcessCluster, node: ProcessNode): Promise<void
   await cluster.settled();
 }
 
-for (const version of oldestAndNewest) {
+for (const version of testedReleases) {
   const launch = { build: await buildReleased(version) };
 
   t.test(`non-persistent messages pass between nodes of ${version} and today’s, whichever is master`, async (t) => {
@@ -90,7 +90,7 @@ for (const version of oldestAndNewest) {
   });
 }
 
-for (const version of oldestAndNewest) {
+for (const version of testedReleases) {
   const launch = { build: await buildReleased(version) };
 
   t.test(`non-persistent messages pass a link between a broker of ${version} and today’s`, async (t) => {

@@ -11,7 +11,7 @@ import { patientSettings } from '../harness/patient-settings.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import type { Launch } from '../harness/program-runs.ts';
-import { buildReleased, newestRelease, oldestAndNewest } from '../harness/released-build.ts';
+import { buildReleased, newestRelease, testedReleases } from '../harness/released-build.ts';
 import type { ReleasedVersion } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
 import { accountOf, askAccount, checkCounts, useCountedQueue } from './counts.ts';
@@ -101,7 +101,7 @@ async function upgradeFrom(t: Test, version: ReleasedVersion): Promise<void> {
   );
 }
 
-for (const version of oldestAndNewest) {
+for (const version of testedReleases) {
   t.test(`nodes of ${version} can be upgraded one by one, and downgraded until a new level is in use`, async (t) =>
     upgradeFrom(t, version),
   );
