@@ -8,7 +8,7 @@ import type { MastershipOptions } from './master/mastership.ts';
 import type { CommandLog } from './master/proposer.ts';
 import { DestinationNames } from './model/commands/destination-names.ts';
 import { commandType } from './model/commands/format.ts';
-import type { StreamLimits } from './model/declarations.ts';
+import type { Declaration } from './model/declarations.ts';
 import type { DestinationPolicy } from './model/destination-policy.ts';
 import { splitComposite } from './model/destinations/composite.ts';
 import type { BrokerEffect } from './model/effects.ts';
@@ -229,10 +229,10 @@ export class Broker {
  */
 function limitsOfNamedStream(
   topics: string,
-  declared: StreamLimits | undefined,
+  declared: Declaration<'stream'> | undefined,
   options: BrokerOptions,
 ): Pick<DestinationPolicy, 'retained' | 'retainedMs' | 'retainedBytes'> {
-  const policies = splitComposite(topics).map((topic) => options.policyOf(topic));
+  const policies = declared?.hasTopicLimits ? splitComposite(topics).map((topic) => options.policyOf(topic)) : [];
   const lowest = (limits: readonly number[]): number => {
     const limit = Math.min(...limits.map((one) => one || Infinity));
     return limit === Infinity ? 0 : limit;

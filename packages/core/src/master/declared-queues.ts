@@ -1,3 +1,4 @@
+import { isTopicBacklog } from '@lockstep/kernel';
 import { isDeclaredByConsumer } from '../model/declarations.ts';
 import type { Declaration, DeclaringScope } from '../model/declarations.ts';
 import { hasFeature } from '../model/features.ts';
@@ -109,7 +110,8 @@ export class DeclaredQueues {
     if (wanted.isByPolicy)
       return streamRefusal(queue, "it is no stream by the master's policy: give all nodes the same");
     if (!this.#isFree(queue)) return streamRefusal(queue, inUse);
-    return isPermitted ? wanted : streamRefusal(queue, notPermitted);
+    if (!isPermitted) return streamRefusal(queue, notPermitted);
+    return isTopicBacklog(queue) ? { ...wanted, hasTopicLimits: true } : wanted;
   }
 
   /** Whether a client with this scope may declare something about the queue. Its own node may not know the queue yet. */

@@ -31,6 +31,9 @@ const exclusive = '/exclusive/';
 const exclusiveAutoDelete = '/exclusive-auto-delete/';
 const autoDelete = '/auto-delete/';
 
+/** Follows the topic of a stored stream, which version 0.4.0 keeps and does not use. No topic has a line feed. */
+const topicLimitsMark = '\nlimited';
+
 export function encodeDeclaration(declaration: Declaration): EncodedDeclaration {
   const { queue } = declaration;
   switch (declaration.kind) {
@@ -52,7 +55,8 @@ export function encodeDeclaration(declaration: Declaration): EncodedDeclaration 
       return { key: expiryKey(queue), topic: expiryPrefix, selector: '', notFrom: String(declaration.unusedMs) };
     case 'stream': {
       const notFrom = `${declaration.ageMs} ${declaration.bytesMax} ${declaration.isByPolicy}`;
-      return { key: streamKey(queue), topic: streamPrefix, selector: declaration.topic, notFrom };
+      const selector = declaration.topic + (declaration.hasTopicLimits ? topicLimitsMark : '');
+      return { key: streamKey(queue), topic: streamPrefix, selector, notFrom };
     }
     case 'durable-owner': {
       // JSON can hold half a surrogate pair, for which `encodeURIComponent` throws.
@@ -87,7 +91,8 @@ function decodeOtherKind(key: string, { topic, selector, notFrom }: DeclarationT
       queue: key.slice(streamPrefix.length),
       ...limits,
       isByPolicy: isByPolicy === 'true',
-      topic: selector,
+      topic: selector.replace(topicLimitsMark, ''),
+      ...(selector.endsWith(topicLimitsMark) && { hasTopicLimits: true }),
     };
   }
   if (topic === exclusive || topic === exclusiveAutoDelete)

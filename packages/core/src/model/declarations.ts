@@ -50,9 +50,10 @@ interface FieldsByKind {
   readonly expiry: { readonly unusedMs: number };
   /**
    * `isByPolicy`: no client has declared it, so it becomes an ordinary queue when its policy says so. `topic`: the
-   * topics to which the master binds it; empty: none.
+   * topics to which the master binds it; empty: none. `hasTopicLimits`: the policies of its topics limit it. Streams of
+   * version 0.4.0 lack it, so that an upgrade removes none of their messages.
    */
-  readonly stream: StreamLimits & { readonly isByPolicy: boolean; readonly topic: string };
+  readonly stream: StreamLimits & { readonly isByPolicy: boolean; readonly topic: string; readonly hasTopicLimits?: true };
   /** `login` is empty for clients without one. If several users claim a subscription, the first in the log owns it. */
   readonly 'durable-owner': { readonly login: string };
 }

@@ -5,8 +5,8 @@ import { toPlainFields } from './export-hosts.ts';
 
 export type ExportedStream = Declaration<'stream'>;
 
-export function streamLine({ queue, ageMs, bytesMax, isByPolicy }: ExportedStream): string {
-  return JSON.stringify(toPlainFields({ lockstep: 'stream', queue, ageMs, bytesMax, isByPolicy }));
+export function streamLine({ queue, ageMs, bytesMax, isByPolicy, hasTopicLimits }: ExportedStream): string {
+  return JSON.stringify(toPlainFields({ lockstep: 'stream', queue, ageMs, bytesMax, isByPolicy, hasTopicLimits }));
 }
 
 /** Null: the fields are invalid. A stream of topics has its binding in a line of its own. */
@@ -15,9 +15,10 @@ export function parseStream({
   ageMs,
   bytesMax,
   isByPolicy,
+  hasTopicLimits,
 }: Readonly<Record<string, unknown>>): ExportedStream | null {
   const isLimit = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
   if (typeof queue !== 'string' || !(isNamedQueue(queue) || isDurableQueue(queue)) || !hasBareName(queue)) return null;
   if (isComposite(queue) || !isLimit(ageMs) || !isLimit(bytesMax) || typeof isByPolicy !== 'boolean') return null;
-  return { kind: 'stream', queue, ageMs, bytesMax, isByPolicy, topic: '' };
+  return { kind: 'stream', queue, ageMs, bytesMax, isByPolicy, topic: '', ...(hasTopicLimits === true && { hasTopicLimits }) };
 }
