@@ -47,8 +47,14 @@ t.test('a topic message does not take a route that only another host has', async
   net.down.add('a-c');
   net.break('a-c', null);
   net.run();
+  const sent: string[] = [];
+  net.tamper = (_from, message) => {
+    sent.push(message.type);
+    return [message];
+  };
   net.at('a').publish('/topic@shop/news', 'one');
   net.run();
+  t.notOk(sent.includes('handOver'), 'it waits for its own link');
   net.down.delete('a-c');
   net.run(2000);
   t.same(net.at('c').given, ['reader one']);
