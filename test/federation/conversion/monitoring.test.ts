@@ -16,9 +16,13 @@ const directory = t.testdir({
   'definitions.json': JSON.stringify({
     users: [
       { name: 'shop', password: 'secret', tags: [] },
+      { name: 'reader', password: 'secret', tags: [] },
       { name: 'nagios', password: 'secret', tags: ['monitoring'] },
     ],
-    permissions: [{ user: 'shop', vhost: '/', configure: '.*', write: '.*', read: '^orders$' }],
+    permissions: [
+      { user: 'shop', vhost: '/', configure: '.*', write: '.*', read: '^orders$' },
+      { user: 'reader', vhost: '/', configure: '', write: '', read: '^orders$' },
+    ],
     exchanges: [{ name: 'sales', type: 'topic' }],
     queues: [{ name: 'orders' }],
     bindings: [{ source: 'sales', routing_key: 'eu.#', destination: 'orders' }],
@@ -102,8 +106,8 @@ await t.test('the user sees the queue, and can neither read nor change it', asyn
   t.match((await client.frame('ERROR')).headers['message'], 'no read permission');
 });
 
-await t.test('a user without a tag cannot use the admin port', async (t) => {
-  const headers = { authorization: `Basic ${btoa('shop:secret')}` };
+await t.test('a user without a tag and without `admin` cannot use the admin port', async (t) => {
+  const headers = { authorization: `Basic ${btoa('reader:secret')}` };
   t.equal((await fetch(`http://127.0.0.1:${admin}/metrics`, { headers })).status, 403);
 });
 

@@ -28,7 +28,7 @@ const DIFFERENCES = [
   '`x-queue-name` adds no binding to a queue: a queue with `topics` refuses other ones, and any other queue stays apart from the subscription.',
   'Dead letters go to a queue, and not to the subscribers of the dead letter exchange. Lost connections never make a queue drop a message.',
   'A frame for /amq/queue/NAME creates a missing queue, and a queue accepts frames that omit its arguments. `x-queue-type:stream` turns an empty queue without consumers into a stream.',
-  'Every user may use temporary queues. Users with a tag can log in at the admin port, which shows the names of all queues and users.',
+  'Every user may use temporary queues. Users with a tag, or with `admin` for any destination, can log in at the admin port, which shows the names of all queues and users.',
 ];
 
 /** Returns the given files of definitions, or else those that `rabbitmq.conf` loads. */

@@ -196,7 +196,7 @@ function convertLimits(conf: Conf, broker: ConvertedBroker): void {
   for (const setting of numbers(/^management\.(?:tcp|listener)\.port$/).filter(({ value }) => Number(value) < 65_536)) {
     if (broker.listeners.some(({ port }) => port === Number(setting.value))) continue;
     broker.adminPort = Number(setting.value);
-    const text = `The admin port is 127.0.0.1:${setting.value}, for users with a tag. Open it to other machines if they need it.`;
+    const text = `The admin port is 127.0.0.1:${setting.value}, for users with a tag or with \`admin\` for any destination. Open it to other machines if they need it.`;
     for (const one of [setting, ...conf.find(/^management\.(?:tcp|listener)\.ip$/)]) conf.report(one, ['todo', text]);
   }
 }
