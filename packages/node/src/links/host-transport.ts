@@ -9,7 +9,7 @@ import type { LinkTransport, LinkTransportEvents } from './link-transport.ts';
 type Message = LinkMessage<ForwardedMessage>;
 type Rename = (name: string) => string;
 
-const otherHost =
+export const otherHost =
   'messages of another virtual host wait for this link: restore its host, or return them with `lockstep links release`';
 const withoutKind = 'the destination of a message has no prefix such as /queue/: check the broker that has sent it';
 const foreignName = 'the link was about to announce a destination of another virtual host: report this as a bug';

@@ -1,5 +1,5 @@
 import { featureLevels } from '@lockstep/core';
-import { defaultHost, inHost } from '@lockstep/kernel';
+import { defaultHost, hostOf, inHost } from '@lockstep/kernel';
 import type { Broker } from '@lockstep/core';
 import { absentLinks, MasterLinks } from '@lockstep/federation';
 import type { LocalStore } from '@lockstep/federation';
@@ -44,6 +44,12 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
     },
     isMaster: () => broker.isMaster,
     hasLinked: () => broker.replica.hasLinked,
+    hostOfBound: (link) => {
+      // A message that a repair has lost has no destination.
+      for (const { destination } of broker.master?.links?.bound(link)?.items() ?? [])
+        if (destination !== '') return hostOf(destination);
+      return null;
+    },
     dial: async (link) => {
       if (link.localHost === undefined || node.log.level >= featureLevels.virtualHosts) return connector.connect(link);
       throw new Error(

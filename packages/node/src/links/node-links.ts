@@ -26,7 +26,7 @@ import { LinkLogger } from './link-logger.ts';
 import { MessageLocator } from './message-locator.ts';
 import type { MessageLocatorPorts } from './message-locator.ts';
 import { openLinkConnection } from './link-transport.ts';
-import { HostTransport } from './host-transport.ts';
+import { HostTransport, otherHost } from './host-transport.ts';
 
 /** The public members of `MasterLinks`. */
 export type BrokerLinks = Pick<MasterLinks, keyof MasterLinks>;
@@ -38,11 +38,13 @@ export interface NodeLinksPorts {
   readonly logger: Logger;
   readonly isMaster: () => boolean;
   /** The links of this mastership; null: see `MasterLinks.open`. */
-  readonly open: (options: BrokerLinksOptions, host: ConnectionPort) => BrokerLinks | null;
+  readonly open: (options: BrokerLinksOptions, connections: ConnectionPort) => BrokerLinks | null;
   /** The links that the log knows, for the time in which `open` fails. */
   readonly absentLinks: () => readonly LinkDetails[];
   /** Whether this broker has had links. Then other brokers may still have demand or wait for messages. */
   readonly hasLinked: () => boolean;
+  /** The virtual host of the messages that are bound to the link; null: none are. */
+  readonly hostOfBound: (link: string) => string | null;
   /** Connects to the remote broker. Rejects with an error whose message is for operators. */
   readonly dial: (link: LinkSettings) => Promise<EstablishedTransport>;
   /** What the bridges to other products know. */
@@ -386,6 +388,9 @@ export class NodeLinks implements ConnectionPort {
       connection.close(faultTexts.twin);
       return;
     }
+    // Any broker can claim the name of a link. One of another host must not confirm the messages that are bound to it.
+    if ((this.#ports.hostOfBound(name) ?? hostOfLink(connection)) !== hostOfLink(connection))
+      return connection.close(otherHost);
     this.#incarnations.set(name, hello.incarnation);
     this.#incomingHosts.set(name, hostOfLink(connection));
     if (previous !== undefined) {

@@ -108,8 +108,9 @@ class Bench {
   /** The results of the next attempts to connect. */
   readonly dials: (Connection | Error)[] = [];
   readonly links: NodeLinks;
-  host: ConnectionPort | null = null;
+  port: ConnectionPort | null = null;
   canOpen = true;
+  hostOfBound: string | null = null;
   #isMaster = false;
 
   constructor(settings: readonly LinkSettings[]) {
@@ -120,15 +121,16 @@ class Bench {
       broker: 'paris',
       clock: frozenClock,
       logger: { debug: line, info: line, warn: line, error: line },
-      open: (_options, host) => {
+      open: (_options, port) => {
         if (!this.canOpen) return null;
-        this.host = host;
+        this.port = port;
         this.masterships.push(new FakeLinks());
         return this.masterships.at(-1)!;
       },
       isMaster: () => this.#isMaster,
       absentLinks: () => [{ name: 'absent' } as never],
       hasLinked: () => false,
+      hostOfBound: () => this.hostOfBound,
       dial: async () => {
         const result = this.dials.shift() ?? new Error('nobody is there');
         if (result instanceof Error) throw result;
@@ -152,7 +154,7 @@ class Bench {
 
   /** Connects, and waits for the result. */
   async connect(name: string): Promise<void> {
-    this.host!.connect(name);
+    this.port!.connect(name);
     for (let i = 0; i < 5; i++) await Promise.resolve();
     this.turn(true);
   }
@@ -172,7 +174,7 @@ t.test('configured links run on the master and end with its mastership', async (
   await bench.connect('north');
   connection.receive(heardHello);
   t.same(bench.calls, ['north: connected', 'north: hello']);
-  bench.host!.send('north', { type: 'taken', upTo: 3, refused: [] });
+  bench.port!.send('north', { type: 'taken', upTo: 3, refused: [] });
   t.equal(connection.written.length, 0, 'messages are written at the end of the turn');
   bench.turn(true);
   t.match(Buffer.from(connection.take()).toString(), /^SEND\ndestination:\/link\n[^]*"upTo":3/);
@@ -246,6 +248,20 @@ t.test('a second broker with the same id cannot take over the link of the first'
   second.receive(Buffer.from(saidHello.toString().replace(/"incarnation":\d+/, '"incarnation":99')));
   t.match(Buffer.from(second.take()).toString(), /^ERROR\nmessage:[^\n]*a different broker with the same id/);
   t.same([bench.calls, first.take().length], [[], 0]);
+});
+
+t.test('a broker of another virtual host cannot claim a link to which messages are bound', async (t) => {
+  const bench = new Bench([]);
+  bench.hostOfBound = 'shop';
+  const [stranger, owner] = [new FakeConnection(), new FakeConnection()];
+  bench.links.accept(stranger, 'blog');
+  stranger.receive(saidHello);
+  bench.turn(true);
+  t.match(Buffer.from(stranger.take()).toString(), /^ERROR\nmessage:messages of another virtual host wait/);
+  t.same(bench.calls, []);
+  bench.links.accept(owner, 'shop');
+  owner.receive(saidHello);
+  t.equal(bench.calls.length, 3);
 });
 
 t.test('a reload starts new links, ends removed links and keeps unchanged links', async (t) => {
