@@ -1,6 +1,4 @@
-/** Shared by suites and scripts: clusters and networks of real processes, clients, and checkers of deliveries. */
-export { leaveReasons } from '@lockstep/core';
-export type { LeaveReason, QueueAccount } from '@lockstep/core';
+/** Shared by suites and scripts: clusters and networks of real processes, and their clients. */
 export { SimRandom } from '@lockstep/testkit';
 export { Authority } from './certificates.ts';
 export { ClientSocket } from './client-socket.ts';

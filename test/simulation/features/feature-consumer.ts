@@ -51,7 +51,7 @@ export class FeatureConsumer implements ClientScript {
   readonly #random: FeatureContext['random'];
   #connections = 0;
   #frames = 0;
-  /** The message-ids of pending ACKs, by receipt. */
+  /** The messages of pending ACKs, by receipt. */
   readonly #acknowledging = new Map<string, string>();
   readonly #acknowledged = new Set<string>();
   /** The consumer no longer disconnects, and settles messages without delay. */
@@ -100,25 +100,26 @@ export class FeatureConsumer implements ClientScript {
   #receive(client: SimClient, frame: Frame): void {
     const { history, isOnlyConsumer, check, awayMs = [0, 0, 500, 3000], holdMs = [0, 0, 50, 800] } = this.#options;
     this.received++;
-    const messageId = frame.header('message-id') ?? '';
+    // A broker that returns to the same backup twice gives the same message-ids to other messages.
+    const message = `${frame.header('message-id')} (${idOf(frame)})`;
     const problem = check?.(frame, this.#connections) ?? null;
     if (problem !== null) this.errors.push(`${this.#name}: ${problem}`);
-    if (isOnlyConsumer === true && this.#acknowledged.has(messageId) && this.#options.mayReturn?.(idOf(frame)) !== true)
-      this.errors.push(`${this.#name}: message ${messageId} was delivered again after the receipt of its ACK`);
+    if (isOnlyConsumer === true && this.#acknowledged.has(message) && this.#options.mayReturn?.(idOf(frame)) !== true)
+      this.errors.push(`${this.#name}: message ${message} was delivered again after the receipt of its ACK`);
     history?.delivered(deliveryOf(frame, `${this.#name} (${this.#connections})`));
     if (!this.isDraining && this.#random.chance(disconnectChance)) {
       client.drop(this.#random.pick(awayMs));
       return;
     }
     this.#schedule(client, this.#random.pick(holdMs), () => {
-      if (this.#options.settle?.(client, frame) !== true) this.#acknowledge(client, frame, messageId);
+      if (this.#options.settle?.(client, frame) !== true) this.#acknowledge(client, frame, message);
     });
   }
 
-  #acknowledge(client: SimClient, frame: Frame, messageId: string): void {
+  #acknowledge(client: SimClient, frame: Frame, message: string): void {
     const receipt = `a${++this.#frames}`;
     const ack = ['id', frame.header('ack') ?? ''] as const;
-    this.#acknowledging.set(receipt, messageId);
+    this.#acknowledging.set(receipt, message);
     if (this.#options.transactions !== true || this.#random.chance(0.7)) {
       client.send('ACK', [ack, ['receipt', receipt]]);
       return;
