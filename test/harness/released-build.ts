@@ -5,6 +5,8 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
+import { isShortRun } from '@lockstep/testkit';
+
 const run = promisify(execFile);
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 
@@ -13,15 +15,18 @@ const releasedCommits = {
   '0.1.0': 'fc7aedeb1fe7ac8974b7fb91a9b8289fc9414d28',
   '0.2.0': '5d1684d3dc6edbaa5a2dfda761c9b87471da1dea',
   '0.3.0': '16bcb654fc0e274e15b089b02c5705bee06591e0',
+  '0.4.0': 'cb8328d7081f9c17f370a48a31941f5df2932283',
 } as const;
 
 export type ReleasedVersion = keyof typeof releasedCommits;
 
 /** The oldest comes first. */
-export const releasedVersions = Object.keys(releasedCommits) as readonly ReleasedVersion[];
+const releasedVersions = Object.keys(releasedCommits) as readonly ReleasedVersion[];
 export const newestRelease: ReleasedVersion = releasedVersions.at(-1)!;
-/** For slow tests, in which the versions between these two behave like one of them. */
-export const oldestAndNewest: readonly ReleasedVersion[] = [releasedVersions[0]!, newestRelease];
+/** The releases that this run tests. Each one takes a build. */
+export const testedReleases: readonly ReleasedVersion[] = isShortRun ? [newestRelease] : releasedVersions;
+/** The oldest and the newest of `testedReleases`: for slow tests, in which the versions between them behave like one of them. */
+export const oldestAndNewest: readonly ReleasedVersion[] = [...new Set([testedReleases[0]!, newestRelease])];
 
 /** Removes tap's settings, which are only for test processes. */
 async function runIn(directory: string, command: string, ...args: readonly string[]): Promise<void> {

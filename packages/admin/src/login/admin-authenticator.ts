@@ -1,8 +1,8 @@
 import type { Address, Clock, Random } from '@lockstep/kernel';
 import { decideAdmission, isToken } from '@lockstep/security';
 import type { AdminPort, Admitted, EntranceRefusal, NodeSecurity, RequestKind } from '@lockstep/security';
-import { explainDenial, fullAccess } from '@lockstep/stomp-server';
-import type { Access, Action, Admission } from '@lockstep/stomp-server';
+import { findDenied, fullAccess, planUnqualified } from '@lockstep/stomp-server';
+import type { Access, Action, Admission, Plan } from '@lockstep/stomp-server';
 
 import { LoginSessions, SessionAccess } from './login-sessions.ts';
 import type { Right } from './rights.ts';
@@ -36,8 +36,11 @@ export interface AdminAuthenticatorOptions {
     | 'hosts'
     | 'virtualHosts'
     | 'permissions'
+    | 'isOperator'
   >;
   readonly port: AdminPort;
+  /** Whether users without `admin` or `watch` are refused. Absent: they are not. */
+  readonly isForOperators?: boolean;
   /**
    * Name of the session cookie. It differs for each node, because a browser sends its cookies to all ports of a host.
    */
@@ -119,23 +122,31 @@ export class AdminAuthenticator {
     const [, scheme = '', value = ''] = /^(\w+) +(\S+) *$/.exec(authorization ?? '') ?? [];
     if (scheme.toLowerCase() === 'basic') {
       const [, login = '', passcode = ''] = /^([^:]*):(.*)$/s.exec(Buffer.from(value, 'base64').toString()) ?? [];
-      return this.#authenticate(login, passcode, from);
+      return this.authenticate(login, passcode, from);
     }
     if (scheme.toLowerCase() === 'bearer' && this.security.acceptsTokens && isToken(value))
-      return this.#authenticate('', value, from);
+      return this.authenticate('', value, from);
     const token = scheme.toLowerCase() === 'bearer' ? value : this.#findToken(cookie);
     if (token === null) return 'log in with a name and a passcode (HTTP basic), or with POST /api/v1/session';
     return this.#sessions.accessOf(token) ?? 'the session has expired: log in again';
   }
 
-  /** Resolves with a text if the login is refused: the reason. */
-  async logIn(
-    login: string,
-    passcode: string,
-    from: AdminClient,
-  ): Promise<{ readonly user: string | null; readonly token: string } | string> {
-    const access = await this.#authenticate(login, passcode, from);
-    return typeof access === 'string' ? access : { user: access.user, token: this.#sessions.open(access) };
+  /** Returns the token of a new session. */
+  openSession(access: Access): string {
+    return this.#sessions.open(this.whileAdmitted(access));
+  }
+
+  /** Returns the reason why the port is closed to a user who has logged in, or null. */
+  explainClosedPort({ user, groups = [] }: Access): string | null {
+    const { isForOperators = false, security } = this.#options;
+    if (!isForOperators || this.isOpen || security.isOperator({ user, groups })) return null;
+    return `user ${user} has neither admin nor watch permission, and this port is only for users with one of them (\`admin.operatorsOnly\`)`;
+  }
+
+  /** Returns an access that is revoked when the port closes to its user, which ends its session and event streams. */
+  whileAdmitted(access: Access): Access {
+    if (this.#options.isForOperators !== true) return access;
+    return new SessionAccess(access, () => this.explainClosedPort(access) === null);
   }
 
   logOut({ authorization, cookie }: Credentials): void {
@@ -159,10 +170,14 @@ export class AdminAuthenticator {
    * queue is checked separately.
    */
   explainMissingMoveRight(access: Access, from: string, to: string): string | null {
-    const refusal = explainRefusal(access, 'moveTo', to);
-    if (refusal !== null || access.denies('manage', null) === null) return refusal;
     // Otherwise the user could read messages in the target queue that they may not read in the source queue.
-    return access.denies('read', to) === null ? explainRefusal(access, 'read', from) : null;
+    const reads = access.denies('manage', null) !== null && access.denies('read', to) === null;
+    const plan: Plan = [
+      { action: 'moveTo', destination: to },
+      ...planUnqualified('moveTo', to),
+      ...(reads ? [{ action: 'read', destination: from } as const] : []),
+    ];
+    return findDenied(access, plan)?.reason ?? null;
   }
 
   /** It is revoked when the node learns more, because an event stream would outlast the time without logins. */
@@ -178,8 +193,8 @@ export class AdminAuthenticator {
     return found === undefined ? null : found.slice(start.length);
   }
 
-  /** Checks a passcode. The check is cancelled when the client disconnects. */
-  #authenticate(login: string, passcode: string, { remote, onClosed }: AdminClient): Promise<Access | string> {
+  /** Checks a passcode. A text is the reason to refuse it. The check is cancelled when the client disconnects. */
+  authenticate(login: string, passcode: string, { remote, onClosed }: AdminClient): Promise<Access | string> {
     const { security, port } = this.#options;
     const entrance = { port, request: 'status' } as const;
     const policy = security.forListener({ anonymous: false, entrance, listener: 'admin', directorySessionMs });
@@ -203,8 +218,7 @@ function isWatching(request: RequestKind): boolean {
 }
 
 function explainRefusal(access: Access, action: Action, destination: string | null): string | null {
-  const denial = access.denies(action, destination);
-  return denial === null ? null : explainDenial(access, destination, denial);
+  return findDenied(access, [{ action, destination }])?.reason ?? null;
 }
 
 function accessOrReason(admission: Admission): Access | string {

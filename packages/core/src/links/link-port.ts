@@ -64,7 +64,8 @@ export type QueueOnLink = readonly [queue: string, link: string];
  */
 export interface RemoteDemandSource {
   consumersFor(queue: string): readonly RemoteConsumer[];
-  isReachable(broker: string): boolean;
+  /** True if the links of that virtual host lead to the broker. */
+  isReachable(broker: string, host: string): boolean;
   /** True if the link can take a message of the queue. Otherwise `LinkPort.handleNewCredit` follows when it can. */
   hasCredit(queue: string, link: string): boolean;
   /** Returns the link's credit for a message, or the time at which to ask again; null: the link does not take it. */
@@ -134,7 +135,7 @@ export interface BacklogPort {
  * docs/internals/federation.md.
  */
 export interface LinkPort {
-  /** Log position of the entry with which the mastership began. */
+  /** Log position of the entry with which the mastership began, or which followed the end of its previous port. */
   readonly startPosition: number;
   readonly backlogs: BacklogPort;
   /** See `BrokerOptions.checksInvariants`. */
@@ -143,6 +144,8 @@ export interface LinkPort {
   now(): number;
   /** Returns this broker's identity for others; null: it was proposed and is not in the log yet. `broker`: its id. */
   identify(broker: string): LinkedBroker | null;
+  /** Proposes an incarnation above `known`, which the next port has. False: the log accepts nothing now. */
+  renewIncarnation(known: number): boolean;
   /** True if every node has reported its clients' demand or was given up. */
   readonly isComplete: boolean;
 

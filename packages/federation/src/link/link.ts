@@ -2,7 +2,7 @@ import type { RefusedNumber } from '@lockstep/core';
 import { assert, isTopic } from '@lockstep/kernel';
 import type { Random } from '@lockstep/kernel';
 
-import { presenceDestination } from '../demand/demand-route.ts';
+import { presenceIn } from '../demand/demand-route.ts';
 import type { FormerClaims } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
 import { LinkFilter } from '../demand/link-filter.ts';
@@ -10,7 +10,7 @@ import type { LinkCapacity } from '../routing/message-router.ts';
 import type { LinkAction, LinkHello, LinkMessage } from './messages.ts';
 import { checkAction } from './check-action.ts';
 import { IncomingMessages } from './incoming-messages.ts';
-import { faultTexts } from './link-fault.ts';
+import { checkIncarnation, faultTexts } from './link-fault.ts';
 import type { LinkFault } from './link-fault.ts';
 import type { LinkDetails, LinkInput, LinkOptions, LinkPhase, LinkStore } from './link-types.ts';
 import { OutgoingMessages } from './outgoing-messages.ts';
@@ -261,8 +261,9 @@ export class Link<M> implements LinkCapacity {
     if (this.#state === 'waiting' || this.#state === 'paused') return;
     this.#lastError = { reason, atMs: nowMs };
     // A connection that has ended before the demand arrived says nothing about the claims.
-    if (this.#demand.findRoute(presenceDestination, this.peer) !== undefined)
-      this.#formerClaims = this.#demand.claimsOf(this.peer);
+    const { host } = this.#options.filter;
+    if (this.#demand.findRoute(presenceIn(host), this.peer))
+      this.#formerClaims = this.#demand.claimsOf(this.peer, host);
     this.#demand.closeLink(this.name);
     this.#outgoing.stop(refused);
     this.#incoming = new IncomingMessages(this.#store, this.#incoming.confirmedCount);
@@ -352,8 +353,9 @@ export class Link<M> implements LinkCapacity {
       this.#acceptHello(message, nowMs, out);
       return;
     }
-    const fault = this.#peer === null ? 'protocol' : this.#handleMessage(message, this.#peer, nowMs, out);
-    this.#fail(fault, nowMs, out);
+    if (this.#peer === null) return this.#fail('protocol', nowMs, out);
+    const fault = checkIncarnation(this.#options.self, message, out);
+    this.#fail(fault ?? this.#handleMessage(message, this.#peer, nowMs, out), nowMs, out);
   }
 
   #noteRefusals(upTo: number, refused: readonly RefusedNumber[]): void {

@@ -1,14 +1,24 @@
 import type { ForwardedMessage, LinkPort, LinkedBroker, RemoteBacklog, TopicForward } from '@lockstep/core';
-import { allQueues, assert, defaultHost, inHost, isTemporary, temporaryDestinationDemand } from '@lockstep/kernel';
+import {
+  allQueues,
+  assert,
+  defaultHost,
+  inHost,
+  isTemporary,
+  temporaryDestinationDemand,
+  unqualifiedQueueOf,
+} from '@lockstep/kernel';
 import type { Random } from '@lockstep/kernel';
+import { markWithheld } from '@lockstep/stomp-server/codec';
 
-import { NetworkDemand, isTopicDemand } from '../demand/network-demand.ts';
+import { isTopicDemand, NetworkDemand } from '../demand/network-demand.ts';
+import { isPresence } from '../demand/demand-route.ts';
 import type { LinkAction } from '../link/messages.ts';
 import { Link } from '../link/link.ts';
 import type { LinkDetails, LinkInput, LinkStore } from '../link/link-types.ts';
 import { InterestSynchronizer } from '../routing/interest-synchronizer.ts';
 import { MessageRouter } from '../routing/message-router.ts';
-import { absentLinks, isIncomingLink, linkRefusals, remoteCapacityFor } from './link-status.ts';
+import { absentLinks, isIncomingLink, latestIncarnation, linkRefusals, remoteCapacityFor } from './link-status.ts';
 import { AwayBrokers } from './away-brokers.ts';
 import type {
   BrokerLink,
@@ -57,6 +67,7 @@ export class MasterLinks {
   readonly #startedMs: number;
   /** The dispatcher may have messages for links. */
   #isFlushDue = false;
+  #isOutdated = false;
 
   /**
    * Returns null until this broker's identity is committed and its own demand is complete: other brokers would take a
@@ -161,6 +172,11 @@ export class MasterLinks {
     return Math.max(0, nextMs - this.#port.now());
   }
 
+  /** The broker takes a new incarnation. The host closes these links and their connections, and opens new ones. */
+  get isOutdated(): boolean {
+    return this.#isOutdated;
+  }
+
   get details(): readonly LinkDetails[] {
     const absent = absentLinks(this.#port, (name) => this.#links.has(name), this.#startedMs);
     return [...[...this.#links.values()].map(({ details }) => details), ...absent];
@@ -250,7 +266,7 @@ export class MasterLinks {
     if (changes.length > 0) this.#propose(() => this.#port.propose({ type: 'interests', changes }));
     const queues = new Set<string>();
     for (const { destination } of demanded)
-      if (destination !== '' && !isTopicDemand(destination)) queues.add(destination);
+      if (!isPresence(destination) && !isTopicDemand(destination)) queues.add(destination);
     if (queues.size === 0) return;
     for (const queue of queues) this.#creditWatch.markChanged(queue, null);
     this.#port.handleDemandChange(queues);
@@ -292,9 +308,10 @@ export class MasterLinks {
       bound: () => port.bound(name),
       received: (lane) => port.received(lane),
       isWanted: ({ destination }) => isAddressed(destination) || this.#router.isWanted(destination, name),
+      latestIncarnation: (broker) => latestIncarnation(port, name, broker),
       refusalFor: (message) => port.refusalOf(message),
       availableCredit: (all) => {
-        if (all) this.#creditWatch.open(name);
+        if (all) this.#creditWatch.open(name, this.#linkOptions.get(name)!.filter.host);
         return this.#creditWatch.availableFor(name, this.#links.get(name)!.peer);
       },
       canReroute: () => this.#forwards.canReroute(port, name),
@@ -328,17 +345,29 @@ export class MasterLinks {
       case 'sendBound':
         this.#outboxes.get(name)!.push(action);
         break;
-      case 'propose':
-        this.#propose(() =>
-          action.command.type === 'takeOver'
-            ? this.#port.receiveMessage(action.command)
-            : this.#port.propose(action.command),
-        );
+      case 'propose': {
+        const { command } = action;
+        if (command.type === 'takeOver') {
+          const received = { ...command, message: this.#withinFilter(name, command.message) };
+          this.#propose(() => this.#port.receiveMessage(received));
+        } else this.#propose(() => this.#port.propose(command));
+        break;
+      }
+      case 'renewIncarnation':
+        // If the log accepts nothing now, the link asks again after its next connection.
+        this.#isOutdated ||= this.#port.renewIncarnation(action.known);
         break;
       case 'passOn':
-        this.#forwardTransient(action.message);
+        this.#forwardTransient(this.#withinFilter(name, action.message));
         break;
     }
+  }
+
+  /** A message for `A::Q` reaches the subscribers of `Q` only if the link's filter passes `Q`. */
+  #withinFilter(link: string, message: ForwardedMessage): ForwardedMessage {
+    const queue = message.destination.includes('::') ? unqualifiedQueueOf(message.destination) : null;
+    if (queue === null || this.#linkOptions.get(link)!.filter.passes(queue)) return message;
+    return { ...message, headerBlock: markWithheld(message.headerBlock) };
   }
 
   #forwardTransient(message: ForwardedMessage): void {

@@ -31,7 +31,12 @@ type Delivery = Extract<Effect, { type: 'deliver' }>;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
-const random: Random = { fraction: () => 0.5, below: () => 0, bytes: (length) => new Uint8Array(length) };
+const random: Random = {
+  fraction: () => 0.5,
+  below: () => 0,
+  bytes: (length) => new Uint8Array(length),
+  fork: () => random,
+};
 
 export const plainLink: BrokerLink = {
   name: '',
@@ -251,6 +256,11 @@ export class Site implements ConnectionPort {
       for (const plan of this.plans) this.links?.add(plan);
     }
     this.links?.processTurn();
+    if (this.links?.isOutdated === true) {
+      this.links.close();
+      this.links = null;
+      this.net.breakAll(this);
+    }
     return !isQuiet || effects.length > 0 || this.links?.nextTurnInMs === 0;
   }
 

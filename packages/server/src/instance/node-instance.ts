@@ -264,7 +264,7 @@ function withStored(settings: NodeSettings, stored: SettingsDocument | null): No
 }
 
 /** `node` is null until it has started. */
-function progressOf(node: RunningNode | null, hasStored: boolean, isWitness: boolean): NodeProgress {
+export function progressOf(node: RunningNode | null, hasStored: boolean, isWitness: boolean): NodeProgress {
   if (node === null) return { isWitness, contact: 'no-master', knowsSettings: hasStored };
   const { isKnown: knowsSettings, isCaughtUp } = node.appliedSettings;
   if (isCaughtUp && !isWitness) return { isWitness, contact: 'caught-up', knowsSettings };
@@ -283,10 +283,15 @@ function gateOptions({
   node,
   admin,
   adminIsOpen,
-}: NodeSettings): Pick<AdminAuthenticatorOptions, 'port' | 'cookie'> {
+  adminIsForOperators,
+}: NodeSettings): Pick<AdminAuthenticatorOptions, 'port' | 'cookie' | 'isForOperators'> {
   const isExposed = admin !== null && !isLoopback(admin.host);
   const cookie = `lockstep-session-${broker}-${node}-${admin?.port ?? 0}`;
-  return { port: adminIsOpen ? 'anonymous-admin' : isExposed ? 'exposed-admin' : 'admin', cookie };
+  return {
+    port: adminIsOpen ? 'anonymous-admin' : isExposed ? 'exposed-admin' : 'admin',
+    cookie,
+    isForOperators: adminIsForOperators,
+  };
 }
 
 function logStart(log: ProgramLog, settings: NodeSettings, version: string): void {

@@ -1,7 +1,7 @@
 import type { DestinationPolicy, DestinationSendStatus, Request } from '@lockstep/core';
 import { defaultHost, hostOf, inHost, plainName } from '@lockstep/kernel';
 import type { SessionId } from '@lockstep/kernel';
-import type { BrokerPort, DurableChange, SubscribeRequest } from '../broker-port.ts';
+import type { BrokerPort, DurableChange, DurableRequest } from '../broker-port.ts';
 
 export type SessionBroker = Pick<
   BrokerPort,
@@ -11,6 +11,7 @@ export type SessionBroker = Pick<
   | 'durableChange'
   | 'needsLiteralName'
   | 'replacesOldest'
+  | 'isStream'
   | 'policyOf'
   | 'sendStatusOf'
 >;
@@ -51,7 +52,7 @@ export class HostBroker implements SessionBroker {
     return this.#broker.releaseCopies?.(session, subscription, tags) === true;
   }
 
-  durableChange(request: SubscribeRequest, clientId: string): DurableChange {
+  durableChange(request: DurableRequest, clientId: string): DurableChange {
     return this.#broker.durableChange({ ...request, destination: this.toCanonical(request.destination) }, clientId);
   }
 
@@ -61,6 +62,10 @@ export class HostBroker implements SessionBroker {
 
   replacesOldest(destination: string, size: number): boolean {
     return this.#broker.replacesOldest?.(this.toCanonical(destination), size) === true;
+  }
+
+  isStream(queue: string): boolean {
+    return this.#broker.isStream?.(this.host === defaultHost ? queue : this.toCanonical(queue)) === true;
   }
 
   policyOf(destination: string): DestinationPolicy {
