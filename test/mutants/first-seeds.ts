@@ -70,6 +70,6 @@ export const firstSeeds: Readonly<Record<string, number>> = {
   'non-persistent messages overtake those that are being bound': 7,
   'topic copies that return from a series are deleted': 11,
   'a received non-persistent message does not wait for the stored ones': 7,
-  'a repair does not mark the messages that a lost entry may have sent': 8,
+  'a repair does not mark the messages that a lost entry may have sent': 7,
   'a repair gives new numbers to messages in transfer': 7,
 };
