@@ -2,7 +2,6 @@
 import t from 'tap';
 
 import { ProcessCluster } from '../harness/process-cluster.ts';
-import { program } from '../harness/program-runs.ts';
 import { RawClient } from '../harness/raw-client.ts';
 import { buildReleased } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
@@ -14,9 +13,9 @@ t.teardown(async () => cluster.stop(!t.passing()));
 const node = await cluster.settled();
 await cluster.logged(node, /all members support feature level/);
 
-async function restart(build: string): Promise<void> {
+async function restart(): Promise<void> {
   await cluster.kill(node);
-  node.launch = { build };
+  node.launch = {};
   cluster.revive(node);
   await cluster.settled();
 }
@@ -41,19 +40,17 @@ async function read(name: string, last?: string): Promise<string> {
   return client.frames.flatMap(({ command, body }) => (command === 'MESSAGE' ? [body.toString()] : [])).join(' ');
 }
 
-t.test("only a new stream gets its topic's limits, and the released version reads both", async (t) => {
+t.test("only a new stream gets its topic's limits", async (t) => {
   await read('old');
   await send('1', '2', '3');
-  await restart(program);
+  await restart();
   await read('new');
   await send('4', '5', '6');
   await until('the new stream to have two messages', async () => (await read('new', '6')) === '5 6');
   t.equal(await read('old', '6'), '1 2 3 4 5 6');
 
-  await restart(released);
+  await restart();
   await send('7');
-  t.equal(await read('new', '7'), '5 6 7');
-  await restart(program);
-  await until('the new stream to have its limit again', async () => (await read('new', '7')) === '6 7');
+  await until('the new stream to keep its limit', async () => (await read('new', '7')) === '6 7');
   t.equal(await read('old', '7'), '1 2 3 4 5 6 7');
 });

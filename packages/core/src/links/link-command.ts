@@ -20,6 +20,8 @@ export type LinkCommand<M = ForwardedMessage> =
       readonly series: SeriesId;
       readonly received: number;
       readonly refused: readonly RefusedNumber[];
+      /** The receiver may have delivered later numbers and forgotten them, so the messages that return are marked. */
+      readonly isDoubtful?: boolean;
     }
   | { readonly type: 'reroute'; readonly series: SeriesId }
   | { readonly type: 'beginReceived'; readonly series: SeriesId }

@@ -2,6 +2,7 @@ import type { TopicBinding } from '../links/link-command.ts';
 import type { BoundSeries } from '../links/bound-series.ts';
 import { linkCommand } from '../model/commands/links.ts';
 import type { LinkEntry, SeriesNote } from '../model/commands/links.ts';
+import { hasFeature } from '../model/features.ts';
 import { Fifo } from '../model/fifo.ts';
 import type { BoundCopy } from '../state/replicated-link-state.ts';
 import type { MasterPorts } from './master-ports.ts';
@@ -29,6 +30,8 @@ export class LinkProposer {
   /** False: the log accepts nothing now. */
   propose(entry: LinkEntry): boolean {
     if ('messages' in entry) return this.#proposeNoted(entry, entry.link);
+    if (entry.type === 'endSeries' && !hasFeature(this.#ports.options, 'doubtfulTransfers'))
+      return this.#proposeNoted({ ...entry, isDoubtful: false }, entry.series.link);
     if ('refused' in entry) return this.#proposeNoted(entry, entry.series.link);
     const command = linkCommand(entry);
     // All later messages of the topics depend on it, and a repetition has no effect.

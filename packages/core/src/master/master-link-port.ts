@@ -277,7 +277,8 @@ export class MasterLinkPort implements LinkPort {
       place === null ? message.attributes : withExpiry(message.attributes, place.traits?.expiresAtMs ?? 0);
     const counts = place?.counts ?? 0;
     const deliveries = deliveriesIn(counts);
-    const redelivered = (counts & returnedFlag) !== 0 || isRenumbered(to);
+    const isDoubtful = forward !== null && position <= this.#state.links.doubtfulThrough;
+    const redelivered = (counts & returnedFlag) !== 0 || isDoubtful || isRenumbered(to);
     return {
       destination,
       timestampMs,

@@ -53,6 +53,9 @@ export const featureLevels = {
   collectorLifetimes: 5,
   /** Subscribers of Artemis' `A::Q` with `MULTICAST` consume `/queue/A::Q`, so that a SEND to that name can go there. */
   qualifiedNames: 5,
+
+  /** Messages that return from a link to a repaired or restored broker are marked as redelivered. */
+  doubtfulTransfers: 6,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -40,6 +40,8 @@ const kind = {
   forward: 6,
   series: 7,
   bound: 8,
+  /** From feature level 6. */
+  doubtful: 9,
 } as const;
 
 /** An item of a broker's link state. */
@@ -50,6 +52,7 @@ type Item =
   | { readonly kind: typeof kind.number; readonly broker: string; readonly number: number }
   | { readonly kind: typeof kind.interest; readonly interest: RemoteInterest }
   | { readonly kind: typeof kind.ended; readonly topic: string }
+  | { readonly kind: typeof kind.doubtful; readonly through: number }
   | { readonly kind: typeof kind.forward; readonly forward: PendingForward }
   | {
       readonly kind: typeof kind.series;
@@ -75,6 +78,7 @@ export function captureLinkState(links: ReplicatedLinkState): readonly Item[] {
   for (const [broker, number] of sortByKey(links.numbers)) items.push({ kind: kind.number, broker, number });
   for (const interest of links.interests.all()) items.push({ kind: kind.interest, interest });
   for (const topic of links.endedTopics) items.push({ kind: kind.ended, topic });
+  if (links.doubtfulThrough > 0) items.push({ kind: kind.doubtful, through: links.doubtfulThrough });
   for (const forward of links.forwards.values()) items.push({ kind: kind.forward, forward });
   for (const [, { series, reroutedUpTo }] of sortByKey(links.bound)) {
     const { id, peer, settled } = series;
@@ -120,6 +124,9 @@ export function writeLinkItem(out: ByteWriter, item: Item): void {
     }
     case kind.ended:
       writeText(out, item.topic);
+      break;
+    case kind.doubtful:
+      out.number(item.through);
       break;
     case kind.forward:
       writeForward(out, item.forward);
@@ -210,6 +217,9 @@ export class LinkItemReader {
         break;
       case kind.ended:
         links.endedTopics.add(readText(input));
+        break;
+      case kind.doubtful:
+        links.doubtfulThrough = input.number();
         break;
       case kind.forward:
         links.forwards.set(this.#forward(input));

@@ -16,7 +16,7 @@ import type { TransferRefusal } from '../links/received-series.ts';
 import { isRemovalSeries, seriesLane } from '../links/series-id.ts';
 import type { SeriesId } from '../links/series-id.ts';
 import type { BoundCopy, BoundLink, ReplicatedLinkState } from './replicated-link-state.ts';
-import { isGap, LinkRecovery } from './link-recovery.ts';
+import { asRedelivered, isGap, LinkRecovery } from './link-recovery.ts';
 import type { LostEntries } from './lost-entries.ts';
 import type { PendingForward } from './pending-forwards.ts';
 import {
@@ -82,7 +82,7 @@ export class LinkCommands {
         const bound = this.#findBound(entry.series);
         if (bound === undefined) break;
         links.bound.delete(entry.series.link);
-        this.#release(bound, () => bound.series.end(entry.received, entry.refused));
+        this.#release(bound, () => bound.series.end(entry.received, entry.refused), entry.isDoubtful);
         break;
       }
       case 'reroute':
@@ -246,7 +246,7 @@ export class LinkCommands {
   }
 
   /** Settles a series. Topic copies that were also sent by other links are not returned from this one. */
-  #release({ series, reroutedUpTo }: BoundLink, settle: () => ReleasedMessages<BoundCopy>): void {
+  #release({ series, reroutedUpTo }: BoundLink, settle: () => ReleasedMessages<BoundCopy>, isDoubtful = false): void {
     const rerouted = new Set<BoundCopy>();
     for (let number = series.settled + 1; number <= reroutedUpTo; number++) rerouted.add(series.at(number)!);
     const { gone, back } = settle();
@@ -257,9 +257,12 @@ export class LinkCommands {
       this.#state.messages.releaseShared(item.position, item.size);
     }
     for (const { item, reason } of back) {
+      const mayBeDelivered = isDoubtful && reason === null;
+      if (mayBeDelivered && item.forward !== null)
+        this.#links.doubtfulThrough = Math.max(this.#links.doubtfulThrough, item.position);
       if (item.forward !== null && !rerouted.has(item) && reason !== 'gone') addForward(this.#state, item.forward);
       else if (item.place !== null && reason !== 'gone') {
-        this.#putBack(item, reason);
+        this.#putBack(mayBeDelivered ? asRedelivered(item) : item, reason);
         continue;
       } else if (item.place !== null) this.#state.accounts.leave(item.destination, 'deleted');
       this.#state.messages.releaseShared(item.position, item.size);

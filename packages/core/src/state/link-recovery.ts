@@ -32,6 +32,12 @@ export function isGap({ forward }: BoundCopy): boolean {
   return forward?.to.length === 0;
 }
 
+/** A topic's copy has no place for the mark, and stays as it is. */
+export function asRedelivered(copy: BoundCopy): BoundCopy {
+  const { place } = copy;
+  return place === null ? copy : { ...copy, place: { ...place, counts: place.counts | returnedFlag } };
+}
+
 /**
  * Applies the entries about links that follow a lost entry: docs/internals/federation.md. The receiver answers with
  * numbers, so a message must never get a lower number than it had: the answer for another one would delete it.
@@ -248,11 +254,7 @@ export class LinkRecovery {
   /** Marks the bound messages up to that number as redelivered. */
   #markBound(link: string, through: number): void {
     const { series } = this.#state.links.bound.get(link)!;
-    const copies = Array.from(series.items(), (copy, i) => {
-      const { place } = copy;
-      if (place === null || series.settled + i >= through) return copy;
-      return { ...copy, place: { ...place, counts: place.counts | returnedFlag } };
-    });
+    const copies = Array.from(series.items(), (copy, i) => (series.settled + i < through ? asRedelivered(copy) : copy));
     this.#replaceSeries(link, series.settled, copies);
   }
 

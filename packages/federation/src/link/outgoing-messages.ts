@@ -205,7 +205,9 @@ export class OutgoingMessages<M> {
     if (this.#failures.times >= failuresMax && this.#failures.number > received)
       refused.push({ number: this.#failures.number, reason: 'message' });
     this.#failures.times = 0;
-    out.push({ type: 'propose', command: { type: 'endSeries', series: series.id, received, refused } });
+    // After a repair or a restore, the receiver may have forgotten numbers that it has accepted.
+    const isDoubtful = this.#peer!.incarnation !== series.peer.incarnation;
+    out.push({ type: 'propose', command: { type: 'endSeries', series: series.id, received, refused, isDoubtful } });
     // `pump` opens the next series once this one is gone.
     this.#phase = 'closed';
     return null;

@@ -22,12 +22,12 @@ interface Outcome {
 type Story = (scene: Scene, send: (destination: string, count: number) => void) => void;
 
 /** From now on, the sender hears no answers, and the receiver gets the transfers only if `isReceiving`. */
-function holdBack(net: Net, isReceiving: boolean): void {
+export function holdBack(net: Net, isReceiving: boolean): void {
   net.tamper = (_, said) => (said.type === 'taken' || (said.type === 'handOver' && !isReceiving) ? [] : [said]);
 }
 
 /** Lets the delays after refusals and disconnects end. */
-function passTime(net: Net): void {
+export function passTime(net: Net): void {
   for (let i = 0; i < 4; i++) {
     net.nowMs += 2000;
     net.run(10);

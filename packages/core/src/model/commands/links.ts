@@ -36,6 +36,8 @@ const kind = {
   interests: 9,
   /** Needs feature level 3. */
   bindExclusive: 50,
+  /** An `endSeries` with `isDoubtful`. Needs feature level 6. */
+  endDoubtfulSeries: 60,
 } as const;
 
 /** All known kinds of `link` commands. */
@@ -69,7 +71,7 @@ export function linkCommand(entry: LinkEntry, note: SeriesNote | null = null): U
   const out = new ByteWriter(0);
   out.byte(commandVersion);
   out.byte(commandType.link);
-  out.byte(kind[entry.type]);
+  out.byte(entry.type === 'endSeries' && entry.isDoubtful === true ? kind.endDoubtfulSeries : kind[entry.type]);
   writeEntry(out, entry);
   if (note !== null) writeSeriesNote(out, note);
   return out.view(0, out.length);
@@ -150,7 +152,10 @@ export function readLinkEntry(input: ByteReader): LinkEntry {
     case kind.settleSeries:
       return { type: 'settleSeries', series: readSeries(input), upTo: input.number(), refused: readRefused(input) };
     case kind.endSeries:
-      return { type: 'endSeries', series: readSeries(input), received: input.number(), refused: readRefused(input) };
+    case kind.endDoubtfulSeries: {
+      const answer = { series: readSeries(input), received: input.number(), refused: readRefused(input) };
+      return { type: 'endSeries', ...answer, ...(code === kind.endDoubtfulSeries && { isDoubtful: true }) };
+    }
     case kind.reroute:
       return { type: 'reroute', series: readSeries(input) };
     case kind.beginReceived:
