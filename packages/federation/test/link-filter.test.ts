@@ -24,3 +24,10 @@ t.test('removeCovered keeps only the names and patterns that no other one covers
   ]);
   t.end();
 });
+
+t.test('a link that excludes a queue A also excludes A::A', (t) => {
+  const filter = new LinkFilter({ include: [], exclude: ['/queue/payments'] });
+  t.notOk(filter.passes('/queue/payments::payments'));
+  t.ok(filter.passes('/queue/orders::orders'));
+  t.end();
+});

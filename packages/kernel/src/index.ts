@@ -149,6 +149,7 @@ export { artemisManagementQueue, parseStatisticsName, statisticsEndMarker } from
 export type { StatisticsName } from './names/broker-requests.ts';
 export {
   addressOf,
+  aliasTargetOf,
   mayBeQualified,
   qualifiedTopicOf,
   selfQualifiedName,

@@ -123,7 +123,7 @@ class Decision {
   }
 
   about(action: Action): Denial | null {
-    const [who, name, { kind, sources, origins, address }] = [this.#who, this.#name, this.#description];
+    const [who, name, { kind, sources, origins, address, isAlias }] = [this.#who, this.#name, this.#description];
     if (kind === 'temporary') return this.#aboutTemporary(action);
     if (kind === 'internal') return this.#rules.isAdmin(who, null) ? null : { permission: 'admin', destination: null };
     switch (action) {
@@ -146,7 +146,9 @@ class Decision {
       case 'redefine':
         return this.#rules.grants(who, 'read', name) ? this.#needs('read', sources) : this.about('manage');
       case 'define':
-        return this.#rules.belongsToOtherUser(who, name) ? this.about('redefine') : this.#needs('read', sources);
+        return isAlias || this.#rules.belongsToOtherUser(who, name)
+          ? this.about('redefine')
+          : this.#needs('read', sources);
       case 'inherit': {
         const isOpen = this.#rules.writersAlsoWrite(qualifiedTopicOf(name) ?? name, unqualifiedQueueOf(name) ?? name);
         return isOpen ? null : { permission: 'write', destination: name };

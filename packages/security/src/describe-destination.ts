@@ -1,5 +1,6 @@
 import { splitComposite } from '@lockstep/core';
 import {
+  aliasTargetOf,
   allTopics,
   isDurableQueue,
   isNamedDestination,
@@ -20,10 +21,12 @@ export interface DestinationDescription {
   readonly origins: readonly string[];
   /** The topic of a bound queue `A::Q`, whose subscribers a message for the queue reaches. */
   readonly address?: string;
+  /** It is `A::A`, whose messages are for the consumers of `A`. */
+  readonly isAlias?: boolean;
 }
 
 export function describeDestination(name: string, directory: DestinationDirectory): DestinationDescription {
-  const itself = { kind: 'ordinary', sources: [], origins: [name] } as const;
+  const itself = { kind: 'ordinary', sources: [], origins: [name], isAlias: aliasTargetOf(name) !== null } as const;
   if (isTemporary(name)) return { ...itself, kind: 'temporary' };
   if (isDurableQueue(name)) {
     // A consumer that subscribes before the subscription exists could receive messages of any topic.

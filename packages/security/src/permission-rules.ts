@@ -1,10 +1,10 @@
 import {
   addressOf,
+  aliasTargetOf,
   isAdvisoryTopic,
   isNamedQueue,
   isVirtualTopicQueue,
   matchesAdvisories,
-  selfQualifiedName,
 } from '@lockstep/kernel';
 import type { Permission } from '@lockstep/stomp-server';
 
@@ -162,7 +162,10 @@ export class PermissionRules {
   #namesOf(user: string | null, destination: string): readonly string[] {
     const address = addressOf(destination);
     if (address === null || this.hasQualifiedEntry({ user }, destination)) return [destination];
-    return destination === selfQualifiedName(address) ? [address] : [destination, address];
+    if (aliasTargetOf(destination) !== null) return [address];
+    // The `::` can be a part of the name for which `{user}` stands, as in Amazon's resource names.
+    const isInUserName = user?.includes('::') === true && this.#ruleFor(user, destination)?.isPerUser === true;
+    return isInUserName ? [destination] : [destination, address];
   }
 
   /** Returns whether an entry covers the name, and the condition holds for it and for earlier ones that overlap it. */

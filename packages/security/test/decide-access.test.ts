@@ -13,6 +13,7 @@ function rule(match: string, more: Partial<PermissionRule> = {}): PermissionRule
 /** Everybody can use destinations that are not secret. `root` manages them, and `ops` manages secret queues without reading them. */
 const rules = new PermissionRules([
   rule('/queue/secret::open', { read: ['*'], write: ['*'] }),
+  rule('/queue/inbox', { read: ['boss'], write: ['*'], admin: ['root'] }),
   rule('/topic/paid', { read: ['*'], write: ['boss'] }),
   rule('/topic/secret.>', { read: ['boss', 'owner'], write: ['boss'] }),
   rule('/topic/VirtualTopic.secret.>', { read: ['boss'], write: ['boss'] }),
@@ -64,6 +65,9 @@ const matrix: Readonly<Record<string, Row>> = {
   '/queue/plain,/queue/secret.q': { read: boss, write: boss },
   '/queue/secret::q': { see: ['boss', 'root'], read: boss, write: boss, manage: ['root'] },
   '/queue/secret::secret': { read: boss, write: boss, manage: ['ops', 'root'] },
+  '/queue/inbox': { define: everybody, redefine: ['boss', 'root'] },
+  // It is new, but its messages are those of `/queue/inbox`, which may be in use.
+  '/queue/inbox::inbox': { write: everybody, define: ['boss', 'root'] },
   '/queue/secret::open': { read: everybody, write: everybody },
   '/topic/secret::q.>': { read: ['owner', 'boss'] },
   // A client has bound it to a topic that only `boss` may write to.
@@ -162,4 +166,18 @@ t.test('an entry for the queue of a durable subscription applies in addition to 
     roles.filter((role) => decideAccess(identityOf(role), action, '/dsub/news.main', { rules, directory }) === null);
   t.same(may('read'), ['boss']);
   t.same(may('manage'), ['ops', 'root']);
+});
+
+t.test('a user whose name has `::` keeps the destinations of `{user}`', async (t) => {
+  const own = { read: ['*'], write: ['*'] };
+  const perUser = new PermissionRules([
+    rule('/queue/pay'),
+    rule('/queue/user.{user}.>', own),
+    rule('/queue/{user}', own),
+  ]);
+  const mayRead = (user: string, queue: string): boolean =>
+    decideAccess({ user, groups: [], temporaryOwner: null }, 'read', queue, { rules: perUser, directory }) === null;
+  t.ok(mayRead('arn:aws:iam::7:user/ann', '/queue/user.arn:aws:iam::7:user/ann.x'));
+  t.notOk(mayRead('arn:aws:iam', '/queue/user.arn:aws:iam::7:user/ann.x'));
+  t.notOk(mayRead('pay::pay', '/queue/pay::pay'));
 });

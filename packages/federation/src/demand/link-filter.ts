@@ -1,5 +1,5 @@
 import { DestinationPattern, hasWildcard } from '@lockstep/core';
-import { defaultHost, hostOf, isTemporary, plainName } from '@lockstep/kernel';
+import { aliasTargetOf, defaultHost, hostOf, isTemporary, plainName } from '@lockstep/kernel';
 
 export interface LinkFilterOptions {
   /**
@@ -32,7 +32,7 @@ export class LinkFilter {
   passes(canonical: string): boolean {
     if (hostOf(canonical) !== this.host) return false;
     const destination = plainName(canonical);
-    if (this.#exclude.some((pattern) => pattern.covers(destination))) return false;
+    if (this.#excludes(destination)) return false;
     if (this.#include.length === 0 || isTemporary(destination)) return true;
     return this.#include.some((pattern) => pattern.overlaps(destination));
   }
@@ -48,6 +48,12 @@ export class LinkFilter {
     const isWhole = this.#include.length === 0 || this.#include.some((included) => included.covers(destination));
     const parts = isWhole ? [destination] : this.#included.filter((included) => pattern?.covers(included) === true);
     return parts.filter((part) => !this.#exclude.some((excluded) => excluded.overlaps(part)));
+  }
+
+  /** The messages in `A::A` are those of `A`, so they stay with it. */
+  #excludes(destination: string): boolean {
+    const target = aliasTargetOf(destination);
+    return this.#exclude.some((pattern) => pattern.covers(destination) || (target !== null && pattern.covers(target)));
   }
 }
 

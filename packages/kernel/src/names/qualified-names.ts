@@ -56,3 +56,9 @@ export function addressOf(name: string): string | null {
 export function selfQualifiedName(name: string): string {
   return `${name}::${bareName(name)}`;
 }
+
+/** Returns `/KIND/A` for `/KIND/A::A`. Null: the name has another form. */
+export function aliasTargetOf(name: string): string | null {
+  const address = addressOf(name);
+  return address !== null && name === selfQualifiedName(address) ? address : null;
+}

@@ -2,7 +2,7 @@
 // ordinary ones, so only a routing type connects them with `A`.
 import { parseSelector, Selector, splitComposite } from '@lockstep/core';
 import {
-  addressOf,
+  aliasTargetOf,
   bareName,
   hasPrefix,
   isNamedQueue,
@@ -11,7 +11,6 @@ import {
   plainName,
   qualifiedTopicOf,
   queueNamed,
-  selfQualifiedName,
   splitQualifiedName,
 } from '@lockstep/kernel';
 import { ROUTE_HEADER } from '../codec/index.ts';
@@ -38,9 +37,8 @@ function findQueueBehind(literal: string, { broker }: SessionContext): string | 
   if (splitQualifiedName(literal) === null) return null;
   if (isNamedTopic(literal)) return broker.needsLiteralName(literal) ? null : queueNamed(bareName(literal));
   // The readers of a stream cannot take messages from a second queue, as consumers do.
-  const address = addressOf(literal);
-  const isAlias = address !== null && literal === selfQualifiedName(address);
-  return isAlias && broker.isStream(address) && !broker.isStream(literal) ? address : null;
+  const queue = aliasTargetOf(literal);
+  return queue !== null && broker.isStream(queue) && !broker.isStream(literal) ? queue : null;
 }
 
 /** What a subscription needs to consume the queues `A::Q` beside its own one. `written`: its destination in the frame. */
