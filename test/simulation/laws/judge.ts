@@ -1,4 +1,3 @@
-import type { Finding } from './law-check.ts';
 import type { Run } from './run.ts';
 import { Stage } from './stage.ts';
 import type { PlayOptions } from './stage.ts';
@@ -6,30 +5,33 @@ import type { PlayOptions } from './stage.ts';
 /** Most findings that need a replay come from timers. This limit keeps a seed cheap. */
 const replaysMax = 3;
 
+type Found = Stage['findings'][number];
+
 export interface Verdict {
   readonly stage: Stage;
   /** The first finding of each rule and shape. */
-  readonly findings: readonly Finding[];
+  readonly findings: readonly Found[];
 }
 
-/** Plays a run, and again without the steps that a finding names as its cause. `rule`: the only one of interest. */
-export async function judge(run: Run, options: PlayOptions = {}, rule: string | null = null): Promise<Verdict> {
+/** Plays a run, and again without the steps that a finding names as its cause. It can look for one rule and shape. */
+export async function judge(run: Run, options: PlayOptions = {}, rule?: string, shape?: string): Promise<Verdict> {
   const stage = await new Stage(run, options).play();
-  const suspected = stage.findings.filter((finding) => (rule ?? finding.rule) === finding.rule);
-  const findings = new Map<string, Finding>();
+  const suspected = stage.findings.filter((one) => (rule ?? one.rule) === one.rule && (shape ?? one.shape) === one.shape);
+  const findings = new Map<string, Found>();
   const replays = new Map<string, Stage>();
   for (const finding of suspected) {
     const { cause, step } = finding;
     const key = `${finding.rule}: ${finding.shape}`;
-    if (findings.has(key)) continue;
+    if (findings.has(key) || cause?.steps.length === 0) continue;
     if (cause !== undefined) {
       const steps = cause.steps.join();
       if (!replays.has(steps) && replays.size === replaysMax) continue;
       const last = suspected.findLast((one) => one.cause?.steps.join() === steps)!.step;
       const shorter = { ...run, steps: run.steps.slice(0, last + 1) };
-      const replay = replays.get(steps) ?? (await new Stage(shorter, { without: new Set(cause.steps) }).play());
+      const without = { steps: new Set(cause.steps), endMs: stage.stepEndsMs[last] ?? stage.nowMs };
+      const replay = replays.get(steps) ?? (await new Stage(shorter, { without }).play());
       replays.set(steps, replay);
-      stage.seen['replays'] = replays.size;
+      stage.seen[`replay: ${finding.rule}`] = 1;
       if (replay.findings.some((one) => one.step === step && one.cause?.subject === cause.subject)) continue;
     }
     findings.set(key, finding);

@@ -1,4 +1,4 @@
-import { hostOf, plainName } from '@lockstep/kernel';
+import { hostOf, isNamedQueue, plainName } from '@lockstep/kernel';
 import type { Logger } from '@lockstep/kernel';
 import type { BrokerNode } from '@lockstep/node';
 import type { SimWorld } from '@lockstep/testkit';
@@ -67,7 +67,8 @@ function readQueues({ broker: { replica, status } }: BrokerNode): Queues {
     const text = JSON.stringify({ ...fields, key: undefined, usedMs: undefined }).replaceAll('"', '');
     declared.set(queue, { ...declared.get(queue), [kind]: text });
   }
-  const names = new Set([...status.queueNames(), ...status.accountNames(), ...declared.keys()]);
+  const empty = [...replica.state.queues.values()].map(({ name }) => name).filter(isNamedQueue);
+  const names = new Set([...status.queueNames(), ...status.accountNames(), ...declared.keys(), ...empty]);
   const stateOf = ({ name, topic, depth, consumers, paused }: Omit<QueueState, 'host' | 'declared'>): QueueState => ({
     host: hostOf(name),
     name: plainName(name),

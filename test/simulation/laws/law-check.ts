@@ -59,7 +59,7 @@ export interface Finding {
   readonly detail: string;
   /**
    * The finding counts only if these steps cause it: the run is played again without them, and must not have a finding
-   * with the same `subject` in the same step.
+   * with the same `subject` in the same step. Without steps, it serves only for that comparison.
    */
   readonly cause?: { readonly steps: readonly number[]; readonly subject: string };
 }

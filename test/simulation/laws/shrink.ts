@@ -21,11 +21,13 @@ const required = /^(?:paris|name|password|match|destination|id|section|action|va
 /** Removes from a run whatever it does not need to break that rule. */
 export async function shrink(whole: Run, { rule, shape }: Pick<Finding, 'rule' | 'shape'>): Promise<Run> {
   let run = whole;
+  /** The step of the finding. Later ones are not needed. */
+  let step = Infinity;
   const attempt = async (path: Path, value: unknown): Promise<boolean> => {
     const smaller = replaced(run, path, value);
-    const fails = (await judge(smaller, {}, rule)).findings.some((finding) => finding.shape === shape);
-    if (fails) run = smaller;
-    return fails;
+    const found = (await judge(smaller, {}, rule, shape)).findings[0];
+    if (found !== undefined) [run, step] = [smaller, found.step];
+    return found !== undefined;
   };
   const shorten = async (path: Path): Promise<void> => {
     const list = (): readonly unknown[] => at(run, path) as unknown[];
@@ -43,8 +45,9 @@ export async function shrink(whole: Run, { rule, shape }: Pick<Finding, 'rule' |
   };
   for (let before = ''; before !== JSON.stringify(run); ) {
     before = JSON.stringify(run);
-    if (run.nodes > 1) await attempt(['nodes'], 1);
+    await attempt(['nodes'], 1);
     if (run.ordinary !== undefined) await attempt(['ordinary'], undefined);
+    await attempt(['steps'], run.steps.slice(0, step + 1));
     await shorten(['steps']);
     for (const [index, step] of run.steps.entries()) {
       if ('padding' in step) await attempt(['steps', index, 'padding'], undefined);

@@ -24,8 +24,11 @@ const startWaitMs = 30_000;
 const endWaitMs = 30_000;
 
 export interface PlayOptions {
-  /** Steps that only take their time. The last step of such a run takes longer, in case it has delayed an event. */
-  readonly without?: ReadonlySet<number>;
+  /**
+   * For a second play: steps that only take their time, and the time at which the first play has ended the last step.
+   * The checks watch that step for longer and more often, because its events can shift.
+   */
+  readonly without?: { readonly steps: ReadonlySet<number>; readonly endMs: number };
   /** Gets each frame, request and answer as a line. */
   readonly trace?: (line: string) => void;
   readonly log?: (node: string, nowMs: () => number) => Logger;
@@ -40,6 +43,7 @@ export class Stage implements Scene {
   readonly findings: (Finding & { readonly step: number })[] = [];
   /** How often each kind of frame and answer has occurred. */
   readonly seen: Record<string, number> = {};
+  readonly stepEndsMs: number[] = [];
   step = -1;
   readonly #options: PlayOptions;
   readonly #brokers = new Map<BrokerName, LawBroker>();
@@ -99,8 +103,14 @@ export class Stage implements Scene {
       for (const [index, step] of this.run.steps.entries()) {
         this.step = index;
         const actor = await this.#perform(step);
-        const isLonger = this.#options.without !== undefined && index === this.run.steps.length - 1;
-        await this.#endStep(step, actor, isLonger ? 5 * stepMs : stepMs);
+        const endMs = index === this.run.steps.length - 1 ? this.#options.without?.endMs : undefined;
+        if (endMs === undefined) await this.#endStep(step, actor, stepMs);
+        else {
+          const ms = Math.max(2, (endMs - this.nowMs) / 100);
+          do await this.#endStep(step, actor, ms);
+          while (this.nowMs < endMs + 3 * stepMs);
+        }
+        this.stepEndsMs.push(this.nowMs);
       }
       if (this.#options.without === undefined) await this.#finish();
     } catch (error) {
@@ -153,7 +163,7 @@ export class Stage implements Scene {
     const client = step.kind === 'frame' ? this.run.clients[step.client] : undefined;
     const broker = 'broker' in step ? step.broker : client?.broker;
     if (broker !== undefined && !this.#brokers.has(broker)) return null;
-    const isLeftOut = this.#options.without?.has(this.step) === true;
+    const isLeftOut = this.#options.without?.steps.has(this.step) === true;
     this.#count(`step: ${step.kind}`);
     switch (step.kind) {
       case 'frame':

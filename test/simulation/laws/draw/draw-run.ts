@@ -71,7 +71,8 @@ class RunDraw {
       hosts,
       consumerAt: isOpen ? 'rome' : 'paris',
       writers: wildUsers.filter(() => random.chance(0.3)).map(groupOf),
-      sendsTo: random.pick(spellings),
+      // `A::A` reaches only the consumers of this broker, and no readers of a stream.
+      sendsTo: random.pick(kind === 'queue' && !isOpen ? spellings : spellings.slice(0, 3)),
       subscribesTo: random.pick(spellings.slice(0, 3)),
     };
   }

@@ -20,8 +20,8 @@ export function checkDeclarations(scene: Scene): LawCheck {
     const { host, name } = queue;
     if (may(actor, 'admin', queue) || isGranted(scene, actor, (rights) => rights.may('admin', host, name))) return null;
     const isStream = now?.declared['stream'] !== undefined && old?.declared['stream'] === undefined;
-    // Dead letters create their queue without a user.
-    const isNew = !creators.has(key) && name.startsWith('/queue/') && !name.includes('DLQ');
+    // `A::A` is another name of `A`, and dead letters create their queue without a user.
+    const isNew = !creators.has(key) && !creators.has(key.replace(/\/([^/]+)::\1$/, '/$1')) && name.startsWith('/queue/') && !name.includes('DLQ');
     if ((isNew || isStream) && !may(actor, 'create', queue)) return 'creating a queue or a stream needs `create`';
     const isEnded = old?.topic && name.startsWith('/dsub/') && old.topic !== now?.topic;
     if (isEnded && ![null, actor.user].includes(creators.get(key)!) && old.declared['durable-owner'] !== undefined)

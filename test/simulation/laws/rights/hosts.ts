@@ -1,10 +1,12 @@
 import { shapeOf, textOf } from '../law-check.ts';
 import type { Actor, LawCheck, Scene } from '../law-check.ts';
-import { wildUsers } from '../run.ts';
+import { linkUser, wildUsers } from '../run.ts';
+import type { BrokerName } from '../run.ts';
 import { describeActor, isGranted } from './grants.ts';
 import { isSameSite, linksOf } from './routes.ts';
 
 const rule = 'nothing of one virtual host is seen or changed from another';
+const entryRule = 'only its users enter a virtual host';
 
 /** Who enters a host, what its clients see of the others, and what changes there after their frames. */
 export function checkHosts(scene: Scene): LawCheck {
@@ -21,12 +23,21 @@ export function checkHosts(scene: Scene): LawCheck {
       scene.report({ rule, shape: shapeOf(`${shape} shows ${seen}`), detail: `${describeActor(actor)} sees ${seen}` });
   };
 
+  const judgeLink = (): void => {
+    const isOpen = (broker: BrokerName): boolean =>
+      scene.nodes(broker).some(({ services }) => services.links.details.some(({ state }) => state === 'open'));
+    if (scene.brokers.length === 1 || !scene.brokers.every(isOpen)) return;
+    const entered = linksOf(scene).map(({ ends: [, there] }) => ({ ...there, user: linkUser }));
+    if (entered.some((actor) => isGranted(scene, actor, (rights) => rights.mayEnter(actor.host), scene.step - 1))) return;
+    scene.report({ rule: entryRule, shape: 'link', detail: `the link of ${describeActor(entered[0]!)} is open` });
+  };
+
   return {
     received(peer, frame) {
       const { command, headers } = frame;
       if (command === 'CONNECTED' && !isGranted(scene, peer, (rights) => rights.mayEnter(peer.host))) {
         const detail = `${describeActor(peer)} is admitted`;
-        scene.report({ rule: 'only its users enter a virtual host', shape: shapeOf(peer.host), detail });
+        scene.report({ rule: entryRule, shape: shapeOf(peer.host), detail });
       }
       // The exception of the law: the default host's advisories concern the whole broker.
       if (peer.host === '/' && headers['destination']?.startsWith('/topic/ActiveMQ.Advisory.')) return;
@@ -39,6 +50,7 @@ export function checkHosts(scene: Scene): LawCheck {
       if (!seesBroker(exchange)) judge(exchange, mayEnter, answer, JSON.stringify([parameters, query, body]), route);
     },
     stepEnded(step, actor) {
+      judgeLink();
       if (actor === null || (step.kind === 'request' && (seesBroker(actor) || step.route.startsWith('GET')))) return;
       const links = linksOf(scene).map(({ ends }) => ends);
       const isLinked = links.some((ends) => ends.some((end) => isSameSite(end, actor)));

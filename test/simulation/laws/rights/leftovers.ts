@@ -1,31 +1,52 @@
 import { shapeOf } from '../law-check.ts';
-import type { LawCheck, Scene } from '../law-check.ts';
+import type { LawCheck, Message, Peer, Scene } from '../law-check.ts';
 import { ordinaryUser } from '../run.ts';
+import { isGranted, meaningsNow } from './grants.ts';
 
 /** The broker keeps some things for two seconds after their last client has left. */
 export const goneAfterMs = 2500;
 
 /** Refusals that follow from the frame and the settings alone. Leaving them out only saves replays. */
-const ofFrameAlone = /: (?:bad |no such kind|a wildcard|no access to virtual host|to an advisory|queue argument)|is not supported|maxConnections/;
+const ofFrameAlone =
+  /: (?:bad|no such|a wildcard|no access to|queue argument|unknown|user-id)|not supported|had no client-id|is no topic|is a topic|default virtual host|maxConnections/;
+
+/** The exceptions, which the manual lists in "What users share". */
+const ofSharedDestination: readonly RegExp[] = [
+  // A user who may declare a queue chooses its kind and limits for all.
+  /is a stream|is no stream|differs from the stream's/,
+  // Messages take room. The law of bounds concerns that.
+  /is full/,
+];
 
 /** Whether a user is refused because of other users who have long left. */
 export function checkLeftovers(scene: Scene): LawCheck {
   /** When each wild user last had a connection. */
   const presentMs = new Map<string, number>();
+
+  const lacksPermission = (peer: Peer, { command, headers }: Message): boolean => {
+    const may = (name: string): boolean =>
+      isGranted(scene, peer, (rights) => rights.may(command === 'SEND' ? 'write' : 'read', peer.host, name));
+    return /^(?:SEND|SUBSCRIBE)$/.test(command) && !meaningsNow(scene, peer, { command, headers }).every((names) => names.some(may));
+  };
+
   return {
     stepEnded(_step, actor) {
       for (const { user } of [...scene.peers.filter(({ isOpen }) => isOpen), ...(actor ? [actor] : [])])
         if (user !== ordinaryUser) presentMs.set(user, scene.nowMs);
     },
-    received({ user }, { command, headers: { message = '' } }) {
-      if (command !== 'ERROR' || user === ordinaryUser || ofFrameAlone.test(message)) return;
-      if ([...presentMs].some(([other, ms]) => other !== user && scene.nowMs - ms < goneAfterMs)) return;
+    received(peer, { command, headers: { message = '' } }) {
+      const { user } = peer;
+      if (command !== 'ERROR' || user === ordinaryUser) return;
       const { steps, clients } = scene.run;
-      const ofOthers = steps
-        .slice(0, scene.step)
-        .flatMap((step, index) => (step.kind === 'frame' && clients[step.client]?.user !== user ? [index] : []));
-      // Without the others, a placeholder would stand for something else.
-      if (ofOthers.length === 0 || /\{(?:own|seen|queue) /.test(JSON.stringify(steps[scene.step]))) return;
+      const isExcused =
+        [...presentMs].some(([other, ms]) => other !== user && scene.nowMs - ms < goneAfterMs) ||
+        [ofFrameAlone, ...ofSharedDestination].some((refusal) => refusal.test(message)) ||
+        // Without the others, a placeholder would stand for something else.
+        /\{(?:own|seen|queue) /.test(JSON.stringify(steps[scene.step])) ||
+        lacksPermission(peer, peer.sent.at(-1)!);
+      const ofOthers = (isExcused ? [] : steps.slice(0, scene.step)).flatMap((step, index) =>
+        step.kind === 'frame' && clients[step.client]?.user !== user ? [index] : [],
+      );
       scene.report({
         rule: 'nobody leaves something behind that shuts another user out',
         shape: shapeOf(message.replace(/\S*\/\S*/g, 'D')),
