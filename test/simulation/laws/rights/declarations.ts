@@ -1,13 +1,17 @@
 import { shapeOf } from '../law-check.ts';
-import type { Actor, LawCheck, QueueState, Scene } from '../law-check.ts';
+import type { Actor, LawCheck, Peer, QueueState, Scene } from '../law-check.ts';
 import { wildUsers } from '../run.ts';
 import { describeActor, isGranted } from './grants.ts';
 import type { Permission } from './reference.ts';
+import { isSameSite } from './routes.ts';
 
 /** Whose frame has created a queue, or changed its kind, limits or lifetime. */
 export function checkDeclarations(scene: Scene): LawCheck {
   /** For each queue that has existed, the user in whose step it appeared last; null: there was none. */
   const creators = new Map<string, string | null>();
+
+  /** The step in which each frame got its answer; Infinity: it still waits. It can take effect until then. */
+  const answeredIn = new Map<number, { readonly peer: Peer; readonly step: number }>();
 
   /** The queue of a subscription has the permissions of its topics. */
   const may = (actor: Actor, permission: Permission, { host, name, topic }: QueueState): boolean => {
@@ -33,7 +37,14 @@ export function checkDeclarations(scene: Scene): LawCheck {
   };
 
   return {
+    sent(peer, { step, headers }) {
+      if (headers['receipt'] !== undefined) answeredIn.set(step, { peer, step: Infinity });
+    },
+    received(peer, { headers }) {
+      if (headers['receipt-id'] !== undefined) answeredIn.set(Number(headers['receipt-id']), { peer, step: scene.step });
+    },
     stepEnded(step, actor) {
+      const waiting = [...answeredIn.values()].filter((one) => one.step >= scene.step).map(({ peer }) => peer);
       for (const broker of scene.brokers) {
         const { before, after } = scene.queues(broker);
         for (const name of new Set([...(before?.keys() ?? []), ...(after?.keys() ?? [])])) {
@@ -44,8 +55,10 @@ export function checkDeclarations(scene: Scene): LawCheck {
           const isJudged = isActors && (old === undefined || kinds.length > 0) && /^\/(?:queue|dsub)\//.test(queue.name);
           const isMessage = step.kind === 'frame' || (step.kind === 'request' && step.route.endsWith('/messages'));
           const rule = isJudged && isMessage ? findBrokenRule(actor, key, old, now) : null;
+          const isPermitted = (peer: Peer): boolean => isSameSite(peer, actor!) && !findBrokenRule(peer, key, old, now);
+          const isExcused = rule === null || waiting.some(isPermitted);
           if (old === undefined || old.topic !== (now ?? old).topic) creators.set(key, isActors ? actor.user : null);
-          if (rule === null) continue;
+          if (isExcused) continue;
           const [was, is] = [old, now].map((state) => (state ? JSON.stringify(state.declared) : 'absent'));
           scene.report({
             rule,
