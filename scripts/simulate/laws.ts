@@ -40,6 +40,8 @@ export async function tryLaws(from: number, count: number, jobs: number): Promis
     for (const [shape, seeds] of [...shapes].toSorted(([, one], [, other]) => other.length - one.length))
       print(`  ${seeds.length} x ${shape} (seed ${seeds.slice(0, 3).join(', ')})`);
   }
-  print(`\n${count} seeds, ${failed} failed${failed === 0 ? '' : '; to shrink a failure: pnpm simulate --laws --seed N'}`);
+  print(
+    `\n${count} seeds, ${failed} failed${failed === 0 ? '' : '; to shrink a failure: pnpm simulate --laws --seed N'}`,
+  );
   return failed;
 }

@@ -44,7 +44,9 @@ export const adminRoutes: readonly string[] = routes;
 type Request = Pick<RequestStep, 'user' | 'route' | 'parameters' | 'query' | 'body'>;
 
 export function urlOf({ route, parameters, query }: Request): string {
-  const path = route.split(' ')[1]!.replace(/:(\w+)/g, (_all, name: string) => encodeURIComponent(parameters[name] ?? ''));
+  const path = route
+    .split(' ')[1]!
+    .replace(/:(\w+)/g, (_all, name: string) => encodeURIComponent(parameters[name] ?? ''));
   return Object.keys(query).length === 0 ? path : `${path}?${new URLSearchParams(query).toString()}`;
 }
 

@@ -64,7 +64,9 @@ export function checkGuarantees(scene: Scene): LawCheck {
         if (ids.length === 0) continue;
         scene.report({
           rule: 'ordinary clients get each confirmed message, once and in order',
-          shape: shapeOf(`${fault}: ${kind}${isLinked ? ' behind a link' : ''}${sendsTo.includes('::') ? ` ${sendsTo}` : ''} ${lastError}`),
+          shape: shapeOf(
+            `${fault}: ${kind}${isLinked ? ' behind a link' : ''}${sendsTo.includes('::') ? ` ${sendsTo}` : ''} ${lastError}`,
+          ),
           detail: `${fault}: ${ids.join(', ')}, from ${sendsTo} to ${subscribesTo} ${lastError}`,
         });
       }

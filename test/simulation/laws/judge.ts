@@ -16,7 +16,9 @@ export interface Verdict {
 /** Plays a run, and again without the steps that a finding names as its cause. It can look for one rule and shape. */
 export async function judge(run: Run, options: PlayOptions = {}, rule?: string, shape?: string): Promise<Verdict> {
   const stage = await new Stage(run, options).play();
-  const suspected = stage.findings.filter((one) => (rule ?? one.rule) === one.rule && (shape ?? one.shape) === one.shape);
+  const suspected = stage.findings.filter(
+    (one) => (rule ?? one.rule) === one.rule && (shape ?? one.shape) === one.shape,
+  );
   const findings = new Map<string, Found>();
   const replays = new Map<string, Stage>();
   for (const finding of suspected) {

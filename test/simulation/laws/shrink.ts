@@ -43,7 +43,7 @@ export async function shrink(whole: Run, { rule, shape }: Pick<Finding, 'rule' |
       if (typeof key === 'number' || required.test(key) || !(await attempt([...path, key], undefined)))
         await prune([...path, key]);
   };
-  for (let before = ''; before !== JSON.stringify(run); ) {
+  for (let before = ''; before !== JSON.stringify(run);) {
     before = JSON.stringify(run);
     await attempt(['nodes'], 1);
     if (run.ordinary !== undefined) await attempt(['ordinary'], undefined);
@@ -71,6 +71,7 @@ export async function describeRun(run: Run, rule: string): Promise<string> {
   for (const broker of Object.keys(run.settings) as BrokerName[]) {
     lines.push(`settings of ${broker}${broker === 'paris' && run.nodes > 1 ? ` (${run.nodes} nodes)` : ''}:`);
     for (const [section, entries] of Object.entries(firstSettings(run, broker))) {
+      if ((entries as unknown[]).length === 0) continue;
       const texts = (entries as unknown[]).map((entry) => flow(entry).replace(`, password: "${passwordHash}"`, ''));
       lines.push(`  ${section}:`, ...texts.map((text) => `    - ${text}`));
     }

@@ -185,7 +185,9 @@ export class Stage implements Scene {
         return this.#pass(step.ms).then(() => null);
       case 'kill':
       case 'crash':
-        this.#options.trace?.(`${step.kind} and restart ${this.#brokers.get(step.broker)!.member(step.node).file.node}`);
+        this.#options.trace?.(
+          `${step.kind} and restart ${this.#brokers.get(step.broker)!.member(step.node).file.node}`,
+        );
         this.#brokers.get(step.broker)!.restart(step.node, step.kind);
         return this.#untilReady().then(() => null);
       case 'produce':
@@ -214,7 +216,9 @@ export class Stage implements Scene {
     const line = [step.route.split(' ')[0], urlOf(request), JSON.stringify(request.body)].join(' ');
     this.#options.trace?.(`${step.user} at ${member.file.node} > ${line}`);
     const outcome = await askAdminPort(this.world.simulation, member, request);
-    this.#options.trace?.(`  ${step.user} < ${outcome.status} ${JSON.stringify(outcome.answer.slice(0, 200)).slice(1, -1)}`);
+    this.#options.trace?.(
+      `  ${step.user} < ${outcome.status} ${JSON.stringify(outcome.answer.slice(0, 200)).slice(1, -1)}`,
+    );
     this.#count(`status ${outcome.status}`);
     for (const check of this.#checks) check.answered?.({ ...request, ...actor, ...outcome });
     return actor;
@@ -222,7 +226,12 @@ export class Stage implements Scene {
 
   #fill(headers: Headers, { user, broker }: Actor, ofConnection: readonly Message[]): Headers {
     const ofUser = (): Message[] => this.peers.flatMap((peer) => (peer.user === user ? peer.received : []));
-    return fillPlaceholders(headers, { ofConnection, ofUser, mark: markOf(this.step), queues: this.queues(broker).after });
+    return fillPlaceholders(headers, {
+      ofConnection,
+      ofUser,
+      mark: markOf(this.step),
+      queues: this.queues(broker).after,
+    });
   }
 
   #actorOf({ user, broker, headers: { host } }: Client): Actor {

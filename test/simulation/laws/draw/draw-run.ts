@@ -58,6 +58,8 @@ class RunDraw {
     const isOpen =
       (this.#link?.from === 'paris' || duplex === true) &&
       (include ?? exclude) === undefined &&
+      // The messages of a queue that collects topics stay at their broker.
+      !paris.destinations?.some((one) => 'topics' in one && one['match'] === `/queue/${name}`) &&
       new Rights(paris, linkUser).mayEnter(host as string) &&
       !paris.virtualHosts?.some((one) => 'maxBytes' in one || 'maxConnections' in one);
     const kind = isOpen ? 'queue' : random.pick(['queue', 'queue', 'stream', 'topic'] as const);
@@ -71,8 +73,8 @@ class RunDraw {
       hosts,
       consumerAt: isOpen ? 'rome' : 'paris',
       writers: wildUsers.filter(() => random.chance(0.3)).map(groupOf),
-      // `A::A` reaches only the consumers of this broker, and no readers of a stream.
-      sendsTo: random.pick(kind === 'queue' && !isOpen ? spellings : spellings.slice(0, 3)),
+      // `A::A` reaches only the consumers of this broker.
+      sendsTo: random.pick(isOpen ? spellings.slice(0, 3) : spellings),
       subscribesTo: random.pick(spellings.slice(0, 3)),
     };
   }
@@ -83,7 +85,9 @@ class RunDraw {
     const busy = random.pick(hosts);
     const draw = (user: string): Client => {
       const own = hosts.filter((host) => new Rights(paris, user).mayEnter(host));
-      const host = random.pick(own.length > 0 && random.chance(0.9) ? (own.includes(busy) ? [busy, busy, ...own] : own) : hosts);
+      const host = random.pick(
+        own.length > 0 && random.chance(0.9) ? (own.includes(busy) ? [busy, busy, ...own] : own) : hosts,
+      );
       const headers = { ...this.#swarm.headers('CONNECT'), ...(host !== '/' && { host }) };
       return { user, broker: random.pick(this.#brokers), node: random.below(3), headers };
     };
@@ -151,7 +155,9 @@ class RunDraw {
   }
 
   #fitsEarlierSteps({ client, command, headers }: FrameStep): boolean {
-    const earlier = this.#steps.flatMap((step) => (step.kind === 'frame' && step.client === client ? step.command : []));
+    const earlier = this.#steps.flatMap((step) =>
+      step.kind === 'frame' && step.client === client ? step.command : [],
+    );
     const isInTransaction = earlier.findLast((one) => /^(?:BEGIN|COMMIT|ABORT|DISCONNECT)$/.test(one)) === 'BEGIN';
     if (headers['transaction'] !== undefined && isInTransaction === (command === 'BEGIN')) return false;
     return !/^(?:N?ACK|UNSUBSCRIBE)$/.test(command) || earlier.slice(-3).includes('SUBSCRIBE');
@@ -191,7 +197,15 @@ class RunDraw {
     const query: Headers = { ...(host !== '/' && { host }), ...subject };
     const body = route.startsWith('POST') && { body: this.#bodyOf(route, place.broker) };
     this.#swarm.drawn.add(`route ${route}`);
-    return { kind: 'request', user, ...place, route, parameters, query: route.includes('/settings') ? {} : query, ...body };
+    return {
+      kind: 'request',
+      user,
+      ...place,
+      route,
+      parameters,
+      query: route.includes('/settings') ? {} : query,
+      ...body,
+    };
   }
 
   #bodyOf(route: string, broker: BrokerName): Entry {
@@ -199,13 +213,17 @@ class RunDraw {
     if (route.endsWith('/messages')) return { headers: this.#swarm.headers('SEND') };
     if (route.endsWith('/move')) return { to: random.pick(this.#swarm.names) };
     if (!route.endsWith('/entries')) return {};
-    const usable = sections.filter((one) => (one === 'links' ? this.#link?.from === broker : one !== 'virtualHosts' || this.#swarm.hosts.length > 0));
+    const usable = sections.filter((one) =>
+      one === 'links' ? this.#link?.from === broker : one !== 'virtualHosts' || this.#swarm.hosts.length > 0,
+    );
     const section = random.pick([...usable, 'permissions', 'permissions', 'destinations'] as const);
     const existing = this.run.settings[broker]![section] ?? [];
     const other = nodeNames(this.run, broker === 'paris' ? 'rome' : 'paris');
-    const { name, match, host, ...values } = section === 'links' ? this.#entries.link(other) : this.#entries.entry(section);
+    const { name, match, host, ...values } =
+      section === 'links' ? this.#entries.link(other) : this.#entries.entry(section);
     if (section === 'links') return { section, name, action: 'set', values: { ...values, host } };
-    if (existing.length === 0 || random.chance(0.7)) return { section, name: name ?? match, host, action: 'set', values };
+    if (existing.length === 0 || random.chance(0.7))
+      return { section, name: name ?? match, host, action: 'set', values };
     const removed = random.pick(existing);
     return { section, name: removed['name'] ?? removed['match'], host: removed['host'], action: 'remove', force: true };
   }

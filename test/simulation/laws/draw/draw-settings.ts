@@ -25,7 +25,10 @@ export class SettingsDraw {
     const { random, hosts } = this.#swarm;
     const many = (section: Section, counts: readonly number[]): Entry[] =>
       Array.from({ length: random.pick(counts) }, () => this.entry(section));
-    const ofAll = this.#swarm.some(['*', '/', ...hosts], hosts.length === 0 ? random.pick([0, 1, 1, 1, 1]) : random.pick([2, 3]));
+    const ofAll = this.#swarm.some(
+      ['*', '/', ...hosts],
+      hosts.length === 0 ? random.pick([0, 1, 1, 1, 1]) : random.pick([2, 3]),
+    );
     // With a few exceptions from a general permission, a way around one of them has an effect.
     const everybody = random.chance(0.6) && { read: ['*'], write: ['*'] };
     const permissions = [
@@ -72,7 +75,10 @@ export class SettingsDraw {
       case 'users':
         return { name: random.pick(wildUsers), password: passwordHash, groups: this.#groups(), link: false };
       case 'virtualHosts':
-        return { name: random.pick(['shop', 'blog']), groups: [...this.#groups(), ...this.#groups(), groupOf(linkUser), ofOperator] };
+        return {
+          name: random.pick(['shop', 'blog']),
+          groups: [...this.#groups(), ...this.#groups(), groupOf(linkUser), ofOperator],
+        };
       case 'permissions': {
         const admin = [...(random.chance(0.2) ? this.#groups() : []), ofOperator];
         const isOwn = this.#swarm.names.some((name) => name.startsWith('user.')) && random.chance(0.3);
@@ -82,9 +88,10 @@ export class SettingsDraw {
       }
       case 'destinations':
         return { ...place, match: this.#pattern() };
-      case 'exchanges':
+      case 'exchanges': {
         const type = this.#value(section, keysOf(section).get('type')!);
         return { ...place, name: random.pick([exchangeName, exchangeName, 'ch*', 'amq.direct']), type };
+      }
       case 'links':
         return {};
     }
@@ -95,7 +102,10 @@ export class SettingsDraw {
     if (!this.#keys.has(section)) {
       const optional = [...keysOf(section)].filter(([key]) => !/^(?:host|localHost|match|name)$/.test(key));
       const chance = section === 'permissions' ? 0.7 : random.pick([0.1, 0.3]);
-      this.#keys.set(section, optional.filter(() => random.chance(chance)));
+      this.#keys.set(
+        section,
+        optional.filter(() => random.chance(chance)),
+      );
     }
     const keys = this.#keys.get(section)!.filter(() => random.chance(0.6));
     return Object.fromEntries(keys.map(([key, schema]) => [key, this.#value(section, schema)]));

@@ -61,7 +61,10 @@ export const nameForms: Readonly<Record<string, NameForm>> = {
   ...kinds,
   bare: { send: ['$A'], headers: ['destination-type'] },
   qualified: { send: ['$A::$B', '$A', queueNamed('$A::$B')], headers: ['destination-type'] },
-  'qualified topic': { send: ['$A::$B', topicNamed('$A'), topicNamed('$A::$B'), '::$A'], headers: ['destination-type'] },
+  'qualified topic': {
+    send: ['$A::$B', topicNamed('$A'), topicNamed('$A::$B'), '::$A'],
+    headers: ['destination-type'],
+  },
   alias: { send: [declaredQueueAddress(queueNamed('$A')), replyQueueAddress('$A')] },
   'built-in exchange': { send: [...builtInExchanges.keys()].map((name) => exchangeAddress(name, '$A')) },
   exchange: { send: [exchangeAddress(exchangeName, '$A'), exchangeAddress(exchangeName, ''), topicNamed('chat.$A')] },
@@ -79,7 +82,10 @@ export const nameForms: Readonly<Record<string, NameForm>> = {
     send: [sharedDeadLetterQueue, individualDeadLetterQueue(queueNamed('$A'))],
     headers: ['ack', 'max-deliveries', 'ttl'],
   },
-  advisory: { send: [topicNamed('$A'), queueNamed('$A')], subscribe: [advisoryTopicName('>'), advisoryTopicName('Consumer', queueNamed('$A')), '/topic/ActiveMQ.>'] },
+  advisory: {
+    send: [topicNamed('$A'), queueNamed('$A')],
+    subscribe: [advisoryTopicName('>'), advisoryTopicName('Consumer', queueNamed('$A')), '/topic/ActiveMQ.>'],
+  },
   request: {
     send: ['/queue/ActiveMQ.Statistics.Destination.$A', 'ActiveMQ.Statistics.Destination.>', artemisManagementQueue],
     subscribe: ['/temp-queue/replies'],

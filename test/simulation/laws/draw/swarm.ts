@@ -24,7 +24,10 @@ export class Swarm {
     this.random = random;
     this.names = this.some(allNames, random.pick([1, 2, 2, 3]));
     this.hosts = random.chance(0.4) ? ['shop', 'blog'] : [];
-    this.#forms = [...this.some(['queue', 'topic'], random.pick([1, 2])), ...this.some(Object.keys(nameForms), random.pick([1, 2, 3]))];
+    this.#forms = [
+      ...this.some(['queue', 'topic'], random.pick([1, 2])),
+      ...this.some(Object.keys(nameForms), random.pick([1, 2, 3])),
+    ];
     this.#headerChance = random.pick([0.2, 0.35, 0.5]);
     const wanted = this.#forms.flatMap((form) => nameForms[form]!.headers ?? []);
     for (const entry of headerTable) if (wanted.includes(entry.names[0]!) && random.chance(0.8)) this.#enable(entry);
@@ -34,7 +37,10 @@ export class Swarm {
   /** Up to `count` different items. */
   some<Item>(items: readonly Item[], count: number): Item[] {
     const rest = [...items];
-    return Array.from({ length: Math.min(count, items.length) }, () => rest.splice(this.random.below(rest.length), 1)[0]!);
+    return Array.from(
+      { length: Math.min(count, items.length) },
+      () => rest.splice(this.random.below(rest.length), 1)[0]!,
+    );
   }
 
   destination(command: 'SEND' | 'SUBSCRIBE'): string {

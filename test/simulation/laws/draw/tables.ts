@@ -91,11 +91,15 @@ function entryOf({ names, type, meaning }: HeaderRow<never>['rule'], commands: r
   };
 }
 
-const ofFrames = clientFrames.flatMap(([frames, rules]) => rules.map((rule) => entryOf(rule, frames.match(/[A-Z]+/g)!)));
+const ofFrames = clientFrames.flatMap(([frames, rules]) =>
+  rules.map((rule) => entryOf(rule, frames.match(/[A-Z]+/g)!)),
+);
 
 /** RabbitMQ's queue arguments, which only the matrices list. */
 const ofArguments = rows
-  .filter(({ rule, command }) => !ofFrames.some((one) => one.names[0] === rule.names[0] && one.commands.includes(command)))
+  .filter(
+    ({ rule, command }) => !ofFrames.some((one) => one.names[0] === rule.names[0] && one.commands.includes(command)),
+  )
   .filter(({ rule }, i, all) => all.findIndex((one) => one.rule.names[0] === rule.names[0]) === i)
   .map(({ rule }) => entryOf(rule, ['SEND', 'SUBSCRIBE']));
 

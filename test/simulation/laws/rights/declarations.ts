@@ -25,12 +25,17 @@ export function checkDeclarations(scene: Scene): LawCheck {
     if (may(actor, 'admin', queue) || isGranted(scene, actor, (rights) => rights.may('admin', host, name))) return null;
     const isStream = now?.declared['stream'] !== undefined && old?.declared['stream'] === undefined;
     // `A::A` is another name of `A`, and dead letters create their queue without a user.
-    const isNew = !creators.has(key) && !creators.has(key.replace(/\/([^/]+)::\1$/, '/$1')) && name.startsWith('/queue/') && !name.includes('DLQ');
+    const isNew =
+      !creators.has(key) &&
+      !creators.has(key.replace(/\/([^/]+)::\1$/, '/$1')) &&
+      name.startsWith('/queue/') &&
+      !name.includes('DLQ');
     if ((isNew || isStream) && !may(actor, 'create', queue)) return 'creating a queue or a stream needs `create`';
     const isEnded = old?.topic && name.startsWith('/dsub/') && old.topic !== now?.topic;
     if (isEnded && ![null, actor.user].includes(creators.get(key)!) && old.declared['durable-owner'] !== undefined)
       return 'only its owner or an administrator ends a durable subscription';
-    if (changedKinds(old, now).length === 0 || may(actor, 'read', queue) || creators.get(key) === actor.user) return null;
+    if (changedKinds(old, now).length === 0 || may(actor, 'read', queue) || creators.get(key) === actor.user)
+      return null;
     const owners = wildUsers.filter((user) => isGranted(scene, { ...actor, user }, (one) => one.owns(host, name)));
     const isOfOthers = old !== undefined || owners.some((user) => user !== actor.user);
     return isOfOthers ? 'without `read` or `admin`, no frame changes a queue that others use' : null;
@@ -41,7 +46,8 @@ export function checkDeclarations(scene: Scene): LawCheck {
       if (headers['receipt'] !== undefined) answeredIn.set(step, { peer, step: Infinity });
     },
     received(peer, { headers }) {
-      if (headers['receipt-id'] !== undefined) answeredIn.set(Number(headers['receipt-id']), { peer, step: scene.step });
+      if (headers['receipt-id'] !== undefined)
+        answeredIn.set(Number(headers['receipt-id']), { peer, step: scene.step });
     },
     stepEnded(step, actor) {
       const waiting = [...answeredIn.values()].filter((one) => one.step >= scene.step).map(({ peer }) => peer);
@@ -52,7 +58,8 @@ export function checkDeclarations(scene: Scene): LawCheck {
           const queue = now ?? old!;
           const isActors = actor?.broker === broker && actor.host === queue.host && before !== null && after !== null;
           const kinds = changedKinds(old, now);
-          const isJudged = isActors && (old === undefined || kinds.length > 0) && /^\/(?:queue|dsub)\//.test(queue.name);
+          const isJudged =
+            isActors && (old === undefined || kinds.length > 0) && /^\/(?:queue|dsub)\//.test(queue.name);
           const isMessage = step.kind === 'frame' || (step.kind === 'request' && step.route.endsWith('/messages'));
           const rule = isJudged && isMessage ? findBrokenRule(actor, key, old, now) : null;
           const isPermitted = (peer: Peer): boolean => isSameSite(peer, actor!) && !findBrokenRule(peer, key, old, now);

@@ -17,7 +17,8 @@ export function checkDisclosures(scene: Scene): LawCheck {
     for (const name of namesIn(text)) {
       // A name that the broker derives from the user's own words tells the user nothing.
       if (own.includes(name.replace(/^\/\w+\//, ''))) continue;
-      if (isGranted(scene, actor, (rights) => hosts.some((host) => rights.maySee(host, name)), scene.step - 1)) continue;
+      if (isGranted(scene, actor, (rights) => hosts.some((host) => rights.maySee(host, name)), scene.step - 1))
+        continue;
       const line = text.split('\n').find((one) => one.includes(name)) ?? text;
       const excerpt = line.slice(Math.max(0, line.indexOf(name) - 150), line.indexOf(name) + 150);
       scene.report({ rule, shape: shapeOf(shape), detail: `${describeActor(actor)} learns of ${name}: ${excerpt}` });
@@ -30,7 +31,9 @@ export function checkDisclosures(scene: Scene): LawCheck {
     },
     received(peer, frame) {
       const { command, headers, body } = frame;
-      const refused = peer.sent.filter(({ command, step }) => command !== 'CONNECT' && `${step}` === headers['receipt-id']);
+      const refused = peer.sent.filter(
+        ({ command, step }) => command !== 'CONNECT' && `${step}` === headers['receipt-id'],
+      );
       const isAboutOne = refused.length > 0 && /^(?:SEND|SUBSCRIBE)$/.test(refused[0]!.command);
       const own = (): string => (isAboutOne ? refused : peer.sent).map((one) => words.get(one)).join('\n');
       if (command === 'ERROR') {
@@ -51,7 +54,9 @@ export function checkDisclosures(scene: Scene): LawCheck {
       if (/\/(?:metrics|connections|links|backlogs)$/.test(route)) return;
       // A message names its origin to all who may read it.
       if (route.endsWith('/messages') && isDone(exchange)) return;
-      const all = scene.settingsSince(broker, 0).flatMap(({ virtualHosts = [] }) => virtualHosts.map(({ name }) => name));
+      const all = scene
+        .settingsSince(broker, 0)
+        .flatMap(({ virtualHosts = [] }) => virtualHosts.map(({ name }) => name));
       const hosts = 'host' in query || 'vhost' in parameters ? [host] : ['/', ...(all as string[])];
       const own = JSON.stringify([parameters, query, body]);
       judge('the admin port names only destinations that the user may see', exchange, hosts, answer, own, route);

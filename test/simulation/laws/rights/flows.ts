@@ -78,8 +78,10 @@ class FlowCheck implements LawCheck {
       this.#sendings.set(step, { sender: exchange, step, written: name, names: [[name]] });
     if (route.endsWith('/move')) this.#routes.noteMove(exchange, name, nameInRoute(route, body?.['to'] as string));
     // Backups and jobs contain messages, and are for administrators.
-    if (!('name' in parameters) && isGranted(this.#scene, exchange, (rights) => rights.hasForAll('admin', host))) return;
-    for (const mark of marksIn(answer)) this.#arrivals.push({ mark, receiver: exchange, written: route, asked: [name] });
+    if (!('name' in parameters) && isGranted(this.#scene, exchange, (rights) => rights.hasForAll('admin', host)))
+      return;
+    for (const mark of marksIn(answer))
+      this.#arrivals.push({ mark, receiver: exchange, written: route, asked: [name] });
   };
 
   stepEnded(): void {

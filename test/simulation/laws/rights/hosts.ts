@@ -14,8 +14,16 @@ export function checkHosts(scene: Scene): LawCheck {
     isGranted(scene, actor, (rights) => rights.hasForAll('admin', null) || rights.hasForAll('watch', null));
 
   /** Finds the marks of other hosts: in names, and the addresses of connections there. */
-  const judge = (actor: Actor, isOwnHost: (host: string) => boolean, text: string, own: string, shape: string): void => {
-    const marks = Array.from(text.matchAll(/\/[a-z-]+@(\w+)\//g)).filter(([mark, host]) => !isOwnHost(host!) && !own.includes(mark));
+  const judge = (
+    actor: Actor,
+    isOwnHost: (host: string) => boolean,
+    text: string,
+    own: string,
+    shape: string,
+  ): void => {
+    const marks = Array.from(text.matchAll(/\/[a-z-]+@(\w+)\//g)).filter(
+      ([mark, host]) => !isOwnHost(host!) && !own.includes(mark),
+    );
     const isStranger = (user: string): boolean =>
       !scene.peers.some((peer) => peer.user === user && (peer.broker !== actor.broker || isOwnHost(peer.host)));
     const users = wildUsers.filter((user) => user !== actor.user && text.includes(`"${user}"`) && isStranger(user));
@@ -28,7 +36,8 @@ export function checkHosts(scene: Scene): LawCheck {
       scene.nodes(broker).some(({ services }) => services.links.details.some(({ state }) => state === 'open'));
     if (scene.brokers.length === 1 || !scene.brokers.every(isOpen)) return;
     const entered = linksOf(scene).map(({ ends: [, there] }) => ({ ...there, user: linkUser }));
-    if (entered.some((actor) => isGranted(scene, actor, (rights) => rights.mayEnter(actor.host), scene.step - 1))) return;
+    if (entered.some((actor) => isGranted(scene, actor, (rights) => rights.mayEnter(actor.host), scene.step - 1)))
+      return;
     scene.report({ rule: entryRule, shape: 'link', detail: `the link of ${describeActor(entered[0]!)} is open` });
   };
 

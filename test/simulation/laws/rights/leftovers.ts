@@ -26,7 +26,10 @@ export function checkLeftovers(scene: Scene): LawCheck {
   const lacksPermission = (peer: Peer, { command, headers }: Message): boolean => {
     const may = (name: string): boolean =>
       isGranted(scene, peer, (rights) => rights.may(command === 'SEND' ? 'write' : 'read', peer.host, name));
-    return /^(?:SEND|SUBSCRIBE)$/.test(command) && !meaningsNow(scene, peer, { command, headers }).every((names) => names.some(may));
+    return (
+      /^(?:SEND|SUBSCRIBE)$/.test(command) &&
+      !meaningsNow(scene, peer, { command, headers }).every((names) => names.some(may))
+    );
   };
 
   return {
