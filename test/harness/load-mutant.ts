@@ -6,10 +6,11 @@ import { register } from 'node:module';
 
 import { featureMutants } from '../mutants/feature-mutants.ts';
 import { networkMutants } from '../mutants/network-mutants.ts';
+import { rightsMutants } from '../mutants/rights-mutants.ts';
 import { sourceMutants } from '../mutants/source-mutants.ts';
 import { sequenceMutants } from '../mutants/sequence-mutants.ts';
 
-const mutant = [...sourceMutants, ...featureMutants, ...sequenceMutants, ...networkMutants].find(
+const mutant = [...sourceMutants, ...featureMutants, ...sequenceMutants, ...networkMutants, ...rightsMutants].find(
   ({ name }) => name === process.env['LOCKSTEP_MUTANT'],
 );
 if (mutant?.edits !== undefined) register(new URL('mutant-hooks.js', import.meta.url), { data: mutant.edits });

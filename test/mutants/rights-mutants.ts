@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant.ts';
 
-const sendPlan = 'stomp-server/build/src/session/send-plan.js';
+const file = 'security/build/src/decide-access.js';
 
 /** The generator is imported when it runs, after the edits apply. */
 const trial: NonNullable<Mutant['trial']> = {
@@ -8,27 +8,16 @@ const trial: NonNullable<Mutant['trial']> = {
   run: async (seed) => (await (await import('../simulation/laws/run-law-seed.ts')).runLawSeed({ seed })).violation,
 };
 
-/** Bugs that break the law of rights only where two features meet. */
+/** Bugs that break the law of rights. Many seeds detect them, because each new header or key changes all runs. */
 export const rightsMutants: readonly Mutant[] = [
   {
-    name: 'A::Q reaches the subscribers of Q from any sender',
+    name: 'a subscriber needs no rights',
     trial,
-    edits: [{ file: sendPlan, from: "planUnqualified('write', destination)", to: '[]' }],
+    edits: [{ file, from: "this.#needs('read', [name, ...sources])", to: 'null' }],
   },
   {
-    name: 'a writer declares an existing queue',
+    name: 'a sender needs no rights',
     trial,
-    edits: [{ file: sendPlan, from: "permitsAll('redefine') ? 'any'", to: "true ? 'any'" }],
-  },
-  {
-    name: 'the stream of a topic needs no permission to create',
-    trial,
-    edits: [
-      {
-        file: 'security/build/src/decide-access.js',
-        from: "this.#needs('create', origins)",
-        to: "this.#needs('create', isDurableQueue(name) ? [] : origins)",
-      },
-    ],
+    edits: [{ file, from: 'return this.#needs(action, address &&', to: 'return null && this.#needs(action, address &&' }],
   },
 ];
