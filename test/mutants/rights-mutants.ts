@@ -18,6 +18,8 @@ export const rightsMutants: readonly Mutant[] = [
   {
     name: 'a sender needs no rights',
     trial,
-    edits: [{ file, from: 'return this.#needs(action, address &&', to: 'return null && this.#needs(action, address &&' }],
+    edits: [
+      { file, from: 'return this.#needs(action, address &&', to: 'return null && this.#needs(action, address &&' },
+    ],
   },
 ];
