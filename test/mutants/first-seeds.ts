@@ -72,4 +72,5 @@ export const firstSeeds: Readonly<Record<string, number>> = {
   'a received non-persistent message does not wait for the stored ones': 7,
   'a repair does not mark the messages that a lost entry may have sent': 8,
   'a repair gives new numbers to messages in transfer': 7,
+  'a subscriber needs no rights': 3,
 };
