@@ -1,3 +1,4 @@
+// oxlint-disable-next-line import/no-nodejs-modules -- the admin server waits for turns of the real event loop, not for time
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
 import { adminServer } from '@lockstep/admin/server';

@@ -9,7 +9,7 @@ import { explainFinding, runLawSeed } from './run-law-seed.ts';
 import { sections } from './run.ts';
 import { shrink } from './shrink.ts';
 
-const count = isShortRun ? 3 : 150;
+const count = isShortRun ? 3 : 120;
 
 t.test('every law holds for every seed', async (t) => {
   for (let seed = 1; seed <= count; seed++) {

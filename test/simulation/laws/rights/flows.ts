@@ -119,7 +119,7 @@ class FlowCheck implements LawCheck {
       name.startsWith('/temp-') ? sender === receiver : name.startsWith('/remote-temp-');
     if (places.some(isOwnTemporary) && asked.some((name) => /^\/(?:remote-)?temp-/.test(name))) return null;
     const reached = places.filter(({ name }) => asked.some((pattern) => matches(pattern, name)));
-    if (reached.length > 0 && reached.some(isReadable)) return null;
+    if (reached.some(isReadable)) return null;
     // If neither the manual's names nor a route connect what the two have named, each needs the right at both ends.
     if (!places.some((place) => !/DLQ/.test(place.name) && isReadable(place)) || !asked.some(mayRead))
       return 'the receiver may read where a message comes from';
