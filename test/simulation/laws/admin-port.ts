@@ -1,3 +1,4 @@
+// oxlint-disable-next-line import/no-nodejs-modules -- the admin server waits for turns of the real event loop, not for time
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
 import { adminServer } from '@lockstep/admin/server';
@@ -44,7 +45,9 @@ export const adminRoutes: readonly string[] = routes;
 type Request = Pick<RequestStep, 'user' | 'route' | 'parameters' | 'query' | 'body'>;
 
 export function urlOf({ route, parameters, query }: Request): string {
-  const path = route.split(' ')[1]!.replace(/:(\w+)/g, (_all, name: string) => encodeURIComponent(parameters[name] ?? ''));
+  const path = route
+    .split(' ')[1]!
+    .replace(/:(\w+)/g, (_all, name: string) => encodeURIComponent(parameters[name] ?? ''));
   return Object.keys(query).length === 0 ? path : `${path}?${new URLSearchParams(query).toString()}`;
 }
 

@@ -28,6 +28,9 @@ export const neverDrawn: Readonly<Record<string, string>> = {
   'links.drain': 'it needs a broker of another kind',
   'links.tls': 'the simulated network has no TLS',
   'route GET /api/v1/events': 'its answer does not end',
+  'route GET /api/nodes': 'it reads the real process, so its duration differs from run to run',
+  'route GET /api/nodes/:member': 'the same',
+  'route GET /api/nodes/:member/memory': 'the same',
   'route POST /api/v1/import': 'it needs a backup',
   'route POST /api/v1/settings': 'every run begins with it, and then changes single entries',
   'route POST /api/v1/settings/adopt': 'the files of the nodes have no entries',
@@ -91,11 +94,15 @@ function entryOf({ names, type, meaning }: HeaderRow<never>['rule'], commands: r
   };
 }
 
-const ofFrames = clientFrames.flatMap(([frames, rules]) => rules.map((rule) => entryOf(rule, frames.match(/[A-Z]+/g)!)));
+const ofFrames = clientFrames.flatMap(([frames, rules]) =>
+  rules.map((rule) => entryOf(rule, frames.match(/[A-Z]+/g)!)),
+);
 
 /** RabbitMQ's queue arguments, which only the matrices list. */
 const ofArguments = rows
-  .filter(({ rule, command }) => !ofFrames.some((one) => one.names[0] === rule.names[0] && one.commands.includes(command)))
+  .filter(
+    ({ rule, command }) => !ofFrames.some((one) => one.names[0] === rule.names[0] && one.commands.includes(command)),
+  )
   .filter(({ rule }, i, all) => all.findIndex((one) => one.rule.names[0] === rule.names[0]) === i)
   .map(({ rule }) => entryOf(rule, ['SEND', 'SUBSCRIBE']));
 

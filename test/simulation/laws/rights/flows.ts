@@ -78,8 +78,10 @@ class FlowCheck implements LawCheck {
       this.#sendings.set(step, { sender: exchange, step, written: name, names: [[name]] });
     if (route.endsWith('/move')) this.#routes.noteMove(exchange, name, nameInRoute(route, body?.['to'] as string));
     // Backups and jobs contain messages, and are for administrators.
-    if (!('name' in parameters) && isGranted(this.#scene, exchange, (rights) => rights.hasForAll('admin', host))) return;
-    for (const mark of marksIn(answer)) this.#arrivals.push({ mark, receiver: exchange, written: route, asked: [name] });
+    if (!('name' in parameters) && isGranted(this.#scene, exchange, (rights) => rights.hasForAll('admin', host)))
+      return;
+    for (const mark of marksIn(answer))
+      this.#arrivals.push({ mark, receiver: exchange, written: route, asked: [name] });
   };
 
   stepEnded(): void {
@@ -117,7 +119,7 @@ class FlowCheck implements LawCheck {
       name.startsWith('/temp-') ? sender === receiver : name.startsWith('/remote-temp-');
     if (places.some(isOwnTemporary) && asked.some((name) => /^\/(?:remote-)?temp-/.test(name))) return null;
     const reached = places.filter(({ name }) => asked.some((pattern) => matches(pattern, name)));
-    if (reached.length > 0 && reached.some(isReadable)) return null;
+    if (reached.some(isReadable)) return null;
     // If neither the manual's names nor a route connect what the two have named, each needs the right at both ends.
     if (!places.some((place) => !/DLQ/.test(place.name) && isReadable(place)) || !asked.some(mayRead))
       return 'the receiver may read where a message comes from';
