@@ -91,7 +91,9 @@ export class StoredMessages {
 /** The ids of the messages of `earlier` that have left a place or reached a further one in `later`. */
 export function movedSince(earlier: Holdings, later: Holdings): ReadonlySet<string> {
   const old = new Set(earlier.places.values());
-  const changed = [...earlier.places, ...later.places].filter(([place]) => earlier.places.has(place) !== later.places.has(place));
+  const changed = [...earlier.places, ...later.places].filter(
+    ([place]) => earlier.places.has(place) !== later.places.has(place),
+  );
   return new Set(changed.map(([, id]) => id).filter((id) => old.has(id)));
 }
 

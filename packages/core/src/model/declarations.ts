@@ -53,7 +53,11 @@ interface FieldsByKind {
    * topics to which the master binds it; empty: none. `hasTopicLimits`: the policies of its topics limit it. Streams of
    * version 0.4.0 lack it, so that an upgrade removes none of their messages.
    */
-  readonly stream: StreamLimits & { readonly isByPolicy: boolean; readonly topic: string; readonly hasTopicLimits?: true };
+  readonly stream: StreamLimits & {
+    readonly isByPolicy: boolean;
+    readonly topic: string;
+    readonly hasTopicLimits?: true;
+  };
   /** `login` is empty for clients without one. If several users claim a subscription, the first in the log owns it. */
   readonly 'durable-owner': { readonly login: string };
 }

@@ -20,5 +20,13 @@ export function parseStream({
   const isLimit = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
   if (typeof queue !== 'string' || !(isNamedQueue(queue) || isDurableQueue(queue)) || !hasBareName(queue)) return null;
   if (isComposite(queue) || !isLimit(ageMs) || !isLimit(bytesMax) || typeof isByPolicy !== 'boolean') return null;
-  return { kind: 'stream', queue, ageMs, bytesMax, isByPolicy, topic: '', ...(hasTopicLimits === true && { hasTopicLimits }) };
+  return {
+    kind: 'stream',
+    queue,
+    ageMs,
+    bytesMax,
+    isByPolicy,
+    topic: '',
+    ...(hasTopicLimits === true && { hasTopicLimits }),
+  };
 }
