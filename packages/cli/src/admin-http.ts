@@ -39,9 +39,9 @@ export async function sendHttp(request: HttpRequest, redirectsLeft: number = red
   if (url === null) return response;
   response.destroy();
   // The login is only for the address that the user has named.
-  const { authorization: _, ...anonymous } = request.headers ?? {};
-  const next = url.origin === request.url.origin ? { ...request, url } : { ...request, url, headers: anonymous };
-  return sendHttp(next, redirectsLeft - 1);
+  const headers = { ...request.headers };
+  if (url.origin !== request.url.origin) delete headers.authorization;
+  return sendHttp({ ...request, url, headers }, redirectsLeft - 1);
 }
 
 /** RFC 9110 §15.4: only 307 and 308 ask to repeat a request that changes something. */
