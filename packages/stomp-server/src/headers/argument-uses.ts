@@ -11,7 +11,7 @@ import {
   forSubscriptions,
   noEffect,
   obeyed,
-  refused,
+  refusedWith,
 } from './header-use.ts';
 import type { HeaderRow, HeaderUse, Treatment } from './header-use.ts';
 import { effectiveArguments, idleArguments } from './queue-arguments.ts';
@@ -49,15 +49,15 @@ function ofQueues(
 }
 
 const backlog = noEffect('`limits.topicBacklogBytes` and `slowSubscriber` limit what waits for a subscriber.');
-const streamLimits = refused('A stream removes its oldest messages. Limit it with x-max-age or x-max-length-bytes.');
+const streamLimits = refusedWith('A stream removes its oldest messages. Limit it with x-max-age or x-max-length-bytes.');
 
 function deadLetters(example: string): ArgumentUse {
-  const none = refused('A stream has no dead letters. Leave the argument out.');
+  const none = refusedWith('A stream has no dead letters. Leave the argument out.');
   return ofQueues(example, noEffect('A message that a subscriber rejects is dropped.'), none, neverReturned);
 }
 
-const needsStream = refused('Only a stream has this limit. Add x-queue-type:stream, or use x-message-ttl.');
-const notOneQueue = refused('Use it where the queue or the subscription is created, or set deleteIdle in a policy.');
+const needsStream = refusedWith('Only a stream has this limit. Add x-queue-type:stream, or use x-message-ttl.');
+const notOneQueue = refusedWith('Use it where the queue or the subscription is created, or set deleteIdle in a policy.');
 const streamsStay = noEffect('A stream is never deleted as unused.');
 
 const argumentUses: Readonly<Record<EffectiveArgumentName, readonly ArgumentUse[]>> = {

@@ -42,7 +42,7 @@ export const connectFrame: readonly HeaderRule<unknown>[] = [
 ];
 
 /** Headers of a SEND that its receivers get. */
-export const messageHeaders: HeaderTable<Record<'replyTo' | 'userId' | 'timestamp' | 'correlationId', unknown>> = {
+export const envelopeHeaders: HeaderTable<Record<'replyTo' | 'userId' | 'timestamp' | 'correlationId', unknown>> = {
   replyTo: documented(
     'reply-to',
     'a destination',

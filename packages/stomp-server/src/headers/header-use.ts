@@ -16,7 +16,7 @@ export function noEffect(reason: string): Acceptance {
   return { is: 'without effect', reason };
 }
 
-export function refused(remedy: string): Treatment {
+export function refusedWith(remedy: string): Treatment {
   return { is: 'refused', remedy };
 }
 

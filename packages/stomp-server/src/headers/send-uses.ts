@@ -2,8 +2,8 @@
 import { destinationName } from '@lockstep/kernel';
 
 import type { SendKind } from './destination-kinds.ts';
-import { messageHeaders, transactionHeaders } from './frame-headers.ts';
-import { forMessages, noEffect, obeyed, refused, rowsOf } from './header-use.ts';
+import { envelopeHeaders, transactionHeaders } from './frame-headers.ts';
+import { forMessages, noEffect, obeyed, refusedWith, rowsOf } from './header-use.ts';
 import type { HeaderRow, HeaderUses, Treatment } from './header-use.ts';
 import { jobHeaders } from './job-headers.ts';
 import { groupHeaders, routingHeaders, sendHeaders } from './send-headers.ts';
@@ -26,9 +26,9 @@ const grouping = inQueues('Every receiver gets all messages, in order.');
 
 const schedule: Treatments = {
   ...forMessages(obeyed),
-  listedTopic: refused('Send a scheduled message to each destination separately.'),
-  request: refused('Send the request when you need the answer.'),
-  jobCommand: refused('Send the command when it is due.'),
+  listedTopic: refusedWith('Send a scheduled message to each destination separately.'),
+  request: refusedWith('Send the request when you need the answer.'),
+  jobCommand: refusedWith('Send the command when it is due.'),
 };
 
 const sendUses: HeaderUses<typeof sendHeaders, SendKind> = {
@@ -75,7 +75,7 @@ const jobCommand: Treatments = {
 const { queueType } = subscribeHeaders;
 
 export const sendRows: readonly HeaderRow<SendKind>[] = [
-  ...rowsOf<typeof messageHeaders, SendKind>(messageHeaders, {
+  ...rowsOf<typeof envelopeHeaders, SendKind>(envelopeHeaders, {
     replyTo: { example: destinationName('temp-queue', 'replies'), treatments: { ...everyMessage, request: obeyed } },
     userId: { example: 'ann', treatments: everyMessage },
     timestamp: { example: '1', treatments: everyMessage },
@@ -84,7 +84,7 @@ export const sendRows: readonly HeaderRow<SendKind>[] = [
   ...rowsOf<typeof transactionHeaders, SendKind>(transactionHeaders, {
     transaction: {
       example: 't',
-      treatments: { ...everyMessage, jobCommand: refused('Send the command outside transactions.') },
+      treatments: { ...everyMessage, jobCommand: refusedWith('Send the command outside transactions.') },
     },
   }),
   ...rowsOf(sendHeaders, sendUses),

@@ -9,7 +9,7 @@ import {
   forSubscriptions,
   noEffect,
   obeyed,
-  refused,
+  refusedWith,
   rowsOf,
 } from './header-use.ts';
 import type { HeaderRow, HeaderUse, HeaderUses, Treatment } from './header-use.ts';
@@ -26,14 +26,14 @@ const neverReturned = noEffect('No message is delivered again.');
 const isPrivate = noEffect('It belongs to the connection and ends with it anyway.');
 const declaresNothing = noEffect('A browser does not change its queues.');
 const isStored = noEffect('It keeps its messages anyway.');
-const oneQueue = refused('Use it with one ordinary queue: /queue/NAME.');
-const notForStreams = refused('Leave it out for a stream, which all readers share and which keeps its messages.');
-const oneSource = refused('A reader reads one queue, /queue/NAME, or any number of topics.');
-const ownOffset = refused('A reader keeps its own offset: leave out the headers for a durable subscription.');
-const browserOrReader = refused('Leave out either browser, or the headers for a stream.');
-const temporaryTopic = refused('A temporary topic is deleted with its connection. Use /topic/NAME.');
-const advisory = refused('Advisories are not stored. Subscribe to them without this header.');
-const listedTopic = refused('Subscribe to the topic and to the queue separately.');
+const oneQueue = refusedWith('Use it with one ordinary queue: /queue/NAME.');
+const notForStreams = refusedWith('Leave it out for a stream, which all readers share and which keeps its messages.');
+const oneSource = refusedWith('A reader reads one queue, /queue/NAME, or any number of topics.');
+const ownOffset = refusedWith('A reader keeps its own offset: leave out the headers for a durable subscription.');
+const browserOrReader = refusedWith('Leave out either browser, or the headers for a stream.');
+const temporaryTopic = refusedWith('A temporary topic is deleted with its connection. Use /topic/NAME.');
+const advisory = refusedWith('Advisories are not stored. Subscribe to them without this header.');
+const listedTopic = refusedWith('Subscribe to the topic and to the queue separately.');
 
 /** For the headers that divide the messages of a queue among its consumers. */
 const amongConsumers: Treatments = { ...forSubscriptions(getsAll), ...forConsumers(obeyed) };
@@ -53,14 +53,14 @@ const streamDeclaration: Treatments = {
   stream: obeyed,
   namedStream: obeyed,
   topicStream: noEffect("The topic's policy makes it a stream, and sets its limits."),
-  topic: refused('Name the stream with x-queue-name, or read the topic with x-stream-offset.'),
+  topic: refusedWith('Name the stream with x-queue-name, or read the topic with x-stream-offset.'),
   durableSubscription: ownOffset,
   temporaryTopic,
   advisory,
   browser: browserOrReader,
 };
 
-const ordinaryQueue = refused('Its readers do not share the messages. Leave the header out, or use another queue.');
+const ordinaryQueue = refusedWith('Its readers do not share the messages. Leave the header out, or use another queue.');
 
 const subscribeUses: HeaderUses<typeof subscribeHeaders, SubscriptionKind> = {
   ackMode: { example: 'client-individual', treatments: everywhere },
@@ -71,10 +71,10 @@ const subscribeUses: HeaderUses<typeof subscribeHeaders, SubscriptionKind> = {
     example: 'true',
     treatments: {
       ...everywhere,
-      ...forSubscribers(refused('Only queues can be browsed.')),
-      multicastQueue: refused('Browse it without subscription-type.'),
-      durableSubscription: refused('Browse its queue, /dsub/NAME.'),
-      namedSubscription: refused('Browse its queue, /dsub/NAME.'),
+      ...forSubscribers(refusedWith('Only queues can be browsed.')),
+      multicastQueue: refusedWith('Browse it without subscription-type.'),
+      durableSubscription: refusedWith('Browse its queue, /dsub/NAME.'),
+      namedSubscription: refusedWith('Browse its queue, /dsub/NAME.'),
       namedStream: browserOrReader,
       topicStream: browserOrReader,
     },
@@ -86,7 +86,7 @@ const subscribeUses: HeaderUses<typeof subscribeHeaders, SubscriptionKind> = {
       ...amongConsumers,
       // A successor would also need the offset of the reader that it replaces, and the broker stores none.
       ...forReaders(
-        refused('Every reader of a stream gets all messages. For one consumer at a time, use an ordinary queue.'),
+        refusedWith('Every reader of a stream gets all messages. For one consumer at a time, use an ordinary queue.'),
       ),
     },
   },
@@ -109,8 +109,8 @@ const subscribeUses: HeaderUses<typeof subscribeHeaders, SubscriptionKind> = {
   isNoLocal: {
     example: 'true',
     treatments: {
-      ...forSubscriptions(refused('no-local applies to topics only.')),
-      ...forReaders(refused('A stream does not record the connection of a sender. Use a selector.')),
+      ...forSubscriptions(refusedWith('no-local applies to topics only.')),
+      ...forReaders(refusedWith('A stream does not record the connection of a sender. Use a selector.')),
       topic: obeyed,
       temporaryTopic: obeyed,
       durableSubscription: obeyed,
@@ -181,7 +181,7 @@ const durableUses: HeaderUses<typeof durableHeaders, SubscriptionKind> = {
     example: 'kept',
     treatments: {
       ...forSubscriptions(
-        refused('A queue stores its messages anyway: subscribe without the headers for a durable subscription.'),
+        refusedWith('A queue stores its messages anyway: subscribe without the headers for a durable subscription.'),
       ),
       ...forReaders(ownOffset),
       topic: obeyed,
@@ -203,7 +203,7 @@ const durableUses: HeaderUses<typeof durableHeaders, SubscriptionKind> = {
       namedStream: obeyed,
       collectingQueue: obeyed,
       durableSubscription: noEffect('The name of the subscription takes precedence.'),
-      topicStream: refused('Add x-queue-type:stream, or read the topic without x-queue-name.'),
+      topicStream: refusedWith('Add x-queue-type:stream, or read the topic without x-queue-name.'),
       listedTopic,
       temporaryTopic,
       advisory,
@@ -222,7 +222,7 @@ const durableUses: HeaderUses<typeof durableHeaders, SubscriptionKind> = {
         queue: obeyed,
         namedSubscription: noEffect('It ends with its last consumer anyway.'),
         collectingQueue: noEffect('The queue belongs to the settings, and stays.'),
-        durableSubscription: refused('Leave out either auto-delete:true, or the name of the subscription.'),
+        durableSubscription: refusedWith('Leave out either auto-delete:true, or the name of the subscription.'),
         temporaryQueue: isPrivate,
         topicStream: isPrivate,
         browser: declaresNothing,
@@ -243,7 +243,7 @@ const durableUses: HeaderUses<typeof durableHeaders, SubscriptionKind> = {
   ],
 };
 
-const noStream = refused('Only a stream has offsets. Declare it with x-queue-type:stream.');
+const noStream = refusedWith('Only a stream has offsets. Declare it with x-queue-type:stream.');
 
 const readerUses: HeaderUses<typeof readerHeaders, SubscriptionKind> = {
   start: {
