@@ -49,7 +49,9 @@ function ofQueues(
 }
 
 const backlog = noEffect('`limits.topicBacklogBytes` and `slowSubscriber` limit what waits for a subscriber.');
-const streamLimits = refusedWith('A stream removes its oldest messages. Limit it with x-max-age or x-max-length-bytes.');
+const streamLimits = refusedWith(
+  'A stream removes its oldest messages. Limit it with x-max-age or x-max-length-bytes.',
+);
 
 function deadLetters(example: string): ArgumentUse {
   const none = refusedWith('A stream has no dead letters. Leave the argument out.');
@@ -57,7 +59,9 @@ function deadLetters(example: string): ArgumentUse {
 }
 
 const needsStream = refusedWith('Only a stream has this limit. Add x-queue-type:stream, or use x-message-ttl.');
-const notOneQueue = refusedWith('Use it where the queue or the subscription is created, or set deleteIdle in a policy.');
+const notOneQueue = refusedWith(
+  'Use it where the queue or the subscription is created, or set deleteIdle in a policy.',
+);
 const streamsStay = noEffect('A stream is never deleted as unused.');
 
 const argumentUses: Readonly<Record<EffectiveArgumentName, readonly ArgumentUse[]>> = {
