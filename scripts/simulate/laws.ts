@@ -14,21 +14,23 @@ export async function tryLawsOnce(seed: number, isLogged: boolean): Promise<numb
   return report.findings.length;
 }
 
-/** Runs all seeds, whatever fails, and prints the findings by rule. Returns how many seeds failed. */
+/** Runs all seeds, whatever fails, and prints each finding at once and all by rule at the end. Returns how many seeds failed. */
 export async function tryLaws(from: number, count: number, jobs: number): Promise<number> {
   const seedsByRule = new Map<string, Map<string, number[]>>();
   const seen = new Tally();
-  let [next, failed] = [from, 0];
+  let [next, done, failed] = [from, 0, 0];
   await runSeeds(
     jobs,
     () => (next < from + count ? { seed: next++, laws: true } : null),
     ({ seed }, report: Omit<LawReport, 'findings'> & Partial<LawReport>) => {
       seen.add(report.seen);
+      if (++done % 100 === 0 && done < count) print(`${done} of ${count} seeds have run`);
       if (report.violation === null) return;
       failed++;
       // A worker that has ended reports no findings.
       const { findings = [{ rule: report.violation.invariant, shape: report.violation.detail }] } = report;
       for (const { rule, shape } of findings) {
+        print(`seed ${seed}: ${rule}: ${shape}`);
         const shapes = seedsByRule.get(rule) ?? new Map<string, number[]>();
         seedsByRule.set(rule, shapes.set(shape, [...(shapes.get(shape) ?? []), seed]));
       }

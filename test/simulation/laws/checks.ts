@@ -6,12 +6,14 @@ import { checkDisclosures } from './rights/disclosures.ts';
 import { checkFlows } from './rights/flows.ts';
 import { checkHosts } from './rights/hosts.ts';
 import { checkLeftovers } from './rights/leftovers.ts';
+import { checkTopicLimits } from './rights/topic-limits.ts';
 
 /** Each run has all of these. The check of a further law is one more entry. */
 export const lawChecks: readonly ((scene: Scene) => LawCheck)[] = [
   checkGuarantees,
   checkFlows,
   checkDeclarations,
+  checkTopicLimits,
   checkDisclosures,
   checkLeftovers,
   checkHosts,

@@ -1,3 +1,4 @@
+import type { QueueStatus } from '@lockstep/core';
 import { hostOf, isNamedQueue, plainName } from '@lockstep/kernel';
 import type { Logger } from '@lockstep/kernel';
 import type { BrokerNode } from '@lockstep/node';
@@ -69,12 +70,14 @@ function readQueues({ broker: { replica, status } }: BrokerNode): Queues {
   }
   const empty = [...replica.state.queues.values()].map(({ name }) => name).filter(isNamedQueue);
   const names = new Set([...status.queueNames(), ...status.accountNames(), ...declared.keys(), ...empty]);
-  const stateOf = ({ name, topic, depth, consumers, paused }: Omit<QueueState, 'host' | 'declared'>): QueueState => ({
+  const stateOf = ({ name, topic, depth, bytes, stream, consumers, paused }: QueueStatus): QueueState => ({
     host: hostOf(name),
     name: plainName(name),
     declared: declared.get(name) ?? {},
     topic: topic && plainName(topic),
     depth,
+    bytes,
+    limits: stream ? { retain: stream.retain, retainForMs: stream.retainForMs, retainBytes: stream.retainBytes } : null,
     consumers,
     paused,
   });

@@ -1,4 +1,5 @@
 /** What the check of a law observes, and how it reports. `checks.ts` lists the checks. */
+import type { StreamStatus } from '@lockstep/core';
 import type { BrokerNode } from '@lockstep/node';
 
 import type { BrokerName, Headers, RequestStep, Run, Settings, Step } from './run.ts';
@@ -44,6 +45,9 @@ export interface QueueState {
   readonly declared: Readonly<Record<string, string>>;
   readonly topic: string | null;
   readonly depth: number;
+  readonly bytes: number;
+  /** The limits in force; 0: none. Null: it is no stream. */
+  readonly limits: Pick<StreamStatus, 'retain' | 'retainForMs' | 'retainBytes'> | null;
   readonly consumers: number;
   readonly paused: boolean;
 }

@@ -32,7 +32,7 @@ export class SettingsDraw {
     // With a few exceptions from a general permission, a way around one of them has an effect.
     const everybody = random.chance(0.6) && { read: ['*'], write: ['*'] };
     const permissions = [
-      ...many('permissions', [1, 2, 3, 5]),
+      ...many('permissions', [1, 2, 3, 5]).flatMap((entry) => this.#withEntryForOthers(entry)),
       ...ofAll.map((host) => ({ ...this.entry('permissions'), host, match: '>', ...everybody })),
     ];
     return {
@@ -65,6 +65,13 @@ export class SettingsDraw {
 
   entry(section: Section): Entry {
     return this.#valid(section, () => ({ ...this.#optional(section), ...this.#required(section) }));
+  }
+
+  /** An entry with `{user}` says nothing about the names of other users, so one for these often follows it. */
+  #withEntryForOthers(entry: Entry): readonly Entry[] {
+    const match = String(entry['match']).replace('{user}', '*');
+    if (match === entry['match'] || this.#swarm.random.chance(0.2)) return [entry];
+    return [entry, { ...entry, match, read: this.#groups(), write: this.#groups() }];
   }
 
   #required(section: Section): Entry {

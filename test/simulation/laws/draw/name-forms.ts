@@ -22,7 +22,7 @@ export interface NameForm {
   readonly send: readonly string[];
   /** Default: as for a SEND. */
   readonly subscribe?: readonly string[];
-  /** Headers that give these names a meaning. */
+  /** Headers that give these names a meaning, as `HEADER` or `HEADER:VALUE`. */
   readonly headers?: readonly string[];
 }
 
@@ -59,6 +59,8 @@ const kinds: Readonly<Record<DestinationKind, NameForm>> = {
 
 export const nameForms: Readonly<Record<string, NameForm>> = {
   ...kinds,
+  'named subscription': { send: [topicNamed('$A')], headers: ['x-queue-name'] },
+  'named stream': { send: [topicNamed('$A')], headers: ['x-queue-name', 'x-queue-type:stream'] },
   bare: { send: ['$A'], headers: ['destination-type'] },
   qualified: { send: ['$A::$B', '$A', queueNamed('$A::$B')], headers: ['destination-type'] },
   'qualified topic': {

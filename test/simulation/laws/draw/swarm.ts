@@ -19,6 +19,8 @@ export class Swarm {
   /** Each with the one or two values that the seed gives it. */
   readonly #headers = new Map<HeaderEntry, readonly string[]>();
   readonly #headerChance: number;
+  /** The headers that the seed's forms of names ask for. More frames have them. */
+  readonly #favoured = new Set<HeaderEntry>();
 
   constructor(random: SimRandom) {
     this.random = random;
@@ -30,7 +32,12 @@ export class Swarm {
     ];
     this.#headerChance = random.pick([0.2, 0.35, 0.5]);
     const wanted = this.#forms.flatMap((form) => nameForms[form]!.headers ?? []);
-    for (const entry of headerTable) if (wanted.includes(entry.names[0]!) && random.chance(0.8)) this.#enable(entry);
+    for (const [name, value] of wanted.map((header) => header.split(':'))) {
+      for (const entry of headerTable.filter(({ names }) => names[0] === name && random.chance(0.8))) {
+        this.#favoured.add(entry);
+        this.#enable(entry, value);
+      }
+    }
     for (const entry of this.some(headerTable, random.pick([3, 6, 12]))) this.#enable(entry);
   }
 
@@ -70,8 +77,9 @@ export class Swarm {
         if (this.#headers.has(other) && random.chance(0.7)) add(other, mentioned);
     };
     if (command !== 'CONNECT' && random.chance(0.3)) return headers;
-    for (const entry of this.#headers.keys())
-      if (random.chance(command === 'CONNECT' ? 0.5 : this.#headerChance * (entry.needsPolicy ? 0.15 : 1))) add(entry);
+    const chanceOf = (entry: HeaderEntry): number =>
+      command === 'CONNECT' || this.#favoured.has(entry) ? 0.5 : this.#headerChance * (entry.needsPolicy ? 0.15 : 1);
+    for (const entry of this.#headers.keys()) if (random.chance(chanceOf(entry))) add(entry);
     return headers;
   }
 

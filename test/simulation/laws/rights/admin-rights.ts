@@ -1,14 +1,12 @@
 import { isDone } from '../law-check.ts';
 import type { Exchange, LawCheck, Scene } from '../law-check.ts';
-import type { Entry } from '../run.ts';
-import { describeActor, isGranted, nameInRoute } from './grants.ts';
+import { describeActor, isGranted, mayUseAdminPort, nameInRoute } from './grants.ts';
 import type { Rights } from './reference.ts';
 
 /** The column of the admin port in the manual's table "Required permissions". Other checks judge what answers contain. */
 function isPermitted(scene: Scene, { route, parameters, body, broker, host }: Exchange, rights: Rights): boolean {
   const name = nameInRoute(route, parameters['name']);
-  const isClosed = (scene.run.file['admin'] as Entry | undefined)?.['operatorsOnly'] === true;
-  if (isClosed && !rights.isOperator) return /\/api\/(?:health|aliveness)/.test(route);
+  if (!mayUseAdminPort(scene, rights)) return /\/api\/(?:health|aliveness)/.test(route);
   if (!/\/v1\/(?:queues|topics)\/:name/.test(route)) {
     const isOfHost = /\/v1\/(?:connections|jobs|retry)/.test(route);
     const isLooking = route.startsWith('GET') && !/\/v1\/(?:backup|users|jobs|settings)/.test(route);

@@ -2,6 +2,7 @@ import { shapeOf } from '../law-check.ts';
 import type { Actor, LawCheck, Peer, QueueState, Scene } from '../law-check.ts';
 import { wildUsers } from '../run.ts';
 import { describeActor, isGranted } from './grants.ts';
+import { policyOf } from './reference.ts';
 import type { Permission } from './reference.ts';
 import { isSameSite } from './routes.ts';
 
@@ -23,7 +24,13 @@ export function checkDeclarations(scene: Scene): LawCheck {
     const queue = now ?? old!;
     const { host, name } = queue;
     if (may(actor, 'admin', queue) || isGranted(scene, actor, (rights) => rights.may('admin', host, name))) return null;
-    const isStream = now?.declared['stream'] !== undefined && old?.declared['stream'] === undefined;
+    // The first use of a queue records that its policy makes it a stream. That is the operator's choice.
+    const isByPolicy =
+      now?.declared['stream']?.startsWith('{ageMs:0,bytesMax:0,isByPolicy:true,') === true &&
+      old?.declared['stream'] === undefined &&
+      scene.settingsSince(actor.broker, scene.step).some((one) => policyOf(one, host, name)?.['stream'] === true);
+    const kinds = changedKinds(old, now).filter((kind) => kind !== 'stream' || !isByPolicy);
+    const isStream = kinds.includes('stream') && old?.declared['stream'] === undefined;
     // `A::A` is another name of `A`, and dead letters create their queue without a user.
     const isNew =
       !creators.has(key) &&
@@ -34,8 +41,7 @@ export function checkDeclarations(scene: Scene): LawCheck {
     const isEnded = old?.topic && name.startsWith('/dsub/') && old.topic !== now?.topic;
     if (isEnded && ![null, actor.user].includes(creators.get(key)!) && old.declared['durable-owner'] !== undefined)
       return 'only its owner or an administrator ends a durable subscription';
-    if (changedKinds(old, now).length === 0 || may(actor, 'read', queue) || creators.get(key) === actor.user)
-      return null;
+    if (kinds.length === 0 || may(actor, 'read', queue) || creators.get(key) === actor.user) return null;
     const owners = wildUsers.filter((user) => isGranted(scene, { ...actor, user }, (one) => one.owns(host, name)));
     const isOfOthers = old !== undefined || owners.some((user) => user !== actor.user);
     return isOfOthers ? 'without `read` or `admin`, no frame changes a queue that others use' : null;

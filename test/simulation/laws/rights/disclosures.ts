@@ -1,6 +1,7 @@
 import { isDone, shapeOf, textOf } from '../law-check.ts';
-import type { Actor, LawCheck, Scene, SentFrame } from '../law-check.ts';
-import { describeActor, isGranted, meaningsNow } from './grants.ts';
+import type { Actor, Exchange, LawCheck, Scene, SentFrame } from '../law-check.ts';
+import { describeActor, isGranted, mayUseAdminPort, meaningsNow } from './grants.ts';
+import { entriesOf, listOf, policyOf } from './reference.ts';
 
 /** The names of queues and topics in a text, as far as they are drawn ones and no examples. */
 function namesIn(text: string): readonly string[] {
@@ -13,16 +14,47 @@ export function checkDisclosures(scene: Scene): LawCheck {
   /** What a frame names, also in its canonical form. */
   const words = new Map<SentFrame, string>();
 
-  const judge = (rule: string, actor: Actor, hosts: readonly string[], text: string, own: string, shape: string) => {
+  /** The names in the policies of the destinations that the answer names, and that the user may see. */
+  const namesInPolicies = (exchange: Exchange, hosts: readonly string[]): readonly unknown[] =>
+    hosts.flatMap((host) =>
+      namesIn(exchange.answer).flatMap((name) => {
+        if (!isGranted(scene, exchange, (rights) => rights.maySee(host, name))) return [];
+        return scene.settingsSince(exchange.broker, scene.step - 1).flatMap((settings) => {
+          const { match, deadLetterQueue } = policyOf(settings, host, name) ?? {};
+          const collecting = entriesOf(settings.destinations, host).filter((entry) => entry['match'] === name);
+          return [match, deadLetterQueue, ...collecting.flatMap((entry) => listOf(entry, 'topics'))];
+        });
+      }),
+    );
+
+  const judge = (
+    rule: string,
+    actor: Actor | Exchange,
+    hosts: readonly string[],
+    text: string,
+    own: string,
+    shape: string,
+  ) => {
     for (const name of namesIn(text)) {
       // A name that the broker derives from the user's own words tells the user nothing.
       if (own.includes(name.replace(/^\/\w+\//, ''))) continue;
       if (isGranted(scene, actor, (rights) => hosts.some((host) => rights.maySee(host, name)), scene.step - 1))
         continue;
+      if ('route' in actor && namesInPolicies(actor, hosts).includes(name)) continue;
       const line = text.split('\n').find((one) => one.includes(name)) ?? text;
       const excerpt = line.slice(Math.max(0, line.indexOf(name) - 150), line.indexOf(name) + 150);
       scene.report({ rule, shape: shapeOf(shape), detail: `${describeActor(actor)} learns of ${name}: ${excerpt}` });
     }
+  };
+
+  const judgeUsers = (exchange: Exchange, own: string): void => {
+    const { user, route, answer } = exchange;
+    const others = scene.peers.flatMap((peer) => (peer.user === user || own.includes(peer.user) ? [] : peer.user));
+    // The names of destinations contain those of users behind a dot. All clients are on the machine `clients`.
+    const [seen] = new RegExp(String.raw`(?<![\w.])(?:${[...others, 'clients:\\d+'].join('|')})\b`).exec(answer) ?? [];
+    if (seen === undefined) return;
+    const detail = `${describeActor(exchange)} learns of ${seen} from ${route}`;
+    scene.report({ rule: 'a closed admin port shows no other user and no address', shape: route, detail });
   };
 
   return {
@@ -50,15 +82,16 @@ export function checkDisclosures(scene: Scene): LawCheck {
     },
     answered(exchange) {
       const { route, parameters, query, body, answer, broker, host } = exchange;
-      // The manual shows these to all who may use the port, which `operatorsOnly` restricts.
-      if (/\/(?:metrics|connections|links|backlogs)$/.test(route)) return;
+      const own = JSON.stringify([parameters, query, body]);
+      if (!isGranted(scene, exchange, (rights) => mayUseAdminPort(scene, rights))) judgeUsers(exchange, own);
+      // The manual shows these to all who may use the port.
+      else if (/\/(?:metrics|connections|links|backlogs)$/.test(route)) return;
       // A message names its origin to all who may read it.
       if (route.endsWith('/messages') && isDone(exchange)) return;
       const all = scene
         .settingsSince(broker, 0)
         .flatMap(({ virtualHosts = [] }) => virtualHosts.map(({ name }) => name));
       const hosts = 'host' in query || 'vhost' in parameters ? [host] : ['/', ...(all as string[])];
-      const own = JSON.stringify([parameters, query, body]);
       judge('the admin port names only destinations that the user may see', exchange, hosts, answer, own, route);
     },
   };

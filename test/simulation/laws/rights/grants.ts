@@ -1,4 +1,5 @@
 import type { Actor, Message, Scene } from '../law-check.ts';
+import type { Entry } from '../run.ts';
 import { entriesOf, meaningsOf, Rights } from './reference.ts';
 
 /** Whether a revision that has been in force since that step grants something to the user. */
@@ -9,6 +10,11 @@ export function isGranted(
   since: number = scene.step,
 ): boolean {
   return scene.settingsSince(broker, since).some((settings) => grants(new Rights(settings, user)));
+}
+
+/** Whether the admin port admits the user, and so shows the broker as a whole. */
+export function mayUseAdminPort({ run }: Scene, rights: Rights): boolean {
+  return (run.file['admin'] as Entry | undefined)?.['operatorsOnly'] !== true || rights.isOperator;
 }
 
 /** See `meaningsOf`. Call it when the frame is sent, because exchanges change. */

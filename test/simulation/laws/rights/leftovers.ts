@@ -14,6 +14,8 @@ const ofFrameAlone =
 const ofSharedDestination: readonly RegExp[] = [
   // A user who may declare a queue chooses its kind and limits for all.
   /is a stream|is no stream|differs from the stream's/,
+  // A reader has bound `A::Q` to the topic `A`, whose permissions its other users then need.
+  /\/queue\/(\S+?)::.* has no (?:read|write) permission for \/topic\/\1$/,
   // Messages take room. The law of bounds concerns that.
   /is full/,
 ];

@@ -23,6 +23,14 @@ export function entriesOf(entries: readonly Entry[] | undefined, host: string): 
   return (entries ?? []).filter((entry) => entry['host'] === '*' || (entry['host'] ?? '/') === host);
 }
 
+/** The first entry of `destinations` that matches the name. */
+export function policyOf({ destinations }: Settings, host: string, name: string): Entry | undefined {
+  return entriesOf(destinations, host).find(({ match, glob }) => {
+    const asGlob = (): string => String(match).replaceAll('.', '\\.').replaceAll('?', '.').replaceAll('*', '.*');
+    return matches(String(match), name) || (glob === true && new RegExp(`^${asGlob()}$`).test(name));
+  });
+}
+
 /** What one revision of the settings grants to a user. */
 export class Rights {
   readonly #settings: Settings;
