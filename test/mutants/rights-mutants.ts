@@ -6,10 +6,15 @@ const sendPlan = 'stomp-server/build/src/session/send-plan.js';
 const creditWatch = 'federation/build/src/master/credit-watch.js';
 
 /** The generator is imported when it runs, after the edits apply. */
-const trial: NonNullable<Mutant['trial']> = {
-  of: 'the laws',
-  run: async (seed) => (await (await import('../simulation/laws/run-law-seed.ts')).runLawSeed({ seed })).violation,
-};
+function trialWith(forms?: readonly string[]): NonNullable<Mutant['trial']> {
+  return {
+    of: forms === undefined ? 'the laws' : `the laws with ${forms.join()} names`,
+    run: async (seed) =>
+      (await (await import('../simulation/laws/run-law-seed.ts')).runLawSeed({ seed, forms })).violation,
+  };
+}
+
+const trial = trialWith();
 
 /** Bugs that break the law of rights. A new header or key changes all runs, and so their seeds. */
 export const rightsMutants: readonly Mutant[] = [
@@ -27,7 +32,7 @@ export const rightsMutants: readonly Mutant[] = [
   },
   {
     name: 'A::Q reaches the subscribers of Q without the right to write to Q',
-    trial,
+    trial: trialWith(['qualified']),
     edits: [{ file: sendPlan, from: "planUnqualified('write', destination)", to: '[]' }],
   },
   {

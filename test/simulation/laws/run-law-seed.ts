@@ -9,9 +9,14 @@ export interface LawReport extends SeedReport {
   readonly findings: readonly Finding[];
 }
 
+interface LawSeedOptions extends Pick<SeedOptions, 'seed' | 'log'> {
+  /** The only forms of names that the run uses. */
+  readonly forms?: readonly string[] | undefined;
+}
+
 /** Plays the run of a seed with the checks of all laws. */
-export async function runLawSeed({ seed, log }: Pick<SeedOptions, 'seed' | 'log'>): Promise<LawReport> {
-  const run = drawRun(seed);
+export async function runLawSeed({ seed, log, forms }: LawSeedOptions): Promise<LawReport> {
+  const run = drawRun(seed, undefined, forms);
   const { stage, findings } = await judge(run, log && { log });
   const { traceHash, nowMs, eventCount } = stage.world.simulation;
   return {

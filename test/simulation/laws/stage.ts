@@ -107,8 +107,9 @@ export class Stage implements Scene {
         if (endMs === undefined) await this.#endStep(step, actor, stepMs);
         else {
           const ms = Math.max(2, (endMs - this.nowMs) / 100);
-          do await this.#endStep(step, actor, ms);
-          while (this.nowMs < endMs + 3 * stepMs);
+          // The second play can also be the slower one.
+          const watchEndMs = Math.max(endMs + 3 * stepMs, this.nowMs + stepMs);
+          while (this.nowMs < watchEndMs) await this.#endStep(step, actor, ms);
         }
         this.stepEndsMs.push(this.nowMs);
       }

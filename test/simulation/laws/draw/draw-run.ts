@@ -8,9 +8,9 @@ import { SettingsDraw } from './draw-settings.ts';
 import { Swarm } from './swarm.ts';
 import { routeTable } from './tables.ts';
 
-/** `drawn` gets the entries of the tables that the run uses. */
-export function drawRun(seed: number, drawn?: Set<string>): Run {
-  const swarm = new Swarm(new SimRandom(`laws ${seed}`));
+/** `drawn` gets the entries of the tables that the run uses. `forms`: see `Swarm`. */
+export function drawRun(seed: number, drawn?: Set<string>, forms?: readonly string[]): Run {
+  const swarm = new Swarm(new SimRandom(`laws ${seed}`), forms);
   const run = new RunDraw(seed, swarm).run;
   for (const entry of swarm.drawn) drawn?.add(entry);
   return run;

@@ -22,11 +22,12 @@ export class Swarm {
   /** The headers that the seed's forms of names ask for. More frames have them. */
   readonly #favoured = new Set<HeaderEntry>();
 
-  constructor(random: SimRandom) {
+  /** `forms`: the only forms of names that the seed uses. Default: it draws some. */
+  constructor(random: SimRandom, forms?: readonly string[]) {
     this.random = random;
     this.names = this.some(allNames, random.pick([1, 2, 2, 3]));
     this.hosts = random.chance(0.4) ? ['shop', 'blog'] : [];
-    this.#forms = [
+    this.#forms = forms ?? [
       ...this.some(['queue', 'topic'], random.pick([1, 2])),
       ...this.some(Object.keys(nameForms), random.pick([1, 2, 3])),
     ];

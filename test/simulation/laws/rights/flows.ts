@@ -1,7 +1,7 @@
 import { marksIn, shapeOf, textOf } from '../law-check.ts';
 import type { Actor, LawCheck, Message, Peer, Scene, SentFrame } from '../law-check.ts';
 import { describeActor, isGranted, meaningsNow, nameInRoute } from './grants.ts';
-import { matches } from './reference.ts';
+import { matches, policyOf } from './reference.ts';
 import { isSameSite, Routes } from './routes.ts';
 import type { Place } from './routes.ts';
 
@@ -53,7 +53,20 @@ class FlowCheck implements LawCheck {
     // The broker's reply to a request repeats its mark.
     const destination = written.includes('ActiveMQ.Statistics.') && replyTo ? replyTo : written;
     const names = meaningsNow(this.#scene, peer, { command, headers: { ...headers, destination } });
-    this.#sendings.set(step, { sender: peer, step, written: destination, names });
+    const withStreams = names.map((all) => all.flatMap((name) => [name, ...this.#streamsBehind(peer, name)]));
+    this.#sendings.set(step, { sender: peer, step, written: destination, names: withStreams });
+  }
+
+  /** A message for `A::A` enters `/queue/A` itself if that is a stream. */
+  #streamsBehind({ broker, host }: Actor, name: string): readonly string[] {
+    const scene = this.#scene;
+    const queue = name.replace(/^(\/queue\/(.+))::\2$/, '$1');
+    if (queue === name) return [];
+    const queues = [...(scene.queues(broker).after?.values() ?? [])];
+    const isStream =
+      queues.some((one) => one.host === host && one.name === queue && one.limits !== null) ||
+      policyOf(scene.settingsSince(broker, scene.step).at(-1)!, host, queue)?.['stream'] === true;
+    return isStream ? [queue] : [];
   }
 
   received(peer: Peer, frame: Message): void {

@@ -13,7 +13,7 @@ const ofFrameAlone =
 /** The exceptions, which the manual lists in "What users share". */
 const ofSharedDestination: readonly RegExp[] = [
   // A user who may declare a queue chooses its kind and limits for all.
-  /is a stream|is no stream|differs from the stream's/,
+  /is a stream|is no stream|differs from the stream's|a stream needs a subscription of its own/,
   // A reader has bound `A::Q` to the topic `A`, whose permissions its other users then need.
   /\/queue\/(\S+?)::.* has no (?:read|write) permission for \/topic\/\1$/,
   // Messages take room. The law of bounds concerns that.
