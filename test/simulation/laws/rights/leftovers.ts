@@ -14,11 +14,19 @@ const ofFrameAlone =
 const ofSharedDestination: readonly RegExp[] = [
   // A user who may declare a queue chooses its kind and limits for all.
   /is a stream|is no stream|differs from the stream's|a stream needs a subscription of its own/,
+  // The owner of a durable subscription chooses its kind.
+  /a durable subscription has no offsets/,
   // A reader has bound `A::Q` to the topic `A`, whose permissions its other users then need.
   /\/queue\/(\S+?)::.* has no (?:read|write) permission for \/topic\/\1$/,
   // Messages take room. The law of bounds concerns that.
   /is full/,
 ];
+
+/** The frame would turn another user's subscription to the same topic into a stream. */
+function changesKindOfDurable({ headers }: Message, refusal: string): boolean {
+  const isOfSameTopic = refusal.endsWith(` has no admin permission for ${headers['destination']}`);
+  return headers['x-queue-type'] === 'stream' && refusal.includes('belongs to another user') && isOfSameTopic;
+}
 
 /** Whether a user is refused because of other users who have long left. */
 export function checkLeftovers(scene: Scene): LawCheck {
@@ -48,6 +56,7 @@ export function checkLeftovers(scene: Scene): LawCheck {
         [ofFrameAlone, ...ofSharedDestination].some((refusal) => refusal.test(message)) ||
         // Without the others, a placeholder would stand for something else.
         /\{(?:own|seen|queue) /.test(JSON.stringify(steps[scene.step])) ||
+        changesKindOfDurable(peer.sent.at(-1)!, message) ||
         lacksPermission(peer, peer.sent.at(-1)!);
       const ofOthers = (isExcused ? [] : steps.slice(0, scene.step)).flatMap((step, index) =>
         step.kind === 'frame' && clients[step.client]?.user !== user ? [index] : [],
