@@ -1,6 +1,7 @@
 import { shapeOf } from '../law-check.ts';
 import type { Actor, LawCheck, Peer, QueueState, Scene } from '../law-check.ts';
 import { wildUsers } from '../run.ts';
+import type { BrokerName, Step } from '../run.ts';
 import { describeActor, isGranted } from './grants.ts';
 import { policyOf } from './reference.ts';
 import type { Permission } from './reference.ts';
@@ -67,7 +68,8 @@ export function checkDeclarations(scene: Scene): LawCheck {
           const isJudged =
             isActors && (old === undefined || kinds.length > 0) && /^\/(?:queue|dsub)\//.test(queue.name);
           const isMessage = step.kind === 'frame' || (step.kind === 'request' && step.route.endsWith('/messages'));
-          const rule = isJudged && isMessage ? findBrokenRule(actor, key, old, now) : null;
+          const isFetched = old === undefined && kinds.length === 0 && fetchesOverLink(scene, step, broker, queue);
+          const rule = isJudged && isMessage && !isFetched ? findBrokenRule(actor, key, old, now) : null;
           const isPermitted = (peer: Peer): boolean => isSameSite(peer, actor!) && !findBrokenRule(peer, key, old, now);
           const isExcused = rule === null || waiting.some(isPermitted);
           if (old === undefined || old.topic !== (now ?? old).topic) creators.set(key, isActors ? actor.user : null);
@@ -83,6 +85,15 @@ export function checkDeclarations(scene: Scene): LawCheck {
       }
     },
   };
+}
+
+/** A pattern creates no queue itself. A link brings its subscriber the messages of the other broker's queue. */
+function fetchesOverLink(scene: Scene, step: Step, broker: BrokerName, { name }: QueueState): boolean {
+  if (step.kind !== 'frame' || step.command !== 'SUBSCRIBE') return false;
+  const written = step.headers['destination'] ?? '';
+  if (!/[*>#]/.test(written) || written.split(',').includes(name)) return false;
+  const others = scene.brokers.filter((other) => other !== broker);
+  return others.some((other) => [...(scene.queues(other).before?.values() ?? [])].some((one) => one.name === name));
 }
 
 function changedKinds(old: QueueState | undefined, now: QueueState | undefined): readonly string[] {
