@@ -67,7 +67,7 @@ t.test('a token needs no name, and a refusal has the exit code 1, also with --js
     accepted: true,
     user: 'shop',
     groups: ['shop'],
-    permissions: { length: 2, 1: { may: ['read', 'write'] } },
+    permissions: { length: 3, 1: { may: ['read', 'write'] } },
   });
   t.same(
     accepted.steps.map(({ step }) => step),

@@ -14,7 +14,7 @@ export function checkDisclosures(scene: Scene): LawCheck {
   /** What a frame names, also in its canonical form. */
   const words = new Map<SentFrame, string>();
 
-  /** The names in the policies of the destinations that the answer names, and that the user may see. */
+  /** The names in the policies of the destinations that the answer names, and that the user may see; and their virtual topics. */
   const namesInPolicies = (exchange: Exchange, hosts: readonly string[]): readonly unknown[] =>
     hosts.flatMap((host) =>
       namesIn(exchange.answer).flatMap((name) => {
@@ -22,7 +22,8 @@ export function checkDisclosures(scene: Scene): LawCheck {
         return scene.settingsSince(exchange.broker, scene.step - 1).flatMap((settings) => {
           const { match, deadLetterQueue } = policyOf(settings, host, name) ?? {};
           const collecting = entriesOf(settings.destinations, host).filter((entry) => entry['match'] === name);
-          return [match, deadLetterQueue, ...collecting.flatMap((entry) => listOf(entry, 'topics'))];
+          const virtualTopic = name.replace(/^\/queue\/Consumer\.[^.]+\.(?=VirtualTopic\.)/, '/topic/');
+          return [match, deadLetterQueue, virtualTopic, ...collecting.flatMap((entry) => listOf(entry, 'topics'))];
         });
       }),
     );
