@@ -132,6 +132,7 @@ export function meaningsOf(
     kind ??= name.split('/')[1];
     const [address = '', queue] = name.replace(/^\/[^/]*\//, '').split('::');
     if (queue === undefined || written.startsWith('/')) return [name];
+    if (isSubscribe && address === '' && routing !== undefined) return [name, `/queue/${queue}`];
     if (name.startsWith('/topic/'))
       return [name, `/queue/${address}::${queue}`, ...(isSubscribe ? [`/topic/${address}`] : [])];
     return isSubscribe && routing === 'ANYCAST' ? [name, `/queue/${address || queue}`] : [name];
