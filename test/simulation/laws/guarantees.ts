@@ -43,7 +43,8 @@ export function checkGuarantees(scene: Scene): LawCheck {
         return;
       const { route, parameters, body } = exchange;
       const text = JSON.stringify([route, parameters, body]);
-      isWaived ||= text.includes(ordinary.name) || /links|virtualHosts/.test(text);
+      isWaived ||=
+        text.includes(ordinary.name) || /links|virtualHosts/.test(text) || (isLinked && text.includes('linker'));
     },
     stepEnded() {
       if (hasRoute || ordinary === undefined) return;
