@@ -126,7 +126,7 @@ export function meaningsOf(
   let kind: string | undefined;
   return (headers['destination'] ?? '').split(',').map((part) => {
     const written = part.replace(/\?consumer\..*/, '');
-    const bare = `/${{ MULTICAST: 'topic', ANYCAST: 'queue' }[routing ?? ''] ?? kind ?? 'queue'}/${written}`;
+    const bare = `/${routing === 'MULTICAST' ? 'topic' : (kind ?? 'queue')}/${written}`;
     const plain = written.startsWith('/') ? withoutAlias(written, exchanges, isSubscribe) : bare;
     const name = plain.replace(/(?<=[./])#(?=\.|$)/g, '>');
     kind ??= name.split('/')[1];
