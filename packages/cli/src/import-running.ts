@@ -3,13 +3,15 @@ import { randomUUID } from 'node:crypto';
 
 import type { ChangeResult, SettingsDocument } from '@lockstep/config';
 import { ExportRewriter } from '@lockstep/node';
-import { jsonText, printText } from '@lockstep/platform/program';
+import { jsonText } from '@lockstep/platform/program';
 
 import { adminUrlOf, askAdmin } from './admin-client.ts';
-import type { AdminFlags, AdminUrl } from './admin-client.ts';
+import type { AdminFlags } from './admin-client.ts';
 import { printChange, readSettings, requestChange } from './admin/settings.ts';
 import { checkExport, readExportedSettings } from './offline/check-export.ts';
 import type { CheckExportFlags } from './offline/check-export.ts';
+import { thisMachine } from './offline/command-ports.ts';
+import type { CommandPorts } from './offline/command-ports.ts';
 import { eachExportLine, needsPolicy, readItemFilter, readTargetQueue } from './offline/export-lines.ts';
 import type { ExportedItem } from './offline/export-lines.ts';
 import { ProgressBar } from './offline/progress-bar.ts';
@@ -24,21 +26,26 @@ const answerMs = 120_000;
 /** A block with a large message gets time for a line this slow. */
 const slowLineCharactersPerMs = 10;
 
+/** @throws CommandError */
+function commandPorts(flags: AdminFlags): CommandPorts {
+  const url = adminUrlOf(flags);
+  return { ...thisMachine, post: (path, body, answerMs) => askAdmin(url, 'POST', path, body, answerMs) };
+}
+
 /**
  * Imports all messages of an export into a running broker, in one transaction. `--partial` omits those that are damaged
  * in the file. @throws CommandError
  */
-export async function importIntoRunning(file: string, flags: ImportRunningFlags): Promise<void> {
+export async function importIntoRunning(file: string, flags: ImportRunningFlags, ports: CommandPorts = commandPorts(flags)): Promise<void> {
   const queue = readTargetQueue(flags);
   const isWanted = readItemFilter(flags);
-  const url = adminUrlOf(flags);
   const quiet = flags.json === true;
-  const damages = await checkExport(file, flags);
+  const damages = await checkExport(file, flags, ports);
   const settings = flags.settings === true ? { document: await readExportedSettings(file, damages) } : null;
   // They are checked first and applied last, because they may remove the user who imports.
   if (settings !== null) await requestChange('/api/v1/settings', settings, flags, { dryRun: true });
 
-  const blocks = new BlockSender(url);
+  const blocks = new BlockSender(ports);
   // The first block starts the import and is empty: see `ImportBlock.number`.
   await blocks.send('', false);
   const importing = new ProgressBar('importing', quiet);
@@ -55,16 +62,16 @@ export async function importIntoRunning(file: string, flags: ImportRunningFlags)
     text = '';
     return blocks.send(block, false);
   };
-  await eachExportLine(file, importing, take, damages.length === 0 ? null : () => {}, queue !== null);
+  await eachExportLine(file, importing, take, damages.length === 0 ? null : () => {}, queue !== null, ports);
   importing.end();
   // Without its policy, the next SEND to a topic would delete the retained messages that the last block makes visible.
   const policies = settings === null || streamItems === 0 ? undefined : await applyPolicies(settings.document, flags);
   if (!quiet && policies?.changed === true) printChange(policies, flags);
   const messages = await blocks.send(text + (rewritten?.end() ?? ''), true);
   if (!quiet)
-    printText(`${formatCount(messages, 'message')} imported into ${queue === null ? 'the broker' : plainName(queue)}`);
+    ports.print(`${formatCount(messages, 'message')} imported into ${queue === null ? 'the broker' : plainName(queue)}`);
   const change = settings === null ? undefined : await requestChange('/api/v1/settings', settings, flags);
-  if (quiet) printText(jsonText({ file, messages, damages, policies, settings: change }));
+  if (quiet) ports.print(jsonText({ file, messages, damages, policies, settings: change }));
   else if (change !== undefined) printChange(change, flags);
 }
 
@@ -83,19 +90,19 @@ async function applyPolicies(document: SettingsDocument, flags: ImportRunningFla
 }
 
 class BlockSender {
-  readonly #url: AdminUrl;
+  readonly #ports: CommandPorts;
   readonly #id = randomUUID();
   #number = 0;
 
-  constructor(url: AdminUrl) {
-    this.#url = url;
+  constructor(ports: CommandPorts) {
+    this.#ports = ports;
   }
 
   /** Returns the number of messages received so far. */
   async send(text: string, last: boolean): Promise<number> {
     const block = { id: this.#id, number: this.#number++, text, last };
     const limitMs = answerMs + 1000 * Math.floor(text.length / slowLineCharactersPerMs / 1000);
-    const answer = (await askAdmin(this.#url, 'POST', '/api/v1/import', block, limitMs)) as { messages: number };
+    const answer = (await this.#ports.post('/api/v1/import', block, limitMs)) as { messages: number };
     return answer.messages;
   }
 }

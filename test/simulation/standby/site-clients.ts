@@ -1,137 +1,274 @@
-import type { Frame } from '@lockstep/stomp-server/codec';
-import type { TakeoverPlan } from '@lockstep/raft-log';
-import type { SimProcess } from '@lockstep/testkit';
+import { isDurableQueue } from '@lockstep/kernel';
+import type { ClientCommand, Frame } from '@lockstep/stomp-server/codec';
+import type { SimProcess, SimRandom } from '@lockstep/testkit';
 
-import { InvariantViolation } from '../invariants.ts';
 import { bodyText, SimClient } from '../sim-client.ts';
+import { Ledger } from './ledger.ts';
+import type { Channel, Delivery, Fact, SentMessage } from './ledger.ts';
 import type { TwoSites } from './two-sites.ts';
 
-/** One queue is consumed all the time, the other one only at the end. */
-const queues = ['/queue/consumed', '/queue/kept'] as const;
-const unconfirmedMax = 8;
+type Headers = Readonly<Record<string, string>>;
 
-/** A message with a RECEIPT, which no takeover has had the right to lose so far. */
-interface Confirmed {
-  /** No lower than its position. */
-  readonly commitIndex: number;
-  readonly atMs: number;
-}
+const declaration = { 'x-queue-type': 'stream' };
+const news = '/topic/news';
 
-/** Clients that know both sites, and the rules for what they see. */
+/** The consumers of `consumed` and `rejected` run all the time. The others come at the end. */
+const channels = {
+  kept: { destination: '/queue/kept', kind: 'queue' },
+  consumed: { destination: '/queue/consumed', kind: 'queue' },
+  rejected: { destination: '/queue/rejected1,/queue/rejected2', kind: 'queue', copies: 2 },
+  stream: { destination: '/queue/stream', kind: 'stream', headers: declaration },
+  delayed: { destination: '/queue/stream', kind: 'stream', headers: { ...declaration, AMQ_SCHEDULED_DELAY: '300' } },
+  history: { destination: '/topic/history', kind: 'stream' },
+  last: { destination: '/topic/last', kind: 'last value' },
+  news: { destination: news, kind: 'subscriptions' },
+} as const satisfies Record<string, Channel>;
+
+/** The producer tries another node after this time without a RECEIPT. */
+const patienceMs = 600;
+
+/** Clients that know both sites. Each seed uses some of the channels, and tells the ledger what they see. */
 export class SiteClients {
-  receipts = 0;
-  deliveries = 0;
-  repeats = 0;
-  mayBeLost = 0;
+  readonly ledger: Ledger = new Ledger();
   isSending = true;
-  violation: InvariantViolation | null = null;
   readonly #sites: TwoSites;
+  readonly #random: SimRandom;
   readonly #process: SimProcess;
-  readonly #unconfirmed = new Set<number>();
-  readonly #owed = new Map<number, Confirmed>();
-  readonly #delivered = new Set<number>();
-  readonly #numbersById = new Map<string, number>();
-  #lastKept = 0;
-  #sent = 0;
-  #commitIndex = 0;
-  #isConnected = false;
+  readonly #host: string;
+  readonly #channels: readonly Channel[];
+  /** Without them, the producer sends nothing again. */
+  readonly #hasDuplicateIds: boolean;
+  readonly #transactionChance: number;
+  /** Messages and transactions without a RECEIPT, by the number of their first message. */
+  readonly #unconfirmed = new Map<number, readonly SentMessage[]>();
+  /** For each era, the highest commit index so far. */
+  readonly #commitIndexes: number[] = [];
+  #producerEra: number | null = null;
+  #waitsSinceMs = 0;
 
-  constructor(sites: TwoSites, paceMs: number) {
+  constructor(sites: TwoSites, random: SimRandom) {
     this.#sites = sites;
+    this.#random = random;
     this.#process = sites.world.host('clients').start();
-    const producer = new SimClient('producer', this.#process, sites.addresses, {
-      connected: (client) => {
-        this.#isConnected = true;
-        for (const number of this.#unconfirmed) send(client, number);
-      },
-      frame: (_client, frame) => this.#confirm(frame),
-      disconnected: () => void (this.#isConnected = false),
-    });
-    const sendNext = (): void => {
-      this.#process.clock.setTimer(paceMs, sendNext);
-      if (!this.isSending || !this.#isConnected || this.#unconfirmed.size >= unconfirmedMax) return;
-      this.#unconfirmed.add(++this.#sent);
-      send(producer, this.#sent);
-    };
-    sendNext();
-    this.consume(queues[0]);
+    this.#host = random.pick(['sim', 'sim', 'shop']);
+    const all: readonly Channel[] = Object.values(channels);
+    this.#channels = [...new Set(Array.from({ length: 1 + random.below(4) }, () => random.pick(all)))];
+    this.#hasDuplicateIds = random.chance(0.5);
+    this.#transactionChance = random.pick([0, 0.3, 1]);
   }
 
   get isAnswered(): boolean {
     return this.#unconfirmed.size === 0;
   }
 
-  /** The confirmed messages that must still arrive. */
-  get missing(): readonly string[] {
-    return [...this.#owed].flatMap(([number, { commitIndex, atMs }]) =>
-      this.#delivered.has(number) ? [] : [`${number}, confirmed at ${atMs} with entry ${commitIndex}`],
+  /** Whether messages enter queues at times of their own. */
+  get hasJobs(): boolean {
+    return this.#uses(channels.delayed);
+  }
+
+  /** The highest commit index of the present era. Read it before a site is lost, whose nodes know it best. */
+  get commitIndex(): number {
+    const { era } = this.ledger;
+    const known = this.#sites.active.map(({ node }) => node?.log.raft?.commitIndex ?? 0);
+    return (this.#commitIndexes[era] = Math.max(this.#commitIndexes[era] ?? 0, ...known));
+  }
+
+  async start(): Promise<void> {
+    // A delayed message needs its stream to exist.
+    if (this.hasJobs) await this.#request('SUBSCRIBE', { destination: channels.stream.destination, ...declaration });
+    if (this.#uses(channels.news)) for (let i = 0; i < 2; i++) await this.#subscribe();
+    if (this.#uses(channels.consumed)) this.#consume(channels.consumed.destination);
+    if (this.#uses(channels.rejected)) this.#reject();
+    this.#produce();
+  }
+
+  /** Sometimes begins or ends a durable subscription, or moves the dead letters. Needs a site that serves. */
+  async act(): Promise<void> {
+    const { subscriptions } = this.ledger;
+    const open = subscriptions.filter(({ created, ended }) => ended === null && created.state === 'kept');
+    if (this.#uses(channels.news) && this.#random.chance(0.7)) {
+      if (open.length === 0 || this.#random.chance(0.5)) return this.#subscribe();
+      const subscription = Object.assign(this.#random.pick(open), { ended: 'asked' as Fact | 'asked' });
+      const { name } = subscription;
+      subscription.ended = await this.#request('UNSUBSCRIBE', { 'activemq.subscriptionName': name }, name);
+    }
+    if (!this.#uses(channels.rejected) || this.#random.chance(0.5)) return;
+    const mark = this.#host === 'shop' ? '@shop' : '';
+    const move = { type: 'move', queue: `/queue${mark}/ActiveMQ.DLQ`, to: `/queue${mark}/moved` } as const;
+    void this.#sites.master?.services.queueAdmin.carryOut({ ...move, selector: null, count: null });
+  }
+
+  /** Reads everything that the broker has, and compares it with the ledger. */
+  async finish(): Promise<void> {
+    const sites = this.#sites;
+    const { ledger } = this;
+    this.isSending = false;
+    await sites.until('all receipts', () => this.isAnswered && sites.master !== null);
+    const existing = sites.master!.broker.replica.boundQueues().filter(isDurableQueue);
+    const later = this.#uses(channels.rejected) ? ['/queue/moved'] : [];
+    for (const queue of [channels.kept.destination, '/queue/ActiveMQ.DLQ', ...later]) this.#consume(queue);
+    for (const { name } of ledger.subscriptions) this.#consume(news, { 'activemq.subscriptionName': name }, name);
+    const count = (areStreams: boolean): number => {
+      const { replica } = sites.master!.broker;
+      const messages = [...replica.messages()].filter((one) => replica.isStream(one.destination) === areStreams);
+      return messages.length + replica.pendingCopies;
+    };
+    await sites.until('empty queues', () => sites.master !== null && count(false) === 0);
+    await sites.pass(60);
+    const expected = ledger.counts.deliveries + count(true);
+    const streams = this.#channels.filter(({ kind }) => kind === 'stream' || kind === 'last value');
+    for (const [destination, { headers }] of new Map(streams.map((one) => [one.destination, one])))
+      this.#consume(destination, { 'x-stream-offset': 'first', ...(headers && declaration) });
+    await sites.until('the streams to be read', () => ledger.counts.deliveries >= expected);
+    ledger.check(existing);
+  }
+
+  #uses(channel: Channel): boolean {
+    return this.#channels.includes(channel);
+  }
+
+  #confirm(era: number, low: number): Fact {
+    const high = era === this.ledger.era ? this.commitIndex : this.#commitIndexes[era]!;
+    return this.ledger.confirm({ era, low, high, atMs: this.#process.clock.wallMs() });
+  }
+
+  /** `frame` gets the era in which the connection was made. */
+  #connect(
+    clientId: string | null,
+    connected: (client: SimClient) => void,
+    frame: (client: SimClient, frame: Frame, era: number) => void,
+    disconnected = (): void => {},
+  ): SimClient {
+    let era = 0;
+    const script = {
+      connectHeaders: clientId === null ? [] : [['client-id', clientId] as const],
+      connected: (client: SimClient) => {
+        era = this.ledger.era;
+        connected(client);
+      },
+      frame: (client: SimClient, received: Frame) => frame(client, received, era),
+      disconnected,
+    };
+    return new SimClient(clientId ?? 'client', this.#process, this.#sites.addresses, script, this.#host);
+  }
+
+  /** Repeats a frame until it has a RECEIPT. */
+  async #request(command: ClientCommand, headers: Headers, clientId: string | null = null): Promise<Fact> {
+    const low = this.commitIndex;
+    const facts: Fact[] = [];
+    const client = this.#connect(
+      clientId,
+      (open) => open.send(command, Object.entries({ id: '0', ack: 'client', receipt: 'r', ...headers })),
+      (_client, frame, era) => void (frame.command === 'RECEIPT' && facts.push(this.#confirm(era, low))),
+    );
+    await this.#sites.until(`the RECEIPT of ${command}`, () => facts.length > 0);
+    client.stop();
+    return facts[0]!;
+  }
+
+  async #subscribe(): Promise<void> {
+    const { subscriptions, messages } = this.ledger;
+    const name = `s${subscriptions.length}x`;
+    const created = await this.#request('SUBSCRIBE', { destination: news, 'activemq.subscriptionName': name }, name);
+    subscriptions.push({ name, created, after: messages.length, ended: null });
+  }
+
+  #produce(): void {
+    const { clock } = this.#process;
+    const [paceMs, windowMax] = [this.#random.pick([40, 80]), this.#random.pick([4, 30])];
+    const producer = this.#connect(
+      null,
+      (client) => {
+        this.#producerEra = this.ledger.era;
+        this.#waitsSinceMs = clock.monotonicMs();
+        for (const messages of this.#unconfirmed.values()) {
+          for (const message of messages) message.isResent = true;
+          this.#send(client, messages);
+        }
+      },
+      (_client, frame, era) => {
+        const number = Number(frame.header('receipt-id'));
+        const messages = frame.command === 'RECEIPT' ? this.#unconfirmed.get(number) : undefined;
+        if (messages === undefined) return;
+        this.#unconfirmed.delete(number);
+        this.#waitsSinceMs = clock.monotonicMs();
+        const fact = this.#confirm(era, messages[0]!.low);
+        for (const message of messages) message.confirmed = fact;
+      },
+      () => {
+        this.#producerEra = null;
+        if (!this.#hasDuplicateIds) this.#unconfirmed.clear();
+      },
+    );
+    const sendNext = (): void => {
+      // A producer that waits for RECEIPTs has more and more to send.
+      clock.setTimer(this.#unconfirmed.size > 2 ? paceMs / 4 : paceMs, sendNext);
+      if (this.#producerEra === null) return;
+      if (this.isAnswered) this.#waitsSinceMs = clock.monotonicMs();
+      else if (clock.monotonicMs() - this.#waitsSinceMs > patienceMs) return producer.drop();
+      if (!this.isSending || this.#unconfirmed.size >= windowMax) return;
+      const length = this.#random.chance(this.#transactionChance) ? 2 + this.#random.below(2) : 1;
+      const low = this.commitIndex;
+      const messages = Array.from({ length }, () => this.ledger.send(this.#random.pick(this.#channels), low));
+      this.#unconfirmed.set(messages[0]!.number, messages);
+      this.#send(producer, messages);
+    };
+    sendNext();
+  }
+
+  /** Several messages are a transaction. */
+  #send(client: SimClient, messages: readonly SentMessage[]): void {
+    const receipt = `${messages[0]!.number}`;
+    const transaction = { transaction: receipt };
+    if (messages.length > 1) client.send('BEGIN', Object.entries(transaction));
+    for (const { number, channel } of messages) {
+      const headers = {
+        destination: channel.destination,
+        ...channel.headers,
+        ...(this.#hasDuplicateIds && { 'duplicate-id': `m${number}` }),
+        ...(messages.length > 1 ? transaction : { receipt }),
+      };
+      client.send('SEND', Object.entries(headers), `${number} ${'x'.repeat(200)}`);
+    }
+    if (messages.length > 1) client.send('COMMIT', Object.entries({ ...transaction, receipt }));
+  }
+
+  #consume(destination: string, headers: Headers = {}, subscription = ''): void {
+    const deliveries: (readonly [Delivery, low: number])[] = [];
+    this.#connect(
+      subscription || null,
+      (client) => client.send('SUBSCRIBE', Object.entries({ id: '0', destination, ack: 'client-individual', ...headers })),
+      (client, frame, era) => {
+        if (frame.command === 'RECEIPT') {
+          const [delivery, low] = deliveries[Number(frame.header('receipt-id'))]!;
+          delivery.acknowledged = this.#confirm(era, low);
+        }
+        if (frame.command !== 'MESSAGE') return;
+        const delivery = {
+          number: Number(bodyText(frame).split(' ')[0]),
+          subscription,
+          destination,
+          id: frame.header('message-id')!,
+          era,
+          isMarked: frame.header('redelivered') === 'true',
+          acknowledged: null,
+        };
+        this.ledger.deliver(delivery);
+        client.send('ACK', Object.entries({ id: frame.header('ack')!, receipt: `${deliveries.length}` }));
+        deliveries.push([delivery, this.commitIndex]);
+      },
     );
   }
 
-  consume(destination: string = queues[1]): void {
-    void new SimClient(destination, this.#process, this.#sites.addresses, {
-      connected: (client) =>
-        client.send('SUBSCRIBE', [
-          ['id', '0'],
-          ['destination', destination],
-          ['ack', 'client-individual'],
-        ]),
-      frame: (client, frame) => {
-        if (frame.command !== 'MESSAGE') return;
-        this.#receive(frame);
-        client.send('ACK', [['id', frame.header('ack')!]]);
+  /** Makes dead letters of both messages of each SEND, so that the second one needs a copy of the record. */
+  #reject(): void {
+    this.#connect(
+      null,
+      (client) => {
+        for (const destination of channels.rejected.destination.split(','))
+          client.send('SUBSCRIBE', Object.entries({ id: destination, destination, ack: 'client-individual' }));
       },
-      disconnected() {},
-    });
+      (client, frame) => void (frame.command === 'MESSAGE' && client.send('NACK', [['id', frame.header('ack')!]])),
+    );
   }
-
-  /** Call it before a site is lost, whose nodes know most about the commits. */
-  noteCommits(): void {
-    const known = this.#sites.all.map(({ node }) => node?.log.raft?.commitIndex ?? 0);
-    this.#commitIndex = Math.max(this.#commitIndex, ...known);
-  }
-
-  /** A takeover may lose the messages that the first site has confirmed after its position and its time. */
-  forgive({ position, reachedMs }: Pick<TakeoverPlan, 'position' | 'reachedMs'>, firstSiteEnd: number): void {
-    for (const [number, { commitIndex, atMs }] of this.#owed) {
-      if (commitIndex <= position || commitIndex > firstSiteEnd || atMs < (reachedMs ?? 0)) continue;
-      this.#owed.delete(number);
-      this.mayBeLost++;
-    }
-  }
-
-  #confirm(frame: Frame): void {
-    const number = Number(frame.header('receipt-id'));
-    if (frame.command !== 'RECEIPT' || !this.#unconfirmed.delete(number)) return;
-    this.receipts++;
-    this.noteCommits();
-    this.#owed.set(number, { commitIndex: this.#commitIndex, atMs: this.#process.clock.wallMs() });
-  }
-
-  #receive(frame: Frame): void {
-    const number = Number(bodyText(frame).split(' ')[0]);
-    const id = frame.header('message-id')!;
-    const known = this.#numbersById.get(id);
-    this.deliveries++;
-    if (known !== undefined) {
-      this.repeats++;
-      if (known !== number) this.#violate('no message id is used twice', id);
-      if (frame.header('redelivered') !== 'true') this.#violate('repeated deliveries are marked', `${number}`);
-    } else if (frame.header('destination') === queues[1]) {
-      if (number <= this.#lastKept)
-        this.#violate('messages stay in order, each once', `${number} after ${this.#lastKept}`);
-      this.#lastKept = number;
-    }
-    this.#numbersById.set(id, number);
-    this.#delivered.add(number);
-  }
-
-  #violate(rule: string, detail: string): void {
-    this.violation ??= new InvariantViolation(rule, detail);
-  }
-}
-
-function send(client: SimClient, number: number): void {
-  const headers = { destination: queues[number % 2]!, receipt: `${number}`, 'duplicate-id': `m${number}` };
-  client.send('SEND', Object.entries(headers), `${number} ${'x'.repeat(200)}`);
 }

@@ -52,8 +52,7 @@ async function send(sites: TwoSites, destination: string, bodies: readonly strin
 }
 
 t.test('every rule holds for every seed', async (t) => {
-  // In seed 28, a witness has a longer log than the member that takes over.
-  for (const seed of isShortRun ? [2] : [1, 2, 28]) {
+  for (const seed of isShortRun ? [1, 2] : [1, 2, 28]) {
     const { violation } = await runStandbySeed({ seed });
     t.equal(violation, null, `replay: pnpm simulate --standby --seed ${seed} --log`);
   }

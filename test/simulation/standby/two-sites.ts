@@ -1,15 +1,17 @@
-import { silentLogger } from '@lockstep/kernel';
+import { defaultPolicyOf } from '@lockstep/core';
+import { plainName, silentLogger } from '@lockstep/kernel';
 import type { Address, Logger, NodeId } from '@lockstep/kernel';
 import { BrokerNode } from '@lockstep/node';
-import type { NodeRole } from '@lockstep/node';
-import { writeStandbyFile } from '@lockstep/raft-log/offline';
+import type { BrokerNodeOptions, NodeRole } from '@lockstep/node';
 import { SimWorld } from '@lockstep/testkit';
 import type { SimHost, SimProcess } from '@lockstep/testkit';
 
+import { featurePolicies } from '../features/policies.ts';
+import { hostAccess } from '../features/virtual-hosts.ts';
 import { InvariantViolation } from '../invariants.ts';
 import { drawScenario } from '../scenario.ts';
 import type { Scenario } from '../scenario.ts';
-import { nodeOptions, peerAddressOf } from '../sim-cluster.ts';
+import { nodeOptions } from '../sim-cluster.ts';
 
 /** A machine of one of the sites. */
 export interface SiteNode {
@@ -20,8 +22,6 @@ export interface SiteNode {
   readonly configured: readonly NodeId[];
   process: SimProcess | null;
   node: BrokerNode | null;
-  /** The node of a replaced site prepares its disk before its next start. */
-  rejoin: Parameters<typeof writeStandbyFile<'rejoin'>>[2] | null;
 }
 
 export interface SitesOptions {
@@ -31,11 +31,26 @@ export interface SitesOptions {
   /** The third machine of each site is a witness. */
   readonly hasWitnesses?: boolean;
   readonly latencyMs: number;
+  /** Replaces the drawn sizes of files and appends. */
+  readonly logSizes?: Partial<Scenario['sizes']>;
   readonly log?: ((node: string, nowMs: () => number) => Logger) | undefined;
 }
 
 const checkEveryMs = 30;
 const waitMsMax = 120_000;
+
+/** The policies of the destinations that need one, in every virtual host. */
+const policies: Readonly<Record<string, object>> = {
+  '/topic/last': { retained: 1 },
+  '/topic/history': { retainedMs: 86_400_000_000 },
+  '/queue/rejected1': { maxDeliveries: 1 },
+  '/queue/rejected2': { maxDeliveries: 1 },
+};
+const destinations: NonNullable<BrokerNodeOptions['destinations']> = {
+  ...featurePolicies([]),
+  retainedTopics: [],
+  policyOf: (name) => ({ ...defaultPolicyOf(name), ...policies[plainName(name)] }),
+};
 
 export function roleOf({ node }: SiteNode): NodeRole | null {
   return node?.status().role ?? null;
@@ -58,7 +73,7 @@ export class TwoSites {
     this.#options = options;
     this.world = new SimWorld(seed);
     const drawn = drawScenario(this.world.simulation.random.fork('scenario'), 3);
-    this.#scenario = { ...drawn, load: { ...drawn.load, features: [] } };
+    this.#scenario = { ...drawn, sizes: { ...drawn.sizes, ...options.logSizes }, load: { ...drawn.load, features: [] } };
     const first = ['a', 'b', 'c'].slice(0, sizes[0]) as NodeId[];
     const second = ['d', 'e', 'f'].slice(0, sizes[1]) as NodeId[];
     const machine = (id: NodeId, at: number): SiteNode => {
@@ -70,7 +85,6 @@ export class TwoSites {
         configured,
         process: null,
         node: null,
-        rejoin: null,
       };
     };
     this.active = first.map(machine);
@@ -99,7 +113,7 @@ export class TwoSites {
   /** Starts the first site, and adds the second. */
   async open(): Promise<void> {
     for (const one of this.active) this.start(one);
-    await this.until('feature level 5', () => (this.master?.log.level ?? 0) >= 5);
+    await this.until('feature level 6', () => (this.master?.log.level ?? 0) >= 6);
     await this.addStandby();
   }
 
@@ -119,23 +133,16 @@ export class TwoSites {
     one.process = one.node = null;
   }
 
+  log(name: string, text: string): void {
+    this.#options.log?.(name, () => this.world.simulation.nowMs).info(text);
+  }
+
   cutLine(): void {
     for (const [from, to] of this.#linesBetweenSites()) this.world.wires.cutOneWay(from, to);
   }
 
   exchangeSites(): void {
     [this.active, this.standby] = [this.standby, this.active];
-  }
-
-  /** Does to the disk what `lockstep members rejoin` does. */
-  rejoin(one: SiteNode): void {
-    const formerClusterId = one.node!.logStatus().clusterId!;
-    this.kill(one);
-    one.host.replaceDisk();
-    one.rejoin = {
-      formerClusterId,
-      addresses: Object.fromEntries(this.active.map(({ id }) => [id, peerAddressOf(id)])),
-    };
   }
 
   async addStandby(machines: readonly SiteNode[] = this.standby): Promise<void> {
@@ -193,12 +200,10 @@ export class TwoSites {
   }
 
   async #run(one: SiteNode, process: SimProcess, fail: (error: Error) => void): Promise<void> {
-    if (one.rejoin !== null) await writeStandbyFile(process.disk, 'rejoin', one.rejoin);
-    one.rejoin = null;
     const log = this.#options.log?.(one.id, () => this.world.simulation.nowMs) ?? silentLogger;
     const options = nodeOptions(one.id, one.configured, process, process.disk, log, false, this.#scenario);
     const cluster = { ...options.cluster, witness: one.witness, secret: Uint8Array.of(1) };
-    const node = await BrokerNode.start({ ...options, cluster, checksInvariants: true, alarms: { finders: [] } });
+    const node = await BrokerNode.start({ ...options, cluster, destinations, access: hostAccess, checksInvariants: true, alarms: { finders: [] } });
     if (one.process !== process) return;
     one.node = node;
     node.onFailure(fail);

@@ -1,11 +1,11 @@
-import { createReadStream } from 'node:fs';
-
 import { checkDocument } from '@lockstep/config';
 import type { SettingsDocument } from '@lockstep/config';
 import { readLines } from '@lockstep/node';
 import type { ExportFileError } from '@lockstep/node';
-import { CommandError, exitCodes, printError, printText } from '@lockstep/platform/program';
+import { CommandError, exitCodes } from '@lockstep/platform/program';
 
+import { thisMachine } from './command-ports.ts';
+import type { MachinePorts } from './command-ports.ts';
 import { eachExportLine, needsPolicy, readItemFilter } from './export-lines.ts';
 import type { ExportedItem } from './export-lines.ts';
 import { ProgressBar } from './progress-bar.ts';
@@ -38,7 +38,7 @@ const printedMax = 20;
  * places.
  * @throws CommandError if it is damaged and `--partial` is not given, or if it contains nothing readable
  */
-export async function checkExport(file: string, flags: CheckExportFlags): Promise<readonly ExportDamage[]> {
+export async function checkExport(file: string, flags: CheckExportFlags, machine: MachinePorts = thisMachine): Promise<readonly ExportDamage[]> {
   if (flags.host !== undefined && flags.settings === true)
     throw new CommandError(exitCodes.usage, '--settings replaces the settings of all virtual hosts: omit it or --host');
   const quiet = flags.json === true;
@@ -56,7 +56,7 @@ export async function checkExport(file: string, flags: CheckExportFlags): Promis
     if (needsPolicy(one) && isWanted(one)) streamItems++;
     return null;
   };
-  await eachExportLine(file, bar, countItem, flags.partial === true ? addDamage : null, flags.queue !== undefined);
+  await eachExportLine(file, bar, countItem, flags.partial === true ? addDamage : null, flags.queue !== undefined, machine);
   bar.end();
   if (items === 0 && count > 0) {
     throw new CommandError(exitCodes.failed, `${file} has no intact message: ${damages[0]!.message}`);
@@ -70,14 +70,14 @@ export async function checkExport(file: string, flags: CheckExportFlags): Promis
       `${file} has no message of virtual host ${flags.host}: nothing was imported`,
     );
   if (!quiet && count > 0) {
-    for (const { message } of damages.slice(0, printedMax)) printText(`${file}, ${message}`);
-    if (count > printedMax) printText(`${file}: ${formatCount(count - printedMax, 'more damaged line')}`);
+    for (const { message } of damages.slice(0, printedMax)) machine.print(`${file}, ${message}`);
+    if (count > printedMax) machine.print(`${file}: ${formatCount(count - printedMax, 'more damaged line')}`);
   }
   const takesAll = flags.only === undefined && flags.queue === undefined && flags.host === undefined && count === 0;
-  if (takesAll && flags.settings !== true && (await findSettings(file)) !== null)
-    printError(`${file} also has users, policies or other settings; only --settings imports them`);
+  if (takesAll && flags.settings !== true && (await findSettings(file, machine)) !== null)
+    machine.warn(`${file} also has users, policies or other settings; only --settings imports them`);
   if (streamItems > 0 && flags.settings !== true && flags.queue === undefined)
-    printError(
+    machine.warn(
       `${file} has streams that need a policy: if the broker lacks it, they become ordinary queues, and a topic loses its retained messages at its next SEND`,
     );
   return damages.map(({ line, detail }) => ({ line, detail }));
@@ -89,15 +89,15 @@ export async function readExportedSettings(file: string, damages: readonly Expor
     new CommandError(exitCodes.failed, `${file} ${why}: nothing was imported; omit --settings to import its messages`);
   // Only the checksum of the whole file shows that they are unchanged.
   if (damages.length > 0) throw refuse('is damaged, so its settings cannot be trusted');
-  const settings = await findSettings(file);
+  const settings = await findSettings(file, thisMachine);
   if (settings === null) throw refuse('has no settings');
   checkDocument(settings);
   return settings;
 }
 
 /** Reads the first line of an intact export. */
-async function findSettings(file: string): Promise<SettingsDocument | null> {
-  for await (const line of readLines(createReadStream(file))) {
+async function findSettings(file: string, machine: MachinePorts): Promise<SettingsDocument | null> {
+  for await (const line of readLines(machine.read(file).chunks)) {
     if (line === '') continue;
     const { settings } = JSON.parse(line) as { readonly settings?: SettingsDocument | null };
     return typeof settings === 'object' ? settings : null;

@@ -1,5 +1,4 @@
 import { defaultHost, hostOf, inHost, isRetainedQueue } from '@lockstep/kernel';
-import { createReadStream, statSync } from 'node:fs';
 
 import { parseQueueName, parseTargetQueue } from '@lockstep/admin';
 import type { ImportedMessage } from '@lockstep/core';
@@ -7,6 +6,8 @@ import { ExportFileError, ExportFileReader, readLines } from '@lockstep/node';
 import type { ExportedBinding, ExportedStream } from '@lockstep/node';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
 
+import { thisMachine } from './command-ports.ts';
+import type { MachinePorts } from './command-ports.ts';
 import type { ProgressBar } from './progress-bar.ts';
 
 interface ItemFlags {
@@ -55,16 +56,16 @@ export async function eachExportLine(
   take: (line: string, one: ExportedItem) => Promise<unknown> | null,
   onDamage: ((damage: ExportFileError) => void) | null = null,
   isRedirected = false,
+  machine: MachinePorts = thisMachine,
 ): Promise<void> {
   const reader = new ExportFileReader(onDamage, isRedirected);
   try {
-    // Before the stream is created: this throws if the file is missing, and then an unread stream would end the process with its own error.
-    const total = statSync(file).size;
-    const input = createReadStream(file);
-    for await (const line of readLines(input)) {
+    const { bytes, chunks } = machine.read(file);
+    let done = 0;
+    for await (const line of readLines(chunks)) {
       const taken = take(line, reader.parseLine(line));
       if (taken !== null) await taken;
-      bar.update(input.bytesRead, total);
+      bar.update((done += line.length + 1), bytes);
     }
     reader.finish();
   } catch (error) {

@@ -41,12 +41,7 @@ export async function exportMessages(data: string, file: string, flags: ExportFl
     throw new CommandError(exitCodes.usage, `${path} already exists: name another file`);
   const fromEntry = readEntry(flags.fromEntry ?? '1');
   const survey = { ...(await surveyOfflineData(data, flags.json === true, fromEntry)), fromEntry };
-  const losses = survey.damages.filter(
-    ({ severity, kind }) => severity === 'lost' || ['snapshot', 'missing', 'newer'].includes(kind),
-  );
-  const { isSnapshotDamaged, abandoned } = survey.state;
-  const isIncomplete = isSnapshotDamaged || losses.length > 0 || abandoned.length > 0;
-  if (isIncomplete && flags.partial !== true) throw damageError(survey);
+  requireIntact(survey, flags);
   const quiet = flags.json === true;
   let messages: number;
   try {
@@ -65,19 +60,36 @@ export async function exportMessages(data: string, file: string, flags: ExportFl
         data: survey.directory,
         file: target,
         messages,
-        abandoned: abandoned.length,
-        damages: losses.map(damageJson),
+        abandoned: survey.state.abandoned.length,
+        damages: lossesOf(survey).map(damageJson),
       }),
     );
     return;
   }
-  const damagedText = losses.length === 0 ? null : `the data of ${formatCount(losses.length, 'damaged place')}`;
-  const omitted = [damagedText, discardedText(survey.state)].filter((text) => text !== null).join(', and ');
-  const omission = omitted === '' ? '' : `; it lacks ${omitted} (see \`lockstep verify\`)`;
-  print(`${formatCount(messages, 'message')} written to ${path}${omission}`);
+  print(describeExport(survey, messages, path));
 }
 
-function readEntry(text: string): number {
+function lossesOf({ damages }: OfflineData): OfflineData['damages'] {
+  return damages.filter(({ severity, kind }) => severity === 'lost' || ['snapshot', 'missing', 'newer'].includes(kind));
+}
+
+/** @throws CommandError if an export would lack something, unless `--partial` allows that */
+export function requireIntact(data: OfflineData, { partial }: Pick<ExportFlags, 'partial'>): void {
+  const { isSnapshotDamaged, abandoned } = data.state;
+  const isIncomplete = isSnapshotDamaged || lossesOf(data).length > 0 || abandoned.length > 0;
+  if (isIncomplete && partial !== true) throw damageError(data);
+}
+
+export function describeExport(data: OfflineData, messages: number, path: string): string {
+  const losses = lossesOf(data);
+  const damagedText = losses.length === 0 ? null : `the data of ${formatCount(losses.length, 'damaged place')}`;
+  const omitted = [damagedText, discardedText(data.state)].filter((text) => text !== null).join(', and ');
+  const omission = omitted === '' ? '' : `; it lacks ${omitted} (see \`lockstep verify\`)`;
+  return `${formatCount(messages, 'message')} written to ${path}${omission}`;
+}
+
+/** Reads `--from-entry`. @throws CommandError */
+export function readEntry(text: string): number {
   if (/^[1-9]\d{0,14}$/.test(text)) return Number(text);
   throw new CommandError(exitCodes.usage, `--from-entry: '${text}' is not the number of a log entry, such as 4711`);
 }
@@ -100,7 +112,8 @@ function damageError({ directory, state }: OfflineData): CommandError {
   return new CommandError(exitCodes.failed, `${directory} is damaged, and ${hint}`);
 }
 
-async function writeExport(
+/** Returns the number of messages. */
+export async function writeExport(
   data: ExportedData,
   write: (text: string) => Promise<void>,
   quiet: boolean,

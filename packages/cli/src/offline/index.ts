@@ -1,4 +1,4 @@
-/** The parts of `repair` and `recover` that work on any disk, for the simulation of networks. */
+/** The commands, and the parts of `repair` and `recover`, that work on any disk, for the simulation. */
 export { assessDamage } from './assess-damage.ts';
 export type { OfflineData } from './offline-data.ts';
 export { loadOfflineState } from './offline-state.ts';
@@ -6,3 +6,6 @@ export { lossText } from './repair-plan.ts';
 export { repairDisk } from './repair.ts';
 export { SingleMemberLog } from './single-member-log.ts';
 export { findObstacle } from './verify.ts';
+export { importIntoRunning } from '../import-running.ts';
+export { rejoinDisk } from './rejoin.ts';
+export type { CommandPorts, MachinePorts } from './command-ports.ts';

@@ -1,12 +1,15 @@
-import { mkdir, readdir, rename } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 
+import { DiskError, encodeText } from '@lockstep/kernel';
+import type { Disk } from '@lockstep/kernel';
 import { lockDataDirectory, NodeDisk } from '@lockstep/platform';
-import { CommandError, exitCodes, isStandardOutput, printText } from '@lockstep/platform/program';
+import { CommandError, exitCodes, fileErrorText, isStandardOutput } from '@lockstep/platform/program';
 import { keptPosition, surveyData, writeStandbyFile } from '@lockstep/raft-log/offline';
 import type { Survey } from '@lockstep/raft-log/offline';
 
-import { exportMessages } from './export.ts';
+import { thisMachine } from './command-ports.ts';
+import type { MachinePorts } from './command-ports.ts';
+import { describeExport, readEntry, requireIntact, writeExport } from './export.ts';
 import type { ExportFlags } from './export.ts';
 import { requireKnownFormats, requireStoppedNode } from './offline-data.ts';
 
@@ -28,15 +31,35 @@ export async function rejoin(data: string, file: string, flags: RejoinFlags): Pr
   if (isStandardOutput(file))
     throw new CommandError(exitCodes.usage, 'name a file: the export may hold the only copies');
   const directory = await requireStoppedNode(data);
-  const names = await readdir(directory);
+  const whileLocked = async (change: (disk: Disk) => Promise<void>): Promise<void> => {
+    const lock = await lockDataDirectory(directory);
+    await change(lock.protect(new NodeDisk(directory))).finally(() => lock.release());
+  };
+  try {
+    await requireKnownFormats(directory);
+    await rejoinDisk(directory, resolve(file), flags, thisMachine, whileLocked);
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    throw new CommandError(exitCodes.failed, fileErrorText(error, directory) ?? `${directory}: ${error.message}`, error);
+  }
+}
+
+/** `rejoin` on any machine. @throws CommandError, DiskError */
+export async function rejoinDisk(
+  directory: string,
+  file: string,
+  flags: RejoinFlags,
+  machine: MachinePorts,
+  whileLocked: (change: (disk: Disk) => Promise<void>) => Promise<void>,
+): Promise<void> {
+  const names = await machine.diskOf(directory).list('.');
   if (!names.includes(identityName)) {
     const why = names.includes(rejoinName)
       ? 'is ready already: start the node, and add it with `lockstep members add --standby`'
       : 'is not the data directory of a member';
     throw new CommandError(exitCodes.usage, `${directory} ${why}`);
   }
-  await requireKnownFormats(directory);
-  const survey = await surveyData(new NodeDisk(directory), () => {});
+  const survey = await surveyData(machine.diskOf(directory), () => {});
   const { identity } = survey;
   if (identity === null)
     throw new CommandError(exitCodes.failed, `${directory}: ${identityName} is damaged: see \`lockstep verify\``);
@@ -45,18 +68,26 @@ export async function rejoin(data: string, file: string, flags: RejoinFlags): Pr
   if (!names.includes(aside)) {
     const fromEntry = findFirstEntry(directory, survey, flags);
     if (identity.witnesses?.includes(identity.node) === true)
-      printText('a witness has no messages: no file is written');
-    else await exportMessages(directory, file, { ...flags, fromEntry });
+      machine.print('a witness has no messages: no file is written');
+    else {
+      const output = machine.diskOf(dirname(file));
+      if ((await output.list('.')).includes(basename(file)))
+        throw new CommandError(exitCodes.usage, `${file} already exists: name another file`);
+      const data = { ...(await machine.examine(directory, false, readEntry(fromEntry))), fromEntry: readEntry(fromEntry) };
+      requireIntact(data, flags);
+      const messages = await writeFile(output, basename(file), (write) => writeExport(data, write, false));
+      machine.print(describeExport(data, messages, file));
+    }
   }
-  await setAside(directory, aside, survey);
-  printText(`the data is now in ${join(directory, aside)}: delete that folder when you no longer need it`);
-  printText(
+  await whileLocked((disk) => setAside(disk, aside, survey));
+  machine.print(`the data is now in ${join(directory, aside)}: delete that folder when you no longer need it`);
+  machine.print(
     `next: start the node, and at the other site run \`lockstep members add ${identity.node}=HOST:PORT --standby\``,
   );
-  printText(
+  machine.print(
     'then bring the messages back with `lockstep import FILE`: only one file of this site, that of the node with the most entries',
   );
-  printText(`the log of this node ended at entry ${Math.max(survey.log.lastIndex, survey.snapshot?.index ?? 0)}`);
+  machine.print(`the log of this node ended at entry ${Math.max(survey.log.lastIndex, survey.snapshot?.index ?? 0)}`);
 }
 
 function findFirstEntry(directory: string, { identity }: Survey, { fromEntry }: RejoinFlags): string {
@@ -71,29 +102,51 @@ function findFirstEntry(directory: string, { identity }: Survey, { fromEntry }: 
   );
 }
 
-async function setAside(directory: string, aside: string, { identity, configuration: at }: Survey): Promise<void> {
-  const lock = await lockDataDirectory(directory);
+/** Creates a file that appears when it is complete and on disk. */
+async function writeFile<Result>(
+  disk: Disk,
+  name: string,
+  fill: (write: (text: string) => Promise<void>) => Promise<Result>,
+): Promise<Result> {
+  const temporary = `${name}.part`;
+  await disk.remove(temporary);
+  const output = await disk.open(temporary, 'create');
+  let length = 0;
   try {
-    const disk = lock.protect(new NodeDisk(directory));
-    const { clusterId, node, leftBehind } = identity!;
-    const names = await readdir(directory);
-    if (!names.includes(aside)) {
-      const { addresses = {}, standby = [] } = at?.configuration ?? {};
-      const others = Object.entries({ ...leftBehind?.addresses, ...addresses }).filter(([id]) => id !== node);
-      const successors = others.filter(([id]) => standby.some((member) => member === id));
-      const hints = Object.fromEntries(successors.length > 0 ? successors : others);
-      await writeStandbyFile(disk, 'rejoin', { formerClusterId: clusterId, addresses: hints });
-    }
-    await mkdir(join(directory, aside), { recursive: true, mode: 0o700 });
-    const move = async (name: string): Promise<void> => rename(join(directory, name), join(directory, aside, name));
-    for (const name of names) if (nodeFiles.test(name)) await move(name);
-    await disk.syncDirectory(aside);
+    const result = await fill(async (text) => {
+      const bytes = encodeText(text);
+      await output.write([bytes], length);
+      length += bytes.length;
+    });
+    await output.sync();
+    await output.close();
+    await disk.rename(temporary, name);
     await disk.syncDirectory('.');
-    // Last, so that a half-moved directory is not taken for an empty one.
-    await move(identityName);
-    await disk.syncDirectory(aside);
-    await disk.syncDirectory('.');
-  } finally {
-    await lock.release();
+    return result;
+  } catch (error) {
+    await Promise.allSettled([output.close().finally(() => disk.remove(temporary))]);
+    throw error;
   }
+}
+
+async function setAside(disk: Disk, aside: string, { identity, configuration: at }: Survey): Promise<void> {
+  const { clusterId, node, leftBehind } = identity!;
+  const names = await disk.list('.');
+  if (!names.includes(aside)) {
+    const { addresses = {}, standby = [] } = at?.configuration ?? {};
+    const others = Object.entries({ ...leftBehind?.addresses, ...addresses }).filter(([id]) => id !== node);
+    const successors = others.filter(([id]) => standby.some((member) => member === id));
+    const hints = Object.fromEntries(successors.length > 0 ? successors : others);
+    await writeStandbyFile(disk, 'rejoin', { formerClusterId: clusterId, addresses: hints });
+  }
+  await disk.makeDirectory(aside);
+  // A power failure must not keep the moves and forget their target.
+  await disk.syncDirectory('.');
+  for (const name of names) if (nodeFiles.test(name)) await disk.rename(name, `${aside}/${name}`);
+  await disk.syncDirectory(aside);
+  await disk.syncDirectory('.');
+  // Last, so that a half-moved directory is not taken for an empty one.
+  await disk.rename(identityName, `${aside}/${identityName}`);
+  await disk.syncDirectory(aside);
+  await disk.syncDirectory('.');
 }

@@ -1,0 +1,194 @@
+import { InvariantViolation } from '../invariants.ts';
+
+/** Something that the broker has confirmed: a message, an acknowledgement, the beginning or the end of a subscription. */
+export interface Fact {
+  /** The number of disasters before it. */
+  readonly era: number;
+  readonly atMs: number;
+  /** Its entries lie above `low`, and no higher than `high`. */
+  low: number;
+  high: number;
+  /** `saved`: only the disks of a lost site have it. `lost`: the broker need not have it any more. */
+  state: 'kept' | 'saved' | 'lost';
+  /** A disaster has taken it from the broker, for some time or for good. */
+  wasUndone: boolean;
+}
+
+/** What is left after a disaster. */
+export interface Remains {
+  /** The broker that goes on has it. */
+  readonly isKept: (fact: Fact) => boolean;
+  /** A disk that has survived has it. */
+  readonly isSaved: (fact: Fact) => boolean;
+  /** The broker lacks some messages whose duplicate ids it knows, so it may confirm them without having them. */
+  readonly mayConfirmLost?: boolean;
+}
+
+export interface Channel {
+  readonly destination: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  /** `last value`: only the newest message is kept. */
+  readonly kind: 'queue' | 'stream' | 'last value' | 'subscriptions';
+  /** The number of queues that get each message. Default: 1. */
+  readonly copies?: number;
+}
+
+export interface SentMessage {
+  readonly number: number;
+  readonly channel: Channel;
+  /** The commit index when it was first sent. */
+  readonly low: number;
+  confirmed: Fact | null;
+  isResent: boolean;
+  isExcused: boolean;
+}
+
+export interface Subscription {
+  readonly name: string;
+  readonly created: Fact;
+  /** It collects the messages with higher numbers. */
+  readonly after: number;
+  /** `asked`: its end has no RECEIPT yet. */
+  ended: Fact | 'asked' | null;
+}
+
+export interface Delivery {
+  readonly number: number;
+  /** The durable subscription; empty for other channels. */
+  readonly subscription: string;
+  readonly destination: string;
+  readonly id: string;
+  readonly era: number;
+  readonly isMarked: boolean;
+  acknowledged: Fact | null;
+}
+
+/**
+ * The law of recovery: each confirmed message that a surviving disk has is in the broker once, unless it has been
+ * consumed or removed since, and a repetition is marked. The ledger knows only what the clients have seen.
+ */
+export class Ledger {
+  era = 0;
+  /** The operator has the disks of all lost nodes, and names them together. Only then is each acknowledgement known. */
+  knowsAllAcknowledgements = true;
+  /** A backup has neither the marks of deliveries nor the duplicate ids, and a new broker numbers its messages anew. */
+  isRestored = false;
+  violation: InvariantViolation | null = null;
+  readonly messages: SentMessage[] = [];
+  readonly subscriptions: Subscription[] = [];
+  readonly counts = { receipts: 0, deliveries: 0, repeats: 0, saved: 0, lost: 0 };
+  readonly #facts: Fact[] = [];
+  readonly #deliveries = new Map<string, Delivery[]>();
+  readonly #numbersById = new Map<string, number>();
+  readonly #inOrder: Delivery[] = [];
+
+  send(channel: Channel, low: number): SentMessage {
+    const number = this.messages.length;
+    this.messages.push({ number, channel, low, confirmed: null, isResent: false, isExcused: false });
+    return this.messages[number]!;
+  }
+
+  confirm(fact: Pick<Fact, 'era' | 'atMs' | 'low' | 'high'>): Fact {
+    this.counts.receipts++;
+    this.#facts.push({ ...fact, state: 'kept', wasUndone: false });
+    return this.#facts.at(-1)!;
+  }
+
+  /** Call it when all RECEIPTs from before the disaster have arrived. */
+  survive({ isKept, isSaved, mayConfirmLost = false }: Remains): void {
+    for (const fact of this.#facts) {
+      if (fact.era === this.era || fact.state !== 'kept' || isKept(fact)) continue;
+      fact.state = isSaved(fact) ? 'saved' : 'lost';
+      fact.wasUndone = true;
+      this.counts[fact.state]++;
+    }
+    if (mayConfirmLost) for (const message of this.messages) message.isExcused ||= message.isResent;
+  }
+
+  /** The operator has done all that the commands advise, with entries above `low`, up to `high`. */
+  bringBack(low: number, high: number): void {
+    for (const fact of this.#facts) if (fact.state === 'saved') Object.assign(fact, { state: 'kept', low, high });
+  }
+
+  deliver(delivery: Delivery): void {
+    const { number, id, era, isMarked } = delivery;
+    const { channel, isResent } = this.messages[number]!;
+    const { copies = 1 } = channel;
+    const key = `${number} ${delivery.subscription}`;
+    const earlier = this.#deliveries.get(key) ?? [];
+    const detail = `${this.#describe(number)} as ${id} after ${earlier.map((one) => one.id).join(', ')}`;
+    this.#deliveries.set(key, [...earlier, delivery]);
+    this.counts.deliveries++;
+    const idKey = this.isRestored ? `${era} ${id}` : id;
+    if ((this.#numbersById.get(idKey) ?? number) !== number) this.#violate('no message id is used twice', id);
+    this.#numbersById.set(idKey, number);
+
+    const placeOf = (one: Delivery): string => `${one.destination} ${one.id}`;
+    const isSame = earlier.some((one) => placeOf(one) === placeOf(delivery));
+    const placesIn = (all: readonly Delivery[]): number => new Set([...all, delivery].map(placeOf)).size;
+    if (placesIn(earlier.filter((one) => one.era === era)) > copies && !(this.isRestored && isResent))
+      this.#violate('each message is in the broker once', detail);
+    if (!isSame && delivery.destination === '/queue/kept') this.#inOrder.push(delivery);
+    if (channel.kind !== 'queue' || (!isSame && placesIn(earlier) <= copies)) return;
+    this.counts.repeats++;
+    if (this.isRestored) return;
+    // A producer that had no RECEIPT has made the repetition itself.
+    if (!isMarked && (isSame || !isResent)) this.#violate('repeated deliveries are marked', detail);
+    const isConsumed = ({ acknowledged: fact }: Delivery): boolean =>
+      fact !== null && fact.era < era && !isSame && !isResent && this.knowsAllAcknowledgements;
+    if (copies === 1 && earlier.some(isConsumed)) this.#violate('consumed messages are not brought back', detail);
+  }
+
+  /** Call it when everything has been read. `existing`: the queues of durable subscriptions before that. */
+  check(existing: readonly string[]): void {
+    for (const { name, ended } of this.subscriptions) {
+      const isEnded = ended !== null && ended !== 'asked' && !ended.wasUndone;
+      if (isEnded && existing.some((queue) => queue.endsWith(name)))
+        this.#violate('an ended subscription stays ended', name);
+    }
+    const owed = this.messages.filter(({ confirmed, isExcused }) => confirmed?.state === 'kept' && !isExcused);
+    const missing = owed.flatMap((message) => this.#findMissing(message));
+    if (missing.length > 0) this.#violate('no confirmed message is lost', missing.slice(0, 5).join('; '));
+    this.#checkLastValue(owed.findLast(({ channel }) => channel.kind === 'last value'));
+    // Messages that were brought back are at the end of their queue.
+    const numbers = this.#inOrder.flatMap(({ number }) =>
+      this.messages[number]!.confirmed?.wasUndone === false && !this.messages[number]!.isExcused ? [number] : [],
+    );
+    const late = numbers.find((number, i) => number < numbers[i - 1]!);
+    if (late !== undefined && !this.isRestored) this.#violate('messages stay in order', this.#describe(late));
+  }
+
+  #findMissing({ number, channel, confirmed }: SentMessage): readonly string[] {
+    if (channel.kind === 'last value') return [];
+    // A subscription that a disaster has undone collects nothing until it is brought back.
+    const collects = ({ created, after, ended }: Subscription): boolean =>
+      ended === null &&
+      number > after &&
+      created.state === 'kept' &&
+      (!created.wasUndone || created.era === confirmed!.era);
+    const names = channel.kind === 'subscriptions' ? this.subscriptions.filter(collects).map(({ name }) => name) : [''];
+    return names.flatMap((name) => {
+      const count = this.#deliveries.get(`${number} ${name}`)?.length ?? 0;
+      return count >= (channel.copies ?? 1) ? [] : [`${this.#describe(number)} ${name}`];
+    });
+  }
+
+  #checkLastValue(newest: SentMessage | undefined): void {
+    if (newest === undefined) return;
+    const value = this.messages.find(
+      ({ number, channel }) => channel === newest.channel && this.#deliveries.has(`${number} `),
+    );
+    // A value without a RECEIPT can have been stored at any time.
+    if (value === undefined || (value.number < newest.number && value.confirmed !== null))
+      this.#violate('a topic retains its newest value', `${value?.number} instead of ${this.#describe(newest.number)}`);
+  }
+
+  #describe(number: number): string {
+    const { channel, confirmed, isResent } = this.messages[number]!;
+    return `message ${number} to ${channel.destination} (${isResent ? 'resent, ' : ''}${JSON.stringify(confirmed)})`;
+  }
+
+  #violate(rule: string, detail: string): void {
+    this.violation ??= new InvariantViolation(rule, detail);
+  }
+}

@@ -1,0 +1,153 @@
+import { assessDamage, loadOfflineState } from '@lockstep/cli/offline';
+import type { CommandPorts } from '@lockstep/cli/offline';
+import { encodeText } from '@lockstep/kernel';
+import type { Disk } from '@lockstep/kernel';
+import type { BrokerNode } from '@lockstep/node';
+import { CommandError, exitCodes } from '@lockstep/platform/program';
+import { surveyData } from '@lockstep/raft-log/offline';
+import type { SimHost, SimProcess, SimRandom } from '@lockstep/testkit';
+
+import { InvariantViolation } from '../invariants.ts';
+import type { TwoSites } from './two-sites.ts';
+
+/** The path of each simulated disk. */
+export const dataDirectory = '/data';
+
+/** What a command has printed. `error`: the text with which it has failed. */
+export interface Output {
+  readonly text: string;
+  readonly error: string | null;
+}
+
+export type Command = (ports: CommandPorts, process: SimProcess) => Promise<unknown>;
+
+type Outcome = { readonly done?: boolean; readonly reason?: string };
+
+/** The services behind the routes of the admin port. */
+const routes: Readonly<Record<string, (node: BrokerNode, body: never) => Promise<Outcome>>> = {
+  '/api/v1/import': ({ services }, body) => services.imports.take(body),
+};
+
+function inFolder(disk: Disk, directory: string): Disk {
+  const at = (path: string): string => `.${directory.slice(dataDirectory.length)}/${path}`;
+  return {
+    list: (path) => disk.list(at(path)),
+    makeDirectory: (path) => disk.makeDirectory(at(path)),
+    open: (path, mode) => disk.open(at(path), mode),
+    rename: (from, to) => disk.rename(at(from), at(to)),
+    remove: (path) => disk.remove(at(path)),
+    syncDirectory: (path) => disk.syncDirectory(at(path)),
+    space: () => disk.space(),
+  };
+}
+
+/** Runs the code of the real commands on simulated machines, and kills some of them. */
+export class Operator {
+  /** The operator's own machine. */
+  readonly desk: SimHost;
+  /** The chance of a command to be killed, or to lose the node that it asks. */
+  killChance: number;
+  readonly #sites: TwoSites;
+  readonly #random: SimRandom;
+  readonly #count: (what: string) => void;
+
+  constructor(sites: TwoSites, random: SimRandom, count: (what: string) => void) {
+    this.desk = sites.world.host('desk');
+    this.killChance = random.pick([0, 0.5]);
+    this.#sites = sites;
+    this.#random = random;
+    this.#count = count;
+  }
+
+  /** Repeats a command until it is not killed. The output includes that of the killed ones. */
+  async run(host: SimHost, command: Command): Promise<Output> {
+    for (let text = ''; ; ) {
+      const { isKilled, ...output } = await this.attempt(host, command);
+      text += output.text;
+      if (!isKilled) return { ...output, text };
+    }
+  }
+
+  /** Like `run`, for a command that must succeed. */
+  async require(what: string, host: SimHost, command: Command): Promise<string> {
+    const { text, error } = await this.run(host, command);
+    if (error !== null) throw new InvariantViolation('the advised commands work', `${what}: ${error}`);
+    return text;
+  }
+
+  async attempt(host: SimHost, command: Command): Promise<Output & { readonly isKilled: boolean }> {
+    const sites = this.#sites;
+    const random = this.#random;
+    const process = host.start();
+    let text = '';
+    let isKilled = false;
+    let steps = random.chance(this.killChance) ? random.below(random.pick([30, 150])) : Infinity;
+    const kill = (): void => {
+      if (isKilled || process.state === 'dead') return;
+      isKilled = true;
+      this.#count('commands killed');
+      if (host === this.desk || random.chance(0.5)) host.kill(process);
+      else host.crash({ silent: false });
+    };
+    const step = (cost: number): void => {
+      if ((steps -= cost) < 0) sites.world.simulation.schedule(random.below(cost), 'kill', null, kill);
+    };
+    host.device.onOperation = () => step(1);
+    const post = async (path: string, body: object): Promise<unknown> => {
+      step(15);
+      const node = sites.active.filter(({ witness }) => !witness).find((one) => one.node !== null)?.node;
+      if (!node) throw new CommandError(exitCodes.unreachable, 'cannot connect');
+      const outcome = await routes[path]!(node, JSON.parse(JSON.stringify(body)) as never);
+      // A killed process gets no answer.
+      await new Promise<void>((resolve) => void process.clock.setTimer(0, resolve));
+      if (outcome.done === false) throw new CommandError(exitCodes.failed, outcome.reason!);
+      return JSON.parse(JSON.stringify(outcome));
+    };
+    const print = (line: string): void => {
+      text += `${line}\n`;
+      sites.log(host.name, line);
+    };
+    const ended = command({ ...machineOf(process), print, warn: print, post }, process).then(
+      () => ({ failure: null }),
+      (failure: unknown) => ({ failure }),
+    );
+    const { failure = null } = (await sites.settle('a command', ended, () => isKilled)) ?? {};
+    host.device.onOperation = null;
+    if (process.state !== 'dead') host.kill(process);
+    if (failure !== null && !(failure instanceof CommandError)) throw failure as Error;
+    if (failure !== null || isKilled) sites.log(host.name, failure?.message ?? 'the command is killed');
+    return { text, error: failure?.message ?? null, isKilled };
+  }
+
+  /** Puts a file on the desk, and returns its path. */
+  async keep(name: string, content: Uint8Array | string): Promise<string> {
+    const process = this.desk.start();
+    const write = async (): Promise<void> => {
+      const file = await process.disk.open(name, 'create');
+      await file.write([typeof content === 'string' ? encodeText(content) : content], 0);
+    };
+    await this.#sites.settle('a copy', write());
+    this.desk.kill(process);
+    return `${dataDirectory}/${name}`;
+  }
+}
+
+function machineOf({ disk, host }: SimProcess): Pick<CommandPorts, 'diskOf' | 'examine' | 'read'> {
+  const diskOf = (directory: string): Disk => (directory === dataDirectory ? disk : inFolder(disk, directory));
+  return {
+    diskOf,
+    examine: async (directory, _quiet, fromEntry) => {
+      const data = diskOf(directory);
+      const survey = await surveyData(data, () => {});
+      const state = await loadOfflineState(data, survey, () => {}, fromEntry);
+      return { directory, disk: data, survey, state, damages: await assessDamage(data, survey, state) };
+    },
+    read: (file) => {
+      const content = host.device.contentOf(file.slice(dataDirectory.length + 1));
+      async function* chunks(): AsyncGenerator<Uint8Array, void> {
+        yield content;
+      }
+      return { bytes: content.length, chunks: chunks() };
+    },
+  };
+}
