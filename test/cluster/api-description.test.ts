@@ -98,6 +98,7 @@ const sampleRequests: readonly (readonly [operation: string, path?: string | und
   ['DELETE /api/v1/jobs/{id}', '/api/v1/jobs/7'],
   ['POST /api/v1/clocks', undefined, {}],
   ['POST /api/v1/clocks', undefined, { force: 'yes' }],
+  ['POST /api/v1/import/comparison', undefined, {}],
   ['POST /api/v1/import', undefined, { id: 'described', number: 0, text: '' }],
   ['POST /api/v1/import', undefined, { id: 'described', number: -1, text: '' }],
   ['POST /api/v1/transfer', undefined, {}],

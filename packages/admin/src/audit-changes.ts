@@ -24,6 +24,7 @@ export const auditedActions: Readonly<Record<string, string>> = {
   'POST /api/v1/users/test': 'test-login',
   'GET /api/v1/backup': 'backup',
   'POST /api/v1/import': 'import',
+  'POST /api/v1/import/comparison': 'compare',
   'POST /api/v1/queues/:name/messages': 'send',
   'POST /api/v1/topics/:name/messages': 'send',
   'DELETE /api/v1/queues/:name/messages': 'purge',

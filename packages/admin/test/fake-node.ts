@@ -194,6 +194,9 @@ export class FakeNode implements RunningNode {
       return Promise.resolve({ done: true, messages: this.imported.length });
     },
   };
+  readonly comparisons: OperatorServices['comparisons'] = {
+    compare: async () => ({ done: true, basis: null, answers: null }),
+  };
   readonly backups: OperatorServices['backups'] = {
     begin: async () => {
       if (!this.ready) return null;

@@ -195,6 +195,7 @@ function connectionError(url: URL, error: NodeJS.ErrnoException): CommandError {
   return new CommandError(exitCodes.unreachable, `cannot connect to ${url.host}: ${hint}`, error);
 }
 
+/** The cause of the error is the status. */
 function responseError(url: URL, response: AdminResponse, answer: unknown): CommandError {
   const { reason, error } = (answer ?? {}) as ErrorAnswer;
   if (response.status === 401) {
@@ -211,6 +212,7 @@ function responseError(url: URL, response: AdminResponse, answer: unknown): Comm
   return new CommandError(
     exitCodes.failed,
     `${url.host}: ${reason ?? error ?? `it answered ${response.status}: ${advice}`}`,
+    response.status,
   );
 }
 

@@ -1,78 +1,93 @@
+import { featureLevels } from '@lockstep/core';
 import { defaultHost, plainName } from '@lockstep/kernel';
-import { randomUUID } from 'node:crypto';
 
 import type { ChangeResult, SettingsDocument } from '@lockstep/config';
 import { ExportRewriter } from '@lockstep/node';
 import { jsonText } from '@lockstep/platform/program';
 
-import { adminUrlOf, askAdmin } from './admin-client.ts';
 import type { AdminFlags } from './admin-client.ts';
 import { printChange, readSettings, requestChange } from './admin/settings.ts';
+import { BlockSender } from './block-sender.ts';
 import { checkExport, readExportedSettings } from './offline/check-export.ts';
 import type { CheckExportFlags } from './offline/check-export.ts';
-import { thisMachine } from './offline/command-ports.ts';
+import { commandPorts } from './offline/command-ports.ts';
 import type { CommandPorts } from './offline/command-ports.ts';
 import { eachExportLine, needsPolicy, readItemFilter, readTargetQueue } from './offline/export-lines.ts';
 import type { ExportedItem } from './offline/export-lines.ts';
 import { ProgressBar } from './offline/progress-bar.ts';
 import { formatCount } from './offline/texts.ts';
+import { BrokerView } from './reconcile/broker-view.ts';
+import { hasLog } from './reconcile/log-file.ts';
+import { reconcileWith } from './reconcile/reconcile.ts';
+import { describeDetails } from './reconcile/report.ts';
 
 export interface ImportRunningFlags extends AdminFlags, CheckExportFlags {}
 
-/** As JSON, a block stays below the 1 MiB that nginx accepts by default, unless a message is larger. */
-const blockCharacters = 256 * 1024;
-/** Timeout of a request. The master waits for a majority's disks, and other nodes may first have to find it. */
-const answerMs = 120_000;
-/** A block with a large message gets time for a line this slow. */
-const slowLineCharactersPerMs = 10;
-
-/** @throws CommandError */
-function commandPorts(flags: AdminFlags): CommandPorts {
-  const url = adminUrlOf(flags);
-  return { ...thisMachine, post: (path, body, answerMs) => askAdmin(url, 'POST', path, body, answerMs) };
-}
+const doubles = 'so messages that the broker has already are then there twice';
 
 /**
  * Imports all messages of an export into a running broker, in one transaction. `--partial` omits those that are damaged
- * in the file. @throws CommandError
+ * in the file. Of a file of `members rejoin`, it imports only what the broker lacks. @throws CommandError
  */
 export async function importIntoRunning(file: string, flags: ImportRunningFlags, ports: CommandPorts = commandPorts(flags)): Promise<void> {
   const queue = readTargetQueue(flags);
   const isWanted = readItemFilter(flags);
   const quiet = flags.json === true;
+  const isOfRejoin = await hasLog(file, ports);
+  const isSelective = queue !== null || (flags.only ?? flags.host) !== undefined || flags.settings === true;
+  if (isOfRejoin && isSelective) ports.warn(`${file} is not compared with the broker because of these options, ${doubles}`);
+  else if (isOfRejoin && (await importMissing(file, flags, ports))) return;
   const damages = await checkExport(file, flags, ports);
   const settings = flags.settings === true ? { document: await readExportedSettings(file, damages) } : null;
   // They are checked first and applied last, because they may remove the user who imports.
   if (settings !== null) await requestChange('/api/v1/settings', settings, flags, { dryRun: true });
 
   const blocks = new BlockSender(ports);
-  // The first block starts the import and is empty: see `ImportBlock.number`.
-  await blocks.send('', false);
+  await blocks.begin();
   const importing = new ProgressBar('importing', quiet);
   // The master may run an earlier version, which expects the lines of an intact export.
   const isWhole = queue === null && flags.only === undefined && flags.host === undefined && damages.length === 0;
-  const rewritten = isWhole ? null : new ExportRewriter(queue);
-  let text = rewritten?.begin((flags.host ?? defaultHost) !== defaultHost) ?? '';
+  const rewritten = isWhole && !isOfRejoin ? null : new ExportRewriter(queue);
+  await blocks.add(rewritten?.begin((flags.host ?? defaultHost) !== defaultHost) ?? '');
   let streamItems = 0;
   const take = (line: string, one: ExportedItem): Promise<unknown> | null => {
     if (queue === null && needsPolicy(one) && isWanted(one)) streamItems++;
-    text += rewritten?.rewrite(isWanted(one) ? one : null) ?? `${line}\n`;
-    if (text.length < blockCharacters) return null;
-    const block = text;
-    text = '';
-    return blocks.send(block, false);
+    return blocks.add(rewritten?.rewrite(isWanted(one) ? one : null) ?? `${line}\n`);
   };
   await eachExportLine(file, importing, take, damages.length === 0 ? null : () => {}, queue !== null, ports);
   importing.end();
   // Without its policy, the next SEND to a topic would delete the retained messages that the last block makes visible.
   const policies = settings === null || streamItems === 0 ? undefined : await applyPolicies(settings.document, flags);
   if (!quiet && policies?.changed === true) printChange(policies, flags);
-  const messages = await blocks.send(text + (rewritten?.end() ?? ''), true);
+  const messages = await blocks.end(rewritten?.end() ?? '');
   if (!quiet)
     ports.print(`${formatCount(messages, 'message')} imported into ${queue === null ? 'the broker' : plainName(queue)}`);
   const change = settings === null ? undefined : await requestChange('/api/v1/settings', settings, flags);
   if (quiet) ports.print(jsonText({ file, messages, damages, policies, settings: change }));
   else if (change !== undefined) printChange(change, flags);
+}
+
+/** Reconciles the file of `members rejoin`. False: it cannot be compared with this broker. */
+async function importMissing(file: string, { json = false, partial }: ImportRunningFlags, ports: CommandPorts): Promise<boolean> {
+  const broker = await BrokerView.open(ports);
+  // The log in a damaged file cannot be trusted.
+  const isDamaged = partial === true && (await checkExport(file, { partial, json: true }, { ...ports, warn() {} })).length > 0;
+  const report =
+    broker === null || isDamaged
+      ? null
+      : await reconcileWith(broker, [file], { yes: true, json, fromEntry: null, isForRelatives: true }, ports);
+  if (report === null || typeof report === 'string') {
+    const why = isDamaged
+      ? 'it is damaged'
+      : broker === null
+        ? `that needs feature level ${featureLevels.reconciliations}`
+        : 'the broker has not replaced its cluster';
+    ports.warn(`${file} is not compared with the broker, because ${why}, ${doubles}`);
+    return false;
+  }
+  const text = [`${formatCount(report.messages, 'message')} imported into the broker`, ...describeDetails(report)];
+  ports.print(json ? jsonText({ file, damages: [], ...report }) : text.join('\n'));
+  return true;
 }
 
 /** Applies the policies of `document` and adds the virtual hosts that they can name. Logins and permissions stay. */
@@ -87,22 +102,4 @@ async function applyPolicies(document: SettingsDocument, flags: ImportRunningFla
   const hostKeys = added.length === 0 ? {} : { hosts: hosts ?? current['hosts'], virtualHosts: [...known, ...added] };
   const next = { ...current, ...hostKeys, destinations };
   return requestChange('/api/v1/settings', { document: next }, flags, { baseRevision: revision });
-}
-
-class BlockSender {
-  readonly #ports: CommandPorts;
-  readonly #id = randomUUID();
-  #number = 0;
-
-  constructor(ports: CommandPorts) {
-    this.#ports = ports;
-  }
-
-  /** Returns the number of messages received so far. */
-  async send(text: string, last: boolean): Promise<number> {
-    const block = { id: this.#id, number: this.#number++, text, last };
-    const limitMs = answerMs + 1000 * Math.floor(text.length / slowLineCharactersPerMs / 1000);
-    const answer = (await this.#ports.post('/api/v1/import', block, limitMs)) as { messages: number };
-    return answer.messages;
-  }
 }

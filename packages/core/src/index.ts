@@ -162,3 +162,8 @@ export { forecastLosses, policyDestinationOf } from './loss-forecast.ts';
 export type { LossForecast, QueueLoss } from './loss-forecast.ts';
 export type { TopicDropCause, TopicDropListener } from './model/topic-drops.ts';
 export { parsePolicyPattern } from './model/destinations/policy-pattern.ts';
+export { isAncestor, isCountPairs, isInRanges, isReconciliationOrder, toRanges } from './model/recovery.ts';
+export type { Ancestor, LogExtent, Ranges, Reconciliation, ReconciliationOrder } from './model/recovery.ts';
+export { noteSuccession, openParts } from './state/recovery-history.ts';
+export { partEpochOf, sourcesOf } from './model/commands/sequenced.ts';
+export type { ComparisonAnswers, ComparisonBasis, ComparisonQuery, QueueFacts } from './master/describe-for-comparison.ts';

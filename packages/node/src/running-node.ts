@@ -6,6 +6,7 @@ import type { BackupService } from './admin/backup-service.ts';
 import type { ClientService } from './admin/client-service.ts';
 import type { ClockService } from './admin/clock-service.ts';
 import type { ForecastService } from './admin/forecast-service.ts';
+import type { ComparisonService } from './admin/comparison-service.ts';
 import type { ImportService } from './admin/import-service.ts';
 import type { JobService } from './admin/job-service.ts';
 import type { QueueService } from './admin/queue-service.ts';
@@ -88,6 +89,8 @@ export interface OperatorServices {
   readonly backups: Pick<BackupService, 'begin'>;
   /** Imports messages into the running broker. */
   readonly imports: Pick<ImportService, 'take'>;
+  /** Compares the broker with the logs of a lost site. */
+  readonly comparisons: Pick<ComparisonService, 'compare'>;
   /** The clocks of all nodes and the broker's time. */
   readonly clocks: Pick<ClockService, 'list' | 'set'>;
   /** Messages that are sent repeatedly. */

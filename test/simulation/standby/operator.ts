@@ -1,5 +1,6 @@
 import { assessDamage, loadOfflineState } from '@lockstep/cli/offline';
 import type { CommandPorts } from '@lockstep/cli/offline';
+import type { ComparisonQuery } from '@lockstep/core';
 import { encodeText } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
 import type { BrokerNode } from '@lockstep/node';
@@ -21,11 +22,13 @@ export interface Output {
 
 export type Command = (ports: CommandPorts, process: SimProcess) => Promise<unknown>;
 
+type Body = Parameters<BrokerNode['services']['imports']['take']>[0] & { readonly query?: ComparisonQuery };
 type Outcome = { readonly done?: boolean; readonly reason?: string };
 
 /** The services behind the routes of the admin port. */
-const routes: Readonly<Record<string, (node: BrokerNode, body: never) => Promise<Outcome>>> = {
+const routes: Readonly<Record<string, (node: BrokerNode, body: Body) => Promise<Outcome>>> = {
   '/api/v1/import': ({ services }, body) => services.imports.take(body),
+  '/api/v1/import/comparison': ({ services }, { query }) => services.comparisons.compare(query ?? null),
 };
 
 function inFolder(disk: Disk, directory: string): Disk {
@@ -95,9 +98,20 @@ export class Operator {
     host.device.onOperation = () => step(1);
     const post = async (path: string, body: object): Promise<unknown> => {
       step(15);
-      const node = sites.active.filter(({ witness }) => !witness).find((one) => one.node !== null)?.node;
-      if (!node) throw new CommandError(exitCodes.unreachable, 'cannot connect');
-      const outcome = await routes[path]!(node, JSON.parse(JSON.stringify(body)) as never);
+      const asked = sites.active.find(({ witness, node }) => !witness && node !== null);
+      const node = asked?.node ?? null;
+      if (node === null) throw new CommandError(exitCodes.unreachable, 'cannot connect');
+      if (random.chance(this.killChance / 12)) this.#restartMaster();
+      const outcome = await new Promise<Outcome>((resolve, reject) => {
+        let isAnswered = false;
+        const watch = (): void => {
+          if (asked!.node !== node) reject(new CommandError(exitCodes.unreachable, 'the node has stopped'));
+          else if (!isAnswered) process.clock.setTimer(50, watch);
+        };
+        watch();
+        const answer = routes[path]!(node, JSON.parse(JSON.stringify(body)) as Body);
+        answer.finally(() => (isAnswered = true)).then(resolve, reject);
+      });
       // A killed process gets no answer.
       await new Promise<void>((resolve) => void process.clock.setTimer(0, resolve));
       if (outcome.done === false) throw new CommandError(exitCodes.failed, outcome.reason!);
@@ -119,6 +133,17 @@ export class Operator {
     return { text, error: failure?.message ?? null, isKilled };
   }
 
+  #restartMaster(): void {
+    const sites = this.#sites;
+    const master = sites.active.find(({ node }) => node !== null && node === sites.master);
+    if (master === undefined) return;
+    sites.world.simulation.schedule(this.#random.between(0, 20), 'kill', null, () => {
+      this.#count('masters killed during a command');
+      sites.kill(master, this.#random.chance(0.5));
+      sites.start(master);
+    });
+  }
+
   /** Puts a file on the desk, and returns its path. */
   async keep(name: string, content: Uint8Array | string): Promise<string> {
     const process = this.desk.start();
@@ -132,10 +157,12 @@ export class Operator {
   }
 }
 
-function machineOf({ disk, host }: SimProcess): Pick<CommandPorts, 'diskOf' | 'examine' | 'read'> {
+function machineOf({ disk, host }: SimProcess): Pick<CommandPorts, 'diskOf' | 'isDirectory' | 'survey' | 'examine' | 'read'> {
   const diskOf = (directory: string): Disk => (directory === dataDirectory ? disk : inFolder(disk, directory));
   return {
     diskOf,
+    isDirectory: (path) => !path.endsWith('.jsonl'),
+    survey: async (directory) => ({ disk: diskOf(directory), survey: await surveyData(diskOf(directory), () => {}) }),
     examine: async (directory, _quiet, fromEntry) => {
       const data = diskOf(directory);
       const survey = await surveyData(data, () => {});

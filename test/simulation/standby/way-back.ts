@@ -1,49 +1,130 @@
-import { importIntoRunning, rejoinDisk } from '@lockstep/cli/offline';
+import { importIntoRunning, reconcile, rejoinDisk } from '@lockstep/cli/offline';
+import { decodeText } from '@lockstep/kernel';
+import type { SimHost } from '@lockstep/testkit';
 
 import { InvariantViolation } from '../invariants.ts';
 import { dataDirectory } from './operator.ts';
+import type { Command } from './operator.ts';
 import type { StandbyRun } from './standby-run.ts';
 import type { SiteNode } from './two-sites.ts';
+
+/** The failures after which the manual or the command itself advises a repetition. */
+const passingFailure = /cannot connect|the node has stopped|no master has answered|can be repeated/;
+const triesMax = 20;
+
+function countIn(text: string, claim: RegExp): number | null {
+  const found = [...text.matchAll(new RegExp(`^([\\d,]+) messages? ${claim.source}`, 'gm'))].at(-1)?.[1];
+  return found === undefined ? null : Number(found.replaceAll(',', ''));
+}
+
+function requireTrue(claim: string, printed: number | null, truth: number): void {
+  if (printed !== truth) throw new InvariantViolation('what a command prints is true', `${claim}: ${printed}, not ${truth}`);
+}
 
 /** The operator brings the nodes of a lost site back, and does what the commands print. */
 export class WayBack {
   readonly #run: StandbyRun;
-  #files: { readonly path: string; readonly advice: string }[] = [];
-  #names = 0;
+  /** The files on the operator's desk, and the folders that the nodes have set aside, oldest first. */
+  readonly #files: string[] = [];
+  readonly #folders: (readonly [SimHost, path: string])[] = [];
+  /** So many of the files have been brought back. */
+  #done = 0;
 
   constructor(run: StandbyRun) {
     this.#run = run;
   }
 
+  /** For a stopped node. `fromEntry` null: it has heard of the takeover. */
   async rejoin({ host }: SiteNode, fromEntry: number | null): Promise<void> {
     const { operator } = this.#run;
     const flags = fromEntry === null ? {} : { fromEntry: `${fromEntry}` };
-    for (;;) {
-      const name = `saved-${this.#names++}.jsonl`;
-      const { text, error } = await operator.run(host, (ports, { disk }) =>
-        rejoinDisk(dataDirectory, `${dataDirectory}/${name}`, flags, ports, (change) => change(disk)),
-      );
-      if (error?.includes('name another file')) continue;
-      if (error !== null && !error.includes('is ready already'))
-        throw new InvariantViolation('the advised commands work', error);
-      if (host.device.list('.').includes(name))
-        this.#files.push({ path: await operator.keep(name, host.device.contentOf(name)), advice: text });
-      return;
-    }
+    const name = `saved-${this.#files.length}.jsonl`;
+    const before = host.device.list('.');
+    const { text, error } = await operator.run(host, (ports, { disk }) =>
+      rejoinDisk(dataDirectory, `${dataDirectory}/${name}`, flags, ports, (change) => change(disk)),
+    );
+    if (!`${text} ${error}`.includes('`lockstep reconcile FILE...`'))
+      throw new InvariantViolation('the advised commands work', `rejoin: ${error}`);
+    const content = host.device.contentOf(name);
+    const written = countIn(text, /written/);
+    if (written !== null) requireTrue('written', written, decodeText(content).split('"body":').length - 1);
+    this.#files.push(await operator.keep(name, content));
+    const folder = host.device.list('.').find((one) => one.startsWith('replaced-') && !before.includes(one));
+    this.#folders.push([host, `${dataDirectory}/${folder}`]);
   }
 
+  /** Imports what the files have, in one of the ways that the manual allows. */
   async bringBack(): Promise<void> {
-    const { operator, clients, sites } = this.#run;
+    const { clients, sites, random } = this.#run;
+    const { ledger } = clients;
+    const fresh = this.#files.slice(this.#done);
+    this.#done = this.#files.length;
+    if (fresh.length === 0) return;
     const low = clients.commitIndex;
-    const lengthOf = (advice: string): number => Number(/ended at entry (\d+)/.exec(advice)?.[1] ?? 0);
-    const [file] = this.#files.toSorted((one, other) => lengthOf(other.advice) - lengthOf(one.advice));
-    this.#files = [];
-    while (file !== undefined) {
-      const { error } = await operator.run(operator.desk, (ports) => importIntoRunning(file.path, {}, ports));
-      if (error === null) break;
-      if (!/again/.test(error)) throw new InvariantViolation('the advised commands work', error);
-      await sites.pass(10_000);
+    // Only without load can the printed numbers be compared with those of the queues.
+    const isQuiet = !clients.hasJobs && random.chance(0.5);
+    clients.isSending = !isQuiet;
+    if (isQuiet) await sites.until('all receipts', () => clients.isAnswered);
+    if (random.chance(0.3)) {
+      // The disks turn up one after the other, and the operator knows only `import`.
+      ledger.knowsAllAcknowledgements = false;
+      const order = fresh.map((file) => [random.fraction(), file] as const).toSorted(([one], [other]) => one - other);
+      for (const [, file] of order) await this.#import((ports) => importIntoRunning(file, {}, ports), isQuiet);
     }
-    clients.ledger.bringBack(low, clients.commitIndex);
+    const files = this.#files;
+    const preview = await this.#repeat((ports) => reconcile(files, {}, ports));
+    const { text, isFirst } = await this.#import((ports) => reconcile(files, { yes: true }, ports), isQuiet);
+    if (isQuiet && isFirst) requireTrue('the preview', countIn(preview.text, /would be/), countIn(text, /imported/)!);
+    if (text.includes('`lockstep reconcile DATA/replaced-…`')) await this.#reconcileFolders(isQuiet);
+    if (random.chance(0.3)) {
+      const again = await this.#repeat((ports) => reconcile(files, { yes: true }, ports));
+      requireTrue('a second run', countIn(again.text, /imported/), 0);
+    }
+    await sites.until('a master', () => sites.master !== null);
+    ledger.bringBack(low, clients.commitIndex);
+    clients.isSending = true;
+  }
+
+  async #reconcileFolders(isQuiet: boolean): Promise<void> {
+    const { clients, operator } = this.#run;
+    clients.ledger.knowsAllAcknowledgements = false;
+    this.#run.count('folders reconciled');
+    // The node of the machine may run, and must not die with the command.
+    const { killChance } = operator;
+    operator.killChance = 0;
+    for (const [host, folder] of this.#folders.toReversed()) {
+      if (!host.device.list('.').includes(folder.slice(dataDirectory.length + 1))) continue;
+      await this.#import((ports) => reconcile([folder], { yes: true }, ports), isQuiet, host);
+    }
+    operator.killChance = killChance;
+  }
+
+  /** Runs a command that imports, and compares the number that it prints with the accounts of the queues. */
+  async #import(command: Command, isQuiet: boolean, host?: SimHost): Promise<{ text: string; isFirst: boolean }> {
+    const before = await this.#countEntered();
+    const result = await this.#repeat(command, host);
+    if (isQuiet && result.isFirst)
+      requireTrue('imported', countIn(result.text, /imported/), (await this.#countEntered()) - before);
+    return result;
+  }
+
+  /** The messages that have entered queues, other than from another queue. */
+  async #countEntered(): Promise<number> {
+    const { sites } = this.#run;
+    await sites.until('a master', () => sites.master !== null);
+    const { entered, left } = sites.master!.broker.replica.state.accounts.total;
+    return entered - left.deadLettered - left.moved;
+  }
+
+  async #repeat(command: Command, host = this.#run.operator.desk): Promise<{ text: string; isFirst: boolean }> {
+    const { operator, sites } = this.#run;
+    for (let tries = 0; ; tries++) {
+      const { text, error, isKilled } = await operator.attempt(host, command);
+      if (error === null && !isKilled) return { text, isFirst: tries === 0 };
+      if (error === null) continue;
+      if (!passingFailure.test(error) || tries > triesMax) throw new InvariantViolation('the advised commands work', error);
+      await sites.pass(100);
+      await sites.until('a master', () => sites.master !== null);
+    }
   }
 }

@@ -112,6 +112,7 @@ function listsOfHosts(services: OperatorServices, scope: HostScope): ServicesVie
     history: null,
     backups: null,
     imports: null,
+    comparisons: null,
     clocks: null,
     settings: null,
     forecasts: null,

@@ -54,6 +54,7 @@ export const rights: Readonly<Record<string, Right>> = {
   'GET /api/v1/jobs': 'administer',
   'GET /api/v1/backup': 'administer',
   'POST /api/v1/import': 'administer',
+  'POST /api/v1/import/comparison': 'administer',
   'GET /api/v1/diagnosis': 'administer',
   'GET /api/v1/profile': 'administer',
   'GET /api/v1/users': 'administer',

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { encodeText } from '@lockstep/kernel';
+import { comparedAtOnceMax } from '@lockstep/node';
 import type { Backup } from '@lockstep/node';
 
 import { sendOutcome } from '../answers.ts';
@@ -44,11 +45,42 @@ const importSchema = {
       .boolean({ error: 'must be true or false' })
       .default(false)
       .meta({ description: 'Whether this is the last block; must not be set on the first one' }),
+    reconciliation: z.string({ error: 'must be a string' }).optional().meta({ description: 'Set by `lockstep reconcile` in its first block' }),
   }),
   answers: {
     200: z.object({
       done: z.literal(true),
       messages: z.int().meta({ description: 'Number of messages received so far' }),
+    }),
+  },
+};
+
+const text = z.string({ error: 'must be a string' });
+const count = z.int({ error: 'must be a whole number' }).min(0, { error: 'must be at least 0' });
+
+function listOf<Item extends z.ZodType>(item: Item): z.ZodArray<Item> {
+  return z.array(item, { error: 'must be a list' }).max(comparedAtOnceMax, { error: `must have at most ${comparedAtOnceMax} items` });
+}
+
+const comparisonSchema = {
+  summary: 'What the broker has of the messages of a lost site',
+  description: 'For `lockstep reconcile`, which asks before it imports. It changes nothing.',
+  body: inputOf({
+    query: inputOf({
+      shared: count,
+      queues: listOf(text),
+      ids: listOf(inputOf({ destination: text, id: text, timestampMs: count })),
+      messages: listOf(inputOf({ queue: text, position: count })),
+      topics: listOf(text),
+    })
+      .optional()
+      .meta({ description: 'Queues, duplicate ids, messages and topics to look up' }),
+  }),
+  answers: {
+    200: z.object({
+      done: z.literal(true),
+      basis: z.looseObject({}).nullable().meta({ description: 'Without `query`: the past of the broker; null below feature level 6' }),
+      answers: z.looseObject({}).nullable().meta({ description: 'A list for each list of `query`' }),
     }),
   },
 };
@@ -75,5 +107,8 @@ export function addBackupRoutes(server: TypedServer): void {
   };
   server.post('/api/v1/import', options, async ({ body, node }, reply) =>
     sendOutcome(reply, await node.services.imports.take(body)),
+  );
+  server.post('/api/v1/import/comparison', { ...options, schema: comparisonSchema }, async ({ body, node }, reply) =>
+    sendOutcome(reply, await node.services.comparisons.compare(body.query ?? null)),
   );
 }

@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import type { AdminFlags } from '../admin-client.ts';
 import { addJsonCommand, addWatchCommand, withAdmin } from '../admin-options.ts';
 import type { RejoinFlags } from '../offline/rejoin.ts';
+import type { ReconcileFlags } from '../reconcile/reconcile.ts';
 import type { RecoverFlags } from '../recover.ts';
 import type { CollectFlags } from './collect.ts';
 import type { ClockFlags } from './lists.ts';
@@ -111,10 +112,10 @@ function addStandbyCommands(program: Command, members: Command): void {
   members
     .command('rejoin')
     .description(
-      'on a stopped node of a replaced site: export what only it has, and make it ready to be a standby member',
+      'on a stopped node of a replaced site: save what the other site may lack, and make it ready to be a standby member',
     )
     .argument('<data>', 'data directory of the stopped node')
-    .argument('<file>', 'the new file, which `lockstep import` reads')
+    .argument('<file>', 'the new file, which `lockstep reconcile` reads')
     .option(
       '--from-entry <number>',
       'first entry that the other site lacks, for a node that has not heard of the takeover',
@@ -123,6 +124,14 @@ function addStandbyCommands(program: Command, members: Command): void {
     .action(async (data: string, file: string, flags: RejoinFlags) =>
       (await import('../offline/rejoin.ts')).rejoin(data, file, flags),
     );
+  addJsonCommand(program, 'reconcile', 'compare the logs of a lost site with the running broker, and import what it lacks')
+    .argument('<source...>', 'files of `lockstep members rejoin`, or data directories of stopped nodes')
+    .option('--yes', 'import the messages; without this option, only show them')
+    .option('--from-entry <number>', 'first entry that the broker lacks, for logs that no takeover has replaced')
+    .action(async (sources: string[], flags: ReconcileFlags & AdminFlags) => {
+      const { commandPorts } = await import('../offline/command-ports.ts');
+      await (await import('../reconcile/reconcile.ts')).reconcile(sources, flags, commandPorts(flags));
+    });
   addJsonCommand(program, 'takeover', 'at a standby member: make the standby members the broker')
     .option(
       '--yes',

@@ -2,15 +2,23 @@ import { createReadStream, statSync } from 'node:fs';
 
 import type { Disk } from '@lockstep/kernel';
 import { NodeDisk } from '@lockstep/platform';
-import { printError, printText } from '@lockstep/platform/program';
+import { CommandError, exitCodes, printError, printText } from '@lockstep/platform/program';
+import { surveyData } from '@lockstep/raft-log/offline';
 
-import { surveyOfflineData } from './offline-data.ts';
+import { adminUrlOf, askAdmin } from '../admin-client.ts';
+import type { AdminFlags } from '../admin-client.ts';
+import { requireKnownFormats, requireStoppedNode, surveyOfflineData } from './offline-data.ts';
 import type { OfflineData } from './offline-data.ts';
+import { ProgressBar } from './progress-bar.ts';
 
 /** The machine on which a command runs. The simulation has its own. Paths are absolute, or relative to the working directory. */
 export interface MachinePorts {
   readonly diskOf: (directory: string) => Disk;
-  /** Checks and loads the data directory of a stopped node. `fromEntry`: see `OfflineState.earlier`. @throws CommandError */
+  /** @throws CommandError if there is nothing of that name */
+  readonly isDirectory: (path: string) => boolean;
+  /** Checks the data directory of a stopped node. @throws CommandError, DiskError */
+  readonly survey: (directory: string, quiet: boolean) => Promise<Pick<OfflineData, 'disk' | 'survey'>>;
+  /** Also loads its state, which a witness lacks. `fromEntry`: see `OfflineState.earlier`. @throws CommandError */
   readonly examine: (directory: string, quiet: boolean, fromEntry: number) => Promise<OfflineData>;
   /** @throws an error of the system if the file is missing */
   readonly read: (file: string) => { readonly bytes: number; readonly chunks: AsyncIterable<Uint8Array> };
@@ -26,9 +34,27 @@ export interface CommandPorts extends MachinePorts {
 
 export const thisMachine: MachinePorts = {
   diskOf: (directory) => new NodeDisk(directory),
+  isDirectory: (path) => {
+    const found = statSync(path, { throwIfNoEntry: false });
+    if (found === undefined) throw new CommandError(exitCodes.usage, `${path} does not exist`);
+    return found.isDirectory();
+  },
+  survey: async (directory, quiet) => {
+    await requireKnownFormats(await requireStoppedNode(directory));
+    const [disk, bar] = [new NodeDisk(directory), new ProgressBar('checking', quiet)];
+    const survey = await surveyData(disk, bar.update);
+    bar.end();
+    return { disk, survey };
+  },
   examine: surveyOfflineData,
   // The size comes first: an unread stream of a missing file would end the process with its own error.
   read: (file) => ({ bytes: statSync(file).size, chunks: createReadStream(file) }),
   print: printText,
   warn: printError,
 };
+
+/** @throws CommandError */
+export function commandPorts(flags: AdminFlags): CommandPorts {
+  const url = adminUrlOf(flags);
+  return { ...thisMachine, post: (path, body, answerMs) => askAdmin(url, 'POST', path, body, answerMs) };
+}

@@ -112,11 +112,12 @@ function damageError({ directory, state }: OfflineData): CommandError {
   return new CommandError(exitCodes.failed, `${directory} is damaged, and ${hint}`);
 }
 
-/** Returns the number of messages. */
+/** Returns the number of messages. `log`: see `ExportSource`. */
 export async function writeExport(
   data: ExportedData,
   write: (text: string) => Promise<void>,
   quiet: boolean,
+  log?: AsyncIterable<string>,
 ): Promise<number> {
   const { survey, state, disk, directory } = data;
   const finder = new RecordFinder(disk, survey);
@@ -137,6 +138,7 @@ export async function writeExport(
       replica: state.broker.replica,
       id: survey.identity?.broker ?? directory,
       read,
+      log,
     })) {
       await write(text);
       written = messages;

@@ -7,5 +7,6 @@ export { repairDisk } from './repair.ts';
 export { SingleMemberLog } from './single-member-log.ts';
 export { findObstacle } from './verify.ts';
 export { importIntoRunning } from '../import-running.ts';
+export { reconcile } from '../reconcile/reconcile.ts';
 export { rejoinDisk } from './rejoin.ts';
-export type { CommandPorts, MachinePorts } from './command-ports.ts';
+export type { CommandPorts } from './command-ports.ts';

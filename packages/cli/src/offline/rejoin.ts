@@ -1,29 +1,37 @@
 import { basename, dirname, join, resolve } from 'node:path';
 
+import { Replica } from '@lockstep/core';
 import { DiskError, encodeText } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
+import { exportBlocks } from '@lockstep/node';
 import { lockDataDirectory, NodeDisk } from '@lockstep/platform';
 import { CommandError, exitCodes, fileErrorText, isStandardOutput } from '@lockstep/platform/program';
-import { keptPosition, surveyData, writeStandbyFile } from '@lockstep/raft-log/offline';
+import { keptPosition, writeStandbyFile } from '@lockstep/raft-log/offline';
 import type { Survey } from '@lockstep/raft-log/offline';
 
+import { hasLog, logLines, openLogFile } from '../reconcile/log-file.ts';
+import { isWitness, openDataLog } from '../reconcile/saved-log.ts';
+import type { SavedLog } from '../reconcile/saved-log.ts';
 import { thisMachine } from './command-ports.ts';
 import type { MachinePorts } from './command-ports.ts';
 import { describeExport, readEntry, requireIntact, writeExport } from './export.ts';
 import type { ExportFlags } from './export.ts';
-import { requireKnownFormats, requireStoppedNode } from './offline-data.ts';
+import { requireStoppedNode } from './offline-data.ts';
+import { formatCount } from './texts.ts';
 
 export type RejoinFlags = Pick<ExportFlags, 'fromEntry' | 'partial'>;
 
 const asidePrefix = 'replaced-';
 const identityName = 'identity.json';
 const rejoinName = 'rejoin.json';
+const reconcileAdvice =
+  'then bring the messages back with `lockstep reconcile FILE...`, with the files of all nodes of this site, including a witness';
 /** Other files stay, such as the export or `lost+found`. */
 const nodeFiles =
   /^(?:journal|records|snapshot|hard-state|committed|damaged|samples|(?:settings|standby|formats)\.json)$/;
 
 /**
- * Exports the messages that only this node of a replaced site has, and moves its data into a folder of the data
+ * Saves the log of a node of a replaced site, with an export of its later messages, and moves its data into a folder of the data
  * directory, which may be a mount point. The node then waits to be added. Can be repeated after a crash.
  * @throws CommandError
  */
@@ -36,7 +44,6 @@ export async function rejoin(data: string, file: string, flags: RejoinFlags): Pr
     await change(lock.protect(new NodeDisk(directory))).finally(() => lock.release());
   };
   try {
-    await requireKnownFormats(directory);
     await rejoinDisk(directory, resolve(file), flags, thisMachine, whileLocked);
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
@@ -55,39 +62,63 @@ export async function rejoinDisk(
   const names = await machine.diskOf(directory).list('.');
   if (!names.includes(identityName)) {
     const why = names.includes(rejoinName)
-      ? 'is ready already: start the node, and add it with `lockstep members add --standby`'
+      ? `is ready already: start the node, and add it with \`lockstep members add --standby\`; ${reconcileAdvice}`
       : 'is not the data directory of a member';
     throw new CommandError(exitCodes.usage, `${directory} ${why}`);
   }
-  const survey = await surveyData(machine.diskOf(directory), () => {});
+  const { disk, survey } = await machine.survey(directory, false);
   const { identity } = survey;
   if (identity === null)
     throw new CommandError(exitCodes.failed, `${directory}: ${identityName} is damaged: see \`lockstep verify\``);
-  const aside = `${asidePrefix}${identity.clusterId}`;
-  // The folder is made when the export is complete.
+  let aside = `${asidePrefix}${identity.clusterId}`;
+  // The node may have left the same cluster before.
+  while (names.includes(aside) && (await disk.list(aside)).includes(identityName)) aside += '+';
+  // The folder is made when the file is complete.
   if (!names.includes(aside)) {
-    const fromEntry = findFirstEntry(directory, survey, flags);
-    if (identity.witnesses?.includes(identity.node) === true)
-      machine.print('a witness has no messages: no file is written');
-    else {
-      const output = machine.diskOf(dirname(file));
-      if ((await output.list('.')).includes(basename(file)))
-        throw new CommandError(exitCodes.usage, `${file} already exists: name another file`);
-      const data = { ...(await machine.examine(directory, false, readEntry(fromEntry))), fromEntry: readEntry(fromEntry) };
-      requireIntact(data, flags);
-      const messages = await writeFile(output, basename(file), (write) => writeExport(data, write, false));
-      machine.print(describeExport(data, messages, file));
-    }
+    const log = await openDataLog(disk, survey, readEntry(findFirstEntry(directory, survey, flags)));
+    await save(directory, file, log, isWitness(survey), flags, machine).finally(() => log.close());
   }
-  await whileLocked((disk) => setAside(disk, aside, survey));
-  machine.print(`the data is now in ${join(directory, aside)}: delete that folder when you no longer need it`);
+  await whileLocked((locked) => setAside(locked, aside, survey));
+  machine.print(`the data is now in ${join(directory, aside)}: keep that folder until \`lockstep reconcile\` finds nothing missing`);
   machine.print(
     `next: start the node, and at the other site run \`lockstep members add ${identity.node}=HOST:PORT --standby\``,
   );
-  machine.print(
-    'then bring the messages back with `lockstep import FILE`: only one file of this site, that of the node with the most entries',
-  );
-  machine.print(`the log of this node ended at entry ${Math.max(survey.log.lastIndex, survey.snapshot?.index ?? 0)}`);
+  machine.print(reconcileAdvice);
+}
+
+async function save(
+  directory: string,
+  file: string,
+  log: SavedLog,
+  isOfWitness: boolean,
+  flags: RejoinFlags,
+  machine: MachinePorts,
+): Promise<void> {
+  const output = machine.diskOf(dirname(file));
+  const name = basename(file);
+  // A run that was killed may have written it.
+  if ((await output.list('.')).includes(name) && !(await holdsLog(file, log, machine)))
+    throw new CommandError(exitCodes.usage, `${file} already exists: name another file`);
+  if (isOfWitness) {
+    await writeFile(output, name, async (write) => {
+      const source = { replica: new Replica(), id: log.broker, read: async () => [], log: logLines(log) };
+      for await (const { text } of exportBlocks(source)) await write(text);
+    });
+    const entries = formatCount(log.lastIndex - log.baseIndex, 'log entr', 'y', 'ies');
+    return machine.print(`${entries} written to ${file}: a witness can have the last copies of confirmed messages`);
+  }
+  const fromEntry = log.fromEntry!;
+  const data = { ...(await machine.examine(directory, false, fromEntry)), fromEntry };
+  requireIntact(data, flags);
+  const messages = await writeFile(output, name, (write) => writeExport(data, write, false, logLines(log)));
+  machine.print(describeExport(data, messages, file));
+  machine.print(`the log of this node ended at entry ${log.lastIndex}`);
+}
+
+async function holdsLog(file: string, log: SavedLog, machine: MachinePorts): Promise<boolean> {
+  const saved = (await hasLog(file, machine)) ? await openLogFile(file, machine).catch(() => null) : null;
+  await saved?.close();
+  return JSON.stringify(saved) === JSON.stringify(log);
 }
 
 function findFirstEntry(directory: string, { identity }: Survey, { fromEntry }: RejoinFlags): string {

@@ -159,7 +159,8 @@ export class SingleMemberLog {
 
   /** Resolves when the whole import is committed and applied. */
   async endImport(): Promise<void> {
-    await this.#propose(this.#writer.end());
+    const isLocal = this.#replica.hasLinked && this.#log!.level >= featureLevels.reconciliations;
+    await this.#propose(this.#writer.end(isLocal ? '' : null));
     await this.#waitUntil(() => this.#replica.applied >= this.#proposed);
   }
 

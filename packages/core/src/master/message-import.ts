@@ -6,6 +6,7 @@ import type { ImportedMessage } from '../model/commands/import-writer.ts';
 import type { Binding, Declaration } from '../model/declarations.ts';
 import { isSameDeclaration } from '../model/declaration-encoding.ts';
 import { hasFeature } from '../model/features.ts';
+import type { ReconciliationOrder } from '../model/recovery.ts';
 import { streamsUnavailable } from '../model/refusals.ts';
 import { isStreamByPolicy } from '../model/stream-rules.ts';
 import type { MasterContext } from './master-context.ts';
@@ -22,7 +23,10 @@ export interface ImportedBinding extends Binding {
  * mastership start entry voids.
  */
 export class MessageImport {
+  /** Null: this is no reconciliation. */
+  readonly order: ReconciliationOrder | null;
   readonly #context: MasterContext;
+  readonly #bound: ReadonlySet<string> | null;
   readonly #writer = new ImportWriter();
   readonly #declarations: Declaration[] = [];
   /** Position of the start entry that began this import. */
@@ -33,7 +37,9 @@ export class MessageImport {
   /** An encoded command that the log has not accepted yet. */
   #command: Uint8Array | null = null;
 
-  constructor(context: MasterContext, startPosition: number, commandBytesMax: number) {
+  constructor(context: MasterContext, startPosition: number, commandBytesMax: number, order: ReconciliationOrder | null) {
+    this.order = order;
+    this.#bound = order && new Set(order.bound);
     this.#commandBytesMax = commandBytesMax;
     this.#context = context;
     this.#startPosition = startPosition;
@@ -48,6 +54,10 @@ export class MessageImport {
   /** A later start entry has voided the added messages. */
   get isVoid(): boolean {
     return this.#context.starts.last !== this.#startPosition;
+  }
+
+  get #isOutdated(): boolean {
+    return (this.#context.state.recoveries.reconciliations.at(-1)?.position ?? 0) > (this.order?.comparedAt ?? Infinity);
   }
 
   /**
@@ -68,6 +78,7 @@ export class MessageImport {
 
   /** Takes effect just before the messages become visible. Returns false if the queue exists with another binding. */
   bind({ queue, topic, selector, notFrom, owner }: ImportedBinding): boolean {
+    if (this.#bound?.has(queue) === false) return true;
     const binding: Declaration = { kind: 'binding', queue, topic, selector, notFrom };
     const known = this.#context.state.declarations.get(queue);
     if (known !== undefined && !isSameDeclaration(known, binding)) return false;
@@ -92,15 +103,18 @@ export class MessageImport {
   }
 
   /**
-   * Ends the import, which is complete when the returned position is applied. `void`: see `isVoid`. Other results are
-   * those of `add`.
+   * Ends the import, which is complete when the returned position is applied. `void`: see `isVoid`. `outdated`: another
+   * reconciliation has ended since the comparison of this one. Other results are those of `add`.
    */
-  end(): LogPosition | 'later' | 'void' | 'too-large' {
+  end(): LogPosition | 'later' | 'void' | 'outdated' | 'too-large' {
     const { state, proposer, changes } = this.#context;
     if (!this.isStored) return 'later';
     // Every member would stop at a command that names other parts than the log contains.
     if (this.isVoid || state.transactions.unsequenced.length !== this.#messages) return 'void';
-    this.#command ??= this.#writer.end();
+    if (this.#isOutdated) return 'outdated';
+    // A queue's message from a topic was published long ago, so linked brokers must not get it.
+    const isLocal = state.links.hasLinked && hasFeature(this.#context.options, 'reconciliations');
+    this.#command ??= this.#writer.end(this.order === null ? (isLocal ? '' : null) : JSON.stringify(this.order));
     if (this.#command.length > this.#commandBytesMax) return 'too-large';
     for (let next = this.#declarations[0]; next !== undefined; next = this.#declarations[0]) {
       if (!changes.declare(next)) return 'later';

@@ -8,6 +8,9 @@ import { withoutBroker } from '../model/destinations/remote-queue.ts';
 import { isOriginGone, isQueueGone } from '../state/dead-letter-origins.ts';
 import type { MessageReference } from '../model/effects.ts';
 import { JobRemoval } from './job-removal.ts';
+import type { ReconciliationOrder } from '../model/recovery.ts';
+import { answerComparison, describeBasis } from './describe-for-comparison.ts';
+import type { ComparisonAnswers, ComparisonBasis, ComparisonQuery } from './describe-for-comparison.ts';
 import { MessageImport } from './message-import.ts';
 import { settingsCommand } from '../state/settings-history.ts';
 import type { SettingsRevision } from '../state/settings-history.ts';
@@ -128,9 +131,17 @@ export class QueueAdmin {
   }
 
   /** Begins an import and voids an unfinished earlier one. Returns null if the log accepts nothing now. */
-  beginImport(commandBytesMax: number): MessageImport | null {
+  beginImport(commandBytesMax: number, order: ReconciliationOrder | null = null): MessageImport | null {
     const startPosition = this.#context.starts.renew();
-    return startPosition === null ? null : new MessageImport(this.#context, startPosition, commandBytesMax);
+    return startPosition === null ? null : new MessageImport(this.#context, startPosition, commandBytesMax, order);
+  }
+
+  describeBasis(): ComparisonBasis {
+    return describeBasis(this.#context);
+  }
+
+  answerComparison(query: ComparisonQuery): ComparisonAnswers {
+    return answerComparison(this.#context, query);
   }
 
   /**

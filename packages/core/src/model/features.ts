@@ -56,6 +56,8 @@ export const featureLevels = {
 
   /** Messages that return from a link to a repaired or restored broker are marked as redelivered. */
   doubtfulTransfers: 6,
+  /** The state knows what it has of the logs of lost clusters, and an import can end without reaching linked brokers. */
+  reconciliations: 6,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -3,6 +3,7 @@ import type { MessageChunk } from '../state/message-chunk.ts';
 import type { Stored } from '../state/declarations.ts';
 import type { CapturedDuplicateIds, DuplicateLimits } from '../state/duplicate-ids.ts';
 import type { PendingCopy } from '../state/pending-copies.ts';
+import type { RecoveryHistory } from '../state/recovery-history.ts';
 import type { SettingsRevision } from '../state/settings-history.ts';
 import type { TransactionPart, ProposalSequenceView } from '../state/proposal-sequence-state.ts';
 import type { QueueMessages } from '../state/queue-messages.ts';
@@ -38,6 +39,7 @@ export interface CapturedState {
   readonly declarations: readonly Stored[];
   readonly links: ReturnType<typeof captureLinkState>;
   readonly settings: readonly SettingsRevision[];
+  readonly recoveries: RecoveryHistory;
   /** Null: copies are not enabled. */
   readonly copies: readonly PendingCopy[] | null;
   readonly accounts: readonly CapturedAccount[];
@@ -84,6 +86,7 @@ export function captureState(state: ReplicatedState): CapturedState {
     declarations,
     links,
     settings: state.settings.revisions,
+    recoveries: state.recoveries,
     copies: state.copies.isEnabled ? [...state.copies.all()] : null,
     accounts: captureAccounts(state.accounts),
     streamStore: captureStreams(state.messages.streams),

@@ -36,6 +36,9 @@ export const sectionType = {
   streams: 85,
   /** See `ReplicatedState.hostRemovals`. From feature level 5. */
   hostRemovals: 90,
+  /** A piece of the `RecoveryHistory` as JSON, and its last piece. From feature level 6. */
+  recoveriesPiece: 100,
+  recoveriesEnd: 101,
 } as const;
 
 /** The lowest bits of a number that also contains the counted deliveries, `nonPersistentFlag` and the lost connections, times `countScale`. */

@@ -11,6 +11,7 @@ import { persistentFlag, returnedFlag, sharedFlag } from '../state/message-chunk
 import { noTraits } from '../state/message-traits.ts';
 import type { MessageTraits } from '../state/message-traits.ts';
 import type { Queue } from '../state/queue.ts';
+import type { RecoveryHistory } from '../state/recovery-history.ts';
 import { ReplicatedState } from '../state/replicated-state.ts';
 import type { DeadLetter } from '../model/effects.ts';
 import { ProposalSequenceState } from '../state/proposal-sequence-state.ts';
@@ -26,8 +27,8 @@ export class StateSnapshotReader {
   readonly #state: ReplicatedState;
   readonly #links: LinkItemReader;
   readonly #input = new ByteReader();
-  /** The pieces of an incomplete revision of the settings. */
-  readonly #settings = new ByteWriter(0);
+  /** The pieces of an incomplete revision of the settings, or of the recoveries. */
+  readonly #pieces = new ByteWriter(0);
   /** Bytes of an incomplete section. */
   #rest: Uint8Array[] = [];
   #restBytes = 0;
@@ -96,7 +97,9 @@ export class StateSnapshotReader {
         break;
       case sectionType.settingsPiece:
       case sectionType.settingsEnd:
-        this.#settingsPiece(input, type === sectionType.settingsEnd);
+      case sectionType.recoveriesPiece:
+      case sectionType.recoveriesEnd:
+        this.#piece(input, type);
         break;
       case sectionType.duplicateIds:
         this.#duplicateIds(input);
@@ -168,13 +171,16 @@ export class StateSnapshotReader {
     this.#state.duplicateIds.limit({ idsMax: input.number(), ageMs: input.number() });
   }
 
-  #settingsPiece(input: ByteReader, isLast: boolean): void {
-    this.#settings.raw(input.bytes.subarray(input.skip(input.end - input.at), input.end));
-    if (!isLast) return;
-    const whole = new ByteReader();
-    whole.start(this.#settings.view(0, this.#settings.length));
-    this.#state.settings.add(whole);
-    this.#settings.clear();
+  #piece(input: ByteReader, type: number): void {
+    this.#pieces.raw(input.bytes.subarray(input.skip(input.end - input.at), input.end));
+    const bytes = this.#pieces.view(0, this.#pieces.length);
+    if (type === sectionType.settingsEnd) {
+      const whole = new ByteReader();
+      whole.start(bytes);
+      this.#state.settings.add(whole);
+    } else if (type === sectionType.recoveriesEnd) this.#state.recoveries = JSON.parse(decodeText(bytes)) as RecoveryHistory;
+    else return;
+    this.#pieces.clear();
   }
 
   #owners(input: ByteReader): void {

@@ -11,6 +11,7 @@ import { persistentFlag, removedSlot, returnedFlag, sharedFlag } from '../state/
 import type { MessageChunk } from '../state/message-chunk.ts';
 import type { MessageTraits } from '../state/message-traits.ts';
 import type { PendingCopy } from '../state/pending-copies.ts';
+import { noRecoveries } from '../state/recovery-history.ts';
 import { writeRevision } from '../state/settings-history.ts';
 import type { SettingsRevision } from '../state/settings-history.ts';
 import type { TransactionPart, ProposalSequenceView } from '../state/proposal-sequence-state.ts';
@@ -57,6 +58,9 @@ export class StateSnapshot implements Iterable<Uint8Array> {
   *[Symbol.iterator](): Generator<Uint8Array, void, undefined> {
     this.#writeHead();
     for (const revision of this.#capture.settings) yield* this.#settings(revision);
+    const { recoveries } = this.#capture;
+    if (recoveries !== noRecoveries)
+      yield* this.#pieces(encodeText(JSON.stringify(recoveries)), sectionType.recoveriesPiece, sectionType.recoveriesEnd);
     for (const ofHost of this.#capture.duplicateIds) yield* this.#duplicateIds(ofHost);
     const declarations = [...this.#capture.declarations].sort((a, b) => a.position - b.position);
     yield* this.#runs(sectionType.declarations, declarations, (stored) => {
@@ -98,10 +102,14 @@ export class StateSnapshot implements Iterable<Uint8Array> {
   *#settings(revision: SettingsRevision): Generator<Uint8Array, void, undefined> {
     const whole = new ByteWriter(0);
     writeRevision(whole, revision);
+    yield* this.#pieces(whole.view(0, whole.length), sectionType.settingsPiece, sectionType.settingsEnd);
+  }
+
+  *#pieces(whole: Uint8Array, type: number, lastType: number): Generator<Uint8Array, void, undefined> {
     for (let from = 0; from < whole.length; from += sectionBytes) {
       const to = Math.min(from + sectionBytes, whole.length);
-      this.#beginSection(to === whole.length ? sectionType.settingsEnd : sectionType.settingsPiece);
-      this.#section.raw(whole.view(from, to));
+      this.#beginSection(to === whole.length ? lastType : type);
+      this.#section.raw(whole.subarray(from, to));
       this.#endSection();
       if (this.#isFull()) yield this.#takeChunk();
     }

@@ -79,6 +79,16 @@ export class DuplicateIds {
     return before !== undefined && Math.abs(known.timestampMs - before.timestampMs) <= this.#limits.ageMs;
   }
 
+  /** True if another SEND than this one has used the id. */
+  isResent(known: StoredDuplicateId): boolean {
+    return this.isDuplicate(known) && this.#byKey.get(duplicateKey(known))!.timestampMs !== known.timestampMs;
+  }
+
+  /** Lists the ids in no particular order. */
+  all(): Iterable<StoredDuplicateId> {
+    return this.#byKey.values();
+  }
+
   /** Forgets all ids of a virtual host. */
   forgetHost(host: string): void {
     const ids = this.#byHost.get(host);

@@ -1,4 +1,4 @@
-import { assert, isTopic } from '@lockstep/kernel';
+import { assert, decodeText, isRetainedQueue, isTopic } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
 import { defaultPriority } from '../model/attributes.ts';
@@ -9,14 +9,16 @@ import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { readSettlements } from '../model/commands/settlements-reader.ts';
 import { readContentSize } from '../model/commands/sequenced-message-reader.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
-import { readRouteTopic } from '../model/destinations/topic-route.ts';
+import { encodeEmptyRoute, readRouteTopic } from '../model/destinations/topic-route.ts';
+import type { ReconciliationOrder } from '../model/recovery.ts';
 import { addJob, isJob } from '../schedule/job.ts';
 import { committedTopicIdsMax, duplicateKey, unknownOriginal } from './duplicate-ids.ts';
 import { enqueueMessage } from './enqueue-message.ts';
-import { deliveriesMax, flagsOf } from './message-chunk.ts';
+import { deliveriesMax, flagsOf, returnedFlag } from './message-chunk.ts';
 import { noTraits, traitsOf } from './message-traits.ts';
 import type { MessageTraits } from './message-traits.ts';
 import type { ProposalSequenceState, TransactionPart } from './proposal-sequence-state.ts';
+import { ReconciliationEnd } from './recovery-history.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 import type { LostEntries } from './lost-entries.ts';
 import { MissingCounter, Settler } from './settler.ts';
@@ -133,31 +135,45 @@ export class MessageCommands {
 
   /**
    * Turns the parts of an import into messages. The rest of the command lists those with a delivery history from
-   * another broker.
+   * another broker. `isLocal`: the command is a `localImportEnd`.
    */
-  endImport(position: LogPosition, input: ByteReader): void {
+  endImport(position: LogPosition, input: ByteReader, isLocal: boolean): void {
     const count = input.number();
     const parts = this.#state.transactions.take(null);
     assert(
       parts.length === count,
       `the import that ends at ${position} has ${count} parts, but ${parts.length} arrived`,
     );
+    const order = isLocal ? decodeText(input.prefixed()) : '';
+    const end = order === '' ? null : new ReconciliationEnd(this.#state, JSON.parse(order) as ReconciliationOrder, count);
     let next = 0;
+    const enqueueNext = (deliveries: number, traits: MessageTraits | null): void => {
+      const part = parts[next++]!;
+      if (end?.admits(next - 1, part) === false) return this.#state.messages.release(part.position);
+      const isForLinks = part.destination === encodeEmptyRoute(readRouteTopic(part.destination));
+      const { links } = this.#state;
+      // A consumer or a linked broker may have had the message from the lost site.
+      if (end !== null && isForLinks) links.doubtfulThrough = Math.max(links.doubtfulThrough, part.position);
+      const isMarked = end !== null && !isRetainedQueue(splitComposite(part.destination).at(-1)!);
+      if (this.#enqueuePart(part, deliveries + (isMarked ? returnedFlag : 0), traits, isLocal && !isForLinks)) end?.count();
+    };
     while (input.at < input.end) {
       const part = next + input.number();
       assert(part < parts.length, `the import that ends at ${position} has no part ${part}`);
-      while (next < part) this.#enqueuePart(parts[next]!, 0, partTraits(parts[next++]!));
+      while (next < part) enqueueNext(0, partTraits(parts[next]!));
       const deliveries = Math.min(deliveriesMax, input.number());
       const deadLetter =
         input.byte() === 1 ? { reason: this.#names.read(input), originalDestination: this.#names.read(input) } : null;
       const traits = partTraits(parts[next]!);
       const group = traits?.group ?? 0;
-      this.#enqueuePart(parts[next++]!, deliveries, deadLetter === null ? traits : { ...noTraits, deadLetter, group });
+      enqueueNext(deliveries, deadLetter === null ? traits : { ...noTraits, deadLetter, group });
     }
-    while (next < parts.length) this.#enqueuePart(parts[next]!, 0, partTraits(parts[next++]!));
+    while (next < parts.length) enqueueNext(0, partTraits(parts[next]!));
+    end?.finish(position);
     // An import can be too long for other producers to wait for its copies.
     const { ordered } = this.#state.messages.streams;
-    if (ordered.size > 0) for (const part of parts) ordered.delete(part.position);
+    if (ordered.size === 0) return;
+    for (const [number, part] of parts.entries()) if (end?.isLastValue(number) !== true) ordered.delete(part.position);
   }
 
   /** Readers cannot come back for a delayed message, so it enters a stream when it is due. */
@@ -167,16 +183,20 @@ export class MessageCommands {
     return isJob(destination, attributes) || splitComposite(destination).some((queue) => streams.isDeclared(queue));
   }
 
-  #enqueuePart(part: TransactionPart, deliveries: number, traits: MessageTraits | null): void {
+  /** False: nobody receives it. */
+  #enqueuePart(part: TransactionPart, deliveries: number, traits: MessageTraits | null, isLocal = false): boolean {
     const { destination, position, size, timestampMs, attributes } = part;
     const { messages } = this.#state;
-    if (attributes !== null && this.#isJob(destination, attributes))
-      return addJob(messages, destination, position, size, timestampMs, attributes);
+    if (attributes !== null && this.#isJob(destination, attributes)) {
+      addJob(messages, destination, position, size, timestampMs, attributes);
+      return true;
+    }
     const priority = attributes?.priority ?? defaultPriority;
     const counts = deliveries + flagsOf(attributes);
-    if (enqueueMessage(this.#state, destination, priority, position, size, counts, traits, timestampMs)) return;
+    if (enqueueMessage(this.#state, destination, priority, position, size, counts, traits, timestampMs, isLocal)) return true;
     messages.release(position);
     this.#lost.addUnkept(position);
+    return false;
   }
 
   /** False: an earlier message has the same duplicate id, so this one has no effect. */

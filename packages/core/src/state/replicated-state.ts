@@ -4,6 +4,8 @@ import { MessageStore } from './message-store.ts';
 import { PendingCopies } from './pending-copies.ts';
 import type { ProposalSequenceView } from './proposal-sequence-state.ts';
 import { ProposalSequences, TransactionParts } from './proposal-sequence-state.ts';
+import { noRecoveries } from './recovery-history.ts';
+import type { RecoveryHistory } from './recovery-history.ts';
 import type { Queue } from './queue.ts';
 import { ReplicatedLinkState } from './replicated-link-state.ts';
 import { SettingsHistory } from './settings-history.ts';
@@ -50,6 +52,7 @@ export class ReplicatedState {
   readonly settings: SettingsHistory = new SettingsHistory();
   /** The virtual hosts that were removed last, oldest first, each with the position of its latest removal. */
   readonly hostRemovals: Map<string, number> = new Map();
+  recoveries: RecoveryHistory = noRecoveries;
   /** Position of the last applied command; 0: none. */
   applied = 0;
   mastershipStart: MastershipStart = { position: 0, wallMs: 0 };

@@ -93,7 +93,8 @@ export class StateCommands {
       case commandType.transactionEnd:
         return this.#messages.endTransaction(null, position, input) !== null;
       case commandType.importEnd:
-        this.#messages.endImport(position, input);
+      case commandType.localImportEnd:
+        this.#messages.endImport(position, input, type === commandType.localImportEnd);
         return true;
       case commandType.startMastership:
         this.#startMastership(position, input);
@@ -135,7 +136,8 @@ export class StateCommands {
       input.number();
       type = input.byte();
     }
-    if (type !== commandType.transactionEnd && type !== commandType.importEnd) return false;
+    const { transactionEnd, importEnd, localImportEnd } = commandType;
+    if (type !== transactionEnd && type !== importEnd && type !== localImportEnd) return false;
     return input.number() !== parts.length;
   }
 

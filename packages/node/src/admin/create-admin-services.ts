@@ -7,6 +7,7 @@ import { mergeTopicDrops } from '../watch/topic-drops.ts';
 import { BackupService } from './backup-service.ts';
 import { ClockService } from './clock-service.ts';
 import { ClientService } from './client-service.ts';
+import { ComparisonService } from './comparison-service.ts';
 import { ForecastService } from './forecast-service.ts';
 import { ImportService } from './import-service.ts';
 import { JobService } from './job-service.ts';
@@ -26,6 +27,7 @@ export interface AdminServices {
   readonly jobs: JobService;
   readonly forecasts: ForecastService;
   readonly imports: ImportService;
+  readonly comparisons: ComparisonService;
   readonly settings: SettingsService;
   readonly statistics: StatisticsService;
   readonly topicDrops: OperatorServices['topicDrops'];
@@ -71,6 +73,7 @@ export function createAdminServices(parts: NodeParts): AdminServices {
       indexBytesMax: options.limits.indexBytes,
     },
     level: () => log.level,
+    clusterId: () => log.status.clusterId,
     sendsRefused: () => (log.disk.state.pressure === 'hard' ? log.disk.state.reason : null),
   });
   const queueAdmin = new QueueService(common);
@@ -80,6 +83,7 @@ export function createAdminServices(parts: NodeParts): AdminServices {
     clients,
     backups,
     imports,
+    comparisons: new ComparisonService({ id: options.broker, broker, log, requests, hasHost: (host) => options.access?.virtualHosts?.has(host) ?? true }),
     queueAdmin,
     statistics: new StatisticsService({ ...common, queues: queueAdmin, clients, storeBytesMax }),
     clocks: new ClockService(common),

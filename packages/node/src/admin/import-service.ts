@@ -1,6 +1,6 @@
-import { featureLevels } from '@lockstep/core';
+import { featureLevels, isReconciliationOrder } from '@lockstep/core';
 import { hasHostMark } from '@lockstep/kernel';
-import type { ImportedMessage, Mastership, MessageImport, Replica } from '@lockstep/core';
+import type { ImportedMessage, Mastership, MessageImport, ReconciliationOrder, Replica } from '@lockstep/core';
 import type { Clock, Timer } from '@lockstep/kernel';
 
 import { ExportFileError, ExportFileReader } from '../export/export-file.ts';
@@ -12,11 +12,12 @@ import type { ImportBlock, ImportOutcome } from './types.ts';
 export interface ImportServicePorts {
   /** The feature level in use. */
   readonly level: () => number;
+  readonly clusterId: () => string | null;
   readonly clock: Clock;
   readonly broker: {
     readonly master: Pick<Mastership, 'queueAdmin'> | null;
     readonly mastershipNumber: number;
-    readonly replica: Pick<Replica, 'applied' | 'storeBytes' | 'indexBytes'>;
+    readonly replica: Pick<Replica, 'applied' | 'state' | 'storeBytes' | 'indexBytes'>;
   };
   readonly requests: NodeRequests;
   /** Bytes; see `BrokerOptions`. */
@@ -116,14 +117,18 @@ export class ImportService {
   async #begin(block: ImportBlock): Promise<ImportOutcome> {
     const { broker, limits } = this.#ports;
     const before = this.#running;
-    if (before !== null && !before.isOver && before.mastership === broker.mastershipNumber) {
+    const order = block.reconciliation === undefined ? null : this.#readOrder(block.reconciliation);
+    if (typeof order === 'string') return refusal(order);
+    // A reconciliation brings only what is missing, so its repetition need not wait for one that was killed.
+    const isRepetition = order !== null && (before?.messages.order ?? null) !== null;
+    if (before !== null && !before.isOver && before.mastership === broker.mastershipNumber && !isRepetition) {
       return {
         done: false,
         why: 'busy',
-        reason: `another import is in progress: ${notImported}; try again when it has finished`,
+        reason: `another import is in progress: ${notImported}; try again when it has finished, or a minute after its command was ended`,
       };
     }
-    const messages = broker.master?.queueAdmin?.beginImport(limits.commandBytesMax) ?? null;
+    const messages = broker.master?.queueAdmin?.beginImport(limits.commandBytesMax, order) ?? null;
     if (messages === null) {
       return {
         done: false,
@@ -148,6 +153,21 @@ export class ImportService {
     return running.outcome;
   }
 
+  /** Returns the reason if it cannot be carried out. */
+  #readOrder(text: string): ReconciliationOrder | string {
+    const { level, clusterId } = this.#ports;
+    if (level() < featureLevels.reconciliations)
+      return `a reconciliation needs feature level ${featureLevels.reconciliations}: upgrade and start all members first`;
+    let order: unknown = null;
+    try {
+      order = JSON.parse(text);
+    } catch {
+      // Reported below.
+    }
+    if (!isReconciliationOrder(order)) return '`reconciliation` is not as `lockstep reconcile` writes it';
+    return order.clusterId === clusterId() ? order : 'the logs were compared with another cluster';
+  }
+
   #silence(id: string): Timer {
     return this.#ports.clock.setTimer(silenceMs, () => this.#drop(id));
   }
@@ -163,7 +183,10 @@ export class ImportService {
 
   async #store(running: RunningImport, { text, last }: ImportBlock): Promise<ImportOutcome> {
     const failure = (await this.#addLines(running, text)) ?? (last ? await this.#end(running) : null);
-    if (failure === null) return { done: true, messages: running.reader.messages };
+    // The end of a reconciliation drops the messages that have come by another way meanwhile.
+    const { reconciliations } = this.#ports.broker.replica.state.recoveries;
+    const reconciled = last && running.messages.order !== null ? reconciliations.at(-1) : undefined;
+    if (failure === null) return { done: true, messages: reconciled?.messages ?? running.reader.messages };
     this.#drop(running.id);
     return failure;
   }
@@ -200,6 +223,8 @@ export class ImportService {
 
   async #add(running: RunningImport, message: ImportedMessage): Promise<Failure | null> {
     const { limits, broker, sendsRefused } = this.#ports;
+    // The message would become a part of the next import.
+    if (running.messages.isVoid) return interrupted;
     const refused = sendsRefused();
     if (refused !== null) return refusal(refused);
     if (broker.replica.storeBytes > limits.storeBytesMax)
@@ -228,8 +253,9 @@ export class ImportService {
       return ended !== 'later';
     });
     if (failure !== null) return failure;
+    if (ended === 'outdated') return refusal('another reconciliation has ended since the comparison');
     if (typeof ended !== 'number') {
-      return ended === 'void' ? interrupted : refusal('there are too many dead letters for one import');
+      return ended === 'void' ? interrupted : refusal('there are too many dead letters or duplicate ids for one import: raise `limits.bodyBytes`');
     }
     const through = ended;
     const lost = await this.#until(running, () => broker.replica.applied >= through);

@@ -233,6 +233,8 @@ export interface ImportBlock {
   readonly text: string;
   /** Whether this is the last block, which makes the messages visible. */
   readonly last: boolean;
+  /** In the first block of a reconciliation: its `ReconciliationOrder` as JSON. */
+  readonly reconciliation?: string | undefined;
 }
 
 export type ImportOutcome =

@@ -5,7 +5,7 @@ import type { ImportedMessage, LiveMessage, Replica } from '@lockstep/core';
 import { bareName, isJobQueue, isTemporary, isTopicBacklog, prefixOf } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
-import { bindingLine, endLine, headLine, isSingleTopic, messageLine, topicMatcher } from './export-file.ts';
+import { bindingLine, endLine, headLine, isSingleTopic, messageLine, topicMatcher, withLogVersion } from './export-file.ts';
 import { streamLine } from './export-streams.ts';
 
 export interface ExportBlock {
@@ -25,6 +25,8 @@ export interface ExportSource {
   readonly id: string;
   /** Returns the commands at these positions in the same order. Messages whose command is null are left out. */
   readonly read: (positions: readonly LogPosition[]) => Promise<readonly (Uint8Array | null)[]>;
+  /** Complete lines with the node's log, which follow the messages. */
+  readonly log?: AsyncIterable<string> | undefined;
 }
 
 const blockBytes = 1024 * 1024;
@@ -35,7 +37,7 @@ const readMessagesMax = 1000;
  * Exports all live messages in blocks of about one mebibyte or one message each. The last block contains the closing
  * line.
  */
-export async function* exportBlocks({ replica, id, read }: ExportSource): AsyncGenerator<ExportBlock, void> {
+export async function* exportBlocks({ replica, id, read, log }: ExportSource): AsyncGenerator<ExportBlock, void> {
   const hash = createHash('sha256');
   let messages = 0;
   const block = (text: string): ExportBlock => {
@@ -45,20 +47,31 @@ export async function* exportBlocks({ replica, id, read }: ExportSource): AsyncG
   const bindings = replica.bindings().map((one) => bindingLine({ ...one, owner: replica.durableOwnerOf(one.queue) }));
   const streams = replica.streams().map(streamLine);
   const isExtended = streams.length > 0 || replica.usesVirtualHosts;
-  yield block([headLine(id, replica.settings.at(-1)?.document, isExtended), ...streams, ...bindings, ''].join('\n'));
+  const head = headLine(id, replica.settings.at(-1)?.document, isExtended);
+  yield block([log === undefined ? head : withLogVersion(head), ...streams, ...bindings, ''].join('\n'));
   const backlogs = replica.bindings().filter(({ queue }) => isTopicBacklog(queue));
   const boundTopics = new Map(backlogs.map(({ queue, topic }) => [queue, topic]));
   for (const batch of batches(replica.messages())) {
     const records = await read(batch.map(({ position }) => position));
     const lines = batch.flatMap((live, i) => {
       const record = records[i] ?? null;
-      const message = record === null ? null : withoutTemporary(toImportedMessage(live, record, boundTopics));
+      const message = record === null ? null : exportMessage(live, record, boundTopics);
       return message === null ? [] : [`${messageLine(message)}\n`];
     });
     messages += lines.length;
     yield block(lines.join(''));
   }
+  for await (const text of log ?? []) yield block(text);
   yield { text: `${endLine(messages, hash.digest('hex'))}\n`, messages };
+}
+
+/** Null: no import could take the message. `boundTopics`: the topics of the queues that keep messages of topics. */
+export function exportMessage(
+  live: LiveMessage,
+  record: Uint8Array,
+  boundTopics: ReadonlyMap<string, string>,
+): ImportedMessage | null {
+  return withoutTemporary(toImportedMessage(live, record, boundTopics));
 }
 
 /** Temporary destinations end with their connections, so no import could fill them. Null: the message has no other. */

@@ -38,10 +38,13 @@ import type { ExportedStream } from './export-streams.ts';
  *   {"queue":"/queue/a","timestamp":1790000000000,"envelope":2,"headers":"k:v\n","body":"text"}
  *   {"lockstep":"end","messages":1,"sha256":"…"}          of all bytes before this line
  *
+ * The file of `lockstep members rejoin` has version 3, and lines `{"lockstep":"log",…}` that only a reconciliation reads.
+ *
  * Bindings are queues that receive messages from topics; they precede all messages. A message has these optional
  * fields:
  * - `topic` if its queue keeps it for a subscriber of that topic;
  * - `originalTopic` if it is a dead letter or in the queue of a virtual topic, and was sent to that topic;
+ * - `forLinks` in a reconciliation, if `queue` is a topic whose message linked brokers had not confirmed;
  * - `attributes` with those attributes that its sender set;
  * - `deliveries` with the number of unsuccessful deliveries;
  * - `deadLetter` ({reason, originalDestination}) if it is a dead letter.
@@ -54,6 +57,8 @@ import type { ExportedStream } from './export-streams.ts';
 const exportVersion = 1;
 /** Earlier versions refuse an export with streams or virtual hosts, which they would import as queues of the default host. */
 const extendedVersion = 2;
+/** Earlier versions would take the lines of a log for damage. */
+const logVersion = 3;
 const deliveriesMax = 0xffff;
 
 function isExportedQueue(name: string): boolean {
@@ -75,6 +80,11 @@ export function topicMatcher(bound: string): (topic: string) => boolean {
 export function headLine(broker: string, settings?: string, isExtended = false): string {
   const more = settings === undefined ? {} : { settings: JSON.parse(settings) as unknown };
   return JSON.stringify({ lockstep: 'export', version: isExtended ? extendedVersion : exportVersion, broker, ...more });
+}
+
+/** Makes a first line that of a file with a log. */
+export function withLogVersion(head: string): string {
+  return JSON.stringify({ ...(JSON.parse(head) as object), version: logVersion });
 }
 
 /** JSON writes control characters with six characters each, and the length of a string is limited. */
@@ -104,6 +114,7 @@ export function messageLine(message: ImportedMessage): string {
     queue,
     ...(topic === null ? {} : { topic }),
     ...(originalTopic === undefined ? {} : { originalTopic }),
+    ...(message.isForLinks && { forLinks: true }),
     timestamp: timestampMs,
     ...(count === 0 ? {} : { deliveries: count }),
     ...(deadLetter === null ? {} : { deadLetter }),
@@ -193,7 +204,8 @@ function parseMessage(fields: Fields, soleTopics: ReadonlyMap<string, string>): 
   const { queue, topic = null, timestamp, deliveries = 0, envelope } = fields;
   // A scheduled message may be sent to a topic.
   const isScheduled = typeof fields['attributes'] === 'object' && Object.hasOwn(fields['attributes'] ?? {}, 'schedule');
-  const isQueue = typeof queue === 'string' && (isExportedQueue(queue) || (isScheduled && isOneTopic(queue)));
+  const isForLinks = fields['forLinks'] === true && isSingleTopic(queue) && !isScheduled;
+  const isQueue = typeof queue === 'string' && (isExportedQueue(queue) || ((isScheduled || isForLinks) && isOneTopic(queue)));
   if (!isQueue) return '`queue` must be /queue/NAME';
   const isOfTopic = typeof topic === 'string' && isOneTopic(topic);
   if (isOfTopic !== isTopicBacklog(queue)) {
@@ -227,7 +239,8 @@ function parseMessage(fields: Fields, soleTopics: ReadonlyMap<string, string>): 
   return {
     queue,
     topic: sentTo,
-    ...(originalTopic === undefined || isJob || queue.includes(',') ? {} : { originalTopic }),
+    ...(isForLinks && { isForLinks }),
+    ...(originalTopic === undefined || isJob || isForLinks || queue.includes(',') ? {} : { originalTopic }),
     timestampMs: timestamp,
     count: deliveries,
     deadLetter,
@@ -294,7 +307,7 @@ export class ExportFileReader {
       return null;
     }
     this.#hash.update(`${text}\n`);
-    if (isHead) return null;
+    if (isHead || fields['lockstep'] === 'log') return null;
     if (fields['lockstep'] === 'stream')
       return parseStream(fields) ?? this.#fail('this is no valid declaration of a stream');
     if (fields['lockstep'] === 'binding') {
@@ -341,8 +354,8 @@ export class ExportFileReader {
 
   #head({ lockstep, version }: Fields): void {
     if (lockstep !== 'export') this.#fail('this is not an export made by `lockstep export`');
-    if (version === exportVersion || version === extendedVersion) return;
-    const detail = `the export has version ${String(version)}, and this program supports versions up to ${extendedVersion}`;
+    if (version === exportVersion || version === extendedVersion || version === logVersion) return;
+    const detail = `the export has version ${String(version)}, and this program supports versions up to ${logVersion}`;
     throw new ExportFileError(this.#lines, detail, false);
   }
 

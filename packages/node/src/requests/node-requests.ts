@@ -1,9 +1,10 @@
-import type { LossForecast, QueueStatus, SettingsRevision } from '@lockstep/core';
+import type { ComparisonQuery, LossForecast, QueueStatus, SettingsRevision } from '@lockstep/core';
 import { arrayOf, either, exactly, isCount, isFlag, isNumber, isText, orNull } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import type { LogMemberStatus } from '@lockstep/raft-log';
 
 import type { ListQuery, Page } from '../admin/paging.ts';
+import type { ComparisonOutcome } from '../admin/comparison-service.ts';
 import type * as admin from '../admin/types.ts';
 import type { Alarm } from '../alarms/types.ts';
 import type { SettingsCheck } from '../applied-settings.ts';
@@ -116,6 +117,11 @@ export class NodeRequests extends RequestRouter {
   readonly importBlock: MasterRequest<[admin.ImportBlock], admin.ImportOutcome> = this.toMaster(
     valueAt('import', check.isImportBlock),
     check.isImportOutcome,
+  );
+  /** Needs feature level 6. */
+  readonly comparison: MasterRequest<[ComparisonQuery | null], ComparisonOutcome> = this.toMaster(
+    valueAt('comparison', orNull(check.isComparisonQuery)),
+    check.isComparisonOutcome,
   );
 
   // Settings

@@ -3,7 +3,7 @@
  * with, and only require those that all released versions send.
  */
 import { parseSelector, Selector } from '@lockstep/core';
-import type { LossForecast, QueueLoss, QueueStatus, SettingsRevision, Transfer } from '@lockstep/core';
+import type { ComparisonQuery, LossForecast, QueueLoss, QueueStatus, SettingsRevision, Transfer } from '@lockstep/core';
 import {
   arrayOf,
   either,
@@ -21,6 +21,7 @@ import {
 } from '@lockstep/kernel';
 import type { JsonCheck } from '@lockstep/kernel';
 
+import type { ComparisonOutcome } from '../admin/comparison-service.ts';
 import type { ListQuery, Page } from '../admin/paging.ts';
 import type * as admin from '../admin/types.ts';
 import type { Alarm } from '../alarms/types.ts';
@@ -200,8 +201,17 @@ export const isImportBlock: JsonCheck<admin.ImportBlock> = withFields({
   number: isCount,
   text: isText,
   last: isFlag,
+  reconciliation: orAbsent(isText),
 });
 export const isImportOutcome: JsonCheck<admin.ImportOutcome> = outcomeWith('messages');
+export const isComparisonQuery: JsonCheck<ComparisonQuery> = withFields<ComparisonQuery>({
+  shared: isCount,
+  queues: arrayOf(isText),
+  ids: arrayOf(withFields({ destination: isText, id: isText, timestampMs: isCount })),
+  messages: arrayOf(withFields({ queue: isText, position: isCount })),
+  topics: arrayOf(isText),
+});
+export const isComparisonOutcome: JsonCheck<ComparisonOutcome> = outcomeWith();
 
 // Settings
 

@@ -1,4 +1,4 @@
-import { discardCommand, Replica, storedFormats } from '@lockstep/core';
+import { discardCommand, featureLevels, noteSuccession, Replica, storedFormats } from '@lockstep/core';
 import type { LogLosses } from '@lockstep/core';
 import type { Clock, LogPosition } from '@lockstep/kernel';
 import type { LivePositionSource, RecoveryMachine } from '@lockstep/raft-log';
@@ -26,7 +26,11 @@ export function createRecoveryMachine(
       for (const { position, payload } of commands) replica.apply(position, payload, records);
       return commands.length;
     },
-    loseEnd: (missing, position, records) => {
+    loseEnd: (missing, position, records, former) => {
+      if (former !== null && former.level >= featureLevels.reconciliations) {
+        const { clusterId, position: last, term, live } = former;
+        noteSuccession(replica.state, { clusterId, position: last, term }, missing, live);
+      }
       losses = { isEndLost: true, records: new Set(missing) };
       discard(replica, losses.records, position, records);
     },

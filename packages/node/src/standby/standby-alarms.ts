@@ -23,7 +23,7 @@ function ownSiteAlarms(node: NodeId, site: SiteStatus | undefined, lagMsMax: num
   const alarms: AlarmCondition[] = [];
   if (rival !== null) {
     const reason = `two takeovers have replaced the same site, as node ${rival.by} reports: two brokers with this name accept messages`;
-    const remedy = `choose one of them; stop the nodes of the other, run \`lockstep members rejoin DATA FILE --from-entry ${rival.position + 1}\` on each, and import one of the files`;
+    const remedy = `choose one of them; stop the nodes of the other, run \`lockstep members rejoin DATA FILE --from-entry ${rival.position + 1}\` on each, and \`lockstep reconcile FILE...\` with all files`;
     alarms.push({ code: 'two-takeovers', severity: 'critical', about: null, reason, remedy });
   }
   if (standby !== null && standby.lagMs > lagMsMax) {
@@ -56,6 +56,6 @@ function alarmsAbout({ id, alive, lag, lagMs = 0 }: LogMemberStatus, lagMsMax: n
 
 function replaced(node: NodeId, position: number): AlarmCondition {
   const reason = `the standby site has taken over with the entries up to ${position}: node ${node} serves no clients, and may have the only copies of later messages`;
-  const remedy = `stop it, save those messages with \`lockstep members rejoin DATA FILE\`, start it, and add it at the other site with \`lockstep members add ${node}=HOST:PORT --standby\``;
+  const remedy = `stop it, save those messages with \`lockstep members rejoin DATA FILE\`, start it, add it at the other site with \`lockstep members add ${node}=HOST:PORT --standby\`, and run \`lockstep reconcile FILE...\` there with the files of all nodes`;
   return { code: 'replaced', severity: 'critical', about: null, reason, remedy };
 }

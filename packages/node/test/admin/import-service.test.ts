@@ -24,6 +24,7 @@ class Bench {
     this.lead();
     this.service = new ImportService({
       level: () => Infinity,
+      clusterId: () => 'cluster',
       clock: {
         monotonicMs: () => this.#nowMs,
         setTimer: (ms: number, done: () => void) => {

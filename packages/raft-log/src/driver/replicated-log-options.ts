@@ -174,6 +174,8 @@ export interface SiteStatus {
   readonly asking: readonly NodeId[];
   /** The takeover that has made or replaced this node's cluster, and the last entry that it has kept. */
   readonly takeover: { readonly number: number; readonly position: number } | null;
+  /** The clusters that this takeover and the ones before it have replaced, oldest first. */
+  readonly formers?: readonly { readonly clusterId: string; readonly position: number }[];
   readonly isReplaced: boolean;
   /** Another takeover has replaced the same cluster. `by` reports it, and both have the entries up to `position`. */
   readonly rival: { readonly by: NodeId; readonly position: number } | null;

@@ -67,13 +67,23 @@ export interface MachineFormats {
   unknownInSnapshot(beginning: Uint8Array): string | null;
 }
 
+export interface FormerLog {
+  readonly clusterId: string;
+  readonly position: number;
+  readonly term: number;
+  readonly level: number;
+  /** The records that the state refers to, including the missing ones. */
+  readonly live: Iterable<number>;
+}
+
 /** The state machine that continues a log whose end is lost. */
 export interface RecoveryMachine extends StateMachine {
   /**
    * Called after the last command, before `snapshot`. The machine gives up the `missing` records, which it refers to
-   * and this node lacks. `position` is the first one that no command has.
+   * and this node lacks. `position` is the first one that no command has. `former`: the cluster that ends, with its
+   * last entry as in `TakeoverIdentity.unfinished` and its feature level; null: an earlier version has begun the takeover.
    */
-  loseEnd(missing: readonly LogPosition[], position: LogPosition, records: LivePositionSource): void;
+  loseEnd(missing: readonly LogPosition[], position: LogPosition, records: LivePositionSource, former: FormerLog | null): void;
 }
 
 export interface SnapshotRestore {

@@ -16,7 +16,7 @@ export type { Survey, SurveyedSnapshot } from './survey.ts';
 export type { Damage, DamageKind, OnProgress } from './damage.ts';
 export type { ReadableDisk } from '../driver/storage/files.ts';
 export { checkStoredFormats } from '../driver/storage/check-formats.ts';
-export { historyPath } from '../driver/storage/history-file.ts';
+export { historyPath, readHistory } from '../driver/storage/history-file.ts';
 export { readRepairFile, removeRepairFile, writeRepairFile } from '../driver/storage/repair-file.ts';
 export { openStorage } from '../driver/storage/open-storage.ts';
 export { SnapshotWriter } from '../driver/storage/snapshot-format.ts';

@@ -32,6 +32,7 @@ export const neverDrawn: Readonly<Record<string, string>> = {
   'route GET /api/nodes/:member': 'the same',
   'route GET /api/nodes/:member/memory': 'the same',
   'route POST /api/v1/import': 'it needs a backup',
+  'route POST /api/v1/import/comparison': 'it needs the logs of a lost site',
   'route POST /api/v1/settings': 'every run begins with it, and then changes single entries',
   'route POST /api/v1/settings/adopt': 'the files of the nodes have no entries',
   'route POST /api/v1/members': 'the simulation of clusters changes members',

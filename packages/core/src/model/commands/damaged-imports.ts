@@ -47,24 +47,26 @@ export class DamagedImports {
     if (type === commandType.transactionPart) this.#parts++;
     // An interrupted repair has replaced the message, but not the end.
     else if (type === commandType.settle && command.length === lostPartCommand.length) this.addLost(position);
-    else if (type === commandType.importEnd) this.#end(position, input);
+    else if (type === commandType.importEnd || type === commandType.localImportEnd) this.#end(position, input, type);
     else if (type === commandType.startMastership || type === commandType.transactionEnd || type === commandType.lost)
       this.#reset();
   }
 
-  #end(position: number, input: ByteReader): void {
+  #end(position: number, input: ByteReader, type: number): void {
     const count = input.number();
+    const order = type === commandType.localImportEnd ? decodeText(input.prefixed()) : null;
     const unknown = count - this.#parts - this.#lost.length;
     const before = this.#mayLackFirstParts ? Math.max(0, unknown) : 0;
     // Otherwise, some of the lost entries were something else, and it is unknown which.
     const areParts = this.#parts < count && unknown === before;
-    if (areParts) {
+    // A reconciliation is lost as a whole, so that the broker forgets it and its next run brings all messages.
+    if (areParts && (order ?? '') === '') {
       const lostParts = [...Array(before).keys(), ...this.#lost.map(({ part }) => before + part)];
       const histories = withoutParts(readHistories(input), lostParts);
       for (const lost of this.#lost) this.replacements.set(lost.position, lostPartCommand);
       this.replacements.set(
         position,
-        written((out) => writeImportEnd(out, this.#parts, histories)),
+        written((out) => writeImportEnd(out, this.#parts, histories, order)),
       );
     }
     this.#reset();

@@ -47,6 +47,8 @@ export const commandType = {
   countLost: 81,
   /** A change of a stream: see `streamChange`. Needs feature level 5. */
   streams: 85,
+  /** Like `importEnd`, but the messages stay at this broker. It can end a reconciliation. Needs feature level 6. */
+  localImportEnd: 100,
 } as const;
 
 /** True for the types that store or refuse a message from another broker. */

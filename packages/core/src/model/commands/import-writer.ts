@@ -5,7 +5,7 @@ import type { ImportedHistory } from './encoder.ts';
 import { commandType } from './format.ts';
 import type { Binding, Declaration } from '../declarations.ts';
 import { writeBind } from './declarations.ts';
-import { encodeNotedRoute, encodeSingleQueueRoute } from '../destinations/topic-route.ts';
+import { encodeEmptyRoute, encodeNotedRoute, encodeSingleQueueRoute } from '../destinations/topic-route.ts';
 import type { Message } from '../effects.ts';
 import type { NewMessage } from '../requests.ts';
 
@@ -19,6 +19,8 @@ export interface ImportedMessage extends NewMessage {
   readonly topic: string | null;
   /** The topic to which it was sent, if it is a dead letter or in the queue of a virtual topic. Not for jobs. */
   readonly originalTopic?: string;
+  /** `queue` is a topic, and only the linked brokers that ask for it get the message. */
+  readonly isForLinks?: true;
   readonly timestampMs: number;
   /** Number of counted deliveries. */
   readonly count: number;
@@ -67,7 +69,8 @@ export class ImportWriter {
 
   message(message: ImportedMessage): Uint8Array {
     const { queue, topic, originalTopic, timestampMs, count, deadLetter } = message;
-    const direct = originalTopic === undefined ? queue : encodeNotedRoute(queue, originalTopic);
+    const plain = message.isForLinks === true ? encodeEmptyRoute(queue) : queue;
+    const direct = originalTopic === undefined ? plain : encodeNotedRoute(queue, originalTopic);
     const part = this.#partCount++;
     if (count > 0 || deadLetter !== null) this.#histories.push({ part, count, deadLetter });
     this.#out.clear();
@@ -81,9 +84,10 @@ export class ImportWriter {
     return this.#written();
   }
 
-  end(): Uint8Array {
+  /** `order`: see `writeImportEnd`. */
+  end(order: string | null = null): Uint8Array {
     this.#out.clear();
-    writeImportEnd(this.#out, this.#partCount, this.#histories);
+    writeImportEnd(this.#out, this.#partCount, this.#histories, order);
     return this.#written();
   }
 

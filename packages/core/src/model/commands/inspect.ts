@@ -26,6 +26,7 @@ const kinds: Readonly<Record<number, CommandSummary['kind']>> = {
   [commandType.transactionPart]: 'part',
   [commandType.transactionEnd]: 'end',
   [commandType.importEnd]: 'end',
+  [commandType.localImportEnd]: 'end',
   [commandType.openSequence]: 'sequence',
   [commandType.refuse]: 'sequence',
   [commandType.mark]: 'sequence',

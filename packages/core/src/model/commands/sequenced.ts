@@ -29,6 +29,27 @@ export function jobOf(record: Uint8Array): number {
   return input.number();
 }
 
+/**
+ * Returns the positions of the records from which the master has made this one, the nearest first: the original of a
+ * copy, and the job that has sent the message.
+ */
+export function sourcesOf(record: Uint8Array): readonly number[] {
+  if (record[1] !== commandType.fire && record[1] !== commandType.copy) return [];
+  const input = new ByteReader();
+  input.start(record, 2);
+  const job = input.number();
+  return [record[1] === commandType.copy ? input.number() : 0, job].filter((position) => position > 0);
+}
+
+/** For the message of a transaction, returns the epoch of its sequence; 0: it is one of an import; null: of neither. */
+export function partEpochOf(record: Uint8Array): number | null {
+  if (record[1] === commandType.transactionPart) return 0;
+  if (record[1] !== commandType.sequenced || record[innerTypeAt(record)] !== commandType.transactionPart) return null;
+  const input = new ByteReader();
+  input.start(record, 2);
+  return input.number();
+}
+
 /** Returns the offset of the inner command's type. `from`: where the command begins. */
 export function innerTypeAt(command: Uint8Array, from: number = 0): number {
   return skipVarint(command, skipVarint(command, from + 2));

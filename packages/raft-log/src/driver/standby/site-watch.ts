@@ -75,6 +75,7 @@ export class SiteWatch {
       asking: this.#asking,
       takeover:
         notice === undefined ? null : { number: notice.number, position: kept ?? notice.formers.at(-1)!.position },
+      formers: notice?.formers ?? [],
       isReplaced,
       rival: this.#rival && { by: this.#rival.by, position: this.#rival.position },
     };

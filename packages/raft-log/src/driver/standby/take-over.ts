@@ -10,7 +10,7 @@ import type { Identity } from '../storage-types.ts';
 import { openStorage } from '../storage/open-storage.ts';
 import { entryPayload, makeConfigurationEntry } from '../storage/record.ts';
 import type { Storage } from '../storage/storage.ts';
-import type { RecoveryMachine, StateMachine } from '../types.ts';
+import type { FormerLog, RecoveryMachine, StateMachine } from '../types.ts';
 import { skippedEntries, nextNotice } from './takeover-notice.ts';
 import type { TakeoverIdentity } from './takeover-notice.ts';
 import { siteOf } from './takeover-plan.ts';
@@ -78,7 +78,7 @@ export async function finishTakeover(ports: ClosedLogPorts, machine: RecoveryMac
       const missing = findMissing(storage, live);
       if (missing.length > 0)
         ports.log.warn(`${missing.length} messages are dropped, because this node has not received their records`);
-      machine.loseEnd(missing, lastIndex as LogPosition, live);
+      machine.loseEnd(missing, lastIndex as LogPosition, live, describeFormer(storage, live));
       await skip(storage, machine, live);
     }
     await storage.changeIdentity(({ unfinished: _finished, ...identity }) => identity);
@@ -114,6 +114,7 @@ function nextIdentity(storage: Storage, order: TakeoverOrder, incarnation: strin
   const { clusterId, followers } = order;
   // Above all earlier terms, so that this node's earlier votes do not matter.
   const term = Math.max(order.term, hardState.term + 1, (terms.at(-1)?.term ?? 0) + 1);
+  const lastTerm = Math.max(terms.at(-1)?.term ?? 0, storage.recovered.snapshotTerm);
   return {
     formatVersion: 1,
     broker,
@@ -122,7 +123,7 @@ function nextIdentity(storage: Storage, order: TakeoverOrder, incarnation: strin
     members: [node],
     state: 'founded',
     incarnation,
-    unfinished: { position, term, followers },
+    unfinished: { position, term, followers, former: { clusterId: storage.identity!.clusterId, term: lastTerm } },
   };
 }
 
@@ -179,6 +180,15 @@ function nextConfiguration(
   );
   const votersNext = voters.length > 1 ? voters : [];
   return withStandby({ ...alone, votersNext, learners: followers, witnesses, addresses }, standby);
+}
+
+function describeFormer({ identity, recovered }: Storage, live: LiveSet): FormerLog | null {
+  const { former, position } = identity!.unfinished!;
+  function* positions(): Generator<number, void> {
+    for (let at = live.next(1); at !== null; at = live.next(at + 1)) yield at;
+  }
+  const { level } = recovered.configurations.at(-1)!.configuration;
+  return former === undefined ? null : { ...former, position, level, live: positions() };
 }
 
 /** Gives the machine the whole log. Returns the records that its state refers to. */

@@ -74,5 +74,7 @@ export interface TakeoverIdentity {
     /** Later than all terms that this node and `followers` have seen. */
     readonly term: number;
     readonly followers: readonly NodeId[];
+    /** The cluster that it leaves, and the term of its entry at `position`. */
+    readonly former?: { readonly clusterId: string; readonly term: number };
   };
 }

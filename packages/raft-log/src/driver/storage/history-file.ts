@@ -7,7 +7,8 @@ import type { Entry, RaftNode, RecoveredLog } from '../../node/index.ts';
 import { decodeStarts, encodeStarts, limitToLog, termStartsMax } from '../history.ts';
 import type { History, HistoryPoint, TermStart } from '../history.ts';
 import type { StorageOptions } from '../storage-types.ts';
-import { readAll, unlessUnreadable } from './files.ts';
+import { readAll, readFile, unlessUnreadable } from './files.ts';
+import type { ReadableDisk } from './files.ts';
 import { writeU64 } from './record.ts';
 
 /*
@@ -50,6 +51,14 @@ function decodeBlock(bytes: Buffer): readonly number[] {
   const end = 16 + 8 * length;
   if (end > bytes.length || crc32(bytes.subarray(8, end)) !== bytes.readUInt32LE(4)) return [];
   return Array.from({ length }, (_, i) => Number(bytes.readBigUInt64LE(16 + 8 * i)));
+}
+
+/** Reads the file of a stopped node. The log may no longer hold all of it. @throws DiskError */
+export async function readHistory(disk: ReadableDisk): Promise<History> {
+  const isThere = (await disk.list('.')).includes(historyPath);
+  const bytes = (isThere ? await unlessUnreadable(readFile(disk, historyPath), null) : null) ?? Buffer.alloc(0);
+  const [index = 0, term = 0] = decodeBlock(bytes);
+  return { last: { index, term }, starts: decodeStarts(decodeBlock(bytes.subarray(startsOffset))) };
 }
 
 /** With `fsync: never`, this file is not synced either. */

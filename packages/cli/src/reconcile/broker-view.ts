@@ -1,0 +1,55 @@
+import type { ComparisonQuery } from '@lockstep/core';
+import { comparedAtOnceMax } from '@lockstep/node';
+import type { BrokerAnswers, BrokerBasis, ComparisonOutcome } from '@lockstep/node';
+import { CommandError } from '@lockstep/platform/program';
+
+import type { CommandPorts } from '../offline/command-ports.ts';
+import { joinAncestors } from './compare-logs.ts';
+import type { Lineage } from './compare-logs.ts';
+
+const path = '/api/v1/import/comparison';
+const answerMs = 60_000;
+
+type Answer = Extract<ComparisonOutcome, { readonly done: true }>;
+
+/** The running broker, as a reconciliation sees it. */
+export class BrokerView {
+  readonly basis: BrokerBasis;
+  readonly lineage: Lineage;
+  readonly #ports: CommandPorts;
+
+  private constructor(ports: CommandPorts, basis: BrokerBasis) {
+    this.#ports = ports;
+    this.basis = basis;
+    const noticed = basis.formers.map((former) => ({ ...former, term: 0 }));
+    this.lineage = { clusterId: basis.clusterId, ancestors: joinAncestors(basis.successions, noticed) };
+  }
+
+  /** Null: its feature level is too low. @throws CommandError */
+  static async open(ports: CommandPorts): Promise<BrokerView | null> {
+    try {
+      const { basis } = (await ports.post(path, {}, answerMs)) as Answer;
+      return basis && new BrokerView(ports, basis);
+    } catch (error) {
+      // An earlier version lacks the route.
+      if (error instanceof CommandError && error.cause === 404) return null;
+      throw error;
+    }
+  }
+
+  /** Returns an answer for each question. `shared`: see `ComparisonQuery`. @throws CommandError */
+  async ask<Kind extends keyof BrokerAnswers>(
+    shared: number,
+    kind: Kind,
+    questions: ComparisonQuery[Kind],
+  ): Promise<readonly BrokerAnswers[Kind][number][]> {
+    const all: BrokerAnswers[Kind][number][] = [];
+    for (let from = 0; from < questions.length; from += comparedAtOnceMax) {
+      const some = questions.slice(from, from + comparedAtOnceMax);
+      const query = { shared, queues: [], ids: [], messages: [], topics: [], [kind]: some };
+      const { answers } = (await this.#ports.post(path, { query }, answerMs)) as Answer;
+      all.push(...answers![kind]);
+    }
+    return all;
+  }
+}

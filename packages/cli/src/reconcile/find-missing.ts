@@ -1,0 +1,192 @@
+import { isInRanges, openParts, partEpochOf, readMessage, toRanges } from '@lockstep/core';
+import type { LiveMessage, LogExtent, Ranges } from '@lockstep/core';
+import { isNamedTopic, isTemporary } from '@lockstep/kernel';
+
+import type { BrokerView } from './broker-view.ts';
+import { entryIdAt, includes, joinAncestors, KnownLog, sharedEnd } from './compare-logs.ts';
+import type { EntryId, Lineage, SharedEnd } from './compare-logs.ts';
+import type { OldLog } from './old-log.ts';
+
+/** A message of an old log that the broker has never had. */
+export interface MissingMessage {
+  readonly log: OldLog;
+  /** Its destination is a topic if it was on its way to linked brokers. */
+  readonly live: LiveMessage;
+  readonly timestampMs: number;
+  readonly duplicateId: string;
+  /** The broker may have had it, and nothing shows that any more. */
+  readonly isDoubtful: boolean;
+}
+
+/** The result of comparing one old log with the broker. */
+export interface Difference {
+  readonly log: OldLog;
+  /** The last entry that the broker shares with it. */
+  readonly shared: number;
+  readonly messages: readonly MissingMessage[];
+  /** Missing messages whose records none of the sources has. */
+  readonly unreadable: number;
+  /** Whether the broker has had the declaration that the log makes at this position. */
+  readonly hasHad: (position: number) => boolean;
+}
+
+/** Compares old logs with the broker, the latest first, and remembers what it has dealt with. */
+export class MissingMessages {
+  /** What the broker must remember once it has the missing messages. */
+  readonly added: LogExtent[] = [];
+  readonly #broker: BrokerView;
+  readonly #known: LogExtent[];
+
+  constructor(broker: BrokerView) {
+    this.#broker = broker;
+    this.#known = broker.basis.reconciliations.flatMap(({ logs }) => logs);
+  }
+
+  /**
+   * Returns the cluster of the log, as far as it differs from the broker's. Null: nothing tells where they part.
+   * `fromEntry`: the operator's word, which counts only then.
+   */
+  lineageOf({ head, replica }: OldLog, fromEntry: number | null): Lineage | null {
+    const own = { ...head, ancestors: joinAncestors(replica.state.recoveries.successions, head.ancestors) };
+    const { lineage } = this.#broker;
+    const shared = sharedEnd(own, lineage)?.position;
+    if (shared !== undefined && shared !== Infinity) return { clusterId: own.clusterId, ancestors: own.ancestors };
+    if (fromEntry === null || head.broker !== this.#broker.basis.broker) return null;
+    // A branch of the broker's own log counts as a cluster of its own.
+    const clusterId = shared === undefined ? own.clusterId : `${own.clusterId} from ${fromEntry}`;
+    return { clusterId, ancestors: [{ clusterId: lineage.clusterId, position: fromEntry - 1, term: 0 }] };
+  }
+
+  /** `log` has loaded its base. Null: the logs before it have dealt with all of it. */
+  async compare(log: OldLog, lineage: Lineage): Promise<Difference | null> {
+    const reach = { ...lineage, ...log.reach, holes: [], lacking: [], isInherited: false };
+    if (this.#known.some((known) => includes(known, reach))) return null;
+    const shared = sharedEnd(lineage, this.#broker.lineage)!;
+    const open: Set<number>[] = [];
+    await log.replay(this.#broker, shared.position, () => void open.push(new Set(openParts(log.replica.state))));
+    const ownLacking = this.#broker.basis.successions.map(({ lacking }) => lacking);
+    const own = new KnownLog(shared, null, [...ownLacking, ...open.map((parts) => toRanges(parts))]);
+    const isExact = open.length > 0 || this.#recordsOpenParts(log, shared);
+    const imported = this.#inherit(log, shared.position);
+    const others = this.#known.flatMap((extent) => {
+      const end = sharedEnd(extent, lineage);
+      return end === null ? [] : [new KnownLog(end, extent, [extent.lacking])];
+    });
+    const hasHad = (position: number): boolean =>
+      [own, ...others].some((known) => known.has(entryIdAt(log.head, position)));
+    const { messages, unreadable, positions } = await this.#select(log, { own, others, imported, isExact }, shared);
+    const { state } = log.replica;
+    const lacking = toRanges([...unreadable, ...log.abandoned, ...openParts(state)], positions);
+    const extent = { ...reach, holes: log.holes, lacking: joinRanges(lacking, ...state.recoveries.successions.map((one) => one.lacking)) };
+    this.#add(extent);
+    return { log, shared: shared.position, messages, unreadable: unreadable.length, hasHad };
+  }
+
+  #add(extent: LogExtent): void {
+    if (this.#known.some((known) => includes(known, extent))) return;
+    this.#known.push(extent);
+    this.added.push(extent);
+  }
+
+  /** Whether the takeover at the shared entry has noted its open transactions. It does from feature level 6 on. */
+  #recordsOpenParts({ replica }: OldLog, shared: SharedEnd): boolean {
+    const all = [...this.#broker.basis.successions, ...replica.state.recoveries.successions];
+    return all.some(({ position }) => position === shared.position);
+  }
+
+  /**
+   * The old cluster may have reconciled a still older one. The broker gets those messages with the others, and must not
+   * take them from that one again. Returns the positions of the imports whose messages it has taken from there already.
+   */
+  #inherit({ replica }: OldLog, shared: number): Ranges {
+    const imported: [number, number][] = [];
+    for (const { from, position, logs } of replica.state.recoveries.reconciliations) {
+      if (position <= shared) continue;
+      const isKnown = logs.every((log) => this.#known.some((known) => !known.isInherited && includes(known, log)));
+      if (isKnown) imported.push([from, position]);
+      else for (const log of logs) this.#add({ ...log, isInherited: true });
+    }
+    return imported;
+  }
+
+  async #select(
+    log: OldLog,
+    { own, others, imported, isExact }: { own: KnownLog; others: readonly KnownLog[]; imported: Ranges; isExact: boolean },
+    shared: SharedEnd,
+  ): Promise<{ messages: readonly MissingMessage[]; unreadable: readonly number[]; positions: readonly number[] }> {
+    const { replica } = log;
+    const { declarations } = replica.state;
+    const [messages, unreadable, positions]: [MissingMessage[], number[], number[]] = [[], [], []];
+    const forLinks = [...replica.linkRecovery.topicMessages()].filter(({ destination }) => isNamedTopic(destination));
+    for (const all of [replica.messages(), forLinks]) {
+      for (const live of all) {
+        const { position, destination } = live;
+        positions.push(position);
+        // These queues have ended with their connections.
+        if (isTemporary(destination) || declarations.exclusiveOf(destination) !== undefined) continue;
+        const id = entryIdAt(log.head, position);
+        if (isExact && id.termMax <= shared.term && own.hasMessage([id])) continue;
+        const entry = await log.read(position);
+        const lineage = await log.lineageOf(position, entry);
+        const record = entry?.command ?? null;
+        const doubt = isExact ? false : this.#findDoubt(log, lineage, record, shared.position);
+        if (doubt === false && own.hasMessage(lineage)) continue;
+        // A log without the entry that made a subscription has not seen its messages.
+        const bound = declarations.bindingOf(destination)?.position ?? 0;
+        if (others.some((known) => known.hasMessage(lineage) && (bound <= shared.position || !known.isHole(bound)))) continue;
+        if (await isImportedAt(log, lineage, imported)) continue;
+        if (record === null) unreadable.push(position);
+        else {
+          const { timestampMs, attributes } = readMessage(record, live);
+          messages.push({ log, live, timestampMs, duplicateId: attributes?.duplicateId ?? '', isDoubtful: doubt === 'maybe' });
+        }
+      }
+    }
+    return { messages: await this.#withoutWaiting(messages, shared.position), unreadable, positions };
+  }
+
+  /**
+   * For a takeover that has not noted its open transactions: whether the message was in one. The broker keeps them
+   * until their nodes serve again, but not the messages of an import.
+   */
+  #findDoubt(
+    { head }: OldLog,
+    lineage: readonly EntryId[],
+    record: Uint8Array | null,
+    shared: number,
+  ): boolean | 'maybe' {
+    const { sequences } = this.#broker.basis;
+    const first = lineage.find(({ position }) => position <= shared);
+    if (first === undefined) return false;
+    if (sequences.some(({ parts }) => parts.includes(first.position))) return true;
+    const epoch = record !== null && first === lineage[0] ? partEpochOf(record) : null;
+    if (epoch === null || sequences.some((sequence) => sequence.epoch === epoch)) return false;
+    const hasServed = sequences.some((one) => one.epoch > shared && head.voters.flat().includes(one.node));
+    return epoch === 0 || hasServed ? 'maybe' : false;
+  }
+
+  async #withoutWaiting(messages: readonly MissingMessage[], shared: number): Promise<readonly MissingMessage[]> {
+    const doubtful = messages.filter(({ isDoubtful }) => isDoubtful);
+    const questions = doubtful.map(({ live }) => ({ queue: live.destination, position: live.position }));
+    const answers = await this.#broker.ask(shared, 'messages', questions);
+    const waiting = new Set(doubtful.filter((_, i) => answers[i]));
+    return messages.filter((message) => !waiting.has(message));
+  }
+}
+
+/** Whether the message stems from one of these imports. Clients have sent other messages in between. */
+async function isImportedAt(log: OldLog, lineage: readonly EntryId[], imports: Ranges): Promise<boolean> {
+  const { position } = lineage.at(-1)!;
+  const record = isInRanges(imports, position) ? ((await log.read(position))?.command ?? null) : null;
+  return record !== null && partEpochOf(record) === 0;
+}
+
+function joinRanges(...all: readonly Ranges[]): Ranges {
+  const joined: [number, number][] = [];
+  for (const [first, last] of all.flat().toSorted(([one], [other]) => one - other)) {
+    const before = joined.at(-1);
+    if (before !== undefined && first <= before[1] + 1) before[1] = Math.max(before[1], last);
+    else joined.push([first, last]);
+  }
+  return joined;
+}

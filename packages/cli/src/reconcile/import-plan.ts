@@ -1,0 +1,181 @@
+import { readMessage } from '@lockstep/core';
+import { hostOf, isRetainedQueue, isTopicBacklog } from '@lockstep/kernel';
+import { topicMatcher } from '@lockstep/node';
+import type { BrokerQueueFacts, ExportedBinding, ExportedStream } from '@lockstep/node';
+import { CommandError, exitCodes } from '@lockstep/platform/program';
+
+import type { BrokerView } from './broker-view.ts';
+import type { Difference, MissingMessage } from './find-missing.ts';
+
+/** Why a missing message is not imported, as the end of a sentence. */
+export const reasons = {
+  resent: 'their producers have sent them again',
+  ended: 'the queue or subscription has ended since',
+  changed: 'the subscription has changed since',
+  hostRemoved: 'the virtual host has been removed since',
+  notRetained: 'the topic does not retain messages',
+  displaced: 'newer messages have taken their place',
+} as const;
+
+export type Reason = keyof typeof reasons;
+
+export interface PlannedMessage extends MissingMessage {
+  /** The destination under which its duplicate id counts; null: it has none that does. */
+  readonly sentTo: string | null;
+  readonly isLastValue: boolean;
+}
+
+/** What a stream can still take. */
+interface Room {
+  messages: number;
+  bytes: number;
+}
+
+/** Selects the missing messages that nothing at the broker has outdated since, and the declarations that they need. */
+export class ImportPlan {
+  /** In the order of the import. */
+  messages: readonly PlannedMessage[] = [];
+  /** The bindings of the queues that get messages, or that are made. */
+  readonly bindings: Map<string, ExportedBinding> = new Map();
+  readonly newBindings: Set<string> = new Set();
+  readonly newStreams: Map<string, ExportedStream> = new Map();
+  /** Numbers of messages by queue. */
+  readonly leftOut: Map<string, Map<Reason, number>> = new Map();
+  readonly #broker: BrokerView;
+  readonly #rooms = new Map<string, Room>();
+  /** The time of the SEND that has each duplicate id in this import. */
+  readonly #sendsById = new Map<string, number>();
+
+  constructor(broker: BrokerView) {
+    this.#broker = broker;
+  }
+
+  /** Call it with the latest log first. @throws CommandError */
+  async add(difference: Difference): Promise<void> {
+    const { log, shared, hasHad } = difference;
+    const byQueue = new Map<string, PlannedMessage[]>();
+    for (const { kind, queue, position } of log.replica.state.declarations.all())
+      if ((kind === 'binding' || kind === 'stream') && !isRetainedQueue(queue) && !hasHad(position)) byQueue.set(queue, []);
+    const messages = await this.#withoutResent(difference);
+    for (const message of messages) {
+      const { destination } = message.live;
+      if (!byQueue.has(destination)) byQueue.set(destination, []);
+      byQueue.get(destination)!.push(message);
+    }
+    const facts = await this.#broker.ask(shared, 'queues', [...byQueue.keys()]);
+    const chosen = new Map<MissingMessage['live'], PlannedMessage>();
+    for (const [i, [queue, all]] of [...byQueue].entries()) {
+      const reason = this.#declare(difference, queue, facts[i]!);
+      if (reason !== null) this.#leaveOut(queue, reason, all.length);
+      const matching = reason === null ? await this.#matchBinding(queue, all) : [];
+      for (const message of this.#fit(queue, matching, facts[i]!, shared)) chosen.set(message.live, message);
+    }
+    this.messages = [...messages.flatMap(({ live }) => chosen.get(live) ?? []), ...this.messages];
+  }
+
+  #leaveOut(queue: string, reason: Reason, count: number): void {
+    if (count === 0) return;
+    const counts = this.leftOut.get(queue) ?? new Map<Reason, number>();
+    this.leftOut.set(queue, counts.set(reason, (counts.get(reason) ?? 0) + count));
+  }
+
+  async #withoutResent({ log, shared, messages }: Difference): Promise<readonly PlannedMessage[]> {
+    // A message may be in another queue than the one under which its id counts.
+    const sends = new Map<string, Set<string>>();
+    for (const { id, timestampMs, destination } of log.replica.state.duplicateIds.all())
+      sends.set(`${timestampMs} ${id}`, (sends.get(`${timestampMs} ${id}`) ?? new Set<string>()).add(destination));
+    const planned: PlannedMessage[] = [];
+    for (const message of messages) {
+      const destinations = [...(sends.get(`${message.timestampMs} ${message.duplicateId}`) ?? [])];
+      const sentTo = destinations.length === 1 ? destinations[0] : destinations.find((one) => one === message.live.destination);
+      planned.push({ ...message, sentTo: sentTo ?? null, isLastValue: false });
+    }
+    const identified = planned.filter(({ sentTo }) => sentTo !== null);
+    const ids = identified.map(({ sentTo, duplicateId: id, timestampMs }) => ({ destination: sentTo!, id, timestampMs }));
+    const answers = await this.#broker.ask(shared, 'ids', ids);
+    const queues = [...new Set(identified.map(({ live }) => live.destination))];
+    const facts = await this.#broker.ask(shared, 'queues', queues);
+    const { declarations } = log.replica.state;
+    // A queue that was bound after the shared entry has missed the second SEND.
+    const missed = new Set(queues.filter((queue, i) => declarations.bindingOf(queue) && !isRetainedQueue(queue) && (facts[i]!.binding?.position ?? Infinity) > shared));
+    const resent = new Set<PlannedMessage>();
+    for (const [i, message] of identified.entries()) {
+      const key = `${message.sentTo}\n${message.duplicateId}`;
+      const otherMs = this.#sendsById.get(key) ?? message.timestampMs;
+      const isRepeated = otherMs !== message.timestampMs && Math.abs(otherMs - message.timestampMs) <= this.#broker.basis.duplicateLimits.ageMs;
+      if (answers[i] || isRepeated) resent.add(message);
+      else this.#sendsById.set(key, message.timestampMs);
+    }
+    return planned.flatMap((message) => {
+      if (!resent.has(message)) return [message];
+      if (missed.has(message.live.destination)) return [{ ...message, sentTo: null }];
+      this.#leaveOut(message.live.destination, 'resent', 1);
+      return [];
+    });
+  }
+
+  /** Plans the binding and the stream of a queue. Returns the reason if it gets no messages. */
+  #declare({ log: { replica }, hasHad }: Difference, queue: string, facts: BrokerQueueFacts): Reason | null {
+    if (facts.isHostRemoved) return 'hostRemoved';
+    if (!facts.hasHost) {
+      const remedy = 'add it to `virtualHosts` in the settings, and run the command again';
+      const text = `the logs have messages or subscriptions of the virtual host ${hostOf(queue)}, which the broker lacks`;
+      throw new CommandError(exitCodes.failed, `nothing was imported: ${text}; ${remedy}`);
+    }
+    if (isRetainedQueue(queue) && !facts.retains) return 'notRetained';
+    const binding = replica.state.declarations.bindingOf(queue);
+    const stream = replica.state.declarations.streamOf(queue);
+    if (stream !== undefined && !stream.isByPolicy && hasHad(stream.position) && !facts.isStream && !facts.isUsed) return 'ended';
+    if (binding !== undefined) {
+      const { topic, selector, notFrom } = binding;
+      const old = { queue, topic, selector, notFrom, owner: replica.durableOwnerOf(queue) };
+      const present = facts.binding ?? this.bindings.get(queue) ?? null;
+      if (present === null && hasHad(binding.position) && !isRetainedQueue(queue)) return 'ended';
+      if (present !== null && present.owner !== null && old.owner !== null && present.owner !== old.owner) return 'changed';
+      // A change at the broker has removed the messages. A change at the lost site is undone, and they stay.
+      const isSame = present?.topic === topic && present.selector === selector && present.notFrom === notFrom;
+      if (present !== null && !isSame && hasHad(binding.position)) return 'changed';
+      this.bindings.set(queue, present ?? old);
+      // The broker deletes the binding of a topic's stream while that is empty.
+      if (present === null || isRetainedQueue(queue)) this.newBindings.add(queue);
+    }
+    if (stream !== undefined && !hasHad(stream.position) && !facts.isStream && !facts.isUsed) this.newStreams.set(queue, stream);
+    return null;
+  }
+
+  /** Leaves out the messages of topics to which the queue is not bound at the broker. */
+  async #matchBinding(queue: string, messages: readonly PlannedMessage[]): Promise<readonly PlannedMessage[]> {
+    const [first] = messages;
+    if (first === undefined || !isTopicBacklog(queue)) return messages;
+    const bound = this.bindings.get(queue)?.topic;
+    if (bound === first.log.replica.state.declarations.bindingOf(queue)?.topic && bound !== undefined) return messages;
+    const matching: PlannedMessage[] = [];
+    for (const message of bound === undefined ? [] : messages) {
+      const record = (await message.log.read(message.live.position))!.command!;
+      if (topicMatcher(bound!)(readMessage(record, message.live).destination)) matching.push(message);
+    }
+    this.#leaveOut(queue, bound === undefined ? 'ended' : 'changed', messages.length - matching.length);
+    return matching;
+  }
+
+  /** Returns the last of the messages for which a stream has room without displacing a newer one. */
+  #fit(queue: string, all: readonly PlannedMessage[], facts: BrokerQueueFacts, shared: number): readonly PlannedMessage[] {
+    if (all.length === 0 || !facts.isStream) return all;
+    // The stream's last message may be an older one that an earlier reconciliation has brought.
+    const firstImport = this.#broker.basis.reconciliations.find(({ from }) => from > shared)?.from ?? Infinity;
+    const isOutdated = facts.lastPosition > firstImport && (facts.lastSentMs ?? Infinity) <= all.at(-1)!.timestampMs;
+    const { roomMessages, roomBytes } = isOutdated ? { roomMessages: null, roomBytes: null } : facts;
+    const room = this.#rooms.get(queue) ?? {
+      messages: roomMessages ?? (facts.keepsOnlyLast ? 1 : Infinity),
+      bytes: roomBytes ?? Infinity,
+    };
+    this.#rooms.set(queue, room);
+    let first = all.length;
+    for (; first > 0 && room.messages > 0 && room.bytes >= all[first - 1]!.live.size; first--) {
+      room.messages--;
+      room.bytes -= all[first - 1]!.live.size;
+    }
+    this.#leaveOut(queue, 'displaced', first);
+    return all.slice(first).map((message) => ({ ...message, isLastValue: facts.keepsOnlyLast }));
+  }
+}

@@ -1,0 +1,147 @@
+import { inspectCommand, Replica, sourcesOf } from '@lockstep/core';
+import type { Declaration, LiveRecords, LogExtent, Ranges } from '@lockstep/core';
+import { isNamedTopic, isRetainedQueue } from '@lockstep/kernel';
+import type { LogPosition } from '@lockstep/kernel';
+
+import type { BrokerView } from './broker-view.ts';
+import { entryIdAt, isMajority, lastSharedIndex, lastTermOf } from './compare-logs.ts';
+import type { EntryId } from './compare-logs.ts';
+import type { SavedEntry, SavedLog } from './saved-log.ts';
+
+const noRecords: LiveRecords = { retain() {}, release() {} };
+
+/** The log of one node, completed from the others of its cluster, and the state at its end. */
+export class OldLog {
+  readonly head: SavedLog;
+  readonly replica: Replica = new Replica();
+  /** Messages of transactions that lack an entry, and so have no effect. */
+  readonly abandoned: number[] = [];
+  /** The logs of the cluster, each with the last entry that it shares with `head`. */
+  readonly #logs: readonly (readonly [SavedLog, through: number])[];
+  readonly #base: SavedLog | null;
+  readonly #holes: [number, number][] = [];
+
+  /** `logs`: all of its cluster, with `head`. Call `loadBase`, and then `replay`. */
+  constructor(head: SavedLog, logs: readonly SavedLog[]) {
+    this.head = head;
+    this.#logs = [head, ...logs.filter((log) => log !== head)].map((log) => [
+      log,
+      log === head ? head.lastIndex : Math.min(head.lastIndex, lastSharedIndex(head, log)),
+    ]);
+    const bases = this.#logs.flatMap(([log, through]) => (log.hasState && log.baseIndex <= through ? [log] : []));
+    this.#base = bases.toSorted((one, other) => other.baseIndex - one.baseIndex)[0] ?? null;
+  }
+
+  /** The state is that at this entry, after `loadBase`. */
+  get baseIndex(): number {
+    return this.#base?.baseIndex ?? 0;
+  }
+
+  get holes(): Ranges {
+    return this.#holes;
+  }
+
+  /** How far it goes, and which entries of other logs it shows to be unconfirmed. */
+  get reach(): Pick<LogExtent, 'decidedTerm' | 'ends'> {
+    const { head } = this;
+    const logs = this.#logs.map(([log]) => log);
+    const committed = Math.max(...this.#logs.map(([log, through]) => Math.min(log.committedIndex, through)));
+    const isLatest = logs.every((log) => lastTermOf(log) <= lastTermOf(head));
+    const decidedTerm = isLatest && isMajority(head, logs) ? lastTermOf(head) : entryIdAt(head, committed).termMin;
+    return { decidedTerm, ends: head.terms.flatMap(([term, , last]) => (term < decidedTerm ? [] : [[term, last]])) };
+  }
+
+  /** Null: none of the nodes has it. */
+  async read(position: number): Promise<SavedEntry | null> {
+    for (const [log, through] of this.#logs) {
+      const entry = position <= through ? await log.read(position) : null;
+      if (entry !== null) return entry;
+    }
+    return null;
+  }
+
+  /** Returns the entry of a message, and then those from which it was made, as far as they are known. */
+  async lineageOf(position: number, entry: SavedEntry | null): Promise<readonly EntryId[]> {
+    if (!entry?.command) return [entryIdAt(this.head, position)];
+    const own = { position, termMin: entry.term, termMax: entry.term };
+    const [source, job] = sourcesOf(entry.command);
+    if (source === undefined) return [own];
+    const earlier = await this.lineageOf(source, await this.read(source));
+    return [own, ...earlier, ...(job === undefined || earlier.length > 1 ? [] : await this.lineageOf(job, await this.read(job)))];
+  }
+
+  async loadBase(): Promise<void> {
+    if (this.baseIndex === 0) return;
+    const restore = this.replica.restore(() => {});
+    await this.#base!.readState((chunk) => restore.write(chunk));
+    restore.finish();
+  }
+
+  /** Applies the entries after the base. `onShared` is called with the state at the last one that the broker has. */
+  async replay(broker: BrokerView, shared: number, onShared: () => void): Promise<void> {
+    const { replica } = this;
+    const imports = replica.damagedImports();
+    const topics = new Set<string>();
+    await this.#each(
+      (first, last) => {
+        this.#holes.push([first, last]);
+        // An import has no more messages than that.
+        for (let index = first; index <= last && last - first < 1_000_000; index++) imports.addLost(index);
+      },
+      (index, command) => {
+        imports.add(index, command);
+        const topic = this.#base === null ? (inspectCommand(command)?.queue ?? '') : '';
+        if (isNamedTopic(topic)) topics.add(topic);
+      },
+    );
+    if (this.#base === null) await this.#borrowState(broker, shared, [...topics]);
+    let isPastShared = this.baseIndex > shared || this.#holes.some(([first]) => first <= shared);
+    let hasLost = false;
+    await this.#each(
+      (first, last) => {
+        hasLost = true;
+        if (imports.replacements.has(first)) return;
+        replica.loseBeginning((last + 1) as LogPosition);
+        this.abandoned.push(...replica.abandonParts(last as LogPosition));
+      },
+      (index, original) => {
+        if (index > shared && !isPastShared) onShared();
+        isPastShared ||= index > shared;
+        const command = imports.replacements.get(index) ?? original;
+        if (replica.lacksParts(command, hasLost)) this.abandoned.push(...replica.abandonParts(index as LogPosition));
+        else replica.apply(index as LogPosition, command, noRecords);
+      },
+    );
+    if (!isPastShared) onShared();
+  }
+
+  /** Without a snapshot, the broker's own subscriptions tell where the messages of topics went. */
+  async #borrowState(broker: BrokerView, shared: number, topics: readonly string[]): Promise<void> {
+    const { state } = this.replica;
+    state.copies.isEnabled = true;
+    state.duplicateIds.limit(broker.basis.duplicateLimits);
+    const isOld = (declaration: Declaration, position: number): boolean =>
+      position <= shared || isRetainedQueue(declaration.queue);
+    for (const { declaration, position } of (await broker.ask(shared, 'topics', topics)).flat())
+      if (isOld(declaration, position)) state.declarations.set(declaration, position <= shared ? position : 0, 0);
+  }
+
+  async #each(
+    onHole: (first: number, last: number) => void,
+    onCommand: (index: number, command: Uint8Array) => void,
+  ): Promise<void> {
+    let next = this.baseIndex + 1;
+    // Positions jump, so the entries between the logs are not tried one by one.
+    const spans = this.#logs.map(([log, through]) => [log.baseIndex + 1, through] as const);
+    for (const [first, last] of spans.toSorted(([one], [other]) => one - other)) {
+      for (let index = Math.max(first, next); index <= last; index++) {
+        const entry = await this.read(index);
+        if (entry === null) continue;
+        if (index > next) onHole(next, index - 1);
+        next = index + 1;
+        if (entry.command !== null) onCommand(index, entry.command);
+      }
+    }
+    if (next <= this.head.lastIndex) onHole(next, this.head.lastIndex);
+  }
+}

@@ -1,0 +1,163 @@
+import { resolve } from 'node:path';
+
+import { featureLevels, toRanges } from '@lockstep/core';
+import type { LogExtent, ReconciliationOrder } from '@lockstep/core';
+import { DiskError, isNamedTopic } from '@lockstep/kernel';
+import { exportMessage, ExportRewriter } from '@lockstep/node';
+import { CommandError, exitCodes, fileErrorText, jsonText } from '@lockstep/platform/program';
+
+import { BlockSender } from '../block-sender.ts';
+import type { CommandPorts } from '../offline/command-ports.ts';
+import { readEntry } from '../offline/export.ts';
+import { ProgressBar } from '../offline/progress-bar.ts';
+import { BrokerView } from './broker-view.ts';
+import { byLatestEnd } from './compare-logs.ts';
+import { MissingMessages } from './find-missing.ts';
+import type { Difference } from './find-missing.ts';
+import { ImportPlan } from './import-plan.ts';
+import { hasLog, openLogFile } from './log-file.ts';
+import { OldLog } from './old-log.ts';
+import { describeReport, makeReport } from './report.ts';
+import type { Report } from './report.ts';
+import { openDataLog } from './saved-log.ts';
+import type { SavedLog } from './saved-log.ts';
+
+export interface ReconcileFlags {
+  readonly yes?: boolean;
+  readonly json?: boolean;
+  readonly host?: string;
+  /** For logs of which the broker does not know where they part from its own. */
+  readonly fromEntry?: string;
+}
+
+/**
+ * Compares the logs of a lost site with the running broker, and with `--yes` imports the messages that it has never had.
+ * `sources`: files of `members rejoin`, and data directories. @throws CommandError
+ */
+export async function reconcile(sources: readonly string[], flags: ReconcileFlags, ports: CommandPorts): Promise<void> {
+  if (flags.host !== undefined)
+    throw new CommandError(exitCodes.usage, '--host: a reconciliation is for all virtual hosts: omit the option');
+  const fromEntry = flags.fromEntry === undefined ? null : readEntry(flags.fromEntry);
+  const broker = await BrokerView.open(ports);
+  if (broker === null) {
+    const level = featureLevels.reconciliations;
+    throw new CommandError(exitCodes.failed, `the broker needs feature level ${level} for this: upgrade and start all members first`);
+  }
+  const report = await reconcileWith(broker, sources, { ...flags, fromEntry }, ports);
+  if (typeof report === 'string') throw new CommandError(exitCodes.failed, `nothing was imported: ${report}`);
+  ports.print(flags.json === true ? jsonText(report) : describeReport(report));
+}
+
+interface Options extends Pick<ReconcileFlags, 'yes' | 'json'> {
+  readonly fromEntry: number | null;
+  /** The word of a file about its first entry counts only at a broker of its own cluster. */
+  readonly isForRelatives?: boolean;
+}
+
+/** Returns the reason if the broker has no known part of one of the logs. @throws CommandError */
+export async function reconcileWith(
+  broker: BrokerView,
+  sources: readonly string[],
+  options: Options,
+  ports: CommandPorts,
+): Promise<Report | string> {
+  const logs: SavedLog[] = [];
+  try {
+    for (const source of new Set(sources.map((one) => resolve(one)))) logs.push(await openSource(source, options, ports));
+    const missing = new MissingMessages(broker);
+    const plan = new ImportPlan(broker);
+    const differences: Difference[] = [];
+    for (const head of logs.toSorted(byLatestEnd)) {
+      const log = new OldLog(head, logs.filter(({ clusterId }) => clusterId === head.clusterId));
+      await log.loadBase();
+      const isTrusted = options.isForRelatives !== true || head.clusterId === broker.basis.clusterId;
+      const lineage = missing.lineageOf(log, options.fromEntry ?? (isTrusted ? head.fromEntry : null));
+      if (lineage === null) return describeStranger(head, broker);
+      const difference = await missing.compare(log, lineage);
+      if (difference === null) continue;
+      differences.push(difference);
+      await plan.add(difference);
+    }
+    const isNeeded = missing.added.length + plan.messages.length > 0;
+    const imported = options.yes !== true ? null : isNeeded ? await importPlan(broker, plan, missing.added, options, ports) : 0;
+    return makeReport(logs, differences, plan, imported);
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    throw new CommandError(exitCodes.failed, `nothing was imported: ${fileErrorText(error) ?? error.message}`, error);
+  } finally {
+    for (const log of logs) await log.close();
+  }
+}
+
+async function openSource(path: string, { json }: Options, ports: CommandPorts): Promise<SavedLog> {
+  if (!ports.isDirectory(path)) {
+    if (await hasLog(path, ports)) return openLogFile(path, ports);
+    const remedy = 'if an earlier version has written it, name the folder `replaced-…` in the data directory of its node';
+    throw new CommandError(exitCodes.usage, `${path} is not a file of \`lockstep members rejoin\` with a log: ${remedy}`);
+  }
+  const { disk, survey } = await ports.survey(path, json === true);
+  if (survey.identity !== null) return openDataLog(disk, survey, null);
+  const remedy = 'after `lockstep members rejoin`, name its folder `replaced-…`';
+  throw new CommandError(exitCodes.usage, `${path} is not the data directory of a member, or its identity.json is damaged: ${remedy}`);
+}
+
+function describeStranger({ node, broker: name, clusterId }: SavedLog, { basis }: BrokerView): string {
+  if (name !== basis.broker) return `the log of node ${node} belongs to the broker ${name}, and this is ${basis.broker}`;
+  const why =
+    clusterId === basis.clusterId
+      ? `node ${node} belongs to this very cluster: check that --admin names the site that has taken over`
+      : `the broker has not replaced the cluster of node ${node}`;
+  return `${why}; if the node has entries that the broker lacks, name the first of them with \`--from-entry\``;
+}
+
+/** Returns the number of imported messages. */
+async function importPlan(
+  broker: BrokerView,
+  plan: ImportPlan,
+  logs: readonly LogExtent[],
+  { json }: Options,
+  ports: CommandPorts,
+): Promise<number> {
+  const bar = new ProgressBar('importing', json === true);
+  const lines = new ExportRewriter(null);
+  const blocks = new BlockSender(ports);
+  const topics = new Map(Array.from(plan.bindings, ([queue, { topic }]) => [queue, topic]));
+  try {
+    await blocks.begin(JSON.stringify(orderOf(broker, plan, logs)));
+    await blocks.add(lines.begin(true));
+    for (const declaration of [...plan.newStreams.values(), ...plan.bindings.values()])
+      await blocks.add(lines.rewrite(declaration));
+    for (const [number, { log, live }] of plan.messages.entries()) {
+      const message = exportMessage(live, (await log.read(live.position))!.command!, topics)!;
+      const isForLinks = isNamedTopic(live.destination);
+      await blocks.add(lines.rewrite(isForLinks ? { ...message, isForLinks } : message));
+      bar.update(number, plan.messages.length);
+    }
+    return await blocks.end(lines.end());
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    const text = `${error.message}; the command can be repeated, because it imports only what is still missing`;
+    throw new CommandError(error.exitCode, text, error);
+  } finally {
+    bar.end();
+  }
+}
+
+function orderOf({ basis }: BrokerView, plan: ImportPlan, logs: readonly LogExtent[]): ReconciliationOrder {
+  const identified = new Map<string, number[]>();
+  const lastValues: [string, number][] = [];
+  for (const [number, { live, sentTo, isLastValue }] of plan.messages.entries()) {
+    if (isLastValue) lastValues.push([live.destination, number]);
+    if (sentTo === null) continue;
+    if (!identified.has(sentTo)) identified.set(sentTo, []);
+    identified.get(sentTo)!.push(number);
+  }
+  return {
+    clusterId: basis.clusterId,
+    comparedAt: basis.applied,
+    logs,
+    bound: [...plan.newBindings],
+    identified: Array.from(identified, ([destination, numbers]) => [destination, toRanges(numbers)]),
+    lastValues,
+  };
+}

@@ -1,0 +1,124 @@
+import { defaultHost, hostOf, isJobQueue, isNamedTopic, isRetainedQueue, plainName, topicOfRetained } from '@lockstep/kernel';
+import { formatList } from '@lockstep/node';
+
+import { formatCount } from '../offline/texts.ts';
+import { byLatestEnd, isMajority } from './compare-logs.ts';
+import type { Difference } from './find-missing.ts';
+import { reasons } from './import-plan.ts';
+import type { ImportPlan, Reason } from './import-plan.ts';
+import type { LogSummary } from './saved-log.ts';
+
+/** Each list is printed up to this length. `--json` has all of it. */
+const printedMax = 20;
+
+/** What a reconciliation does, or would do. Its fields are those of `--json`. */
+export interface Report {
+  /** False: it is a preview. */
+  readonly done: boolean;
+  readonly nodes: readonly string[];
+  readonly messages: number;
+  readonly queues: readonly { readonly host: string; readonly queue: string; readonly messages: number }[];
+  /** Subscriptions and streams that were made at the lost site. */
+  readonly declared: readonly { readonly host: string; readonly queue: string }[];
+  readonly leftOut: readonly (Report['queues'][number] & { readonly reason: Reason })[];
+  /** Among the messages in `queues`, those that came by another way during the import, or that no linked broker asks for. */
+  readonly outdated: number;
+  /** Among the messages in `queues`, those that the broker may have had. */
+  readonly doubtful: number;
+  /** Missing messages whose records the sources lack. */
+  readonly unreadable: number;
+  /** Entries that the broker lacks and no source has, and messages that depend on them. */
+  readonly lostEntries: number;
+  readonly incomplete: number;
+  /** Members whose logs may have further confirmed messages. */
+  readonly absent: readonly string[];
+}
+
+function nameOf(queue: string): { readonly host: string; readonly queue: string } {
+  return { host: hostOf(queue), queue: plainName(queue) };
+}
+
+/** `imported`: null for a preview. */
+export function makeReport(
+  logs: readonly LogSummary[],
+  differences: readonly Difference[],
+  plan: ImportPlan,
+  imported: number | null,
+): Report {
+  const counts = new Map<string, number>();
+  for (const { live } of plan.messages) counts.set(live.destination, (counts.get(live.destination) ?? 0) + 1);
+  const declared = new Set([...plan.newBindings, ...plan.newStreams.keys()].filter((queue) => !isRetainedQueue(queue)));
+  // The logs of a cluster complete each other, so the one with the latest end tells what they lack.
+  const latest = differences.filter(({ log: { head } }, i) =>
+    differences.slice(0, i).every(({ log }) => log.head.clusterId !== head.clusterId),
+  );
+  const sum = (count: (difference: Difference) => number): number => latest.reduce((all, one) => all + count(one), 0);
+  const lostEntries = sum(({ log, shared }) =>
+    log.holes.reduce((all, [first, last]) => all + Math.max(0, last - Math.max(first - 1, shared)), 0),
+  );
+  const absent = logs.toSorted(byLatestEnd).flatMap((head, i, sorted) => {
+    const ofCluster = sorted.filter(({ clusterId }) => clusterId === head.clusterId);
+    if (ofCluster[0] !== sorted[i] || (isMajority(head, ofCluster) && lostEntries === 0)) return [];
+    return head.voters.flat().filter((id) => !ofCluster.some(({ node }) => node === id));
+  });
+  return {
+    done: imported !== null,
+    nodes: [...new Set(logs.map(({ node }) => node))].toSorted(),
+    messages: imported ?? plan.messages.length,
+    queues: Array.from(counts, ([queue, messages]) => ({ ...nameOf(queue), messages })),
+    declared: Array.from(declared, nameOf),
+    leftOut: [...plan.leftOut].flatMap(([queue, byReason]) =>
+      Array.from(byReason, ([reason, messages]) => ({ ...nameOf(queue), messages, reason })),
+    ),
+    outdated: plan.messages.length - (imported ?? plan.messages.length),
+    doubtful: plan.messages.filter(({ isDoubtful }) => isDoubtful).length,
+    unreadable: sum(({ unreadable }) => unreadable),
+    lostEntries,
+    incomplete: sum(({ log, shared }) => log.abandoned.filter((position) => position > shared).length),
+    absent: [...new Set(absent)].toSorted(),
+  };
+}
+
+function describeQueue({ host, queue }: Report['declared'][number]): string {
+  const name = isRetainedQueue(queue)
+    ? `${topicOfRetained(queue)}, retained`
+    : isJobQueue(queue)
+      ? 'scheduled jobs'
+      : isNamedTopic(queue)
+        ? `${queue}, for linked brokers`
+        : queue;
+  return host === defaultHost ? name : `${name} in ${host}`;
+}
+
+function listed(lines: readonly string[]): readonly string[] {
+  const more = lines.length - printedMax;
+  return more > 0 ? [...lines.slice(0, printedMax), `  … and ${more} more, which \`--json\` lists`] : lines;
+}
+
+/** The lines that follow the number of messages. */
+export function describeDetails(report: Report): readonly string[] {
+  const { queues, declared, leftOut, outdated, doubtful, unreadable, lostEntries, incomplete, absent } = report;
+  const messages = (count: number): string => formatCount(count, 'message');
+  const notes = [
+    outdated > 0 && `${messages(outdated)} of these had become needless when the import ended, and are not counted`,
+    doubtful > 0 && `${messages(doubtful)} of these may have been consumed here: nothing shows whether their transactions had ended at the takeover`,
+    unreadable > 0 && `still missing: ${messages(unreadable)} whose records are not in these sources; on the machine of a lost node, run \`lockstep reconcile DATA/replaced-…\` with its folder`,
+    lostEntries > 0 && `still missing: ${formatCount(lostEntries, 'log entr', 'y', 'ies')} that none of these nodes has`,
+    incomplete > 0 && `still missing: ${messages(incomplete)} of transactions that may depend on those entries`,
+    absent.length > 0 && `not compared: ${formatList(absent)}, which may have further confirmed messages; if a disk returns, run the command again with all files`,
+  ];
+  return [
+    ...listed(queues.map((one) => `  ${describeQueue(one)}: ${messages(one.messages)}`)),
+    ...listed(declared.map((one) => `  ${report.done ? 'made' : 'to be made'}: ${describeQueue(one)}`)),
+    ...listed(leftOut.map((one) => `  left out: ${messages(one.messages)} of ${describeQueue(one)}: ${reasons[one.reason]}`)),
+    ...notes.flatMap((note) => (note === false ? [] : [`  ${note}`])),
+  ];
+}
+
+export function describeReport(report: Report): string {
+  const { done, nodes, messages, declared } = report;
+  const sources = `${nodes.length === 1 ? 'the log' : 'the logs'} of ${formatList(nodes)}`;
+  const head = `${formatCount(messages, 'message')} ${done ? 'imported' : 'would be imported'} from ${sources}`;
+  const hint = done || messages + declared.length === 0 ? [] : ['nothing was changed: to go on, add `--yes`'];
+  return [head, ...describeDetails(report), ...hint].join('\n');
+}

@@ -1,0 +1,116 @@
+import type { Ancestor } from '@lockstep/core';
+import {
+  entryKind,
+  entryPayload,
+  readHistory,
+  readSnapshotChunks,
+  RecordFinder,
+} from '@lockstep/raft-log/offline';
+import type { ReadableDisk, Survey } from '@lockstep/raft-log/offline';
+
+/** A term, with its first and last entry as far as they are known. */
+export type TermRun = readonly [term: number, first: number, last: number];
+
+/** Describes what one node of a lost site has. */
+export interface LogSummary {
+  readonly broker: string;
+  readonly node: string;
+  readonly clusterId: string;
+  /** The clusters that this one has replaced by takeovers, oldest first. */
+  readonly ancestors: readonly Ancestor[];
+  /** The first entry that the other site lacks, as the node or its operator knew it; null: neither did. */
+  readonly fromEntry: number | null;
+  /** An entry was committed by a majority of each of these groups. */
+  readonly voters: readonly (readonly string[])[];
+  /** It has every entry that it has acknowledged. */
+  readonly isIntact: boolean;
+  /** The entries begin after this index. */
+  readonly baseIndex: number;
+  /** False: the state at `baseIndex` is missing, because the node is a witness or its snapshot is damaged. */
+  readonly hasState: boolean;
+  readonly lastIndex: number;
+  /** The last entry that it knows to be committed. */
+  readonly committedIndex: number;
+  /** In ascending order. */
+  readonly terms: readonly TermRun[];
+}
+
+/** `command` is null for the entries of the log itself, such as a change of the members. */
+export interface SavedEntry {
+  readonly term: number;
+  readonly command: Uint8Array | null;
+}
+
+/** The log of one node, from its data directory or from the file of `members rejoin`. */
+export interface SavedLog extends LogSummary {
+  /** Passes the snapshot at `baseIndex` on. It has no chunks if that is 0. */
+  readState(onChunk: (chunk: Uint8Array) => void): Promise<void>;
+  /** An entry after `baseIndex`, or an earlier record. Null: it is not here. */
+  read(position: number): Promise<SavedEntry | null>;
+  close(): Promise<void>;
+}
+
+export function isWitness({ identity }: Survey): boolean {
+  return identity?.witnesses?.includes(identity.node) === true;
+}
+
+/** The survey must have an identity. */
+export async function openDataLog(disk: ReadableDisk, survey: Survey, fromEntry: number | null): Promise<SavedLog> {
+  const { identity, snapshot, log, configuration, hardState, damages } = survey;
+  const { broker, node, clusterId, takeover, members } = identity!;
+  // A replaced node has the notice of its successor.
+  const formers = takeover?.formers ?? [];
+  const own = formers.findIndex((former) => former.clusterId === clusterId);
+  const { voters = members, votersOutgoing = [] } = configuration?.configuration ?? {};
+  const baseIndex = log.firstIndex - 1;
+  const hasSnapshot = snapshot?.intact === true && !isWitness(survey);
+  const finder = new RecordFinder(disk, survey);
+  return {
+    broker,
+    node,
+    clusterId,
+    ancestors: formers.slice(0, own === -1 ? undefined : own).map((former) => ({ ...former, term: 0 })),
+    fromEntry,
+    voters: votersOutgoing.length === 0 ? [voters] : [voters, votersOutgoing],
+    isIntact: hardState?.standing === 'voter' && damages.every(({ kind }) => kind === 'torn'),
+    baseIndex,
+    hasState: hasSnapshot || baseIndex === 0,
+    lastIndex: log.lastIndex,
+    ...(await readTerms(disk, survey)),
+    readState: async (onChunk) => (hasSnapshot ? readSnapshotChunks(disk, snapshot, onChunk) : undefined),
+    read: async (position) => {
+      const entry = await finder.read(position);
+      return entry && { term: entry.term, command: entry.kind === entryKind.command ? entryPayload(entry) : null };
+    },
+    close: () => finder.close(),
+  };
+}
+
+async function readTerms(
+  disk: ReadableDisk,
+  { snapshot, log, records }: Survey,
+): Promise<Pick<LogSummary, 'terms' | 'committedIndex'>> {
+  const runs = new Map<number, TermRun>();
+  const note = (index: number, term: number): void => {
+    const [, first = index, last = index] = runs.get(term) ?? [];
+    runs.set(term, [term, Math.min(first, index), Math.max(last, index)]);
+  };
+  const termAt = (index: number): number | null => {
+    const row = log.row(index);
+    return row === null ? null : records.term(row);
+  };
+  for (let index = log.firstIndex; index <= log.lastIndex; index++) {
+    const term = termAt(index);
+    if (term !== null) note(index, term);
+  }
+  let committedIndex = 0;
+  const { last, starts } = await readHistory(disk);
+  const ends = starts.map(({ index, previousTerm }) => ({ index: index - 1, term: previousTerm }));
+  for (const { index, term } of [...(snapshot === null ? [] : [snapshot]), ...starts, ...ends, last]) {
+    // A crash may have removed the end of the log.
+    if (index === 0 || (index >= log.firstIndex && termAt(index) !== term)) continue;
+    note(index, term);
+    committedIndex = Math.max(committedIndex, index);
+  }
+  return { terms: [...runs.values()].toSorted(([one], [other]) => one - other), committedIndex };
+}

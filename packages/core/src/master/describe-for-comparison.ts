@@ -1,0 +1,112 @@
+import { hostOf } from '@lockstep/kernel';
+import type { LogPosition } from '@lockstep/kernel';
+
+import type { Binding, Declaration } from '../model/declarations.ts';
+import { retainsMessages } from '../model/destination-policy.ts';
+import { isStreamByPolicy } from '../model/stream-rules.ts';
+import type { DuplicateLimits, StoredDuplicateId } from '../state/duplicate-ids.ts';
+import type { Queue } from '../state/queue.ts';
+import type { RecoveryHistory } from '../state/recovery-history.ts';
+import type { MasterContext } from './master-context.ts';
+
+/** The older messages of a stream whose sizes are added up. Beyond them, there counts to be room for any number. */
+const examinedMax = 5000;
+
+/** What `lockstep reconcile` asks about the broker. Each list of the answer has the order of its question. */
+export interface ComparisonQuery {
+  /** The last entry that the broker shares with the old logs. */
+  readonly shared: number;
+  readonly queues: readonly string[];
+  readonly ids: readonly StoredDuplicateId[];
+  readonly messages: readonly { readonly queue: string; readonly position: number }[];
+  readonly topics: readonly string[];
+}
+
+export interface QueueFacts {
+  readonly binding: (Binding & { readonly owner: string | null; readonly position: number }) | null;
+  readonly isStream: boolean;
+  /** It has messages or consumers. */
+  readonly isUsed: boolean;
+  /** Its virtual host has been removed since the shared entry, and may have been added again. */
+  readonly isHostRemoved: boolean;
+  /** The limits of a stream let it keep messages at all. */
+  readonly retains: boolean;
+  readonly keepsOnlyLast: boolean;
+  /** What a stream can take without displacing a message from after the shared entry; null: any amount. */
+  readonly roomMessages: number | null;
+  readonly roomBytes: number | null;
+  /** The position of a stream's last message; 0: it has none. */
+  readonly lastPosition: LogPosition;
+}
+
+export interface ComparisonAnswers {
+  readonly queues: readonly QueueFacts[];
+  /** Whether another SEND has used the id. */
+  readonly ids: readonly boolean[];
+  /** Whether the queue has the message. */
+  readonly messages: readonly boolean[];
+  /** The bindings and collectors of each topic. */
+  readonly topics: readonly (readonly { readonly declaration: Declaration; readonly position: number }[])[];
+}
+
+/** What the broker knows about its past. */
+export interface ComparisonBasis extends RecoveryHistory {
+  readonly applied: number;
+  readonly duplicateLimits: DuplicateLimits;
+  /** The nodes' proposal sequences, with the positions of the messages of their open transactions. */
+  readonly sequences: readonly { readonly node: string; readonly epoch: number; readonly parts: readonly number[] }[];
+}
+
+export function describeBasis({ state }: MasterContext): ComparisonBasis {
+  const sequences = Array.from(state.sequences.values(), ({ node, epoch, parts }) => {
+    return { node, epoch, parts: parts.map(({ position }) => position) };
+  });
+  return { ...state.recoveries, applied: state.applied, duplicateLimits: state.duplicateIds.limits, sequences };
+}
+
+export function answerComparison(context: MasterContext, query: ComparisonQuery): ComparisonAnswers {
+  const { queues, duplicateIds, declarations } = context.state;
+  return {
+    queues: query.queues.map((name) => describeQueue(context, name, query.shared)),
+    ids: query.ids.map((id) => duplicateIds.isResent(id)),
+    messages: query.messages.map(({ queue, position }) => queues.get(queue)?.list.find(position) === true),
+    topics: query.topics.map((topic) =>
+      Array.from(declarations.matching(topic), (declaration) => ({ declaration, position: declaration.position })),
+    ),
+  };
+}
+
+function describeQueue({ state, options, attachments }: MasterContext, name: string, shared: number): QueueFacts {
+  const queue = state.queues.get(name);
+  const bound = state.declarations.bindingOf(name);
+  const owner = state.declarations.ownersOf(name)[0]?.login ?? null;
+  const isStream = state.messages.streams.isStream(name) || isStreamByPolicy(options, name);
+  const policy = options.policyOf(name);
+  const { retained, retainedBytes } = isStream ? policy : { retained: 0, retainedBytes: 0 };
+  const length = queue?.list.length ?? 0;
+  const newer = retained === 0 || length === 0 ? 0 : queue!.list.countFrom(shared + 1);
+  const newerBytes = retainedBytes === 0 || length === 0 ? 0 : bytesAfter(queue!, shared);
+  return {
+    binding:
+      bound === undefined
+        ? null
+        : { queue: name, topic: bound.topic, selector: bound.selector, notFrom: bound.notFrom, owner, position: bound.position },
+    isStream,
+    isUsed: length > 0 || attachments.isUsed(name),
+    isHostRemoved: (state.hostRemovals.get(hostOf(name)) ?? 0) > shared,
+    retains: retainsMessages(policy),
+    keepsOnlyLast: retained === 1,
+    roomMessages: retained === 0 ? null : Math.max(0, retained - newer),
+    roomBytes: newerBytes === 0 ? null : Math.max(0, retainedBytes - newerBytes),
+    lastPosition: (isStream && length > 0 ? queue!.list.lastPosition : 0) as LogPosition,
+  };
+}
+
+function bytesAfter({ list, bytes }: Queue, position: number): number {
+  let rest = bytes;
+  for (let from = 0, count = 0; list.findFrom(from) && list.position <= position; from = list.position + 1) {
+    if (++count > examinedMax) return 0;
+    rest -= list.size;
+  }
+  return rest;
+}

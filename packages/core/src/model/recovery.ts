@@ -1,0 +1,122 @@
+import { arrayOf, isCount, isFlag, isText, withFields } from '@lockstep/kernel';
+import type { JsonCheck } from '@lockstep/kernel';
+
+/** Ascending ranges of whole numbers that do not overlap, as first and last number of each. */
+export type Ranges = readonly (readonly [first: number, last: number])[];
+
+export function isInRanges(ranges: Ranges, number: number): boolean {
+  let [low, high] = [0, ranges.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (ranges[middle]![1] < number) low = middle + 1;
+    else high = middle;
+  }
+  return (ranges[low]?.[0] ?? Infinity) <= number;
+}
+
+/**
+ * Returns few ranges with all of `numbers`. `others`: the numbers that must stay outside, unless they are among
+ * `numbers`. Default: all.
+ */
+export function toRanges(numbers: Iterable<number>, others?: Iterable<number>): Ranges {
+  const inside = Float64Array.from(numbers).sort();
+  const outside = others === undefined || inside.length === 0 ? null : Float64Array.from(others).sort();
+  const ranges: [number, number][] = [];
+  let next = 0;
+  for (const number of inside) {
+    const last = ranges.at(-1);
+    while (outside !== null && last !== undefined && (outside[next] ?? Infinity) <= last[1]) next++;
+    const firstOutside = outside === null ? (last?.[1] ?? 0) + 1 : (outside[next] ?? Infinity);
+    if (last !== undefined && number <= firstOutside) last[1] = number;
+    else ranges.push([number, number]);
+  }
+  return ranges;
+}
+
+/** A cluster from which a later one has taken its log, up to `position`. */
+export interface Ancestor {
+  readonly clusterId: string;
+  readonly position: number;
+  /** The term of that entry, because another log may have other entries there; 0: it is not known. */
+  readonly term: number;
+}
+
+/** A takeover or a `recover`. */
+export interface Succession extends Ancestor {
+  /** Positions up to `position` whose messages did not come along: their records were missing, or their transactions open. */
+  readonly lacking: Ranges;
+}
+
+/** The part of a lost cluster's log that a reconciliation has dealt with. */
+export interface LogExtent {
+  readonly clusterId: string;
+  /** Oldest first. */
+  readonly ancestors: readonly Ancestor[];
+  /** The log has every committed entry of the terms before this one. */
+  readonly decidedTerm: number;
+  /** For the other terms, the last entry that it has. */
+  readonly ends: readonly (readonly [term: number, index: number])[];
+  /** Entries that were on none of the disks. */
+  readonly holes: Ranges;
+  /** Like `Succession.lacking`. */
+  readonly lacking: Ranges;
+  /** The lost cluster had reconciled it, and its messages came with that cluster's. */
+  readonly isInherited: boolean;
+}
+
+/** A finished import of what the logs of a lost cluster had and the broker lacked. */
+export interface Reconciliation {
+  /** Its messages have positions between these two. */
+  readonly from: number;
+  readonly position: number;
+  readonly messages: number;
+  readonly logs: readonly LogExtent[];
+}
+
+/** What a reconciliation adds to an import. Messages are named by their numbers in the import, from 0. */
+export interface ReconciliationOrder {
+  /** The broker's cluster and its applied position when it was compared with the logs. */
+  readonly clusterId: string;
+  readonly comparedAt: number;
+  readonly logs: readonly LogExtent[];
+  /** The queues whose bindings it makes. The other bindings of the import must not return if they end meanwhile. */
+  readonly bound: readonly string[];
+  /** Messages whose duplicate ids count, with the destinations to which they were sent. */
+  readonly identified: readonly (readonly [destination: string, messages: Ranges])[];
+  /** Messages that are dropped if their stream has got one since `comparedAt`, because it keeps only the last one. */
+  readonly lastValues: readonly (readonly [stream: string, message: number])[];
+}
+
+function pairOf<First, Second>(
+  isFirst: JsonCheck<First>,
+  isSecond: JsonCheck<Second>,
+): JsonCheck<readonly [First, Second]> {
+  return (json): json is readonly [First, Second] =>
+    Array.isArray(json) && json.length === 2 && isFirst(json[0]) && isSecond(json[1]);
+}
+
+export const isCountPairs: JsonCheck<Ranges> = arrayOf(pairOf(isCount, isCount));
+export const isAncestor: JsonCheck<Ancestor> = withFields<Ancestor>({
+  clusterId: isText,
+  position: isCount,
+  term: isCount,
+});
+
+export const isReconciliationOrder: JsonCheck<ReconciliationOrder> = withFields<ReconciliationOrder>({
+  clusterId: isText,
+  comparedAt: isCount,
+  logs: arrayOf(
+    withFields<LogExtent>({
+      clusterId: isText,
+      ancestors: arrayOf(isAncestor),
+      decidedTerm: isCount,
+      ends: isCountPairs,
+      holes: isCountPairs,
+      lacking: isCountPairs,
+      isInherited: isFlag,
+    }),
+  ),
+  bound: arrayOf(isText),
+  identified: arrayOf(pairOf(isText, isCountPairs)),
+  lastValues: arrayOf(pairOf(isText, isCount)),
+});

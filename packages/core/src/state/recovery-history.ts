@@ -1,0 +1,82 @@
+import { toRanges } from '../model/recovery.ts';
+import type { Ancestor, Reconciliation, ReconciliationOrder, Succession } from '../model/recovery.ts';
+import type { TransactionPart } from './proposal-sequence-state.ts';
+import type { ReplicatedState } from './replicated-state.ts';
+
+/** Of each kind. Part of the format: all replicas must agree. */
+const keptMax = 1000;
+
+/** What the broker has of the logs of lost clusters (ADR 0038), oldest first. Immutable, so snapshots can share it. */
+export interface RecoveryHistory {
+  readonly successions: readonly Succession[];
+  readonly reconciliations: readonly Reconciliation[];
+}
+
+export const noRecoveries: RecoveryHistory = { successions: [], reconciliations: [] };
+
+/** The positions of the messages in transactions and imports that have not ended. */
+export function openParts({ transactions, sequences }: ReplicatedState): readonly number[] {
+  const all = [transactions.unsequenced, ...Array.from(sequences.values(), ({ parts }) => parts)];
+  return all.flat().map(({ position }) => position);
+}
+
+/** Notes that this state goes on as a new cluster, without the `missing` records. `live`: all records that it refers to. */
+export function noteSuccession(
+  state: ReplicatedState,
+  ancestor: Ancestor,
+  missing: Iterable<number>,
+  live: Iterable<number>,
+): void {
+  const succession = { ...ancestor, lacking: toRanges([...openParts(state), ...missing], live) };
+  const successions = [...state.recoveries.successions, succession].slice(-keptMax);
+  state.recoveries = { ...state.recoveries, successions };
+}
+
+/** Decides about the messages of a reconciliation when it ends, because clients have gone on since the comparison. */
+export class ReconciliationEnd {
+  readonly #state: ReplicatedState;
+  readonly #order: ReconciliationOrder;
+  readonly #sentTo = new Map<number, string>();
+  readonly #lastValues: ReadonlyMap<number, string>;
+  #messages = 0;
+
+  constructor(state: ReplicatedState, order: ReconciliationOrder, parts: number) {
+    this.#state = state;
+    this.#order = order;
+    this.#lastValues = new Map(order.lastValues.map(([stream, number]) => [number, stream]));
+    for (const [destination, ranges] of order.identified)
+      for (const [first, last] of ranges)
+        for (let number = first; number <= Math.min(last, parts); number++) this.#sentTo.set(number, destination);
+  }
+
+  /** False: its producer has sent it again, or its stream has a newer value. */
+  admits(number: number, { attributes, timestampMs }: TransactionPart): boolean {
+    const { queues, duplicateIds, copies } = this.#state;
+    const stream = this.#lastValues.get(number);
+    if (stream !== undefined) {
+      const hasNewer = queues.get(stream)?.list.findFrom(this.#order.comparedAt + 1) === true;
+      if (hasNewer || copies.countFor(stream) > 0) return false;
+    }
+    const destination = this.#sentTo.get(number);
+    const id = attributes?.duplicateId ?? '';
+    if (destination === undefined || id === '') return true;
+    const sent = { destination, id, timestampMs };
+    // The other messages of its SEND have made the id known, with the same time.
+    return duplicateIds.admit(sent) || !duplicateIds.isResent(sent);
+  }
+
+  /** Whether later messages for its stream must wait for its copy. */
+  isLastValue(number: number): boolean {
+    return this.#lastValues.has(number);
+  }
+
+  count(): void {
+    this.#messages++;
+  }
+
+  finish(position: number): void {
+    const { recoveries, mastershipStart } = this.#state;
+    const done = { from: mastershipStart.position, position, messages: this.#messages, logs: this.#order.logs };
+    this.#state.recoveries = { ...recoveries, reconciliations: [...recoveries.reconciliations, done].slice(-keptMax) };
+  }
+}
