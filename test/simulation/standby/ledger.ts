@@ -81,6 +81,7 @@ export class Ledger {
   readonly #deliveries = new Map<string, Delivery[]>();
   readonly #numbersById = new Map<string, number>();
   readonly #inOrder: Delivery[] = [];
+  #lastValue: SentMessage | undefined;
 
   send(channel: Channel, low: number): SentMessage {
     const number = this.messages.length;
@@ -129,6 +130,7 @@ export class Ledger {
     if (placesIn(earlier.filter((one) => one.era === era)) > copies && !(this.isRestored && isResent))
       this.#violate('each message is in the broker once', detail);
     if (!isSame && delivery.destination === '/queue/kept') this.#inOrder.push(delivery);
+    if (channel.kind === 'last value') this.#lastValue = this.messages[number];
     if (channel.kind !== 'queue' || (!isSame && placesIn(earlier) <= copies)) return;
     this.counts.repeats++;
     if (this.isRestored) return;
@@ -175,9 +177,7 @@ export class Ledger {
 
   #checkLastValue(newest: SentMessage | undefined): void {
     if (newest === undefined) return;
-    const value = this.messages.find(
-      ({ number, channel }) => channel === newest.channel && this.#deliveries.has(`${number} `),
-    );
+    const value = this.#lastValue;
     // A value without a RECEIPT can have been stored at any time.
     if (value === undefined || (value.number < newest.number && value.confirmed !== null))
       this.#violate('a topic retains its newest value', `${value?.number} instead of ${this.#describe(newest.number)}`);

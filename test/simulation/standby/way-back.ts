@@ -17,6 +17,11 @@ function countIn(text: string, claim: RegExp): number | null {
   return found === undefined ? null : Number(found.replaceAll(',', ''));
 }
 
+/** The accounts do not count these. */
+function countRetained(text: string): number {
+  return [...text.matchAll(/^ {2}\S+, retained.*: (\d+) messages?$/gm)].reduce((sum, [, count]) => sum + Number(count), 0);
+}
+
 function requireTrue(claim: string, printed: number | null, truth: number): void {
   if (printed !== truth) throw new InvariantViolation('what a command prints is true', `${claim}: ${printed}, not ${truth}`);
 }
@@ -104,7 +109,7 @@ export class WayBack {
     const before = await this.#countEntered();
     const result = await this.#repeat(command, host);
     if (isQuiet && result.isFirst)
-      requireTrue('imported', countIn(result.text, /imported/), (await this.#countEntered()) - before);
+      requireTrue('imported', countIn(result.text, /imported/)! - countRetained(result.text), (await this.#countEntered()) - before);
     return result;
   }
 
