@@ -2,6 +2,7 @@ import { SimRandom } from '@lockstep/testkit';
 
 import { violationOf } from '../run-seed.ts';
 import type { SeedOptions, SeedReport } from '../run-seed.ts';
+import { recoverOneNode, restoreBackup } from './last-resorts.ts';
 import { StandbyRun } from './standby-run.ts';
 import { loseSite, switchPlanned } from './takeovers.ts';
 import type { SitesOptions } from './two-sites.ts';
@@ -21,6 +22,8 @@ interface Story {
 const stories: Readonly<Record<string, Story>> = {
   takeover: { weight: 24, sizes: [[3, 1], [3, 1], [3, 1], [1, 1]], play: (run) => changeSites(run, 1) },
   'two takeovers': { weight: 5, sizes: [[1, 1], [1, 1], [3, 1]], play: (run) => changeSites(run, 2) },
+  recover: { weight: 6, sizes: [[3, 0]], play: recoverOneNode },
+  restore: { weight: 4, sizes: [[1, 0]], play: restoreBackup },
   'two changes of site under faults': {
     weight: 1,
     sizes: [[3, 3], [3, 1], [1, 1], [3, 2], [1, 3]],
