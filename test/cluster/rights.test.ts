@@ -26,6 +26,7 @@ permissions:
   - { host: shop, match: /queue/user.*.inbox, write: ['*'] }
   - { host: shop, match: /queue/drop.>, read: [bob], write: ['*'] }
   - { host: shop, match: /topic/news, read: ['*'], write: [root], create: [bob] }
+  - { host: shop, match: /topic/secret, read: [pay], write: [pay] }
   - { host: '*', match: '>', read: [root, pay, web], write: [root, pay, web], admin: [root] }
 `;
 const cluster = await ProcessCluster.start({ nodes: isShortRun ? 1 : 3, config, login: 'root:secret' });
@@ -129,6 +130,45 @@ t.test('a consumer of /queue/A gets A::A, unless it is sent with MULTICAST', asy
   await send('pay', 'payments.a::payments.a', 'last');
   t.same(await receivedUpTo(consumer, 'last'), ['stored', 'anycast', 'last']);
   t.same(await receivedUpTo(await subscribe('pay', '/queue/payments.a::payments.a'), 'topic'), ['multicast', 'topic']);
+});
+
+t.test('a consumer of an exclusive or auto-delete queue A gets A::A, in order', async (t) => {
+  for (const kind of ['exclusive', 'auto-delete']) {
+    const name = `payments.${kind}`;
+    await leave(await subscribe('pay', `${name}::${name}`, multicast));
+    await send('pay', `${name}::${name}`, 'before');
+    await send('pay', `/topic/${name}`, 'topic');
+    const consumer = await subscribe('pay', `/queue/${name}`, { [kind]: 'true' });
+    await send('pay', `${name}::${name}`, 'last');
+    t.same(await receivedUpTo(consumer, 'last'), ['before', 'last'], kind);
+  }
+});
+
+t.test('a pattern brings no message of A::Q to a user who may not read A', async (t) => {
+  const durable = { 'activemq.subscriptionName': 'all', ack: 'client-individual', 'prefetch-count': '1' };
+  const live = await subscribe('web', '/topic/*.x', { ack: 'client-individual', 'prefetch-count': '1' });
+  await leave(await subscribe(await connect('web', { 'client-id': 'web' }), '/topic/*.x', durable));
+  const permitted = await subscribe('pay', '/topic/*.x');
+  for (const body of ['one', 'two']) await send('pay', '/topic/secret::q.x', body);
+  await send('pay', '/topic/open::q.x', 'last');
+  t.same(await receivedUpTo(permitted, 'last'), ['one', 'two', 'last']);
+  t.same(await receivedUpTo(live, 'last'), ['last']);
+
+  const get = async (path: string) => {
+    const headers = { authorization: `Basic ${btoa('web:secret')}` };
+    return (
+      await fetch(`http://127.0.0.1:${node.adminPort}/api/v1/${path}?host=shop`, { headers })
+    ).json() as Promise<any>;
+  };
+  const { name } = (await get('queues')).find((one: any) => one.topic === '/topic/*.x');
+  const { messages } = await get(`queues/${encodeURIComponent(name)}/messages`);
+  t.same(
+    messages.map(({ body }: any) => body),
+    ['last'],
+    'at the admin port',
+  );
+  const returned = await subscribe(await connect('web', { 'client-id': 'web' }), '/topic/*.x', durable);
+  t.same(await receivedUpTo(returned, 'last'), ['last']);
 });
 
 t.test('a reader of the stream /queue/A gets A::A', async (t) => {

@@ -152,6 +152,7 @@ export {
   aliasTargetOf,
   mayBeQualified,
   qualifiedTopicOf,
+  routeHeader,
   selfQualifiedName,
   splitQualifiedName,
   unqualifiedQueueOf,

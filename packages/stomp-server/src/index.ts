@@ -7,7 +7,7 @@
  * and for the unfinished frames and transactions of all clients together.
  */
 export { explainDenial, fullAccess, openAccess } from './access.ts';
-export { findDenied, planUnqualified } from './plan.ts';
+export { findDenied, isHiddenTopic, planUnqualified } from './plan.ts';
 export type { Plan } from './plan.ts';
 export type {
   Access,

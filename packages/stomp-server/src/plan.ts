@@ -1,7 +1,7 @@
 // The owner of the law of rights (ADR 0034). A frame, or a request to the admin API, first becomes a plan: what it would
 // do to which destinations, after every translation of names. It takes effect only if `findDenied` accepts each line.
 import { splitComposite } from '@lockstep/core';
-import { unqualifiedQueueOf } from '@lockstep/kernel';
+import { isNamedTopic, unqualifiedQueueOf } from '@lockstep/kernel';
 import { explainDenial } from './access.ts';
 import type { Access, Action } from './access.ts';
 
@@ -42,6 +42,14 @@ export function findDenied(
 /** Whether the client may read an existing queue, although the log may not contain it yet. */
 export function mayRead(access: Access, queue: string): boolean {
   return findDenied(access, [{ action: 'read', destination: queue, createsNothing: true }]) === null;
+}
+
+/**
+ * Whether a message that a pattern has brought must be left out. The plan checks a pattern by its levels, but
+ * `/topic/*.x` also matches `/topic/A::q.x`, which needs the permission for `/topic/A`.
+ */
+export function isHiddenTopic(access: Access, destination: string): boolean {
+  return destination.includes('::') && isNamedTopic(destination) && !mayRead(access, destination);
 }
 
 /** The lines for each `/queue/Q` whose subscribers get a message that enters `/queue/A::Q`. */

@@ -3,9 +3,10 @@ import { z } from 'zod';
 import { describePolicy, policySchema } from '@lockstep/config';
 import type { PolicyInForce } from '@lockstep/config';
 import type { QueueStatus } from '@lockstep/core';
-import { inHost, isTopicBacklog, queueNamed } from '@lockstep/kernel';
+import { inHost, isTopicBacklog, plainName, queueNamed } from '@lockstep/kernel';
 import { parseDestination } from '@lockstep/node';
 import type { DestinationPolicies, MessagesPage, QueueAdminView } from '@lockstep/node';
+import { isHiddenTopic } from '@lockstep/stomp-server';
 
 import { accountSchema } from '../account-schema.ts';
 import { countSchema, nodeIdSchema, listAnswer, streamList } from '../answers.ts';
@@ -163,9 +164,17 @@ export function addQueueRoutes(server: TypedServer, policies: DestinationPolicie
   });
 
   const options = { preValidation: refuseCrossOriginRequests, schema: messages };
-  server.get('/api/v1/queues/:name/messages', options, async ({ params: { name: queue }, query, node }, reply) => {
-    const { from, since, limit, bytes: bodyBytes } = query;
-    const page = await node.services.queueAdmin.page({ queue, from, limit, bodyBytes, ...(since > 0 && { since }) });
-    return page === null ? reply.code(503).send(NO_MASTER) : reply.send(page);
-  });
+  server.get(
+    '/api/v1/queues/:name/messages',
+    options,
+    async ({ params: { name: queue }, query, node, access }, reply) => {
+      const { from, since, limit, bytes: bodyBytes } = query;
+      const page = await node.services.queueAdmin.page({ queue, from, limit, bodyBytes, ...(since > 0 && { since }) });
+      if (page === null) return reply.code(503).send(NO_MASTER);
+      const shown = page.messages.filter(
+        ({ headers }) => !isHiddenTopic(access, plainName(headers['destination'] ?? '')),
+      );
+      return reply.send({ ...page, messages: shown });
+    },
+  );
 }

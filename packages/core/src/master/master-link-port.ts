@@ -168,6 +168,11 @@ export class MasterLinkPort implements LinkPort {
     return this.#localDemand.demandFor(destination);
   }
 
+  /** Whether a link would take messages of the queue. */
+  isWanted(queue: string): boolean {
+    return !this.isClosed && (this.#remoteDemand?.consumersFor(queue).length ?? 0) > 0;
+  }
+
   capacityFor(destination: string): LocalCapacity {
     const queueSpace = hasWildcard(destination) ? Infinity : this.#context.limits.countFree(destination);
     return { ...this.#localDemand.capacityFor(destination), queueSpace };

@@ -24,6 +24,7 @@ import { StoreLimits } from './store-limits.ts';
 import { StreamTrimmer } from './stream-trimmer.ts';
 import { Timekeeping } from './timekeeping.ts';
 import type { ProposalAcceptance } from './sequence-proposals.ts';
+import { AliasForwarder } from './alias-forwarder.ts';
 import { AccountStart } from './account-start.ts';
 
 /** What a mastership gets from its broker. */
@@ -53,6 +54,7 @@ export class Mastership {
   readonly #copier: RecordCopier;
   readonly #overflow: QueueOverflow;
   readonly #trimmer: StreamTrimmer;
+  readonly #aliases: AliasForwarder;
   readonly #handler: NodeMessageHandler;
   /** Starts of masterships up to this position are earlier ones or its own. */
   #checkedPosition: number;
@@ -85,6 +87,7 @@ export class Mastership {
     this.#context = context;
     this.#handler = new NodeMessageHandler(context, timekeeping);
     this.#queueAdmin = new QueueAdmin(context);
+    this.#aliases = new AliasForwarder(context, this.#queueAdmin, (queue) => this.#links?.isWanted(queue) === true);
     this.#copier = context.copier;
     this.#overflow = new QueueOverflow(context);
     this.#trimmer = new StreamTrimmer(context);
@@ -101,7 +104,7 @@ export class Mastership {
       [
         [new AccountStart(context), leaseExpiry, attachments, this.#copier, this.#waitingNodes],
         [collectors, receiver, this.#trimmer, changes, declared, consumers, idle, this.idleQueues],
-        [clientIds, marks, timekeeping, timekeeping.expiry, timekeeping.schedules],
+        [clientIds, marks, timekeeping, timekeeping.expiry, timekeeping.schedules, this.#aliases],
       ].flat(),
     );
     state.onRareChange = () => turns.addAll();
@@ -116,6 +119,7 @@ export class Mastership {
     this.#overflow.close();
     this.#trimmer.close();
     this.#context.collectors.close();
+    this.#aliases.close();
   }
 
   /** Administration of queues; null: the log does not accept commands yet. */
@@ -259,6 +263,7 @@ export class Mastership {
     this.timekeeping.recordsRead(positions, records);
     this.#copier.recordsRead(positions, records);
     this.#links?.recordsRead(positions, records);
+    this.#aliases.recordsRead(positions, records);
   }
 
   /** Describes the dispatch state of the queue. `depth`: its number of messages. */

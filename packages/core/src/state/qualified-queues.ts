@@ -1,9 +1,14 @@
+import { aliasTargetOf } from '@lockstep/kernel';
 import type { Queue } from './queue.ts';
 
 /** The queues `/queue/A::Q` that have messages, by `/queue/Q`. It is derived from the queues, and not stored. */
 export class QualifiedQueues {
   /** Each `/queue/Q` for which such a queue has been added. The reader clears the set. */
   readonly added: Set<string> = new Set();
+  /** Those with the name `/queue/A::A`. */
+  readonly aliases: Set<string> = new Set();
+  /** Tells the master that such a queue gets a message while it is empty. */
+  onAliasFilled: ((queue: string) => void) | null = null;
   readonly #names = new Map<string, Set<string>>();
 
   get isEmpty(): boolean {
@@ -18,10 +23,14 @@ export class QualifiedQueues {
     if (unqualifiedName === null) return;
     this.#names.set(unqualifiedName, (this.#names.get(unqualifiedName) ?? new Set<string>()).add(name));
     this.added.add(unqualifiedName);
+    if (aliasTargetOf(name) === null) return;
+    this.aliases.add(name);
+    this.onAliasFilled?.(name);
   }
 
   delete({ name, unqualifiedName }: Queue): void {
     if (unqualifiedName === null) return;
+    this.aliases.delete(name);
     const names = this.#names.get(unqualifiedName);
     if (names?.delete(name) !== true || names.size > 0) return;
     this.#names.delete(unqualifiedName);

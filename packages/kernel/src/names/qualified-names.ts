@@ -11,6 +11,12 @@ import {
 import { isDefaultDeadLetterQueue, isVirtualTopicQueue } from './reserved-names.ts';
 import { inHostOf } from './virtual-hosts.ts';
 
+/**
+ * The broker's header for a message in `A::Q` that not all subscribers of `Q` get. It does not begin with `lockstep-`,
+ * because links remove those headers.
+ */
+export const routeHeader = 'x-lockstep-route';
+
 /** The bare names in a qualified name. */
 export interface QualifiedName {
   /** It can be empty, or a pattern. */

@@ -1,3 +1,4 @@
+import { routeHeader } from '@lockstep/kernel';
 import { asBuffer, BACKSLASH, COLON, copyRange, CR, decodeRange, EMPTY, LF, matchesBytes } from './bytes.ts';
 import { escapeText, unescapeText } from './escaping.ts';
 import type { EscapingRule, StompVersion } from './escaping.ts';
@@ -67,14 +68,9 @@ function keptLines(frame: Frame, dropped: HeaderNameSet): Uint8Array {
   return block;
 }
 
-/**
- * The broker's header for a message in `A::Q` that the subscribers of `Q` must not get. It does not begin with
- * `lockstep-`, because links remove those headers.
- */
-export const ROUTE_HEADER = 'x-lockstep-route';
-const WITHHELD_LINE = Buffer.from(`${ROUTE_HEADER}:withheld\n`);
+const WITHHELD_LINE = Buffer.from(`${routeHeader}:withheld\n`);
 
-/** Returns a stored header block with that header. It comes first, so that it overrides a repetition. */
+/** Returns a stored header block for a message that the subscribers of `Q` must not get. The line comes first, so that it overrides a repetition. */
 export function markWithheld(block: Uint8Array): Uint8Array {
   return Buffer.concat([WITHHELD_LINE, block]);
 }

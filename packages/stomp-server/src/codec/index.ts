@@ -11,7 +11,7 @@ export type { CodecLimits } from './frame-parser.ts';
 export type { Frame } from './frame.ts';
 export { FrameWriter, writeError, encodeFrame } from './frame-writer.ts';
 export type { ErrorFrame, FrameWriterOptions, FrameToEncode } from './frame-writer.ts';
-export { HeaderNameSet, markWithheld, ROUTE_HEADER, stripHeaders, transcodeHeaderBlock } from './header-block.ts';
+export { HeaderNameSet, markWithheld, stripHeaders, transcodeHeaderBlock } from './header-block.ts';
 export { HeaderSearch } from './header-search.ts';
 export { StompError } from './stomp-error.ts';
 export type { StompErrorCode } from './stomp-error.ts';

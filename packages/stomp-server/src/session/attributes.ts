@@ -1,6 +1,7 @@
+import { routeHeader } from '@lockstep/kernel';
 import { nonPersistentAttributes, persistentAttributes, noAttributes, endlessRepeat, isCron } from '@lockstep/core';
 import { matchesBytes } from '../codec/bytes.ts';
-import { HeaderNameSet, ROUTE_HEADER } from '../codec/index.ts';
+import { HeaderNameSet } from '../codec/index.ts';
 import { readHeaders } from '../headers/header-rule.ts';
 import { effectiveArguments } from '../headers/queue-arguments.ts';
 import { sendHeaders, groupHeaders } from '../headers/send-headers.ts';
@@ -18,7 +19,7 @@ import type { FrameError } from './frame-error.ts';
  */
 const NOT_STORED_NAMES = (
   'destination receipt transaction content-length persistent message-id subscription ack redelivered ' +
-  `delivery-count dead-letter-reason ${ROUTE_HEADER}`
+  `delivery-count dead-letter-reason ${routeHeader}`
 ).split(' ');
 
 export const NOT_STORED: HeaderNameSet = new HeaderNameSet(NOT_STORED_NAMES, ['lockstep-']);

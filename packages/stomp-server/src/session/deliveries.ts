@@ -24,6 +24,13 @@ function takeTags(subscription: Subscription): WrittenMessages {
   return { subscription, tags };
 }
 
+/** Keeps the messages of some topics from the client: see `isHiddenTopic`. */
+interface HiddenTopics {
+  isHidden(destination: string): boolean;
+  /** Settles the message in the client's place. */
+  leaveOut(subscription: Subscription, tag: number): void;
+}
+
 /** The subscriptions of a session, and the lookup of messages named by ACK and NACK. */
 export class Deliveries {
   readonly #writer: FrameWriter;
@@ -43,8 +50,15 @@ export class Deliveries {
   #order = 0;
   /** The subscription of the last ACK or NACK. The next one usually names its oldest message. */
   #lastSettled: Subscription | null = null;
+  readonly #hidden: HiddenTopics;
 
-  constructor(writer: FrameWriter, temporary: TemporaryDestinations, broker: Pick<BrokerPort, 'appliedPosition'>) {
+  constructor(
+    writer: FrameWriter,
+    temporary: TemporaryDestinations,
+    broker: Pick<BrokerPort, 'appliedPosition'>,
+    hidden: HiddenTopics,
+  ) {
+    this.#hidden = hidden;
     this.#broker = broker;
     this.#writer = writer;
     this.#temporary = temporary;
@@ -128,6 +142,13 @@ export class Deliveries {
   deliver(delivery: Delivery): void {
     const subscription = this.#byNumber.get(delivery.subscription);
     if (subscription === undefined) return;
+    if (subscription.hasUnnamedTopics) {
+      const isGap = subscription.owesGap || delivery.isGap === true;
+      const isHidden = this.#hidden.isHidden(plainName(delivery.message.destination));
+      subscription.owesGap = isHidden && isGap;
+      if (isHidden) return this.#hidden.leaveOut(subscription, delivery.tag);
+      if (isGap) delivery = { ...delivery, isGap };
+    }
     const { position, volatileId } = delivery.message;
     const messageId = volatileId ?? String(position);
     if (volatileId === null) this.#deliveredIds.addPosition(position);

@@ -1,6 +1,6 @@
 import { defaultPriority, parseSelector, Selector } from '@lockstep/core';
-import { assert, plainName, toActiveMqName } from '@lockstep/kernel';
-import { HeaderSearch, ROUTE_HEADER } from '../codec/index.ts';
+import { assert, plainName, toActiveMqName, routeHeader } from '@lockstep/kernel';
+import { HeaderSearch } from '../codec/index.ts';
 import { routingHeaders } from '../headers/send-headers.ts';
 import { hasOwnTimestamp, versionOf } from './message-frame.ts';
 import type { Message, PropertySource, FilterKey, MessageFilter } from '@lockstep/core';
@@ -15,7 +15,7 @@ interface Delivery {
 }
 
 const TIMESTAMP = new HeaderSearch('timestamp');
-const STORED_ROUTE = new HeaderSearch(ROUTE_HEADER);
+const STORED_ROUTE = new HeaderSearch(routeHeader);
 const ROUTING_TYPES = routingHeaders.routing.names.map((name) => new HeaderSearch(name));
 
 /**
@@ -47,7 +47,7 @@ const BROKER_PROPERTIES = new Map<string, (delivery: Delivery) => Property>([
   ['content-length', ({ message }) => message.body.length],
   ['dead-letter-reason', ({ message }) => message.deadLetter?.reason ?? null],
   ['original-destination', ({ message }) => message.deadLetter && plainName(message.deadLetter.originalDestination)],
-  [ROUTE_HEADER, route],
+  [routeHeader, route],
 ]);
 
 /** JMS properties that correspond to the sender's STOMP headers. */

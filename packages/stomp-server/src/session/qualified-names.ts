@@ -11,9 +11,9 @@ import {
   plainName,
   qualifiedTopicOf,
   queueNamed,
+  routeHeader,
   splitQualifiedName,
 } from '@lockstep/kernel';
-import { ROUTE_HEADER } from '../codec/index.ts';
 import { toSendDestination } from './destination.ts';
 import type { QualifiedSelector, SubscriptionOptions } from '@lockstep/core';
 import type { SubscribeRequest } from '../broker-port.ts';
@@ -60,7 +60,7 @@ function qualifiedSelectorOf(isBare: boolean, context: SessionContext): Qualifie
   return (queue, isCollector, selector) => {
     const inherits = isBare && (isCollector || context.permits('inherit', plainName(queue)));
     const routes = inherits ? "'multicast', 'topic'" : "'multicast'";
-    const condition = `"${ROUTE_HEADER}" IS NULL${isBare ? ` OR "${ROUTE_HEADER}" IN (${routes})` : ''}`;
+    const condition = `"${routeHeader}" IS NULL${isBare ? ` OR "${routeHeader}" IN (${routes})` : ''}`;
     if (selector === '') return condition;
     const both = `(${selector}) AND (${condition})`;
     return parseSelector(both) instanceof Selector ? both : null;

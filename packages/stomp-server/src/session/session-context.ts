@@ -1,6 +1,6 @@
 import { defaultHost } from '@lockstep/kernel';
 import { fullAccess } from '../access.ts';
-import { findDenied } from '../plan.ts';
+import { findDenied, isHiddenTopic } from '../plan.ts';
 import type { Plan } from '../plan.ts';
 import { Deliveries } from './deliveries.ts';
 import { ExchangeDestinations } from './exchange-destinations.ts';
@@ -111,7 +111,15 @@ export class SessionContext {
       },
     );
     this.exchanges = new ExchangeDestinations(exchanges && (() => exchanges(this.broker.host)));
-    this.deliveries = new Deliveries(writer, this.temporary, broker);
+    this.deliveries = new Deliveries(writer, this.temporary, broker, {
+      isHidden: (destination) => isHiddenTopic(this.access, destination),
+      leaveOut: ({ number, destination, hasEnded }, tag) => {
+        if (hasEnded) return;
+        const token = this.unanswered.add('SUBSCRIBE', destination, undefined, 0, true);
+        const settlement = { subscription: number, outcome: 'auto-ack', tags: [tag] } as const;
+        this.broker.submit({ type: 'settle', session, token, settlement, canWait: true });
+      },
+    });
     this.transactions = new OpenTransactions(limits, budget);
   }
 

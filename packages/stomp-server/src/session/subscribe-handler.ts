@@ -1,4 +1,4 @@
-import { DestinationPattern, splitComposite } from '@lockstep/core';
+import { DestinationPattern, hasWildcard, splitComposite } from '@lockstep/core';
 import {
   durableQueueName,
   hasPrefix,
@@ -157,6 +157,7 @@ export class SubscribeHandler {
     const added = new Subscription(byAckId, subscription, id, destination, mode, prefetchBytes, isBrowser, source);
     if (exchanges !== undefined && exchanges.length > 0) added.exchanges = exchanges;
     added.showsTopics = showsTopics;
+    added.hasUnnamedTopics = splitComposite(destination).some((one) => hasWildcard(one) || isDurableQueue(one));
     added.lines = parsed.lines;
     this.submitUnsubscribes('all');
     this.#context.deliveries.add(added);

@@ -62,6 +62,10 @@ export class Subscription {
   hasEnded = false;
   /** The client has subscribed to topics and consumes the queue that collects them, so MESSAGE names the topic. */
   showsTopics = false;
+  /** It can get the messages of topics that it does not name. */
+  hasUnnamedTopics = false;
+  /** A gap came with a message that was left out, so the next message reports it. */
+  owesGap = false;
   /** See `ParsedSubscribe.lines`. */
   lines: Plan | undefined = undefined;
   /** The unacknowledged messages of the whole session. */

@@ -73,8 +73,7 @@ class RunDraw {
       hosts,
       consumerAt: isOpen ? 'rome' : 'paris',
       writers: wildUsers.filter(() => random.chance(0.3)).map(groupOf),
-      // `A::A` reaches only the consumers of this broker.
-      sendsTo: random.pick(isOpen ? spellings.slice(0, 3) : spellings),
+      sendsTo: random.pick(spellings),
       subscribesTo: random.pick(spellings.slice(0, 3)),
     };
   }
