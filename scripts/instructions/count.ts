@@ -12,10 +12,12 @@ const run = promisify(execFile);
 
 /** Each load is counted this often. The lower quartile leaves out the counts in which V8 collects the whole heap. */
 const counts = 5;
-/** A load makes V8 discard code that it has optimised for the loads before, so these must warm up again. */
-const warmUpPasses = 3;
 
 const nodeOptions = [
+  // Optimised code depends on rare events, after which V8 discards it: counts would differ by up to a factor of three.
+  '--no-turbofan',
+  '--no-maglev',
+  '--always-sparkplug',
   // Compiles and collects at the same points in each run.
   '--predictable',
   '--predictable-gc-schedule',
@@ -54,10 +56,7 @@ export async function countInstructions(build?: string): Promise<readonly number
 async function countLoads(node: ProcessNode): Promise<readonly number[]> {
   const opened = [];
   for (const load of loads) opened.push({ load, runRounds: await openLoad(node.stompPort, load) });
-  for (let pass = 0; pass < warmUpPasses; pass++)
-    for (const { load, runRounds } of opened) await runRounds(load.warmUpRounds);
-  // See steady-node.ts.
-  node.process!.stdin!.write('\n');
+  for (const { load, runRounds } of opened) await runRounds(load.warmUpRounds);
   await tellValgrind(node, 'instrumentation', 'on');
   const results: number[] = [];
   for (const { load, runRounds } of opened) {

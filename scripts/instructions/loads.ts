@@ -16,7 +16,7 @@ export interface Load {
   readonly bodyBytes: number;
   /** The SENDs of one round, which leave in one write. */
   readonly messages: number;
-  /** Rounds of one pass of the warm-up. */
+  /** Rounds before the counts. */
   readonly warmUpRounds: number;
   /** Rounds of one count. */
   readonly rounds: number;
@@ -25,10 +25,10 @@ export interface Load {
 const queue = { consumers: 1, bodyBytes: 256, messages: 1 };
 
 export const loads: readonly Load[] = [
-  { ...queue, name: 'queue, 50 at a time', destination: '/queue/many', messages: 50, warmUpRounds: 200, rounds: 6 },
-  { ...queue, name: 'queue, one at a time', destination: '/queue/one', warmUpRounds: 1000, rounds: 40 },
-  { ...queue, name: 'queue, 64 KiB', destination: '/queue/large', bodyBytes: 65_536, warmUpRounds: 100, rounds: 8 },
-  { ...queue, name: 'topic, 50 subscribers', destination: '/topic/all', consumers: 50, warmUpRounds: 200, rounds: 10 },
+  { ...queue, name: 'queue, 50 at a time', destination: '/queue/many', messages: 50, warmUpRounds: 40, rounds: 6 },
+  { ...queue, name: 'queue, one at a time', destination: '/queue/one', warmUpRounds: 200, rounds: 40 },
+  { ...queue, name: 'queue, 64 KiB', destination: '/queue/large', bodyBytes: 65_536, warmUpRounds: 40, rounds: 8 },
+  { ...queue, name: 'topic, 50 subscribers', destination: '/topic/all', consumers: 50, warmUpRounds: 40, rounds: 10 },
 ];
 
 const limits = { headerBytesMax: 65_536, headersMax: 100, bodyBytesMax: 1024 * 1024 };

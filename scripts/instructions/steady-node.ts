@@ -1,5 +1,4 @@
 /** Loaded into a node that runs under valgrind, so that it does the same work in each run. */
-import { setFlagsFromString } from 'node:v8';
 
 /**
  * The node's clocks and timers are this much slower than the real ones. Periodic work then counts for next to nothing, and
@@ -24,7 +23,5 @@ for (const name of ['setTimeout', 'setInterval'] as const) {
   Object.assign(globalThis, { [name]: slow });
 }
 
-// Any input ends the warm-up. Optimised code stays in use, and the compilers add no more.
-process.stdin.once('data', () => setFlagsFromString('--no-turbofan --no-maglev'));
 // An orderly stop would wait for the slow timers.
-process.stdin.once('end', () => process.exit(1));
+process.stdin.resume().once('end', () => process.exit(1));
