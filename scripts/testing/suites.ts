@@ -121,19 +121,27 @@ export const suites: readonly [Suite, ...Suite[]] = [
   // To add a suite of processes: a line here, and its name in `.ci/run`.
   processSuite('clients', ['test/build/clients', 'test/build/compatibility'], { slowest: slowClients }),
   // Chromium takes both cores at times. So its files take turns, and begin early.
-  processSuite('browser', ['test/build/browser'], { needs: ['console'], jobsMax: 1, slowest: ['test/build/browser'] }),
+  processSuite('browser', ['test/build/browser'], {
+    needs: ['console'],
+    jobsMax: 1,
+    slowest: ['test/build/browser'],
+    nightly: named('browser/console', 'connection', 'growing-queues', 'incident', 'many-queues'),
+  }),
   processSuite('cluster', ['test/build/cluster'], {
     files: ['test/build/deploy/rolling-update.test.js', 'test/build/deploy/chart.test.js'],
     slowest: named('cluster', 'alarms', 'bad-input', 'member-alarms', 'members', 'settings', 'surviving-clients'),
-    // It tests a measurement, under full load.
-    nightly: named('cluster', 'bench'),
+    // Full loads, and files that start many clusters for what the simulation also tries.
+    nightly: [
+      ...named('cluster', 'bench', 'bursts', 'cluster-start', 'member-alarms', 'members', 'name-lookups'),
+      ...named('deploy', 'rolling-update'),
+    ],
   }),
   processSuite('package', ['test/build/package'], {
     files: ['test/build/deploy/image.test.js'],
     needs: ['tarball'],
     slowest: [...named('package', 'applications', 'install'), ...named('deploy', 'image')],
-    // `image` also packs a copy of the sources that has no installed packages.
-    nightly: named('package', 'fresh-clone'),
+    // Each of them installs from the registry. The gate keeps `install`.
+    nightly: [...named('package', 'applications', 'fresh-clone'), ...named('deploy', 'image')],
   }),
   processSuite('embedded', ['test/build/embedded'], { needs: ['tarball'] }),
   processSuite('logins', ['test/build/logins']),
@@ -141,7 +149,15 @@ export const suites: readonly [Suite, ...Suite[]] = [
     slowest: named('federation', 'activemq', 'client-with-peers', 'drains', 'move', 'rabbitmq', 'rabbitmq-limits'),
     // Each start of another broker is costly. The gate links to each one, and compares one converted configuration with each kind.
     nightly: [
-      ...named('federation', 'client-with-peers', 'migration-guides', 'move', 'rabbitmq-limits'),
+      ...named(
+        'federation',
+        'client-with-peers',
+        'drains',
+        'faulty-network',
+        'migration-guides',
+        'move',
+        'rabbitmq-limits',
+      ),
       ...named('federation/conversion', 'without-advisories'),
     ],
     // ActiveMQ runs too briefly to gain from Java's optimising compiler.
@@ -165,7 +181,16 @@ export const suites: readonly [Suite, ...Suite[]] = [
     ),
     env: { TEST_CLIENT_THREADS: '2' },
   }),
-  { name: 'chaos', folders: [], files: chaos, slowest: chaos, startsProgram: chaos, fileSecondsMax: 1200, env: {} },
+  {
+    name: 'chaos',
+    folders: [],
+    files: chaos,
+    slowest: chaos,
+    nightly: chaos.slice(1),
+    startsProgram: chaos,
+    fileSecondsMax: 1200,
+    env: {},
+  },
 ];
 
 /** Returns the suite with this name. */
