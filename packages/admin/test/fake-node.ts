@@ -339,7 +339,7 @@ export class FakeNode implements RunningNode {
     this.asked.push(JSON.stringify({ takeover: request }));
     const [leader, former] = ['d', 'a'] as [NodeId, NodeId];
     return this.outcome.done
-      ? { done: true, leader, position: 7, reachedMs: null, members: [leader], former: [former] }
+      ? { done: true, leader, position: 7, reachedMs: null, lacking: 0, members: [leader], former: [former] }
       : this.outcome;
   }
 

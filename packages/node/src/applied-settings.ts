@@ -171,6 +171,13 @@ export class AppliedSettings {
     if (this.#isCaughtUp && (latest?.revision ?? 0) < this.#current.revision) this.#restoreLost();
   }
 
+  /** For a standby member that has applied its whole log, which holds all that a lost file did. */
+  adoptState(): void {
+    if (this.#isKnown) return;
+    this.#isKnown = true;
+    this.update();
+  }
+
   /** Resolves when the file is written. */
   async close(): Promise<void> {
     this.#isClosed = true;

@@ -22,6 +22,7 @@ import type { NodeServices } from './node-services.ts';
 import type { Explanation, MasterWait } from './explain/types.ts';
 import { listenerUris } from './failover-uri.ts';
 import { createDestinationDirectory } from './destination-directory.ts';
+import { readMemberUsers } from './member-users.ts';
 import { membershipChange } from './member-request.ts';
 import { nodeLimits } from './node-limits.ts';
 import type { NodeLimits } from './node-limits.ts';
@@ -294,6 +295,7 @@ export class BrokerNode implements RunningNode {
 
   async #openLog(): Promise<void> {
     const { broker, node, cluster, journal, clock, random, disk, network, log } = this.#options;
+    const knownUsers = this.#options.access === undefined ? [] : await readMemberUsers(disk);
     this.#log = await ReplicatedLog.open({
       broker,
       node,
@@ -333,6 +335,7 @@ export class BrokerNode implements RunningNode {
       hostLimits: this.#hostLimits,
       topicDrops: this.#topicDrops,
       appliedSettings: this.appliedSettings,
+      knownUsers,
       status: () => this.status(),
       readiness: () => this.readiness(),
       master: () => this.#leadership?.leader ?? null,
@@ -365,7 +368,11 @@ export class BrokerNode implements RunningNode {
   #siteChanged(): void {
     const { status } = this.log;
     this.#siteRole.update(status, this.#runner.masterOutage === null || this.#clients.connections.open > 0);
-    if (status.site?.standby?.hasCaughtUp === true) this.appliedSettings.update(true);
+    const { hasCaughtUp = false, hasAppliedLog = false } = status.site?.standby ?? {};
+    if (hasCaughtUp) this.appliedSettings.update(true);
+    else if (hasAppliedLog) this.appliedSettings.adoptState();
+    // The first site may be lost before the next regular request.
+    if (hasCaughtUp) void this.#services?.memberUsers?.ask();
     this.#updateListeners();
     if (status.site !== undefined) this.#reportRole();
   }

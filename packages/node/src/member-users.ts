@@ -1,5 +1,6 @@
-import { alignedDelay } from '@lockstep/kernel';
-import type { Clock, NodeId, Timer } from '@lockstep/kernel';
+import { alignedDelay, arrayOf, DiskError, isNodeId } from '@lockstep/kernel';
+import type { Clock, Disk, Logger, NodeId, Timer } from '@lockstep/kernel';
+import { parseCheckedJson, readFile, writeCheckedJson } from '@lockstep/raft-log';
 
 import type { AskingNode } from './requests/node-requests.ts';
 
@@ -8,8 +9,25 @@ import type { AskingNode } from './requests/node-requests.ts';
  */
 const everyMs = 10_000;
 
+const fileName = 'member-users.json';
+
+/** The members that had users when this node last asked them; null: the file is damaged. */
+export async function readMemberUsers(disk: Disk): Promise<readonly NodeId[] | null> {
+  try {
+    const stored = parseCheckedJson(await readFile(disk, fileName), 'members');
+    return arrayOf(isNodeId)(stored) ? stored : null;
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    return error.code === 'ENOENT' ? [] : null;
+  }
+}
+
 export interface MemberUsersPorts extends AskingNode {
   readonly clock: Clock;
+  readonly disk: Disk;
+  readonly log: Logger;
+  /** The result of `readMemberUsers`. */
+  readonly known: readonly NodeId[] | null;
   /** Whether this node's configuration has users. */
   readonly hasUsers: () => boolean;
   /** False on a new node: the broker's settings may still bring it users. */
@@ -30,8 +48,10 @@ export interface MemberUsersPorts extends AskingNode {
  */
 export class MemberUsers {
   readonly #ports: MemberUsersPorts;
-  /** The last answer of each member. It stays valid while the member is down. */
+  /** The last answer of each member. It stays valid while the member is down, also across a restart. */
   readonly #answers = new Map<NodeId, boolean>();
+  /** The members in the file; null: it must be written. */
+  #stored: string | null;
   #isKnown = false;
   #asking: Promise<void> | null = null;
   #timer: Timer | null = null;
@@ -39,6 +59,8 @@ export class MemberUsers {
 
   constructor(ports: MemberUsersPorts) {
     this.#ports = ports;
+    this.#stored = ports.known?.join() ?? null;
+    for (const { id } of this.#others) if (ports.known?.includes(id) ?? true) this.#answers.set(id, true);
     ports.requests.hasUsers.serve(() => ({ hasUsers: ports.hasUsers() || (ports.knowsSettings() ? false : null) }));
   }
 
@@ -75,8 +97,13 @@ export class MemberUsers {
     return this.#asking;
   }
 
+  get #others(): ReturnType<MemberUsersPorts['members']> {
+    const { node, members } = this.#ports;
+    return members().filter(({ id, part }) => id !== node && part !== 'witness' && part !== 'standby');
+  }
+
   async #ask(): Promise<void> {
-    const { node, members, hasMaster, hasUsers, changed } = this.#ports;
+    const { hasMaster, hasUsers, changed } = this.#ports;
     // The answers only matter to a node without users.
     if (hasUsers()) {
       // If the node loses its users, it must ask before it admits anybody.
@@ -85,7 +112,7 @@ export class MemberUsers {
     }
     const before = this.withUsers?.join() ?? '';
     const isKnown = hasMaster();
-    const others = members().filter(({ id, part }) => id !== node && part !== 'witness' && part !== 'standby');
+    const others = this.#others;
     for (const id of this.#answers.keys()) if (!others.some((other) => other.id === id)) this.#answers.delete(id);
     const alive = others.filter((other) => other.alive);
     await Promise.all(
@@ -96,6 +123,17 @@ export class MemberUsers {
     );
     this.#isKnown ||= isKnown;
     if ((this.withUsers?.join() ?? '') !== before) changed();
+    await this.#store(this.withUsers ?? []);
+  }
+
+  async #store(withUsers: readonly NodeId[]): Promise<void> {
+    if (withUsers.join() === this.#stored || this.#isStopped) return;
+    try {
+      await writeCheckedJson(this.#ports.disk, fileName, 'members', withUsers);
+      this.#stored = withUsers.join();
+    } catch (error) {
+      this.#ports.log.warn(`${fileName} was not written`, { why: (error as Error).message });
+    }
   }
 
   async #hasUsers(member: NodeId): Promise<boolean | null> {

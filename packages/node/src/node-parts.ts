@@ -20,6 +20,8 @@ export interface NodeParts {
   readonly requests: NodeRequests;
   readonly runner: BrokerRunner;
   readonly appliedSettings: AppliedSettings;
+  /** See `readMemberUsers`. */
+  readonly knownUsers: readonly NodeId[] | null;
   readonly hostLimits: HostLimits;
   readonly topicDrops: TopicDrops;
   readonly clientLimits: ClientLimitCounters;

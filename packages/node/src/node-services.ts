@@ -22,6 +22,8 @@ export interface NodeServices extends AdminServices, NodeLinking, Monitoring {
   readonly explainer: Explainer;
   readonly publisher: OperatorPublisher;
   readonly handover: DiskHandover;
+  /** Null: the node has no access control. */
+  readonly memberUsers: MemberUsers | null;
   /** Nothing is asked of other members any more. */
   stop(): void;
 }
@@ -56,6 +58,7 @@ export function createNodeServices(node: Omit<NodeParts, 'requests'>): NodeServi
     ...createAdminServices(parts),
     hosts: node.hostLimits,
     handover,
+    memberUsers: users,
     explainer: createExplainer(parts, linking.nodeLinks),
     stop() {
       watch.alarms.stop();
@@ -68,13 +71,16 @@ export function createNodeServices(node: Omit<NodeParts, 'requests'>): NodeServi
 }
 
 /** Returns null if the node has no access control. */
-function memberUsersOf({ options, log, requests, master, appliedSettings }: NodeParts): MemberUsers | null {
-  const { node, clock, network, access } = options;
+function memberUsersOf({ options, log, requests, master, appliedSettings, knownUsers }: NodeParts): MemberUsers | null {
+  const { node, clock, disk, network, access } = options;
   if (access === undefined) return null;
   const probe = new LoginProbe({ clock, network, listenersOf: (member) => log.aboutMember(member) });
   const users = new MemberUsers({
     node,
     clock,
+    disk,
+    log: options.log,
+    known: knownUsers,
     requests,
     members: () => log.status.members,
     hasUsers: () => access.hasUsers,

@@ -1,9 +1,10 @@
+import { silentLogger } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import type { LogMemberStatus } from '@lockstep/raft-log';
-import { SimWorld } from '@lockstep/testkit';
+import { SimDevice, SimDisk, SimRandom, SimWorld } from '@lockstep/testkit';
 import t from 'tap';
 
-import { MemberUsers } from '../src/member-users.ts';
+import { MemberUsers, readMemberUsers } from '../src/member-users.ts';
 import { RequestNetwork } from './requests/request-network.ts';
 
 /** Node d, which has no users, and the answers of the other members. */
@@ -22,7 +23,9 @@ class Bench {
   other: Bench | null = null;
   readonly users: MemberUsers;
 
-  constructor() {
+  readonly disk = new SimDisk(new SimDevice(new SimRandom(1)));
+
+  constructor(known: readonly NodeId[] | null = []) {
     for (const member of ['a', 'b']) {
       this.network.nodes.set(member, async (json) => {
         if (this.other !== null) return this.other.network.nodes.get('d')!(json, false);
@@ -33,6 +36,9 @@ class Bench {
     this.users = new MemberUsers({
       node: 'd' as NodeId,
       clock: this.world.host('d').start().clock,
+      disk: this.disk,
+      log: silentLogger,
+      known,
       members: () => this.members as unknown as readonly LogMemberStatus[],
       requests: this.network.join('d'),
       hasUsers: () => this.hasUsers,
@@ -43,6 +49,22 @@ class Bench {
     });
   }
 }
+
+t.test('the answers count after a restart, and a damaged file closes the node until the members answer', async (t) => {
+  const bench = new Bench();
+  bench.answers.set('a', false).set('b', true);
+  await bench.users.ask();
+  const restarted = new Bench(await readMemberUsers(bench.disk.crashClone(0)));
+  await restarted.users.ask();
+  t.same(restarted.users.withUsers, ['b']);
+
+  bench.disk.device.rot('member-users.json', 20);
+  const damaged = new Bench(await readMemberUsers(bench.disk));
+  t.same(damaged.users.withUsers, ['a', 'b']);
+  damaged.answers.set('a', false).set('b', false);
+  await damaged.users.ask();
+  t.same([damaged.users.withUsers, await readMemberUsers(damaged.disk)], [[], []]);
+});
 
 t.test('the last answer of an unreachable member counts until the member is removed', async (t) => {
   const bench = new Bench();

@@ -31,6 +31,7 @@ export { certifies } from './driver/peers/validate-hello.ts';
 export { FrameReader } from './driver/peers/frames.ts';
 export type { ChannelKind } from './driver/peers/peer-hello.ts';
 export { ChannelRefusedError } from './driver/peers/dial-channel.ts';
+export { AbandonedTakeoverError } from './driver/standby/open-finished.ts';
 export { CorruptionError } from './driver/storage-types.ts';
 export { parseCheckedJson, readFile, writeCheckedJson } from './driver/storage/files.ts';
 export { NewerFormatError } from './driver/storage/index.ts';

@@ -196,6 +196,7 @@ const takeover = {
       leader: nodeIdSchema('The new master. Before a planned switch: the member with the longest log'),
       position: countSchema('Last log entry that it has'),
       reachedMs: timestampSchema('It has all that was committed until this time; null: unknown').nullable(),
+      lacking: countSchema('Messages up to `position` that it has not received or has lost; null: unknown').nullable(),
       members: z.array(nodeIdSchema('Member of the site that takes over')).readonly(),
       former: z.array(nodeIdSchema('Member of the other site')).readonly(),
     }),

@@ -11,6 +11,8 @@ export type AlarmCode =
   | 'standby-behind'
   | 'replaced'
   | 'two-takeovers'
+  | 'takeover-unfinished'
+  | 'entries-lost'
   | 'name-lookup'
   | 'disk-filling'
   | 'disk-full'

@@ -27,8 +27,8 @@ export function createRecoveryMachine(
       return commands.length;
     },
     loseEnd: (missing, position, records) => {
-      losses = { isEndLost: true, records: new Set(missing) };
-      discard(replica, losses.records, position, records);
+      losses = { ...known, isEndLost: true, records: new Set([...known.records, ...missing]) };
+      discard(replica, new Set(missing), position, records);
     },
     snapshot: () => {
       if (losses.isEndLost || losses.mayHideDeliveries === true) replica.linkRecovery.markAllWaiting();

@@ -6,6 +6,8 @@ import { formatDuration, formatQuantity } from '../explain/wording.ts';
 
 /** A new connection may take this long. */
 const downMs = 5000;
+/** All members have usually heard of a takeover after this time. */
+const takeoverMs = 10_000;
 
 /** The master reports standby members that are down or behind. Each node reports what it knows of its own site. */
 export function standbyAlarms(
@@ -19,9 +21,11 @@ export function standbyAlarms(
 }
 
 function ownSiteAlarms(node: NodeId, site: SiteStatus | undefined, lagMsMax: number): readonly AlarmCondition[] {
-  const { rival = null, standby = null } = site ?? {};
+  const { rival = null, standby = null, awaited = [] } = site ?? {};
   const alarms: AlarmCondition[] = [];
-  if (rival !== null) {
+  if (awaited.length > 0) alarms.push(unfinished(node, awaited));
+  if (rival !== null && rival.cause !== 'takeover') alarms.push(secondBroker(rival));
+  else if (rival !== null) {
     const reason = `two takeovers have replaced the same site, as node ${rival.by} reports: two brokers with this name accept messages`;
     const remedy = `choose one of them; stop the nodes of the other, run \`lockstep members rejoin DATA FILE --from-entry ${rival.position + 1}\` on each, and import one of the files`;
     alarms.push({ code: 'two-takeovers', severity: 'critical', about: null, reason, remedy });
@@ -33,6 +37,37 @@ function ownSiteAlarms(node: NodeId, site: SiteStatus | undefined, lagMsMax: num
     alarms.push({ code: 'standby-behind', severity: 'warning', about: null, reason, remedy });
   }
   return alarms;
+}
+
+function unfinished(node: NodeId, awaited: readonly NodeId[]): AlarmCondition {
+  const ids = awaited.join(' or ');
+  const reason = `node ${node} has agreed to a takeover that has not finished: if ${ids} starts while the first site does not answer, it may finish the takeover and replace that site`;
+  const remedy = `if the first site serves, start ${ids} now or remove it with \`lockstep members remove\`; otherwise start it, or repeat \`lockstep takeover\``;
+  return { code: 'takeover-unfinished', severity: 'critical', about: null, reason, remedy, afterMs: takeoverMs };
+}
+
+function secondBroker({ by, cause, position }: NonNullable<SiteStatus['rival']>): AlarmCondition {
+  const what =
+    cause === 'removed'
+      ? `a member that this broker has removed has taken over, as node ${by} reports`
+      : cause === 'unreplaced'
+        ? `node ${by} does not give way to the takeover, because its site has removed the member that took over`
+        : `node ${by} belongs to another broker, because one was founded or recovered at a site that a takeover has replaced`;
+  const reason = `${what}: two brokers with this name may accept messages`;
+  const save =
+    cause === 'founded'
+      ? 'save their messages with `lockstep export DATA FILE`, and start them with empty data directories'
+      : `and run \`lockstep members rejoin DATA FILE --from-entry ${position + 1}\` on each`;
+  const remedy = `choose one of them; stop the nodes of the other, ${save}`;
+  const afterMs = cause === 'unreplaced' ? takeoverMs : 0;
+  return { code: 'two-takeovers', severity: 'critical', about: null, reason, remedy, afterMs };
+}
+
+/** The alarm of a node whose start has continued a log without its end. */
+export function lostEndAlarms({ lostEnd }: Pick<ReplicatedLogStatus, 'lostEnd'>): readonly AlarmCondition[] {
+  if (lostEnd === undefined) return [];
+  const remedy = 'unless this data is a copy, check the disk; the alarm ends with the next start';
+  return [{ code: 'entries-lost', severity: 'warning', about: null, reason: lostEnd, remedy, isLogged: true }];
 }
 
 function alarmsAbout({ id, alive, lag, lagMs = 0 }: LogMemberStatus, lagMsMax: number): readonly AlarmCondition[] {

@@ -12,7 +12,7 @@ import { UserAlarms } from '../alarms/user-alarms.ts';
 import { BrokerHistory } from '../history/broker-history.ts';
 import type { NodeLinking } from '../links/links-of.ts';
 import type { NodeParts } from '../node-parts.ts';
-import { standbyAlarms } from '../standby/standby-alarms.ts';
+import { lostEndAlarms, standbyAlarms } from '../standby/standby-alarms.ts';
 import { EventFeed } from './event-feed.ts';
 import { BrokerOverview } from './broker-overview.ts';
 import { figuresEvent, nodesEvent } from './events.ts';
@@ -103,6 +103,7 @@ function createAlarms(parts: NodeParts, { links, backlogs }: NodeLinking): Alarm
         });
       },
       () => standbyAlarms(log.status, broker.isMaster, cluster.standbyLagMs),
+      () => lostEndAlarms(log.status),
       lookups,
       () => diskAlarms(log.disk.state, broker.isMaster),
       () =>

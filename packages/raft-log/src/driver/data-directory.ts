@@ -20,6 +20,8 @@ export interface DataDirectory {
   readonly storage: Storage;
   readonly live: LiveSet;
   readonly history: HistoryFile;
+  /** See `ReplicatedLogStatus.lostEnd`. */
+  readonly lostEnd?: string;
 }
 
 /**
@@ -40,6 +42,7 @@ export async function openDataDirectory(
     segmentBytes,
     fsync,
     cacheBytes,
+    lostEnd: options.recoveryMachine === undefined ? 'refuse' : 'accept',
     machine: options.machine.formats ?? null,
     levelMax: capLevels(options.levelMax ?? null).max,
     program: options.program ?? null,

@@ -72,6 +72,11 @@ export interface ReplicatedLogSettings {
    * behind proxies.
    */
   readonly refusedMeansDead: boolean;
+  /**
+   * A node with a peer listener waits this long before it founds a cluster. A site that has taken over from it may greet
+   * it meanwhile (`LeftBehind`).
+   */
+  readonly foundingWaitMs: number;
   readonly segmentBytes: number;
   readonly fsync: 'always' | 'interval' | 'never';
   /**
@@ -121,6 +126,7 @@ export const defaultSettings: ReplicatedLogSettings = {
   heartbeatMs: 100,
   slowDiskMs: null,
   refusedMeansDead: true,
+  foundingWaitMs: 0,
   segmentBytes: 64 * mebibyte,
   fsync: 'always',
   snapshotBytes: 64 * mebibyte,
@@ -162,21 +168,39 @@ export interface ReplicatedLogStatus {
   readonly removed: boolean;
   /** Left out: neither standby members nor takeovers concern this node. */
   readonly site?: SiteStatus;
+  /** Describes what this start has found missing at the end of the journal; left out: nothing. */
+  readonly lostEnd?: string;
   /** Sorted by id. */
   readonly members: readonly MemberStatus[];
 }
 
 /** How standby members and takeovers concern this node. */
 export interface SiteStatus {
-  /** Null: this node is not a standby member. See `StandbyLag` for the fields. */
-  readonly standby: { readonly lagMs: number; readonly hasCaughtUp: boolean } | null;
+  /**
+   * Null: this node is not a standby member. `hasAppliedLog`: it has caught up at some time, and has applied all that
+   * its disk held at its start. See `StandbyLag` for the other fields.
+   */
+  readonly standby: { readonly lagMs: number; readonly hasCaughtUp: boolean; readonly hasAppliedLog: boolean } | null;
   /** The standby members that this node has not heard since its start. It does not serve while it waits for them. */
   readonly asking: readonly NodeId[];
   /** The takeover that has made or replaced this node's cluster, and the last entry that it has kept. */
   readonly takeover: { readonly number: number; readonly position: number } | null;
   readonly isReplaced: boolean;
-  /** Another takeover has replaced the same cluster. `by` reports it, and both have the entries up to `position`. */
-  readonly rival: { readonly by: NodeId; readonly position: number } | null;
+  readonly rival: Rival | null;
+  /** This node has agreed to a takeover that has not happened, and one of these members may have begun it. */
+  readonly awaited: readonly NodeId[];
+}
+
+/** Another cluster of this broker, which `by` reports. Both have the entries up to `position`. */
+export interface Rival {
+  readonly by: NodeId;
+  /**
+   * `takeover`: both have replaced the same cluster. `removed`: a member that this cluster has removed has taken over.
+   * `unreplaced`: the cluster that this one has replaced goes on, or has not heard of that yet. `founded`: one of them
+   * was founded or recovered at the place of a site that the other has replaced.
+   */
+  readonly cause: 'takeover' | 'removed' | 'unreplaced' | 'founded';
+  readonly position: number;
 }
 
 /**

@@ -6,8 +6,6 @@ import type { ChannelHandler } from './cluster/cluster.ts';
 import type { LeaderHistory } from './cluster/election-logger.ts';
 import { DriverContext } from './context.ts';
 import type { RemovedEntries } from './history.ts';
-import { openDataDirectory } from './data-directory.ts';
-import type { DataDirectory } from './data-directory.ts';
 import type { DiskLimits } from './disk-limits/disk-limits.ts';
 import { SlowDiskMonitor } from './disk-limits/slow-disk-monitor.ts';
 import { LogDamageError } from './loop/peer-reads.ts';
@@ -18,12 +16,11 @@ import type { ChannelKind } from './peers/peer-hello.ts';
 import { payloadInMemory } from './records/payload-reader.ts';
 import type { PayloadRead } from './records/payload-reader.ts';
 import { defaultSettings } from './replicated-log-options.ts';
-import type { ReplicatedLogOptions, ReplicatedLogSettings, ReplicatedLogStatus } from './replicated-log-options.ts';
-import { finishTakeover, takeOver } from './standby/take-over.ts';
+import type { ReplicatedLogOptions, ReplicatedLogStatus } from './replicated-log-options.ts';
+import { openFinishedDirectory } from './standby/open-finished.ts';
+import { takeOver } from './standby/take-over.ts';
 import type { TakeoverOrder } from './standby/take-over.ts';
 import type { TakeoverRequest, TakeoverResult } from './standby/takeover-plan.ts';
-import { readIdentity } from './storage/identity-file.ts';
-import { InterruptedRepairError, repairPath } from './storage/repair-file.ts';
 import { CorruptionError } from './storage-types.ts';
 import { writeStoredFormats } from './storage/formats-file.ts';
 
@@ -68,6 +65,7 @@ export class ReplicatedLog {
   #formats = { level: 1, written: Promise.resolve() };
   readonly #registrations: (() => unknown)[] = [];
   #reopening: Promise<void> | null = null;
+  #lostEnd: string | undefined;
   #isOpen = false;
   #closed = false;
 
@@ -187,6 +185,7 @@ export class ReplicatedLog {
       removed: this.#cluster.membership.removed,
       members: this.#cluster.membership.statuses,
       ...(site === null ? {} : { site }),
+      ...(this.#lostEnd === undefined ? {} : { lostEnd: this.#lostEnd }),
     };
   }
 
@@ -300,7 +299,8 @@ export class ReplicatedLog {
 
   async #open(options: ReplicatedLogOptions): Promise<void> {
     const settings = { ...defaultSettings, ...options.settings };
-    const directory = await openFinishedDirectory(options, settings);
+    const directory = await openFinishedDirectory(options, settings, this.#reopening !== null);
+    this.#lostEnd = directory.lostEnd;
     try {
       const context = new DriverContext(options, settings, directory, (error) => this.#fail(error));
       const startLoop = (standing: Standing | null): RaftLoop =>
@@ -392,22 +392,4 @@ export class ReplicatedLog {
     void this.#cluster.close();
     for (const listener of this.#failureListeners) listener(this.#failure);
   }
-}
-
-/** Opens the data directory, after it has finished a takeover that a crash has interrupted. */
-async function openFinishedDirectory(
-  options: ReplicatedLogOptions,
-  settings: ReplicatedLogSettings,
-): Promise<DataDirectory> {
-  const { disk, node, broker, log, recoveryMachine } = options;
-  const names = await disk.list('.');
-  if (options.isRepairing !== true && names.includes(repairPath)) throw new InterruptedRepairError();
-  // `openDataDirectory` reports an identity that can't be read.
-  const identity = await readIdentity(disk, names).catch(() => null);
-  if (identity?.unfinished !== undefined && identity.node === node && identity.broker === broker) {
-    if (recoveryMachine === undefined) throw new Error('a takeover or `recover` was interrupted: start the node once');
-    log.warn('this node finishes a takeover that was interrupted');
-    await finishTakeover(options, recoveryMachine());
-  }
-  return openDataDirectory(options, settings);
 }

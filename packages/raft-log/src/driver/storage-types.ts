@@ -27,6 +27,8 @@ export interface Identity extends TakeoverIdentity {
   readonly witnesses?: readonly NodeId[];
   /** `founding`: this node is prepared, but no member has yet reported that all are; it has no vote yet. */
   readonly state: 'founding' | 'founded';
+  /** Describes what the journal has lost at its end. It stays until the log has skipped the lost positions. */
+  readonly lostEnd?: string;
 }
 
 export interface StorageOptions {
@@ -52,6 +54,13 @@ export interface StorageOptions {
    * out: derived from the newest intact configuration, or from the identity.
    */
   readonly alone?: boolean;
+  /**
+   * What happens if the journal of the only member has lost its end since a crash. `accept`: the identity gets `lostEnd`.
+   * Left out: `committed` is not compared with the journal.
+   */
+  readonly lostEnd?: 'accept' | 'refuse';
+  /** Damage in entries that the snapshot covers is no error, even if `alone`: the caller gives up their records. */
+  readonly acceptsLostRecords?: boolean;
   /** Size limit of the cache for records read from disk. Default: 64 MiB. */
   readonly cacheBytes?: number;
   /** Detects stored data that the state machine cannot read. Left out: there is no such check. */

@@ -6,6 +6,7 @@
 export { LogRows, RecordTable } from './record-table.ts';
 export { RecordFinder, SurveyedRecordReader, readSuspectPayload } from './record-finder.ts';
 export { createMissingSegments, acceptMissingSegments, rewriteSegments, resetHardState } from './rewrite.ts';
+export { restoreCutOffFiles, surveyWithCutOffFiles } from './cut-off-files.ts';
 export { rewriteRecords } from './rewrite-records.ts';
 export { skipLostEntries, takeOver } from '../driver/standby/take-over.ts';
 export { keptPosition } from '../driver/standby/takeover-notice.ts';
@@ -16,6 +17,7 @@ export type { Survey, SurveyedSnapshot } from './survey.ts';
 export type { Damage, DamageKind, OnProgress } from './damage.ts';
 export type { ReadableDisk } from '../driver/storage/files.ts';
 export { checkStoredFormats } from '../driver/storage/check-formats.ts';
+export { readIdentity } from '../driver/storage/identity-file.ts';
 export { historyPath } from '../driver/storage/history-file.ts';
 export { readRepairFile, removeRepairFile, writeRepairFile } from '../driver/storage/repair-file.ts';
 export { openStorage } from '../driver/storage/open-storage.ts';

@@ -1,12 +1,13 @@
 import type { StoredHardState } from '../driver/storage/hard-state-file.ts';
 import { journalDirectory, findLogStart } from '../driver/storage/segment-format.ts';
 import type { SegmentFile } from '../driver/storage/segment-format.ts';
-import { findLostEnd } from '../driver/storage/recover-journal.ts';
+import { findCutEnd } from '../driver/storage/recover-journal.ts';
+import { describeShortLog } from '../driver/storage/lost-end.ts';
 import { snapshotDirectory } from '../driver/storage/snapshot-store.ts';
 import { lacksEntriesBefore } from '../driver/standby/takeover-notice.ts';
 import { indexBeforeLog } from './survey-journal.ts';
 import { damageAt } from './damage.ts';
-import type { FoundDamage } from './damage.ts';
+import type { Damage, FoundDamage } from './damage.ts';
 import type { RecordTable } from './record-table.ts';
 import type { Identity } from '../driver/storage-types.ts';
 
@@ -62,11 +63,24 @@ export function reportMissingFiles(files: SurveyedFiles, found: FoundDamage[]): 
 /** Reports an end that is missing since a clean stop. No crash has interrupted its last write, then. */
 function reportCutEnd(votes: StoredHardState, { segments, ends }: SurveyedFiles, found: FoundDamage[]): void {
   const { path, sequence } = segments.at(-1)!;
-  const lostEnd = findLostEnd(votes, sequence, { path, end: ends.at(-1)! });
+  const lostEnd = findCutEnd(votes, sequence, { path, end: ends.at(-1)! });
   const known = found.findIndex(({ damage }) => damage.file === path);
   if (lostEnd === null || (known >= 0 && found[known]!.damage.kind !== 'torn')) return;
   if (known >= 0) found.splice(known, 1);
   found.push(damageAt(path, lostEnd.offset, 0, 'record', lostEnd.detail));
+}
+
+/** For the only voter: adds the entries that it has confirmed after the `end` of its log, unless other damage covers them. */
+export function withLostEnd(
+  damages: readonly Damage[],
+  committedIndex: number,
+  { path, offset, index }: { readonly path: string | undefined; readonly offset: number; readonly index: number },
+): readonly Damage[] {
+  const covers = ({ kind, file, entries }: Damage): boolean =>
+    kind === 'record' && (entries === null ? [path, journalDirectory].includes(file) : entries.to >= committedIndex);
+  if (path === undefined || committedIndex <= index || damages.some(covers)) return damages;
+  const { damage } = damageAt(path, offset, 0, 'record', describeShortLog(index, committedIndex));
+  return [...damages.filter(({ kind }) => kind !== 'torn'), damage];
 }
 
 /** The log begins at entry 1, or after a snapshot. */

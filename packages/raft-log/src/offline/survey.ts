@@ -3,6 +3,8 @@ import type { ConfigurationAt, HardState } from '../node/index.ts';
 import { CorruptionError } from '../driver/storage-types.ts';
 import type { Identity } from '../driver/storage-types.ts';
 import { readHardState } from '../driver/storage/hard-state-file.ts';
+import { readCommittedIndex } from '../driver/storage/history-file.ts';
+import { isOnlyVoter } from '../driver/storage/lost-end.ts';
 import { readIdentity } from '../driver/storage/identity-file.ts';
 import { NewerFormatError } from '../driver/storage/newer-format-error.ts';
 import { recordHeaderBytes } from '../driver/storage/record.ts';
@@ -11,7 +13,7 @@ import { scanSnapshot } from '../driver/storage/snapshot-format.ts';
 import { findNewestSnapshot } from '../driver/storage/snapshot-store.ts';
 import { LogRows } from './record-table.ts';
 import type { RecordTable } from './record-table.ts';
-import { reportMissingFiles, reportMissingSegments } from './missing-files.ts';
+import { reportMissingFiles, reportMissingSegments, withLostEnd } from './missing-files.ts';
 import { indexBeforeLog, JournalSurvey } from './survey-journal.ts';
 import { damageAt } from './damage.ts';
 import type { FoundDamage, Damage, OnProgress } from './damage.ts';
@@ -41,6 +43,10 @@ export interface Survey {
   readonly configuration: ConfigurationAt | null;
   /** Whether no other member holds this node's data. */
   readonly alone: boolean;
+  /** Whether no other member votes, so that none can restore this node's data. */
+  readonly isOnlyVoter: boolean;
+  /** The journal is shown as it was before a start cut it at damage: see `surveyWithCutOffFiles`. */
+  readonly isUncut: boolean;
   readonly hardState: HardState | null;
   /** The newest snapshot, if there is one. */
   readonly snapshot: SurveyedSnapshot | null;
@@ -62,19 +68,23 @@ export interface Survey {
 
 /**
  * Checks every byte of the files in a data directory, and changes nothing. Reports damage and never throws it.
+ * @param isUncut see `Survey`.
  * @throws DiskError when a file cannot be read at all; NewerFormatError for a journal of a newer program.
  */
-export async function surveyData(disk: ReadableDisk, onProgress: OnProgress): Promise<Survey> {
+export async function surveyData(disk: ReadableDisk, onProgress: OnProgress, isUncut = false): Promise<Survey> {
   const found: FoundDamage[] = [];
   const identity = await readOrReport(() => readIdentity(disk), 'identity', found);
-  const votes = await readOrReport(() => readHardState(disk), 'votes', found);
+  const written = await readOrReport(() => readHardState(disk), 'votes', found);
+  const votes = written !== null && isUncut ? { ...written, newestSegment: 0, journalEnd: 0 } : written;
   const hardState = votes?.state ?? null;
   const segments = await listSegments(disk);
   for (const one of segments) {
     if (one.header === null) found.push(damageAt(one.path, 0, segmentHeaderBytes, 'segment', one.damage.detail));
   }
   const snapshotPath = await findNewestSnapshot(disk);
-  const leastIndex = snapshotPath !== null && identity?.members.length === 1 ? indexOfSnapshot(snapshotPath) : 0;
+  const committedIndex = await readCommittedIndex(disk);
+  const leastIndex =
+    identity?.members.length === 1 ? Math.max(committedIndex, snapshotPath === null ? 0 : indexOfSnapshot(snapshotPath)) : 0;
   const recordFiles = await listRecordFiles(disk);
   const sizes = await sizesOf(disk, [
     ...segments.map(({ path }) => path),
@@ -114,15 +124,21 @@ export async function surveyData(disk: ReadableDisk, onProgress: OnProgress): Pr
   reportHoles(log, segments, found);
   if ((await disk.list('.')).includes(repairPath))
     found.push(damageAt(repairPath, 0, 0, 'repair', 'a repair was interrupted'));
+  const configuration = configurations.list.at(-1) ?? snapshot?.configuration ?? null;
+  const votesAlone = identity !== null && isOnlyVoter(identity, configuration);
+  const damages = found.map((one) => addEntryRange(one, table, log));
+  const end = { path: segments.at(-1)?.path, offset: ends.at(-1)!, index: Math.max(log.lastIndex, snapshot?.index ?? 0) };
   return {
     identity,
     members,
-    configuration: configurations.list.at(-1) ?? snapshot?.configuration ?? null,
+    configuration,
     alone,
+    isOnlyVoter: votesAlone,
+    isUncut,
     hardState,
     snapshot,
     stored,
-    damages: found.map((one) => addEntryRange(one, table, log)),
+    damages: votesAlone ? withLostEnd(damages, committedIndex, end) : damages,
     files: sizes.length + (identity === null ? 0 : 1) + (hardState === null ? 0 : 1),
     bytes: total,
     records: table,

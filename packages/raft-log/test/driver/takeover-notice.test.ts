@@ -34,6 +34,8 @@ t.test('the longest notice fits into a hello, and does not change its other fiel
   t.same(parseHandshakeFrame(extended, 2), { type: 'hello', version: 2, hello: { ...hello, takeover } });
   t.same(extended.subarray(0, plain.length - 1), plain.subarray(0, -1));
   t.equal(extended[plain.length - 1], extended.length - plain.length, 'older programs skip this many bytes');
+  const named = { ...hello, takeover: { ...takeover, leader: { id: 'd' as NodeId, address: '[::1]:61619' } } };
+  t.same(parseHandshakeFrame(encodeHello(named, 2), 2), { type: 'hello', version: 2, hello: named });
 });
 
 t.test('a notice replaces earlier clusters too, and tells a rival from a successor', async (t) => {

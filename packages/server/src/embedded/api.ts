@@ -74,6 +74,8 @@ export interface EmbeddedBroker {
     readonly position: number;
     /** It has everything that was confirmed until this time, in milliseconds since 1970; null: unknown. */
     readonly reachedMs: number | null;
+    /** The number of messages of that time that it lacks all the same; null: unknown. */
+    readonly lacking: number | null;
   }>;
   /**
    * Calls `listener` when the broker had to close because of a fault, such as a broken disk. Without a listener, the

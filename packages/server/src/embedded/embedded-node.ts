@@ -119,8 +119,8 @@ export class EmbeddedNode implements EmbeddedBroker {
       without,
     });
     if (!result.done) throw new BrokerError(result.reason);
-    const { leader, position, reachedMs } = result;
-    return { leader, position, reachedMs };
+    const { leader, position, reachedMs, lacking } = result;
+    return { leader, position, reachedMs, lacking };
   }
 
   /** Like `ready`, but a node whose site does not serve is not waited for. */

@@ -45,6 +45,8 @@ import type { ReloadOptions } from './reload.ts';
 
 /** Time from the start of the node until the admin server is loaded, if no request needs it before. */
 const adminLoadDelayMs = 500;
+/** Long enough for a greeting from a site that has taken over, with TLS on a line of 200 ms for a round trip. */
+const foundingWaitMs = 1000;
 
 export type StartNode = (options: BrokerNodeOptions) => Promise<RunningNode>;
 
@@ -198,6 +200,7 @@ export class NodeInstance {
       network: peers,
       listeners: clientTransports.listeners,
       access: security,
+      logSettings: { foundingWaitMs },
       cluster: { ...settings.cluster, secret, tls: certificates.peers },
     });
     this.#node = node;

@@ -5,6 +5,7 @@ import { configurationLevel } from '../levels.ts';
 import { encodeConfiguration } from '../membership/configuration-codec.ts';
 import type { PeerHello, MemberState } from '../peers/peer-hello.ts';
 import type { MemberMessage } from '../peers/messages.ts';
+import { writeStandbyFile } from '../standby/standby-files.ts';
 import type { RejoinFile } from '../standby/standby-files.ts';
 import { skippedEntries } from '../standby/takeover-notice.ts';
 import type { Identity } from '../storage-types.ts';
@@ -49,6 +50,7 @@ export class ClusterBootstrap {
   /** A write is in progress: the next step waits until it is durable. */
   #isWriting = false;
   #repeatedAtMs = 0;
+  readonly #foundsFromMs: number;
   #loggedAtMs = Number.NEGATIVE_INFINITY;
   #isDone = false;
   /** This node belonged to a site that was replaced: it founds no cluster, and does not return to the old one. */
@@ -69,6 +71,7 @@ export class ClusterBootstrap {
     this.#others = this.#founders.filter((id) => id !== node);
     this.#founder = this.#founders.reduce((lowest, id) => (id < lowest ? id : lowest), this.#founders[0] ?? node);
     this.#repeatedAtMs = context.clock.monotonicMs();
+    this.#foundsFromMs = this.#repeatedAtMs + (context.options.listen === null ? 0 : context.settings.foundingWaitMs);
   }
 
   get state(): MemberState {
@@ -83,6 +86,23 @@ export class ClusterBootstrap {
   /** Founding members that have not connected yet. */
   get missingMembers(): readonly NodeId[] {
     return this.#others.filter((id) => !this.#views.has(id));
+  }
+
+  /**
+   * See `PeerEvents.greeted`. A cluster that stems from a takeover and contacts this node, which does not know it, has
+   * replaced this node's site. The node then waits to be added, as after `members rejoin`.
+   */
+  greeted({ node, kind, clusterId, takeover }: PeerHello): void {
+    const { members, options, clock, isStopped } = this.#context;
+    if (isStopped || this.state === 'founded' || this.rejoin !== null || takeover?.clusterId !== clusterId) return;
+    if (kind === 'raft' && members.peers.has(node)) return;
+    const { leader, formers } = takeover;
+    const addresses = leader === undefined ? {} : { [leader.id]: leader.address };
+    this.rejoin = { formerClusterId: formers.at(-1)!.clusterId, addresses };
+    this.#loggedAtMs = Number.NEGATIVE_INFINITY;
+    // Not within the handshake.
+    clock.atTurnEnd(() => void (this.state === 'founded' || members.rejoin(addresses)));
+    writeStandbyFile(options.disk, 'rejoin', this.rejoin).catch(this.#context.fail);
   }
 
   /** Called with the hello of each peer that connects. */
@@ -144,7 +164,8 @@ export class ClusterBootstrap {
     } else if (
       this.rejoin === null &&
       this.#founder === this.#context.options.node &&
-      this.missingMembers.length === 0
+      this.missingMembers.length === 0 &&
+      this.#context.clock.monotonicMs() >= this.#foundsFromMs
     ) {
       this.#foundCluster();
     }
@@ -298,6 +319,7 @@ export class ClusterBootstrap {
         `node ${node} waits for \`lockstep members add ${node}=HOST:PORT --standby\` at the site that has taken over`,
       );
     const missing = this.missingMembers;
+    if (missing.length === 0 && this.#context.clock.monotonicMs() < this.#foundsFromMs) return;
     const text =
       missing.length > 0
         ? `node ${node} has an empty disk: waiting for ${missing.join(', ')}, to found or join the cluster`

@@ -12,6 +12,7 @@ import type { MeaningfulMessage, RecordsMessage, SnapshotMessage } from '../peer
 import type { ChannelKind, LocalIdentity } from '../peers/peer-hello.ts';
 import { PeerTransport } from '../peers/peer-transport.ts';
 import type { PeerEvents } from '../peers/peer-transport.ts';
+import { LeftBehind } from '../standby/left-behind.ts';
 import { SiteWatch } from '../standby/site-watch.ts';
 import { readStandbyFile } from '../standby/standby-files.ts';
 import { StandbyLag } from '../standby/standby-lag.ts';
@@ -64,6 +65,7 @@ export class Cluster {
   readonly #context: DriverContext;
   readonly #divergent: DivergentPeers;
   readonly #standbyLag: StandbyLag;
+  readonly #leftBehind: LeftBehind;
   readonly #transferWait: LeadershipTransferWait;
   #loop: Loop | null = null;
 
@@ -95,6 +97,7 @@ export class Cluster {
     const lag = new StandbyLag(context, (to, mark) => void ask(to, { mark }));
     this.#standbyLag = lag;
     this.site = new SiteWatch(context, lag, async (to) => (await ask(to, { serves: true })) === true);
+    this.#leftBehind = new LeftBehind(context, () => this.site.isReplaced);
     this.membership = new MembershipDriver(context, (member) => lag.of(member));
     this.requests = new OperatorRequests(context, this.membership, this.reads, (to) => this.transferLeadership(to));
     const { requests, membership, site: watch } = this;
@@ -127,6 +130,7 @@ export class Cluster {
       this.#peerEvents(),
     );
     if (members.configuration !== null) members.tellDifferences();
+    this.#leftBehind.start();
   }
 
   /** See `ReplicatedLog.transferLeadership`. */
@@ -169,6 +173,7 @@ export class Cluster {
   /** Ends all requests, and closes the listener and all connections. */
   async close(isReopening = false): Promise<void> {
     this.reads.stop();
+    this.#leftBehind.stop();
     this.#transferWait.abort();
     this.requests.stop(isReopening);
     await this.#context.transport?.close();
@@ -234,7 +239,10 @@ export class Cluster {
         bootstrap.handleHello(hello);
       },
       identified: (hello) => membership.identified(hello),
-      greeted: (hello) => this.site.greeted(hello),
+      greeted: (hello) => {
+        bootstrap.greeted(hello);
+        this.site.greeted(hello);
+      },
       rejected: (peer, refusal) => this.takeovers.rejected(peer, refusal),
       duplicate: (node, text) => membership.handleDuplicate(node, text),
       removed: (by, history) => membership.handleRemovalNotice(by, history === null ? null : decodeHistory(history)),

@@ -22,7 +22,7 @@ export class ChannelRefusedError extends Error {
  * `start`.
  */
 export async function dialChannel(
-  ports: PeerPorts,
+  ports: Omit<PeerPorts, 'parseRecords' | 'frameBytesMax'>,
   address: Address,
   kind: ChannelKind,
   validate: ValidatePeer,

@@ -193,6 +193,7 @@ function boundedText(text: string): Uint8Array {
 }
 
 function writeHello(type: number, hello: PeerHello, version: HelloVersion): Uint8Array {
+  const { leader } = hello.takeover ?? {};
   const writer = new Writer()
     .byte(type)
     .raw(magic)
@@ -213,8 +214,8 @@ function writeHello(type: number, hello: PeerHello, version: HelloVersion): Uint
     .short(boundedText(hello.clusterId ?? ''))
     .short(boundedText(hello.incarnation))
     .short(boundedText(hello.about))
-    // Reserved: it held a client's address.
-    .short(new Uint8Array(0));
+    // Versions before 0.5 ignore this text, for which the extension has no room.
+    .short(boundedText(leader === undefined || version === 1 ? '' : `${leader.id}=${leader.address}`));
   if (version === 2) writer.short(boundedText(hello.run));
   writer.raw(hello.nonce);
   if (version === 2) writer.short(writeExtension(hello));
@@ -232,13 +233,15 @@ function writeExtension({ takeover }: PeerHello): Uint8Array {
   return writer.done();
 }
 
-function readExtension(bytes: Uint8Array): Pick<PeerHello, 'takeover'> {
+function readExtension(bytes: Uint8Array, leaderText: string): Pick<PeerHello, 'takeover'> {
   const reader = new Reader(bytes);
   if (reader.byte() !== takeoverTag) return {};
   const number = reader.count();
   const clusterId = reader.text();
   const formers = Array.from({ length: reader.byte() }, () => ({ clusterId: reader.text(), position: reader.count() }));
-  return reader.ok && formers.length > 0 ? { takeover: { number, clusterId, formers } } : {};
+  const [, id, address = ''] = /^([^=]+)=(.*)$/.exec(leaderText) ?? [];
+  const leader = id === undefined ? {} : { leader: { id: id as NodeId, address } };
+  return reader.ok && formers.length > 0 ? { takeover: { number, clusterId, formers, ...leader } } : {};
 }
 
 /** Texts are cut at 255 bytes. */
@@ -325,10 +328,10 @@ function readHello(reader: Reader, version: HelloVersion): PeerHello | null {
   const cluster = reader.text();
   const incarnation = reader.text();
   const about = reader.text();
-  reader.text();
+  const leader = reader.text();
   const run = version === 1 ? '' : reader.text();
   const nonce = reader.take(nonceBytes);
-  const extension = version === 2 ? readExtension(reader.short()) : {};
+  const extension = version === 2 ? readExtension(reader.short(), leader) : {};
   if (!reader.ok || kind === undefined || kind === null || state === undefined) return null;
   const clusterId = cluster === '' ? null : cluster;
   if ((clusterId === null) !== (state === 'blank') || levels.min < 1 || levels.max < levels.min) return null;

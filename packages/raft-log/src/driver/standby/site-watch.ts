@@ -2,18 +2,20 @@ import type { NodeId } from '@lockstep/kernel';
 
 import type { RaftStatus } from '../../node/index.ts';
 import type { DriverContext } from '../context.ts';
-import { parsePeerAddress } from '../membership/member-directory.ts';
 import type { PeerHello } from '../peers/peer-hello.ts';
-import type { SiteStatus } from '../replicated-log-options.ts';
+import type { Rival, SiteStatus } from '../replicated-log-options.ts';
 import type { Identity } from '../storage-types.ts';
 import type { StandbyLag } from './standby-lag.ts';
 import { keptPosition, sharedPosition } from './takeover-notice.ts';
 import type { TakeoverNotice } from './takeover-notice.ts';
 
 const askMs = 5000;
-const greetEveryMs = 3000;
 /** A rival that has not been heard for this long has been stopped. */
 const rivalMs = 30_000;
+/** A member that was left behind is greeted more often than this, and learns of the takeover from the first greeting. */
+const unreplacedMs = 5000;
+/** A member that gets the order to take over closes its connections well within this time after the agreements. */
+const agreementMs = 20_000;
 
 /**
  * Learns of takeovers from the hellos of other nodes. A member of the replaced cluster joins the new one if it has
@@ -32,9 +34,10 @@ export class SiteWatch {
   #replacedBy: TakeoverNotice | null = null;
   /** A takeover that a peer has reported for its own cluster, which this node is in or about to join. */
   #heard: TakeoverNotice | null = null;
-  #rival: { readonly by: NodeId; readonly position: number; readonly seenAtMs: number } | null = null;
+  #rival: Rival | null = null;
+  #rivalUntilMs = 0;
+  #agreedAtMs = 0;
   #isJoining = false;
-  #greetedAtMs = -Infinity;
   #reported = '';
 
   /** `isServing` asks another member whether it serves as the leader, and never rejects. */
@@ -51,7 +54,13 @@ export class SiteWatch {
     if (keptPosition(takeover, clusterId) !== null) this.#replacedBy = takeover!;
     else if (!members.isStandby(true)) this.#asking = members.standby;
     this.#askUntilMs = clock.monotonicMs() + askMs;
+    this.noteAgreement();
     this.#fence();
+  }
+
+  /** Call it when this node agrees to follow a takeover. */
+  noteAgreement(): void {
+    this.#agreedAtMs = this.#context.clock.monotonicMs();
   }
 
   /** For this node's hellos. */
@@ -68,34 +77,38 @@ export class SiteWatch {
     const { notice } = this;
     const isReplaced = this.#isReplacedOnDisk;
     const isStandby = !isReplaced && this.#isStandby(raft);
-    if (!isStandby && notice === undefined && this.#asking.length === 0) return null;
+    const awaited = this.#awaited;
+    const isQuiet = this.#asking.length === 0 && awaited.length === 0 && this.#rival === null;
+    if (!isStandby && notice === undefined && isQuiet) return null;
+    const { ownMs: lagMs, hasCaughtUp } = this.#lag;
     const kept = keptPosition(notice, this.#context.storage.identity?.clusterId ?? null);
     return {
-      standby: isStandby ? { lagMs: this.#lag.ownMs, hasCaughtUp: this.#lag.hasCaughtUp } : null,
+      standby: isStandby ? { lagMs, hasCaughtUp, hasAppliedLog: this.#hasAppliedLog(raft) } : null,
       asking: this.#asking,
       takeover:
         notice === undefined ? null : { number: notice.number, position: kept ?? notice.formers.at(-1)!.position },
       isReplaced,
-      rival: this.#rival && { by: this.#rival.by, position: this.#rival.position },
+      rival: this.#rival,
+      awaited,
     };
   }
 
   /** See `PeerEvents.greeted`. */
-  greeted({ node, takeover, clusterId }: PeerHello): void {
-    const { storage, clock, isStopped } = this.#context;
+  greeted(hello: PeerHello): void {
+    const { node, takeover, clusterId } = hello;
+    const { storage, isStopped } = this.#context;
     const { identity } = storage;
     if (isStopped || this.isReplaced || this.#isJoining) return;
     if (takeover?.clusterId === clusterId) this.#heard = takeover;
     if (identity?.state !== 'founded') return;
     const kept = keptPosition(takeover, identity.clusterId);
-    if (kept !== null) {
+    if (kept !== null && !this.#isFromRemovedMember(hello, kept)) {
       const { joins } = identity;
       // Entries that have arrived since may be the only copies, and `members rejoin` saves them.
       const mayJoin = joins?.clusterId === takeover!.clusterId && storage.lastIndex <= Math.max(kept, joins.position);
       return void (mayJoin ? this.#join(takeover!) : this.#beReplaced(takeover!, node, kept));
     }
-    const position = takeover && identity.takeover ? sharedPosition(takeover, identity.takeover) : null;
-    if (position !== null) this.#rival = { by: node, position, seenAtMs: clock.monotonicMs() };
+    this.#noteRival(node, kept === null ? findRival(hello, identity) : { by: node, cause: 'removed', position: kept });
     if (this.#asking.includes(node)) this.#stopAsking(this.#asking.filter((id) => id !== node));
   }
 
@@ -109,20 +122,20 @@ export class SiteWatch {
       this.#stopAsking([]);
     }
     if (this.#asking.length > 0 && raft?.role === 'follower' && raft.leader !== null) void this.#askLeader(raft.leader);
-    if (this.#rival !== null && nowMs - this.#rival.seenAtMs > rivalMs) this.#rival = null;
+    if (this.#rival !== null && nowMs > this.#rivalUntilMs) this.#rival = null;
     const takeover = this.#heard;
     if (takeover !== null && takeover.clusterId === storage.identity?.clusterId) {
       this.#heard = null;
       if (storage.identity.takeover === undefined) void this.#store((identity) => ({ ...identity, takeover }));
     }
     if (raft !== null) this.#lag.tick(raft, this.#isStandby(raft));
-    if (nowMs - this.#greetedAtMs >= greetEveryMs) this.#greetLeftBehind(nowMs);
+    this.#dropVoidAgreement(nowMs);
     this.report(raft);
   }
 
   /** Calls `onChange` if there is a change. */
   report(raft: RaftStatus | null): void {
-    const state = `${this.#isStandby(raft)} ${this.#lag.hasCaughtUp} ${this.#isReplacedOnDisk}`;
+    const state = `${this.#isStandby(raft)} ${this.#lag.hasCaughtUp} ${this.#hasAppliedLog(raft)} ${this.#isReplacedOnDisk}`;
     if (state === this.#reported) return;
     this.#reported = state;
     this.onChange();
@@ -131,6 +144,43 @@ export class SiteWatch {
   /** Operators learn it only then, because they stop the node next, and `members rejoin` reads the notice. */
   get #isReplacedOnDisk(): boolean {
     return this.isReplaced && this.#context.storage.identity?.takeover === this.#replacedBy;
+  }
+
+  /** Stays true, so that new entries are no change. */
+  #hasAppliedLog(raft: RaftStatus | null): boolean {
+    const { appliedIndex, storage } = this.#context;
+    return this.#isStandby(raft) && raft?.standing === 'voter' && appliedIndex >= storage.recovered.lastIndex;
+  }
+
+  /** See `SiteStatus.awaited`. */
+  get #awaited(): readonly NodeId[] {
+    const context = this.#context;
+    if (context.storage.identity?.joins === undefined || this.isReplaced) return [];
+    return context.members.standby.filter((id) => !context.isReachable(id));
+  }
+
+  /** A connected member is in this cluster, so it has not begun the takeover, and a removed one replaces nobody. */
+  #dropVoidAgreement(nowMs: number): void {
+    if (this.#context.storage.identity?.joins === undefined || this.isReplaced || this.#isJoining) return;
+    if (nowMs - this.#agreedAtMs < agreementMs || this.#awaited.length > 0) return;
+    this.noteAgreement();
+    void this.#store(({ joins: _void, ...identity }) => identity);
+  }
+
+  /** This cluster has gone on after the takeover's position, and has removed the member that has taken over. */
+  #isFromRemovedMember({ node, kind, takeover }: PeerHello, kept: number): boolean {
+    const { raft, members, storage } = this.#context;
+    // If the notice does not name that member: it alone greets nodes that are not its peers.
+    const leader = takeover!.leader?.id ?? (kind === 'raft' ? null : node);
+    if (leader === null || takeover!.formers.at(-1)!.clusterId !== storage.identity!.clusterId) return false;
+    const { index = 0 } = raft?.status.configuration ?? storage.recovered.configurations.at(-1) ?? {};
+    return index > kept && !members.members.some(({ id }) => id === leader);
+  }
+
+  #noteRival(node: NodeId, rival: Rival | null): void {
+    if (rival === null && this.#rival?.by !== node) return;
+    this.#rival = rival;
+    this.#rivalUntilMs = this.#context.clock.monotonicMs() + (rival?.cause === 'unreplaced' ? unreplacedMs : rivalMs);
   }
 
   #isStandby(raft: RaftStatus | null): boolean {
@@ -193,16 +243,16 @@ export class SiteWatch {
     transport?.setPeers(new Map());
     transport?.setPeers(members.peers);
   }
+}
 
-  /** The former members dial this node too, but a firewall may let only one side connect, and a rival dials nobody. */
-  #greetLeftBehind(nowMs: number): void {
-    const { storage, members, clock, transport } = this.#context;
-    const { leftBehind } = storage.identity ?? {};
-    this.#greetedAtMs = nowMs;
-    if (leftBehind === undefined || this.isReplaced || clock.wallMs() > leftBehind.untilMs) return;
-    for (const [id, text] of Object.entries(leftBehind.addresses)) {
-      const address = parsePeerAddress(text);
-      if (address !== null && !members.members.some((member) => member.id === id)) void transport!.greet(address);
-    }
-  }
+/** For a hello whose notice, if any, has not replaced this node's cluster. */
+function findRival({ node: by, kind, state, clusterId, takeover }: PeerHello, own: Identity): Rival | null {
+  const shared = takeover && own.takeover ? sharedPosition(takeover, own.takeover) : null;
+  if (shared !== null) return { by, cause: 'takeover', position: shared };
+  if (state !== 'founded' || clusterId === own.clusterId || keptPosition(takeover, clusterId) !== null) return null;
+  const isLeftBehind = own.leftBehind !== undefined && by in own.leftBehind.addresses;
+  const kept = keptPosition(own.takeover, clusterId);
+  if (kept !== null) return isLeftBehind ? { by, cause: 'unreplaced', position: kept } : null;
+  const isGreeting = kind !== 'raft' && takeover?.clusterId === clusterId;
+  return isLeftBehind || isGreeting ? { by, cause: 'founded', position: 0 } : null;
 }

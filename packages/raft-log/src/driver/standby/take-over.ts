@@ -11,7 +11,7 @@ import { openStorage } from '../storage/open-storage.ts';
 import { entryPayload, makeConfigurationEntry } from '../storage/record.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { RecoveryMachine, StateMachine } from '../types.ts';
-import { skippedEntries, nextNotice } from './takeover-notice.ts';
+import { nextNotice, positionAfterLoss, skippedEntries } from './takeover-notice.ts';
 import type { TakeoverIdentity } from './takeover-notice.ts';
 import { siteOf } from './takeover-plan.ts';
 
@@ -54,6 +54,8 @@ export async function takeOver(
     const { identity } = storage;
     if (identity?.state !== 'founded') throw new Error('the data directory does not belong to a cluster member');
     if (identity.unfinished !== undefined) return identity.clusterId;
+    // Damage that was found after the decision would stop every start.
+    if (storage.snapshot !== null) await storage.snapshots.load(() => {});
     // The identity separates this node from the old cluster, so that it cannot outvote the old members even if a later
     // step fails.
     await storage.writeIdentity({
@@ -73,13 +75,19 @@ export async function finishTakeover(ports: ClosedLogPorts, machine: RecoveryMac
   });
   await withStorage(ports, async (storage) => {
     const { snapshotIndex, lastIndex } = storage.recovered;
-    if (snapshotIndex <= storage.identity!.unfinished!.position) {
+    const { unfinished, leftBehind } = storage.identity!;
+    if (snapshotIndex <= unfinished!.position) {
       const live = await replay(storage, machine);
       const missing = findMissing(storage, live);
-      if (missing.length > 0)
-        ports.log.warn(`${missing.length} messages are dropped, because this node has not received their records`);
+      if (missing.length > 0) {
+        ports.log.warn(`${missing.length} messages are dropped, because their records are missing or damaged here`);
+        await storage.changeIdentity((identity) => ({ ...identity, lacking: missing.length }));
+      }
       machine.loseEnd(missing, lastIndex as LogPosition, live);
-      await skip(storage, machine, live);
+      // Other members recognize the snapshot of a takeover by its position.
+      const isTakeover = leftBehind !== undefined;
+      const position = isTakeover ? lastIndex + skippedEntries : positionAfterLoss(lastIndex, ports.clock.wallMs());
+      await skipTo(position, storage, machine, live);
     }
     await storage.changeIdentity(({ unfinished: _finished, ...identity }) => identity);
   });
@@ -92,7 +100,13 @@ export async function finishTakeover(ports: ClosedLogPorts, machine: RecoveryMac
  * @throws CorruptionError, NewerFormatError, DiskError
  */
 export function skipLostEntries(ports: ClosedLogPorts, machine: StateMachine): Promise<void> {
-  return withStorage(ports, async (storage) => skip(storage, machine, await replay(storage, machine)));
+  return withStorage(ports, async (storage) => {
+    const live = await replay(storage, machine);
+    await skipTo(positionAfterLoss(storage.recovered.lastIndex, ports.clock.wallMs()), storage, machine, live);
+    if (storage.identity?.lostEnd === undefined) return;
+    ports.log.error(storage.identity.lostEnd);
+    await storage.changeIdentity(({ lostEnd: _skipped, ...identity }) => identity);
+  });
 }
 
 async function withStorage<Result>(
@@ -100,7 +114,8 @@ async function withStorage<Result>(
   work: (storage: Storage) => Promise<Result>,
 ): Promise<Result> {
   // The segment size matters only for the little that is written here.
-  const storage = await openStorage({ disk, clock, log, segmentBytes: 1024 * 1024, fsync: 'always', alone: true });
+  const settings = { segmentBytes: 1024 * 1024, fsync: 'always', alone: true, acceptsLostRecords: true } as const;
+  const storage = await openStorage({ disk, clock, log, ...settings });
   try {
     return await work(storage);
   } finally {
@@ -144,8 +159,9 @@ function describeTakeover(storage: Storage, order: TakeoverOrder, nowMs: number)
   const others = Object.entries(configuration.addresses).filter(
     ([id]) => id !== node && !followers.includes(id as NodeId),
   );
+  const leader = { id: node, address: configuration.addresses[node] ?? '' };
   return {
-    takeover: nextNotice(known, { clusterId: formerId, position }, clusterId),
+    takeover: { ...nextNotice(known, { clusterId: formerId, position }, clusterId), leader },
     leftBehind: { addresses: Object.fromEntries(others), untilMs: Math.floor(nowMs) + greetingMs },
   };
 }
@@ -206,11 +222,11 @@ function findMissing(storage: Storage, live: LiveSet): readonly LogPosition[] {
   return missing;
 }
 
-async function skip(storage: Storage, machine: StateMachine, live: LiveSet): Promise<void> {
+async function skipTo(position: number, storage: Storage, machine: StateMachine, live: LiveSet): Promise<void> {
   const { hardState, lastIndex, configurations } = storage.recovered;
   const configuration = configurations.at(-1) ?? null;
   const snapshot = await storage.snapshots.create(
-    lastIndex + skippedEntries,
+    position,
     hardState.term,
     configuration,
     machine.snapshot(),

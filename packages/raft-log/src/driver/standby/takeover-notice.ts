@@ -14,17 +14,33 @@ export interface TakeoverNotice {
   readonly clusterId: string;
   /** The latest ones, oldest first. Never empty. */
   readonly formers: readonly FormerCluster[];
+  /** The member that has taken over, with its address for peers. Versions before 0.5 leave it out. */
+  readonly leader?: { readonly id: NodeId; readonly address: string };
 }
 
 /** The positions that a takeover leaves out: more entries than a log is expected to have lost at its end. */
 export const skippedEntries = 1_000_000_000;
+
+const positionsFromMs = Date.UTC(2025, 11, 1);
+/** More than a broker writes. */
+const positionsPerMs = 1000;
+const clockPositionMax = 2 ** 51;
+
+/**
+ * The position after which a log continues that has lost its end. It grows with the clock, because the same copy of the
+ * data may have been continued before, and has used positions then.
+ */
+export function positionAfterLoss(lastIndex: number, wallMs: number): number {
+  const byClock = Math.floor(wallMs - positionsFromMs) * positionsPerMs;
+  return Math.max(lastIndex + skippedEntries, Math.min(byClock, clockPositionMax));
+}
 
 /**
  * Whether a log that ends at `lastIndex` has lost entries that its snapshot covers. It has not if a crash came between
  * the snapshot that skips entries and the reset of the log.
  */
 export function lacksEntriesBefore(snapshotIndex: number, lastIndex: number): boolean {
-  return lastIndex < snapshotIndex && lastIndex + skippedEntries !== snapshotIndex;
+  return lastIndex < snapshotIndex && snapshotIndex < lastIndex + skippedEntries;
 }
 
 /** As many as fit into a hello. */
@@ -67,6 +83,10 @@ export interface TakeoverIdentity {
    * can be after the takeover's position, because a witness or a member without a complete state does not lead.
    */
   readonly joins?: { readonly clusterId: string; readonly position: number };
+  /** The number of records that this node lacked when it took over. */
+  readonly lacking?: number;
+  /** Why this node's takeover, which a crash has interrupted, must never take effect. */
+  readonly abandoned?: string;
   /** This node has begun to become the only voter, and must finish that before it opens its log. */
   readonly unfinished?: {
     /** The end of the log before. */

@@ -21,6 +21,11 @@ export interface TakeoverPlan {
   readonly position: number;
   /** It has everything that was committed until this time of the first site's wall clock; null: unknown. */
   readonly reachedMs: number | null;
+  /**
+   * The number of messages up to `position` whose records the leader has not received or has lost; null: its program
+   * does not say.
+   */
+  readonly lacking: number | null;
   /** The members of the site that takes over, with the leader. */
   readonly members: readonly NodeId[];
   /** The members of the other site. */
@@ -109,8 +114,16 @@ export function chooseLeader(
     const flags = silent.map((id) => `--without ${id}`).join(' ');
     return `no answer from the standby members ${silent.join(', ')}, which may have more entries or may have taken over: start them, or stop them and add \`${flags}\``;
   }
+  const holders = byLog.filter(({ isWitness }) => !isWitness).map(({ id }) => id);
   return (
     byLog.find(({ isComplete }) => isComplete) ??
-    'no standby member has a complete state, because none has caught up since its disk was empty or damaged: start the first site, or restore a backup'
+    `no standby member has a complete state, because none has caught up since its disk was empty or damaged: ${saveTheRest(holders)}`
   );
+}
+
+/** The remedy for standby members that can't take over. */
+export function saveTheRest(holders: readonly NodeId[]): string {
+  if (holders.length === 0) return 'start the first site, or restore a backup';
+  const nodes = holders.length === 1 ? `node ${holders[0]}` : `the nodes ${holders.join(', ')}`;
+  return `start the first site; if it is lost, stop ${nodes} and run \`lockstep recover DATA --sole-member --partial\` there, which shows what is left and saves it`;
 }

@@ -8,11 +8,12 @@ import { isWitness } from '../membership/founding-configuration.ts';
 import type { MembershipDriver } from '../membership/membership-driver.ts';
 import type { OperatorRequests } from '../membership/operator-requests.ts';
 import type { HelloRefusal } from '../peers/peer-hello.ts';
+import { findMissingRecords } from '../records/record-requests.ts';
 import type { SiteWatch } from './site-watch.ts';
 import type { CommitMark } from './standby-files.ts';
 import type { StandbyLag } from './standby-lag.ts';
 import type { TakeoverOrder } from './take-over.ts';
-import { chooseLeader, isStandbyReport, otherSiteOf, siteOf } from './takeover-plan.ts';
+import { chooseLeader, isStandbyReport, otherSiteOf, saveTheRest, siteOf } from './takeover-plan.ts';
 import type { StandbyReport, TakeoverFailure, TakeoverPlan, TakeoverRequest, TakeoverResult } from './takeover-plan.ts';
 
 export interface TakeoverParts {
@@ -75,12 +76,35 @@ export class Takeovers {
     const leader = chooseLeader(request, site, reports);
     if (typeof leader === 'string') return refusal(leader);
     const members = reports.map(({ id }) => id).toSorted();
-    const plan = { leader: leader.id, position: leader.position, reachedMs: leader.reachedMs, members, former };
-    if (request.planned) return this.#exchange(request, plan, reports);
+    const { id: leaderId, position, reachedMs } = leader;
+    const kept = { leader: leaderId, position, reachedMs, members, former };
+    // In a planned switch, the first site sends what is lacking.
+    if (request.planned) return this.#exchange(request, { ...kept, lacking: 0 }, reports);
+    const plan = { ...kept, lacking: await this.#askLacking(leaderId) };
     if (!request.confirmed) return { done: true, ...plan };
     const term = Math.max(...reports.map((report) => report.term)) + 1;
     const followers = members.filter((id) => id !== leader.id);
-    return this.#force(plan, { clusterId: leader.nextClusterId, term, followers });
+    const result = await this.#force(plan, { clusterId: leader.nextClusterId, term, followers });
+    // The takeover reads the whole log, and may find damage that the running node had not noticed.
+    return result.done ? { ...result, lacking: (await this.#askLacking(leaderId)) ?? plan.lacking } : result;
+  }
+
+  async #askLacking(leader: NodeId): Promise<number | null> {
+    const answer = await this.#ask(leader, { lacking: true });
+    return isCount(answer) ? answer : null;
+  }
+
+  /** See `TakeoverPlan.lacking`. It also has a damaged snapshot replaced, while the state is still in memory. */
+  async #countLacking(): Promise<number | null> {
+    const context = this.#parts.current();
+    if (context === null) return null;
+    const { storage, raft, clock } = context;
+    if (context !== this.#context || this.#site.length === 0) return storage.identity?.lacking ?? 0;
+    await storage.snapshots.check(async () => {}).catch(context.fail);
+    const isBusy = (): boolean => storage.snapshots.isDamaged || context.appliedIndex < raft!.commitIndex;
+    for (const untilMs = clock.monotonicMs() + answerMs / 2; isBusy() && clock.monotonicMs() < untilMs;)
+      await this.#pause();
+    return (await findMissingRecords(context, context.live)).size;
   }
 
   get #site(): readonly NodeId[] {
@@ -91,13 +115,15 @@ export class Takeovers {
   }
 
   get #whyNoStandby(): string {
-    const { members, options, isStopped } = this.#context;
+    const { members, options, raft, isStopped } = this.#context;
     const node = `node ${options.node}`;
     if (isStopped) return `${node} is taking over already, or is stopping: see \`lockstep status\``;
     if (this.#parts.watch.isReplaced) return `another takeover has replaced ${node}: see \`lockstep alarms\``;
     if (this.#parts.membership.removed) return `${node} was removed from the broker`;
-    if (members.isStandby(false))
-      return `${node} has no complete state, because it has not caught up yet: ask another standby member`;
+    // Damage may have removed the entries that make this node a standby member.
+    const isCatchingUp = raft?.status.standing === 'abstaining' && raft.leader === null;
+    if (members.isStandby(false) || isCatchingUp)
+      return `${node} has no complete state, because it has not caught up since its disk was empty or damaged: ask another standby member, or ${saveTheRest([options.node])}`;
     const hint =
       members.standby.length === 0
         ? 'the broker has none'
@@ -221,10 +247,11 @@ export class Takeovers {
   }
 
   async #serve(request: unknown): Promise<unknown> {
-    const { mark, serves, report, follow, lead } = isObject(request) ? request : {};
+    const { mark, serves, report, lacking, follow, lead } = isObject(request) ? request : {};
     if (isMark(mark)) this.#parts.lag.receive(mark);
     else if (serves === true) return this.#context.leading;
     else if (report === true) return this.#report();
+    else if (lacking === true) return this.#countLacking();
     else if (isText(follow)) return this.#follow(follow);
     else if (isOrder(lead)) return this.#lead(lead);
     return null;
@@ -234,6 +261,7 @@ export class Takeovers {
     const { storage, raft, isStopped } = this.#context;
     if (raft === null || isStopped || this.#parts.watch.isReplaced) return false;
     const joins = { clusterId, position: storage.lastIndex };
+    this.#parts.watch.noteAgreement();
     return storage
       .changeIdentity((identity) => ({ ...identity, joins }))
       .then(

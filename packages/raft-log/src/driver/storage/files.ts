@@ -90,6 +90,11 @@ export async function createAtomically(disk: Disk, path: string, chunks: readonl
   await disk.syncDirectory(directoryOf(path));
 }
 
+/** Copies a file atomically; unreadable sectors count as overwritten. */
+export async function copyFile(disk: Disk, from: string, to: string): Promise<void> {
+  await createAtomically(disk, to, [await withFile(disk, from, (file) => readAll(salvaging(file)))]);
+}
+
 function checksumOf(value: object): string {
   return crc32(JSON.stringify(value)).toString(16).padStart(8, '0');
 }

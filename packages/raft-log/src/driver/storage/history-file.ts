@@ -7,7 +7,8 @@ import type { Entry, RaftNode, RecoveredLog } from '../../node/index.ts';
 import { decodeStarts, encodeStarts, limitToLog, termStartsMax } from '../history.ts';
 import type { History, HistoryPoint, TermStart } from '../history.ts';
 import type { StorageOptions } from '../storage-types.ts';
-import { readAll, unlessUnreadable } from './files.ts';
+import { readAll, readFile, unlessUnreadable } from './files.ts';
+import type { ReadableDisk } from './files.ts';
 import { writeU64 } from './record.ts';
 
 /*
@@ -50,6 +51,12 @@ function decodeBlock(bytes: Buffer): readonly number[] {
   const end = 16 + 8 * length;
   if (end > bytes.length || crc32(bytes.subarray(8, end)) !== bytes.readUInt32LE(4)) return [];
   return Array.from({ length }, (_, i) => Number(bytes.readBigUInt64LE(16 + 8 * i)));
+}
+
+/** The last entry that the node is known to have applied; 0: the file is missing or damaged. */
+export async function readCommittedIndex(disk: ReadableDisk): Promise<number> {
+  const bytes = await unlessUnreadable(readFile(disk, historyPath), null, ['EIO', 'ENOENT']);
+  return bytes === null ? 0 : (decodeBlock(bytes)[0] ?? 0);
 }
 
 /** With `fsync: never`, this file is not synced either. */

@@ -14,10 +14,14 @@ import { recordsDirectory } from './records/open-records.ts';
 import { RecordStore } from './records/record-store.ts';
 import { SnapshotStore, checkNewestSnapshot } from './snapshot-store.ts';
 import { nameWriter, checkFormatsOutsideJournal, newerConfiguration, checkLevel } from './check-formats.ts';
+import { acceptLostEnd, findLostEnd, isOnlyVoter } from './lost-end.ts';
+import type { LostEnd } from './lost-end.ts';
 import type { LogBase } from './log-index.ts';
 
 const costAboveSnapshot =
   'This node fetches the lost data from the other members and has no vote until it has everything again';
+const costOfSoleVoter =
+  'No other member votes, so the broker has no master: stop this node and run `lockstep takeover` at a standby member, or see `lockstep verify`';
 const costBelowSnapshot =
   'The snapshot covers the damaged entries and the log after them is intact, so this node keeps its vote; it fetches the live records from the other members';
 
@@ -43,8 +47,13 @@ export async function openStorage(options: StorageOptions): Promise<Storage> {
     await replayed.read(disk);
     const inJournal = replayed.newestReadableConfiguration;
     checkLevel(inJournal, inSnapshot, options);
-    const isOnlyMember = isAlone(identity, newerConfiguration(inJournal, inSnapshot));
-    return await recoverStorage(options, { identity, snapshot, base, replayed, isOnlyMember, opened });
+    const configuration = newerConfiguration(inJournal, inSnapshot);
+    const isOnlyMember = isAlone(identity, configuration);
+    const isSoleVoter = identity !== null && isOnlyVoter(identity, configuration);
+    const checksEnd = options.lostEnd !== undefined && isSoleVoter && !(snapshot instanceof CorruptionError);
+    const lostEnd = checksEnd ? await findLostEnd(disk, base, replayed) : null;
+    const found = { identity, snapshot, base, replayed, isOnlyMember, isSoleVoter, lostEnd, opened };
+    return await (isOnlyMember ? recoverAlone(options, found) : recoverStorage(options, found));
   } catch (error) {
     await Promise.allSettled(opened.map((part) => part.close()));
     throw await nameWriter(error, disk, options);
@@ -58,12 +67,26 @@ interface FoundData {
   readonly base: LogBase;
   readonly replayed: ReplayedJournal;
   readonly isOnlyMember: boolean;
+  readonly isSoleVoter: boolean;
+  readonly lostEnd: LostEnd | null;
   /** Closed if the start fails. */
   readonly opened: { close(): Promise<void> }[];
 }
 
+async function recoverAlone(options: StorageOptions, found: FoundData): Promise<Storage> {
+  const { identity, replayed, lostEnd } = found;
+  if (lostEnd === null) return recoverStorage(options, found);
+  if (options.lostEnd !== 'accept') throw lostEnd.damage;
+  // An earlier start has cut the journal, and did not get further.
+  if (identity!.lostEnd !== undefined && !lostEnd.hasRest) return recoverStorage(options, found);
+  const segments = replayed.index.segments.map(({ path }) => path);
+  await replayed.close();
+  await acceptLostEnd(options, identity!, segments, lostEnd);
+  return openStorage(options);
+}
+
 async function recoverStorage(options: StorageOptions, found: FoundData): Promise<Storage> {
-  const { identity, snapshot, base, replayed, isOnlyMember, opened } = found;
+  const { identity, snapshot, base, replayed, isOnlyMember, lostEnd, opened } = found;
   const { disk, log, machine = null, program = null, alone = isOnlyMember } = options;
   if (program !== null) await writeStoredFormats(disk, program, machine);
   await removeTemporaries(disk, '.');
@@ -76,7 +99,7 @@ async function recoverStorage(options: StorageOptions, found: FoundData): Promis
     const { file, offset, detail } = damage;
     log.error(`${file} is damaged at byte ${offset}: ${detail}. ${cost}`);
   };
-  const reportLoss = (damage: CorruptionError): void => reportDamage(damage, costAboveSnapshot);
+  const reportLoss = (damage: CorruptionError): void => reportDamage(damage, found.isSoleVoter ? costOfSoleVoter : costAboveSnapshot);
   const hardState = await openHardState(options, hasData, reportLoss);
   opened.push(hardState);
   const beforeLoss = async (damage: CorruptionError): Promise<void> => {
@@ -102,7 +125,11 @@ async function recoverStorage(options: StorageOptions, found: FoundData): Promis
   }
   const records = await RecordStore.open(options);
   opened.push(records);
-  const beforeSkip = (damage: CorruptionError): void => reportDamage(damage, costBelowSnapshot);
+  // Without syncs, a power failure explains the loss. Standby members that have the entries then stop and keep them.
+  if (lostEnd !== null && !isOnlyMember && options.fsync === 'always') await beforeLoss(lostEnd.damage);
+  const beforeSkip = (damage: CorruptionError): void => {
+    if (options.acceptsLostRecords !== true) reportDamage(damage, costBelowSnapshot);
+  };
   const beforeReset = async (damage: CorruptionError, isTorn: boolean): Promise<void> => {
     // `options.alone` does not count: `takeOver` also opens the data of members that were installing a
     // snapshot.

@@ -6,7 +6,7 @@ import type { ConfigurationAt } from '../../node/index.ts';
 import { lacksEntriesBefore } from '../standby/takeover-notice.ts';
 import { CorruptionError } from '../storage-types.ts';
 import type { StoredHardState } from './hard-state-file.ts';
-import { removeTemporaries, createAtomically, directoryOf, withFile, readAll, salvaging } from './files.ts';
+import { copyFile, directoryOf, removeTemporaries } from './files.ts';
 import type { LogBase, LogIndex, LogBeforeDamage } from './log-index.ts';
 import { createSegment, Journal } from './journal.ts';
 import { journalDirectory, segmentSequence } from './segment-format.ts';
@@ -76,7 +76,7 @@ export async function recoverJournal(
   if (lacksEntriesBefore(snapshot.index, index.lastIndex) && index.segments.length > 0 && !wasTruncated) {
     await ports.beforeReset(describeLostEnd(index, snapshot), tail !== null && tail.size > tail.end);
   }
-  const lostEnd = tail === null || wasTruncated ? null : findLostEnd(ports.hardState, index.active.sequence, tail);
+  const lostEnd = tail === null || wasTruncated ? null : findCutEnd(ports.hardState, index.active.sequence, tail);
   if (lostEnd !== null) await ports.beforeTruncation(lostEnd);
   if (tail !== null) await makeTailDurable(log, tail);
   if (index.segments.length === 0) {
@@ -88,6 +88,7 @@ export async function recoverJournal(
   if (index.firstIndex > snapshot.index + 1) {
     const detail = `entries ${snapshot.index + 1} to ${index.firstIndex - 1} are in no segment before it and in no snapshot`;
     await ports.beforeTruncation(new CorruptionError(index.segments[0]!.path, 0, detail));
+    await copyDamagedFiles(disk, log, index.segments.map(({ path }) => path));
     voidReason = 'it starts too late';
   }
   const firstTerm = voidReason === null && index.firstIndex <= snapshot.index ? index.termAt(index.firstIndex) : null;
@@ -109,7 +110,7 @@ export async function recoverJournal(
 }
 
 /** Describes what is missing from the end of the journal since a clean stop. Null: nothing, as far as known. */
-export function findLostEnd(
+export function findCutEnd(
   { newestSegment: newest, journalEnd }: Pick<StoredHardState, 'newestSegment' | 'journalEnd'>,
   sequence: number,
   { path, end }: Pick<JournalTail, 'path' | 'end'>,
@@ -149,7 +150,7 @@ async function makeTailDurable(log: Logger, { path, file, size, end, isTorn, uns
  * Truncates the first of these segments at `end` and removes the others, durably when it resolves. A crash before that leaves the damage and possibly some later
  * segments; the next start truncates at the same place.
  */
-async function truncateJournal(disk: Disk, paths: readonly string[], end: number | null): Promise<void> {
+export async function truncateJournal(disk: Disk, paths: readonly string[], end: number | null): Promise<void> {
   const path = paths[0]!;
   for (const later of paths.slice(1)) await disk.remove(later);
   if (end === null) await disk.remove(path);
@@ -165,7 +166,7 @@ async function truncateJournal(disk: Disk, paths: readonly string[], end: number
  * Copies of journal files from which recovery has removed entries. The other members should have these entries. If they
  * turn out to be lost, the copies are the last ones.
  */
-const copiesDirectory = 'damaged';
+export const copiesDirectory = 'damaged';
 
 async function copyDamagedFiles(disk: Disk, log: Logger, paths: readonly string[]): Promise<void> {
   try {
@@ -176,8 +177,7 @@ async function copyDamagedFiles(disk: Disk, log: Logger, paths: readonly string[
       const name = source.slice(directoryOf(source).length + 1);
       // Another place in it was damaged, too. The first copy has more entries.
       if (copied.includes(name)) continue;
-      const bytes = await withFile(disk, source, (file) => readAll(salvaging(file)));
-      await createAtomically(disk, `${copiesDirectory}/${name}`, [bytes]);
+      await copyFile(disk, source, `${copiesDirectory}/${name}`);
     }
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;

@@ -8,7 +8,7 @@ import { asDamage, salvaging, withFile } from './files.ts';
 import { LogIndex } from './log-index.ts';
 import type { LogBase, LogBeforeDamage } from './log-index.ts';
 import { decodeIntactRecord, recordIndexAt, recordLengthAt, recordTermAt } from './record.ts';
-import { ignoreWrites, LogConfigurations, SegmentScanner } from './scan-segment.ts';
+import { ignoreWrites, isUnwritten, LogConfigurations, SegmentScanner } from './scan-segment.ts';
 import type { SegmentEnd, WriteVisitor } from './scan-segment.ts';
 import { findLogStart, listSegments, segmentHeaderBytes, writeHeaderBytes } from './segment-format.ts';
 import type { SegmentFile, SegmentHeader } from './segment-format.ts';
@@ -19,6 +19,8 @@ export interface LogLoss {
   readonly damage: CorruptionError;
   /** Length of the damaged segment's valid part; null when it has none. */
   readonly end: number | null;
+  /** The last segment shows what it held there before the next writes: see `isUnwritten`. */
+  readonly isUnwritten: boolean;
 }
 
 /** The end of the last segment as it was read. */
@@ -92,14 +94,14 @@ export class ReplayedJournal {
 
   async #readSegment(disk: Disk, found: SegmentFile, next: SegmentFile | null): Promise<void> {
     const { path, sequence } = found;
-    if (found.header === null) this.loss ??= { damage: found.damage, end: null };
+    if (found.header === null) this.loss ??= { damage: found.damage, end: null, isUnwritten: false };
     else this.#beginSegment(path, found.header);
     const file = await disk.open(path, next === null ? 'update' : 'read');
     const segment = new Segment(path, sequence, file, segmentHeaderBytes);
     await this.index.addSegment(segment, disk);
     const visitor: WriteVisitor = {
       onRecords: (bytes, from, to, offset) => this.#addRecords(path, bytes, from, to, offset),
-      onDamage: ({ offset, damageOffset, detail }) => this.#addLoss(path, damageOffset, detail, offset),
+      onDamage: (write) => this.#addLoss(path, write.damageOffset, write.detail, write.offset, next === null && isUnwritten(write)),
       mayBeTorn: () => next === null,
     };
     try {
@@ -112,12 +114,12 @@ export class ReplayedJournal {
       segment.end = segment.syncedTo = this.loss === null ? scan.end : scan.size;
       this.tail = { ...scan, path, file };
     } catch (error) {
-      this.loss ??= { damage: asDamage(path, error), end: segmentHeaderBytes };
+      this.loss ??= { damage: asDamage(path, error), end: segmentHeaderBytes, isUnwritten: false };
     }
   }
 
-  #addLoss(path: string, offset: number, detail: string, end: number | null): void {
-    this.loss ??= { damage: new CorruptionError(path, offset, detail), end };
+  #addLoss(path: string, offset: number, detail: string, end: number | null, unwritten = false): void {
+    this.loss ??= { damage: new CorruptionError(path, offset, detail), end, isUnwritten: unwritten };
   }
 
   #beginSegment(path: string, header: SegmentHeader): void {

@@ -65,6 +65,8 @@ interface Fault {
 
 /** Fits into the processor's cache. Most writes of the journal fit into it too. */
 const windowBytes = 1024 * 1024;
+const sectorBytes = 512;
+const blockBytes = 4096;
 
 /**
  * The only reader of the writes in segment files. It reads each byte once, and changes nothing. It passes writes and
@@ -263,6 +265,15 @@ function lacksSectors({ offset, header, bytes }: DamagedWrite): boolean {
   if (header === null) return bytes.length < writeHeaderBytes || isZero(bytes, 0, writeHeaderBytes);
   if (bytes.length < paddedWriteBytes(header.byteCount)) return true;
   return countZeroSectors([bytes.subarray(0, writeHeaderBytes + header.byteCount)], offset) > header.zeroSectors;
+}
+
+/**
+ * Whether the zeros ahead of the journal's end are still in the place of this write, as in a copy that has read the file
+ * in several steps. They begin where the previous write ends, whereas a disk loses whole sectors or one block.
+ */
+export function isUnwritten({ offset, header, bytes }: DamagedWrite): boolean {
+  const zeros = offset % sectorBytes === 0 ? blockBytes + sectorBytes : sectorBytes - (offset % sectorBytes);
+  return header === null && bytes.length >= zeros && isZero(bytes, 0, zeros);
 }
 
 /** The configuration entries of a log that is read from its start, without those that later entries replace. */

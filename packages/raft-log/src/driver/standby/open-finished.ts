@@ -1,0 +1,118 @@
+import type { Address } from '@lockstep/kernel';
+
+import { openDataDirectory } from '../data-directory.ts';
+import type { DataDirectory } from '../data-directory.ts';
+import { supportedLevels } from '../levels.ts';
+import { parsePeerAddress } from '../membership/member-directory.ts';
+import { dialChannel } from '../peers/dial-channel.ts';
+import type { LocalIdentity, PeerHello } from '../peers/peer-hello.ts';
+import type { ReplicatedLogOptions, ReplicatedLogSettings } from '../replicated-log-options.ts';
+import type { Identity } from '../storage-types.ts';
+import { readIdentity } from '../storage/identity-file.ts';
+import { InterruptedRepairError, repairPath } from '../storage/repair-file.ts';
+import type { Storage } from '../storage/storage.ts';
+import { finishTakeover, skipLostEntries } from './take-over.ts';
+import { keptPosition, skippedEntries } from './takeover-notice.ts';
+
+/** The machines of the first site may be starting at the same time. */
+const askMs = 3000;
+const askAgainMs = 500;
+
+/** This node had begun a takeover, and the broker has gone on without it. */
+export class AbandonedTakeoverError extends Error {
+  override readonly name = 'AbandonedTakeoverError';
+  constructor(why: string) {
+    super(
+      `this node was interrupted in a takeover, and does not finish it, because ${why}. It has served no client. ` +
+        'Move its data directory away, start it with an empty one, and add it with `lockstep members add --standby` unless it is still a member. ' +
+        'If this directory is the only data that is left, `lockstep recover` makes a broker of it',
+    );
+  }
+}
+
+/**
+ * Opens the data directory, after it has done what a crash has left undone: the rest of a takeover, or the jump after a
+ * lost end of the log. `isTakingOver`: this process has just asked the first site.
+ * @throws AbandonedTakeoverError, InterruptedRepairError; see also `openDataDirectory`
+ */
+export async function openFinishedDirectory(
+  options: ReplicatedLogOptions,
+  settings: ReplicatedLogSettings,
+  isTakingOver: boolean,
+): Promise<DataDirectory> {
+  const { disk, node, broker, log, recoveryMachine } = options;
+  const names = await disk.list('.');
+  if (options.isRepairing !== true && names.includes(repairPath)) throw new InterruptedRepairError();
+  // `openDataDirectory` reports an identity that can't be read.
+  const identity = await readIdentity(disk, names).catch(() => null);
+  if (identity?.abandoned !== undefined) throw new AbandonedTakeoverError(identity.abandoned);
+  if (identity?.unfinished !== undefined && identity.node === node && identity.broker === broker) {
+    if (recoveryMachine === undefined) throw new Error('a takeover or `recover` was interrupted: start the node once');
+    log.warn('this node was interrupted in a takeover or in `recover`');
+    await finishTakeover(options, recoveryMachine());
+  }
+  const directory = await openDataDirectory(options, settings);
+  const { storage } = directory;
+  if (storage.identity?.lostEnd !== undefined && recoveryMachine !== undefined) {
+    await close(directory);
+    await skipLostEntries(options, recoveryMachine());
+    return { ...(await openDataDirectory(options, settings)), lostEnd: storage.identity.lostEnd };
+  }
+  const abandoned = !isTakingOver && hasNeverLed(storage) ? await findObjection(options, storage) : null;
+  if (abandoned === null) return directory;
+  // A supervisor starts the node again and again, and one of these starts may find the first site down.
+  await storage.changeIdentity((stored) => ({ ...stored, abandoned })).finally(() => close(directory));
+  throw new AbandonedTakeoverError(abandoned);
+}
+
+async function close({ history, storage }: DataDirectory): Promise<void> {
+  await history.close();
+  await storage.close();
+}
+
+/** Whether the log ends with the snapshot of this node's takeover, so that nothing depends on that yet. */
+function hasNeverLed({ identity, recovered }: Storage): boolean {
+  if (identity?.leftBehind === undefined || identity.takeover?.clusterId !== identity.clusterId) return false;
+  // The entry after the position is the new configuration.
+  return recovered.lastIndex === identity.takeover.formers.at(-1)!.position + 1 + skippedEntries;
+}
+
+/** Asks all former members. Returns why the takeover must not take effect; null: none of them shows a reason. */
+async function findObjection(options: ReplicatedLogOptions, storage: Storage): Promise<string | null> {
+  const { clock, node } = options;
+  const identity = storage.identity!;
+  const { addresses = {} } = storage.recovered.configurations.at(-1)?.configuration ?? {};
+  const others = Object.entries({ ...identity.leftBehind!.addresses, ...addresses }).filter(([id]) => id !== node);
+  const asked = others.flatMap(([, text]) => parsePeerAddress(text) ?? []);
+  for (const untilMs = clock.monotonicMs() + askMs; clock.monotonicMs() < untilMs;) {
+    const hellos = await Promise.all(asked.map((address) => readHello(options, identity, address)));
+    const objection = hellos.map((hello) => hello && objectionIn(hello, identity)).find((text) => text !== null);
+    if (objection !== undefined) return objection;
+    await new Promise<void>((resolve) => void clock.setTimer(askAgainMs, resolve));
+  }
+  return null;
+}
+
+function objectionIn(hello: PeerHello, { broker, clusterId, takeover, leftBehind }: Identity): string | null {
+  const former = takeover!.formers.at(-1)!.clusterId;
+  if (hello.broker !== broker || hello.state !== 'founded' || hello.takeover?.clusterId === clusterId) return null;
+  if (keptPosition(hello.takeover, former) !== null) return `node ${hello.node} reports another takeover`;
+  const isOfFirstSite = hello.clusterId === former && hello.node in leftBehind!.addresses;
+  return isOfFirstSite ? `node ${hello.node} of the former members runs again` : null;
+}
+
+/** Ends the handshake before this node's proof, so that the other node learns nothing. Null: there is no answer. */
+async function readHello(
+  options: ReplicatedLogOptions,
+  { broker, node, clusterId, state, incarnation }: Identity,
+  address: Address,
+): Promise<PeerHello | null> {
+  const unused = { about: '', levels: supportedLevels, level: 1, witness: false, run: '' };
+  const local: LocalIdentity = { broker, node, clusterId, state, incarnation, ...unused };
+  let answer: PeerHello | null = null;
+  await dialChannel({ ...options, tls: options.tls ?? null, local: () => local }, address, 'sessions', (hello) => {
+    answer = hello;
+    return { code: 'not-ready', text: 'this node only asks' };
+  }).catch(() => {});
+  return answer;
+}
