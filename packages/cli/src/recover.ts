@@ -1,17 +1,34 @@
 import { DiskError, silentLogger } from '@lockstep/kernel';
+import type { Disk } from '@lockstep/kernel';
 import { createRecoveryMachine } from '@lockstep/node';
-import { lockDataDirectory, NodeClock, NodeDisk, NodeRandom } from '@lockstep/platform';
+import { lockDataDirectory, NodeDisk } from '@lockstep/platform';
 import { CommandError, exitCodes, fileErrorText, printText } from '@lockstep/platform/program';
 import { CorruptionError, NewerFormatError } from '@lockstep/raft-log';
-import { otherSiteOf, siteOf, surveyData, takeOver } from '@lockstep/raft-log/offline';
+import { keptPosition, otherSiteOf, readIdentity, siteOf, surveyWithCutOffFiles, takeOver } from '@lockstep/raft-log/offline';
 import type { Survey } from '@lockstep/raft-log/offline';
 
+import { assessDamage } from './offline/assess-damage.ts';
 import { requireKnownFormats, requireStoppedNode } from './offline/offline-data.ts';
+import { loadOfflineState } from './offline/offline-state.ts';
 import { ProgressBar } from './offline/progress-bar.ts';
+import { planRepair } from './offline/repair-plan.ts';
+import { keepIn, repairDisk } from './offline/repair.ts';
+import { systemPorts } from './offline/single-member-log.ts';
+import type { OfflinePorts } from './offline/single-member-log.ts';
+import { formatCount } from './offline/texts.ts';
+import { findFatalDamage, formatDamage, uncutText } from './offline/verify.ts';
 
 export interface RecoverFlags {
   readonly soleMember?: boolean;
   readonly yes?: boolean;
+  readonly partial?: boolean;
+}
+
+export interface RecoverPorts extends OfflinePorts {
+  readonly disk: Disk;
+  readonly print: (line: string) => void;
+  /** See `repairDisk`. */
+  readonly keep: (path: string, backupName: string) => Promise<void>;
 }
 
 /** Makes this node the only member of its broker, after a majority was permanently lost. @throws CommandError */
@@ -24,28 +41,14 @@ export async function recover(data: string, flags: RecoverFlags): Promise<void> 
   }
   const directory = await requireStoppedNode(data);
   try {
-    const survey = await surveyDirectory(directory);
-    for (const line of describeEffects(directory, survey)) printText(line);
-    const obstacle = findObstacle(survey);
-    if (obstacle !== null) throw new CommandError(exitCodes.failed, `${directory} was not changed: ${obstacle}`);
-    if (flags.yes !== true) {
-      const hint = 'if the other members are permanently lost, copy the directory, then add `--yes`';
-      throw new CommandError(exitCodes.failed, `${directory} was not changed: ${hint}`);
-    }
-    const lock = await lockDataDirectory(directory);
+    await requireKnownFormats(directory);
+    const files = new NodeDisk(directory);
+    const lock = flags.yes === true ? await lockDataDirectory(directory) : null;
     try {
-      const ports = {
-        disk: lock.protect(new NodeDisk(directory)),
-        clock: new NodeClock(),
-        random: new NodeRandom(),
-        log: silentLogger,
-      };
-      const clusterId = await takeOver(ports, createRecoveryMachine(ports.clock));
-      printText(
-        `${directory} is now the data of the only member of cluster ${clusterId}: start the node, then add empty nodes with \`lockstep members add\``,
-      );
+      const disk = lock?.protect(files) ?? files;
+      await recoverDisk(directory, flags, { ...systemPorts(), disk, print: printText, keep: keepIn(directory) });
     } finally {
-      await lock.release();
+      await lock?.release();
     }
   } catch (error) {
     if (!(error instanceof DiskError || error instanceof CorruptionError || error instanceof NewerFormatError))
@@ -55,21 +58,50 @@ export async function recover(data: string, flags: RecoverFlags): Promise<void> 
   }
 }
 
-async function surveyDirectory(directory: string): Promise<Survey> {
-  await requireKnownFormats(directory);
+/** Does the work of `recover` on any disk. `directory` is its name in the output. @throws CommandError */
+export async function recoverDisk(directory: string, flags: RecoverFlags, ports: RecoverPorts): Promise<void> {
+  const { disk, clock, random, print } = ports;
+  const refuse = (why: string): never => {
+    throw new CommandError(exitCodes.failed, `${directory} was not changed: ${why}`);
+  };
   const bar = new ProgressBar('checking', false);
-  const survey = await surveyData(new NodeDisk(directory), bar.update);
+  const { disk: files, survey } = await surveyWithCutOffFiles(disk, bar.update);
   bar.end();
-  return survey;
+  for (const line of describeEffects(directory, survey)) print(line);
+  const obstacle = findObstacle(survey);
+  if (obstacle !== null) refuse(obstacle);
+  const state = await loadOfflineState(files, survey, () => {});
+  const data = { directory, disk: files, survey, state, damages: await assessDamage(files, survey, state) };
+  const damage = survey.damages.find(({ kind }) => kind !== 'torn');
+  if (survey.isUncut) print(uncutText);
+  if (damage !== undefined) {
+    const place = `${damage.file} is damaged at byte ${damage.offset}: ${damage.detail}`;
+    const save = '`lockstep export --partial` saves the remaining messages';
+    if (findFatalDamage(data) !== null) refuse(`${place}; \`lockstep verify\` lists all damage, ${save}`);
+    if (flags.partial !== true) refuse(`${place}; \`--partial\` lists all damage and goes on without it, ${save}`);
+    const plan = await planRepair(data, clock.wallMs());
+    for (const one of plan.damages) print(formatDamage(one));
+    print(`  damaged: ${plan.lossText}`);
+  } else if (state.bodiless.length > 0) {
+    const count = new Set(state.bodiless.map(({ position }) => position)).size;
+    print(`  lacking: ${formatCount(count, 'message')}, whose records this node has not received or has lost`);
+  }
+  if (flags.yes !== true) refuse('if the other members are permanently lost, copy the directory, then add `--yes`');
+  if (damage !== undefined || survey.isUncut) await repairDisk(disk, data, ports.keep, ports, undefined, true);
+  else await takeOver({ disk, clock, random, log: silentLogger }, createRecoveryMachine(clock));
+  const { clusterId } = (await readIdentity(disk))!;
+  print(
+    `${directory} is now the data of the only member of cluster ${clusterId}: start the node, then add empty nodes with \`lockstep members add\``,
+  );
 }
 
 function findObstacle({ identity, damages, snapshot }: Survey): string | null {
+  const damage = damages.find(({ kind }) => kind === 'identity');
+  if (damage !== undefined)
+    return `${damage.file} is damaged: ${damage.detail}; \`lockstep export --partial\` saves the messages`;
   if (identity?.state !== 'founded') return 'its node is not a member of a broker';
-  const damage = damages.filter(({ kind }) => kind !== 'torn');
-  const [first] = damage;
-  if (first !== undefined) {
-    return `${first.file} is damaged at byte ${first.offset}: ${first.detail}; \`lockstep verify\` lists all damage, \`lockstep export --partial\` saves the remaining messages`;
-  }
+  if (identity.unfinished !== undefined && identity.leftBehind !== undefined)
+    return 'its node was interrupted in a takeover: start it, and it finishes that or says why it does not';
   const witnesses = snapshot?.configuration?.configuration.witnesses ?? identity.witnesses ?? [];
   return witnesses.includes(identity.node) ? 'this node is a witness, which stores no messages' : null;
 }
@@ -77,7 +109,7 @@ function findObstacle({ identity, damages, snapshot }: Survey): string | null {
 /** Describes the effects, including possible losses. */
 function describeEffects(
   directory: string,
-  { identity, members, snapshot, log, hardState, configuration: at }: Survey,
+  { identity, members, snapshot, log, hardState, damages, configuration: at }: Survey,
 ): readonly string[] {
   if (identity === null) return [];
   const others = (members ?? []).filter((id) => id !== identity.node);
@@ -93,11 +125,25 @@ function describeEffects(
       '  warning: this node had no vote, because its disk was empty or damaged and it had not caught up: another member may have much more data',
     );
   }
+  if (keptPosition(identity.takeover, identity.clusterId) !== null) {
+    lines.push(
+      '  warning: a standby site has taken over from this node, and is not told: this becomes a second broker; to return to that site, see `lockstep members rejoin`',
+    );
+  }
+  if (identity.abandoned !== undefined) {
+    lines.push(
+      `  warning: this node has not finished a takeover, because ${identity.abandoned}: stop all former members, which this broker may replace when they meet it`,
+    );
+  }
   const site = at === null ? [] : siteOf(at.configuration, identity.node);
   if (at !== null && site.length > 0) {
     const first = otherSiteOf(at.configuration, site).join(', ');
+    const isComplete = hardState?.standing === 'voter' && damages.every(({ kind }) => kind === 'torn');
+    const remedy = isComplete
+      ? 'to replace that site, start this node as it is and run `lockstep takeover`'
+      : 'keep its nodes stopped';
     lines.push(
-      `  warning: this is a standby member, and this is no takeover: the first site (${first}) is not told, and serves as a second broker whenever it runs; to replace that site, start this node as it is and run \`lockstep takeover\``,
+      `  warning: this is a standby member, and this is no takeover: the first site (${first}) is not told, and serves as a second broker whenever it runs; ${remedy}`,
     );
   }
   return lines;

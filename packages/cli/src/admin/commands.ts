@@ -173,6 +173,7 @@ export function addMemberCommands(program: Command): void {
     .argument('<data>', 'data directory of the stopped node')
     .option('--sole-member', 'required: confirms that the node becomes the only member')
     .option('--yes', 'make the change; without this option, only describe its effects')
+    .option('--partial', 'discard damaged data, as `repair` does, instead of refusing it')
     .action(async (data: string, flags: RecoverFlags) => (await import('../recover.ts')).recover(data, flags));
 }
 

@@ -1,9 +1,10 @@
-import { formatDuration, formatList, formatTimestamp } from '@lockstep/node';
-import { jsonText, printText } from '@lockstep/platform/program';
+import { formatDuration, formatList, formatTimestamp, unknownSettings } from '@lockstep/node';
+import { CommandError, jsonText, printText } from '@lockstep/platform/program';
 import type { TakeoverPlan } from '@lockstep/raft-log';
 
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
 import type { AdminFlags } from '../admin-client.ts';
+import { formatCount } from '../offline/texts.ts';
 import { checkedId } from './members.ts';
 
 /** Longer than the node waits for the new master. */
@@ -19,7 +20,8 @@ export async function requestTakeover(flags: TakeoverFlags): Promise<void> {
   const { yes = false, planned = false } = flags;
   const without = (flags.without ?? []).flatMap((ids) => ids.split(',')).map(checkedId);
   const body = { yes, planned, without };
-  const plan = (await askAdmin(adminUrlOf(flags), 'POST', '/api/v1/takeover', body, answerMs)) as TakeoverPlan;
+  const asking = askAdmin(adminUrlOf(flags), 'POST', '/api/v1/takeover', body, answerMs);
+  const plan = (await asking.catch(addRemedy)) as TakeoverPlan;
   if (flags.json === true) return printText(jsonText(plan));
   const lines = planned ? describeSwitch(plan, yes) : describeTakeover(plan, yes);
   const removed = without.length === 0 ? [] : [`  ${yes ? 'removed' : 'to be removed'}: ${formatList(without)}`];
@@ -27,6 +29,14 @@ export async function requestTakeover(flags: TakeoverFlags): Promise<void> {
     ? 'add `--yes`'
     : `make sure that ${formatList(plan.former)} cannot run, then add \`--yes\``;
   printText([...lines, ...removed, ...(yes ? [] : [`nothing was changed: to go on, ${confirmation}`])].join('\n'));
+}
+
+/** The node refuses every request that needs a right, and can't know that the master will not return. */
+function addRemedy(error: unknown): never {
+  if (!(error instanceof CommandError) || !error.message.includes(unknownSettings)) throw error;
+  const remedy =
+    'if the first site is lost, add a user with `admin` to `users` in the file of this node, restart it, and repeat the command with that login';
+  throw new CommandError(error.exitCode, `${error.message}; ${remedy}`, error);
 }
 
 function describeSwitch({ leader, members, former }: TakeoverPlan, isDone: boolean): readonly string[] {
@@ -40,17 +50,22 @@ function describeSwitch({ leader, members, former }: TakeoverPlan, isDone: boole
 }
 
 function describeTakeover(
-  { leader, position, reachedMs, members, former }: TakeoverPlan,
+  { leader, position, reachedMs, lacking, members, former }: TakeoverPlan,
   isDone: boolean,
 ): readonly string[] {
   const time =
     reachedMs === null
       ? 'a time that is not known'
       : `${formatTimestamp(reachedMs)} (${formatDuration(Math.max(0, Date.now() - reachedMs))} ago)`;
+  // A node of an earlier version does not send the field.
+  const count = lacking ?? 0;
+  const messages = formatCount(count, 'message');
+  const exception = count === 0 ? '' : `, except ${messages}`;
   const next = `  next: run \`lockstep members rejoin DATA FILE --from-entry ${position + 1}\` on ${formatList(former)} before they start again`;
   return [
     isDone ? `node ${leader} has taken over, and is the master` : `node ${leader} would take over`,
-    `  kept: everything up to entry ${position}, which includes all that was confirmed until ${time}`,
+    `  kept: everything up to entry ${position}, which includes all that was confirmed until ${time}${exception}`,
+    ...(count === 0 ? [] : [`  lacking: ${messages}, whose records node ${leader} has not received or has lost; the first site has those that were not consumed there`]),
     '  not kept: messages that were sent later stay at the first site; those that were acknowledged later come again',
     `  members: ${formatList(members)}`,
     ...(isDone ? [next] : []),

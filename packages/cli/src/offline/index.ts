@@ -1,4 +1,5 @@
 /** The parts of `repair` and `recover` that work on any disk, for the simulation of networks. */
+export { recoverDisk } from '../recover.ts';
 export { assessDamage } from './assess-damage.ts';
 export type { OfflineData } from './offline-data.ts';
 export { loadOfflineState } from './offline-state.ts';

@@ -6,7 +6,7 @@ import { DiskError } from '@lockstep/kernel';
 import { NodeDisk, requireUnlocked } from '@lockstep/platform';
 import { CommandError, exitCodes, fileErrorText, printError, programVersion } from '@lockstep/platform/program';
 import { NewerFormatError } from '@lockstep/raft-log';
-import { checkStoredFormats, surveyData } from '@lockstep/raft-log/offline';
+import { checkStoredFormats, surveyWithCutOffFiles } from '@lockstep/raft-log/offline';
 import type { ReadableDisk, Survey } from '@lockstep/raft-log/offline';
 import { ownerName, readDataOwner } from '@lockstep/server';
 
@@ -66,15 +66,15 @@ export async function surveyOfflineData(path: string, quiet: boolean, fromEntry 
 
 /** The same for a directory that this process may have locked. @throws CommandError */
 export async function surveyDisk(directory: string, quiet: boolean, fromEntry = 0): Promise<OfflineData> {
-  const disk: ReadableDisk = new NodeDisk(directory);
+  const files = new NodeDisk(directory);
   try {
-    const entries = await disk.list('.');
+    const entries = await files.list('.');
     if (!entries.includes('journal') && !entries.includes('identity.json')) {
       throw new CommandError(exitCodes.usage, `${directory} is not the data directory of a node: it has no journal`);
     }
     await requireKnownFormats(directory);
     const surveyBar = new ProgressBar('checking', quiet);
-    const survey = await surveyData(disk, surveyBar.update);
+    const { disk, survey } = await surveyWithCutOffFiles(files, surveyBar.update);
     surveyBar.end();
     const replayBar = new ProgressBar('applying', quiet);
     const state = await loadOfflineState(disk, survey, replayBar.update, fromEntry);

@@ -3,8 +3,9 @@ import { link, mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 
 import { lostCommand } from '@lockstep/core';
-import { DiskError } from '@lockstep/kernel';
+import { DiskError, silentLogger } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
+import { createRecoveryMachine } from '@lockstep/node';
 import { lockDataDirectory, NodeDisk } from '@lockstep/platform';
 import { CommandError, exitCodes, fileErrorText, jsonText, printText } from '@lockstep/platform/program';
 import {
@@ -13,9 +14,11 @@ import {
   historyPath,
   removeRepairFile,
   resetHardState,
+  restoreCutOffFiles,
   rewriteRecords,
   rewriteSegments,
   surveyData,
+  takeOver,
   writeRepairFile,
 } from '@lockstep/raft-log/offline';
 import type { Survey } from '@lockstep/raft-log/offline';
@@ -83,14 +86,8 @@ async function applyRepair(
   const { directory } = found;
   const fail = (error: unknown): never => failRepair(error, directory);
   const lock = await lockDataDirectory(directory).catch(fail);
-  const keep = async (path: string, backupName: string): Promise<void> => {
-    const kept = join(directory, backupName, path);
-    await mkdir(dirname(kept), { recursive: true, mode: 0o700 });
-    // The new file replaces this name; the link preserves the old bytes. An interrupted repair may have made it.
-    if (!existsSync(kept)) await link(join(directory, path), kept);
-  };
   try {
-    await repairDisk(lock.protect(new NodeDisk(directory)), found, keep, ports, conclude);
+    await repairDisk(lock.protect(new NodeDisk(directory)), found, keepIn(directory), ports, conclude);
   } catch (error) {
     fail(error);
   } finally {
@@ -98,10 +95,21 @@ async function applyRepair(
   }
 }
 
+/** Returns the parameter `keep` of `repairDisk` for a real directory. */
+export function keepIn(directory: string): (path: string, backupName: string) => Promise<void> {
+  return async (path, backupName) => {
+    const kept = join(directory, backupName, path);
+    await mkdir(dirname(kept), { recursive: true, mode: 0o700 });
+    // The new file replaces this name; the link preserves the old bytes. An interrupted repair may have made it.
+    if (!existsSync(kept)) await link(join(directory, path), kept);
+  };
+}
+
 /**
  * Discards the damaged data. After a crash at any point, no node starts until another call has done the rest.
  * @param keep is called with the path of each file before it is replaced, and with `RepairPlan.backupName`.
  * @param conclude is called when the data is repaired, while a crash would still lead to another call.
+ * @param isRecovery the node also leaves its cluster, and becomes the only member of a new one.
  */
 export async function repairDisk(
   disk: Disk,
@@ -109,20 +117,23 @@ export async function repairDisk(
   keep: (path: string, backupName: string) => Promise<void>,
   ports: OfflinePorts,
   conclude: (plan: RepairPlan) => Promise<void> = async () => {},
+  isRecovery = false,
 ): Promise<void> {
   const plan = await planRepair(found, ports.clock.wallMs());
-  // It describes the entries as they were before the repair.
-  await disk.remove(historyPath);
   await writeRepairFile(disk, plan);
+  // It describes the entries as they were before the repair, and may be the only trace of lost ones.
+  await disk.remove(historyPath);
+  await disk.syncDirectory('.');
+  if (found.survey.isUncut) await restoreCutOffFiles(disk);
   const { survey, state } = await rewriteFiles(disk, found, (path) => keep(path, plan.backupName));
   const { isEndLost, mayHideDeliveries, messages, repeatsTransfers, uncounted } = plan;
   const records = new Set(state.bodiless.map(({ position }) => position));
   // Linked brokers must not continue their series with one that has forgotten some of its numbers.
   const affectsLinks = repeatsTransfers || (state.broker.replica.hasLinked && records.size > 0);
-  if (mayHideDeliveries || affectsLinks) {
-    const losses = { isEndLost, mayHideDeliveries, messages: new Set(messages), records };
-    await SingleMemberLog.skipLostEnd(disk, ports.clock, losses);
-  }
+  const losses = { isEndLost, mayHideDeliveries, messages: new Set(messages), records };
+  const { clock, random } = ports;
+  if (isRecovery) await takeOver({ disk, clock, random, log: silentLogger }, createRecoveryMachine(clock, losses));
+  else if (mayHideDeliveries || affectsLinks) await SingleMemberLog.skipLostEnd(disk, clock, losses);
   await discardLostMessages(disk, survey, state, uncounted, ports);
   await conclude(plan);
   await removeRepairFile(disk);

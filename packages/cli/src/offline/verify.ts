@@ -14,6 +14,9 @@ export interface VerifyFlags {
   readonly json?: boolean;
 }
 
+export const uncutText =
+  'a start has cut the journal at damage, and no other member has restored it: the copies in damaged/ count as its files';
+
 function countMessages({ state }: OfflineData): { readonly messages: number; readonly queues: number } {
   const queues = state.broker.status.queues();
   // Messages of scheduled jobs are in no queue.
@@ -35,22 +38,36 @@ function countRecords({ survey }: OfflineData): number {
 }
 
 /** Returns the reason why the data cannot be repaired here, or null. */
-export function findObstacle({ survey, state, damages }: OfflineData): string | null {
+export function findObstacle(data: OfflineData): string | null {
+  if (data.damages.some(({ kind }) => kind === 'newer')) return 'a newer version of Lockstep wrote it: use that version';
+  return data.survey.alone ? findFatalDamage(data) : adviceForMember(data);
+}
+
+function adviceForMember(data: OfflineData): string {
+  const recover = '`lockstep recover --sole-member --partial`';
+  if (data.damages.some(({ kind }) => kind === 'repair')) return `${recover} was interrupted: repeat it with \`--yes\``;
+  const save =
+    findFatalDamage(data) === null
+      ? `${recover} makes a broker of what is left, and \`lockstep export --partial\` saves its messages`
+      : 'save its messages first with `lockstep export --partial`';
+  if (data.survey.isOnlyVoter)
+    return `this node is the only voter, so no other member can repair it: keep it stopped, and run \`lockstep takeover\` at a standby member; without one, ${save}`;
+  return (
+    'other members hold the data that is damaged here: start this node, and it repairs itself from them; ' +
+    'if it does not start, move this directory away and start it with an empty one; ' +
+    `if the others are lost for good, ${save}`
+  );
+}
+
+/** Returns the reason why no broker can be made of the data, even without other members, or null. */
+export function findFatalDamage({ survey, state, damages }: OfflineData): string | null {
   const kinds = new Set(damages.map(({ kind }) => kind));
-  if (kinds.has('newer')) return 'a newer version of Lockstep wrote it: use that version';
-  if (!survey.alone) {
-    return (
-      `other members hold the data that is damaged here: start this node, and it repairs itself from them; ` +
-      'if it does not start, move this directory away and start it with an empty one; ' +
-      'if the others are lost for good, save its messages first with `lockstep export --partial`'
-    );
-  }
   if (damages.some(({ file }) => file === ownerName)) {
     const { broker = 'lockstep', node = 'a' } = survey.identity ?? {};
     return `${ownerName} must name this node and its broker, such as ${JSON.stringify({ broker, node })}: write that into it`;
   }
   if (kinds.has('identity')) {
-    return 'it is unknown whether this node is the only member: if it is, copy its messages to a new directory with `lockstep export` and `lockstep import`';
+    return 'it is unknown whether this node is the only member: if it is, copy its messages to a new directory with `lockstep export --partial` and `lockstep import`';
   }
   if (state.isSnapshotDamaged) return 'its snapshot is damaged: only a backup can restore the messages from before it';
   if (damages.some(({ kind, severity }) => kind === 'missing' && severity === 'fatal'))
@@ -65,11 +82,7 @@ function adviceFor(data: OfflineData): string {
     const repair = findObstacle(data) ?? '`lockstep repair` shows what it can keep, and repairs the data with `--yes`';
     return `${repair}; \`lockstep export --partial\` saves the readable messages`;
   }
-  return (
-    'the broker has other members: start this node, and it repairs itself from them; if it does not start, ' +
-    'move this directory away and start it with an empty one, and it copies all data from them; ' +
-    'if they are lost for good, save its messages first with `lockstep export --partial`'
-  );
+  return adviceForMember(data);
 }
 
 /** Formats the damage as text: its location, its kind and its consequences. */
@@ -111,6 +124,7 @@ export async function verify(data: string, flags: VerifyFlags): Promise<void> {
       }),
     );
   } else {
+    if (survey.isUncut) printText(uncutText);
     for (const damage of damages) printText(formatDamage(damage));
     const discarded = discardedText(state);
     if (discarded !== null) printText(`This damage also discards ${discarded}`);
