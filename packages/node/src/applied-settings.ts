@@ -1,11 +1,12 @@
-import { featureLevels } from '@lockstep/core';
+import { featureLevels, Replica } from '@lockstep/core';
 import type { Broker, SettingsRevision } from '@lockstep/core';
 import { decodeText, DiskError } from '@lockstep/kernel';
 import type { Disk, Logger, NodeId, Timer } from '@lockstep/kernel';
 import { parseCheckedJson, readFile, writeCheckedJson } from '@lockstep/raft-log';
-import type { ReplicatedLogStatus } from '@lockstep/raft-log';
+import type { ReplicatedLog, ReplicatedLogStatus } from '@lockstep/raft-log';
 
 import type { BrokerNodeOptions } from './node-options.ts';
+import { createRecoveryMachine } from './standby/recovery-machine.ts';
 
 /** What a node says about a document before it becomes a revision. */
 export interface SettingsCheck {
@@ -142,6 +143,17 @@ export class AppliedSettings {
     this.update();
   }
 
+  /** A standby member without the file reads its own log, because a takeover needs the users and no master may return. */
+  async readFromLog(log: Pick<ReplicatedLog, 'replayStandbyLog'>): Promise<void> {
+    if (this.#isKnown) return;
+    const replica = new Replica();
+    const isRead = await log.replayStandbyLog(createRecoveryMachine(this.#options.clock, undefined, replica));
+    if (!isRead || this.#isKnown) return;
+    this.#isKnown = true;
+    this.#current = replica.settings.at(-1) ?? noSettings;
+    this.#store();
+  }
+
   /** Tells the follower the revision in force, and each later one. */
   follow(follower: SettingsFollower): void {
     this.#follower = follower;
@@ -169,13 +181,6 @@ export class AppliedSettings {
     if (latest !== undefined && latest !== this.#compared) this.#compare(latest);
     if (hasCaughtUp) this.#store();
     if (this.#isCaughtUp && (latest?.revision ?? 0) < this.#current.revision) this.#restoreLost();
-  }
-
-  /** For a standby member that has applied its whole log, which holds all that a lost file did. */
-  adoptState(): void {
-    if (this.#isKnown) return;
-    this.#isKnown = true;
-    this.update();
   }
 
   /** Resolves when the file is written. */

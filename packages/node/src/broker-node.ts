@@ -140,6 +140,7 @@ export class BrokerNode implements RunningNode {
       await node.appliedSettings.load();
       await node.#openLog();
       node.#runner.isStarting = false;
+      await node.appliedSettings.readFromLog(node.log);
     } catch (error) {
       node.#runner.close();
       await node.#clients.close();
@@ -368,11 +369,11 @@ export class BrokerNode implements RunningNode {
   #siteChanged(): void {
     const { status } = this.log;
     this.#siteRole.update(status, this.#runner.masterOutage === null || this.#clients.connections.open > 0);
-    const { hasCaughtUp = false, hasAppliedLog = false } = status.site?.standby ?? {};
-    if (hasCaughtUp) this.appliedSettings.update(true);
-    else if (hasAppliedLog) this.appliedSettings.adoptState();
-    // The first site may be lost before the next regular request.
-    if (hasCaughtUp) void this.#services?.memberUsers?.ask();
+    if (status.site?.standby?.hasCaughtUp === true) {
+      this.appliedSettings.update(true);
+      // The first site may be lost before the next regular request.
+      void this.#services?.memberUsers?.ask();
+    }
     this.#updateListeners();
     if (status.site !== undefined) this.#reportRole();
   }

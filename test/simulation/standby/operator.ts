@@ -4,7 +4,7 @@ import { encodeText } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
 import type { BrokerNode } from '@lockstep/node';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
-import { surveyData } from '@lockstep/raft-log/offline';
+import { surveyWithCutOffFiles } from '@lockstep/raft-log/offline';
 import type { SimHost, SimProcess, SimRandom } from '@lockstep/testkit';
 
 import { InvariantViolation } from '../invariants.ts';
@@ -137,8 +137,7 @@ function machineOf({ disk, host }: SimProcess): Pick<CommandPorts, 'diskOf' | 'e
   return {
     diskOf,
     examine: async (directory, _quiet, fromEntry) => {
-      const data = diskOf(directory);
-      const survey = await surveyData(data, () => {});
+      const { disk: data, survey } = await surveyWithCutOffFiles(diskOf(directory), () => {});
       const state = await loadOfflineState(data, survey, () => {}, fromEntry);
       return { directory, disk: data, survey, state, damages: await assessDamage(data, survey, state) };
     },

@@ -2,6 +2,8 @@ import { SimRandom } from '@lockstep/testkit';
 
 import { violationOf } from '../run-seed.ts';
 import type { SeedOptions, SeedReport } from '../run-seed.ts';
+import { damageLastDisk, restoreFileCopy } from './disk-faults.ts';
+import { giveUpTakeover, interruptCatchingUp, returnWithoutDisks } from './site-faults.ts';
 import { StandbyRun } from './standby-run.ts';
 import { loseSite, switchPlanned } from './takeovers.ts';
 import type { SitesOptions } from './two-sites.ts';
@@ -14,11 +16,36 @@ interface Story {
   /** The numbers of machines at the two sites, of which a seed selects one pair. */
   readonly sizes: readonly SitesOptions['sizes'][];
   readonly isThorough?: boolean;
+  /** It sends its own messages, and the clients begin after it. */
+  readonly hasOwnClients?: boolean;
+  /** Those of the log, of which a seed selects one. */
+  readonly logSizes?: readonly NonNullable<SitesOptions['logSizes']>[];
   /** Begins when the clients run, and ends with a site that serves. */
   readonly play: (run: StandbyRun) => Promise<void>;
 }
 
+const smallLog = { segmentBytes: 4096, snapshotBytes: 4096 };
+const largeLog = { segmentBytes: 1 << 20, snapshotBytes: 1 << 20 };
+
 const stories: Readonly<Record<string, Story>> = {
+  'a takeover that is given up': { weight: 4, sizes: [[1, 1], [1, 2], [1, 2], [3, 1]], play: giveUpTakeover },
+  'a takeover while a standby member catches up': {
+    weight: 4,
+    sizes: [[1, 1]],
+    logSizes: [smallLog],
+    play: (run) => interruptCatchingUp(run).then(() => changeSites(run, 1, true)),
+  },
+  'a site returns without disks': {
+    weight: 2,
+    sizes: [[1, 1], [1, 1], [3, 1]],
+    play: async (run) => {
+      const lost = run.sites.active;
+      await changeSites(run, 1);
+      await returnWithoutDisks(run, lost);
+    },
+  },
+  'the last disk is damaged': { weight: 8, sizes: [[1, 0], [1, 1]], hasOwnClients: true, logSizes: [smallLog, largeLog], play: damageLastDisk },
+  'a running node is copied': { weight: 3, sizes: [[1, 0]], hasOwnClients: true, logSizes: [smallLog, largeLog, largeLog], play: restoreFileCopy },
   takeover: { weight: 24, sizes: [[3, 1], [3, 1], [3, 1], [1, 1]], play: (run) => changeSites(run, 1) },
   'two takeovers': { weight: 5, sizes: [[1, 1], [1, 1], [3, 1]], play: (run) => changeSites(run, 2) },
   'two changes of site under faults': {
@@ -29,12 +56,12 @@ const stories: Readonly<Record<string, Story>> = {
   },
 };
 
-async function changeSites(run: StandbyRun, rounds: number): Promise<void> {
+async function changeSites(run: StandbyRun, rounds: number, isAtOnce = false): Promise<void> {
   const { sites, random, isThorough } = run;
   const wayBack = new WayBack(run);
   // A witness alone cannot take over.
   for (let round = 1; round <= rounds && sites.standby.some(({ witness }) => !witness); round++) {
-    await run.disturb();
+    if (!isAtOnce) await run.disturb();
     if (isThorough && random.chance(0.3)) await switchPlanned(run);
     else await loseSite(run, wayBack, round === rounds && !isThorough);
     // Otherwise the files wait until the next disaster is over.
@@ -46,8 +73,9 @@ async function changeSites(run: StandbyRun, rounds: number): Promise<void> {
 async function play(run: StandbyRun, story: Story): Promise<void> {
   const { sites, clients } = run;
   await sites.open();
-  await clients.start();
+  if (story.hasOwnClients !== true) await clients.start();
   await story.play(run);
+  if (story.hasOwnClients === true) await clients.start();
   clients.isSending = true;
   const { counts } = clients.ledger;
   const { receipts } = counts;
@@ -74,6 +102,7 @@ export async function runStandbySeed(options: SeedOptions, name?: string): Promi
     latencyMs: random.pick(isThorough ? [1, 50, 100] : [1, 20]),
     ...(!isThorough && { logSizes: { inflightAppendsMax: 64, scrubPauseMs: 600_000 } }),
   };
+  if (story.logSizes !== undefined) Object.assign(shape.logSizes!, random.pick(story.logSizes));
   const run = new StandbyRun(options, shape, isThorough);
   run.count(`story: ${name ?? drawn}`);
   const violation = await play(run, story).then(() => null, violationOf);

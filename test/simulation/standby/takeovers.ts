@@ -2,6 +2,7 @@ import type { TakeoverPlan } from '@lockstep/raft-log';
 
 import { InvariantViolation } from '../invariants.ts';
 import type { Fact } from './ledger.ts';
+import { checkLacking } from './site-faults.ts';
 import type { StandbyRun } from './standby-run.ts';
 import { roleOf } from './two-sites.ts';
 import type { SiteNode } from './two-sites.ts';
@@ -88,6 +89,7 @@ export async function loseSite(run: StandbyRun, wayBack: WayBack, isLast: boolea
   const site = sites.standby.filter((one) => !absent.includes(one));
   [sites.active, sites.standby] = [site, [...lost, ...absent]];
   const plan = await command(run, false, site, absent);
+  if (plan !== null) checkLacking(run, plan);
   const { position } = sites.master!.status().takeover!;
   if (plan !== null && plan.position !== position)
     throw new InvariantViolation('the position is reported', `${plan.position}`);

@@ -64,9 +64,15 @@ export class TwoSites {
   standby: readonly SiteNode[];
   /** Called every few simulated milliseconds. It throws if a rule is broken. */
   check: () => void = () => {};
+  /** A node that stops with such an error exits, as a process would. All other errors end the run. */
+  isExpected: (error: Error) => boolean = () => false;
+  /** The error with which each node has exited since its last start. */
+  readonly exits: Map<SiteNode, Error> = new Map();
   readonly #options: SitesOptions;
   readonly #scenario: Scenario;
   #failure: Error | null = null;
+  /** That of the program, once the first site has been founded without this delay. */
+  #foundingWaitMs = 0;
 
   constructor(options: SitesOptions) {
     const { seed, sizes, hasWitnesses = false, latencyMs } = options;
@@ -114,6 +120,7 @@ export class TwoSites {
   async open(): Promise<void> {
     for (const one of this.active) this.start(one);
     await this.until('feature level 6', () => (this.master?.log.level ?? 0) >= 6);
+    this.#foundingWaitMs = 1000;
     await this.addStandby();
   }
 
@@ -121,7 +128,14 @@ export class TwoSites {
     if (one.process !== null) return;
     const process = one.host.start();
     one.process = process;
-    const fail = (error: Error): void => void (one.process === process && (this.#failure ??= error));
+    this.exits.delete(one);
+    const fail = (error: Error): void => {
+      if (one.process !== process) return;
+      if (!this.isExpected(error)) return void (this.#failure ??= error);
+      this.log(one.id, error.message);
+      this.exits.set(one, error);
+      this.world.simulation.schedule(0, 'exit', null, () => void (one.process === process && this.kill(one)));
+    };
     this.#run(one, process, fail).catch(fail);
   }
 
@@ -203,6 +217,7 @@ export class TwoSites {
     const log = this.#options.log?.(one.id, () => this.world.simulation.nowMs) ?? silentLogger;
     const options = nodeOptions(one.id, one.configured, process, process.disk, log, false, this.#scenario);
     const cluster = { ...options.cluster, witness: one.witness, secret: Uint8Array.of(1) };
+    Object.assign(options, { logSettings: { ...options.logSettings, foundingWaitMs: this.#foundingWaitMs } });
     const node = await BrokerNode.start({ ...options, cluster, destinations, access: hostAccess, checksInvariants: true, alarms: { finders: [] } });
     if (one.process !== process) return;
     one.node = node;

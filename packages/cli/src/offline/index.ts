@@ -3,6 +3,7 @@ export { recoverDisk } from '../recover.ts';
 export { assessDamage } from './assess-damage.ts';
 export type { OfflineData } from './offline-data.ts';
 export { loadOfflineState } from './offline-state.ts';
+export { writeExport } from './export.ts';
 export { lossText } from './repair-plan.ts';
 export { repairDisk } from './repair.ts';
 export { SingleMemberLog } from './single-member-log.ts';

@@ -17,8 +17,8 @@ export interface RecoveryLosses extends LogLosses {
 export function createRecoveryMachine(
   clock: Pick<Clock, 'wallMs'>,
   known: RecoveryLosses = { isEndLost: true, records: new Set() },
+  replica: Replica = new Replica(),
 ): RecoveryMachine {
-  const replica = new Replica();
   let losses = known;
   return {
     formats: storedFormats,

@@ -176,11 +176,8 @@ export interface ReplicatedLogStatus {
 
 /** How standby members and takeovers concern this node. */
 export interface SiteStatus {
-  /**
-   * Null: this node is not a standby member. `hasAppliedLog`: it has caught up at some time, and has applied all that
-   * its disk held at its start. See `StandbyLag` for the other fields.
-   */
-  readonly standby: { readonly lagMs: number; readonly hasCaughtUp: boolean; readonly hasAppliedLog: boolean } | null;
+  /** Null: this node is not a standby member. See `StandbyLag` for the fields. */
+  readonly standby: { readonly lagMs: number; readonly hasCaughtUp: boolean } | null;
   /** The standby members that this node has not heard since its start. It does not serve while it waits for them. */
   readonly asking: readonly NodeId[];
   /** The takeover that has made or replaced this node's cluster, and the last entry that it has kept. */

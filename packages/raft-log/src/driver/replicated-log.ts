@@ -18,11 +18,12 @@ import type { PayloadRead } from './records/payload-reader.ts';
 import { defaultSettings } from './replicated-log-options.ts';
 import type { ReplicatedLogOptions, ReplicatedLogStatus } from './replicated-log-options.ts';
 import { openFinishedDirectory } from './standby/open-finished.ts';
-import { takeOver } from './standby/take-over.ts';
+import { replay, takeOver } from './standby/take-over.ts';
 import type { TakeoverOrder } from './standby/take-over.ts';
 import type { TakeoverRequest, TakeoverResult } from './standby/takeover-plan.ts';
 import { CorruptionError } from './storage-types.ts';
 import { writeStoredFormats } from './storage/formats-file.ts';
+import type { StateMachine } from './types.ts';
 
 /** State of the disk, for the users of the log. */
 export interface DiskReport extends Readonly<Pick<DiskLimits, 'state' | 'usage' | 'onChange'>> {
@@ -249,6 +250,16 @@ export class ReplicatedLog {
   /** Makes the standby members the voters. Works on any of them, and never rejects. */
   takeOver(request: TakeoverRequest): Promise<TakeoverResult> {
     return this.#cluster.takeovers.run(request);
+  }
+
+  /**
+   * Gives an empty machine the whole log of a standby member, which holds only committed entries. Its own machine gets
+   * them only when a leader says so. False: this node is none, has not caught up, or the log has changed meanwhile.
+   */
+  async replayStandbyLog(machine: StateMachine): Promise<boolean> {
+    const { members, storage } = this.#context;
+    if (storage.recovered.hardState.standing !== 'voter' || !members.isStandby(true)) return false;
+    return (await replay(storage, machine).catch(() => null)) !== null;
   }
 
   isMember(node: NodeId): boolean {

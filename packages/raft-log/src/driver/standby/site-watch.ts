@@ -80,10 +80,9 @@ export class SiteWatch {
     const awaited = this.#awaited;
     const isQuiet = this.#asking.length === 0 && awaited.length === 0 && this.#rival === null;
     if (!isStandby && notice === undefined && isQuiet) return null;
-    const { ownMs: lagMs, hasCaughtUp } = this.#lag;
     const kept = keptPosition(notice, this.#context.storage.identity?.clusterId ?? null);
     return {
-      standby: isStandby ? { lagMs, hasCaughtUp, hasAppliedLog: this.#hasAppliedLog(raft) } : null,
+      standby: isStandby ? { lagMs: this.#lag.ownMs, hasCaughtUp: this.#lag.hasCaughtUp } : null,
       asking: this.#asking,
       takeover:
         notice === undefined ? null : { number: notice.number, position: kept ?? notice.formers.at(-1)!.position },
@@ -135,7 +134,7 @@ export class SiteWatch {
 
   /** Calls `onChange` if there is a change. */
   report(raft: RaftStatus | null): void {
-    const state = `${this.#isStandby(raft)} ${this.#lag.hasCaughtUp} ${this.#hasAppliedLog(raft)} ${this.#isReplacedOnDisk}`;
+    const state = `${this.#isStandby(raft)} ${this.#lag.hasCaughtUp} ${this.#isReplacedOnDisk}`;
     if (state === this.#reported) return;
     this.#reported = state;
     this.onChange();
@@ -144,12 +143,6 @@ export class SiteWatch {
   /** Operators learn it only then, because they stop the node next, and `members rejoin` reads the notice. */
   get #isReplacedOnDisk(): boolean {
     return this.isReplaced && this.#context.storage.identity?.takeover === this.#replacedBy;
-  }
-
-  /** Stays true, so that new entries are no change. */
-  #hasAppliedLog(raft: RaftStatus | null): boolean {
-    const { appliedIndex, storage } = this.#context;
-    return this.#isStandby(raft) && raft?.standing === 'voter' && appliedIndex >= storage.recovered.lastIndex;
   }
 
   /** See `SiteStatus.awaited`. */

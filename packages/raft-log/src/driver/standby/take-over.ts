@@ -198,8 +198,8 @@ function nextConfiguration(
 }
 
 /** Gives the machine the whole log. Returns the records that its state refers to. */
-async function replay(storage: Storage, machine: StateMachine): Promise<LiveSet> {
-  const { snapshotIndex, lastIndex } = storage.recovered;
+export async function replay(storage: Storage, machine: StateMachine): Promise<LiveSet> {
+  const [snapshotIndex, lastIndex] = [storage.snapshot?.index ?? 0, storage.lastIndex];
   const live = snapshotIndex === 0 ? new LiveSet() : await loadState(storage, machine, snapshotIndex);
   for (let next = snapshotIndex + 1; next <= lastIndex;) {
     const entries = await storage.read(next, lastIndex, readBytesMax);
@@ -212,10 +212,10 @@ async function replay(storage: Storage, machine: StateMachine): Promise<LiveSet>
 }
 
 /** A snapshot arrives without the records that have died since it was taken, and the entries that say so may be lost. */
-function findMissing(storage: Storage, live: LiveSet): readonly LogPosition[] {
+export function findMissing(storage: Storage, live: LiveSet): readonly LogPosition[] {
   const missing: LogPosition[] = [];
   for (let at = live.next(1); at !== null;) {
-    const held = storage.reader.heldThrough(at, storage.recovered.lastIndex);
+    const held = storage.reader.heldThrough(at, storage.lastIndex);
     if (held < at) missing.push(at as LogPosition);
     at = live.next(Math.max(at, held) + 1);
   }

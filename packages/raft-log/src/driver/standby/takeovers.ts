@@ -12,6 +12,7 @@ import { findMissingRecords } from '../records/record-requests.ts';
 import type { SiteWatch } from './site-watch.ts';
 import type { CommitMark } from './standby-files.ts';
 import type { StandbyLag } from './standby-lag.ts';
+import { findMissing, replay } from './take-over.ts';
 import type { TakeoverOrder } from './take-over.ts';
 import { chooseLeader, isStandbyReport, otherSiteOf, saveTheRest, siteOf } from './takeover-plan.ts';
 import type { StandbyReport, TakeoverFailure, TakeoverPlan, TakeoverRequest, TakeoverResult } from './takeover-plan.ts';
@@ -98,13 +99,16 @@ export class Takeovers {
   async #countLacking(): Promise<number | null> {
     const context = this.#parts.current();
     if (context === null) return null;
-    const { storage, raft, clock } = context;
+    const { storage, clock, options } = context;
     if (context !== this.#context || this.#site.length === 0) return storage.identity?.lacking ?? 0;
     await storage.snapshots.check(async () => {}).catch(context.fail);
-    const isBusy = (): boolean => storage.snapshots.isDamaged || context.appliedIndex < raft!.commitIndex;
-    for (const untilMs = clock.monotonicMs() + answerMs / 2; isBusy() && clock.monotonicMs() < untilMs;)
+    for (const untilMs = clock.monotonicMs() + answerMs / 2; storage.snapshots.isDamaged && clock.monotonicMs() < untilMs;)
       await this.#pause();
-    return (await findMissingRecords(context, context.live)).size;
+    const { size } = await findMissingRecords(context, context.live);
+    if (size === 0 || context.appliedIndex === storage.lastIndex) return size;
+    // A restarted member has applied only its snapshot, and its log may remove these messages.
+    const live = await replay(storage, options.recoveryMachine!()).catch(() => null);
+    return live && findMissing(storage, live).length;
   }
 
   get #site(): readonly NodeId[] {
