@@ -31,7 +31,7 @@ export async function damageLastDisk(run: StandbyRun): Promise<void> {
   const [first] = sites.active as [SiteNode];
   const [last = first] = sites.standby;
   const queue = new PlainQueue(sites);
-  await queue.send(random.between(5, 60));
+  await queue.send(5 + random.below(55));
   await sites.pass(300);
   await sites.until('the last entries', () => last.node!.applied >= first.node!.applied);
   await sites.pass(60);
@@ -64,13 +64,12 @@ export async function restoreFileCopy(run: StandbyRun): Promise<void> {
   const { sites, random } = run;
   const [one] = sites.active as [SiteNode];
   const queue = new PlainQueue(sites);
-  await queue.send(random.between(20, 120));
+  await queue.send(20 + random.below(100));
   const before = Array.from({ length: queue.confirmed }, (_, number) => number);
   const names = (): string => one.host.device.files.map(({ path }) => (path.includes('/') ? path : '')).join('');
   const namesBefore = names();
-  const copy = await copyFiles(one.host.device, random, () => queue.send(random.between(1, 30)));
+  const copy = await copyFiles(one.host.device, random, () => queue.send(1 + random.below(30)));
   const hasSameFiles = names() === namesBefore && !namesBefore.includes('snapshot');
-  const intact = queue.findIn(copy).filter((number) => number < before.length);
   // The same copy can be restored twice.
   for (let round = random.chance(0.3) ? 2 : 1; round > 0; round--) {
     sites.kill(one);
@@ -79,13 +78,14 @@ export async function restoreFileCopy(run: StandbyRun): Promise<void> {
     if (sites.exits.has(one)) throw new InvariantViolation('a copy starts', sites.exits.get(one)!.message);
     const isNoticed = one.node?.logStatus().lostEnd !== undefined;
     if (isNoticed) await sites.until('the alarm', () => alarmsOf(one).includes('entries-lost'));
-    const { exported } = await rescue(run, one);
+    const { exported, isReported } = await rescue(run, one);
     if (exported !== null) return foundAnew(run, one);
     // Only this protects the ids if the copy does not show that the original has gone on.
     if (!isNoticed) await recover(run, one);
     await start(run, one);
     const found = await queue.drain();
-    queue.requireAll(hasSameFiles ? before : intact, found, 0);
+    // A file that has moved during the copy may be in neither folder.
+    if (hasSameFiles || !isReported) queue.requireAll(before, found, 0);
     queue.requireNewIds();
     run.count(isNoticed ? 'copies that have lost their end' : 'other copies');
   }

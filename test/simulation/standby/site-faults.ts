@@ -34,7 +34,7 @@ export function checkLacking({ sites, seen }: StandbyRun, { lacking }: TakeoverP
   const { broker, log } = sites.master!;
   // The accounts also have the losses of earlier takeovers.
   if (log.status.site!.takeover!.number > 1) return;
-  const { lost } = broker.replica.state.accounts.total.left;
+  const lost = [...broker.replica.state.accounts.all.values()].reduce((sum, { left }) => sum + left.lost, 0);
   // A message counts once in each of its queues.
   if (lacking === null || lacking > lost || (lacking === 0) !== (lost === 0))
     throw new InvariantViolation('a takeover says how many messages it lacks', `${lacking} instead of ${lost}`);

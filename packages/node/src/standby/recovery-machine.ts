@@ -30,6 +30,11 @@ export function createRecoveryMachine(
       losses = { ...known, isEndLost: true, records: new Set([...known.records, ...missing]) };
       discard(replica, new Set(missing), position, records);
     },
+    countMessages: (positions) => {
+      const others = new Set<number>(positions);
+      if (others.size > 0) for (const { position } of replica.messages()) others.delete(position);
+      return positions.length - others.size;
+    },
     snapshot: () => {
       if (losses.isEndLost || losses.mayHideDeliveries === true) replica.linkRecovery.markAllWaiting();
       replica.linkRecovery.finish(clock.wallMs(), losses);

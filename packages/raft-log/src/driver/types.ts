@@ -74,6 +74,8 @@ export interface RecoveryMachine extends StateMachine {
    * and this node lacks. `position` is the first one that no command has.
    */
   loseEnd(missing: readonly LogPosition[], position: LogPosition, records: LivePositionSource): void;
+  /** The number of these records that hold waiting messages, unlike the parts of an open transaction. */
+  countMessages(positions: readonly LogPosition[]): number;
 }
 
 export interface SnapshotRestore {

@@ -79,9 +79,10 @@ export async function finishTakeover(ports: ClosedLogPorts, machine: RecoveryMac
     if (snapshotIndex <= unfinished!.position) {
       const live = await replay(storage, machine);
       const missing = findMissing(storage, live);
-      if (missing.length > 0) {
-        ports.log.warn(`${missing.length} messages are dropped, because their records are missing or damaged here`);
-        await storage.changeIdentity((identity) => ({ ...identity, lacking: missing.length }));
+      const lacking = machine.countMessages(missing);
+      if (lacking > 0) {
+        ports.log.warn(`${lacking} messages are dropped, because their records are missing or damaged here`);
+        await storage.changeIdentity((identity) => ({ ...identity, lacking }));
       }
       machine.loseEnd(missing, lastIndex as LogPosition, live);
       // Other members recognize the snapshot of a takeover by its position.

@@ -83,7 +83,7 @@ export interface TakeoverIdentity {
    * can be after the takeover's position, because a witness or a member without a complete state does not lead.
    */
   readonly joins?: { readonly clusterId: string; readonly position: number };
-  /** The number of records that this node lacked when it took over. */
+  /** The number of messages whose records this node lacked when it took over. */
   readonly lacking?: number;
   /** Why this node's takeover, which a crash has interrupted, must never take effect. */
   readonly abandoned?: string;

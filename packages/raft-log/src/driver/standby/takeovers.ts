@@ -104,11 +104,11 @@ export class Takeovers {
     await storage.snapshots.check(async () => {}).catch(context.fail);
     for (const untilMs = clock.monotonicMs() + answerMs / 2; storage.snapshots.isDamaged && clock.monotonicMs() < untilMs;)
       await this.#pause();
-    const { size } = await findMissingRecords(context, context.live);
-    if (size === 0 || context.appliedIndex === storage.lastIndex) return size;
+    if ((await findMissingRecords(context, context.live)).size === 0) return 0;
     // A restarted member has applied only its snapshot, and its log may remove these messages.
-    const live = await replay(storage, options.recoveryMachine!()).catch(() => null);
-    return live && findMissing(storage, live).length;
+    const machine = options.recoveryMachine!();
+    const live = await replay(storage, machine).catch(() => null);
+    return live && machine.countMessages(findMissing(storage, live));
   }
 
   get #site(): readonly NodeId[] {
