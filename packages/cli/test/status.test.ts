@@ -62,6 +62,17 @@ t.test('the status on a slave shows the log entries of all nodes, which the mast
   );
 });
 
+t.test('`takeover` names the messages that it lacks', async (t) => {
+  const node = new Slave();
+  const plan = { leader: b, position: 7, reachedMs: null, lacking: 50, members: [b], former: [a] };
+  node.takeOver = async () => ({ done: true, ...plan });
+  const server = adminServer({ subject: () => node, page: new Map() });
+  const { port } = await listenAdmin(server);
+  t.teardown(() => server.close());
+  const { stdout } = await lockstep(['takeover', '--admin', `127.0.0.1:${port}`]);
+  t.match(stdout, /kept: everything up to entry 7, .*, except 50 messages\n {2}lacking: 50 messages/);
+});
+
 t.test('a node whose clients wait for a master is not called the slave of one', async (t) => {
   const node = new Slave();
   const attached = node.status();

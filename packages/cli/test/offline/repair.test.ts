@@ -149,6 +149,20 @@ t.test('repair refuses data with a missing segment', async (t) => {
   t.match(await lockstep(['repair', data, '--yes']), { code: 1, stderr: /a file is missing: restore it/ });
 });
 
+t.test('`recover` accepts damage with `--partial`, also after a start has cut the journal there', async (t) => {
+  const data = await makeMember(t.testdir({}));
+  const recover = ['recover', data, '--sole-member'];
+  damageText(data, bodyOf(5));
+  await (await openData(data)).close();
+  t.match(await lockstep(['verify', data]), { code: 1, stdout: /^a start has cut the journal[^]*--sole-member --partial/ });
+  const before = fingerprint(data);
+  t.match(await lockstep([...recover, '--yes']), { code: 1, stderr: /`--partial` lists all damage/ });
+  t.match(await lockstep([...recover, '--partial']), { code: 1, stdout: /damaged: at most 1 message lost/ });
+  t.same(fingerprint(data), before);
+  t.equal((await lockstep([...recover, '--partial', '--yes'])).code, 0);
+  t.match(await report(data), { ok: true, messages: 9, members: { length: 1 } });
+});
+
 t.test('repair refuses a node with other members, which hold the damaged data', async (t) => {
   const data = await makeMember(t.testdir({}));
   t.match(await report(data), { ok: true, messages: 10, members: ['a', 'b', 'c'] });

@@ -27,7 +27,7 @@ function ownSiteAlarms(node: NodeId, site: SiteStatus | undefined, lagMsMax: num
   if (rival !== null && rival.cause !== 'takeover') alarms.push(secondBroker(rival));
   else if (rival !== null) {
     const reason = `two takeovers have replaced the same site, as node ${rival.by} reports: two brokers with this name accept messages`;
-    const remedy = `choose one of them; stop the nodes of the other, run \`lockstep members rejoin DATA FILE --from-entry ${rival.position + 1}\` on each, and import one of the files`;
+    const remedy = `choose one of them; stop the nodes of the other, run \`lockstep members rejoin DATA FILE --from-entry ${rival.position + 1}\` on each, and \`lockstep reconcile FILE...\` with all files`;
     alarms.push({ code: 'two-takeovers', severity: 'critical', about: null, reason, remedy });
   }
   if (standby !== null && standby.lagMs > lagMsMax) {
@@ -57,7 +57,7 @@ function secondBroker({ by, cause, position }: NonNullable<SiteStatus['rival']>)
   const save =
     cause === 'founded'
       ? 'save their messages with `lockstep export DATA FILE`, and start them with empty data directories'
-      : `and run \`lockstep members rejoin DATA FILE --from-entry ${position + 1}\` on each`;
+      : `run \`lockstep members rejoin DATA FILE --from-entry ${position + 1}\` on each, and \`lockstep reconcile FILE...\` with all files`;
   const remedy = `choose one of them; stop the nodes of the other, ${save}`;
   const afterMs = cause === 'unreplaced' ? takeoverMs : 0;
   return { code: 'two-takeovers', severity: 'critical', about: null, reason, remedy, afterMs };
@@ -91,6 +91,6 @@ function alarmsAbout({ id, alive, lag, lagMs = 0 }: LogMemberStatus, lagMsMax: n
 
 function replaced(node: NodeId, position: number): AlarmCondition {
   const reason = `the standby site has taken over with the entries up to ${position}: node ${node} serves no clients, and may have the only copies of later messages`;
-  const remedy = `stop it, save those messages with \`lockstep members rejoin DATA FILE\`, start it, and add it at the other site with \`lockstep members add ${node}=HOST:PORT --standby\``;
+  const remedy = `stop it, save those messages with \`lockstep members rejoin DATA FILE\`, start it, add it at the other site with \`lockstep members add ${node}=HOST:PORT --standby\`, and run \`lockstep reconcile FILE...\` there with the files of all nodes`;
   return { code: 'replaced', severity: 'critical', about: null, reason, remedy };
 }

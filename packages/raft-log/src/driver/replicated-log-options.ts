@@ -182,6 +182,8 @@ export interface SiteStatus {
   readonly asking: readonly NodeId[];
   /** The takeover that has made or replaced this node's cluster, and the last entry that it has kept. */
   readonly takeover: { readonly number: number; readonly position: number } | null;
+  /** The clusters that this takeover and the ones before it have replaced, oldest first. */
+  readonly formers?: readonly { readonly clusterId: string; readonly position: number }[];
   readonly isReplaced: boolean;
   readonly rival: Rival | null;
   /** This node has agreed to a takeover that has not happened, and one of these members may have begun it. */

@@ -3,7 +3,7 @@ import type { ConfigurationAt, HardState } from '../node/index.ts';
 import { CorruptionError } from '../driver/storage-types.ts';
 import type { Identity } from '../driver/storage-types.ts';
 import { readHardState } from '../driver/storage/hard-state-file.ts';
-import { readCommittedIndex } from '../driver/storage/history-file.ts';
+import { readHistory } from '../driver/storage/history-file.ts';
 import { isOnlyVoter } from '../driver/storage/lost-end.ts';
 import { readIdentity } from '../driver/storage/identity-file.ts';
 import { NewerFormatError } from '../driver/storage/newer-format-error.ts';
@@ -82,7 +82,7 @@ export async function surveyData(disk: ReadableDisk, onProgress: OnProgress, isU
     if (one.header === null) found.push(damageAt(one.path, 0, segmentHeaderBytes, 'segment', one.damage.detail));
   }
   const snapshotPath = await findNewestSnapshot(disk);
-  const committedIndex = await readCommittedIndex(disk);
+  const committedIndex = (await readHistory(disk)).last.index;
   const leastIndex =
     identity?.members.length === 1 ? Math.max(committedIndex, snapshotPath === null ? 0 : indexOfSnapshot(snapshotPath)) : 0;
   const recordFiles = await listRecordFiles(disk);

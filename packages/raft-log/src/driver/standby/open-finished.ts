@@ -73,6 +73,8 @@ async function close({ history, storage }: DataDirectory): Promise<void> {
 /** Whether the log ends with the snapshot of this node's takeover, so that nothing depends on that yet. */
 function hasNeverLed({ identity, recovered }: Storage): boolean {
   if (identity?.leftBehind === undefined || identity.takeover?.clusterId !== identity.clusterId) return false;
+  // An earlier takeover of this node has left members behind, and it has followed a later one.
+  if ((identity.takeover.leader?.id ?? identity.node) !== identity.node) return false;
   // The entry after the position is the new configuration.
   return recovered.lastIndex === identity.takeover.formers.at(-1)!.position + 1 + skippedEntries;
 }

@@ -53,10 +53,12 @@ function decodeBlock(bytes: Buffer): readonly number[] {
   return Array.from({ length }, (_, i) => Number(bytes.readBigUInt64LE(16 + 8 * i)));
 }
 
-/** The last entry that the node is known to have applied; 0: the file is missing or damaged. */
-export async function readCommittedIndex(disk: ReadableDisk): Promise<number> {
-  const bytes = await unlessUnreadable(readFile(disk, historyPath), null, ['EIO', 'ENOENT']);
-  return bytes === null ? 0 : (decodeBlock(bytes)[0] ?? 0);
+/** Reads the file of a stopped node. The log may no longer hold all of it. @throws DiskError */
+export async function readHistory(disk: ReadableDisk): Promise<History> {
+  const isThere = (await disk.list('.')).includes(historyPath);
+  const bytes = (isThere ? await unlessUnreadable(readFile(disk, historyPath), null) : null) ?? Buffer.alloc(0);
+  const [index = 0, term = 0] = decodeBlock(bytes);
+  return { last: { index, term }, starts: decodeStarts(decodeBlock(bytes.subarray(startsOffset))) };
 }
 
 /** With `fsync: never`, this file is not synced either. */

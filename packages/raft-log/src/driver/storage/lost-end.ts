@@ -6,7 +6,7 @@ import { CorruptionError } from '../storage-types.ts';
 import type { Identity } from '../storage-types.ts';
 import { copyFile, directoryOf } from './files.ts';
 import { readHardState } from './hard-state-file.ts';
-import { historyPath, readCommittedIndex } from './history-file.ts';
+import { historyPath, readHistory } from './history-file.ts';
 import { writeIdentity } from './identity-file.ts';
 import type { LogBase } from './log-index.ts';
 import { truncateJournal } from './recover-journal.ts';
@@ -47,7 +47,7 @@ export async function findLostEnd(disk: Disk, snapshot: LogBase, replayed: Repla
   const { firstIndex, lastIndex } = index;
   const continuesSnapshot = firstIndex <= snapshot.index + 1 && lastIndex >= snapshot.index;
   if (tail === null || !continuesSnapshot || skippedDamages.length > 0 || loss?.isUnwritten === false) return null;
-  const committedIndex = await readCommittedIndex(disk);
+  const committedIndex = (await readHistory(disk)).last.index;
   if (loss === null && committedIndex <= lastIndex) return null;
   const stored = await readHardState(disk).catch(() => null);
   if (stored === null || stored.journalEnd > 0 || stored.newestSegment > index.active.sequence) return null;
