@@ -59,6 +59,8 @@ const damages: Readonly<Record<string, (node: ProcessNode) => void>> = {
   'a torn write at the end of the journal': (node) => {
     const last = filesOf(node, 'journal').at(-1)!;
     truncateSync(last, statSync(last).size - 1);
+    // A crash can't tear a write that this file calls confirmed.
+    rmSync(join(node.data, 'committed'), { force: true });
   },
   'empty space at the end of the journal': (node) => {
     appendFileSync(filesOf(node, 'journal').at(-1)!, Buffer.alloc(4096));

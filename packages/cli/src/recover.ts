@@ -4,7 +4,14 @@ import { createRecoveryMachine } from '@lockstep/node';
 import { lockDataDirectory, NodeDisk } from '@lockstep/platform';
 import { CommandError, exitCodes, fileErrorText, printText } from '@lockstep/platform/program';
 import { CorruptionError, NewerFormatError } from '@lockstep/raft-log';
-import { keptPosition, otherSiteOf, readIdentity, siteOf, surveyWithCutOffFiles, takeOver } from '@lockstep/raft-log/offline';
+import {
+  keptPosition,
+  otherSiteOf,
+  readIdentity,
+  siteOf,
+  surveyWithCutOffFiles,
+  takeOver,
+} from '@lockstep/raft-log/offline';
 import type { Survey } from '@lockstep/raft-log/offline';
 
 import { assessDamage } from './offline/assess-damage.ts';

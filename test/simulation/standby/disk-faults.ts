@@ -55,7 +55,10 @@ export async function damageLastDisk(run: StandbyRun): Promise<void> {
   const mayBeSilent = last !== first && fault === 'last block';
   queue.requireAll(intact, found, path.startsWith('journal') || path.startsWith('records') ? neighboursMax : 0);
   if (found.length < queue.confirmed && !isReported && !mayBeSilent)
-    throw new InvariantViolation('a loss is reported', `${found.length} of ${queue.confirmed} after ${fault} in ${path}`);
+    throw new InvariantViolation(
+      'a loss is reported',
+      `${found.length} of ${queue.confirmed} after ${fault} in ${path}`,
+    );
   queue.requireNewIds();
 }
 
@@ -196,7 +199,11 @@ async function takeOver(run: StandbyRun, one: SiteNode, result: Rescue): Promise
 async function recover({ sites, operator }: StandbyRun, one: SiteNode): Promise<string | null> {
   sites.kill(one);
   const { error } = await operator.run(one.host, ({ print }, { disk, clock, random, network }) =>
-    recoverDisk(dataDirectory, { partial: true, yes: true }, { disk, clock, random, network, print, keep: async () => {} }),
+    recoverDisk(
+      dataDirectory,
+      { partial: true, yes: true },
+      { disk, clock, random, network, print, keep: async () => {} },
+    ),
   );
   return error;
 }

@@ -128,31 +128,34 @@ t.test('a takeover counts the messages that a snapshot has left out, unless its 
   }
 });
 
-t.test('a replaced node with an empty disk waits to be added, also after a restart without the other site', async (t) => {
-  const { sites, a, d } = await open([1, 1]);
-  sites.kill(a);
-  sites.exchangeSites();
-  await takeOver(sites, d);
-  a.host.replaceDisk();
-  for (const isCutOff of [false, true]) {
-    if (isCutOff) sites.cutLine();
+t.test(
+  'a replaced node with an empty disk waits to be added, also after a restart without the other site',
+  async (t) => {
+    const { sites, a, d } = await open([1, 1]);
     sites.kill(a);
-    await start(sites, a);
-    await sites.pass(2000);
-    t.same([roleOf(a), a.node!.logStatus().clusterId], ['standby', null]);
-  }
-  sites.world.wires.healAll();
-  await sites.addStandby();
+    sites.exchangeSites();
+    await takeOver(sites, d);
+    a.host.replaceDisk();
+    for (const isCutOff of [false, true]) {
+      if (isCutOff) sites.cutLine();
+      sites.kill(a);
+      await start(sites, a);
+      await sites.pass(2000);
+      t.same([roleOf(a), a.node!.logStatus().clusterId], ['standby', null]);
+    }
+    sites.world.wires.healAll();
+    await sites.addStandby();
 
-  await sites.settle('the removal', d.node!.changeMembers({ type: 'remove', id: a.id }));
-  sites.kill(a);
-  sites.cutLine();
-  a.host.replaceDisk();
-  await start(sites, a);
-  await sites.until('a broker that was founded in isolation', () => roleOf(a) === 'master');
-  sites.world.wires.healAll();
-  await sites.until('both alarms', () => [a, d].every((one) => alarmsOf(one).includes('two-takeovers')));
-});
+    await sites.settle('the removal', d.node!.changeMembers({ type: 'remove', id: a.id }));
+    sites.kill(a);
+    sites.cutLine();
+    a.host.replaceDisk();
+    await start(sites, a);
+    await sites.until('a broker that was founded in isolation', () => roleOf(a) === 'master');
+    sites.world.wires.healAll();
+    await sites.until('both alarms', () => [a, d].every((one) => alarmsOf(one).includes('two-takeovers')));
+  },
+);
 
 t.test('the only standby member saves all but the damaged message', async (t) => {
   for (const place of ['log', 'log below the snapshot', 'snapshot of a running node', 'settings.json']) {
@@ -211,27 +214,30 @@ t.test('a single node continues after a lost end, wherever its start is interrup
   }
 });
 
-t.test('a lost block among the writes, and the lost end of a voter with a standby member, need an operator', async (t) => {
-  const single = await open([1, 0]);
-  await single.queue.send(60);
-  single.sites.kill(single.a);
-  await overwrite(single.a.host.device, 4096, 8192);
-  await start(single.sites, single.a);
-  t.match(single.sites.exits.get(single.a), { name: 'CorruptionError' });
+t.test(
+  'a lost block among the writes, and the lost end of a voter with a standby member, need an operator',
+  async (t) => {
+    const single = await open([1, 0]);
+    await single.queue.send(60);
+    single.sites.kill(single.a);
+    await overwrite(single.a.host.device, 4096, 8192);
+    await start(single.sites, single.a);
+    t.match(single.sites.exits.get(single.a), { name: 'CorruptionError' });
 
-  const { sites, a, d, queue } = await open([1, 1]);
-  await queue.send(60);
-  await sites.pass(200);
-  sites.kill(a);
-  await overwrite(a.host.device, 8192, a.host.device.contentOf(firstSegment).length);
-  await start(sites, a);
-  await sites.pass(2000);
-  t.match(a.node!.log.raft!.status, { standing: 'abstaining', leader: null });
-  sites.kill(a);
-  sites.exchangeSites();
-  await takeOver(sites, d);
-  t.same(await queue.drain(), upTo(60));
-});
+    const { sites, a, d, queue } = await open([1, 1]);
+    await queue.send(60);
+    await sites.pass(200);
+    sites.kill(a);
+    await overwrite(a.host.device, 8192, a.host.device.contentOf(firstSegment).length);
+    await start(sites, a);
+    await sites.pass(2000);
+    t.match(a.node!.log.raft!.status, { standing: 'abstaining', leader: null });
+    sites.kill(a);
+    sites.exchangeSites();
+    await takeOver(sites, d);
+    t.same(await queue.drain(), upTo(60));
+  },
+);
 
 t.test('two recoveries of one copy share no ids', async (t) => {
   const { sites, a, queue } = await open([1, 0]);

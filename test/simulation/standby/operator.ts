@@ -64,7 +64,7 @@ export class Operator {
 
   /** Repeats a command until it is not killed. The output includes that of the killed ones. */
   async run(host: SimHost, command: Command): Promise<Output> {
-    for (let text = ''; ; ) {
+    for (let text = ''; ;) {
       const { isKilled, ...output } = await this.attempt(host, command);
       text += output.text;
       if (!isKilled) return { ...output, text };
@@ -157,7 +157,10 @@ export class Operator {
   }
 }
 
-function machineOf({ disk, host }: SimProcess): Pick<CommandPorts, 'diskOf' | 'isDirectory' | 'survey' | 'examine' | 'read'> {
+function machineOf({
+  disk,
+  host,
+}: SimProcess): Pick<CommandPorts, 'diskOf' | 'isDirectory' | 'survey' | 'examine' | 'read'> {
   const diskOf = (directory: string): Disk => (directory === dataDirectory ? disk : inFolder(disk, directory));
   return {
     diskOf,

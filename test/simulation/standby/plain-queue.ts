@@ -28,7 +28,8 @@ export class PlainQueue {
     const sites = this.#sites;
     const end = this.confirmed + count;
     const next = (client: SimClient): void => {
-      if (this.confirmed < end) client.send('SEND', Object.entries({ destination, receipt: 'r' }), bodyOf(this.confirmed));
+      if (this.confirmed < end)
+        client.send('SEND', Object.entries({ destination, receipt: 'r' }), bodyOf(this.confirmed));
     };
     const client = new SimClient('plain', this.#process, sites.addresses, {
       connected: next,

@@ -28,7 +28,16 @@ const smallLog = { segmentBytes: 4096, snapshotBytes: 4096 };
 const largeLog = { segmentBytes: 1 << 20, snapshotBytes: 1 << 20 };
 
 const stories: Readonly<Record<string, Story>> = {
-  'a takeover that is given up': { weight: 4, sizes: [[1, 1], [1, 2], [1, 2], [3, 1]], play: giveUpTakeover },
+  'a takeover that is given up': {
+    weight: 4,
+    sizes: [
+      [1, 1],
+      [1, 2],
+      [1, 2],
+      [3, 1],
+    ],
+    play: giveUpTakeover,
+  },
   'a takeover while a standby member catches up': {
     weight: 4,
     sizes: [[1, 1]],
@@ -37,20 +46,62 @@ const stories: Readonly<Record<string, Story>> = {
   },
   'a site returns without disks': {
     weight: 2,
-    sizes: [[1, 1], [1, 1], [3, 1]],
+    sizes: [
+      [1, 1],
+      [1, 1],
+      [3, 1],
+    ],
     play: async (run) => {
       const lost = run.sites.active;
       await changeSites(run, 1);
       await returnWithoutDisks(run, lost);
     },
   },
-  'the last disk is damaged': { weight: 8, sizes: [[1, 0], [1, 1]], hasOwnClients: true, logSizes: [smallLog, largeLog], play: damageLastDisk },
-  'a running node is copied': { weight: 3, sizes: [[1, 0]], hasOwnClients: true, logSizes: [smallLog, largeLog, largeLog], play: restoreFileCopy },
-  takeover: { weight: 24, sizes: [[3, 1], [3, 1], [3, 1], [1, 1]], play: (run) => changeSites(run, 1) },
-  'two takeovers': { weight: 5, sizes: [[1, 1], [1, 1], [3, 1]], play: (run) => changeSites(run, 2) },
+  'the last disk is damaged': {
+    weight: 8,
+    sizes: [
+      [1, 0],
+      [1, 1],
+    ],
+    hasOwnClients: true,
+    logSizes: [smallLog, largeLog],
+    play: damageLastDisk,
+  },
+  'a running node is copied': {
+    weight: 3,
+    sizes: [[1, 0]],
+    hasOwnClients: true,
+    logSizes: [smallLog, largeLog, largeLog],
+    play: restoreFileCopy,
+  },
+  takeover: {
+    weight: 24,
+    sizes: [
+      [3, 1],
+      [3, 1],
+      [3, 1],
+      [1, 1],
+    ],
+    play: (run) => changeSites(run, 1),
+  },
+  'two takeovers': {
+    weight: 5,
+    sizes: [
+      [1, 1],
+      [1, 1],
+      [3, 1],
+    ],
+    play: (run) => changeSites(run, 2),
+  },
   'two changes of site under faults': {
     weight: 1,
-    sizes: [[3, 3], [3, 1], [1, 1], [3, 2], [1, 3]],
+    sizes: [
+      [3, 3],
+      [3, 1],
+      [1, 1],
+      [3, 2],
+      [1, 3],
+    ],
     isThorough: true,
     play: (run) => changeSites(run, 2),
   },

@@ -118,7 +118,9 @@ export async function giveUpTakeover(run: StandbyRun): Promise<void> {
     for (const { id } of active) for (const other of standby) sites.world.wires.heal(id, other.id);
     await sites.pass(1000);
     if (leader.node?.status().takeover === undefined) return;
-    await sites.until('the alarm about two brokers', () => active.some((one) => alarmsOf(one).includes('two-takeovers')));
+    await sites.until('the alarm about two brokers', () =>
+      active.some((one) => alarmsOf(one).includes('two-takeovers')),
+    );
     run.count('takeovers by a removed member');
   });
   for (const one of standby) sites.kill(one);

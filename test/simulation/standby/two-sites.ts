@@ -79,7 +79,11 @@ export class TwoSites {
     this.#options = options;
     this.world = new SimWorld(seed);
     const drawn = drawScenario(this.world.simulation.random.fork('scenario'), 3);
-    this.#scenario = { ...drawn, sizes: { ...drawn.sizes, ...options.logSizes }, load: { ...drawn.load, features: [] } };
+    this.#scenario = {
+      ...drawn,
+      sizes: { ...drawn.sizes, ...options.logSizes },
+      load: { ...drawn.load, features: [] },
+    };
     const first = ['a', 'b', 'c'].slice(0, sizes[0]) as NodeId[];
     const second = ['d', 'e', 'f'].slice(0, sizes[1]) as NodeId[];
     const machine = (id: NodeId, at: number): SiteNode => {
@@ -218,7 +222,14 @@ export class TwoSites {
     const options = nodeOptions(one.id, one.configured, process, process.disk, log, false, this.#scenario);
     const cluster = { ...options.cluster, witness: one.witness, secret: Uint8Array.of(1) };
     Object.assign(options, { logSettings: { ...options.logSettings, foundingWaitMs: this.#foundingWaitMs } });
-    const node = await BrokerNode.start({ ...options, cluster, destinations, access: hostAccess, checksInvariants: true, alarms: { finders: [] } });
+    const node = await BrokerNode.start({
+      ...options,
+      cluster,
+      destinations,
+      access: hostAccess,
+      checksInvariants: true,
+      alarms: { finders: [] },
+    });
     if (one.process !== process) return;
     one.node = node;
     node.onFailure(fail);

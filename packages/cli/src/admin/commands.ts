@@ -124,7 +124,11 @@ function addStandbyCommands(program: Command, members: Command): void {
     .action(async (data: string, file: string, flags: RejoinFlags) =>
       (await import('../offline/rejoin.ts')).rejoin(data, file, flags),
     );
-  addJsonCommand(program, 'reconcile', 'compare the logs of a lost site with the running broker, and import what it lacks')
+  addJsonCommand(
+    program,
+    'reconcile',
+    'compare the logs of a lost site with the running broker, and import what it lacks',
+  )
     .argument('<source...>', 'files of `lockstep members rejoin`, or data directories of stopped nodes')
     .option('--yes', 'import the messages; without this option, only show them')
     .option('--from-entry <number>', 'first entry that the broker lacks, for logs that no takeover has replaced')

@@ -65,7 +65,11 @@ function describeTakeover(
   return [
     isDone ? `node ${leader} has taken over, and is the master` : `node ${leader} would take over`,
     `  kept: everything up to entry ${position}, which includes all that was confirmed until ${time}${exception}`,
-    ...(count === 0 ? [] : [`  lacking: ${messages}, whose records node ${leader} has not received or has lost; the first site has those that were not consumed there`]),
+    ...(count === 0
+      ? []
+      : [
+          `  lacking: ${messages}, whose records node ${leader} has not received or has lost; the first site has those that were not consumed there`,
+        ]),
     '  not kept: messages that were sent later stay at the first site; those that were acknowledged later come again',
     `  members: ${formatList(members)}`,
     ...(isDone ? [next] : []),

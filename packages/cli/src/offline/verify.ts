@@ -39,7 +39,8 @@ function countRecords({ survey }: OfflineData): number {
 
 /** Returns the reason why the data cannot be repaired here, or null. */
 export function findObstacle(data: OfflineData): string | null {
-  if (data.damages.some(({ kind }) => kind === 'newer')) return 'a newer version of Lockstep wrote it: use that version';
+  if (data.damages.some(({ kind }) => kind === 'newer'))
+    return 'a newer version of Lockstep wrote it: use that version';
   return data.survey.alone ? findFatalDamage(data) : adviceForMember(data);
 }
 

@@ -64,13 +64,15 @@ t.test('the account of a queue shows the message that repair has lost', async (t
   t.match(broker.status.describeQueue('/queue/a'), { depth: 379, account: { entered: 400, left: { lost: 1 } } });
 });
 
-t.test('a torn tail needs no repair', async (t) => {
+t.test('a torn tail needs no repair, unless the node has confirmed it', async (t) => {
   const data = copyOf(made);
   const path = segmentsOf(data).at(-1)!;
   // Only a clean stop stores the length of the journal.
   await acceptMissingSegments(new NodeDisk(data));
   // The journal ends with the last acknowledgement and an empty write of 32 bytes.
   truncateSync(path, readFileSync(path).length - 40);
+  t.match(await lockstep(['verify', data]), { code: 1, stdout: /the last entries of the log are lost/ });
+  unlinkSync(join(data, 'committed'));
   t.match(await lockstep(['verify', data]), {
     code: 0,
     stdout: /torn tail: it holds no acknowledged data/,
@@ -154,7 +156,10 @@ t.test('`recover` accepts damage with `--partial`, also after a start has cut th
   const recover = ['recover', data, '--sole-member'];
   damageText(data, bodyOf(5));
   await (await openData(data)).close();
-  t.match(await lockstep(['verify', data]), { code: 1, stdout: /^a start has cut the journal[^]*--sole-member --partial/ });
+  t.match(await lockstep(['verify', data]), {
+    code: 1,
+    stdout: /^a start has cut the journal[^]*--sole-member --partial/,
+  });
   const before = fingerprint(data);
   t.match(await lockstep([...recover, '--yes']), { code: 1, stderr: /`--partial` lists all damage/ });
   t.match(await lockstep([...recover, '--partial']), { code: 1, stdout: /damaged: at most 1 message lost/ });

@@ -83,7 +83,12 @@ export interface RecoveryMachine extends StateMachine {
    * and this node lacks. `position` is the first one that no command has. `former`: the cluster that ends, with its
    * last entry as in `TakeoverIdentity.unfinished` and its feature level; null: an earlier version has begun the takeover.
    */
-  loseEnd(missing: readonly LogPosition[], position: LogPosition, records: LivePositionSource, former: FormerLog | null): void;
+  loseEnd(
+    missing: readonly LogPosition[],
+    position: LogPosition,
+    records: LivePositionSource,
+    former: FormerLog | null,
+  ): void;
   /** The number of these records that hold waiting messages, unlike the parts of an open transaction. */
   countMessages(positions: readonly LogPosition[]): number;
 }

@@ -84,7 +84,9 @@ export async function surveyData(disk: ReadableDisk, onProgress: OnProgress, isU
   const snapshotPath = await findNewestSnapshot(disk);
   const committedIndex = (await readHistory(disk)).last.index;
   const leastIndex =
-    identity?.members.length === 1 ? Math.max(committedIndex, snapshotPath === null ? 0 : indexOfSnapshot(snapshotPath)) : 0;
+    identity?.members.length === 1
+      ? Math.max(committedIndex, snapshotPath === null ? 0 : indexOfSnapshot(snapshotPath))
+      : 0;
   const recordFiles = await listRecordFiles(disk);
   const sizes = await sizesOf(disk, [
     ...segments.map(({ path }) => path),
@@ -127,7 +129,11 @@ export async function surveyData(disk: ReadableDisk, onProgress: OnProgress, isU
   const configuration = configurations.list.at(-1) ?? snapshot?.configuration ?? null;
   const votesAlone = identity !== null && isOnlyVoter(identity, configuration);
   const damages = found.map((one) => addEntryRange(one, table, log));
-  const end = { path: segments.at(-1)?.path, offset: ends.at(-1)!, index: Math.max(log.lastIndex, snapshot?.index ?? 0) };
+  const end = {
+    path: segments.at(-1)?.path,
+    offset: ends.at(-1)!,
+    index: Math.max(log.lastIndex, snapshot?.index ?? 0),
+  };
   return {
     identity,
     members,

@@ -236,11 +236,6 @@ export function findMissing(storage: Storage, live: LiveSet): readonly LogPositi
 async function skipTo(position: number, storage: Storage, machine: StateMachine, live: LiveSet): Promise<void> {
   const { hardState, lastIndex, configurations } = storage.recovered;
   const configuration = configurations.at(-1) ?? null;
-  const snapshot = await storage.snapshots.create(
-    position,
-    hardState.term,
-    configuration,
-    machine.snapshot(),
-  );
+  const snapshot = await storage.snapshots.create(position, hardState.term, configuration, machine.snapshot());
   await storage.installSnapshot(snapshot, null, { committedIndex: lastIndex, live });
 }

@@ -102,7 +102,10 @@ export class Takeovers {
     const { storage, clock, options } = context;
     if (context !== this.#context || this.#site.length === 0) return storage.identity?.lacking ?? 0;
     await storage.snapshots.check(async () => {}).catch(context.fail);
-    for (const untilMs = clock.monotonicMs() + answerMs / 2; storage.snapshots.isDamaged && clock.monotonicMs() < untilMs;)
+    for (
+      const untilMs = clock.monotonicMs() + answerMs / 2;
+      storage.snapshots.isDamaged && clock.monotonicMs() < untilMs;
+    )
       await this.#pause();
     if ((await findMissingRecords(context, context.live)).size === 0) return 0;
     // A restarted member has applied only its snapshot, and its log may remove these messages.

@@ -99,7 +99,8 @@ async function recoverStorage(options: StorageOptions, found: FoundData): Promis
     const { file, offset, detail } = damage;
     log.error(`${file} is damaged at byte ${offset}: ${detail}. ${cost}`);
   };
-  const reportLoss = (damage: CorruptionError): void => reportDamage(damage, found.isSoleVoter ? costOfSoleVoter : costAboveSnapshot);
+  const reportLoss = (damage: CorruptionError): void =>
+    reportDamage(damage, found.isSoleVoter ? costOfSoleVoter : costAboveSnapshot);
   const hardState = await openHardState(options, hasData, reportLoss);
   opened.push(hardState);
   const beforeLoss = async (damage: CorruptionError): Promise<void> => {

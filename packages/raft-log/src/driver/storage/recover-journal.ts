@@ -88,7 +88,11 @@ export async function recoverJournal(
   if (index.firstIndex > snapshot.index + 1) {
     const detail = `entries ${snapshot.index + 1} to ${index.firstIndex - 1} are in no segment before it and in no snapshot`;
     await ports.beforeTruncation(new CorruptionError(index.segments[0]!.path, 0, detail));
-    await copyDamagedFiles(disk, log, index.segments.map(({ path }) => path));
+    await copyDamagedFiles(
+      disk,
+      log,
+      index.segments.map(({ path }) => path),
+    );
     voidReason = 'it starts too late';
   }
   const firstTerm = voidReason === null && index.firstIndex <= snapshot.index ? index.termAt(index.firstIndex) : null;

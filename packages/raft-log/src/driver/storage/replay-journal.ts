@@ -101,7 +101,8 @@ export class ReplayedJournal {
     await this.index.addSegment(segment, disk);
     const visitor: WriteVisitor = {
       onRecords: (bytes, from, to, offset) => this.#addRecords(path, bytes, from, to, offset),
-      onDamage: (write) => this.#addLoss(path, write.damageOffset, write.detail, write.offset, next === null && isUnwritten(write)),
+      onDamage: (write) =>
+        this.#addLoss(path, write.damageOffset, write.detail, write.offset, next === null && isUnwritten(write)),
       mayBeTorn: () => next === null,
     };
     try {
