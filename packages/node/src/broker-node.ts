@@ -348,22 +348,26 @@ export class BrokerNode implements RunningNode {
       this.#services.alarms.start();
       this.#services.history.start();
     }
-    this.#log.disk.onChange(({ pressure, reason }) => {
+    this.#watchLog(this.#log);
+    this.#siteChanged();
+  }
+
+  #watchLog(log: ReplicatedLog): void {
+    log.disk.onChange(({ pressure, reason }) => {
       if (pressure === 'none') this.#runner.limitWindow(this.#limits.windowBytes, '');
       else this.#runner.limitWindow(windowUnderPressureBytes, reason ?? '');
       this.#services?.handover.update();
     });
-    const { handover } = this.#services;
-    this.#log.disk.onSlow((to) => void handover.leaveSlowDisk(to));
-    this.#log.onRemoved(() => this.#updateListeners());
-    this.#log.onSiteChange(() => this.#siteChanged());
-    this.#log.onChannel((connection, from, kind) => {
+    const { handover } = this.services;
+    log.disk.onSlow((to) => void handover.leaveSlowDisk(to));
+    log.onRemoved(() => this.#updateListeners());
+    log.onSiteChange(() => this.#siteChanged());
+    log.onChannel((connection, from, kind) => {
       if (kind === 'link') this.#services?.nodeLinks.accept(connection);
       else if (kind === 'host-link') this.#services?.nodeLinks.accept(connection, null);
       else this.#runner.masterService.accept(connection, from);
     });
-    this.#log.dead.onDeath((member) => this.#runner.masterService.handleNodeDeath(member));
-    this.#siteChanged();
+    log.dead.onDeath((member) => this.#runner.masterService.handleNodeDeath(member));
   }
 
   #siteChanged(): void {

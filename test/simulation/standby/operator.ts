@@ -165,7 +165,7 @@ function machineOf({
   return {
     diskOf,
     isDirectory: (path) => !path.endsWith('.jsonl'),
-    survey: async (directory) => ({ disk: diskOf(directory), survey: await surveyData(diskOf(directory), () => {}) }),
+    survey: (directory) => surveyWithCutOffFiles(diskOf(directory), () => {}),
     examine: async (directory, _quiet, fromEntry) => {
       const { disk: data, survey } = await surveyWithCutOffFiles(diskOf(directory), () => {});
       const state = await loadOfflineState(data, survey, () => {}, fromEntry);

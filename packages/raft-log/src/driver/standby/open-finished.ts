@@ -61,7 +61,11 @@ export async function openFinishedDirectory(
   const abandoned = !isTakingOver && hasNeverLed(storage) ? await findObjection(options, storage) : null;
   if (abandoned === null) return directory;
   // A supervisor starts the node again and again, and one of these starts may find the first site down.
-  await storage.changeIdentity((stored) => ({ ...stored, abandoned })).finally(() => close(directory));
+  try {
+    await storage.changeIdentity((stored) => ({ ...stored, abandoned }));
+  } finally {
+    await close(directory);
+  }
   throw new AbandonedTakeoverError(abandoned);
 }
 
