@@ -22,6 +22,7 @@ import type { NodeServices } from './node-services.ts';
 import type { Explanation, MasterWait } from './explain/types.ts';
 import { listenerUris } from './failover-uri.ts';
 import { createDestinationDirectory } from './destination-directory.ts';
+import { readMemberUsers } from './member-users.ts';
 import { membershipChange } from './member-request.ts';
 import { nodeLimits } from './node-limits.ts';
 import type { NodeLimits } from './node-limits.ts';
@@ -139,6 +140,7 @@ export class BrokerNode implements RunningNode {
       await node.appliedSettings.load();
       await node.#openLog();
       node.#runner.isStarting = false;
+      await node.appliedSettings.readFromLog(node.log);
     } catch (error) {
       node.#runner.close();
       await node.#clients.close();
@@ -294,6 +296,7 @@ export class BrokerNode implements RunningNode {
 
   async #openLog(): Promise<void> {
     const { broker, node, cluster, journal, clock, random, disk, network, log } = this.#options;
+    const knownUsers = this.#options.access === undefined ? [] : await readMemberUsers(disk);
     this.#log = await ReplicatedLog.open({
       broker,
       node,
@@ -333,6 +336,7 @@ export class BrokerNode implements RunningNode {
       hostLimits: this.#hostLimits,
       topicDrops: this.#topicDrops,
       appliedSettings: this.appliedSettings,
+      knownUsers,
       status: () => this.status(),
       readiness: () => this.readiness(),
       master: () => this.#leadership?.leader ?? null,
@@ -344,28 +348,36 @@ export class BrokerNode implements RunningNode {
       this.#services.alarms.start();
       this.#services.history.start();
     }
-    this.#log.disk.onChange(({ pressure, reason }) => {
+    this.#watchLog(this.#log);
+    this.#siteChanged();
+  }
+
+  #watchLog(log: ReplicatedLog): void {
+    log.disk.onChange(({ pressure, reason }) => {
       if (pressure === 'none') this.#runner.limitWindow(this.#limits.windowBytes, '');
       else this.#runner.limitWindow(windowUnderPressureBytes, reason ?? '');
       this.#services?.handover.update();
     });
-    const { handover } = this.#services;
-    this.#log.disk.onSlow((to) => void handover.leaveSlowDisk(to));
-    this.#log.onRemoved(() => this.#updateListeners());
-    this.#log.onSiteChange(() => this.#siteChanged());
-    this.#log.onChannel((connection, from, kind) => {
+    const { handover } = this.services;
+    log.disk.onSlow((to) => void handover.leaveSlowDisk(to));
+    log.onRemoved(() => this.#updateListeners());
+    log.onSiteChange(() => this.#siteChanged());
+    log.onChannel((connection, from, kind) => {
       if (kind === 'link') this.#services?.nodeLinks.accept(connection);
       else if (kind === 'host-link') this.#services?.nodeLinks.accept(connection, null);
       else this.#runner.masterService.accept(connection, from);
     });
-    this.#log.dead.onDeath((member) => this.#runner.masterService.handleNodeDeath(member));
-    this.#siteChanged();
+    log.dead.onDeath((member) => this.#runner.masterService.handleNodeDeath(member));
   }
 
   #siteChanged(): void {
     const { status } = this.log;
     this.#siteRole.update(status, this.#runner.masterOutage === null || this.#clients.connections.open > 0);
-    if (status.site?.standby?.hasCaughtUp === true) this.appliedSettings.update(true);
+    if (status.site?.standby?.hasCaughtUp === true) {
+      this.appliedSettings.update(true);
+      // The first site may be lost before the next regular request.
+      void this.#services?.memberUsers?.ask();
+    }
     this.#updateListeners();
     if (status.site !== undefined) this.#reportRole();
   }

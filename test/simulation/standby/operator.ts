@@ -5,7 +5,7 @@ import { encodeText } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
 import type { BrokerNode } from '@lockstep/node';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
-import { surveyData } from '@lockstep/raft-log/offline';
+import { surveyWithCutOffFiles } from '@lockstep/raft-log/offline';
 import type { SimHost, SimProcess, SimRandom } from '@lockstep/testkit';
 
 import { InvariantViolation } from '../invariants.ts';
@@ -64,7 +64,7 @@ export class Operator {
 
   /** Repeats a command until it is not killed. The output includes that of the killed ones. */
   async run(host: SimHost, command: Command): Promise<Output> {
-    for (let text = ''; ; ) {
+    for (let text = ''; ;) {
       const { isKilled, ...output } = await this.attempt(host, command);
       text += output.text;
       if (!isKilled) return { ...output, text };
@@ -157,15 +157,17 @@ export class Operator {
   }
 }
 
-function machineOf({ disk, host }: SimProcess): Pick<CommandPorts, 'diskOf' | 'isDirectory' | 'survey' | 'examine' | 'read'> {
+function machineOf({
+  disk,
+  host,
+}: SimProcess): Pick<CommandPorts, 'diskOf' | 'isDirectory' | 'survey' | 'examine' | 'read'> {
   const diskOf = (directory: string): Disk => (directory === dataDirectory ? disk : inFolder(disk, directory));
   return {
     diskOf,
     isDirectory: (path) => !path.endsWith('.jsonl'),
-    survey: async (directory) => ({ disk: diskOf(directory), survey: await surveyData(diskOf(directory), () => {}) }),
+    survey: (directory) => surveyWithCutOffFiles(diskOf(directory), () => {}),
     examine: async (directory, _quiet, fromEntry) => {
-      const data = diskOf(directory);
-      const survey = await surveyData(data, () => {});
+      const { disk: data, survey } = await surveyWithCutOffFiles(diskOf(directory), () => {});
       const state = await loadOfflineState(data, survey, () => {}, fromEntry);
       return { directory, disk: data, survey, state, damages: await assessDamage(data, survey, state) };
     },

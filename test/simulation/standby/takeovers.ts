@@ -2,6 +2,7 @@ import type { TakeoverPlan } from '@lockstep/raft-log';
 
 import { InvariantViolation } from '../invariants.ts';
 import type { Fact } from './ledger.ts';
+import { checkLacking } from './site-faults.ts';
 import type { StandbyRun } from './standby-run.ts';
 import { roleOf } from './two-sites.ts';
 import type { SiteNode } from './two-sites.ts';
@@ -88,6 +89,7 @@ export async function loseSite(run: StandbyRun, wayBack: WayBack, isLast: boolea
   const site = sites.standby.filter((one) => !absent.includes(one));
   [sites.active, sites.standby] = [site, [...lost, ...absent]];
   const plan = await command(run, false, site, absent);
+  if (plan !== null) checkLacking(run, plan);
   const { position } = sites.master!.status().takeover!;
   if (plan !== null && plan.position !== position)
     throw new InvariantViolation('the position is reported', `${plan.position}`);
@@ -96,7 +98,7 @@ export async function loseSite(run: StandbyRun, wayBack: WayBack, isLast: boolea
   // A RECEIPT that has waited in the cut line would arrive after the takeover.
   for (const { id } of lost) wires.breakConnections(id, 'clients');
   const disks = isCutOff ? lost : run.loseDisks(lost);
-  const lacksRecords = sites.master!.broker.replica.state.accounts.total.left.lost > 0;
+  const lacksRecords = plan?.lacking !== 0 && sites.master!.broker.replica.state.recoveries.successions.at(-1)!.lacking.length > 0;
   const isReached = ({ high, atMs, wasUndone }: Fact): boolean =>
     high <= position || (!wasUndone && atMs < (plan?.reachedMs ?? 0));
   clients.ledger.survive({

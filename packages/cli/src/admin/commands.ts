@@ -124,7 +124,11 @@ function addStandbyCommands(program: Command, members: Command): void {
     .action(async (data: string, file: string, flags: RejoinFlags) =>
       (await import('../offline/rejoin.ts')).rejoin(data, file, flags),
     );
-  addJsonCommand(program, 'reconcile', 'compare the logs of a lost site with the running broker, and import what it lacks')
+  addJsonCommand(
+    program,
+    'reconcile',
+    'compare the logs of a lost site with the running broker, and import what it lacks',
+  )
     .argument('<source...>', 'files of `lockstep members rejoin`, or data directories of stopped nodes')
     .option('--yes', 'import the messages; without this option, only show them')
     .option('--from-entry <number>', 'first entry that the broker lacks, for logs that no takeover has replaced')
@@ -182,6 +186,7 @@ export function addMemberCommands(program: Command): void {
     .argument('<data>', 'data directory of the stopped node')
     .option('--sole-member', 'required: confirms that the node becomes the only member')
     .option('--yes', 'make the change; without this option, only describe its effects')
+    .option('--partial', 'discard damaged data, as `repair` does, instead of refusing it')
     .action(async (data: string, flags: RecoverFlags) => (await import('../recover.ts')).recover(data, flags));
 }
 

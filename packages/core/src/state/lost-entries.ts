@@ -17,6 +17,11 @@ export class LostEntries {
     return Math.max(this.#lastPosition, this.#firstPosition - 1);
   }
 
+  /** Includes the messages that are lost with them. */
+  get positions(): ReadonlySet<number> {
+    return this.#positions;
+  }
+
   add(position: number): void {
     this.#positions.add(position);
     this.#lastPosition = Math.max(this.#lastPosition, position);

@@ -1,5 +1,5 @@
 import { toRanges } from '../model/recovery.ts';
-import type { Ancestor, Reconciliation, ReconciliationOrder, Succession } from '../model/recovery.ts';
+import type { Ancestor, Ranges, Reconciliation, ReconciliationOrder, Succession } from '../model/recovery.ts';
 import type { TransactionPart } from './proposal-sequence-state.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 
@@ -20,14 +20,23 @@ export function openParts({ transactions, sequences }: ReplicatedState): readonl
   return all.flat().map(({ position }) => position);
 }
 
-/** Notes that this state goes on as a new cluster, without the `missing` records. `live`: all records that it refers to. */
+/** Returns the positions of `missing` and of the open transactions, without those of declarations or other `live` messages. */
+export function toLacking(state: ReplicatedState, missing: readonly number[], live: Iterable<number>): Ranges {
+  function* others(): Generator<number, void> {
+    yield* live;
+    for (const { position } of state.declarations.all()) yield position;
+  }
+  return toRanges([...openParts(state), ...missing], others());
+}
+
+/** See `Replica.noteSuccession`. */
 export function noteSuccession(
   state: ReplicatedState,
   ancestor: Ancestor,
-  missing: Iterable<number>,
+  missing: readonly number[],
   live: Iterable<number>,
 ): void {
-  const succession = { ...ancestor, lacking: toRanges([...openParts(state), ...missing], live) };
+  const succession = { ...ancestor, lacking: toLacking(state, missing, live) };
   const successions = [...state.recoveries.successions, succession].slice(-keptMax);
   state.recoveries = { ...state.recoveries, successions };
 }

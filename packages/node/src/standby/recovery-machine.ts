@@ -1,4 +1,4 @@
-import { discardCommand, featureLevels, noteSuccession, Replica, storedFormats } from '@lockstep/core';
+import { discardCommand, featureLevels, Replica, storedFormats } from '@lockstep/core';
 import type { LogLosses } from '@lockstep/core';
 import type { Clock, LogPosition } from '@lockstep/kernel';
 import type { LivePositionSource, RecoveryMachine } from '@lockstep/raft-log';
@@ -17,8 +17,8 @@ export interface RecoveryLosses extends LogLosses {
 export function createRecoveryMachine(
   clock: Pick<Clock, 'wallMs'>,
   known: RecoveryLosses = { isEndLost: true, records: new Set() },
+  replica: Replica = new Replica(),
 ): RecoveryMachine {
-  const replica = new Replica();
   let losses = known;
   return {
     formats: storedFormats,
@@ -29,10 +29,15 @@ export function createRecoveryMachine(
     loseEnd: (missing, position, records, former) => {
       if (former !== null && former.level >= featureLevels.reconciliations) {
         const { clusterId, position: last, term, live } = former;
-        noteSuccession(replica.state, { clusterId, position: last, term }, missing, live);
+        replica.noteSuccession({ clusterId, position: last, term }, missing, live);
       }
-      losses = { isEndLost: true, records: new Set(missing) };
-      discard(replica, losses.records, position, records);
+      losses = { ...known, isEndLost: true, records: new Set([...known.records, ...missing]) };
+      discard(replica, new Set(missing), position, records);
+    },
+    countMessages: (positions) => {
+      const others = new Set<number>(positions);
+      if (others.size > 0) for (const { position } of replica.messages()) others.delete(position);
+      return positions.length - others.size;
     },
     snapshot: () => {
       if (losses.isEndLost || losses.mayHideDeliveries === true) replica.linkRecovery.markAllWaiting();

@@ -1,0 +1,307 @@
+import { importIntoRunning, reconcile, rejoinDisk } from '@lockstep/cli/offline';
+import { decodeText } from '@lockstep/kernel';
+import type { ClientCommand } from '@lockstep/stomp-server/codec';
+import t from 'tap';
+
+import { bodyText, SimClient } from '../sim-client.ts';
+import { dataDirectory, Operator } from './operator.ts';
+import type { Output } from './operator.ts';
+import { TwoSites } from './two-sites.ts';
+import type { SiteNode, SitesOptions } from './two-sites.ts';
+
+type Frame = readonly [ClientCommand, Readonly<Record<string, string>>, body?: string];
+
+const numbered = (prefix: string, count: number): readonly string[] =>
+  Array.from({ length: count }, (_, i) => `${prefix}${i}`);
+const sends = (destination: string, bodies: readonly string[], headers = {}): readonly Frame[] =>
+  bodies.map((body) => ['SEND', { destination, ...headers }, body]);
+const durable = (name: string): Frame => ['SUBSCRIBE', { id: name, destination: '/topic/news', 'activemq.subscriptionName': name }];
+
+/** Two sites, and an operator who is never interrupted. */
+class Drill {
+  readonly sites: TwoSites;
+  readonly operator: Operator;
+  #files = 0;
+
+  constructor(options: Partial<SitesOptions>) {
+    const logSizes = { snapshotBytes: 8192, appendBytesMax: 1 << 20, scrubPauseMs: 600_000, ...options.logSizes };
+    this.sites = new TwoSites({ seed: 'way back', sizes: [1, 1], latencyMs: 1, ...options, logSizes });
+    this.operator = new Operator(this.sites, this.sites.world.simulation.random.fork('operator'), () => {});
+    this.operator.killChance = 0;
+  }
+
+  static async open(options: Partial<SitesOptions> = {}): Promise<Drill> {
+    const drill = new Drill(options);
+    await drill.sites.open();
+    return drill;
+  }
+
+  get master(): SiteNode {
+    return this.sites.active.find(({ node }) => node === this.sites.master)!;
+  }
+
+  /** Connects to a node, and returns a function that sends frames and tells whether the last one has its RECEIPT. */
+  async connect({ id }: SiteNode, received: string[] = []): Promise<{ client: SimClient; say: (frames: readonly Frame[]) => () => boolean }> {
+    let [isOpen, isConfirmed] = [false, false];
+    const client = new SimClient('client', this.sites.world.host('clients').start(), [{ host: id, port: 61613 }], {
+      connectHeaders: [['client-id', 'c']],
+      connected: () => void (isOpen = true),
+      frame: (_client, frame) => {
+        isConfirmed ||= frame.command === 'RECEIPT';
+        if (frame.command === 'MESSAGE') received.push(bodyText(frame) + (frame.header('redelivered') === 'true' ? '*' : ''));
+      },
+      disconnected() {},
+    });
+    await this.sites.until('a connection', () => isOpen);
+    const say = (frames: readonly Frame[]): (() => boolean) => {
+      for (const [i, [command, headers, body]] of frames.entries())
+        client.send(command, Object.entries({ ...headers, ...(i === frames.length - 1 && { receipt: 'r' }) }), body);
+      return () => isConfirmed;
+    };
+    return { client, say };
+  }
+
+  /** Sends frames to the master, and returns the messages that arrive. `*` marks a redelivered one. */
+  async say(...frames: readonly Frame[]): Promise<readonly string[]> {
+    const received: string[] = [];
+    await this.sites.until('a master', () => this.sites.master !== null);
+    const { client, say } = await this.connect(this.master, received);
+    await this.sites.until('the RECEIPT', say(frames));
+    await this.sites.pass(150);
+    client.stop();
+    return received;
+  }
+
+  take(destination: string, headers = {}): Promise<readonly string[]> {
+    return this.say(['SUBSCRIBE', { id: '0', destination, ...headers }]);
+  }
+
+  /** Loses the active site, and returns the files of these of its nodes. */
+  async takeOver(nodes: readonly SiteNode[] = this.sites.active): Promise<readonly string[]> {
+    const { sites, operator } = this;
+    for (const one of sites.active) sites.kill(one);
+    sites.world.wires.healAll();
+    sites.exchangeSites();
+    const request = { planned: false, confirmed: true, without: [] };
+    while (sites.master === null) {
+      await sites.pass(300);
+      await sites.settle('the takeover', sites.active[0]!.node!.takeOver(request));
+    }
+    const fromEntry = `${sites.master.status().takeover!.position + 1}`;
+    const files: string[] = [];
+    for (const { host } of nodes) {
+      const name = `${this.#files++}.jsonl`;
+      await operator.require('rejoin', host, (ports, { disk }) =>
+        rejoinDisk(dataDirectory, `${dataDirectory}/${name}`, { fromEntry }, ports, (change) => change(disk)),
+      );
+      files.push(await operator.keep(name, host.device.contentOf(name)));
+    }
+    return files;
+  }
+
+  reconcile(files: readonly string[], flags: object = { yes: true }): Promise<Output> {
+    return this.operator.run(this.operator.desk, (ports) => reconcile(files, flags, ports));
+  }
+
+  import(file: string, flags: object = {}): Promise<Output> {
+    return this.operator.run(this.operator.desk, (ports) => importIntoRunning(file, flags, ports));
+  }
+}
+
+const marked = (bodies: readonly string[]): readonly string[] => bodies.map((body) => `${body}*`);
+
+t.test('the confirmed messages come back, and not those of the longer log that was never confirmed', async (t) => {
+  const drill = await Drill.open({ sizes: [3, 1], logSizes: { snapshotBytes: 1 << 20 } });
+  const { sites, master } = drill;
+  const { say, client } = await drill.connect(master);
+  sites.cutLine();
+  for (const { id } of sites.active) if (id !== master.id) sites.world.wires.cut(master.id, id);
+  say(sends('/queue/q', numbered('unconfirmed', 100)));
+  await sites.pass(100);
+  const longest = master.node!.status().lastIndex;
+  client.stop();
+  sites.kill(master);
+  await drill.say(...sends('/queue/q', numbered('m', 20)));
+  t.ok(longest > sites.master!.status().lastIndex);
+  const files = await drill.takeOver();
+  const lastIndex = (): number => sites.master!.status().lastIndex;
+  await sites.pass(300);
+  const before = lastIndex();
+  const preview = '20 messages would be imported from the logs of a, b and c\n  /queue/q: 20 messages\n';
+  t.equal((await drill.reconcile(files, {})).text, `${preview}nothing was changed: to go on, add \`--yes\`\n`);
+  t.equal(lastIndex(), before);
+  t.match((await drill.reconcile(files)).text, /^20 messages imported/);
+  const after = lastIndex();
+  t.equal((await drill.reconcile(files)).text, '0 messages imported from the logs of a, b and c\n');
+  for (const file of files) t.match((await drill.import(file)).text, /^0 messages imported into the broker\n/);
+  t.equal(lastIndex(), after, 'a repetition writes nothing');
+  t.same(await drill.take('/queue/q'), marked(numbered('m', 20)));
+});
+
+for (const isNoted of [true, false])
+  t.test(`messages of transactions before the takeover do not come twice${isNoted ? '' : ' below level 6'}`, async (t) => {
+    const drill = await Drill.open();
+    const { sites } = drill;
+    const transaction = (bodies: readonly string[]): readonly Frame[] => [
+      ['BEGIN', { transaction: 't' }],
+      ...sends('/queue/q', bodies, { transaction: 't' }),
+      ['COMMIT', { transaction: 't' }],
+    ];
+    await drill.say(...transaction(numbered('early', 100)));
+    sites.cutLine();
+    await drill.say(...transaction(['late']), ...sends('/queue/filler', ['x'.repeat(20_000)]));
+    t.ok(sites.master!.log.raft!.snapshotIndex > sites.standby[0]!.node!.applied, 'a snapshot hides the transactions');
+    const [file] = await drill.takeOver();
+    if (!isNoted) sites.master!.broker.replica.state.recoveries = { successions: [], reconciliations: [] };
+    t.same(await drill.take('/queue/q'), marked(numbered('early', 100)));
+    t.match((await drill.import(file!)).text, /^2 messages imported/);
+    t.same(await drill.take('/queue/q'), ['late*']);
+  });
+
+for (const isAlone of [false, true])
+  t.test(`a witness gives the last copies${isAlone ? ', even without a data node' : ''}`, async (t) => {
+    const drill = await Drill.open({ sizes: [3, 1], hasWitnesses: true });
+    const { sites, master } = drill;
+    const [slave, witness] = sites.active.filter((one) => one !== master) as [SiteNode, SiteNode];
+    await drill.say(durable('s'), ...sends('/queue/filler', ['x'.repeat(20_000)]));
+    sites.cutLine();
+    sites.kill(slave);
+    await drill.say(...sends('/queue/q', numbered('m', 20)), ...sends('/queue/consumed', ['x']), ...sends('/topic/news', ['n']));
+    t.same(await drill.take('/queue/consumed'), ['x']);
+    const { text } = await drill.reconcile(await drill.takeOver(isAlone ? [witness] : [slave, witness]));
+    t.match(text, /^21 messages imported/);
+    t.equal(text.includes('not compared: a and b'), isAlone);
+    t.same(await drill.take('/queue/q'), marked(numbered('m', 20)));
+    t.same(await drill.say(durable('s')), ['n*']);
+  });
+
+t.test('newer values and ended subscriptions stay, and a subscription of the lost site comes back', async (t) => {
+  const drill = await Drill.open();
+  await drill.say(durable('ended'), ...sends('/topic/last', ['first']));
+  drill.sites.cutLine();
+  await drill.say(durable('new'));
+  await drill.say(...sends('/topic/last', ['old']), ...sends('/topic/news', ['n']));
+  const [file] = await drill.takeOver();
+  await drill.say(['UNSUBSCRIBE', { id: 'ended', 'activemq.subscriptionName': 'ended' }], ...sends('/topic/last', ['newer']));
+  t.same((await drill.import(file!)).text.split('\n'), [
+    '1 message imported into the broker',
+    '  /dsub/c.new: 1 message',
+    '  made: /dsub/c.new',
+    '  left out: 1 message of /dsub/c.ended: the queue or subscription has ended since',
+    '  left out: 1 message of /topic/last, retained: newer messages have taken their place',
+    '',
+  ]);
+  t.same(await drill.take('/topic/last', { 'x-stream-offset': 'first' }), ['newer']);
+  t.same(drill.sites.master!.broker.replica.boundQueues().toSorted(), ['/dsub/c.new', '/retained/last']);
+  t.same(await drill.say(durable('new')), ['n*']);
+});
+
+t.test('a value or a second SEND that comes during the import wins', async (t) => {
+  const drill = await Drill.open();
+  const { sites, operator } = drill;
+  const withId = (id: string, body: string): readonly Frame[] => sends('/queue/q', [body], { 'duplicate-id': id });
+  sites.cutLine();
+  await drill.say(...sends('/topic/last', ['old']), ...['before', 'during', 'after'].flatMap((id) => withId(id, `old ${id}`)));
+  const files = await drill.takeOver();
+  await drill.say(...withId('before', 'new before'));
+  const { say, client } = await drill.connect(drill.master);
+  const { text } = await operator.run(operator.desk, (ports) => {
+    const post: typeof ports.post = async (path, body, answerMs) => {
+      if ('last' in body && body.last === true) {
+        say([...sends('/topic/last', ['new']), ...withId('during', 'new during')]);
+        await sites.world.simulation.sleep(100);
+      }
+      return ports.post(path, body, answerMs);
+    };
+    return reconcile(files, { yes: true }, { ...ports, post });
+  });
+  client.stop();
+  t.match(text, /^1 message imported.*1 message of \/queue\/q: their producers have sent them again.* 2 messages of these had become needless/s);
+  await drill.say(...withId('after', 'new after'));
+  t.same((await drill.take('/queue/q')).toSorted(), ['new before', 'new during', 'old after*']);
+  t.same(await drill.take('/topic/last', { 'x-stream-offset': 'first' }), ['new']);
+});
+
+t.test('copies, dead letters and runs of jobs that the broker makes itself do not come back', async (t) => {
+  const drill = await Drill.open();
+  const { sites } = drill;
+  const stream = { 'x-queue-type': 'stream' };
+  await drill.say(
+    ...sends('/queue/s', ['first'], stream),
+    ...sends('/queue/s', ['delayed'], { AMQ_SCHEDULED_DELAY: '600' }),
+    ...sends('/queue/q', ['moved']),
+    ...sends('/queue/rejected1', ['dead']),
+  );
+  sites.cutLine();
+  const move = { type: 'move', queue: '/queue/q', to: '/queue/s', selector: null, count: null } as const;
+  await sites.settle('the move', sites.master!.services.queueAdmin.carryOut(move));
+  await drill.take('/queue/rejected1', { ack: 'client' });
+  await sites.pass(600);
+  t.same(await drill.take('/queue/s', { 'x-stream-offset': 'first' }), ['first', 'moved', 'delayed']);
+  t.equal(sites.master!.queues().find(({ name }) => name === '/queue/ActiveMQ.DLQ')?.depth, 1);
+  t.match((await drill.reconcile(await drill.takeOver())).text, /^0 messages imported/);
+  t.same(await drill.take('/queue/s', { 'x-stream-offset': 'first' }), ['first', 'delayed']);
+  t.same(await drill.take('/queue/q'), ['moved*']);
+});
+
+for (const order of ['together', 'first site first', 'second site first'] as const)
+  t.test(`after two takeovers, a message that was brought back before comes once: ${order}`, async (t) => {
+    const drill = await Drill.open();
+    const { sites } = drill;
+    sites.cutLine();
+    await drill.say(...sends('/queue/q', ['first site']));
+    const first = await drill.takeOver();
+    await sites.addStandby();
+    sites.cutLine();
+    await drill.reconcile(first);
+    await drill.say(...sends('/queue/q', ['second site']));
+    const second = await drill.takeOver();
+    const runs = { together: [[...first, ...second]], 'first site first': [first, second], 'second site first': [second, first] };
+    for (const files of runs[order]) t.equal((await drill.reconcile(files)).error, null);
+    t.same(await drill.take('/queue/q'), ['first site*', 'second site*']);
+  });
+
+t.test('linked brokers get the topic messages that waited for them, and none of the subscriptions here', async (t) => {
+  const drill = await Drill.open();
+  const { sites } = drill;
+  const linksOf = ({ node }: SiteNode) => node!.broker.replica.state.links;
+  const setDemand = (one: SiteNode, destination: string): void => {
+    const interest = { destination, broker: 'far', since: { incarnation: 1, sequence: 1 }, durable: true };
+    linksOf(one).setIdentity({ broker: 'sim', incarnation: 1 });
+    linksOf(one).setInterest({ destination, broker: 'far', interest });
+  };
+  await drill.say(durable('s'));
+  sites.cutLine();
+  setDemand(drill.master, '/topic/far');
+  await drill.say(...sends('/topic/far', ['f'], { persistent: 'true' }), ...sends('/topic/news', ['n']));
+  // The demand is not in the log, so a snapshot must hold it.
+  await drill.say(...sends('/queue/filler', ['x'.repeat(20_000)]));
+  const [file] = await drill.takeOver();
+  for (const topic of ['/topic/far', '/topic/news']) setDemand(drill.master, topic);
+  t.match((await drill.reconcile([file!])).text, '/topic/far, for linked brokers: 1 message');
+  const forwarded = (): readonly (readonly [string, boolean])[] => {
+    const { forwards, doubtfulThrough } = linksOf(drill.master);
+    return Array.from(forwards.values(), ({ topic, position }) => [topic, position <= doubtfulThrough]);
+  };
+  t.same(forwarded(), [['/topic/far', true]]);
+  t.match((await drill.import(file!, { only: '/dsub/c.s' })).text, /is not compared.*\n1 message imported/);
+  t.same(forwarded(), [['/topic/far', true]], 'nor does a plain import publish them again');
+});
+
+t.test('a file that cannot be compared is refused with a remedy', async (t) => {
+  const drill = await Drill.open();
+  const { sites, operator } = drill;
+  sites.cutLine();
+  await drill.say(...sends('/queue/q', ['x']));
+  const [file] = await drill.takeOver();
+  const text = decodeText(operator.desk.device.contentOf('0.jsonl'));
+  const changed = await operator.keep('changed.jsonl', text.replace('"body":"x"', '"body":"y"'));
+  t.match((await drill.reconcile([changed])).error, /checksum does not match.*name the folder `replaced-…`/);
+  const plain = await operator.keep('plain.jsonl', text.replace('"version":3', '"version":1'));
+  t.match((await drill.reconcile([plain])).error, /is not a file of `lockstep members rejoin` with a log/);
+
+  const stranger = await Drill.open({ seed: 'another broker', sizes: [1, 0] });
+  const copy = await stranger.operator.keep('0.jsonl', text);
+  t.match((await stranger.import(copy)).text, /has not replaced its cluster.*\n1 message imported into the broker/);
+  t.match((await drill.reconcile([file!])).text, /^1 message imported/);
+});
