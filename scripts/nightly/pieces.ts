@@ -33,7 +33,7 @@ const simulations = [
   { flags: [], seeds: 5000, batch: 25 },
   { flags: ['--federation'], seeds: 1000, batch: 10 },
   { flags: ['--laws'], seeds: 2000, batch: 50 },
-  { flags: ['--standby'], seeds: 200, batch: 20 },
+  { flags: ['--standby'], seeds: 1000, batch: 50 },
   { flags: ['--steady'], seeds: 100, batch: 20 },
 ];
 

@@ -133,6 +133,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
     // Full loads, and files that start many clusters for what the simulation also tries.
     nightly: [
       ...named('cluster', 'bench', 'bursts', 'cluster-start', 'member-alarms', 'members', 'name-lookups'),
+      ...named('cluster', 'standby-drill'),
       ...named('deploy', 'rolling-update'),
     ],
   }),

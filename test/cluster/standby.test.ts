@@ -1,4 +1,4 @@
-import { cpSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
 import t from 'tap';
@@ -95,7 +95,10 @@ t.test('a standby site takes over, and the first site returns with the message t
   t.match(await lockstep('members', 'rejoin', a.data, file), { code: 0, stdout: /^1 message written/ });
   start(a);
   t.match(await at(b, 'members', 'add', addressOf(a), '--standby'), { code: 0 });
-  t.match(await at(b, 'import', file), { code: 0 });
+  t.match(await at(b, 'reconcile', file), { code: 0, stdout: /^1 message would be imported from the log of a\n/ });
+  t.match(await at(b, 'import', file), { code: 0, stdout: /^1 message imported into the broker/ });
+  const folder = readdirSync(a.data).find((name) => name.startsWith('replaced-'))!;
+  t.match(await at(b, 'reconcile', join(a.data, folder), '--yes'), { code: 0, stdout: /^0 messages imported/ });
   await untilCurrent(b, a);
 
   await until('the planned switch', async () => {

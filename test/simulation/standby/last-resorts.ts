@@ -1,9 +1,7 @@
-import { importIntoRunning } from '@lockstep/cli/offline';
-import { silentLogger } from '@lockstep/kernel';
-import { createRecoveryMachine } from '@lockstep/node';
-import { surveyData, takeOver } from '@lockstep/raft-log/offline';
+import { importIntoRunning, recoverDisk } from '@lockstep/cli/offline';
 
 import { InvariantViolation } from '../invariants.ts';
+import { dataDirectory } from './operator.ts';
 import type { StandbyRun } from './standby-run.ts';
 import { WayBack } from './way-back.ts';
 
@@ -19,14 +17,10 @@ export async function recoverOneNode(run: StandbyRun): Promise<void> {
   for (const { id } of sites.active) sites.world.wires.breakConnections(id, 'clients');
   sites.world.wires.healAll();
   sites.active = [survivor];
-  let lastIndex: number | null = null;
-  await operator.require('recover', survivor.host, async (_ports, { disk, clock, random: ids }) => {
-    const { log, identity } = await surveyData(disk, () => {});
-    // The command prints it first. An operator who sees the node as the only member does not repeat the command.
-    if (lastIndex !== null && identity!.members.length === 1 && identity!.unfinished === undefined) return;
-    lastIndex ??= log.lastIndex;
-    await takeOver({ disk, clock, random: ids, log: silentLogger }, createRecoveryMachine(clock));
-  });
+  const text = await operator.require('recover', survivor.host, ({ print }, { disk, clock, random: ids, network }) =>
+    recoverDisk(dataDirectory, { yes: true }, { disk, clock, random: ids, network, print, keep: async () => {} }),
+  );
+  const lastIndex = Number(/its log ends at entry (\d+)/.exec(text)![1]);
   sites.start(survivor);
   await sites.until('the recovered node to serve', () => sites.master !== null);
   const disks = run.loseDisks(lost);
@@ -34,7 +28,7 @@ export async function recoverOneNode(run: StandbyRun): Promise<void> {
   await clients.act();
   await sites.pass(random.between(0, 400));
   const wayBack = new WayBack(run);
-  for (const one of disks) await wayBack.rejoin(one, lastIndex! + 1);
+  for (const one of disks) await wayBack.rejoin(one, lastIndex + 1);
   await wayBack.bringBack();
 }
 

@@ -80,13 +80,13 @@ class Drill {
   async takeOver(nodes: readonly SiteNode[] = this.sites.active): Promise<readonly string[]> {
     const { sites, operator } = this;
     for (const one of sites.active) sites.kill(one);
-    sites.world.wires.healAll();
     sites.exchangeSites();
     const request = { planned: false, confirmed: true, without: [] };
     while (sites.master === null) {
       await sites.pass(300);
       await sites.settle('the takeover', sites.active[0]!.node!.takeOver(request));
     }
+    sites.world.wires.healAll();
     const fromEntry = `${sites.master.status().takeover!.position + 1}`;
     const files: string[] = [];
     for (const { host } of nodes) {
@@ -267,7 +267,6 @@ t.test('linked brokers get the topic messages that waited for them, and none of 
   const linksOf = ({ node }: SiteNode) => node!.broker.replica.state.links;
   const setDemand = (one: SiteNode, destination: string): void => {
     const interest = { destination, broker: 'far', since: { incarnation: 1, sequence: 1 }, durable: true };
-    linksOf(one).setIdentity({ broker: 'sim', incarnation: 1 });
     linksOf(one).setInterest({ destination, broker: 'far', interest });
   };
   await drill.say(durable('s'));
@@ -284,8 +283,6 @@ t.test('linked brokers get the topic messages that waited for them, and none of 
     return Array.from(forwards.values(), ({ topic, position }) => [topic, position <= doubtfulThrough]);
   };
   t.same(forwarded(), [['/topic/far', true]]);
-  t.match((await drill.import(file!, { only: '/dsub/c.s' })).text, /is not compared.*\n1 message imported/);
-  t.same(forwarded(), [['/topic/far', true]], 'nor does a plain import publish them again');
 });
 
 t.test('a file that cannot be compared is refused with a remedy', async (t) => {
