@@ -31,6 +31,7 @@ export interface SitesOptions {
   /** The third machine of each site is a witness. */
   readonly hasWitnesses?: boolean;
   readonly latencyMs: number;
+  readonly acceptsLinks?: boolean;
   /** Replaces the drawn sizes of files and appends. */
   readonly logSizes?: Partial<Scenario['sizes']>;
   readonly log?: ((node: string, nowMs: () => number) => Logger) | undefined;
@@ -227,6 +228,7 @@ export class TwoSites {
       cluster,
       destinations,
       access: hostAccess,
+      ...(this.#options.acceptsLinks === true && { links: { settings: [] } }),
       checksInvariants: true,
       alarms: { finders: [] },
     });

@@ -1,9 +1,14 @@
 import { importIntoRunning, reconcile, rejoinDisk } from '@lockstep/cli/offline';
-import { decodeText } from '@lockstep/kernel';
+import { decodeText, silentLogger } from '@lockstep/kernel';
+import type { BrokerId, NodeId } from '@lockstep/kernel';
+import { BrokerNode } from '@lockstep/node';
 import type { ClientCommand } from '@lockstep/stomp-server/codec';
 import t from 'tap';
 
+import { settingsOf } from '../networks/sim-broker.ts';
+import { drawScenario } from '../scenario.ts';
 import { bodyText, SimClient } from '../sim-client.ts';
+import { nodeOptions } from '../sim-cluster.ts';
 import { dataDirectory, Operator } from './operator.ts';
 import type { Output } from './operator.ts';
 import { TwoSites } from './two-sites.ts';
@@ -41,7 +46,7 @@ class Drill {
   }
 
   /** Connects to a node, and returns a function that sends frames and tells whether the last one has its RECEIPT. */
-  async connect({ id }: SiteNode, received: string[] = []): Promise<{ client: SimClient; say: (frames: readonly Frame[]) => () => boolean }> {
+  async connect({ id }: Pick<SiteNode, 'id'>, received: string[] = []): Promise<{ client: SimClient; say: (frames: readonly Frame[]) => () => boolean }> {
     let [isOpen, isConfirmed] = [false, false];
     const client = new SimClient('client', this.sites.world.host('clients').start(), [{ host: id, port: 61613 }], {
       connectHeaders: [['client-id', 'c']],
@@ -261,28 +266,32 @@ for (const order of ['together', 'first site first', 'second site first'] as con
     t.same(await drill.take('/queue/q'), ['first site*', 'second site*']);
   });
 
-t.test('linked brokers get the topic messages that waited for them, and none of the subscriptions here', async (t) => {
-  const drill = await Drill.open();
+t.test('a linked broker gets once what waited for it, however many subscriptions get the message here', async (t) => {
+  const drill = await Drill.open({ acceptsLinks: true });
   const { sites } = drill;
-  const linksOf = ({ node }: SiteNode) => node!.broker.replica.state.links;
-  const setDemand = (one: SiteNode, destination: string): void => {
-    const interest = { destination, broker: 'far', since: { incarnation: 1, sequence: 1 }, durable: true };
-    linksOf(one).setInterest({ destination, broker: 'far', interest });
-  };
-  await drill.say(durable('s'));
+  const process = sites.world.host('far').start();
+  const scenario = drawScenario(process.random, 1);
+  const plan = { name: 'far-sim', from: 'far', to: 'sim', duplex: true, include: ['>'], preferLocal: false, inFlightMax: 100 };
+  const link = settingsOf(plan, { brokers: new Map([['sim', scenario]]) });
+  const far = await sites.settle('the linked broker', BrokerNode.start({
+    ...nodeOptions('far', ['far' as NodeId], process, process.disk, silentLogger, true, scenario),
+    broker: 'far' as BrokerId,
+    links: { settings: [{ ...link, uri: 'failover:(tcp://a:61613,tcp://d:61613)' }] },
+  }));
+  await sites.until('the link', () => far!.services.links.details.some(({ state }) => state === 'open'));
+  const received: string[] = [];
+  (await drill.connect({ id: 'far' as NodeId }, received)).say([durable('far')]);
+  await drill.say(durable('one'), durable('two'));
+  await sites.pass(500);
   sites.cutLine();
-  setDemand(drill.master, '/topic/far');
-  await drill.say(...sends('/topic/far', ['f'], { persistent: 'true' }), ...sends('/topic/news', ['n']));
-  // The demand is not in the log, so a snapshot must hold it.
-  await drill.say(...sends('/queue/filler', ['x'.repeat(20_000)]));
+  sites.world.wires.cut('far', 'a');
+  await drill.say(...sends('/topic/news', ['n'], { persistent: 'true' }));
   const [file] = await drill.takeOver();
-  for (const topic of ['/topic/far', '/topic/news']) setDemand(drill.master, topic);
-  t.match((await drill.reconcile([file!])).text, '/topic/far, for linked brokers: 1 message');
-  const forwarded = (): readonly (readonly [string, boolean])[] => {
-    const { forwards, doubtfulThrough } = linksOf(drill.master);
-    return Array.from(forwards.values(), ({ topic, position }) => [topic, position <= doubtfulThrough]);
-  };
-  t.same(forwarded(), [['/topic/far', true]]);
+  t.match((await drill.reconcile([file!])).text, /^3 messages imported.*\/topic\/news, for linked brokers: 1 message/s);
+  t.match((await drill.import(file!, { only: '/dsub/c.one' })).text, /is not compared.*\n1 message imported/);
+  await drill.say(...sends('/topic/news', ['last'], { persistent: 'true' }));
+  await sites.until('the last message', () => received.includes('last'));
+  t.same(received, ['n*', 'last'], 'nor does a plain import publish the message of a subscription again');
 });
 
 t.test('a file that cannot be compared is refused with a remedy', async (t) => {
