@@ -3,7 +3,7 @@ import { createReadStream, statSync } from 'node:fs';
 import type { Disk } from '@lockstep/kernel';
 import { NodeDisk } from '@lockstep/platform';
 import { CommandError, exitCodes, printError, printText } from '@lockstep/platform/program';
-import { surveyData } from '@lockstep/raft-log/offline';
+import { surveyWithCutOffFiles } from '@lockstep/raft-log/offline';
 
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
 import type { AdminFlags } from '../admin-client.ts';
@@ -42,9 +42,9 @@ export const thisMachine: MachinePorts = {
   survey: async (directory, quiet) => {
     await requireKnownFormats(await requireStoppedNode(directory));
     const [disk, bar] = [new NodeDisk(directory), new ProgressBar('checking', quiet)];
-    const survey = await surveyData(disk, bar.update);
+    const found = await surveyWithCutOffFiles(disk, bar.update);
     bar.end();
-    return { disk, survey };
+    return found;
   },
   examine: surveyOfflineData,
   // The size comes first: an unread stream of a missing file would end the process with its own error.
