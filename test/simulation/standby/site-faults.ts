@@ -30,13 +30,13 @@ async function whileChecking(sites: TwoSites, rule: () => void, work: () => Prom
 }
 
 /** Compares the result of a takeover with the accounts of the new master. Call it when that leads. */
-export function checkLacking({ sites, seen }: StandbyRun, { lacking }: TakeoverPlan): void {
+export function checkLacking({ sites, clients, seen }: StandbyRun, { lacking }: TakeoverPlan): void {
   const { broker, log } = sites.master!;
   // The accounts also have the losses of earlier takeovers.
   if (log.status.site!.takeover!.number > 1) return;
   const lost = [...broker.replica.state.accounts.all.values()].reduce((sum, { left }) => sum + left.lost, 0);
-  // A message counts once in each of its queues.
-  if (lacking === null || lacking > lost || (lacking === 0) !== (lost === 0))
+  // A message counts once in each of its queues, and a job in none.
+  if (lacking === null || (lacking > lost && !clients.hasJobs) || (lacking === 0 && lost > 0))
     throw new InvariantViolation('a takeover says how many messages it lacks', `${lacking} instead of ${lost}`);
   if (lost > 0) seen['takeovers that lack records'] = 1;
 }
