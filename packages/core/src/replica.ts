@@ -5,6 +5,7 @@ import { DamagedImports } from './model/commands/damaged-imports.ts';
 import { DestinationNames } from './model/commands/destination-names.ts';
 import type { Binding, Collector, Declaration } from './model/declarations.ts';
 import type { LiveRecords } from './model/live-records.ts';
+import type { Ancestor } from './model/recovery.ts';
 import type { SeriesId } from './links/series-id.ts';
 import type { Transfer } from './links/transfer-history.ts';
 import { hashChunks } from './snapshot/digest.ts';
@@ -13,6 +14,7 @@ import { StateSnapshot } from './snapshot/write.ts';
 import type { LinkRecovery } from './state/link-recovery.ts';
 import { liveMessages } from './state/live-messages.ts';
 import type { LiveMessage } from './state/live-messages.ts';
+import { noteSuccession } from './state/recovery-history.ts';
 import { ReplicatedState } from './state/replicated-state.ts';
 import type { SettingsRevision } from './state/settings-history.ts';
 import { StateCommands } from './state/state-commands.ts';
@@ -83,6 +85,11 @@ export class Replica {
   loseBeginning(firstPosition: LogPosition): void {
     this.#commands.lostEntries.addBeginning(firstPosition);
     this.#commands.linkRecovery.lose(firstPosition - 1);
+  }
+
+  /** Notes that this state goes on as a new cluster, without the `missing` records. `live`: all records that it refers to. */
+  noteSuccession(ancestor: Ancestor, missing: readonly number[], live: Iterable<number>): void {
+    noteSuccession(this.#state, ancestor, [...missing, ...this.#commands.lostEntries.positions], live);
   }
 
   /** For a log that has lost its end: readers that resume at the lost offsets learn of a gap. */

@@ -2,6 +2,7 @@ import { SimRandom } from '@lockstep/testkit';
 
 import { violationOf } from '../run-seed.ts';
 import type { SeedOptions, SeedReport } from '../run-seed.ts';
+import { recoverOneNode, restoreBackup } from './last-resorts.ts';
 import { damageLastDisk, restoreFileCopy } from './disk-faults.ts';
 import { giveUpTakeover, interruptCatchingUp, returnWithoutDisks } from './site-faults.ts';
 import { StandbyRun } from './standby-run.ts';
@@ -28,6 +29,8 @@ const smallLog = { segmentBytes: 4096, snapshotBytes: 4096 };
 const largeLog = { segmentBytes: 1 << 20, snapshotBytes: 1 << 20 };
 
 const stories: Readonly<Record<string, Story>> = {
+  recover: { weight: 6, sizes: [[3, 0]], play: recoverOneNode },
+  restore: { weight: 4, sizes: [[1, 0]], play: restoreBackup },
   'a takeover that is given up': {
     weight: 4,
     sizes: [

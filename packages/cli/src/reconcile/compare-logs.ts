@@ -93,7 +93,8 @@ export class KnownLog {
 
   /** Whether it has had this entry, or shows that the entry was never committed. */
   has(entry: EntryId): boolean {
-    return this.#reaches(entry) && !this.isHole(entry.position);
+    const { position } = entry;
+    return this.#reaches(entry) && !this.isHole(position) && !this.#lacking.some((ranges) => isInRanges(ranges, position));
   }
 
   /**
@@ -102,7 +103,7 @@ export class KnownLog {
    */
   hasMessage(lineage: readonly EntryId[]): boolean {
     const entry = lineage.find((one) => this.#reaches(one));
-    return entry !== undefined && this.has(entry) && !this.#lacking.some((ranges) => isInRanges(ranges, entry.position));
+    return entry !== undefined && this.has(entry);
   }
 
   isHole(position: number): boolean {

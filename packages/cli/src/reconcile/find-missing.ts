@@ -1,6 +1,6 @@
-import { isInRanges, openParts, partEpochOf, readMessage, toRanges } from '@lockstep/core';
+import { isInRanges, openParts, partEpochOf, readMessage, toLacking, toRanges } from '@lockstep/core';
 import type { LiveMessage, LogExtent, Ranges } from '@lockstep/core';
-import { isNamedTopic, isTemporary } from '@lockstep/kernel';
+import { isNamedTopic, isRetainedQueue, isTemporary } from '@lockstep/kernel';
 
 import type { BrokerView } from './broker-view.ts';
 import { entryIdAt, includes, joinAncestors, KnownLog, sharedEnd } from './compare-logs.ts';
@@ -76,7 +76,7 @@ export class MissingMessages {
       [own, ...others].some((known) => known.has(entryIdAt(log.head, position)));
     const { messages, unreadable, positions } = await this.#select(log, { own, others, imported, isExact }, shared);
     const { state } = log.replica;
-    const lacking = toRanges([...unreadable, ...log.abandoned, ...openParts(state)], positions);
+    const lacking = toLacking(state, [...unreadable, ...log.abandoned], positions);
     const extent = { ...reach, holes: log.holes, lacking: joinRanges(lacking, ...state.recoveries.successions.map((one) => one.lacking)) };
     this.#add(extent);
     return { log, shared: shared.position, messages, unreadable: unreadable.length, hasHad };
@@ -124,16 +124,18 @@ export class MissingMessages {
         positions.push(position);
         // These queues have ended with their connections.
         if (isTemporary(destination) || declarations.exclusiveOf(destination) !== undefined) continue;
+        // A log without the entry that made a subscription has not seen its messages.
+        const bound = declarations.bindingOf(destination)?.position ?? 0;
+        const isBoundHere = own.has(entryIdAt(log.head, bound));
+        const mayBeOwn = isBoundHere || bound > shared.position || isRetainedQueue(destination);
         const id = entryIdAt(log.head, position);
-        if (isExact && id.termMax <= shared.term && own.hasMessage([id])) continue;
+        if (mayBeOwn && isExact && id.termMax <= shared.term && own.has(id)) continue;
         const entry = await log.read(position);
         const lineage = await log.lineageOf(position, entry);
         const record = entry?.command ?? null;
         const doubt = isExact ? false : this.#findDoubt(log, lineage, record, shared.position);
-        if (doubt === false && own.hasMessage(lineage)) continue;
-        // A log without the entry that made a subscription has not seen its messages.
-        const bound = declarations.bindingOf(destination)?.position ?? 0;
-        if (others.some((known) => known.hasMessage(lineage) && (bound <= shared.position || !known.isHole(bound)))) continue;
+        if (mayBeOwn && doubt === false && own.hasMessage(lineage)) continue;
+        if (others.some((known) => known.hasMessage(lineage) && (isBoundHere || !known.isHole(bound)))) continue;
         if (await isImportedAt(log, lineage, imported)) continue;
         if (record === null) unreadable.push(position);
         else {

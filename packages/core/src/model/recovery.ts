@@ -95,7 +95,7 @@ function pairOf<First, Second>(
     Array.isArray(json) && json.length === 2 && isFirst(json[0]) && isSecond(json[1]);
 }
 
-export const isCountPairs: JsonCheck<Ranges> = arrayOf(pairOf(isCount, isCount));
+const isCountPairs: JsonCheck<Ranges> = arrayOf(pairOf(isCount, isCount));
 export const isAncestor: JsonCheck<Ancestor> = withFields<Ancestor>({
   clusterId: isText,
   position: isCount,

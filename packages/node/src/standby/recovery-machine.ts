@@ -1,4 +1,4 @@
-import { discardCommand, featureLevels, noteSuccession, Replica, storedFormats } from '@lockstep/core';
+import { discardCommand, featureLevels, Replica, storedFormats } from '@lockstep/core';
 import type { LogLosses } from '@lockstep/core';
 import type { Clock, LogPosition } from '@lockstep/kernel';
 import type { LivePositionSource, RecoveryMachine } from '@lockstep/raft-log';
@@ -29,7 +29,7 @@ export function createRecoveryMachine(
     loseEnd: (missing, position, records, former) => {
       if (former !== null && former.level >= featureLevels.reconciliations) {
         const { clusterId, position: last, term, live } = former;
-        noteSuccession(replica.state, { clusterId, position: last, term }, missing, live);
+        replica.noteSuccession({ clusterId, position: last, term }, missing, live);
       }
       losses = { ...known, isEndLost: true, records: new Set([...known.records, ...missing]) };
       discard(replica, new Set(missing), position, records);
