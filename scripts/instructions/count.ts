@@ -14,7 +14,7 @@ const run = promisify(execFile);
 const counts = 5;
 
 const nodeOptions = [
-  // Optimised code depends on rare events, after which V8 discards it: counts would differ by up to a factor of three.
+  // Optimised code depends on rare events, after which V8 discards it.
   '--no-turbofan',
   '--no-maglev',
   '--always-sparkplug',
@@ -22,6 +22,8 @@ const nodeOptions = [
   '--predictable',
   '--predictable-gc-schedule',
   '--random-seed=1',
+  // A full collection falls into one count, and does not spread over all of a load.
+  '--no-incremental-marking',
   // Each count includes its share of minor collections.
   '--max-semi-space-size=1',
   `--import=${new URL('steady-node.js', import.meta.url).href}`,
