@@ -207,7 +207,7 @@ t.test('a single node continues after a lost end, wherever its start is interrup
       sites.kill(a);
       a.host.replaceDisk(disk);
       await start(sites, a);
-      t.same(await queue.drain(), upTo(40));
+      t.same([await queue.drain(), queue.marked], [upTo(40), 40]);
       t.ok(a.node!.applied > 1e9, 'no id is used twice');
       if (fault.includes('copy')) t.ok(disk.files.some(({ path }) => /^lost-end-\d+\/journal\/.*\.log$/.test(path)));
     }

@@ -13,6 +13,8 @@ const bodyOf = (number: number): string => `<${number}>${'x'.repeat(150)}</${num
 export class PlainQueue {
   /** The messages below this number have their RECEIPT. */
   confirmed = 0;
+  /** The number of messages of the last `drain` with `redelivered:true`. */
+  marked = 0;
   readonly #sites: TwoSites;
   readonly #process: SimProcess;
   /** No message before the last `drain` had a higher id. */
@@ -49,7 +51,7 @@ export class PlainQueue {
     const sites = this.#sites;
     const numbers: number[] = [];
     this.#highestId = Math.max(this.#highestId, this.#newId);
-    this.#newId = 0;
+    this.#newId = this.marked = 0;
     await sites.until('a master', () => sites.master !== null);
     const client = new SimClient('plain', this.#process, sites.addresses, {
       connected: (open) => {
@@ -57,6 +59,7 @@ export class PlainQueue {
         open.send('SUBSCRIBE', Object.entries({ id: '0', destination }));
       },
       frame: (_client, frame) => {
+        if (frame.header('redelivered') === 'true') this.marked++;
         if (bodyText(frame) === 'new') this.#newId = Number(frame.header('message-id'));
         else numbers.push(Number(/^<(\d+)>/.exec(bodyText(frame))![1]));
       },
