@@ -21,7 +21,12 @@ const first = [...cluster.nodes];
 const [a, b, c] = first as [ProcessNode, ProcessNode, ProcessNode];
 
 /** Types the manual's command that begins so, for that node, and returns its output. `at`: the node that it asks. */
-async function type(beginning: string, node: ProcessNode, at: ProcessNode | null, ...more: readonly string[]): Promise<string> {
+async function type(
+  beginning: string,
+  node: ProcessNode,
+  at: ProcessNode | null,
+  ...more: readonly string[]
+): Promise<string> {
   const [, line] = new RegExp(`^ *lockstep (${beginning}.*)$`, 'm').exec(manual)!;
   const words = line!
     .replace(/ --admin \S+/, '')
@@ -29,7 +34,8 @@ async function type(beginning: string, node: ProcessNode, at: ProcessNode | null
     .replace('d=10.1.0.4:61619', `${node.id}=${cluster.hostOf(node.id)}:${node.peerPort}`)
     .split(' ')
     .map((word) => (word.endsWith('.jsonl') ? join(cluster.directory, word) : word));
-  const admin = at === null ? [] : ['--admin', `https://${adminLogin}@127.0.0.1:${at.adminPort}`, '--ca', cluster.secured!.caFile];
+  const admin =
+    at === null ? [] : ['--admin', `https://${adminLogin}@127.0.0.1:${at.adminPort}`, '--ca', cluster.secured!.caFile];
   const { code, stdout, stderr } = await lockstep(...words, ...admin, ...more);
   if (code !== 0) throw new Error(`lockstep ${words.join(' ')}: ${stderr}`);
   return stdout;
@@ -37,12 +43,18 @@ async function type(beginning: string, node: ProcessNode, at: ProcessNode | null
 
 function connect({ stompPort }: ProcessNode): Promise<RawClient> {
   const { login, passcode } = clientLogin;
-  return RawClient.accepted(stompPort, `CONNECT\naccept-version:1.2\nhost:h\nlogin:${login}\npasscode:${passcode}\n\n\0`, cluster.ca);
+  return RawClient.accepted(
+    stompPort,
+    `CONNECT\naccept-version:1.2\nhost:h\nlogin:${login}\npasscode:${passcode}\n\n\0`,
+    cluster.ca,
+  );
 }
 
 async function send(node: ProcessNode, body: string): Promise<void> {
   const client = await connect(node);
-  client.say(`BEGIN\ntransaction:t\n\n\0SEND\ndestination:/queue/q\ntransaction:t\n\n${body}\0COMMIT\ntransaction:t\nreceipt:r\n\n\0`);
+  client.say(
+    `BEGIN\ntransaction:t\n\n\0SEND\ndestination:/queue/q\ntransaction:t\n\n${body}\0COMMIT\ntransaction:t\nreceipt:r\n\n\0`,
+  );
   await client.receipt('r');
   client.drop();
 }
@@ -93,7 +105,10 @@ t.test('every confirmed message is there once after the whole drill', async (t) 
     cluster.revive(node);
   }
   await addStandby(first, d);
-  t.match(await type('reconcile', d, d), /^2 messages would be imported from the logs of a, b and c\n {2}\/queue\/q: 2 messages/);
+  t.match(
+    await type('reconcile', d, d),
+    /^2 messages would be imported from the logs of a, b and c\n {2}\/queue\/q: 2 messages/,
+  );
   t.match(await type('reconcile', d, d, '--yes'), /^2 messages imported/);
   t.match(await type('reconcile', d, d, '--yes'), /^0 messages imported/);
 

@@ -29,13 +29,18 @@ const doubles = 'so messages that the broker has already are then there twice';
  * Imports all messages of an export into a running broker, in one transaction. `--partial` omits those that are damaged
  * in the file. Of a file of `members rejoin`, it imports only what the broker lacks. @throws CommandError
  */
-export async function importIntoRunning(file: string, flags: ImportRunningFlags, ports: CommandPorts = commandPorts(flags)): Promise<void> {
+export async function importIntoRunning(
+  file: string,
+  flags: ImportRunningFlags,
+  ports: CommandPorts = commandPorts(flags),
+): Promise<void> {
   const queue = readTargetQueue(flags);
   const isWanted = readItemFilter(flags);
   const quiet = flags.json === true;
   const isOfRejoin = await hasLog(file, ports);
   const isSelective = queue !== null || (flags.only ?? flags.host) !== undefined || flags.settings === true;
-  if (isOfRejoin && isSelective) ports.warn(`${file} is not compared with the broker because of these options, ${doubles}`);
+  if (isOfRejoin && isSelective)
+    ports.warn(`${file} is not compared with the broker because of these options, ${doubles}`);
   else if (isOfRejoin && (await importMissing(file, flags, ports))) return;
   const damages = await checkExport(file, flags, ports);
   const settings = flags.settings === true ? { document: await readExportedSettings(file, damages) } : null;
@@ -61,17 +66,24 @@ export async function importIntoRunning(file: string, flags: ImportRunningFlags,
   if (!quiet && policies?.changed === true) printChange(policies, flags);
   const messages = await blocks.end(rewritten?.end() ?? '');
   if (!quiet)
-    ports.print(`${formatCount(messages, 'message')} imported into ${queue === null ? 'the broker' : plainName(queue)}`);
+    ports.print(
+      `${formatCount(messages, 'message')} imported into ${queue === null ? 'the broker' : plainName(queue)}`,
+    );
   const change = settings === null ? undefined : await requestChange('/api/v1/settings', settings, flags);
   if (quiet) ports.print(jsonText({ file, messages, damages, policies, settings: change }));
   else if (change !== undefined) printChange(change, flags);
 }
 
 /** Reconciles the file of `members rejoin`. False: it cannot be compared with this broker. */
-async function importMissing(file: string, { json = false, partial }: ImportRunningFlags, ports: CommandPorts): Promise<boolean> {
+async function importMissing(
+  file: string,
+  { json = false, partial }: ImportRunningFlags,
+  ports: CommandPorts,
+): Promise<boolean> {
   const broker = await BrokerView.open(ports);
   // The log in a damaged file cannot be trusted.
-  const isDamaged = partial === true && (await checkExport(file, { partial, json: true }, { ...ports, warn() {} })).length > 0;
+  const isDamaged =
+    partial === true && (await checkExport(file, { partial, json: true }, { ...ports, warn() {} })).length > 0;
   const report =
     broker === null || isDamaged
       ? null

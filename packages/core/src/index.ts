@@ -166,4 +166,9 @@ export { isAncestor, isInRanges, isReconciliationOrder, toRanges } from './model
 export type { Ancestor, LogExtent, Ranges, ReconciliationOrder } from './model/recovery.ts';
 export { openParts, toLacking } from './state/recovery-history.ts';
 export { partEpochOf, sourcesOf } from './model/commands/sequenced.ts';
-export type { ComparisonAnswers, ComparisonBasis, ComparisonQuery, QueueFacts } from './master/describe-for-comparison.ts';
+export type {
+  ComparisonAnswers,
+  ComparisonBasis,
+  ComparisonQuery,
+  QueueFacts,
+} from './master/describe-for-comparison.ts';

@@ -237,7 +237,8 @@ export class SiteClients {
     const deliveries: (readonly [Delivery, low: number])[] = [];
     this.#connect(
       subscription || null,
-      (client) => client.send('SUBSCRIBE', Object.entries({ id: '0', destination, ack: 'client-individual', ...headers })),
+      (client) =>
+        client.send('SUBSCRIBE', Object.entries({ id: '0', destination, ack: 'client-individual', ...headers })),
       (client, frame, era) => {
         if (frame.command === 'RECEIPT') {
           const [delivery, low] = deliveries[Number(frame.header('receipt-id'))]!;

@@ -73,7 +73,8 @@ export class StandbyRun {
     this.#check();
     const held = new Map(this.#held);
     // A witness discards the beginning of its log.
-    const firstOf = ({ witness, node }: SiteNode): number => (witness ? (node?.log.raft?.snapshotIndex ?? Infinity) : 0);
+    const firstOf = ({ witness, node }: SiteNode): number =>
+      witness ? (node?.log.raft?.snapshotIndex ?? Infinity) : 0;
     const firsts = new Map(active.map((one) => [one, firstOf(one)]));
     this.clients.ledger.era++;
     return ({ low, high }, disks) =>

@@ -98,7 +98,8 @@ export async function loseSite(run: StandbyRun, wayBack: WayBack, isLast: boolea
   // A RECEIPT that has waited in the cut line would arrive after the takeover.
   for (const { id } of lost) wires.breakConnections(id, 'clients');
   const disks = isCutOff ? lost : run.loseDisks(lost);
-  const lacksRecords = plan?.lacking !== 0 && sites.master!.broker.replica.state.recoveries.successions.at(-1)!.lacking.length > 0;
+  const lacksRecords =
+    plan?.lacking !== 0 && sites.master!.broker.replica.state.recoveries.successions.at(-1)!.lacking.length > 0;
   const isReached = ({ high, atMs, wasUndone }: Fact): boolean =>
     high <= position || (!wasUndone && atMs < (plan?.reachedMs ?? 0));
   clients.ledger.survive({

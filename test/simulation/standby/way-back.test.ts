@@ -20,7 +20,10 @@ const numbered = (prefix: string, count: number): readonly string[] =>
   Array.from({ length: count }, (_, i) => `${prefix}${i}`);
 const sends = (destination: string, bodies: readonly string[], headers = {}): readonly Frame[] =>
   bodies.map((body) => ['SEND', { destination, ...headers }, body]);
-const durable = (name: string): Frame => ['SUBSCRIBE', { id: name, destination: '/topic/news', 'activemq.subscriptionName': name }];
+const durable = (name: string): Frame => [
+  'SUBSCRIBE',
+  { id: name, destination: '/topic/news', 'activemq.subscriptionName': name },
+];
 
 /** Two sites, and an operator who is never interrupted. */
 class Drill {
@@ -46,14 +49,18 @@ class Drill {
   }
 
   /** Connects to a node, and returns a function that sends frames and tells whether the last one has its RECEIPT. */
-  async connect({ id }: Pick<SiteNode, 'id'>, received: string[] = []): Promise<{ client: SimClient; say: (frames: readonly Frame[]) => () => boolean }> {
+  async connect(
+    { id }: Pick<SiteNode, 'id'>,
+    received: string[] = [],
+  ): Promise<{ client: SimClient; say: (frames: readonly Frame[]) => () => boolean }> {
     let [isOpen, isConfirmed] = [false, false];
     const client = new SimClient('client', this.sites.world.host('clients').start(), [{ host: id, port: 61613 }], {
       connectHeaders: [['client-id', 'c']],
       connected: () => void (isOpen = true),
       frame: (_client, frame) => {
         isConfirmed ||= frame.command === 'RECEIPT';
-        if (frame.command === 'MESSAGE') received.push(bodyText(frame) + (frame.header('redelivered') === 'true' ? '*' : ''));
+        if (frame.command === 'MESSAGE')
+          received.push(bodyText(frame) + (frame.header('redelivered') === 'true' ? '*' : ''));
       },
       disconnected() {},
     });
@@ -144,24 +151,30 @@ t.test('the confirmed messages come back, and not those of the longer log that w
 });
 
 for (const isNoted of [true, false])
-  t.test(`messages of transactions before the takeover do not come twice${isNoted ? '' : ' below level 6'}`, async (t) => {
-    const drill = await Drill.open();
-    const { sites } = drill;
-    const transaction = (bodies: readonly string[]): readonly Frame[] => [
-      ['BEGIN', { transaction: 't' }],
-      ...sends('/queue/q', bodies, { transaction: 't' }),
-      ['COMMIT', { transaction: 't' }],
-    ];
-    await drill.say(...transaction(numbered('early', 100)));
-    sites.cutLine();
-    await drill.say(...transaction(['late']), ...sends('/queue/filler', ['x'.repeat(20_000)]));
-    t.ok(sites.master!.log.raft!.snapshotIndex > sites.standby[0]!.node!.applied, 'a snapshot hides the transactions');
-    const [file] = await drill.takeOver();
-    if (!isNoted) sites.master!.broker.replica.state.recoveries = { successions: [], reconciliations: [] };
-    t.same(await drill.take('/queue/q'), marked(numbered('early', 100)));
-    t.match((await drill.import(file!)).text, /^2 messages imported/);
-    t.same(await drill.take('/queue/q'), ['late*']);
-  });
+  t.test(
+    `messages of transactions before the takeover do not come twice${isNoted ? '' : ' below level 6'}`,
+    async (t) => {
+      const drill = await Drill.open();
+      const { sites } = drill;
+      const transaction = (bodies: readonly string[]): readonly Frame[] => [
+        ['BEGIN', { transaction: 't' }],
+        ...sends('/queue/q', bodies, { transaction: 't' }),
+        ['COMMIT', { transaction: 't' }],
+      ];
+      await drill.say(...transaction(numbered('early', 100)));
+      sites.cutLine();
+      await drill.say(...transaction(['late']), ...sends('/queue/filler', ['x'.repeat(20_000)]));
+      t.ok(
+        sites.master!.log.raft!.snapshotIndex > sites.standby[0]!.node!.applied,
+        'a snapshot hides the transactions',
+      );
+      const [file] = await drill.takeOver();
+      if (!isNoted) sites.master!.broker.replica.state.recoveries = { successions: [], reconciliations: [] };
+      t.same(await drill.take('/queue/q'), marked(numbered('early', 100)));
+      t.match((await drill.import(file!)).text, /^2 messages imported/);
+      t.same(await drill.take('/queue/q'), ['late*']);
+    },
+  );
 
 for (const isAlone of [false, true])
   t.test(`a witness gives the last copies${isAlone ? ', even without a data node' : ''}`, async (t) => {
@@ -171,7 +184,11 @@ for (const isAlone of [false, true])
     await drill.say(durable('s'), ...sends('/queue/filler', ['x'.repeat(20_000)]));
     sites.cutLine();
     sites.kill(slave);
-    await drill.say(...sends('/queue/q', numbered('m', 20)), ...sends('/queue/consumed', ['x']), ...sends('/topic/news', ['n']));
+    await drill.say(
+      ...sends('/queue/q', numbered('m', 20)),
+      ...sends('/queue/consumed', ['x']),
+      ...sends('/topic/news', ['n']),
+    );
     t.same(await drill.take('/queue/consumed'), ['x']);
     const { text } = await drill.reconcile(await drill.takeOver(isAlone ? [witness] : [slave, witness]));
     t.match(text, /^21 messages imported/);
@@ -187,7 +204,10 @@ t.test('newer values and ended subscriptions stay, and a subscription of the los
   await drill.say(durable('new'));
   await drill.say(...sends('/topic/last', ['old']), ...sends('/topic/news', ['n']));
   const [file] = await drill.takeOver();
-  await drill.say(['UNSUBSCRIBE', { id: 'ended', 'activemq.subscriptionName': 'ended' }], ...sends('/topic/last', ['newer']));
+  await drill.say(
+    ['UNSUBSCRIBE', { id: 'ended', 'activemq.subscriptionName': 'ended' }],
+    ...sends('/topic/last', ['newer']),
+  );
   t.same((await drill.import(file!)).text.split('\n'), [
     '1 message imported into the broker',
     '  /dsub/c.new: 1 message',
@@ -206,7 +226,10 @@ t.test('a value or a second SEND that comes during the import wins', async (t) =
   const { sites, operator } = drill;
   const withId = (id: string, body: string): readonly Frame[] => sends('/queue/q', [body], { 'duplicate-id': id });
   sites.cutLine();
-  await drill.say(...sends('/topic/last', ['old']), ...['before', 'during', 'after'].flatMap((id) => withId(id, `old ${id}`)));
+  await drill.say(
+    ...sends('/topic/last', ['old']),
+    ...['before', 'during', 'after'].flatMap((id) => withId(id, `old ${id}`)),
+  );
   const files = await drill.takeOver();
   await drill.say(...withId('before', 'new before'));
   const { say, client } = await drill.connect(drill.master);
@@ -221,7 +244,10 @@ t.test('a value or a second SEND that comes during the import wins', async (t) =
     return reconcile(files, { yes: true }, { ...ports, post });
   });
   client.stop();
-  t.match(text, /^1 message imported.*1 message of \/queue\/q: their producers have sent them again.* 2 messages of these had become needless/s);
+  t.match(
+    text,
+    /^1 message imported.*1 message of \/queue\/q: their producers have sent them again.* 2 messages of these had become needless/s,
+  );
   await drill.say(...withId('after', 'new after'));
   t.same((await drill.take('/queue/q')).toSorted(), ['new before', 'new during', 'old after*']);
   t.same(await drill.take('/topic/last', { 'x-stream-offset': 'first' }), ['new']);
@@ -261,7 +287,11 @@ for (const order of ['together', 'first site first', 'second site first'] as con
     await drill.reconcile(first);
     await drill.say(...sends('/queue/q', ['second site']));
     const second = await drill.takeOver();
-    const runs = { together: [[...first, ...second]], 'first site first': [first, second], 'second site first': [second, first] };
+    const runs = {
+      together: [[...first, ...second]],
+      'first site first': [first, second],
+      'second site first': [second, first],
+    };
     for (const files of runs[order]) t.equal((await drill.reconcile(files)).error, null);
     t.same(await drill.take('/queue/q'), ['first site*', 'second site*']);
   });
@@ -271,13 +301,24 @@ t.test('a linked broker gets once what waited for it, however many subscriptions
   const { sites } = drill;
   const process = sites.world.host('far').start();
   const scenario = drawScenario(process.random, 1);
-  const plan = { name: 'far-sim', from: 'far', to: 'sim', duplex: true, include: ['>'], preferLocal: false, inFlightMax: 100 };
+  const plan = {
+    name: 'far-sim',
+    from: 'far',
+    to: 'sim',
+    duplex: true,
+    include: ['>'],
+    preferLocal: false,
+    inFlightMax: 100,
+  };
   const link = settingsOf(plan, { brokers: new Map([['sim', scenario]]) });
-  const far = await sites.settle('the linked broker', BrokerNode.start({
-    ...nodeOptions('far', ['far' as NodeId], process, process.disk, silentLogger, true, scenario),
-    broker: 'far' as BrokerId,
-    links: { settings: [{ ...link, uri: 'failover:(tcp://a:61613,tcp://d:61613)' }] },
-  }));
+  const far = await sites.settle(
+    'the linked broker',
+    BrokerNode.start({
+      ...nodeOptions('far', ['far' as NodeId], process, process.disk, silentLogger, true, scenario),
+      broker: 'far' as BrokerId,
+      links: { settings: [{ ...link, uri: 'failover:(tcp://a:61613,tcp://d:61613)' }] },
+    }),
+  );
   await sites.until('the link', () => far!.services.links.details.some(({ state }) => state === 'open'));
   const received: string[] = [];
   (await drill.connect({ id: 'far' as NodeId }, received)).say([durable('far')]);

@@ -19,11 +19,15 @@ function countIn(text: string, claim: RegExp): number | null {
 
 /** The accounts do not count these. */
 function countRetained(text: string): number {
-  return [...text.matchAll(/^ {2}\S+, retained.*: (\d+) messages?$/gm)].reduce((sum, [, count]) => sum + Number(count), 0);
+  return [...text.matchAll(/^ {2}\S+, retained.*: (\d+) messages?$/gm)].reduce(
+    (sum, [, count]) => sum + Number(count),
+    0,
+  );
 }
 
 function requireTrue(claim: string, printed: number | null, truth: number): void {
-  if (printed !== truth) throw new InvariantViolation('what a command prints is true', `${claim}: ${printed}, not ${truth}`);
+  if (printed !== truth)
+    throw new InvariantViolation('what a command prints is true', `${claim}: ${printed}, not ${truth}`);
 }
 
 /** The operator brings the nodes of a lost site back, and does what the commands print. */
@@ -109,7 +113,11 @@ export class WayBack {
     const before = await this.#countEntered();
     const result = await this.#repeat(command, host);
     if (isQuiet && result.isFirst)
-      requireTrue('imported', countIn(result.text, /imported/)! - countRetained(result.text), (await this.#countEntered()) - before);
+      requireTrue(
+        'imported',
+        countIn(result.text, /imported/)! - countRetained(result.text),
+        (await this.#countEntered()) - before,
+      );
     return result;
   }
 
@@ -127,7 +135,8 @@ export class WayBack {
       const { text, error, isKilled } = await operator.attempt(host, command);
       if (error === null && !isKilled) return { text, isFirst: tries === 0 };
       if (error === null) continue;
-      if (!passingFailure.test(error) || tries > triesMax) throw new InvariantViolation('the advised commands work', error);
+      if (!passingFailure.test(error) || tries > triesMax)
+        throw new InvariantViolation('the advised commands work', error);
       await sites.pass(100);
       await sites.until('a master', () => sites.master !== null);
     }

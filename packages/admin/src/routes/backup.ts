@@ -45,7 +45,10 @@ const importSchema = {
       .boolean({ error: 'must be true or false' })
       .default(false)
       .meta({ description: 'Whether this is the last block; must not be set on the first one' }),
-    reconciliation: z.string({ error: 'must be a string' }).optional().meta({ description: 'Set by `lockstep reconcile` in its first block' }),
+    reconciliation: z
+      .string({ error: 'must be a string' })
+      .optional()
+      .meta({ description: 'Set by `lockstep reconcile` in its first block' }),
   }),
   answers: {
     200: z.object({
@@ -59,7 +62,9 @@ const text = z.string({ error: 'must be a string' });
 const count = z.int({ error: 'must be a whole number' }).min(0, { error: 'must be at least 0' });
 
 function listOf<Item extends z.ZodType>(item: Item): z.ZodArray<Item> {
-  return z.array(item, { error: 'must be a list' }).max(comparedAtOnceMax, { error: `must have at most ${comparedAtOnceMax} items` });
+  return z
+    .array(item, { error: 'must be a list' })
+    .max(comparedAtOnceMax, { error: `must have at most ${comparedAtOnceMax} items` });
 }
 
 const comparisonSchema = {
@@ -79,7 +84,10 @@ const comparisonSchema = {
   answers: {
     200: z.object({
       done: z.literal(true),
-      basis: z.looseObject({}).nullable().meta({ description: 'Without `query`: the past of the broker; null below feature level 6' }),
+      basis: z
+        .looseObject({})
+        .nullable()
+        .meta({ description: 'Without `query`: the past of the broker; null below feature level 6' }),
       answers: z.looseObject({}).nullable().meta({ description: 'A list for each list of `query`' }),
     }),
   },

@@ -38,7 +38,11 @@ const printedMax = 20;
  * places.
  * @throws CommandError if it is damaged and `--partial` is not given, or if it contains nothing readable
  */
-export async function checkExport(file: string, flags: CheckExportFlags, machine: MachinePorts = thisMachine): Promise<readonly ExportDamage[]> {
+export async function checkExport(
+  file: string,
+  flags: CheckExportFlags,
+  machine: MachinePorts = thisMachine,
+): Promise<readonly ExportDamage[]> {
   if (flags.host !== undefined && flags.settings === true)
     throw new CommandError(exitCodes.usage, '--settings replaces the settings of all virtual hosts: omit it or --host');
   const quiet = flags.json === true;
@@ -56,7 +60,14 @@ export async function checkExport(file: string, flags: CheckExportFlags, machine
     if (needsPolicy(one) && isWanted(one)) streamItems++;
     return null;
   };
-  await eachExportLine(file, bar, countItem, flags.partial === true ? addDamage : null, flags.queue !== undefined, machine);
+  await eachExportLine(
+    file,
+    bar,
+    countItem,
+    flags.partial === true ? addDamage : null,
+    flags.queue !== undefined,
+    machine,
+  );
   bar.end();
   if (items === 0 && count > 0) {
     throw new CommandError(exitCodes.failed, `${file} has no intact message: ${damages[0]!.message}`);

@@ -47,7 +47,11 @@ export async function rejoin(data: string, file: string, flags: RejoinFlags): Pr
     await rejoinDisk(directory, resolve(file), flags, thisMachine, whileLocked);
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
-    throw new CommandError(exitCodes.failed, fileErrorText(error, directory) ?? `${directory}: ${error.message}`, error);
+    throw new CommandError(
+      exitCodes.failed,
+      fileErrorText(error, directory) ?? `${directory}: ${error.message}`,
+      error,
+    );
   }
 }
 
@@ -79,7 +83,9 @@ export async function rejoinDisk(
     await save(directory, file, log, isWitness(survey), flags, machine).finally(() => log.close());
   }
   await whileLocked((locked) => setAside(locked, aside, survey));
-  machine.print(`the data is now in ${join(directory, aside)}: keep that folder until \`lockstep reconcile\` finds nothing missing`);
+  machine.print(
+    `the data is now in ${join(directory, aside)}: keep that folder until \`lockstep reconcile\` finds nothing missing`,
+  );
   machine.print(
     `next: start the node, and at the other site run \`lockstep members add ${identity.node}=HOST:PORT --standby\``,
   );

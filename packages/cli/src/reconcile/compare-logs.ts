@@ -53,7 +53,9 @@ export function joinAncestors(recorded: readonly Ancestor[], noticed: readonly A
 
 /** The last entry that two logs of one cluster both have. Logs with an entry of the same term agree up to it (Raft §5.3). */
 export function lastSharedIndex(one: LogSummary, other: LogSummary): number {
-  const lasts = one.terms.map(([term, , last]) => Math.min(last, other.terms.find(([same]) => same === term)?.[2] ?? 0));
+  const lasts = one.terms.map(([term, , last]) =>
+    Math.min(last, other.terms.find(([same]) => same === term)?.[2] ?? 0),
+  );
   return Math.max(Math.min(one.committedIndex, other.committedIndex), ...lasts);
 }
 
@@ -94,7 +96,9 @@ export class KnownLog {
   /** Whether it has had this entry, or shows that the entry was never committed. */
   has(entry: EntryId): boolean {
     const { position } = entry;
-    return this.#reaches(entry) && !this.isHole(position) && !this.#lacking.some((ranges) => isInRanges(ranges, position));
+    return (
+      this.#reaches(entry) && !this.isHole(position) && !this.#lacking.some((ranges) => isInRanges(ranges, position))
+    );
   }
 
   /**

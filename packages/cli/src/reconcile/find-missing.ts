@@ -77,7 +77,11 @@ export class MissingMessages {
     const { messages, unreadable, positions } = await this.#select(log, { own, others, imported, isExact }, shared);
     const { state } = log.replica;
     const lacking = toLacking(state, [...unreadable, ...log.abandoned], positions);
-    const extent = { ...reach, holes: log.holes, lacking: joinRanges(lacking, ...state.recoveries.successions.map((one) => one.lacking)) };
+    const extent = {
+      ...reach,
+      holes: log.holes,
+      lacking: joinRanges(lacking, ...state.recoveries.successions.map((one) => one.lacking)),
+    };
     this.#add(extent);
     return { log, shared: shared.position, messages, unreadable: unreadable.length, hasHad };
   }
@@ -111,7 +115,12 @@ export class MissingMessages {
 
   async #select(
     log: OldLog,
-    { own, others, imported, isExact }: { own: KnownLog; others: readonly KnownLog[]; imported: Ranges; isExact: boolean },
+    {
+      own,
+      others,
+      imported,
+      isExact,
+    }: { own: KnownLog; others: readonly KnownLog[]; imported: Ranges; isExact: boolean },
     shared: SharedEnd,
   ): Promise<{ messages: readonly MissingMessage[]; unreadable: readonly number[]; positions: readonly number[] }> {
     const { replica } = log;
@@ -140,7 +149,13 @@ export class MissingMessages {
         if (record === null) unreadable.push(position);
         else {
           const { timestampMs, attributes } = readMessage(record, live);
-          messages.push({ log, live, timestampMs, duplicateId: attributes?.duplicateId ?? '', isDoubtful: doubt === 'maybe' });
+          messages.push({
+            log,
+            live,
+            timestampMs,
+            duplicateId: attributes?.duplicateId ?? '',
+            isDoubtful: doubt === 'maybe',
+          });
         }
       }
     }

@@ -55,7 +55,8 @@ export class ImportPlan {
     const { log, shared, hasHad } = difference;
     const byQueue = new Map<string, PlannedMessage[]>();
     for (const { kind, queue, position } of log.replica.state.declarations.all())
-      if ((kind === 'binding' || kind === 'stream') && !isRetainedQueue(queue) && !hasHad(position)) byQueue.set(queue, []);
+      if ((kind === 'binding' || kind === 'stream') && !isRetainedQueue(queue) && !hasHad(position))
+        byQueue.set(queue, []);
     const messages = await this.#withoutResent(difference);
     for (const message of messages) {
       const { destination } = message.live;
@@ -87,22 +88,36 @@ export class ImportPlan {
     const planned: PlannedMessage[] = [];
     for (const message of messages) {
       const destinations = [...(sends.get(`${message.timestampMs} ${message.duplicateId}`) ?? [])];
-      const sentTo = destinations.length === 1 ? destinations[0] : destinations.find((one) => one === message.live.destination);
+      const sentTo =
+        destinations.length === 1 ? destinations[0] : destinations.find((one) => one === message.live.destination);
       planned.push({ ...message, sentTo: sentTo ?? null, isLastValue: false });
     }
     const identified = planned.filter(({ sentTo }) => sentTo !== null);
-    const ids = identified.map(({ sentTo, duplicateId: id, timestampMs }) => ({ destination: sentTo!, id, timestampMs }));
+    const ids = identified.map(({ sentTo, duplicateId: id, timestampMs }) => ({
+      destination: sentTo!,
+      id,
+      timestampMs,
+    }));
     const answers = await this.#broker.ask(shared, 'ids', ids);
     const queues = [...new Set(identified.map(({ live }) => live.destination))];
     const facts = await this.#broker.ask(shared, 'queues', queues);
     const { declarations } = log.replica.state;
     // A queue that was bound after the shared entry has missed the second SEND.
-    const missed = new Set(queues.filter((queue, i) => declarations.bindingOf(queue) && !isRetainedQueue(queue) && (facts[i]!.binding?.position ?? Infinity) > shared));
+    const missed = new Set(
+      queues.filter(
+        (queue, i) =>
+          declarations.bindingOf(queue) &&
+          !isRetainedQueue(queue) &&
+          (facts[i]!.binding?.position ?? Infinity) > shared,
+      ),
+    );
     const resent = new Set<PlannedMessage>();
     for (const [i, message] of identified.entries()) {
       const key = `${message.sentTo}\n${message.duplicateId}`;
       const otherMs = this.#sendsById.get(key) ?? message.timestampMs;
-      const isRepeated = otherMs !== message.timestampMs && Math.abs(otherMs - message.timestampMs) <= this.#broker.basis.duplicateLimits.ageMs;
+      const isRepeated =
+        otherMs !== message.timestampMs &&
+        Math.abs(otherMs - message.timestampMs) <= this.#broker.basis.duplicateLimits.ageMs;
       if (answers[i] || isRepeated) resent.add(message);
       else this.#sendsById.set(key, message.timestampMs);
     }
@@ -125,13 +140,15 @@ export class ImportPlan {
     if (isRetainedQueue(queue) && !facts.retains) return 'notRetained';
     const binding = replica.state.declarations.bindingOf(queue);
     const stream = replica.state.declarations.streamOf(queue);
-    if (stream !== undefined && !stream.isByPolicy && hasHad(stream.position) && !facts.isStream && !facts.isUsed) return 'ended';
+    if (stream !== undefined && !stream.isByPolicy && hasHad(stream.position) && !facts.isStream && !facts.isUsed)
+      return 'ended';
     if (binding !== undefined) {
       const { topic, selector, notFrom } = binding;
       const old = { queue, topic, selector, notFrom, owner: replica.durableOwnerOf(queue) };
       const present = facts.binding ?? this.bindings.get(queue) ?? null;
       if (present === null && hasHad(binding.position) && !isRetainedQueue(queue)) return 'ended';
-      if (present !== null && present.owner !== null && old.owner !== null && present.owner !== old.owner) return 'changed';
+      if (present !== null && present.owner !== null && old.owner !== null && present.owner !== old.owner)
+        return 'changed';
       // A change at the broker has removed the messages. A change at the lost site is undone, and they stay.
       const isSame = present?.topic === topic && present.selector === selector && present.notFrom === notFrom;
       if (present !== null && !isSame && hasHad(binding.position)) return 'changed';
@@ -139,7 +156,8 @@ export class ImportPlan {
       // The broker deletes the binding of a topic's stream while that is empty.
       if (present === null || isRetainedQueue(queue)) this.newBindings.add(queue);
     }
-    if (stream !== undefined && !hasHad(stream.position) && !facts.isStream && !facts.isUsed) this.newStreams.set(queue, stream);
+    if (stream !== undefined && !hasHad(stream.position) && !facts.isStream && !facts.isUsed)
+      this.newStreams.set(queue, stream);
     return null;
   }
 
@@ -159,7 +177,12 @@ export class ImportPlan {
   }
 
   /** Returns the last of the messages for which a stream has room without displacing a newer one. */
-  #fit(queue: string, all: readonly PlannedMessage[], facts: BrokerQueueFacts, shared: number): readonly PlannedMessage[] {
+  #fit(
+    queue: string,
+    all: readonly PlannedMessage[],
+    facts: BrokerQueueFacts,
+    shared: number,
+  ): readonly PlannedMessage[] {
     if (all.length === 0 || !facts.isStream) return all;
     // The stream's last message may be an older one that an earlier reconciliation has brought.
     const firstImport = this.#broker.basis.reconciliations.find(({ from }) => from > shared)?.from ?? Infinity;

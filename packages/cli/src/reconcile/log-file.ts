@@ -62,7 +62,8 @@ export async function* logLines(log: SavedLog): AsyncGenerator<string, void> {
   let text = '';
   for (const index of [...(await selectRecords(log, live, new Set(openParts(replica.state)))), ...entries]) {
     const entry = await log.read(index);
-    if (entry !== null) text += logLine({ index, term: entry.term, ...(entry.command && { command: base64(entry.command) }) });
+    if (entry !== null)
+      text += logLine({ index, term: entry.term, ...(entry.command && { command: base64(entry.command) }) });
     if (text.length < blockCharacters) continue;
     yield text;
     text = '';
@@ -109,7 +110,7 @@ class LineReader {
   /** Yields each line with its offset and its length in bytes. */
   async *lines(): AsyncGenerator<readonly [text: string, offset: number, length: number], void> {
     let start = 0;
-    for (let offset = 0; ; ) {
+    for (let offset = 0; ;) {
       const bytes = await this.#read(offset, 1);
       if (bytes.length === 0) break;
       for (let at = bytes.indexOf(10); at !== -1; at = bytes.indexOf(10, at + 1)) {

@@ -67,7 +67,11 @@ export class OldLog {
     const [source, job] = sourcesOf(entry.command);
     if (source === undefined) return [own];
     const earlier = await this.lineageOf(source, await this.read(source));
-    return [own, ...earlier, ...(job === undefined || earlier.length > 1 ? [] : await this.lineageOf(job, await this.read(job)))];
+    return [
+      own,
+      ...earlier,
+      ...(job === undefined || earlier.length > 1 ? [] : await this.lineageOf(job, await this.read(job))),
+    ];
   }
 
   async loadBase(): Promise<void> {

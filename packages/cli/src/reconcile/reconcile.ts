@@ -41,7 +41,10 @@ export async function reconcile(sources: readonly string[], flags: ReconcileFlag
   const broker = await BrokerView.open(ports);
   if (broker === null) {
     const level = featureLevels.reconciliations;
-    throw new CommandError(exitCodes.failed, `the broker needs feature level ${level} for this: upgrade and start all members first`);
+    throw new CommandError(
+      exitCodes.failed,
+      `the broker needs feature level ${level} for this: upgrade and start all members first`,
+    );
   }
   const report = await reconcileWith(broker, sources, { ...flags, fromEntry }, ports);
   if (typeof report === 'string') throw new CommandError(exitCodes.failed, `nothing was imported: ${report}`);
@@ -63,12 +66,16 @@ export async function reconcileWith(
 ): Promise<Report | string> {
   const logs: SavedLog[] = [];
   try {
-    for (const source of new Set(sources.map((one) => resolve(one)))) logs.push(await openSource(source, options, ports));
+    for (const source of new Set(sources.map((one) => resolve(one))))
+      logs.push(await openSource(source, options, ports));
     const missing = new MissingMessages(broker);
     const plan = new ImportPlan(broker);
     const differences: Difference[] = [];
     for (const head of logs.toSorted(byLatestEnd)) {
-      const log = new OldLog(head, logs.filter(({ clusterId }) => clusterId === head.clusterId));
+      const log = new OldLog(
+        head,
+        logs.filter(({ clusterId }) => clusterId === head.clusterId),
+      );
       await log.loadBase();
       const isTrusted = options.isForRelatives !== true || head.clusterId === broker.basis.clusterId;
       const lineage = missing.lineageOf(log, options.fromEntry ?? (isTrusted ? head.fromEntry : null));
@@ -79,7 +86,8 @@ export async function reconcileWith(
       await plan.add(difference);
     }
     const isNeeded = missing.added.length + plan.messages.length > 0;
-    const imported = options.yes !== true ? null : isNeeded ? await importPlan(broker, plan, missing.added, options, ports) : 0;
+    const imported =
+      options.yes !== true ? null : isNeeded ? await importPlan(broker, plan, missing.added, options, ports) : 0;
     return makeReport(logs, differences, plan, imported);
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
@@ -92,17 +100,25 @@ export async function reconcileWith(
 async function openSource(path: string, { json }: Options, ports: CommandPorts): Promise<SavedLog> {
   if (!ports.isDirectory(path)) {
     if (await hasLog(path, ports)) return openLogFile(path, ports);
-    const remedy = 'if an earlier version has written it, name the folder `replaced-…` in the data directory of its node';
-    throw new CommandError(exitCodes.usage, `${path} is not a file of \`lockstep members rejoin\` with a log: ${remedy}`);
+    const remedy =
+      'if an earlier version has written it, name the folder `replaced-…` in the data directory of its node';
+    throw new CommandError(
+      exitCodes.usage,
+      `${path} is not a file of \`lockstep members rejoin\` with a log: ${remedy}`,
+    );
   }
   const { disk, survey } = await ports.survey(path, json === true);
   if (survey.identity !== null) return openDataLog(disk, survey, null);
   const remedy = 'after `lockstep members rejoin`, name its folder `replaced-…`';
-  throw new CommandError(exitCodes.usage, `${path} is not the data directory of a member, or its identity.json is damaged: ${remedy}`);
+  throw new CommandError(
+    exitCodes.usage,
+    `${path} is not the data directory of a member, or its identity.json is damaged: ${remedy}`,
+  );
 }
 
 function describeStranger({ node, broker: name, clusterId }: SavedLog, { basis }: BrokerView): string {
-  if (name !== basis.broker) return `the log of node ${node} belongs to the broker ${name}, and this is ${basis.broker}`;
+  if (name !== basis.broker)
+    return `the log of node ${node} belongs to the broker ${name}, and this is ${basis.broker}`;
   const why =
     clusterId === basis.clusterId
       ? `node ${node} belongs to this very cluster: check that --admin names the site that has taken over`

@@ -1,4 +1,12 @@
-import { defaultHost, hostOf, isJobQueue, isNamedTopic, isRetainedQueue, plainName, topicOfRetained } from '@lockstep/kernel';
+import {
+  defaultHost,
+  hostOf,
+  isJobQueue,
+  isNamedTopic,
+  isRetainedQueue,
+  plainName,
+  topicOfRetained,
+} from '@lockstep/kernel';
 import { formatList } from '@lockstep/node';
 
 import { formatCount } from '../offline/texts.ts';
@@ -101,16 +109,22 @@ export function describeDetails(report: Report): readonly string[] {
   const messages = (count: number): string => formatCount(count, 'message');
   const notes = [
     outdated > 0 && `${messages(outdated)} of these had become needless when the import ended, and are not counted`,
-    doubtful > 0 && `${messages(doubtful)} of these may have been consumed here: nothing shows whether their transactions had ended at the takeover`,
-    unreadable > 0 && `still missing: ${messages(unreadable)} whose records are not in these sources; on the machine of a lost node, run \`lockstep reconcile DATA/replaced-…\` with its folder`,
-    lostEntries > 0 && `still missing: ${formatCount(lostEntries, 'log entr', 'y', 'ies')} that none of these nodes has`,
+    doubtful > 0 &&
+      `${messages(doubtful)} of these may have been consumed here: nothing shows whether their transactions had ended at the takeover`,
+    unreadable > 0 &&
+      `still missing: ${messages(unreadable)} whose records are not in these sources; on the machine of a lost node, run \`lockstep reconcile DATA/replaced-…\` with its folder`,
+    lostEntries > 0 &&
+      `still missing: ${formatCount(lostEntries, 'log entr', 'y', 'ies')} that none of these nodes has`,
     incomplete > 0 && `still missing: ${messages(incomplete)} of transactions that may depend on those entries`,
-    absent.length > 0 && `not compared: ${formatList(absent)}, which may have further confirmed messages; if a disk returns, run the command again with all files`,
+    absent.length > 0 &&
+      `not compared: ${formatList(absent)}, which may have further confirmed messages; if a disk returns, run the command again with all files`,
   ];
   return [
     ...listed(queues.map((one) => `  ${describeQueue(one)}: ${messages(one.messages)}`)),
     ...listed(declared.map((one) => `  ${report.done ? 'made' : 'to be made'}: ${describeQueue(one)}`)),
-    ...listed(leftOut.map((one) => `  left out: ${messages(one.messages)} of ${describeQueue(one)}: ${reasons[one.reason]}`)),
+    ...listed(
+      leftOut.map((one) => `  left out: ${messages(one.messages)} of ${describeQueue(one)}: ${reasons[one.reason]}`),
+    ),
     ...notes.flatMap((note) => (note === false ? [] : [`  ${note}`])),
   ];
 }

@@ -1,11 +1,5 @@
 import type { Ancestor } from '@lockstep/core';
-import {
-  entryKind,
-  entryPayload,
-  readHistory,
-  readSnapshotChunks,
-  RecordFinder,
-} from '@lockstep/raft-log/offline';
+import { entryKind, entryPayload, readHistory, readSnapshotChunks, RecordFinder } from '@lockstep/raft-log/offline';
 import type { ReadableDisk, Survey } from '@lockstep/raft-log/offline';
 
 /** A term, with its first and last entry as far as they are known. */

@@ -90,7 +90,14 @@ function describeQueue({ state, options, attachments }: MasterContext, name: str
     binding:
       bound === undefined
         ? null
-        : { queue: name, topic: bound.topic, selector: bound.selector, notFrom: bound.notFrom, owner, position: bound.position },
+        : {
+            queue: name,
+            topic: bound.topic,
+            selector: bound.selector,
+            notFrom: bound.notFrom,
+            owner,
+            position: bound.position,
+          },
     isStream,
     isUsed: length > 0 || attachments.isUsed(name),
     isHostRemoved: (state.hostRemovals.get(hostOf(name)) ?? 0) > shared,

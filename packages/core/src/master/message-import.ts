@@ -37,7 +37,12 @@ export class MessageImport {
   /** An encoded command that the log has not accepted yet. */
   #command: Uint8Array | null = null;
 
-  constructor(context: MasterContext, startPosition: number, commandBytesMax: number, order: ReconciliationOrder | null) {
+  constructor(
+    context: MasterContext,
+    startPosition: number,
+    commandBytesMax: number,
+    order: ReconciliationOrder | null,
+  ) {
     this.order = order;
     this.#bound = order && new Set(order.bound);
     this.#commandBytesMax = commandBytesMax;
@@ -57,7 +62,9 @@ export class MessageImport {
   }
 
   get #isOutdated(): boolean {
-    return (this.#context.state.recoveries.reconciliations.at(-1)?.position ?? 0) > (this.order?.comparedAt ?? Infinity);
+    return (
+      (this.#context.state.recoveries.reconciliations.at(-1)?.position ?? 0) > (this.order?.comparedAt ?? Infinity)
+    );
   }
 
   /**

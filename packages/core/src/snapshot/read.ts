@@ -178,7 +178,8 @@ export class StateSnapshotReader {
       const whole = new ByteReader();
       whole.start(bytes);
       this.#state.settings.add(whole);
-    } else if (type === sectionType.recoveriesEnd) this.#state.recoveries = JSON.parse(decodeText(bytes)) as RecoveryHistory;
+    } else if (type === sectionType.recoveriesEnd)
+      this.#state.recoveries = JSON.parse(decodeText(bytes)) as RecoveryHistory;
     else return;
     this.#pieces.clear();
   }

@@ -60,7 +60,11 @@ export class StateSnapshot implements Iterable<Uint8Array> {
     for (const revision of this.#capture.settings) yield* this.#settings(revision);
     const { recoveries } = this.#capture;
     if (recoveries !== noRecoveries)
-      yield* this.#pieces(encodeText(JSON.stringify(recoveries)), sectionType.recoveriesPiece, sectionType.recoveriesEnd);
+      yield* this.#pieces(
+        encodeText(JSON.stringify(recoveries)),
+        sectionType.recoveriesPiece,
+        sectionType.recoveriesEnd,
+      );
     for (const ofHost of this.#capture.duplicateIds) yield* this.#duplicateIds(ofHost);
     const declarations = [...this.#capture.declarations].sort((a, b) => a.position - b.position);
     yield* this.#runs(sectionType.declarations, declarations, (stored) => {

@@ -145,7 +145,8 @@ export class MessageCommands {
       `the import that ends at ${position} has ${count} parts, but ${parts.length} arrived`,
     );
     const order = isLocal ? decodeText(input.prefixed()) : '';
-    const end = order === '' ? null : new ReconciliationEnd(this.#state, JSON.parse(order) as ReconciliationOrder, count);
+    const end =
+      order === '' ? null : new ReconciliationEnd(this.#state, JSON.parse(order) as ReconciliationOrder, count);
     let next = 0;
     const enqueueNext = (deliveries: number, traits: MessageTraits | null): void => {
       const part = parts[next++]!;
@@ -155,7 +156,8 @@ export class MessageCommands {
       // A consumer or a linked broker may have had the message from the lost site.
       if (end !== null && isForLinks) links.doubtfulThrough = Math.max(links.doubtfulThrough, part.position);
       const isMarked = end !== null && !isRetainedQueue(splitComposite(part.destination).at(-1)!);
-      if (this.#enqueuePart(part, deliveries + (isMarked ? returnedFlag : 0), traits, isLocal && !isForLinks)) end?.count();
+      if (this.#enqueuePart(part, deliveries + (isMarked ? returnedFlag : 0), traits, isLocal && !isForLinks))
+        end?.count();
     };
     while (input.at < input.end) {
       const part = next + input.number();
@@ -193,7 +195,8 @@ export class MessageCommands {
     }
     const priority = attributes?.priority ?? defaultPriority;
     const counts = deliveries + flagsOf(attributes);
-    if (enqueueMessage(this.#state, destination, priority, position, size, counts, traits, timestampMs, isLocal)) return true;
+    if (enqueueMessage(this.#state, destination, priority, position, size, counts, traits, timestampMs, isLocal))
+      return true;
     messages.release(position);
     this.#lost.addUnkept(position);
     return false;

@@ -76,7 +76,8 @@ export class ComparisonService {
     const queues = answers.queues.map((facts, i) => {
       const [destination, position] = [query.queues[i]!, facts.lastPosition];
       const record = position === 0 ? null : records.shift();
-      const last = record instanceof Uint8Array ? readMessage(record, { position, destination, deadLetter: null }) : null;
+      const last =
+        record instanceof Uint8Array ? readMessage(record, { position, destination, deadLetter: null }) : null;
       const host = hostOf(destination);
       return { ...facts, hasHost: host === defaultHost || hasHost(host), lastSentMs: last?.timestampMs ?? null };
     });

@@ -255,7 +255,9 @@ export class ImportService {
     if (failure !== null) return failure;
     if (ended === 'outdated') return refusal('another reconciliation has ended since the comparison');
     if (typeof ended !== 'number') {
-      return ended === 'void' ? interrupted : refusal('there are too many dead letters or duplicate ids for one import: raise `limits.bodyBytes`');
+      return ended === 'void'
+        ? interrupted
+        : refusal('there are too many dead letters or duplicate ids for one import: raise `limits.bodyBytes`');
     }
     const through = ended;
     const lost = await this.#until(running, () => broker.replica.applied >= through);

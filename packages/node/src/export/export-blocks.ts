@@ -5,7 +5,15 @@ import type { ImportedMessage, LiveMessage, Replica } from '@lockstep/core';
 import { bareName, isJobQueue, isTemporary, isTopicBacklog, prefixOf } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
-import { bindingLine, endLine, headLine, isSingleTopic, messageLine, topicMatcher, withLogVersion } from './export-file.ts';
+import {
+  bindingLine,
+  endLine,
+  headLine,
+  isSingleTopic,
+  messageLine,
+  topicMatcher,
+  withLogVersion,
+} from './export-file.ts';
 import { streamLine } from './export-streams.ts';
 
 export interface ExportBlock {

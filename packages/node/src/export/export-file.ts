@@ -205,7 +205,8 @@ function parseMessage(fields: Fields, soleTopics: ReadonlyMap<string, string>): 
   // A scheduled message may be sent to a topic.
   const isScheduled = typeof fields['attributes'] === 'object' && Object.hasOwn(fields['attributes'] ?? {}, 'schedule');
   const isForLinks = fields['forLinks'] === true && isSingleTopic(queue) && !isScheduled;
-  const isQueue = typeof queue === 'string' && (isExportedQueue(queue) || ((isScheduled || isForLinks) && isOneTopic(queue)));
+  const isQueue =
+    typeof queue === 'string' && (isExportedQueue(queue) || ((isScheduled || isForLinks) && isOneTopic(queue)));
   if (!isQueue) return '`queue` must be /queue/NAME';
   const isOfTopic = typeof topic === 'string' && isOneTopic(topic);
   if (isOfTopic !== isTopicBacklog(queue)) {

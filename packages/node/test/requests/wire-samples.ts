@@ -118,7 +118,12 @@ export const wireSamples: { readonly [Name in keyof NodeRequests]: WireSample<Na
     request: '{"import":{"id":"i","number":0,"text":"{}","last":false}}',
     reply: '{"done":true,"messages":0}',
   },
-  comparison: { to: 'master', args: [null], request: '{"comparison":null}', reply: '{"done":true,"basis":null,"answers":null}' },
+  comparison: {
+    to: 'master',
+    args: [null],
+    request: '{"comparison":null}',
+    reply: '{"done":true,"basis":null,"answers":null}',
+  },
   readSettings: {
     to: 'master',
     args: [null],

@@ -165,7 +165,12 @@ export interface ImportedHistory {
  * Ends an import: the previous `parts` become messages, all or none. `pasts` lists those with a delivery history,
  * ordered by part. `order` makes it a `localImportEnd`: a `ReconciliationOrder` as JSON, or empty.
  */
-export function writeImportEnd(out: ByteWriter, parts: number, pasts: Iterable<ImportedHistory>, order: string | null = null): void {
+export function writeImportEnd(
+  out: ByteWriter,
+  parts: number,
+  pasts: Iterable<ImportedHistory>,
+  order: string | null = null,
+): void {
   out.byte(commandVersion);
   out.byte(order === null ? commandType.importEnd : commandType.localImportEnd);
   out.number(parts);
