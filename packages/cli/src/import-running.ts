@@ -10,7 +10,13 @@ import type { AdminFlags, AdminUrl } from './admin-client.ts';
 import { printChange, readSettings, requestChange } from './admin/settings.ts';
 import { checkExport, readExportedSettings } from './offline/check-export.ts';
 import type { CheckExportFlags } from './offline/check-export.ts';
-import { eachExportLine, needsPolicy, readItemFilter, readTargetQueue } from './offline/export-lines.ts';
+import {
+  eachExportLine,
+  needsPolicy,
+  readExportOrigin,
+  readItemFilter,
+  readTargetQueue,
+} from './offline/export-lines.ts';
 import type { ExportedItem } from './offline/export-lines.ts';
 import { ProgressBar } from './offline/progress-bar.ts';
 import { formatCount } from './offline/texts.ts';
@@ -45,7 +51,7 @@ export async function importIntoRunning(file: string, flags: ImportRunningFlags)
   // The master may run an earlier version, which expects the lines of an intact export.
   const isWhole = queue === null && flags.only === undefined && flags.host === undefined && damages.length === 0;
   const rewritten = isWhole ? null : new ExportRewriter(queue);
-  let text = rewritten?.begin((flags.host ?? defaultHost) !== defaultHost) ?? '';
+  let text = rewritten?.begin((flags.host ?? defaultHost) !== defaultHost, await readExportOrigin(file)) ?? '';
   let streamItems = 0;
   const take = (line: string, one: ExportedItem): Promise<unknown> | null => {
     if (queue === null && needsPolicy(one) && isWanted(one)) streamItems++;

@@ -24,6 +24,7 @@ interface ActiveSubscription {
 
 const PREFETCH = 100;
 const OFFSET = 'x-stream-offset';
+const ORIGIN = 'x-stream-origin';
 /**
  * Reading stops at this estimate of the memory for messages that the program has not read, and goes on at half of it.
  */
@@ -68,12 +69,8 @@ export class ClientSubscriptions {
     stream.isReader = headers.some(
       ([name, value]) => name === OFFSET || (name === 'x-queue-type' && value === 'stream'),
     );
-    const onReceipt = (receipt: Frame): void => {
-      const offset = readOffset(receipt);
-      stream.isReader ||= offset !== null;
-      // The same request leads to the same gap again, which the program has yet to see.
-      if (receipt.header('gap') !== 'true') stream.nextOffset ??= offset;
-    };
+    const onReceipt = (receipt: Frame): void =>
+      stream.handleReceipt(readOffset(receipt), receipt.header(ORIGIN) ?? null, receipt.header('gap') === 'true');
     const request = { frames: [{ command: 'SUBSCRIBE', headers }], isRepeatable: true, onReceipt } as const;
     const stopListening = onAbort(signal, () => stream.stop());
     const subscription = { stream, request, stopListening, isEstablished: false, isCancelled: false };
@@ -106,7 +103,7 @@ export class ClientSubscriptions {
       if (!isEstablished) continue;
       add({
         ...request,
-        frames: request.frames.map((frame) => resumeAt(frame, stream.nextOffset)),
+        frames: request.frames.map((frame) => resumeAt(frame, stream)),
         isRepeatable: false,
       }).catch((error: unknown) => {
         if (!(error instanceof StompClientError) || error.code !== 'refused') return;
@@ -192,10 +189,10 @@ function formatStart(from: NonNullable<SubscribeOptions['from']>): string {
   throw new StompClientError('misuse', "subscribe: from must be 'first', 'last', 'next', an offset or a Date");
 }
 
-function resumeAt(subscribe: OutgoingFrame, offset: number | null): OutgoingFrame {
-  if (offset === null) return subscribe;
-  return {
-    ...subscribe,
-    headers: [...subscribe.headers.filter(([name]) => name !== OFFSET), [OFFSET, `offset=${offset}`]],
-  };
+/** With the origin, a broker that was set up anew does not take the offset for one of its own. */
+function resumeAt(subscribe: OutgoingFrame, { nextOffset, origin }: MessageStream): OutgoingFrame {
+  if (nextOffset === null) return subscribe;
+  const place: HeaderList = [[OFFSET, `offset=${nextOffset}`], ...(origin === null ? [] : [[ORIGIN, origin] as const])];
+  const others = subscribe.headers.filter(([name]) => !place.some(([replaced]) => replaced === name));
+  return { ...subscribe, headers: [...others, ...place] };
 }

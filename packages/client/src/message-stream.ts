@@ -26,6 +26,11 @@ export class MessageStream implements ClientSubscription {
   isReader = false;
   /** Where a reader continues over the next connection: behind the messages that the program gets. Null: unknown. */
   nextOffset: number | null = null;
+  /** The broker to which `nextOffset` belongs; null: it has not said. */
+  origin: string | null = null;
+  /** The same for the offsets of the current connection, and whether `nextOffset` is one of them. */
+  #newOrigin: string | null = null;
+  #hasNewOffset = false;
   readonly #ack: SubscribeOptions['ack'];
   readonly #clock: ClientClock;
   readonly #events: MessageStreamEvents;
@@ -55,6 +60,16 @@ export class MessageStream implements ClientSubscription {
     return this.#readers.length > 0;
   }
 
+  /** The broker has confirmed the subscription. Its first messages may have come before. */
+  handleReceipt(offset: number | null, origin: string | null, isGap: boolean): void {
+    this.isReader ||= offset !== null;
+    this.#newOrigin = origin;
+    // The same request leads to the same gap again, which the program has yet to see.
+    if (isGap) return;
+    this.nextOffset ??= offset;
+    this.#hasNewOffset = true;
+  }
+
   push(message: IncomingMessage): void {
     if (this.#end !== undefined) return;
     if (this.#ack === 'auto') this.#pass(message);
@@ -68,6 +83,8 @@ export class MessageStream implements ClientSubscription {
   /** The connection is gone. The broker delivers unacknowledged messages again, so the unread ones are discarded. */
   handleLoss(): void {
     if (this.#ack !== 'auto') this.#discardUnread();
+    if (this.#hasNewOffset) this.origin = this.#newOrigin ?? this.origin;
+    [this.#newOrigin, this.#hasNewOffset] = [null, false];
     this.#takenCount = 0;
     this.#settledCount = 0;
     this.#unsubscribeIfSettled();
@@ -170,7 +187,9 @@ export class MessageStream implements ClientSubscription {
 
   #pass(message: IncomingMessage): void {
     const offset = this.isReader ? message.offset : null;
-    if (offset !== null) this.nextOffset = offset + 1;
+    if (offset === null) return;
+    this.nextOffset = offset + 1;
+    this.#hasNewOffset = true;
   }
 
   #discardUnread(): void {

@@ -14,6 +14,7 @@ import { splitComposite } from './model/destinations/composite.ts';
 import type { BrokerEffect } from './model/effects.ts';
 import type { LiveRecords } from './model/live-records.ts';
 import type { BrokerOptions } from './model/options.ts';
+import { isStreamByPolicy } from './model/stream-rules.ts';
 import { InvariantChecks } from './invariant-checks.ts';
 import { Replica } from './replica.ts';
 import { StatusReader } from './status-reader.ts';
@@ -246,13 +247,14 @@ function limitsOfNamedStream(
 
 /** The backlog of a topic has the topic's policy. A stream has limits of its own, and simply drops messages. */
 function policyOf(destination: string, options: BrokerOptions, replica: Replica): DestinationPolicy {
-  const { declarations, messages } = replica.state;
-  const isDeclared = messages.streams.isDeclared(destination);
+  const { messages } = replica.state;
+  // A queue is a stream from its first message, although the declaration follows that in the log.
+  const isDeclared = messages.streams.isDeclared(destination) || isStreamByPolicy(options, destination);
   if (!isDeclared && !isTopicBacklog(destination)) return options.policyOf(destination);
   const topic = isTopicBacklog(destination) ? (topicOfRetained(destination) ?? replica.topicOf(destination)) : null;
   const policy = options.policyOf(splitComposite(topic ?? destination)[0]!);
   if (!isDeclared && !isRetainedQueue(destination)) return policy;
-  const declared = isDeclared ? declarations.streamOf(destination) : undefined;
+  const declared = isDeclared ? (messages.streams.records.get(destination)?.declaration ?? undefined) : undefined;
   const limits = isDeclared && topic !== null ? limitsOfNamedStream(topic, declared, options) : policy;
   return {
     ...policy,

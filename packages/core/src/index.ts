@@ -62,7 +62,8 @@ export { notUnacknowledged, refusalCodeOf, refusalNumbers } from './model/refusa
 export { discardCommand, lostCommand } from './model/commands/encoder.ts';
 export { settingsCommand } from './state/settings-history.ts';
 export { countLostCommand } from './model/commands/queue-admin.ts';
-export { beginStreamsCommand } from './model/commands/streams.ts';
+export { beginStreamsCommand, offsetJumpCommand, streamLossCommand } from './model/commands/streams.ts';
+export type { RetentionRule } from './model/retention-rules.ts';
 export { retainShare, streamShare } from './master/stream-share.ts';
 export { featureLevels } from './model/features.ts';
 export type { SettingsRevision } from './state/settings-history.ts';

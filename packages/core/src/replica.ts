@@ -16,6 +16,7 @@ import type { LiveMessage } from './state/live-messages.ts';
 import { ReplicatedState } from './state/replicated-state.ts';
 import type { SettingsRevision } from './state/settings-history.ts';
 import { StateCommands } from './state/state-commands.ts';
+import type { StreamOffsets } from './state/stream-offsets.ts';
 import type { SequenceListener } from './protocol/sequence-listener.ts';
 import type { MessageTotals } from './model/status.ts';
 
@@ -83,6 +84,7 @@ export class Replica {
   loseBeginning(firstPosition: LogPosition): void {
     this.#commands.lostEntries.addBeginning(firstPosition);
     this.#commands.linkRecovery.lose(firstPosition - 1);
+    this.#state.messages.streams.lose(firstPosition - 1);
   }
 
   /** For a log that has lost its end: readers that resume at the lost offsets learn of a gap. */
@@ -192,6 +194,15 @@ export class Replica {
   /** True for a declared stream, and for the queue that retains the messages of a topic. */
   isStream(queue: string): boolean {
     return this.#state.messages.streams.isStream(queue);
+  }
+
+  get offsets(): Readonly<Pick<StreamOffsets, 'origin' | 'offsetOf' | 'isOwn' | 'needsJump'>> {
+    return this.#state.messages.streams.offsets;
+  }
+
+  /** True if the log has lost entries at a place where the state did not keep the holes of streams. */
+  get hasUnnotedLoss(): boolean {
+    return this.#state.messages.streams.hasUnnotedLoss;
   }
 
   /** The share of `storeBytes` and `indexBytes` that streams take. */

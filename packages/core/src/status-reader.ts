@@ -273,10 +273,11 @@ export class StatusReader {
     const { position, lastPosition } = list;
     const adopted = messages.streams.adopted.get(name);
     const oldestMs = position <= (adopted?.through ?? 0) ? adopted!.timeMs : messages.streams.times.timeOf(position);
-    return { firstOffset: position, lastOffset: lastPosition, oldestMs, ...limits };
+    const { offsets } = messages.streams;
+    return { firstOffset: offsets.offsetOf(position), lastOffset: offsets.offsetOf(lastPosition), oldestMs, ...limits };
   }
 
-  /** Returns the offset at which a reader of the stream starts for that time, in seconds since the epoch; 0 for a queue. */
+  /** Returns the position at which a reader of the stream starts for that time, in seconds since the epoch; 0 for a queue. */
   offsetAt(queue: string, timestamp: number): number {
     const { streams } = this.#ports.state().messages;
     return streams.isStream(queue) ? streams.offsetAt(queue, timestamp) : 0;

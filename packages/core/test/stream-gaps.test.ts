@@ -70,7 +70,7 @@ t.test('no hole is forgotten if there are too many to keep their places', async 
   bench.do(write('first'), ...sendAll('/queue/s', 'x '.repeat(2400).trim()));
   purge(bench, '/queue/s', (i) => i % 2 === 1);
   restart(bench);
-  t.equal(bench.broker.replica.state.messages.streams.holes.all.length, 1000);
+  t.equal(bench.broker.replica.state.messages.streams.records.capture().holes.length, 1000);
   const effects = bench.do(read('/queue/s', 'first', 5000));
   for (let turn = 0; turn < 5; turn++) effects.push(...bench.do());
   const bodies = got(effects).split(' ');

@@ -11,11 +11,14 @@ function readAll(name: string, destination: string): UnsentRequest {
 }
 
 /** A broker with one policy for all queues. */
-function withPolicy(first: Partial<DestinationPolicy>): [Bench, (next: Partial<DestinationPolicy>) => Effect[]] {
+function withPolicy(
+  first: Partial<DestinationPolicy>,
+): [Bench, (next: Partial<DestinationPolicy>, isNewMaster?: boolean) => Effect[]] {
   let policy = { ...defaultPolicy, ...first };
   const bench = new Bench({ policyOf: () => policy, hasStreamPolicies: () => policy.isStream });
-  const change = (next: Partial<DestinationPolicy>): Effect[] => {
+  const change = (next: Partial<DestinationPolicy>, isNewMaster = false): Effect[] => {
     policy = { ...defaultPolicy, ...next };
+    if (isNewMaster) bench.changeMaster();
     bench.broker.edge.handlePolicyChange();
     bench.broker.master!.updateCollectors();
     return [...bench.do(), ...bench.pass(1100)];
@@ -96,8 +99,7 @@ t.test('a topic loses its messages with its policy, but not because a master sta
   change({ retained: 2 });
   bench.do(send('p', '/topic/t', '4'));
   t.equal(got(bench.do(read('/topic/t', { offset: 1 }))), '!4');
-  bench.changeMaster();
-  change({});
+  change({}, true);
   t.equal(depthOf(bench, '/retained/t'), 1);
 });
 

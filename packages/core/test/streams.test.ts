@@ -39,7 +39,7 @@ t.test('each reader gets all messages from its start, in the order of the log, a
   bench.do(write('1'), send('p', '/queue/s', '2', { priority: 9 }), send('p', '/queue/s', '3', { persistence: 'no' }));
   const all = bench.do(read('/queue/s', 'first'));
   t.equal(got(all), '1 2 3');
-  t.same(startOf(all), { offset: offsets(all)[0], isGap: false });
+  t.same(startOf(all), { offset: offsets(all)[0], isGap: false, origin: 'r1' });
   t.equal(got(bench.do(read('/queue/s', 'last'))), '3');
   t.equal(got(bench.do(read('/queue/s', { offset: offsets(all)[0]! + 1 }))), '2 3');
   t.equal(got(bench.do(read('/queue/s', { offset: 0 }))), '1 2 3');
@@ -130,6 +130,7 @@ t.test('a size limit keeps the newest messages, and a policy takes precedence', 
   bench.do(...['1', '2', '3', '4'].map((body) => write(body, { ageMs: 0, bytesMax: 15 })));
   t.equal(depthOf(bench, '/queue/s'), 3);
   retainedBytes = 1;
+  bench.broker.master!.updateCollectors();
   bench.pass(1000);
   t.equal(got(bench.do(read('/queue/s', 'first'))), '4');
 });

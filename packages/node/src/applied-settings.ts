@@ -120,6 +120,12 @@ export class AppliedSettings {
     return this.#isKnown;
   }
 
+  /** False while the node may use older settings than those in its state. */
+  get isInForce(): boolean {
+    if (!this.#isKnown) return this.#broker.replica.settings.length === 0;
+    return this.#follower !== null || this.#current.revision === 0;
+  }
+
   /** Whether the node has applied all revisions that were committed before its process started. */
   get isCaughtUp(): boolean {
     return this.#isCaughtUp;

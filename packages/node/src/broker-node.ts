@@ -89,7 +89,8 @@ export class BrokerNode implements RunningNode {
     const runner = (): BrokerRunner => this.#runner;
     this.#topicDrops = new TopicDrops(clock, options.log, (name) => this.#broker.replica.generationOf(name));
     const onTopicDrop = this.#topicDrops.count;
-    this.#broker = createNodeBroker(options, { run, limits: this.#limits, openedLog, log, runner, onTopicDrop });
+    const ports = { run, limits: this.#limits, openedLog, log, runner, onTopicDrop };
+    this.#broker = createNodeBroker(options, { ...ports, arePoliciesInForce: () => this.appliedSettings.isInForce });
     this.appliedSettings = new AppliedSettings(options, this.#broker, run);
     this.#runner = new BrokerRunner({
       node,

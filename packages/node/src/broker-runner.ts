@@ -173,7 +173,8 @@ export class BrokerRunner implements BrokerPort {
   }
 
   get appliedPosition(): number {
-    return this.#broker.replica.applied;
+    const { offsets, applied } = this.#broker.replica;
+    return offsets.offsetOf(applied);
   }
 
   policyOf(destination: string): DestinationPolicy {

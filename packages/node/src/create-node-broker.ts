@@ -18,6 +18,7 @@ export interface NodeBrokerPorts {
   readonly log: () => ReplicatedLog;
   readonly runner: () => BrokerRunner;
   readonly onTopicDrop: TopicDropListener;
+  readonly arePoliciesInForce: () => boolean;
 }
 
 /** Creates the node's `Broker`, and connects it with the log and the sessions, which are created later. */
@@ -49,6 +50,8 @@ export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPo
     hasQueueLimits: () => destinations?.limitsQueues ?? false,
     hasStreamPolicies: () => destinations?.hasStreams ?? false,
     retainedTopics: () => destinations?.retainedTopics ?? [],
+    retentionRules: () => destinations?.retentionRules ?? [],
+    arePoliciesInForce: ports.arePoliciesInForce,
     deletesIdleQueues: () => destinations?.deletesIdleQueues ?? false,
     policyOf: (destination) => destinations?.policyOf(destination) ?? defaultPolicyOf(destination),
     hostBytesMax: (name) => options.access?.virtualHosts?.get(name)?.maxBytes || Infinity,

@@ -1,5 +1,5 @@
 import { defaultPolicyOf, hasWildcard, parsePolicyPattern } from '@lockstep/core';
-import type { Collector, DestinationPattern, DestinationPolicy } from '@lockstep/core';
+import type { Collector, DestinationPattern, DestinationPolicy, RetentionRule } from '@lockstep/core';
 import {
   allTopics,
   bareName,
@@ -71,6 +71,7 @@ export class DestinationPolicies {
   #limitsQueues = false;
   #deletesIdleQueues = false;
   #hasStreams = false;
+  #retentionRules: readonly RetentionRule[] = [];
   #retainedTopics: readonly string[] = [];
   /** Called after each `reload`. */
   onReload: (() => void) | null = null;
@@ -89,9 +90,8 @@ export class DestinationPolicies {
     this.#limitsQueues = rules.some(({ maxMessages, maxBytes }) => maxMessages > 0 || maxBytes > 0);
     this.#deletesIdleQueues = rules.some(({ deleteIdle, deleteIdleQueues }) => deleteIdle > 0 && deleteIdleQueues);
     this.#hasStreams = rules.some(({ stream }) => stream === true);
-    this.#retainedTopics = [defaultHost, ...this.#virtualHosts].flatMap((host) =>
-      this.#retainedTopicsOf(host).map((topic) => inHost(host, topic)),
-    );
+    this.#retentionRules = [defaultHost, ...this.#virtualHosts].flatMap((host) => this.#retentionRulesOf(host));
+    this.#retainedTopics = this.#retentionRules.flatMap(({ topics, retains }) => (retains ? [topics] : []));
     this.#cache.clear();
     this.onReload?.();
   }
@@ -120,15 +120,22 @@ export class DestinationPolicies {
     return this.#retainedTopics;
   }
 
-  #retainedTopicsOf(host: string): readonly string[] {
+  /** See `BrokerOptions.retentionRules`. */
+  get retentionRules(): readonly RetentionRule[] {
+    return this.#retentionRules;
+  }
+
+  #retentionRulesOf(host: string): readonly RetentionRule[] {
     return this.#byHost.of(host).flatMap(({ rule: { match, glob, retain, retainFor = 0, retainBytes = 0 } }) => {
-      if (retain + retainFor + retainBytes === 0 || (match !== '>' && !isNamedTopic(match))) return [];
+      if (match !== '>' && !isNamedTopic(match)) return [];
       // Links know neither globs nor levels behind a `>`, so these become the pattern of their first levels.
       const levels = bareName(match).split('.');
       const open = levels.findIndex((level) => level === '>' || (glob === true && /[*?]/.test(level)));
-      return [
-        open === -1 ? match : (prefixOf(match) || prefixOf(allTopics)) + [...levels.slice(0, open), '>'].join('.'),
-      ];
+      const topics =
+        open === -1 ? match : (prefixOf(match) || prefixOf(allTopics)) + [...levels.slice(0, open), '>'].join('.');
+      const isNarrower = open !== -1 && (glob === true || open < levels.length - 1);
+      const retains = retain + retainFor + retainBytes > 0;
+      return [{ topics: inHost(host, topics), narrower: isNarrower ? match : '', retains }];
     });
   }
 

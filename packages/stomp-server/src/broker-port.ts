@@ -75,7 +75,7 @@ export interface BrokerPort {
   readonly blockedReason: string;
   /** Calls the endpoint's `resume` once when the broker accepts requests again. The endpoint need not be attached. */
   callWhenAccepting(endpoint: SessionEndpoint): void;
-  /** The position of the last log entry that this node has applied. No message id is greater. */
+  /** The offset of the last log entry that this node has applied. No message id is greater. */
   readonly appliedPosition: number;
   /** False if no queue has a limit, so that `sendStatusOf` need not be called. */
   readonly hasQueueLimits: boolean;

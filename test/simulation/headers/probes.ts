@@ -121,6 +121,11 @@ const history: Story = async (trial) => {
   return (await trial.subscribe(trial.probed)).labels;
 };
 
+const gaps: Story = async (trial) => {
+  const inbox = await trial.open(trial.probed, plain(1));
+  return inbox.messages.map(({ frame }) => frame.header('gap'));
+};
+
 /** Whether an acknowledged message can be read again, after a pause. */
 const retention: Story = async (trial) => {
   const inbox = await trial.open(trial.probed, plain(4));
@@ -203,6 +208,7 @@ export const subscribeProbes: Probes = {
   persistent: story(absence),
   'auto-delete': story(absence),
   'x-stream-offset': story(history),
+  'x-stream-origin': story(gaps),
   'x-stream-filter': story(selection),
   'x-stream-match-unfiltered': story(selection),
   'destination-type': story(selection),

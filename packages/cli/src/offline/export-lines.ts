@@ -44,6 +44,16 @@ export function readItemFilter(flags: ItemFlags): (item: ExportedItem) => boolea
   return (item) => item?.queue === inHost(host, name);
 }
 
+/** Returns the origin in the first line of an export that has been checked; empty: it has none. */
+export async function readExportOrigin(file: string): Promise<string> {
+  const reader = new ExportFileReader(() => {});
+  for await (const line of readLines(createReadStream(file))) {
+    reader.parseLine(line);
+    if (line !== '') break;
+  }
+  return reader.origin;
+}
+
 /**
  * Reads an export. Passes each line with its parsed content (if any) to `take`, and waits for the returned promise
  * before the next line. The content is valid only if this function resolves. `onDamage` receives damage, which is then

@@ -16,7 +16,7 @@ import type { DataOwner } from '@lockstep/server';
 import { requireKnownFormats, requireStoppedNode, resolveDataDirectory } from './offline-data.ts';
 import { checkExport, readExportedSettings } from './check-export.ts';
 import type { CheckExportFlags } from './check-export.ts';
-import { eachExportLine, readItemFilter, readTargetQueue } from './export-lines.ts';
+import { eachExportLine, readExportOrigin, readItemFilter, readTargetQueue } from './export-lines.ts';
 import type { ExportedItem } from './export-lines.ts';
 import { SingleMemberLog } from './single-member-log.ts';
 import { ProgressBar } from './progress-bar.ts';
@@ -47,6 +47,7 @@ export async function importMessages(data: string, file: string, flags: ImportFl
     const lock = await claimDataDirectory(directory, owner);
     try {
       messages = await storeMessages(lock.protect(new NodeDisk(directory)), owner, settings, flags, async (log) => {
+        await log.separateOffsets(await readExportOrigin(file));
         const importing = new ProgressBar('importing', quiet);
         const take = (_line: string, one: ExportedItem): Promise<void> | null => {
           if (one === null || !isWanted(one)) return null;

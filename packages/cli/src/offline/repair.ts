@@ -168,14 +168,15 @@ function failRepair(error: unknown, directory: string): never {
 async function discardLostMessages(
   disk: Disk,
   { identity }: Survey,
-  { bodiless }: OfflineState,
+  { bodiless, broker: { replica } }: OfflineState,
   uncounted: RepairPlan['uncounted'],
   ports: OfflinePorts,
 ): Promise<void> {
-  if (bodiless.length + uncounted.length === 0 || identity === null) return;
+  if ((bodiless.length + uncounted.length === 0 && !replica.hasUnnotedLoss) || identity === null) return;
   const log = await SingleMemberLog.open(disk, identity, ports, true);
   await log.discard(bodiless);
   await log.countLost(uncounted);
+  if (replica.hasUnnotedLoss) await log.doubtOffsets();
   await log.close();
 }
 

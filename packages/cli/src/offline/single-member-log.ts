@@ -1,5 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-
 import { findDifferences, summarizeDifferences } from '@lockstep/config';
 import type { SettingsDocument } from '@lockstep/config';
 import {
@@ -8,9 +6,11 @@ import {
   discardCommand,
   featureLevels,
   ImportWriter,
+  offsetJumpCommand,
   Replica,
   settingsCommand,
   storedFormats,
+  streamLossCommand,
 } from '@lockstep/core';
 import type { ImportedMessage, SettingsRevision } from '@lockstep/core';
 import { isRetainedQueue, silentLogger } from '@lockstep/kernel';
@@ -55,6 +55,8 @@ export class SingleMemberLog {
   #inFlightBytes = 0;
   #messages = 0;
   #hasBegunStreams = false;
+  /** The import has the messages of another broker. */
+  #isForeign = false;
 
   private constructor(clock: Clock) {
     this.#clock = clock;
@@ -115,6 +117,28 @@ export class SingleMemberLog {
     await this.#propose(this.#writer.begin(this.#clock.wallMs()));
   }
 
+  /** For an import from the broker with that origin, whose readers may come back with its offsets. Call it first. */
+  async separateOffsets(origin: string): Promise<void> {
+    const { offsets } = this.#replica;
+    this.#isForeign = !offsets.isOwn(origin);
+    await this.#waitForLevel(featureLevels.streamRecords);
+    if (offsets.needsJump(origin)) await this.#propose(offsetJumpCommand(origin, this.#clock.wallMs()));
+  }
+
+  /** For `Replica.hasUnnotedLoss`: all readers that resume at an earlier offset learn of a gap. */
+  async doubtOffsets(): Promise<void> {
+    await this.#waitForLevel(featureLevels.streamRecords);
+    await this.#propose(offsetJumpCommand('repair', 0));
+    await this.#propose(streamLossCommand());
+    await this.#waitUntil(() => this.#replica.applied >= this.#proposed);
+  }
+
+  /** The log raises its feature level by itself, and tells nobody. */
+  async #waitForLevel(level: number): Promise<void> {
+    while (this.#log!.level < level && this.#failure === null)
+      await new Promise<void>((resolve) => void this.#clock.setTimer(10, resolve));
+  }
+
   /**
    * Returns null when the caller can continue at once.
    * @throws CommandError when the queue is bound to another topic
@@ -146,8 +170,7 @@ export class SingleMemberLog {
   async #beginStreams(): Promise<void> {
     if (this.#hasBegunStreams) return;
     this.#hasBegunStreams = true;
-    // The log raises its feature level by itself, and tells nobody.
-    while (this.#log!.level < featureLevels.streams && this.#failure === null) await sleep(10);
+    await this.#waitForLevel(featureLevels.streams);
     await this.#propose(beginStreamsCommand());
   }
 
@@ -160,6 +183,8 @@ export class SingleMemberLog {
   /** Resolves when the whole import is committed and applied. */
   async endImport(): Promise<void> {
     await this.#propose(this.#writer.end());
+    // That broker may have had further messages after its export.
+    if (this.#isForeign) await this.#propose(streamLossCommand());
     await this.#waitUntil(() => this.#replica.applied >= this.#proposed);
   }
 
@@ -168,8 +193,7 @@ export class SingleMemberLog {
     const latest = this.#replica.settings.at(-1);
     const differences = findDifferences(this.settings, document);
     if (latest !== undefined && differences.length === 0) return latest;
-    // The log raises its feature level by itself, and tells nobody.
-    while (this.#log!.level < featureLevels.settings && this.#failure === null) await sleep(10);
+    await this.#waitForLevel(featureLevels.settings);
     const added = {
       revision: (latest?.revision ?? 0) + 1,
       atMs: Math.floor(this.#clock.wallMs()),

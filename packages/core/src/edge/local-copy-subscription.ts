@@ -130,6 +130,7 @@ export class LocalCopySubscription {
       redelivered,
       deliveryCount,
       isGap: undefined,
+      offset: undefined,
     };
   }
 

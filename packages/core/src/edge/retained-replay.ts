@@ -60,7 +60,7 @@ export class RetainedReplay implements CopySource {
   /** Only a replay that has taken over new messages reports a gap. */
   pass(delivery: StoredDelivery, outcome: CopyOutcome): void {
     this.cursor.pass(delivery, outcome);
-    if (!this.#isExtended || delivery.isGap !== true) delivery.isGap = undefined;
+    if (!this.#isExtended || delivery.isGap !== true) delivery.isGap = delivery.offset = undefined;
   }
 
   /** True if a new message of the topic has to be delivered; false: the replay delivers it. */
@@ -79,8 +79,8 @@ export class RetainedReplay implements CopySource {
   }
 
   #isRetained({ position, destination }: Message): boolean {
-    const { applied, declarations } = this.#context.state;
-    const since = declarations.get(retainedQueueName(destination))?.position ?? Infinity;
+    const { applied, messages } = this.#context.state;
+    const since = messages.streams.records.get(retainedQueueName(destination))?.since ?? Infinity;
     return position > since && position <= applied;
   }
 

@@ -6,6 +6,7 @@ import type { StoredDelivery } from '../model/effects.ts';
 import type { StreamStart } from '../model/requests.ts';
 import { QueueMerge } from '../state/queue-merge.ts';
 import type { Queue } from '../state/queue.ts';
+import type { StreamRecords } from '../state/stream-records.ts';
 import type { EdgeContext } from './edge-context.ts';
 import type { CopiedMessage, CopyOutcome, CopySource } from './local-copy-subscription.ts';
 import { freeMessages } from './replay-pace.ts';
@@ -36,6 +37,8 @@ export class StreamCursor implements CopySource, Replay {
    */
   #gapFrom = Infinity;
   #gapThrough = -1;
+  /** The value of `SharedMarks.lapsed` that this range includes. */
+  #lapsed = 0;
   /** The position of the message that `seek` has found; Infinity: it has found none. */
   #first = Infinity;
   #isCostDue = false;
@@ -54,13 +57,14 @@ export class StreamCursor implements CopySource, Replay {
     this.#patterns = sources.filter(isPattern).flatMap((source) => DestinationPattern.parse(source) ?? []);
   }
 
+  /** As the client sees it. All other offsets here are positions of the log. */
   get offset(): number {
-    return this.#offset;
+    return this.#context.state.messages.streams.offsets.offsetOf(this.#offset);
   }
 
   /** True if the first message after `seek` follows a gap. */
   get isGap(): boolean {
-    return (this.#gapThrough !== -1 && this.#gapFrom <= this.#first) || this.#hasHoleBefore(this.#first);
+    return this.#hasHoleBefore(this.#first) || (this.#gapThrough !== -1 && this.#gapFrom <= this.#first);
   }
 
   /** Counts the stored messages that the client has not got. */
@@ -71,11 +75,12 @@ export class StreamCursor implements CopySource, Replay {
     return messages;
   }
 
-  /** Finds the streams and the first offset. `isGap`: the client's own offset is unknown here. */
+  /** Finds the streams and the first offset. `isGap`: the client's own offset may be that of another broker. */
   *seek(start: StreamStart, isGap: boolean): Steps {
     const { streams } = this.#context.state.messages;
     this.#from = this.#offset = streams.end + 1;
-    [this.#gapFrom, this.#gapThrough] = [Infinity, -1];
+    [this.#gapFrom, this.#gapThrough, this.#lapsed] = [Infinity, -1, 0];
+    if (isGap) this.#noteGap(0, 0);
     if (typeof start === 'object') {
       const queue = isTopic(this.sources[0]!) ? null : this.sources[0]!;
       this.#from = this.#offset = 'offset' in start ? start.offset : streams.offsetAt(queue, start.timestamp);
@@ -87,7 +92,7 @@ export class StreamCursor implements CopySource, Replay {
     for (const queue of start === 'next' ? [] : this.#filledStreams()) {
       yield 2;
       if (queue === null || !queue.list.findFrom(0)) continue;
-      const [oldest, removed] = [queue.list.position, streams.removed.get(queue.name) ?? 0];
+      const [oldest, removed] = [queue.list.position, streams.records.knownRemovedThrough(queue.name)];
       if (start === 'first') first = Math.min(first, oldest);
       else last = Math.max(last, queue.list.lastPosition);
       // These are holes whose places the state has not kept.
@@ -98,7 +103,6 @@ export class StreamCursor implements CopySource, Replay {
     // A message that has arrived during the search is new, and must not hide the ones before it.
     this.#from = this.#offset = this.#first = Math.min(last || first, end + 1);
     this.#noteRemoved(holesFrom, holesThrough);
-    if (isGap) this.#noteGap(0, 0);
     this.isReady = true;
   }
 
@@ -106,21 +110,13 @@ export class StreamCursor implements CopySource, Replay {
   *resume(): Steps {
     const { streams } = this.#context.state.messages;
     this.isReady = false;
-    let removed = 0;
-    for (const source of this.sources)
-      removed = Math.max(
-        removed,
-        isPattern(source) ? streams.forgottenThrough : streams.removedThrough(queueOf(source)),
+    for (const source of this.sources) {
+      const { records } = streams;
+      this.#noteRemoved(
+        0,
+        isPattern(source) ? yield* records.removedThroughAny(source) : records.removedThrough(queueOf(source)),
       );
-    for (const marks of this.#patterns.length > 0 ? [streams.removed, streams.ended] : []) {
-      for (const [queue, position] of marks) {
-        if (position > removed && this.#matches(queue)) removed = position;
-        yield 2;
-      }
     }
-    // An entry may have moved from the second list to this one during the search.
-    if (this.#patterns.length > 0) removed = Math.max(removed, streams.forgottenThrough);
-    this.#noteRemoved(0, removed);
     this.#first = Infinity;
     for (const queue of this.#filledStreams()) {
       if (queue?.list.findFrom(this.#from) === true) {
@@ -139,12 +135,7 @@ export class StreamCursor implements CopySource, Replay {
 
   /** One of its streams has removed messages. */
   handleShrunk(queue: string): void {
-    this.#noteRemoved(this.#merge.positionOf(queue), this.#context.state.messages.streams.removedThrough(queue));
-  }
-
-  /** True if it reads that stream. */
-  reads(queue: string): boolean {
-    return this.sources.some((source) => queueOf(source) === queue) || this.#matches(queue);
+    this.#noteRemoved(this.#merge.positionOf(queue), this.#records.removedThrough(queue));
   }
 
   readonly #fromOf = (): number => this.#from;
@@ -184,15 +175,22 @@ export class StreamCursor implements CopySource, Replay {
     const hasExpired = expiresAtMs !== 0 && expiresAtMs <= this.#context.options.wallMs();
     if (outcome === 'unreadable' && !hasExpired) this.#noteGap(position, position);
     if (outcome !== 'delivered') return;
+    delivery.offset = this.#context.state.messages.streams.offsets.offsetOf(position);
     delivery.isGap = this.#gapFrom <= position;
     if (!delivery.isGap) return;
     if (this.#gapThrough <= position) this.#gapThrough = -1;
     this.#gapFrom = this.#gapThrough === -1 ? Infinity : this.#gapThrough;
   }
 
+  get #records(): StreamRecords {
+    return this.#context.state.messages.streams.records;
+  }
+
   #hasHoleBefore(position: number): boolean {
-    const { holes, lostThrough } = this.#context.state.messages.streams;
-    return (lostThrough > 0 && this.#offset <= lostThrough) || holes.hasBetween(this.#offset, position, this);
+    const records = this.#records;
+    if (records.shared.lapsed !== this.#lapsed && isTopic(this.sources[0]!))
+      this.#noteRemoved(0, (this.#lapsed = records.shared.lapsed));
+    return records.hasHoleBetween(this.#offset, position, this.sources);
   }
 
   /** Messages were removed between these positions. `through` 0: none was. */

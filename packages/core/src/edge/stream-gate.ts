@@ -139,7 +139,7 @@ export class StreamGate {
     return null;
   }
 
-  /** The master declares the stream of a policy within a second. Readers and delayed messages need it at once. */
+  /** The master declares the stream of a policy behind its first message. Readers and delayed messages need it before. */
   #findByPolicy(request: StreamRequest): Declaration<'stream'> | null {
     const { state, options, readers } = this.#parts;
     if (!options.hasStreamPolicies() || request.type === 'declareStream') return null;

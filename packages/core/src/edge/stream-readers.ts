@@ -19,6 +19,7 @@ import { streamRefusal, streamsUnavailable } from '../model/refusals.ts';
 import type { Refusal } from '../model/requests.ts';
 import type { SubscriptionDetails } from '../model/status.ts';
 import { isStreamByPolicy } from '../model/stream-rules.ts';
+import type { ResumePoint } from '../state/stream-offsets.ts';
 import type { StreamWatcher } from '../state/stream-store.ts';
 import type { EdgeContext } from './edge-context.ts';
 import type { EdgeSession, SessionSubscribeRequest, SubscribedSource } from './edge-session.ts';
@@ -223,8 +224,10 @@ export class StreamReaders implements StreamWatcher {
     const { session } = subscription;
     const ports = this.#ports;
     const start = request.options?.start ?? (request.options?.retroactive === true ? 'first' : 'next');
-    const offset = typeof start === 'object' && 'offset' in start ? start.offset : 0;
-    const mayBeBeyond = offset > ports.state.applied + 1;
+    const asked = typeof start === 'object' && 'offset' in start ? start : null;
+    const locate = (): ResumePoint | null =>
+      asked && ports.state.messages.streams.offsets.resumeAt(asked.offset, asked.origin);
+    const mayBeBeyond = asked !== null && (locate()?.position ?? Infinity) > ports.state.applied + 1;
     if ((mayBeBeyond || !ports.state.messages.streams.isEnabled) && ports.sequence.epoch !== 0) {
       // The master that has answered may be deposed, or new. A command through the log shows the present state.
       const number = ports.sequence.settle([], [], false);
@@ -236,10 +239,14 @@ export class StreamReaders implements StreamWatcher {
       this.remove(subscription);
       return session.reply(request.token, refusal, this.#effects);
     }
+    const point = locate();
+    if (asked === null) yield* cursor.seek(start, false);
     // That command is not part of the log that the client has seen.
-    yield* mayBeBeyond && offset > ports.state.applied ? cursor.seek('first', true) : cursor.seek(start, false);
+    else if (point === null || (mayBeBeyond && point.position > ports.state.applied)) yield* cursor.seek('first', true);
+    else yield* cursor.seek({ offset: point.position }, !point.isCertain);
     reader.isStarted = true;
-    session.reply(request.token, null, this.#effects, { offset: cursor.offset, isGap: cursor.isGap });
+    const { origin } = ports.state.messages.streams.offsets;
+    session.reply(request.token, null, this.#effects, { offset: cursor.offset, isGap: cursor.isGap, origin });
   }
 
   #refusalOf({ sources }: StreamCursor): Refusal | null {

@@ -1,13 +1,19 @@
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { writeBeginAccounts } from '../model/commands/queue-admin.ts';
-import { writeStreamTime } from '../model/commands/streams.ts';
+import { beginRecordsCommand, writeStreamTime } from '../model/commands/streams.ts';
 import { hasFeature } from '../model/features.ts';
 import type { MasterPorts } from './master-ports.ts';
 
-/** Proposes the entry from which all replicas count messages (`QueueAccounts`), once all members know it. */
+/** Of the process's random id. */
+const originLength = 16;
+
+/**
+ * Proposes the entries from which all replicas count messages (`QueueAccounts`) and know the origin of their offsets
+ * (`StreamOffsets`), once all members know them.
+ */
 export class AccountStart {
   readonly #ports: MasterPorts;
-  #isProposed = false;
+  #proposed: 'nothing' | 'accounts' | 'origin' = 'nothing';
 
   constructor(ports: MasterPorts) {
     this.#ports = ports;
@@ -15,19 +21,23 @@ export class AccountStart {
 
   /** Nothing reports a new feature level, so this part stays listed until then. */
   get hasWork(): boolean {
-    const { accounts, messages } = this.#ports.state;
-    return !this.#isProposed && !(accounts.isEnabled && messages.streams.isEnabled);
+    return this.#proposed !== 'origin' && !this.#ports.state.messages.streams.hasOrigin;
   }
 
   flush(): void {
     const { options, proposer, state, now } = this.#ports;
+    const { streams } = state.messages;
     if (!this.hasWork || !hasFeature(options, 'accounts')) return;
+    const hasOrigin = hasFeature(options, 'streamRecords');
+    if (!hasOrigin && (this.#proposed === 'accounts' || (state.accounts.isEnabled && streams.isEnabled))) return;
     const [begin, time] = [new ByteWriter(0), new ByteWriter(0)];
     writeBeginAccounts(begin);
     writeStreamTime(time, now());
+    const commands = [
+      hasOrigin ? beginRecordsCommand(options.run.slice(0, originLength)) : begin.view(0, begin.length),
+    ];
     // The age of the messages that topics have retained so far begins now.
-    const commands =
-      state.messages.streams.filled.size > 0 && !state.messages.streams.isEnabled ? [begin, time] : [begin];
-    this.#isProposed = proposer.propose(commands.map((out) => out.view(0, out.length))) !== null;
+    if (streams.filled.size > 0 && !streams.isEnabled) commands.push(time.view(0, time.length));
+    if (proposer.propose(commands) !== null) this.#proposed = hasOrigin ? 'origin' : 'accounts';
   }
 }

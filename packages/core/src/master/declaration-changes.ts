@@ -1,3 +1,5 @@
+import { isRetainedQueue } from '@lockstep/kernel';
+
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { writeDropEmpty } from '../model/commands/streams.ts';
 import { definesQueue, isTopicSource } from '../model/declarations.ts';
@@ -15,6 +17,8 @@ import type { MasterPorts } from './master-ports.ts';
  */
 const deletedAtOnceMax = 4000;
 
+type Change = 'declaration' | 'removal';
+
 /** Stores and removes declarations, and tracks the changes in flight. */
 export class DeclarationChanges {
   readonly #ports: MasterPorts;
@@ -24,8 +28,10 @@ export class DeclarationChanges {
    * request is repeated.
    */
   readonly #emptying = new Set<Stored>();
-  /** The log position of the last change and the topics it affects, by key; ordered by position. */
-  readonly #inFlight = new Map<string, { readonly position: number; readonly topics: readonly DestinationPattern[] }>();
+  /** The last change and its log position, by key; ordered by position. */
+  readonly #inFlight = new Map<string, { readonly position: number; readonly change: Change }>();
+  /** The topics that these changes affect, by key. */
+  readonly #affected = new Map<string, readonly DestinationPattern[]>();
 
   constructor(ports: MasterPorts, settlements: MasterSettlements) {
     this.#ports = ports;
@@ -38,11 +44,17 @@ export class DeclarationChanges {
     return this.#isProposed(key);
   }
 
+  /** Returns the last change of that key that is in the log but not applied. */
+  proposedFor(key: string): Change | null {
+    return this.#isProposed(key) ? this.#inFlight.get(key)!.change : null;
+  }
+
   #isProposed(key: string): boolean {
     const change = this.#inFlight.get(key);
     if (change === undefined) return false;
     if (change.position > this.#ports.state.applied) return true;
     this.#inFlight.delete(key);
+    this.#affected.delete(key);
     return false;
   }
 
@@ -51,9 +63,9 @@ export class DeclarationChanges {
     return this.#inFlight.size > 0;
   }
 
-  /** A change in flight affects which queues the topic has. */
+  /** A change in flight affects which queues the topic has, apart from its own stream (`StreamDeclarations`). */
   affectsTopic(topic: string): boolean {
-    for (const [key, { topics }] of this.#inFlight) {
+    for (const [key, topics] of this.#affected) {
       if (this.#isProposed(key) && topics.some((pattern) => pattern.covers(topic))) return true;
     }
     return false;
@@ -66,7 +78,7 @@ export class DeclarationChanges {
       return this.remove(existing);
     const out = new ByteWriter(0);
     writeBind(out, declaration, this.#ports.now());
-    return this.#propose(declaration, [out]);
+    return this.#propose(declaration, 'declaration', [out]);
   }
 
   /** Returns the same as `declare`. */
@@ -81,7 +93,7 @@ export class DeclarationChanges {
   removeIfEmpty(stored: Stored): void {
     const out = new ByteWriter(0);
     writeDropEmpty(out, this.#ports.names.bytesOf(stored.queue));
-    this.#propose(stored, [out]);
+    this.#propose(stored, 'removal', [out]);
   }
 
   get hasWork(): boolean {
@@ -123,17 +135,19 @@ export class DeclarationChanges {
       writeUnbind(out, key, position);
       return out;
     });
-    return this.#propose(stored, commands);
+    return this.#propose(stored, 'removal', commands);
   }
 
-  #propose(declaration: Declaration, commands: readonly ByteWriter[]): boolean {
+  #propose(declaration: Declaration, change: Change, commands: readonly ByteWriter[]): boolean {
     const position = this.#ports.proposer.propose(commands.map((out) => out.view(0, out.length)));
     if (position === null) return false;
     const key = declarationKey(declaration);
-    const names = isTopicSource(declaration) ? splitComposite(declaration.topic) : [];
+    const names = isTopicSource(declaration) && !isRetainedQueue(key) ? splitComposite(declaration.topic) : [];
     this.#ports.turns.add(this);
     this.#inFlight.delete(key);
-    this.#inFlight.set(key, { position, topics: names.flatMap((name) => DestinationPattern.parse(name) ?? []) });
+    this.#inFlight.set(key, { position, change });
+    const topics = names.flatMap((name) => DestinationPattern.parse(name) ?? []);
+    if (topics.length > 0) this.#affected.set(key, topics);
     return true;
   }
 }

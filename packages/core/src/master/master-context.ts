@@ -10,6 +10,7 @@ import { MasterSettlements } from './master-settlements.ts';
 import { MastershipStarts } from './mastership-starts.ts';
 import { RecordCopier } from './record-copier.ts';
 import { SettlementWriter } from './settlement-writer.ts';
+import { StreamDeclarations } from './stream-declarations.ts';
 import { TopicCollectors } from './topic-collectors.ts';
 import { TopicDispatcher } from './topic-dispatcher.ts';
 import { TopicDistribution } from './topic-distribution.ts';
@@ -32,6 +33,7 @@ export interface MasterContext extends MasterPorts {
   readonly leaseExpiry: LeaseExpiry;
   readonly changes: DeclarationChanges;
   readonly collectors: TopicCollectors;
+  readonly streams: StreamDeclarations;
   readonly router: TopicRouter;
   readonly copier: RecordCopier;
 }
@@ -57,6 +59,7 @@ export function createMasterContext(ports: MasterPorts, expired: ExpiredCounts):
   const attachments = new Attachments(ports, dispatcher, marks);
   const changes = new DeclarationChanges(ports, settlements);
   const collectors = new TopicCollectors(ports, changes);
+  const streams = new StreamDeclarations(ports, changes);
   return {
     ...ports,
     expired,
@@ -71,8 +74,9 @@ export function createMasterContext(ports: MasterPorts, expired: ExpiredCounts):
     attachments,
     changes,
     collectors,
+    streams,
     leaseExpiry: new LeaseExpiry(ports),
-    router: new TopicRouter(ports, changes, collectors),
+    router: new TopicRouter(ports, changes, collectors, streams),
     copier: new RecordCopier(ports),
   };
 }

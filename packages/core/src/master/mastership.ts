@@ -100,7 +100,7 @@ export class Mastership {
     turns.setOrder(
       [
         [new AccountStart(context), leaseExpiry, attachments, this.#copier, this.#waitingNodes],
-        [collectors, receiver, this.#trimmer, changes, declared, consumers, idle, this.idleQueues],
+        [collectors, context.streams, receiver, this.#trimmer, changes, declared, consumers, idle, this.idleQueues],
         [clientIds, marks, timekeeping, timekeeping.expiry, timekeeping.schedules],
       ].flat(),
     );
@@ -197,7 +197,8 @@ export class Mastership {
     this.#overflow.checkAll();
     this.#context.collectors.invalidate();
     this.#context.turns.add(this.idleQueues);
-    this.#context.turns.add(this.#trimmer);
+    this.#context.streams.invalidate();
+    this.#trimmer.examineAll();
     this.#links?.handlePolicyChange();
   }
 

@@ -3,6 +3,7 @@ import type { LogPosition } from '@lockstep/kernel';
 
 import { ImportWriter } from '../model/commands/import-writer.ts';
 import type { ImportedMessage } from '../model/commands/import-writer.ts';
+import { offsetJumpCommand, streamLossCommand } from '../model/commands/streams.ts';
 import type { Binding, Declaration } from '../model/declarations.ts';
 import { isSameDeclaration } from '../model/declaration-encoding.ts';
 import { hasFeature } from '../model/features.ts';
@@ -22,6 +23,8 @@ export interface ImportedBinding extends Binding {
  * mastership start entry voids.
  */
 export class MessageImport {
+  /** `StreamOffsets.origin` of the broker that has made the export; empty: unknown. Set it before the first message. */
+  origin = '';
   readonly #context: MasterContext;
   readonly #writer = new ImportWriter();
   readonly #declarations: Declaration[] = [];
@@ -29,6 +32,8 @@ export class MessageImport {
   readonly #startPosition: number;
   readonly #commandBytesMax: number;
   #messages = 0;
+  /** Whether the messages are those of another broker; null: it is not decided yet. */
+  #isForeign: boolean | null = null;
   #last: number;
   /** An encoded command that the log has not accepted yet. */
   #command: Uint8Array | null = null;
@@ -58,7 +63,7 @@ export class MessageImport {
     const { proposer } = this.#context;
     this.#command ??= this.#writer.message(message);
     if (this.#command.length > this.#commandBytesMax) return 'too-large';
-    const position = proposer.propose([this.#command]);
+    const position = this.#separateOffsets() ? proposer.propose([this.#command]) : null;
     if (position === null) return 'later';
     this.#command = null;
     this.#messages++;
@@ -100,12 +105,26 @@ export class MessageImport {
     if (!this.isStored) return 'later';
     // Every member would stop at a command that names other parts than the log contains.
     if (this.isVoid || state.transactions.unsequenced.length !== this.#messages) return 'void';
+    if (!this.#separateOffsets()) return 'later';
     this.#command ??= this.#writer.end();
     if (this.#command.length > this.#commandBytesMax) return 'too-large';
     for (let next = this.#declarations[0]; next !== undefined; next = this.#declarations[0]) {
       if (!changes.declare(next)) return 'later';
       this.#declarations.shift();
     }
-    return proposer.propose([this.#command]) ?? 'later';
+    // That broker may have had further messages after its export.
+    return proposer.propose(this.#isForeign ? [this.#command, streamLossCommand()] : [this.#command]) ?? 'later';
+  }
+
+  /** Readers of the other broker may come back with its offsets. False: the log accepts nothing now. */
+  #separateOffsets(): boolean {
+    if (this.#isForeign !== null) return true;
+    const { state, options, proposer, now } = this.#context;
+    const { offsets } = state.messages.streams;
+    const isForeign = hasFeature(options, 'streamRecords') && !offsets.isOwn(this.origin);
+    const mustJump = isForeign && offsets.needsJump(this.origin);
+    if (mustJump && proposer.propose([offsetJumpCommand(this.origin, now())]) === null) return false;
+    this.#isForeign = isForeign;
+    return true;
   }
 }

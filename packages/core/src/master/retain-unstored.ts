@@ -8,15 +8,18 @@ import type { MasterContext } from './master-context.ts';
 
 /** Stores a topic message that a link has brought for the subscribers alone, if the topic retains its messages. */
 export function retainUnstored(
-  { options, router, limits, proposer, changes, state }: MasterContext,
+  { options, streams, limits, proposer, changes, state }: MasterContext,
   topic: string,
   timestampMs: number,
   message: NewMessage,
 ): void {
-  if (!isNamedTopic(topic) || !retainsMessages(options.policyOf(topic)) || !router.applyRetention(topic)) return;
+  if (!isNamedTopic(topic) || !retainsMessages(options.policyOf(topic))) return;
+  // The message cannot wait.
+  streams.prepareTopic(topic);
   const queue = retainedQueueName(topic);
+  const proposed = changes.proposedFor(queue);
   // If the empty stream is being deleted, it is needed again.
-  if (changes.isInFlight(queue) && state.declarations.get(queue) !== undefined)
+  if (proposed === 'removal' || (proposed === null && state.declarations.get(queue) === undefined))
     changes.declare({ kind: 'binding', queue, topic, selector: '', notFrom: '' });
   const size = message.headerBlock.length + message.body.length;
   // A command for the topic itself would send the message to other brokers again.

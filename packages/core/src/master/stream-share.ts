@@ -27,7 +27,7 @@ export class StreamShare {
   admits(messages: number, bytes: number): boolean {
     const { streams } = this.#state.messages;
     const { storeBytesMax, indexBytesMax } = this.#options;
-    if (this.#state.declarations.size === 0) return true;
+    if (this.#state.declarations.size === 0 && this.#options.retainedTopics().length === 0) return true;
     const hasSpace = streams.storeBytes + bytes <= storeBytesMax * streamShare;
     return hasSpace && streams.indexBytes + indexBytesOf(messages, 0) <= indexBytesMax * streamShare;
   }
@@ -37,7 +37,7 @@ export class StreamShare {
     if (this.admits(messages, bytes)) return null;
     const { streams } = this.#state.messages;
     const { storeBytesMax, indexBytesMax } = this.#options;
-    for (const name of receiversOf(this.#state, destination)) {
+    for (const name of receiversOf(this.#state, this.#options, destination)) {
       if (!streams.isStream(name)) continue;
       const { retainedMs, retainedBytes } = this.#options.policyOf(name);
       const share = isRetainedQueue(name) && retainedMs + retainedBytes === 0 ? retainShare : streamShare;

@@ -2,130 +2,115 @@ import { isRetainedQueue } from '@lockstep/kernel';
 
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { writeTrim } from '../model/commands/streams.ts';
-import { streamKey } from '../model/declaration-encoding.ts';
-import { retainsMessages } from '../model/destination-policy.ts';
-import { isStreamByPolicy, policyStream } from '../model/stream-rules.ts';
+import { isStreamByPolicy } from '../model/stream-rules.ts';
 import type { Queue } from '../state/queue.ts';
+import { DueTimes } from '../time/due-times.ts';
 import type { MasterContext } from './master-context.ts';
 import { settlementWaitMs } from './proposer.ts';
 
-const passIntervalMs = 1000;
+const tickMs = 1000;
 const pauseMs = 2;
-/** Queues that a pass examines before it pauses. */
+/** How long a topic keeps its stream without messages. */
+const emptyMs = 1000;
+/** Streams that a turn examines. */
 const examinedPerRun = 1000;
 /** Messages in one command, and in one proposal beyond those that have entered since the last one. */
 const removedAtOnceMax = 4000;
 const proposedAtOnceMax = 16_000;
 
 /**
- * Keeps streams within their limits, wherever their messages came from. It examines a stream when it has grown, and all
- * of them in a pass each second. The pass also deletes the streams of topics that are empty or have lost their policy, and makes the declarations of
- * streams follow the policies.
+ * Keeps streams within their limits, wherever their messages came from, and deletes the empty streams of topics. It
+ * examines a stream when it has changed and when its oldest message gets too old, and all streams only for a new master or
+ * new policies. `StreamDeclarations` sees each of them first.
  */
 export class StreamTrimmer {
   readonly #context: MasterContext;
-  readonly #due = new Set<Queue>();
+  readonly #due = new Set<string>();
+  /** When the other streams need another look, in the broker's time. */
+  readonly #later = new DueTimes<string>();
+  /** The streams and queues that have not been examined under the present policies. */
+  #unexamined: Iterator<string> | null = null;
+  /** Topics' streams that were empty at the last look. */
+  readonly #empty = new Set<string>();
   /** Position of the last proposed command. */
   #through = 0;
   /** Messages that have entered streams since then. */
   #added = 0;
   #isTimerSet = false;
-  /** Topics' streams that the last pass has found empty. */
-  #empty = new Set<string>();
-  /**
-   * Topics' streams that have had a retaining policy in this mastership. The others are not deleted: the policy may be
-   * yet to come, after a start or an import.
-   */
-  readonly #hadPolicy = new WeakSet<Queue>();
+  /** The broker's time at the last tick. */
+  #tickedMs = 0;
 
   constructor(context: MasterContext) {
     this.#context = context;
-    context.state.messages.streams.onAdded = (queue) => {
-      this.#added++;
+    context.state.messages.streams.onActivity = (queue, isAdded) => {
+      if (isAdded) this.#added++;
       this.#examineSoon(queue);
     };
+    this.examineAll();
   }
 
   close(): void {
-    this.#context.state.messages.streams.onAdded = null;
+    const { messages } = this.#context.state;
+    messages.streams.onActivity = messages.onQueueFilled = null;
   }
 
-  /** See `ReplicatedState.onRareChange`. */
+  /** The policies have changed. */
+  examineAll(): void {
+    const { state, options, turns } = this.#context;
+    const examineFirst = ({ name }: Queue): void => {
+      if (isStreamByPolicy(options, name)) this.#examineSoon(name);
+    };
+    state.messages.onQueueFilled = options.hasStreamPolicies() ? examineFirst : null;
+    this.#unexamined = this.#allNames();
+    turns.add(this);
+  }
+
   get hasWork(): boolean {
-    return this.#due.size > 0 || (!this.#isTimerSet && this.#mayHaveStreams);
-  }
-
-  get #mayHaveStreams(): boolean {
-    return this.#context.state.declarations.size > 0 || this.#context.options.hasStreamPolicies();
+    return this.#due.size > 0 || this.#unexamined !== null || this.#later.earliestMs <= this.#tickedMs;
   }
 
   flush(): void {
-    if (!this.#isTimerSet && this.#mayHaveStreams) {
-      this.#isTimerSet = true;
-      this.#context.timers.afterAligned(passIntervalMs, () => this.#run(this.#pass()));
-    }
-    if (this.#due.size > 0 && this.#context.state.applied >= this.#through) this.#trimDue();
+    const { state, options, timers } = this.#context;
+    if (this.hasWork && state.applied >= this.#through && options.arePoliciesInForce()) this.#trimDue();
+    if (this.#isTimerSet || this.#later.earliestMs === Infinity) return;
+    this.#isTimerSet = true;
+    timers.afterAligned(tickMs, () => this.#tick());
   }
 
-  #examineSoon(queue: Queue): void {
+  #tick(): void {
+    const { now, turns } = this.#context;
+    // The due times are of no use after the broker's time was set back.
+    if (now() < this.#tickedMs - tickMs) this.examineAll();
+    this.#tickedMs = now();
+    this.#isTimerSet = false;
+    turns.add(this);
+  }
+
+  #examineSoon(queue: string): void {
     if (this.#due.size === 0) this.#context.turns.add(this);
     this.#due.add(queue);
   }
 
-  #run(steps: Iterator<void>): void {
-    for (let i = 0; i < examinedPerRun; i++) {
-      if (steps.next().done !== true) continue;
-      this.#isTimerSet = false;
-      return this.#context.turns.add(this);
-    }
-    this.#context.timers.after(pauseMs, () => this.#run(steps));
-  }
-
-  *#pass(): Generator<void, void> {
-    const { state, options, changes } = this.#context;
-    const { streams } = state.messages;
-    for (const queue of streams.filled) {
-      if (this.#findExcess(queue, 1) !== null) this.#examineSoon(queue);
-      else if (this.#hadPolicy.has(queue)) this.#endWithoutPolicy(queue);
-      yield;
-    }
-    if (!streams.isEnabled) return;
-    const wasEmpty = this.#empty;
-    this.#empty = new Set();
-    for (const stored of state.declarations.all()) {
-      const { kind, key, queue } = stored;
-      if (kind === 'stream' && stored.isByPolicy) {
-        if (!isStreamByPolicy(options, queue) && !changes.isInFlight(key)) changes.remove(stored);
-      } else if (kind === 'binding' && isRetainedQueue(queue) && !state.queues.get(queue)?.list.length) {
-        if (!wasEmpty.has(queue)) this.#empty.add(queue);
-        else if (!changes.isInFlight(key)) changes.removeIfEmpty(stored);
-      }
-      yield;
-    }
-    for (const { name, list, isStream } of options.hasStreamPolicies() ? state.queues.values() : []) {
-      const isNew = !isStream && list.length > 0 && isStreamByPolicy(options, name);
-      if (isNew && !changes.isInFlight(streamKey(name))) changes.declare(policyStream(name));
-      yield;
-    }
-  }
-
-  #endWithoutPolicy(queue: Queue): void {
-    const { state, options, changes } = this.#context;
-    if (retainsMessages(options.policyOf(queue.name)) || changes.isInFlight(queue.name)) return;
-    const binding = state.declarations.bindingOf(queue.name);
-    if (binding === undefined || changes.remove(binding)) this.#hadPolicy.delete(queue);
+  *#allNames(): Generator<string, void> {
+    const { state, options } = this.#context;
+    yield* state.messages.streams.records.names();
+    if (options.hasStreamPolicies()) yield* state.queues.keys();
   }
 
   #trimDue(): void {
-    const { state, names, proposer, settlements } = this.#context;
+    const { state, names, proposer, settlements, streams, timers } = this.#context;
     const commands: Uint8Array[] = [];
+    const before = proposer.position;
     // Producers can add any number of messages in one round trip.
     const costMax = proposedAtOnceMax + this.#added;
     this.#added = 0;
     let cost = 0;
-    for (const queue of [...this.#takeDue()]) {
-      const excess = cost < costMax ? this.#findExcess(queue, costMax - cost) : undefined;
-      if (excess !== null) this.#due.add(queue);
+    for (const name of this.#takeDue()) {
+      if (!streams.followPolicy(name)) this.#due.add(name);
+      const queue = state.queues.get(name);
+      const excess = !queue ? null : cost < costMax ? this.#findExcess(queue, costMax - cost) : undefined;
+      if (excess === null) this.#later.set(name, this.#nextLookMs(name, queue));
+      else this.#due.add(name);
       if (!excess) continue;
       const { positions, reason } = excess;
       cost += positions.length;
@@ -133,25 +118,54 @@ export class StreamTrimmer {
         const part = positions.slice(from, from + removedAtOnceMax);
         if (state.messages.streams.isEnabled) {
           const out = new ByteWriter(0);
-          writeTrim(out, names.bytesOf(queue.name), part.at(-1)!, reason);
+          writeTrim(out, names.bytesOf(name), part.at(-1)!, reason);
           commands.push(out.view(0, out.length));
-        } else if (settlements.propose(queue.name, part, reason)) this.#through = proposer.position;
+        } else settlements.propose(name, part, reason);
       }
     }
     // A small change shares the disk write of the next message.
     const waitMs = cost < removedAtOnceMax ? settlementWaitMs : 0;
-    if (commands.length > 0 && proposer.propose(commands, waitMs) !== null) this.#through = proposer.position;
+    if (commands.length > 0) proposer.propose(commands, waitMs);
+    if (proposer.position > before) this.#through = proposer.position;
     // The rest of a long list needs a turn, too.
-    else if (this.#due.size > 0) this.#context.timers.after(passIntervalMs / 10, () => {});
+    else if (this.hasWork) timers.after(this.#due.size > 0 ? tickMs / 10 : pauseMs, () => {});
   }
 
-  *#takeDue(): Generator<Queue, void> {
-    let count = 0;
-    for (const queue of this.#due) {
-      if (count++ === examinedPerRun) return;
-      this.#due.delete(queue);
-      yield queue;
+  #takeDue(): ReadonlySet<string> {
+    const names = new Set<string>();
+    const changed = this.#due.values();
+    for (let count = 0; count < examinedPerRun; count++) {
+      const name: string | undefined =
+        changed.next().value ?? this.#later.takeDue(this.#tickedMs) ?? this.#unexamined?.next().value;
+      if (name === undefined) {
+        this.#unexamined = null;
+        break;
+      }
+      this.#due.delete(name);
+      names.add(name);
     }
+    return names;
+  }
+
+  /** For a stream within its limits. Deletes that of a topic if it is still empty. Infinity: only a change needs a look. */
+  #nextLookMs(name: string, queue: Queue | undefined): number {
+    const { state, options, changes, now } = this.#context;
+    const wasEmpty = this.#empty.delete(name);
+    // A time that is already over would keep the master busy.
+    const soonestMs = this.#tickedMs + 1;
+    if (queue?.isStream !== true || !queue.list.findFrom(0)) {
+      const binding = isRetainedQueue(name) ? state.declarations.bindingOf(name) : undefined;
+      if (binding === undefined) return Infinity;
+      if (wasEmpty && state.messages.streams.isEnabled && !changes.isInFlight(name)) changes.removeIfEmpty(binding);
+      this.#empty.add(name);
+      return Math.max(soonestMs, now() + emptyMs);
+    }
+    const { position } = queue.list;
+    const { retainedMs } = options.policyOf(name);
+    if (retainedMs === 0) return Infinity;
+    const { times, adopted } = state.messages.streams;
+    const { through = 0, timeMs = 0 } = adopted.get(name) ?? {};
+    return Math.max(soonestMs, position > through ? times.agesAtMs(position, retainedMs, now()) : timeMs + retainedMs);
   }
 
   /** Returns up to `max` of the oldest messages that exceed a limit; null: none does. The newest fits every size. */
@@ -159,7 +173,6 @@ export class StreamTrimmer {
     const { name, list } = queue;
     if (!queue.isStream || !list.findFrom(0)) return null;
     const policy = this.#context.options.policyOf(name);
-    if (isRetainedQueue(name) && retainsMessages(policy)) this.#hadPolicy.add(queue);
     const { retained, retainedMs, retainedBytes } = policy;
     const newer = retainedMs === 0 ? 0 : this.#firstNewer(name, list.position, retainedMs);
     const isOld = list.position < newer;

@@ -1,11 +1,10 @@
-import { isNamedTopic, isTopic, retainedQueueName, TurnBudget } from '@lockstep/kernel';
+import { isTopic, TurnBudget } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { writeStoredMessage } from '../model/commands/encoder.ts';
 import { commandType } from '../model/commands/format.ts';
 import { writeSequencedHead } from '../model/commands/sequence-encoder.ts';
-import { retainsMessages } from '../model/destination-policy.ts';
 import type { TopicSource } from '../state/declarations.ts';
 import { encodeTopicRoute, encodeEmptyRoute, readRouteTopic } from '../model/destinations/topic-route.ts';
 import type { Message } from '../model/effects.ts';
@@ -13,6 +12,7 @@ import type { MessageFilter } from '../model/message-filter.ts';
 import { readMessage } from '../model/read-message.ts';
 import type { NodeMessage } from '../protocol/messages.ts';
 import type { DeclarationChanges } from './declaration-changes.ts';
+import type { StreamDeclarations } from './stream-declarations.ts';
 import type { TopicCollectors } from './topic-collectors.ts';
 import { SequencedMessageReader } from '../model/commands/sequenced-message-reader.ts';
 import type { MasterPorts } from './master-ports.ts';
@@ -35,12 +35,19 @@ export class TopicRouter {
   readonly #ports: MasterPorts;
   readonly #changes: DeclarationChanges;
   readonly #collectors: TopicCollectors;
+  readonly #streams: StreamDeclarations;
   readonly #reader: SequencedMessageReader;
   readonly #filters = new WeakMap<TopicSource, MessageFilter>();
   /** The full queues that miss the messages of the last routing, with their topics. */
   #missed: (readonly [topic: string, queue: string])[] = [];
 
-  constructor(ports: MasterPorts, changes: DeclarationChanges, collectors: TopicCollectors) {
+  constructor(
+    ports: MasterPorts,
+    changes: DeclarationChanges,
+    collectors: TopicCollectors,
+    streams: StreamDeclarations,
+  ) {
+    this.#streams = streams;
     this.#ports = ports;
     this.#changes = changes;
     this.#collectors = collectors;
@@ -54,22 +61,7 @@ export class TopicRouter {
 
   /** See `DeclarationChanges.affectsTopic`. */
   isRouteUncertain(topic: string): boolean {
-    return !this.#collectors.update() || !this.applyRetention(topic) || this.#changes.affectsTopic(topic);
-  }
-
-  /**
-   * Gives the topic its stream, or deletes it, as its policy says. Call it when a message arrives. False: the log does
-   * not accept commands at present.
-   */
-  applyRetention(topic: string): boolean {
-    const { options, state } = this.#ports;
-    const retains = retainsMessages(options.policyOf(topic)) && isNamedTopic(topic);
-    if (!retains && state.declarations.size === 0) return true;
-    const queue = retainedQueueName(topic);
-    const bound = state.declarations.bindingOf(queue);
-    if (retains === (bound !== undefined) || this.#changes.isInFlight(queue)) return true;
-    if (bound === undefined) return this.#changes.declare({ kind: 'binding', queue, topic, selector: '', notFrom: '' });
-    return bound.topic !== topic || this.#changes.remove(bound);
+    return !this.#collectors.update() || !this.#streams.prepareTopic(topic) || this.#changes.affectsTopic(topic);
   }
 
   /**
@@ -90,10 +82,11 @@ export class TopicRouter {
 
   #route(topic: string, message: Message, sender: string, mayRefuse: boolean = true): string | null {
     const bound = this.#ports.state.declarations.matching(topic);
-    if (bound.size === 0) return null;
+    const stream = this.#streams.proposedStreamOf(topic);
+    if (bound.size === 0 && stream === null) return null;
     this.turnBudget.spend(bound.size);
     const size = message.headerBlock.length + message.body.length;
-    const selected: string[] = [];
+    const selected: string[] = stream === null ? [] : [stream];
     let rejected: string[] = [];
     let full: Set<string> | null = null;
     for (const source of bound) {

@@ -54,8 +54,8 @@ export type Effect =
       readonly session: SessionId;
       readonly token: number;
       readonly refusal: Refusal | null;
-      /** For a reader of a stream: its first offset, and whether messages from there on were removed. */
-      readonly start?: { readonly offset: number; readonly isGap: boolean };
+      /** For a reader of a stream: its first offset, whether messages from there on were removed, and `StreamOffsets.origin`. */
+      readonly start?: { readonly offset: number; readonly isGap: boolean; readonly origin: string };
     }
   | {
       readonly type: 'deliver';
@@ -73,6 +73,8 @@ export type Effect =
       readonly deliveryCount: number;
       /** Present for a reader of a stream. True: messages that it has not read were removed. */
       readonly isGap?: boolean;
+      /** Present for a reader of a stream, which gets it as the message's id. */
+      readonly offset?: number;
     }
   /** The subscription has browsed all messages that were present (`SubscriptionOptions.browser`). */
   | {
@@ -121,8 +123,9 @@ export interface StoredDelivery extends MessageReference {
   readonly expiresAtMs: number;
   readonly redelivered: boolean;
   readonly deliveryCount: number;
-  /** See `deliver`. `Edge.confirmDelivery` sets it. */
+  /** See `deliver`. `Edge.confirmDelivery` sets both. */
   isGap?: boolean | undefined;
+  offset?: number | undefined;
 }
 
 /**

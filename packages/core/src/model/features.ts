@@ -56,6 +56,8 @@ export const featureLevels = {
 
   /** Messages that return from a link to a repaired or restored broker are marked as redelivered. */
   doubtfulTransfers: 6,
+  /** The state knows the origin of its offsets, restored backups, and which topics have lost their retention. */
+  streamRecords: 6,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

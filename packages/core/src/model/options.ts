@@ -9,6 +9,7 @@ import type { MessageFilter } from './message-filter.ts';
 import { noRecordPort } from './record-port.ts';
 import type { RecordPort } from './record-port.ts';
 import type { LeaveReason } from './queue-account.ts';
+import type { RetentionRule } from './retention-rules.ts';
 import type { TopicDropListener } from './topic-drops.ts';
 
 export interface BrokerOptions {
@@ -40,10 +41,14 @@ export interface BrokerOptions {
   readonly hasQueueLimits: () => boolean;
   /** Returns `maxBytes` of a virtual host; Infinity: it has no limit. */
   readonly hostBytesMax: (host: string) => number;
-  /** True if any queue may have `isStream`. After a change of this or the next, call `Mastership.updateCollectors`. */
+  /** True if any queue may have `isStream`. After a change of this or the next two, call `Mastership.updateCollectors`. */
   readonly hasStreamPolicies: () => boolean;
   /** Names and patterns that cover all topics whose policy retains messages. */
   readonly retainedTopics: () => readonly string[];
+  /** The policies that can match topics, in their order. */
+  readonly retentionRules: () => readonly RetentionRule[];
+  /** False while a starting node has yet to take its policies from the broker's settings. */
+  readonly arePoliciesInForce: () => boolean;
   /** True if any queue may have `deletesIdleQueue`. After a change, call `Mastership.updateCollectors`. */
   readonly deletesIdleQueues: () => boolean;
   /**
@@ -114,6 +119,8 @@ export const defaultBrokerOptions: BrokerOptions = {
   hostBytesMax: () => Infinity,
   hasStreamPolicies: () => false,
   retainedTopics: () => [],
+  retentionRules: () => [],
+  arePoliciesInForce: () => true,
   deletesIdleQueues: () => false,
   filterOf: () => ({ matches: () => true }),
   jobsEndedBy: () => null,

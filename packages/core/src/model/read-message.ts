@@ -160,7 +160,7 @@ export function readMessage(record: Uint8Array, reference: MessageReference): Me
 export function toDelivery(delivery: StoredDelivery, record: Uint8Array): Extract<Effect, { type: 'deliver' }> {
   const { session, subscription, tag, redelivered, deliveryCount } = delivery;
   const message = new StoredMessage(delivery, record);
-  const { isGap } = delivery;
+  const { isGap, offset = delivery.position } = delivery;
   if (isGap === undefined) return { type: 'deliver', session, subscription, tag, message, redelivered, deliveryCount };
-  return { type: 'deliver', session, subscription, tag, message, redelivered, deliveryCount, isGap };
+  return { type: 'deliver', session, subscription, tag, message, redelivered, deliveryCount, isGap, offset };
 }

@@ -27,8 +27,13 @@ export interface NewMessage {
   readonly attributes: MessageAttributes | null;
 }
 
-/** Where a reader of a stream begins. `timestamp`: seconds since the epoch. */
-export type StreamStart = 'next' | 'first' | 'last' | { readonly offset: number } | { readonly timestamp: number };
+/** Where a reader of a stream begins. `timestamp`: seconds since the epoch. `origin`: see `StreamOffsets`. */
+export type StreamStart =
+  | 'next'
+  | 'first'
+  | 'last'
+  | { readonly offset: number; readonly origin?: string }
+  | { readonly timestamp: number };
 
 /** Options of a subscription besides those of an ordinary consumer. */
 export interface SubscriptionOptions {

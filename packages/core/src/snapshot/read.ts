@@ -17,6 +17,7 @@ import { ProposalSequenceState } from '../state/proposal-sequence-state.ts';
 import { countScale, messageFlag, sectionType, stateSnapshotVersion } from './format.ts';
 import { LinkItemReader, readPlace } from './links.ts';
 import { readAccount } from './accounts.ts';
+import { recordStream } from '../state/stream-changes.ts';
 import { readStreamItem } from './stream-store.ts';
 
 /** Builds a new state from the chunks of a snapshot, divided anywhere. Invalid bytes cause an AssertionError. */
@@ -221,7 +222,7 @@ export class StateSnapshotReader {
       const [position, usedMs] = [input.number(), input.number()];
       const declaration = readDeclaration(input, this.#names);
       this.#state.declarations.set(declaration, position, usedMs);
-      if (declaration.kind === 'stream') this.#state.messages.streams.declared.add(declaration.queue);
+      recordStream(this.#state, declaration, position);
     }
   }
 

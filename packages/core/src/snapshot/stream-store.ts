@@ -1,4 +1,4 @@
-import { assert, encodeText } from '@lockstep/kernel';
+import { assert, decodeText, encodeText } from '@lockstep/kernel';
 
 import type { ByteReader } from '../model/commands/byte-reader.ts';
 import type { ByteWriter } from '../model/commands/byte-writer.ts';
@@ -6,26 +6,43 @@ import type { DestinationNames } from '../model/commands/destination-names.ts';
 import type { StreamStore } from '../state/stream-store.ts';
 
 /** The first number of an item. These numbers are stored in snapshots. */
-const itemType = { head: 0, time: 1, removed: 2, ended: 3, adopted: 4, ordered: 5, hole: 6 } as const;
+const itemType = {
+  head: 0,
+  time: 1,
+  removed: 2,
+  ended: 3,
+  adopted: 4,
+  ordered: 5,
+  hole: 6,
+  // These need feature level 6.
+  origin: 7,
+  jump: 8,
+  retention: 9,
+} as const;
 
-/** Its type, the name of a stream or an empty text, and numbers. */
+/** Its type, the name of a stream or another text, and numbers. */
 export type StreamItem = readonly [type: number, queue: string, ...numbers: number[]];
 
 /** Copies the store. The items are made on demand; there are none while streams are not enabled. */
 export function captureStreams(streams: StreamStore): Iterable<StreamItem> {
   if (!streams.isEnabled) return [];
-  const { end, forgottenThrough, lostThrough, isEndLost } = streams;
+  const { end, isEndLost, records, offsets } = streams;
+  const { forgotten, lost, lapsed } = records.shared;
+  const { removed, ended, holes } = records.capture();
   const [positions, seconds] = streams.times.capture();
-  const [removed, ended, adopted] = [[...streams.removed], [...streams.ended], [...streams.adopted]];
-  const [ordered, holes] = [[...streams.ordered], [...streams.holes.all]];
+  const [adopted, ordered, retention] = [[...streams.adopted], [...streams.ordered], [...streams.retention]];
+  const [origin, jumps] = [offsets.origin, [...offsets.jumps]];
   return (function* (): Generator<StreamItem, void> {
-    yield [itemType.head, '', end, forgottenThrough, lostThrough, isEndLost ? 1 : 0];
+    yield [itemType.head, '', end, forgotten, lost, isEndLost ? 1 : 0];
     for (const [i, position] of positions.entries()) yield [itemType.time, '', position, seconds[i]!];
     for (const [queue, position] of removed) yield [itemType.removed, queue, position];
     for (const [queue, position] of ended) yield [itemType.ended, queue, position];
     for (const [queue, { through, timeMs }] of adopted) yield [itemType.adopted, queue, through, timeMs];
     for (const position of ordered) yield [itemType.ordered, '', position];
-    for (const { queue, position } of holes) yield [itemType.hole, queue, position];
+    for (const { place, position } of holes) yield [itemType.hole, place, position];
+    if (origin !== '' || lapsed > 0) yield [itemType.origin, origin, lapsed];
+    for (const { from, position, base } of jumps) yield [itemType.jump, from, position, base];
+    for (const [host, rules] of retention) yield [itemType.retention, `${host}\n${rules}`, 0];
   })();
 }
 
@@ -36,18 +53,24 @@ export function writeStreamItem(out: ByteWriter, [type, queue, ...numbers]: Stre
 }
 
 export function readStreamItem(input: ByteReader, names: DestinationNames, streams: StreamStore): void {
-  const [type, queue, position] = [input.byte(), names.read(input), input.number()];
+  const { records, offsets } = streams;
+  const type = input.byte();
+  const text = type < itemType.origin ? names.read(input) : decodeText(input.prefixed());
+  const position = input.number();
   if (type === itemType.head) {
     streams.isEnabled = true;
     streams.end = position;
-    streams.forgottenThrough = input.number();
-    streams.lostThrough = input.number();
+    records.shared.forgotten = input.number();
+    records.shared.lost = input.number();
     streams.isEndLost = input.number() === 1;
   } else if (type === itemType.time) streams.times.restore(position, input.number());
-  else if (type === itemType.removed) streams.removed.set(queue, position);
-  else if (type === itemType.ended) streams.ended.set(queue, position);
-  else if (type === itemType.adopted) streams.adopted.set(queue, { through: position, timeMs: input.number() });
+  else if (type === itemType.removed) records.noteRemoved(text, position);
+  else if (type === itemType.ended) records.noteEnded(text, position);
+  else if (type === itemType.adopted) streams.adopted.set(text, { through: position, timeMs: input.number() });
   else if (type === itemType.ordered) streams.ordered.add(position);
-  else if (type === itemType.hole) streams.holes.add(queue, position);
+  else if (type === itemType.hole) records.noteHole(text, position);
+  else if (type === itemType.origin) [offsets.origin, records.shared.lapsed] = [text, position];
+  else if (type === itemType.jump) offsets.jumps.push({ from: text, position, base: input.number() });
+  else if (type === itemType.retention) streams.retention.set(...(text.split('\n') as [string, string]));
   else assert(false, `the snapshot has the unknown item ${type} about streams`);
 }

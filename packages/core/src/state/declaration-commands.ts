@@ -10,7 +10,7 @@ import type { Declaration } from '../model/declarations.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import type { Stored } from './declarations.ts';
 import type { ReplicatedState } from './replicated-state.ts';
-import { addStream, beginStreams, endRetention, removeStream, trimStream } from './stream-changes.ts';
+import { addStream, beginStreams, endRetention, recordStream, removeStream, trimStream } from './stream-changes.ts';
 
 /** Far more than are removed within the day that a history lasts. */
 const hostRemovalsMax = 10_000;
@@ -29,6 +29,7 @@ export function applyBind(state: ReplicatedState, names: DestinationNames, posit
   }
   noteChangedDemand(state, declaration);
   state.declarations.set(declaration, position, usedMs);
+  recordStream(state, declaration, position);
   if (declaration.kind === 'stream') addStream(state, declaration.queue, usedMs);
 }
 

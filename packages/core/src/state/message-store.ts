@@ -121,6 +121,8 @@ export class MessageStore {
   readonly streams: StreamStore = new StreamStore();
   /** Tells the master that the empty queue of a virtual topic gets a message. */
   onVirtualQueueFilled: ((queue: Queue) => void) | null = null;
+  /** Tells the master that an empty queue, which its policy may make a stream, gets a message. */
+  onQueueFilled: ((queue: Queue) => void) | null = null;
 
   /** See `ReplicatedState.onRareChange`. */
   constructor(accounts: QueueAccounts, onRareChange: () => void) {
@@ -163,6 +165,7 @@ export class MessageStore {
       this.newlyNonEmpty?.add(queue.name);
       this.qualified.add(queue);
       if (queue.isOfVirtualTopic) this.onVirtualQueueFilled?.(queue);
+      if (!queue.isStream) this.onQueueFilled?.(queue);
     }
     this.#counts.change(1);
     if ((counts & sharedFlag) === 0) this.#counts.messageBytes += size;
@@ -182,6 +185,8 @@ export class MessageStore {
     this.#counts.change(-1);
     if (!found.isShared) this.#counts.messageBytes -= found.size;
     if (found.expiresAtMs !== 0) this.#counts.expiring--;
+    const { records, hasOrigin } = this.streams;
+    if (!queue.isStream && records.hasEnded(queue.name) && hasOrigin) records.noteConsumed(queue.name, found.position);
     if (queue.isStream) this.#removeFromStream(queue, reason);
     else queue.removeFound(reason);
     if (queue.list.length > 0) return;

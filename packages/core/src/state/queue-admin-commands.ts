@@ -32,10 +32,7 @@ export function applyQueueCommand(
       state.copies.isEnabled = true;
       return true;
     case commandType.beginAccounts:
-      // Without copies, a message can vanish on its way to another queue.
-      state.copies.isEnabled = true;
-      state.accounts.begin(countPresent(state));
-      beginStreams(state);
+      beginAccounts(state);
       return true;
     case commandType.countLost:
       countLost(state, input.number(), names.read(input));
@@ -65,6 +62,13 @@ export function applyQueueCommand(
     default:
       return false;
   }
+}
+
+export function beginAccounts(state: ReplicatedState): void {
+  // Without copies, a message can vanish on its way to another queue.
+  state.copies.isEnabled = true;
+  state.accounts.begin(countPresent(state));
+  beginStreams(state);
 }
 
 function move(state: ReplicatedState, names: DestinationNames, input: ByteReader): void {

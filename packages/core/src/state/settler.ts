@@ -80,7 +80,12 @@ export class Settler implements SettlementSink {
     this.#lost.remove(position, this.#name);
     // A repair removes every message whose record is lost, also those that wait for a copy of it.
     if (this.#outcome !== outcomeCode.discard && reason !== 'lost') return;
-    if (this.#copies.remove(position, this.#name) !== null) this.#messages.accounts.leave(this.#name, reason);
+    if (this.#copies.remove(position, this.#name) === null) return;
+    const { accounts, streams } = this.#messages;
+    accounts.leave(this.#name, reason);
+    if (!streams.hasOrigin || !streams.isStream(this.#name)) return;
+    // It would have followed the last message.
+    streams.noteHole(this.#name, streams.end + 1);
   }
 
   /** Counts a delivery (unless the message has expired) and keeps the message or moves it to the dead letters. */

@@ -15,6 +15,7 @@ import { applyQueueCommand } from './queue-admin-commands.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 import { SequenceCommands } from './sequence-commands.ts';
 import { applyBind, applyStreamChange, applyUnbind } from './declaration-commands.ts';
+import { applyRecordChange } from './stream-record-commands.ts';
 import type { TransactionPart } from './proposal-sequence-state.ts';
 
 const noParts: readonly TransactionPart[] = [];
@@ -196,6 +197,8 @@ export class StateCommands {
         return this.#state.settings.add(input);
       case commandType.streams:
         return applyStreamChange(this.#state, this.#names, position, input);
+      case commandType.streamRecords:
+        return applyRecordChange(this.#state, position, input);
       case commandType.lost:
         for (const lost of this.abandonParts(position)) this.#state.messages.release(lost);
         return;

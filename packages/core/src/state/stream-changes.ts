@@ -1,3 +1,6 @@
+import { isRetainedQueue } from '@lockstep/kernel';
+
+import type { Declaration } from '../model/declarations.ts';
 import type { LeaveReason } from '../model/queue-account.ts';
 import type { PendingCopy } from './pending-copies.ts';
 import type { Queue } from './queue.ts';
@@ -14,11 +17,24 @@ export function beginStreams({ messages, copies, applied }: ReplicatedState): vo
     if (list.findFrom(0)) streams.noteRemoved(name, list.position - 1);
 }
 
+/** Writes the record of a stream if the declaration makes one. `since`: the position of its command. */
+export function recordStream(
+  { messages: { streams } }: ReplicatedState,
+  declaration: Declaration,
+  since: number,
+): void {
+  const { kind, queue } = declaration;
+  if (kind !== 'stream' && !(kind === 'binding' && isRetainedQueue(queue))) return;
+  streams.records.begin(queue, since, declaration.kind === 'stream' ? declaration : null);
+  streams.onActivity?.(queue, false);
+}
+
 /** Makes the queue a stream, with the messages that it has. */
 export function addStream(state: ReplicatedState, name: string, timeMs: number): void {
   const { streams } = state.messages;
   beginStreams(state);
-  streams.declared.add(name);
+  // A new reader starts behind the messages that consumers have taken in the meantime.
+  if (streams.hasOrigin && streams.records.hasEnded(name)) streams.advance(state.applied, null);
   streams.watcher?.onChanged(name);
   const queue = state.queues.get(name);
   if (queue === undefined || queue.isStream) return;
@@ -54,8 +70,7 @@ function takeDelayed({ messages }: ReplicatedState, queue: Queue, timeMs: number
 export function removeStream(state: ReplicatedState, name: string): void {
   const { streams } = state.messages;
   const queue = state.queues.get(name);
-  streams.declared.delete(name);
-  // Consumers may take what is left, and what comes until it is a stream again.
+  // Consumers may take what is left.
   streams.advance(state.applied, null);
   streams.noteRemoved(name, state.applied);
   streams.forget(name);

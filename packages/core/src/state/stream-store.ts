@@ -2,12 +2,9 @@ import { isRetainedQueue } from '@lockstep/kernel';
 
 import { indexBytesOf, recordOverheadBytes } from './costs.ts';
 import type { Queue } from './queue.ts';
-import { anyStream, StreamHoles } from './stream-holes.ts';
-import type { StreamHole } from './stream-holes.ts';
+import { StreamOffsets } from './stream-offsets.ts';
+import { StreamRecords } from './stream-records.ts';
 import { StreamTimes } from './stream-times.ts';
-
-/** Deleted streams whose removed position is kept by name. Part of the format: all replicas must agree. */
-const endedMax = 10_000;
 
 /** Tells the readers of a node about changes. It must not search the queues. */
 export interface StreamWatcher {
@@ -34,31 +31,28 @@ export class StreamStore {
   isEnabled = false;
   /** No message enters a stream at this position or below any more, so readers may pass it. */
   end = 0;
-  /** The highest removed position of the deleted streams that are no longer in `ended`. */
-  forgottenThrough = 0;
-  /** The highest position of the losses for which `holes` has no room. */
-  lostThrough = 0;
   /** The log has lost its end, and continues with the next mastership. */
   isEndLost = false;
+  /** The log has lost entries while `isEnabled` was false. Not part of the replicated state. */
+  hasUnnotedLoss = false;
   readonly times: StreamTimes = new StreamTimes();
-  readonly holes: StreamHoles = new StreamHoles();
-  /** The highest removed position of each stream that has removed a message, apart from `holes`. */
-  readonly removed: Map<string, number> = new Map();
-  /** The same for deleted streams, oldest first. */
-  readonly ended: Map<string, number> = new Map();
+  readonly records: StreamRecords = new StreamRecords((queue) => this.watcher?.onShrunk(queue));
+  readonly offsets: StreamOffsets = new StreamOffsets();
+  /** The rules by which the master lets topics retain messages, by virtual host: see `encodeRetention`. */
+  readonly retention: Map<string, string> = new Map();
   readonly adopted: Map<string, AdoptedMessages> = new Map();
   /** The positions of those `PendingCopies` that later messages must not overtake. */
   readonly ordered: Set<number> = new Set();
 
   // The rest follows from the declarations and the queues, or is not replicated.
-  readonly declared: Set<string> = new Set();
+  readonly declared: ReadonlySet<string> = this.records.declared;
   /** The streams that have messages. */
   readonly filled: Set<Queue> = new Set();
   #messages = 0;
   #bytes = 0;
   watcher: StreamWatcher | null = null;
-  /** Called on the master when a stream gets a message. */
-  onAdded: ((queue: Queue) => void) | null = null;
+  /** Called on the master when a stream begins, ends, gets a message (`isAdded`) or loses its last one. */
+  onActivity: ((queue: string, isAdded: boolean) => void) | null = null;
 
   /** The size of all streams, as `LiveCounts` measures it. */
   get storeBytes(): number {
@@ -67,6 +61,11 @@ export class StreamStore {
 
   get indexBytes(): number {
     return indexBytesOf(this.#messages, this.filled.size);
+  }
+
+  /** False: members may run a version that does not know `offsets`, `retention` and the marks that came with them. */
+  get hasOrigin(): boolean {
+    return this.offsets.origin !== '';
   }
 
   isStream(queue: string): boolean {
@@ -94,41 +93,27 @@ export class StreamStore {
     this.#messages += messages;
     this.#bytes += bytes;
     if (messages < 0) {
-      if (queue.list.length === 0 || !queue.isStream) this.filled.delete(queue);
+      if (queue.list.length > 0 && queue.isStream) return;
+      this.filled.delete(queue);
+      this.onActivity?.(queue.name, false);
       return;
     }
     if (queue.list.length === messages && messages > 0) this.filled.add(queue);
     this.watcher?.onGrown(queue.name);
-    this.onAdded?.(queue);
+    this.onActivity?.(queue.name, true);
   }
 
-  /** Readers that have not passed the position miss a message. */
+  /** See `StreamRecords.noteRemoved`. */
   noteRemoved(queue: string, position: number): void {
-    if (!this.isEnabled) return;
-    if (position > (this.removed.get(queue) ?? 0)) this.removed.set(queue, position);
-    this.watcher?.onShrunk(queue);
+    if (this.isEnabled) this.records.noteRemoved(queue, position);
   }
 
-  /** The stream has removed a message, and keeps an older one. */
-  noteHole(queue: string, position: number): void {
-    if (this.isEnabled) this.#keepRoughly(this.holes.add(queue, position));
+  /** See `StreamRecords.noteHole`. */
+  noteHole(place: string, position: number): void {
+    if (this.isEnabled) this.records.noteHole(place, position);
   }
 
-  #keepRoughly(hole: StreamHole | null): void {
-    if (hole === null) return;
-    if (hole.queue === anyStream) this.lostThrough = hole.position;
-    else this.noteRemoved(hole.queue, Math.max(hole.position, this.removedThrough(hole.queue)));
-  }
-
-  /**
-   * Returns the highest position at which the stream, or an earlier one of its name, may have removed a message, apart
-   * from `holes`.
-   */
-  removedThrough(queue: string): number {
-    return this.removed.get(queue) ?? this.ended.get(queue) ?? this.forgottenThrough;
-  }
-
-  /** Returns the offset at which a reader starts for that second. `queue` null: it reads topics. */
+  /** Returns the position at which a reader starts for that second. `queue` null: it reads topics. */
   offsetAt(queue: string | null, second: number): number {
     const adopted = queue === null ? undefined : this.adopted.get(queue);
     if (adopted !== undefined && second * 1000 <= adopted.timeMs) return 0;
@@ -137,25 +122,17 @@ export class StreamStore {
 
   /** Any stream may have lost messages between `end` and that position. */
   lose(position: number): void {
+    this.hasUnnotedLoss ||= !this.isEnabled;
     if (!this.isEnabled) return;
-    this.#keepRoughly(this.holes.addLoss(position, this.end));
+    this.records.noteLoss(position, this.end);
     this.end = position;
     this.isEndLost = false;
   }
 
   /** The stream is deleted, or has become an ordinary queue. */
   forget(queue: string): void {
-    const lastHole = this.holes.take(queue);
-    if (lastHole > 0) this.#keepRoughly({ queue, position: lastHole });
-    const through = this.removed.get(queue);
+    this.records.end(queue);
     this.adopted.delete(queue);
-    if (through === undefined) return;
-    this.removed.delete(queue);
-    this.ended.delete(queue);
-    this.ended.set(queue, through);
-    if (this.ended.size <= endedMax) return;
-    const [oldest, position] = this.ended.entries().next().value!;
-    this.ended.delete(oldest);
-    this.forgottenThrough = Math.max(this.forgottenThrough, position);
+    this.onActivity?.(queue, false);
   }
 }

@@ -59,6 +59,13 @@ export class StreamTimes {
     return newer;
   }
 
+  /** Returns the earliest time at which `firstNewer` can pass the message, for a limit of that age. */
+  agesAtMs(position: number, ageMs: number, nowMs: number): number {
+    const endMs = ((this.#seconds[this.#rangeOf(position)] ?? Infinity) + 1) * 1000;
+    // A range in the future ages with a later one, which may be yet to come.
+    return endMs <= nowMs + lagSecondsMax * 1000 ? endMs + ageMs : nowMs + Math.min(ageMs, lagSecondsMax * 1000);
+  }
+
   #rangeOf(position: number): number {
     let [low, high] = [0, this.#positions.length - 1];
     while (low < high) {

@@ -37,7 +37,7 @@ export function offsets(effects: readonly Effect[]): number[] {
   return effects.flatMap((one) => (one.type === 'deliver' ? [one.message.position] : []));
 }
 
-export function startOf(effects: readonly Effect[]): { offset: number; isGap: boolean } {
+export function startOf(effects: readonly Effect[]): { offset: number; isGap: boolean; origin: string } {
   return effects.flatMap((one) => (one.type === 'reply' && one.start ? [one.start] : []))[0]!;
 }
 

@@ -178,6 +178,7 @@ export class ImportService {
         if (error instanceof ExportFileError) return refusal(error.message);
         throw error;
       }
+      messages.origin = reader.origin;
       if (one === null) continue;
       if (hasHostMark(one.queue) && this.#ports.level() < featureLevels.virtualHosts)
         return refusal(

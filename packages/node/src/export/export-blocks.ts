@@ -19,7 +19,7 @@ export interface ExportSource {
   /** Its state must not change during the export. */
   readonly replica: Pick<
     Replica,
-    'messages' | 'bindings' | 'streams' | 'durableOwnerOf' | 'settings' | 'usesVirtualHosts'
+    'messages' | 'bindings' | 'streams' | 'durableOwnerOf' | 'settings' | 'usesVirtualHosts' | 'offsets'
   >;
   /** Id of the logical broker. */
   readonly id: string;
@@ -45,7 +45,8 @@ export async function* exportBlocks({ replica, id, read }: ExportSource): AsyncG
   const bindings = replica.bindings().map((one) => bindingLine({ ...one, owner: replica.durableOwnerOf(one.queue) }));
   const streams = replica.streams().map(streamLine);
   const isExtended = streams.length > 0 || replica.usesVirtualHosts;
-  yield block([headLine(id, replica.settings.at(-1)?.document, isExtended), ...streams, ...bindings, ''].join('\n'));
+  const head = headLine(id, replica.settings.at(-1)?.document, isExtended, replica.offsets.origin);
+  yield block([head, ...streams, ...bindings, ''].join('\n'));
   const backlogs = replica.bindings().filter(({ queue }) => isTopicBacklog(queue));
   const boundTopics = new Map(backlogs.map(({ queue, topic }) => [queue, topic]));
   for (const batch of batches(replica.messages())) {

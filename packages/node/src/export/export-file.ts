@@ -32,7 +32,7 @@ import type { ExportedStream } from './export-streams.ts';
 /*
  * An export consists of lines of JSON: a header, a line for each binding and each message, and a closing line.
  *
- *   {"lockstep":"export","version":1,"broker":"paris"}
+ *   {"lockstep":"export","version":1,"broker":"paris","origin":"5f0c2b7e91d4a638"}
  *   {"lockstep":"binding","queue":"/dsub/c.n","topic":"/topic/t","selector":"","notFrom":""}
  *   {"lockstep":"stream","queue":"/queue/s","ageMs":0,"bytesMax":0,"isByPolicy":false}     from version 2
  *   {"queue":"/queue/a","timestamp":1790000000000,"envelope":2,"headers":"k:v\n","body":"text"}
@@ -71,9 +71,15 @@ export function topicMatcher(bound: string): (topic: string) => boolean {
   return (topic) => names.includes(topic) || patterns.some((pattern) => pattern?.covers(topic) === true);
 }
 
-/** `settings`: the document of the broker's settings as JSON. It is in this line, where earlier versions ignore it. */
-export function headLine(broker: string, settings?: string, isExtended = false): string {
-  const more = settings === undefined ? {} : { settings: JSON.parse(settings) as unknown };
+/**
+ * `settings`: the document of the broker's settings as JSON. `origin`: that of the broker's offsets. Both are in this
+ * line, where earlier versions ignore them.
+ */
+export function headLine(broker: string, settings?: string, isExtended = false, origin = ''): string {
+  const more = {
+    ...(origin !== '' && { origin }),
+    ...(settings !== undefined && { settings: JSON.parse(settings) as unknown }),
+  };
   return JSON.stringify({ lockstep: 'export', version: isExtended ? extendedVersion : exportVersion, broker, ...more });
 }
 
@@ -243,6 +249,8 @@ function parseMessage(fields: Fields, soleTopics: ReadonlyMap<string, string>): 
  * has succeeded.
  */
 export class ExportFileReader {
+  /** See `headLine`. Empty until that is read, and if it has none. */
+  origin = '';
   readonly #hash = createHash('sha256');
   #lines = 0;
   #hasStarted = false;
@@ -339,7 +347,8 @@ export class ExportFileReader {
     return this.#fail('it is not a JSON object');
   }
 
-  #head({ lockstep, version }: Fields): void {
+  #head({ lockstep, version, origin }: Fields): void {
+    if (typeof origin === 'string' && /^\w{1,64}$/.test(origin)) this.origin = origin;
     if (lockstep !== 'export') this.#fail('this is not an export made by `lockstep export`');
     if (version === exportVersion || version === extendedVersion) return;
     const detail = `the export has version ${String(version)}, and this program supports versions up to ${extendedVersion}`;

@@ -26,9 +26,9 @@ export class ExportRewriter {
     this.#queue = queue;
   }
 
-  /** Returns the first line. `isExtended`: see `headLine`. */
-  begin(isExtended: boolean = false): string {
-    return this.#line(headLine('', undefined, isExtended));
+  /** Returns the first line. For the parameters, see `headLine`. */
+  begin(isExtended: boolean = false, origin: string = ''): string {
+    return this.#line(headLine('', undefined, isExtended, origin));
   }
 
   /** Returns the line for a message or a binding. A single queue needs no binding, because no topic sends to it. */

@@ -157,6 +157,7 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
     [
       ['receipt-id', '`receipt` of the frame.'],
       ['x-stream-offset', 'For a SUBSCRIBE to a stream: the offset at which the reader starts.'],
+      ['x-stream-origin', 'Names the broker to which the offsets belong. All its nodes give the same value.'],
       ['gap', '`true` if messages may be missing between that offset and the first message.'],
       [
         'throttled',

@@ -38,6 +38,7 @@ export const ageType: HeaderType<number> = {
 
 export interface ReaderHeaders {
   readonly start: StreamStart | null;
+  readonly origin: string;
   readonly filter: string;
   readonly matchesUnfiltered: boolean;
 }
@@ -48,6 +49,12 @@ export const readerHeaders: HeaderTable<ReaderHeaders> = {
     'x-stream-offset',
     startType,
     'Where the reader of a [stream](../clients/streams.md) starts; the default is `next`. On a topic, this header makes the subscription a reader.',
+  ),
+  origin: headerRule(
+    'x-stream-origin',
+    textType(),
+    '',
+    'With `offset=N`: the value from the RECEIPT of the subscription that has got this offset. At another broker, the reader starts at `first`, with a gap.',
   ),
   filter: headerRule(
     'x-stream-filter',

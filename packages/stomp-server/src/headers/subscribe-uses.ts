@@ -245,19 +245,19 @@ const durableUses: HeaderUses<typeof durableHeaders, SubscriptionKind> = {
 
 const noStream = refusedWith('Only a stream has offsets. Declare it with x-queue-type:stream.');
 
+const readerStart = {
+  ...streamDeclaration,
+  ...forReaders(obeyed),
+  topic: obeyed,
+  queue: noStream,
+  virtualTopicQueue: noStream,
+  collectingQueue: noStream,
+  namedSubscription: noStream,
+};
+
 const readerUses: HeaderUses<typeof readerHeaders, SubscriptionKind> = {
-  start: {
-    example: 'first',
-    treatments: {
-      ...streamDeclaration,
-      ...forReaders(obeyed),
-      topic: obeyed,
-      queue: noStream,
-      virtualTopicQueue: noStream,
-      collectingQueue: noStream,
-      namedSubscription: noStream,
-    },
-  },
+  start: { example: 'first', treatments: readerStart },
+  origin: { example: '5f0c2b7e91d4a638', others: { 'x-stream-offset': 'offset=0' }, treatments: readerStart },
   filter: { example: 'red', treatments: everywhere },
   matchesUnfiltered: { example: 'true', others: { 'x-stream-filter': 'red' }, treatments: everywhere },
 };

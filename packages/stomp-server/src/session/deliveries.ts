@@ -128,7 +128,8 @@ export class Deliveries {
   deliver(delivery: Delivery): void {
     const subscription = this.#byNumber.get(delivery.subscription);
     if (subscription === undefined) return;
-    const { position, volatileId } = delivery.message;
+    const { volatileId } = delivery.message;
+    const position = delivery.offset ?? delivery.message.position;
     const messageId = volatileId ?? String(position);
     if (volatileId === null) this.#deliveredIds.addPosition(position);
     else this.#deliveredIds.addVolatile(volatileId);

@@ -148,11 +148,12 @@ function withoutReaderLines(block: Uint8Array): Uint8Array {
 export function writeStartReceipt(
   writer: FrameWriter,
   receipt: string,
-  { offset, isGap }: { readonly offset: number; readonly isGap: boolean },
+  { offset, isGap, origin }: { readonly offset: number; readonly isGap: boolean; readonly origin: string },
 ): void {
   writer.begin('RECEIPT');
   writer.header('receipt-id', receipt);
   writer.number(STREAM_OFFSET, offset);
+  if (origin !== '') writer.header('x-stream-origin', origin);
   if (isGap) writer.header('gap', 'true');
   writer.end();
 }

@@ -29,7 +29,8 @@ export function withStreamHeaders<Parsed extends ReaderRequest>(
   const isOfTopics = splitComposite(destination).every(isTopic) && (options?.durableName ?? null) === null;
   if (isOfTopics && asked.start === null) return filtered;
   const plain = { browser: false, noLocal: false, retroactive: false, durableName: null };
-  const start = asked.start ?? (options?.retroactive === true ? 'first' : 'next');
+  const given = asked.start ?? (options?.retroactive === true ? 'first' : 'next');
+  const start = typeof given === 'object' && asked.origin !== '' ? { ...given, origin: asked.origin } : given;
   const reader = { ...filtered, options: { ...(options ?? plain), start } };
   return declared === null || isOfTopics ? reader : { ...reader, stream: declared };
 }

@@ -47,6 +47,8 @@ export const commandType = {
   countLost: 81,
   /** A change of a stream: see `streamChange`. Needs feature level 5. */
   streams: 85,
+  /** A change of the records of streams: see `recordChange`. Needs feature level 6. */
+  streamRecords: 86,
 } as const;
 
 /** True for the types that store or refuse a message from another broker. */

@@ -43,6 +43,7 @@ const kinds: Readonly<Record<number, CommandSummary['kind']>> = {
   [commandType.beginAccounts]: 'care',
   [commandType.countLost]: 'care',
   [commandType.streams]: 'care',
+  [commandType.streamRecords]: 'care',
   [commandType.settings]: 'care',
   [commandType.link]: 'link',
   [commandType.takeOver]: 'link',

@@ -1,8 +1,48 @@
+import { encodeText } from '@lockstep/kernel';
+
 import { ByteWriter } from './byte-writer.ts';
 import { commandType, commandVersion } from './format.ts';
 
 /** The third byte of a `streams` command. These numbers are stored in logs. */
 export const streamChange = { begin: 0, time: 1, trim: 2, dropEmpty: 3 } as const;
+
+/** The third byte of a `streamRecords` command. These numbers are stored in logs. */
+export const recordChange = { begin: 0, retention: 1, jump: 2, loss: 3 } as const;
+
+/** No broker writes more entries in a millisecond, so no earlier broker has reached the offset for the present time. */
+const offsetsPerMs = 1000;
+/** Leaves room below 2^53 even if the clock is far ahead. */
+const firstOffsetMax = 2 ** 52;
+
+function recordCommand(change: number, fields: readonly (string | number)[]): Uint8Array {
+  const out = new ByteWriter(0);
+  for (const byte of [commandVersion, commandType.streamRecords, change]) out.byte(byte);
+  for (const field of fields) {
+    if (typeof field === 'number') out.number(field);
+    else out.prefixed(encodeText(field));
+  }
+  return out.view(0, out.length);
+}
+
+/** Names the broker's `StreamOffsets.origin`. It also does the work of `beginAccounts`. */
+export function beginRecordsCommand(origin: string): Uint8Array {
+  return recordCommand(recordChange.begin, [origin]);
+}
+
+/** Replaces the rules of a virtual host (`encodeRetention`), and adds a hole for each name or pattern of topics. */
+export function retentionCommand(host: string, rules: string, holes: readonly string[]): Uint8Array {
+  return recordCommand(recordChange.retention, [host, rules, ...holes]);
+}
+
+/** Continues the offsets above those that the broker with that origin can have handed out until that time. */
+export function offsetJumpCommand(origin: string, timeMs: number): Uint8Array {
+  return recordCommand(recordChange.jump, [origin, Math.min(firstOffsetMax, Math.floor(timeMs) * offsetsPerMs)]);
+}
+
+/** Adds a hole in all streams. */
+export function streamLossCommand(): Uint8Array {
+  return recordCommand(recordChange.loss, []);
+}
 
 function writeHead(out: ByteWriter, change: number): ByteWriter {
   out.byte(commandVersion);

@@ -1,0 +1,65 @@
+import { hostOf } from '@lockstep/kernel';
+
+import { DestinationPattern } from './destinations/destination-pattern.ts';
+
+/** A policy for topics. The first one that matches a topic decides whether it retains messages. */
+export interface RetentionRule {
+  /** A name or pattern that covers all topics of the policy. */
+  readonly topics: string;
+  /** The policy's own `match`, if that may cover fewer topics, as a glob does; else empty. */
+  readonly narrower: string;
+  readonly retains: boolean;
+}
+
+/** Returns the text in which the log keeps the rules of each virtual host. It omits the rules that decide nothing. */
+export function encodeRetention(rules: readonly RetentionRule[]): ReadonlyMap<string, string> {
+  const byHost = new Map<string, RetentionRule[]>();
+  for (const rule of rules.toReversed()) {
+    const later = byHost.get(hostOf(rule.topics)) ?? [];
+    if (!rule.retains && !later.some((other) => other.retains && overlaps(rule, other))) continue;
+    later.push(rule);
+    byHost.set(hostOf(rule.topics), later);
+  }
+  const encode = ({ topics, narrower, retains }: RetentionRule): unknown => [topics, narrower, retains];
+  return new Map(Array.from(byHost, ([host, list]) => [host, JSON.stringify(list.toReversed().map(encode))]));
+}
+
+/** An empty text has no rules. */
+export function decodeRetention(text: string): readonly RetentionRule[] {
+  const list = JSON.parse(text || '[]') as readonly (readonly [string, string, boolean])[];
+  return list.map(([topics, narrower, retains]) => ({ topics, narrower, retains }));
+}
+
+/** Returns names and patterns that cover all topics which retain messages by `before`, but not by `after`. */
+export function findLostRetention(
+  before: readonly RetentionRule[],
+  after: readonly RetentionRule[],
+): readonly string[] {
+  const lost = new Set<string>();
+  const byTopics = new Map(after.map((rule, index) => [rule.topics, index]));
+  const exceptions = after.flatMap((rule, index) => (rule.retains ? [] : [{ rule, index }]));
+  for (const [place, old] of before.entries()) {
+    if (!old.retains) continue;
+    const keeps = (rule: RetentionRule | undefined): boolean => rule?.retains === true && covers(rule, old);
+    // Most rules stay, so this spares most searches.
+    const same = byTopics.get(old.topics) ?? -1;
+    const keeper = keeps(after[same]) ? same : after.findIndex(keeps);
+    if (keeper === -1) lost.add(old.topics);
+    for (const { rule, index } of exceptions) {
+      if (index > keeper || !overlaps(rule, old)) continue;
+      // Its topics did not get as far as the old rule, or do not get as far as this one.
+      const earlier = [...before.slice(0, place), ...after.slice(0, index)];
+      if (!earlier.some((other) => covers(other, rule))) lost.add(covers(rule, old) ? old.topics : rule.topics);
+    }
+  }
+  return [...lost];
+}
+
+function covers(rule: RetentionRule, other: RetentionRule): boolean {
+  if (rule.topics === other.topics && rule.narrower === other.narrower) return true;
+  return rule.narrower === '' && DestinationPattern.parse(rule.topics)?.covers(other.topics) === true;
+}
+
+function overlaps(rule: RetentionRule, other: RetentionRule): boolean {
+  return DestinationPattern.parse(rule.topics)?.overlaps(other.topics) ?? true;
+}
