@@ -121,6 +121,7 @@ export class MasterBench {
     this.timers = new Timers(this.options.wallMs);
     this.state.accounts.begin(new Map());
     beginStreams(this.state);
+    this.state.messages.streams.offsets.origin = 'bench';
     this.mastership = this.#newMastership();
     this.apply();
   }
