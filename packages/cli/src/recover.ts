@@ -1,5 +1,5 @@
 import { DiskError, silentLogger } from '@lockstep/kernel';
-import { createRecoveryMachine } from '@lockstep/node';
+import { createRecoveryMachine, lossesOfCopy } from '@lockstep/node';
 import { lockDataDirectory, NodeClock, NodeDisk, NodeRandom } from '@lockstep/platform';
 import { CommandError, exitCodes, fileErrorText, printText } from '@lockstep/platform/program';
 import { CorruptionError, NewerFormatError } from '@lockstep/raft-log';
@@ -40,7 +40,7 @@ export async function recover(data: string, flags: RecoverFlags): Promise<void> 
         random: new NodeRandom(),
         log: silentLogger,
       };
-      const clusterId = await takeOver(ports, createRecoveryMachine(ports.clock));
+      const clusterId = await takeOver(ports, createRecoveryMachine(ports.clock, lossesOfCopy));
       printText(
         `${directory} is now the data of the only member of cluster ${clusterId}: start the node, then add empty nodes with \`lockstep members add\``,
       );

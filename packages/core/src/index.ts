@@ -62,7 +62,7 @@ export { notUnacknowledged, refusalCodeOf, refusalNumbers } from './model/refusa
 export { discardCommand, lostCommand } from './model/commands/encoder.ts';
 export { settingsCommand } from './state/settings-history.ts';
 export { countLostCommand } from './model/commands/queue-admin.ts';
-export { beginStreamsCommand, offsetJumpCommand, streamLossCommand } from './model/commands/streams.ts';
+export { beginStreamsCommand, fromRepair, offsetJumpCommand, streamLossCommand } from './model/commands/streams.ts';
 export type { RetentionRule } from './model/retention-rules.ts';
 export { retainShare, streamShare } from './master/stream-share.ts';
 export { featureLevels } from './model/features.ts';

@@ -3,6 +3,7 @@ import type { LogPosition } from '@lockstep/kernel';
 
 import { DamagedImports } from './model/commands/damaged-imports.ts';
 import { DestinationNames } from './model/commands/destination-names.ts';
+import { fromCopy, unusedOffsetAt } from './model/commands/streams.ts';
 import type { Binding, Collector, Declaration } from './model/declarations.ts';
 import type { LiveRecords } from './model/live-records.ts';
 import type { SeriesId } from './links/series-id.ts';
@@ -84,12 +85,15 @@ export class Replica {
   loseBeginning(firstPosition: LogPosition): void {
     this.#commands.lostEntries.addBeginning(firstPosition);
     this.#commands.linkRecovery.lose(firstPosition - 1);
-    this.#state.messages.streams.lose(firstPosition - 1);
   }
 
-  /** For a log that has lost its end: readers that resume at the lost offsets learn of a gap. */
-  loseEnd(): void {
+  /**
+   * For a log that has lost its end: readers that resume at the lost offsets learn of a gap. `copiedAtMs`: the
+   * present time, if the same data may have been continued before.
+   */
+  loseEnd(copiedAtMs: number | null = null): void {
     const { streams } = this.#state.messages;
+    if (copiedAtMs !== null && streams.hasOrigin) streams.offsets.jump(fromCopy, this.applied, unusedOffsetAt(copiedAtMs));
     streams.isEndLost = streams.isEnabled;
   }
 
@@ -198,11 +202,6 @@ export class Replica {
 
   get offsets(): Readonly<Pick<StreamOffsets, 'origin' | 'offsetOf' | 'isOwn' | 'needsJump'>> {
     return this.#state.messages.streams.offsets;
-  }
-
-  /** True if the log has lost entries at a place where the state did not keep the holes of streams. */
-  get hasUnnotedLoss(): boolean {
-    return this.#state.messages.streams.hasUnnotedLoss;
   }
 
   /** The share of `storeBytes` and `indexBytes` that streams take. */

@@ -55,7 +55,7 @@ export {
 } from './node-limits.ts';
 export { frameHeaders } from './publish/operator-publisher.ts';
 export type { PublishOutcome } from './publish/operator-publisher.ts';
-export { createRecoveryMachine } from './standby/recovery-machine.ts';
+export { createRecoveryMachine, lossesOfCopy } from './standby/recovery-machine.ts';
 export type { RecoveryLosses } from './standby/recovery-machine.ts';
 export { BrokerRunner } from './broker-runner.ts';
 export type { MembersChange } from './member-request.ts';

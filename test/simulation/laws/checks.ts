@@ -1,5 +1,6 @@
+import { checkGaps } from './gaps/check-gaps.ts';
 import { checkGuarantees } from './guarantees.ts';
-import type { LawCheck, Scene } from './law-check.ts';
+import type { Backstage, LawCheck, Scene } from './law-check.ts';
 import { checkAdminRights } from './rights/admin-rights.ts';
 import { checkDeclarations } from './rights/declarations.ts';
 import { checkDisclosures } from './rights/disclosures.ts';
@@ -7,9 +8,10 @@ import { checkFlows } from './rights/flows.ts';
 import { checkHosts } from './rights/hosts.ts';
 import { checkLeftovers } from './rights/leftovers.ts';
 import { checkTopicLimits } from './rights/topic-limits.ts';
+import type { Run } from './run.ts';
 
 /** Each run has all of these. The check of a further law is one more entry. */
-export const lawChecks: readonly ((scene: Scene) => LawCheck)[] = [
+const lawChecks: readonly ((scene: Scene, stage: Backstage) => LawCheck)[] = [
   checkGuarantees,
   checkFlows,
   checkDeclarations,
@@ -19,3 +21,7 @@ export const lawChecks: readonly ((scene: Scene) => LawCheck)[] = [
   checkHosts,
   checkAdminRights,
 ];
+
+export function checksOf({ law }: Run): typeof lawChecks {
+  return law === 'gaps' ? [checkGaps] : lawChecks;
+}

@@ -1,8 +1,11 @@
 /** What the check of a law observes, and how it reports. `checks.ts` lists the checks. */
 import type { StreamStatus } from '@lockstep/core';
 import type { BrokerNode } from '@lockstep/node';
+import type { SimWorld } from '@lockstep/testkit';
 
-import type { BrokerName, Headers, RequestStep, Run, Settings, Step } from './run.ts';
+import type { LawBroker } from './law-broker.ts';
+import type { LawPeer } from './law-peer.ts';
+import type { BrokerName, Client, Headers, RequestStep, Run, Settings, Step } from './run.ts';
 
 /** A user in a virtual host. */
 export interface Actor {
@@ -58,6 +61,8 @@ export type Queues = ReadonlyMap<string, QueueState>;
 export interface Finding {
   /** The sentence of the law that does not hold. */
   readonly rule: string;
+  /** The `law` of its run. */
+  readonly law?: Run['law'];
   /** Findings of a rule with the same shape probably have the same cause. */
   readonly shape: string;
   readonly detail: string;
@@ -84,7 +89,21 @@ export interface Scene {
   report(finding: Finding): void;
 }
 
+/** What a check needs to play steps of its own. */
+export interface Backstage {
+  readonly world: SimWorld;
+  broker(name: BrokerName): LawBroker;
+  /** Null: the client is refused. */
+  connect(name: string, client: Client): Promise<LawPeer | null>;
+  pass(ms: number): Promise<void>;
+  untilReady(): Promise<void>;
+  trace(line: string): void;
+  count(event: string): void;
+}
+
 export interface LawCheck {
+  /** Gets the steps that the stage does not know. */
+  play?(step: Step): Promise<void>;
   sent?(peer: Peer, frame: SentFrame): void;
   received?(peer: Peer, frame: Message): void;
   answered?(exchange: Exchange): void;

@@ -1,6 +1,8 @@
 /** A run as plain data. It can be played again with any part removed, which is how a failure shrinks. */
 import type { ClientCommand } from '@lockstep/stomp-server/codec';
 
+import type { GapStep } from './gaps/steps.ts';
+
 export type Headers = Readonly<Record<string, string>>;
 export type BrokerName = 'paris' | 'rome';
 
@@ -60,6 +62,7 @@ export interface RequestStep {
 export type Step =
   | FrameStep
   | RequestStep
+  | GapStep
   /** Closes the connection of that client without DISCONNECT; null: of all wild clients. */
   | { readonly kind: 'drop'; readonly client: string | null }
   | { readonly kind: 'wait'; readonly ms: number }
@@ -69,6 +72,8 @@ export type Step =
 
 export interface Run {
   readonly seed: number;
+  /** The run is made for this law, and has no checks of the others. */
+  readonly law?: 'gaps';
   /** The size of `paris`. `rome` has one node. */
   readonly nodes: number;
   /** Keys of each node's file. */

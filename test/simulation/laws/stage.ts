@@ -7,10 +7,10 @@ import { InvariantViolation } from '../invariants.ts';
 import { violationOf } from '../run-seed.ts';
 import { makeSteady } from '../steady/steady-scenario.ts';
 import { askAdminPort, urlOf } from './admin-port.ts';
-import { lawChecks } from './checks.ts';
+import { checksOf } from './checks.ts';
 import { LawBroker } from './law-broker.ts';
 import { markOf, shapeOf } from './law-check.ts';
-import type { Actor, Finding, LawCheck, Message, Scene, SentFrame } from './law-check.ts';
+import type { Actor, Backstage, Finding, LawCheck, Message, Scene, SentFrame } from './law-check.ts';
 import { stompPort } from './law-node.ts';
 import { LawPeer } from './law-peer.ts';
 import { consumerName, OrdinaryActors } from './ordinary-clients.ts';
@@ -60,7 +60,16 @@ export class Stage implements Scene {
     makeSteady(this.world, ['clients', ...this.brokers.flatMap((broker) => nodeNames(run, broker))]);
     this.#process = this.world.host('clients').start();
     this.#ordinary = run.ordinary ? new OrdinaryActors(run.ordinary, (...who) => this.#connect(...who)) : null;
-    this.#checks = lawChecks.map((create) => create(this));
+    const backstage: Backstage = {
+      world: this.world,
+      broker: (name) => this.#brokers.get(name)!,
+      connect: (name, client) => this.#connect(name, client),
+      pass: (ms) => this.#pass(ms),
+      untilReady: () => this.#untilReady(),
+      trace: (line) => options.trace?.(line),
+      count: (event) => this.#count(event),
+    };
+    this.#checks = checksOf(run).map((create) => create(this, backstage));
   }
 
   get nowMs(): number {
@@ -191,6 +200,9 @@ export class Stage implements Scene {
         );
         this.#brokers.get(step.broker)!.restart(step.node, step.kind);
         return this.#untilReady().then(() => null);
+      case 'streams':
+        for (const check of this.#checks) await check.play?.(step);
+        return null;
       case 'produce':
       case 'consume':
         await this.#ordinary?.[step.kind](this.step);

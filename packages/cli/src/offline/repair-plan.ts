@@ -29,6 +29,11 @@ export interface RepairPlan {
   readonly isEndLost: boolean;
   readonly mayHideDeliveries: boolean;
   readonly messages: readonly number[];
+  /**
+   * A lost entry may have made a stream. The later entries then replay without it, so it can lack messages far behind the
+   * hole. Earlier versions do not store this.
+   */
+  readonly mayHideStreams?: boolean;
   /** Linked brokers may get messages again. */
   readonly repeatsTransfers: boolean;
   /** The lost messages that never reach the state, and that the counts of their queues lack so far. */
@@ -40,6 +45,8 @@ export async function planRepair(found: OfflineData, nowMs: number): Promise<Rep
   const { state } = found;
   const damages = found.damages.filter(({ kind }) => kind !== 'torn' && kind !== 'repair');
   const { isEndLost, mayHideDeliveries, messages } = findLosses(found);
+  const uncounted = findUnstoredMessages(damages, state);
+  const lostMessages = new Set(uncounted.map(({ position }) => position));
   const plan = {
     backupName: `before-repair-${new Date(nowMs).toISOString().replace(/[:.]/g, '-')}`,
     damages,
@@ -49,14 +56,15 @@ export async function planRepair(found: OfflineData, nowMs: number): Promise<Rep
     mayHideDeliveries,
     messages: [...messages],
     repeatsTransfers: state.broker.replica.linkRecovery.isUnfinished,
-    uncounted: findUnstoredMessages(damages, state),
+    uncounted,
+    mayHideStreams: state.isSnapshotDamaged || state.lost.some((position) => !lostMessages.has(position)),
   };
   const interruption = found.damages.find(({ kind }) => kind === 'repair');
   if (interruption === undefined) return plan;
   const earlier = (await readRepairFile(found.disk)) as RepairPlan | null;
   if (earlier !== null) return continuePlan(found, earlier, plan);
   const unknownText = `${interruption.file} is damaged, so the losses of the interrupted repair are unknown`;
-  const losses = { isEndLost: true, mayHideDeliveries: true };
+  const losses = { isEndLost: true, mayHideDeliveries: true, mayHideStreams: true };
   return { ...plan, ...losses, damages: [interruption, ...damages], lossText: unknownText };
 }
 
@@ -78,6 +86,7 @@ async function continuePlan(found: OfflineData, earlier: RepairPlan, present: Re
     isEndLost: earlier.isEndLost || present.isEndLost,
     mayHideDeliveries: earlier.mayHideDeliveries || present.mayHideDeliveries,
     messages: [...new Set([...earlier.messages, ...present.messages])],
+    mayHideStreams: earlier.mayHideStreams === true || present.mayHideStreams === true,
     repeatsTransfers: earlier.repeatsTransfers || present.repeatsTransfers,
     uncounted: await withoutCounted(found, uncounted),
   };

@@ -115,7 +115,7 @@ export async function repairDisk(
   await disk.remove(historyPath);
   await writeRepairFile(disk, plan);
   const { survey, state } = await rewriteFiles(disk, found, (path) => keep(path, plan.backupName));
-  const { isEndLost, mayHideDeliveries, messages, repeatsTransfers, uncounted } = plan;
+  const { isEndLost, mayHideDeliveries, messages, repeatsTransfers } = plan;
   const records = new Set(state.bodiless.map(({ position }) => position));
   // Linked brokers must not continue their series with one that has forgotten some of its numbers.
   const affectsLinks = repeatsTransfers || (state.broker.replica.hasLinked && records.size > 0);
@@ -123,7 +123,7 @@ export async function repairDisk(
     const losses = { isEndLost, mayHideDeliveries, messages: new Set(messages), records };
     await SingleMemberLog.skipLostEnd(disk, ports.clock, losses);
   }
-  await discardLostMessages(disk, survey, state, uncounted, ports);
+  await discardLostMessages(disk, survey, state, plan, ports);
   await conclude(plan);
   await removeRepairFile(disk);
 }
@@ -168,15 +168,15 @@ function failRepair(error: unknown, directory: string): never {
 async function discardLostMessages(
   disk: Disk,
   { identity }: Survey,
-  { bodiless, broker: { replica } }: OfflineState,
-  uncounted: RepairPlan['uncounted'],
+  { bodiless }: OfflineState,
+  { uncounted, mayHideStreams }: RepairPlan,
   ports: OfflinePorts,
 ): Promise<void> {
-  if ((bodiless.length + uncounted.length === 0 && !replica.hasUnnotedLoss) || identity === null) return;
+  if ((bodiless.length + uncounted.length === 0 && !mayHideStreams) || identity === null) return;
   const log = await SingleMemberLog.open(disk, identity, ports, true);
   await log.discard(bodiless);
   await log.countLost(uncounted);
-  if (replica.hasUnnotedLoss) await log.doubtOffsets();
+  if (mayHideStreams) await log.doubtOffsets();
   await log.close();
 }
 

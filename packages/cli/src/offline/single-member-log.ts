@@ -5,6 +5,7 @@ import {
   countLostCommand,
   discardCommand,
   featureLevels,
+  fromRepair,
   ImportWriter,
   offsetJumpCommand,
   Replica,
@@ -125,10 +126,10 @@ export class SingleMemberLog {
     if (offsets.needsJump(origin)) await this.#propose(offsetJumpCommand(origin, this.#clock.wallMs()));
   }
 
-  /** For `Replica.hasUnnotedLoss`: all readers that resume at an earlier offset learn of a gap. */
+  /** Tells all readers that resume at an earlier offset of a gap. */
   async doubtOffsets(): Promise<void> {
     await this.#waitForLevel(featureLevels.streamRecords);
-    await this.#propose(offsetJumpCommand('repair', 0));
+    await this.#propose(offsetJumpCommand(fromRepair, 0));
     await this.#propose(streamLossCommand());
     await this.#waitUntil(() => this.#replica.applied >= this.#proposed);
   }

@@ -1,6 +1,8 @@
+import { fromCopy, fromRepair } from '../model/commands/streams.ts';
+
 /** From a position of the log on, offsets are higher than all that another history of the broker has handed out. */
 export interface OffsetJump {
-  /** The `origin` of that history; empty: it is unknown. */
+  /** The `origin` of that history, `fromCopy` or `fromRepair`; empty: it is unknown. */
   readonly from: string;
   readonly position: number;
   /** What later offsets add to their positions. */
@@ -14,13 +16,13 @@ export interface ResumePoint {
 }
 
 /**
- * Translates between positions of the log and the offsets that readers see. They are equal until a backup of another
- * broker is restored. A message never changes its offset. Part of the replicated state.
+ * Translates between positions of the log and the offsets that readers see. They are equal until the broker is restored
+ * from a backup or a copy of its data. A message never changes its offset. Part of the replicated state.
  */
 export class StreamOffsets {
   /** Tells this broker from others, and from one that is set up in its place. Empty below feature level 6. */
   origin = '';
-  /** Ordered by position. There is one for each broker whose backups were imported. */
+  /** Ordered by position. Only an operator adds one. */
   readonly jumps: OffsetJump[] = [];
 
   offsetOf(position: number): number {
@@ -33,9 +35,13 @@ export class StreamOffsets {
     if (origin !== undefined && origin !== this.origin) return null;
     const index = this.jumps.findLastIndex(({ position, base }) => position + base < offset);
     const position = offset - (this.jumps[index]?.base ?? 0);
-    const next = this.jumps[index + 1];
-    if (next === undefined) return { position, isCertain: true };
-    return position > next.position ? null : { position, isCertain: origin !== undefined };
+    const later = this.jumps.slice(index + 1);
+    // A copy has the same history up to its jump, and a hole behind that.
+    const isSameHistory = ({ from }: OffsetJump): boolean =>
+      from === fromCopy || (from !== fromRepair && origin !== undefined);
+    const isCertain = later.every(isSameHistory);
+    if (position <= (later[0]?.position ?? Infinity)) return { position, isCertain };
+    return later[0]!.from === fromCopy ? { position: later[0]!.position + 1, isCertain } : null;
   }
 
   /** True if offsets of that broker can still be taken for this one's. */

@@ -33,8 +33,6 @@ export class StreamStore {
   end = 0;
   /** The log has lost its end, and continues with the next mastership. */
   isEndLost = false;
-  /** The log has lost entries while `isEnabled` was false. Not part of the replicated state. */
-  hasUnnotedLoss = false;
   readonly times: StreamTimes = new StreamTimes();
   readonly records: StreamRecords = new StreamRecords((queue) => this.watcher?.onShrunk(queue));
   readonly offsets: StreamOffsets = new StreamOffsets();
@@ -122,7 +120,6 @@ export class StreamStore {
 
   /** Any stream may have lost messages between `end` and that position. */
   lose(position: number): void {
-    this.hasUnnotedLoss ||= !this.isEnabled;
     if (!this.isEnabled) return;
     this.records.noteLoss(position, this.end);
     this.end = position;

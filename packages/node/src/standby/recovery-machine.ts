@@ -8,7 +8,12 @@ const discardBatchMax = 10_000;
 export interface RecoveryLosses extends LogLosses {
   /** True if a lost entry may have been the only trace of a delivery. A lost end implies it. */
   readonly mayHideDeliveries?: boolean;
+  /** The data may be a copy from which another recovery has continued before, with the same positions. */
+  readonly mayBeCopy?: boolean;
 }
+
+/** For `recover`. */
+export const lossesOfCopy: RecoveryLosses = { isEndLost: true, records: new Set(), mayBeCopy: true };
 
 /**
  * The state machine with which a takeover, `recover` and `repair` continue a log that has lost something. In its
@@ -33,7 +38,7 @@ export function createRecoveryMachine(
     snapshot: () => {
       if (losses.isEndLost || losses.mayHideDeliveries === true) replica.linkRecovery.markAllWaiting();
       replica.linkRecovery.finish(clock.wallMs(), losses);
-      if (losses.isEndLost) replica.loseEnd();
+      if (losses.isEndLost) replica.loseEnd(known.mayBeCopy === true ? clock.wallMs() : null);
       return replica.snapshot();
     },
     restore: (refersTo) => {

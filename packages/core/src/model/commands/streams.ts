@@ -14,6 +14,15 @@ const offsetsPerMs = 1000;
 /** Leaves room below 2^53 even if the clock is far ahead. */
 const firstOffsetMax = 2 ** 52;
 
+/** In the place of an origin: offsets from before `recover`, and from before a repair with unknown effects. */
+export const fromCopy = '(copy)';
+export const fromRepair = '(repair)';
+
+/** Returns an offset that no broker has handed out until that time. */
+export function unusedOffsetAt(timeMs: number): number {
+  return Math.min(firstOffsetMax, Math.floor(timeMs) * offsetsPerMs);
+}
+
 function recordCommand(change: number, fields: readonly (string | number)[]): Uint8Array {
   const out = new ByteWriter(0);
   for (const byte of [commandVersion, commandType.streamRecords, change]) out.byte(byte);
@@ -36,7 +45,7 @@ export function retentionCommand(host: string, rules: string, holes: readonly st
 
 /** Continues the offsets above those that the broker with that origin can have handed out until that time. */
 export function offsetJumpCommand(origin: string, timeMs: number): Uint8Array {
-  return recordCommand(recordChange.jump, [origin, Math.min(firstOffsetMax, Math.floor(timeMs) * offsetsPerMs)]);
+  return recordCommand(recordChange.jump, [origin, unusedOffsetAt(timeMs)]);
 }
 
 /** Adds a hole in all streams. */

@@ -1,0 +1,124 @@
+import type { Finding, Message } from '../law-check.ts';
+import type { Headers } from '../run.ts';
+import { matches } from './steps.ts';
+import type { ReaderPlan } from './steps.ts';
+import type { Timeline } from './timeline.ts';
+
+const rule = 'a reader gets each confirmed message once and in order, or a gap on the next one';
+
+/** A reader that resumes as the manual says, and compares what it gets with the timeline. */
+export class Reader {
+  readonly plan: ReaderPlan;
+  readonly #timeline: Timeline;
+  readonly #report: (finding: Finding) => void;
+  /** Its place: the offset, the broker that has given it, and that broker's name for itself. */
+  #place: { readonly offset: number; readonly broker: number; readonly origin: string | undefined } | null = null;
+  #origin: string | undefined;
+  readonly #unchecked: (readonly [index: number, isGap: boolean])[] = [];
+  /** It is owed the messages from this index on, and older ones of a destination once it has got one of these. */
+  #owedFrom = Infinity;
+  readonly #begun = new Set<string>();
+  #last = -1;
+  /** The last message that had a gap; Infinity: the next one counts as such. */
+  #lastGap = -1;
+  /** About the present subscription. */
+  #hasHadGap = false;
+  #isWaived = false;
+  /** A gap has begun a range of missing messages, and another one must follow it. */
+  #openRange: string | null = null;
+
+  constructor(plan: ReaderPlan, timeline: Timeline, report: (finding: Finding) => void) {
+    this.plan = plan;
+    this.#timeline = timeline;
+    this.#report = report;
+  }
+
+  subscribe(wallMs: number): Headers {
+    const { destination, start, colour, isSlow, knowsOrigin } = this.plan;
+    const { broker, memory } = this.#timeline;
+    const place = this.#place;
+    this.check();
+    this.#hasHadGap = false;
+    // A number alone cannot tell a broker that starts from nothing from the one before it.
+    this.#isWaived = place !== null && place.broker !== broker && !memory.isRestored && !knowsOrigin;
+    const first = start === 'recent' ? `timestamp=${Math.floor(wallMs / 1000) - 1}` : start;
+    return {
+      id: '1',
+      destination,
+      ack: 'client-individual',
+      'prefetch-count': isSlow ? '2' : '100',
+      'x-stream-offset': place === null ? first : `offset=${place.offset}`,
+      ...(knowsOrigin && place?.origin !== undefined && { 'x-stream-origin': place.origin }),
+      ...(colour !== null && { selector: `colour = '${colour}'` }),
+    };
+  }
+
+  received({ command, headers, body }: Message): void {
+    const { broker, brokerFrom, messages } = this.#timeline;
+    const offset = Number(headers['x-stream-offset']);
+    if (command === 'RECEIPT') {
+      this.#origin = headers['x-stream-origin'];
+      if (this.#place !== null) return;
+      this.#place = { offset, broker, origin: this.#origin };
+      // Other readers are not told of the messages that were gone before they came.
+      this.#owedFrom = this.plan.start === 'offset=0' ? brokerFrom : messages.length;
+    } else if (command === 'MESSAGE') {
+      if (headers['message-id'] !== headers['x-stream-offset']) this.#fail('an offset is not the id', body);
+      this.#place = { offset: offset + 1, broker, origin: this.#origin };
+      this.#unchecked.push([Number(body), headers['gap'] === 'true']);
+    }
+  }
+
+  /** Call it between two steps: a message can arrive before its producer has the RECEIPT. */
+  check(): void {
+    for (const [index, isGap] of this.#unchecked.splice(0)) this.#checkMessage(index, isGap);
+  }
+
+  /** The reader has had the time to read up to the last message. */
+  finish(): void {
+    this.check();
+    const missing = this.#isWaived ? [] : this.#missingBefore(this.#timeline.messages.length);
+    if (missing.length > 0) this.#fail('the last messages do not arrive', missing.join());
+    else if (this.#openRange !== null) this.#fail('no gap follows the last missing message', this.#openRange);
+  }
+
+  #checkMessage(index: number, isGap: boolean): void {
+    const { messages, interrupted } = this.#timeline;
+    const { destination, isOrdered } = messages[index]!;
+    if (!this.#selects(index)) this.#fail('a message is not selected', String(index));
+    if (isGap) [this.#hasHadGap, this.#openRange] = [true, null];
+    // The gap on such a message counts for the next one.
+    if (!isOrdered) return void (this.#lastGap = isGap ? Infinity : this.#lastGap);
+    const isTold = isGap || this.#lastGap === Infinity || this.#isWaived;
+    const missing = isTold ? [] : this.#missingBefore(index);
+    if (index <= this.#last && !isTold) this.#fail('a message comes again or late', `${index} after ${this.#last}`);
+    // Where other messages lie between the missing ones, the gap comes before the first of them and behind the last.
+    const hasRanges = destination !== this.plan.destination || interrupted.has(destination);
+    if (missing.length > 0 && hasRanges && this.#hasHadGap) this.#openRange = missing.join();
+    else if (missing.length > 0) this.#fail('messages are skipped', `${missing.join()} before ${index}`);
+    if (isTold) this.#lastGap = index;
+    this.#begun.add(destination);
+    [this.#last, this.#isWaived] = [index, false];
+  }
+
+  #missingBefore(end: number): readonly number[] {
+    return this.#timeline.messages.slice(0, end).flatMap(({ destination, isOwed, lapsedFrom }, index) => {
+      if (index <= this.#last || !isOwed || !this.#selects(index)) return [];
+      if (index < this.#owedFrom && !this.#begun.has(destination)) return [];
+      // A pattern covers only the topics that retain messages. Its reader is told once that a topic has stopped.
+      const isUncovered = lapsedFrom !== null && destination !== this.plan.destination;
+      return isUncovered && lapsedFrom <= Math.max(this.#lastGap, this.#owedFrom) ? [] : [index];
+    });
+  }
+
+  #selects(index: number): boolean {
+    const { destination, colour } = this.#timeline.messages[index]!;
+    return matches(this.plan.destination, destination) && (this.plan.colour ?? colour) === colour;
+  }
+
+  #fail(problem: string, detail: string): void {
+    const { name, destination } = this.plan;
+    const kind = destination.endsWith('*') ? 'pattern' : destination.split('/')[1]!;
+    this.#report({ rule, shape: `${problem}: ${kind}`, detail: `${name} of ${destination}: ${problem}: ${detail}` });
+  }
+}

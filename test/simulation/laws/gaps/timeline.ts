@@ -1,0 +1,82 @@
+import type { Entry } from '../run.ts';
+import { matches, queues, topics } from './steps.ts';
+
+/** A message as its producer knows it. Its body is its index in the timeline. */
+export interface Sent {
+  readonly destination: string;
+  readonly colour: string;
+  /** False: it may enter its stream later than those behind it, or twice after a repair. */
+  isOrdered: boolean;
+  /** False: it expires or has no RECEIPT, or its destination had never been a stream. */
+  isOwed: boolean;
+  /** For a topic that does not retain it: the index of the first message since the topic lost its retention. */
+  readonly lapsedFrom: number | null;
+}
+
+/** What the broker remembers of the past. It returns to an earlier value with the broker's data. */
+interface Memory {
+  /** The destinations that have been streams. */
+  readonly streams: Set<string>;
+  /** A backup of an earlier broker has been imported. */
+  isRestored: boolean;
+}
+
+/** All messages of a run in their order, across all brokers. An import sends its messages again. */
+export class Timeline {
+  readonly messages: Sent[] = [];
+  /** Counts the brokers that were set up anew, and the messages before the present one. */
+  broker = 0;
+  brokerFrom = 0;
+  memory: Memory = { streams: new Set(), isRestored: false };
+  /** The queues that may have been ordinary ones between two times as a stream. */
+  readonly interrupted: Set<string> = new Set();
+  #policies: readonly Entry[] = [];
+  readonly #lapsedFrom = new Map<string, number>();
+
+  get policies(): readonly Entry[] {
+    return this.#policies;
+  }
+
+  setPolicies(policies: readonly Entry[]): void {
+    this.#policies = policies;
+    for (const topic of topics) {
+      if (!this.#isStreamByPolicy(topic)) this.#lapsedFrom.set(topic, this.#lapsedFrom.get(topic) ?? this.messages.length);
+      else {
+        this.memory.streams.add(topic);
+        this.#lapsedFrom.delete(topic);
+      }
+    }
+    for (const queue of queues) if (!this.#isStreamByPolicy(queue)) this.interrupted.add(queue);
+  }
+
+  /** Adds a message that is not confirmed yet, and returns its index. */
+  add(destination: string, colour: string): number {
+    const lapsedFrom = this.#lapsedFrom.get(destination) ?? null;
+    return this.messages.push({ destination, colour, isOrdered: false, isOwed: false, lapsedFrom }) - 1;
+  }
+
+  /** `declares`: the message has made its queue a stream. */
+  confirm(index: number, { expires = false, declares = false } = {}): void {
+    const message = this.messages[index]!;
+    const { destination } = message;
+    if (declares || this.#isStreamByPolicy(destination)) this.memory.streams.add(destination);
+    message.isOrdered = true;
+    message.isOwed =
+      this.memory.streams.has(destination) && !expires && this.#policyOf(destination)['timeToLive'] === undefined;
+  }
+
+  replaceBroker(): void {
+    this.broker++;
+    this.brokerFrom = this.messages.length;
+    this.memory = { streams: new Set(), isRestored: false };
+  }
+
+  #policyOf(name: string): Entry {
+    return this.#policies.find(({ match }) => matches(String(match), name)) ?? {};
+  }
+
+  #isStreamByPolicy(name: string): boolean {
+    const { stream, retain, retainFor, retainBytes } = this.#policyOf(name);
+    return queues.includes(name) ? stream === true : (retain ?? retainFor ?? retainBytes) !== undefined;
+  }
+}
