@@ -1,3 +1,4 @@
+import { cp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import t from 'tap';
@@ -63,6 +64,82 @@ t.test('the client resumes through a fail-over, and a backup restores the stream
   t.same([headers['x-stream-offset'], headers['gap']], [headers['message-id'], undefined]);
   t.equal((await raw.receipt('r')).headers['x-stream-offset'], headers['message-id']);
   raw.drop();
+});
+
+t.test('readers hear of a lapse of retention, a new broker, a restore and a second recovery', async (t) => {
+  const start = async (): Promise<ProcessCluster> => {
+    const cluster = await ProcessCluster.start({ nodes: 1, config: '' });
+    t.teardown(async () => cluster.stop());
+    await untilLevelRaised(cluster);
+    await cluster.settled();
+    return cluster;
+  };
+  const [old, fresh] = await Promise.all([start(), start()]);
+  const uriOf = (cluster: ProcessCluster): string => cluster.uriOf(cluster.nodes[0]!);
+  const admin = async (cluster: ProcessCluster, ...words: string[]): Promise<void> =>
+    void t.match(await lockstep(...words, '--admin', `127.0.0.1:${cluster.nodes[0]!.adminPort}`), { code: 0 });
+  const send = (cluster: ProcessCluster, to: string, from: number, count: number): Promise<unknown> =>
+    lockstep('send', uriOf(cluster), to, ...Array.from({ length: count }, (_, i) => String(from + i)));
+  /** The first message, with `!` for a gap, and its offset. */
+  const readOne = async (cluster: ProcessCluster, name: string, from: number): Promise<readonly [string, number]> => {
+    const { stdout, stderr } = await lockstep('receive', uriOf(cluster), name, '--from', String(from), '--offsets');
+    const [offset, body] = stdout.trim().split(/\s+/);
+    return [`${stderr.startsWith('gap') ? '!' : ''}${body}`, Number(offset)];
+  };
+
+  for (const cluster of [old, fresh])
+    await admin(cluster, 'policies', 'set', '/queue/s', 'stream=true', 'maxMessages=10', 'whenFull=drop-oldest');
+  await send(old, '/queue/s', 1, 101);
+  const [first, offset] = await readOne(old, '/queue/s', 0);
+  t.equal(first, '1', 'a stream from its first message');
+
+  await admin(old, 'policies', 'set', '/topic/t', 'retain=9');
+  await admin(old, 'policies', 'unset', '/topic/t', 'retain', '--force');
+  await send(old, '/topic/t', 1, 2);
+  await admin(old, 'policies', 'set', '/topic/t', 'retain=9');
+  await send(old, '/topic/t', 3, 1);
+  t.equal((await readOne(old, '/topic/t', offset))[0], '!3', 'an empty topic has lost its retention');
+
+  const file = join(old.directory, 'backup.jsonl');
+  await admin(old, 'backup', file);
+  const reader = await connect(`failover:(${uriOf(old)},${uriOf(fresh)})?randomize=false`);
+  t.teardown(async () => reader.close());
+  const messages = await reader.subscribe('/queue/s', { from: 'last' });
+  const next = async (): Promise<string> => {
+    const message = (await messages.next()).value!;
+    await message.ack();
+    return `${message.headers.has('gap') ? '!' : ''}${message.text()}`;
+  };
+  t.equal(await next(), '101');
+  await send(fresh, '/queue/s', 1001, 150);
+  const node = old.nodes[0]!;
+  await old.kill(node);
+  t.same([await next(), await next()], ['!1001', '1002'], 'the client notices a broker that was set up anew');
+  await messages.unsubscribe();
+
+  await admin(fresh, 'purge', '/queue/s', '--yes');
+  await admin(fresh, 'import', file);
+  await send(fresh, '/queue/s', 2001, 150);
+  for (const before of [offset + 1, offset + 200, offset + 300])
+    t.equal((await readOne(fresh, '/queue/s', before))[0], '!1', 'an offset from before a restore');
+  const [, restored] = await readOne(fresh, '/queue/s', 0);
+  t.equal((await readOne(fresh, '/queue/s', restored + 1))[0], '2');
+
+  const copy = join(old.directory, 'copy');
+  await cp(node.data, copy, { recursive: true });
+  let resumeAt = offset + 101;
+  for (const from of [3001, 4001]) {
+    await rm(node.data, { recursive: true });
+    await cp(copy, node.data, { recursive: true });
+    t.match(await lockstep('recover', node.data, '--yes'), { code: 0 });
+    old.revive(node);
+    await old.settled();
+    await send(old, '/queue/s', from, 3);
+    const [body, at] = await readOne(old, '/queue/s', resumeAt + 1);
+    t.equal(body, `!${from}`, 'an offset from before a recovery');
+    resumeAt = at;
+    await old.kill(node);
+  }
 });
 
 t.test(

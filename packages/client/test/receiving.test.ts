@@ -200,3 +200,28 @@ t.test('closing the client ends its message loops at once, even with unread mess
   await bench.run(() => client.close());
   t.same(await messages.next(), { done: true, value: undefined });
 });
+
+t.test('a reader resumes with the origin of its offset, and takes a new one only with a new offset', async (t) => {
+  const bench = new ClientBench();
+  const broker = await bench.broker('one');
+  let receipt: Readonly<Record<string, string>> = { 'x-stream-offset': '48', 'x-stream-origin': 'old' };
+  broker.onFrame = (frame, session) => {
+    if (frame.command === 'SUBSCRIBE') session.say('RECEIPT', { 'receipt-id': frame.header('receipt')!, ...receipt });
+    return frame.command === 'SUBSCRIBE';
+  };
+  const client = await bench.connect(FAILOVER);
+  const messages = await bench.run(() => client.subscribe('/queue/a', { from: 'next' }));
+  const resume = async (): Promise<unknown> => {
+    broker.forget();
+    broker.session.refuse({ message: 'the node stops' });
+    await bench.until(() => broker.said.includes('SUBSCRIBE /queue/a'));
+    await bench.pass(100);
+    return ['x-stream-offset', 'x-stream-origin'].map((name) => broker.frames.at(-1)!.header(name));
+  };
+  receipt = { 'x-stream-offset': '5', 'x-stream-origin': 'new', gap: 'true' };
+  t.same(await resume(), ['offset=48', 'old']);
+  t.same(await resume(), ['offset=48', 'old'], 'the program has not seen the gap yet');
+  broker.session.deliver(idAt(broker), '5', 'first', { 'x-stream-offset': '5', gap: 'true' });
+  await next(bench, messages);
+  t.same(await resume(), ['offset=6', 'new']);
+});

@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import { lostCommand } from '../src/index.ts';
+import { discardCommand, lostCommand } from '../src/index.ts';
 import { got, offsets, read, restart, sendAll, startOf, topics, write } from './support/stream-readers.ts';
 import { Bench, send, settle, tags } from './support/test-bench.ts';
 
@@ -63,6 +63,17 @@ t.test('if a topic of a pattern is trimmed, the gap comes before and behind what
   const bench = new Bench(topics({ retained: 3 }));
   for (const body of ['a1', 'b2', 'a3', 'b4', 'a5', 'a6', 'a7']) bench.do(send('p', `/topic/x.${body[0]}`, body));
   t.equal(got(bench.do(read('/topic/x.*', { offset: 1 }))), '!b2 !b4 a5 a6 a7');
+});
+
+t.test('a message that is lost while it waits for its copy is a gap', async (t) => {
+  const bench = new Bench();
+  bench.do(send('p', '/queue/q', 'moved'), write('1'));
+  const admin = bench.broker.master!.queueAdmin!;
+  const positions = admin.browse('/queue/q', 0, 1).map(({ position }) => position);
+  admin.move('/queue/q', positions, '/queue/s');
+  bench.log.propose([discardCommand('/queue/s', positions, 'lost')]);
+  bench.do(write('2'));
+  t.equal(got(bench.do(read('/queue/s', 'first'))), '1 !2');
 });
 
 t.test('no hole is forgotten if there are too many to keep their places', async (t) => {

@@ -2,7 +2,7 @@ import t from 'tap';
 
 import { defaultPolicy } from '../src/index.ts';
 import type { DestinationPolicy, Effect } from '../src/index.ts';
-import { depthOf, got, hour, read, restart, sendAll, write } from './support/stream-readers.ts';
+import { depthOf, got, hour, offsets, read, restart, sendAll, startOf, write } from './support/stream-readers.ts';
 import { Bench, newMessage, send, session, settle, subscribe, tags } from './support/test-bench.ts';
 import type { UnsentRequest } from './support/test-bench.ts';
 
@@ -62,6 +62,41 @@ t.test('a reader that resumes learns of a gap if its stream was a queue meanwhil
   change({ isStream: true });
   const resume = read('/queue/s', { offset: start!.offset });
   t.match(bench.do(resume), [{ type: 'reply', refusal: null, start: { isGap: true } }]);
+});
+
+t.test('a queue is a stream from its first message, whatever limits its policy has for queues', async (t) => {
+  const [bench] = withPolicy({ isStream: true, messagesMax: 10, whenFull: 'drop-oldest' });
+  bench.do(...sendAll('/queue/s', 'x '.repeat(101).trim()));
+  t.same([depthOf(bench, '/queue/s'), bench.broker.replica.isStream('/queue/s')], [101, true]);
+});
+
+t.test('a reader hears of what consumers took in between, also after the stream has trimmed older ones', async (t) => {
+  const [bench, change] = withPolicy({ isStream: true });
+  const [first] = offsets(bench.do(send('p', '/queue/s', '1'), readAll('r', '/queue/s')));
+  change({});
+  const taken = bench.do(...sendAll('/queue/s', '2 3'), subscribe('c', 1, '/queue/s'));
+  bench.do(settle('c', 1, 'ack', tags(taken).slice(1, 2)));
+  change({ isStream: true, retained: 1 });
+  restart(bench);
+  t.equal(got(bench.do(read('/queue/s', { offset: first! + 1 }))), '!3');
+  t.equal(got(bench.do(read('/queue/s', { offset: offsets(taken)[1]! }))), '!3');
+  const { offset } = startOf(bench.do(read('/queue/s', 'next')));
+  t.equal(startOf(bench.do(read('/queue/s', { offset }))).isGap, false);
+});
+
+t.test('a new master ends no stream and routes no topic message until its policies are in force', async (t) => {
+  let isInForce = true;
+  const policyOf = (): DestinationPolicy => ({ ...defaultPolicy, ...(isInForce && { isStream: true, retained: 9 }) });
+  const bench = new Bench({ policyOf, hasStreamPolicies: () => isInForce, arePoliciesInForce: () => isInForce });
+  bench.do(send('p', '/queue/s', '1'), send('p', '/topic/t', '1'));
+  isInForce = false;
+  bench.changeMaster();
+  bench.do(send('p', '/topic/t', '2'));
+  bench.pass(2000);
+  t.ok(bench.broker.replica.isStream('/queue/s'));
+  isInForce = true;
+  bench.broker.master!.updateCollectors();
+  t.equal(got([...bench.do(), ...bench.do(read('/topic/t', { offset: 0 }))]), '1 2');
 });
 
 t.test('a delayed message that is moved to a stream enters it when it is due, also under another master', async (t) => {

@@ -4,6 +4,7 @@ import t from 'tap';
 import { drawRun } from './draw/draw-run.ts';
 import { nameForms } from './draw/name-forms.ts';
 import { headerTable, keysOf, routeTable } from './draw/tables.ts';
+import { drawGapRun } from './gaps/draw-gaps.ts';
 import { judge } from './judge.ts';
 import { explainFinding, runLawSeed } from './run-law-seed.ts';
 import { sections } from './run.ts';
@@ -18,6 +19,10 @@ t.test('every law holds for every seed', async (t) => {
     // Shrinking takes time.
     if (finding !== undefined) return;
   }
+});
+
+t.test('readers hear of every gap', async (t) => {
+  for (let seed = 1; seed <= (isShortRun ? 4 : 100); seed++) t.same((await judge(drawGapRun(seed))).findings, [], `run ${seed}`);
 });
 
 t.test('the same seed gives the same run', async (t) => {

@@ -45,8 +45,6 @@ export async function planRepair(found: OfflineData, nowMs: number): Promise<Rep
   const { state } = found;
   const damages = found.damages.filter(({ kind }) => kind !== 'torn' && kind !== 'repair');
   const { isEndLost, mayHideDeliveries, messages } = findLosses(found);
-  const uncounted = findUnstoredMessages(damages, state);
-  const lostMessages = new Set(uncounted.map(({ position }) => position));
   const plan = {
     backupName: `before-repair-${new Date(nowMs).toISOString().replace(/[:.]/g, '-')}`,
     damages,
@@ -56,8 +54,8 @@ export async function planRepair(found: OfflineData, nowMs: number): Promise<Rep
     mayHideDeliveries,
     messages: [...messages],
     repeatsTransfers: state.broker.replica.linkRecovery.isUnfinished,
-    uncounted,
-    mayHideStreams: state.isSnapshotDamaged || state.lost.some((position) => !lostMessages.has(position)),
+    uncounted: findUnstoredMessages(damages, state),
+    mayHideStreams: state.isSnapshotDamaged || state.lost.some((position) => !messages.has(position)),
   };
   const interruption = found.damages.find(({ kind }) => kind === 'repair');
   if (interruption === undefined) return plan;
