@@ -93,7 +93,8 @@ export class Replica {
    */
   loseEnd(copiedAtMs: number | null = null): void {
     const { streams } = this.#state.messages;
-    if (copiedAtMs !== null && streams.hasOrigin) streams.offsets.jump(fromCopy, this.applied, unusedOffsetAt(copiedAtMs));
+    if (copiedAtMs !== null && streams.hasOrigin)
+      streams.offsets.jump(fromCopy, this.applied, unusedOffsetAt(copiedAtMs));
     streams.isEndLost = streams.isEnabled;
   }
 

@@ -76,7 +76,8 @@ t.test('each topic that loses its retention is in the result, for all short list
   const missed = lists.flatMap((before) =>
     lists.flatMap((after) => {
       const lost = findLostRetention(before, after).map((topics) => ({ topics, narrower: '', retains: true }));
-      const isMissed = (topic: string): boolean => retains(before, topic) && !retains(after, topic) && !retains(lost, topic);
+      const isMissed = (topic: string): boolean =>
+        retains(before, topic) && !retains(after, topic) && !retains(lost, topic);
       return ['/topic/r.a', '/topic/r.b', '/topic/x.a'].some(isMissed) ? [{ before, after }] : [];
     }),
   );

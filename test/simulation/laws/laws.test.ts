@@ -22,7 +22,8 @@ t.test('every law holds for every seed', async (t) => {
 });
 
 t.test('readers hear of every gap', async (t) => {
-  for (let seed = 1; seed <= (isShortRun ? 4 : 100); seed++) t.same((await judge(drawGapRun(seed))).findings, [], `run ${seed}`);
+  for (let seed = 1; seed <= (isShortRun ? 4 : 100); seed++)
+    t.same((await judge(drawGapRun(seed))).findings, [], `run ${seed}`);
 });
 
 t.test('the same seed gives the same run', async (t) => {

@@ -127,7 +127,10 @@ class GapActors implements LawCheck {
     const isWhole = style === 'transaction';
     if (isWhole) peer.send('BEGIN', { transaction: 't' });
     const sent = Array.from({ length: count }, (_, i) => {
-      const [name, colour] = [to[style === 'moved' ? 0 : i % to.length]!, colours[timeline.messages.length % 3 ? 0 : 1]!];
+      const [name, colour] = [
+        to[style === 'moved' ? 0 : i % to.length]!,
+        colours[timeline.messages.length % 3 ? 0 : 1]!,
+      ];
       const index = timeline.add(name, colour);
       const more = { ...headersOf[style], ...(style === 'declaring' && { 'x-queue-type': 'stream' }) };
       const headers = { destination: style === 'moved' ? source : name, colour, ...more };
@@ -158,7 +161,8 @@ class GapActors implements LawCheck {
 
   #acknowledge(name: string): void {
     const peer = this.#peers.get(name);
-    if (peer?.isOpen === true) for (const id of this.#unacknowledged.get(peer)?.splice(0) ?? []) peer.send('ACK', { id });
+    if (peer?.isOpen === true)
+      for (const id of this.#unacknowledged.get(peer)?.splice(0) ?? []) peer.send('ACK', { id });
   }
 
   async #consume(destination: string): Promise<void> {
@@ -166,7 +170,8 @@ class GapActors implements LawCheck {
     if (peer === null) return;
     peer.send('SUBSCRIBE', { id: '1', destination, ack: 'client-individual', 'prefetch-count': '2' });
     await this.#stage.pass(60);
-    for (const { command, headers } of peer.received) if (command === 'MESSAGE') peer.send('ACK', { id: headers['ack']! });
+    for (const { command, headers } of peer.received)
+      if (command === 'MESSAGE') peer.send('ACK', { id: headers['ack']! });
     await this.#stage.pass(60);
     peer.close();
   }

@@ -10,7 +10,13 @@ import type { GapAction, ReaderPlan, SendStyle } from './steps.ts';
 
 const styles: readonly SendStyle[] = ['transaction', 'declaring', 'expiring', 'delayed', 'moved'];
 const starts: readonly ReaderPlan['start'][] = ['first', 'last', 'next', 'offset=0', 'recent'];
-const limits: readonly Entry[] = [{ retain: 3 }, { retain: 50 }, { retainFor: '1s' }, { retainFor: '1h' }, { retainBytes: 200 }];
+const limits: readonly Entry[] = [
+  { retain: 3 },
+  { retain: 50 },
+  { retainFor: '1s' },
+  { retainFor: '1h' },
+  { retainBytes: 200 },
+];
 /** With these keys, a policy would match other names, or a queue would get the messages of topics. */
 const namingKeys = { glob: undefined, topics: undefined, selector: undefined, subscribeByName: undefined };
 
@@ -40,7 +46,9 @@ export function drawGapRun(seed: number): Run {
     [3, () => [{ act: random.pick(['leave', 'leave', 'acknowledge']), name: random.pick(readers).name }]],
     [often(5, 0.6), () => [{ act: 'policies', body: { destinations: policies(0.5) } }]],
     [often(2, 0.4), named('consume')],
-    ...(['purge', 'delete-message', 'move-out', 'delete'] as const).map((act) => [often(1.5, 0.3), named(act)] as const),
+    ...(['purge', 'delete-message', 'move-out', 'delete'] as const).map(
+      (act) => [often(1.5, 0.3), named(act)] as const,
+    ),
     [often(1.5, 0.5), () => [{ kind: 'wait', ms: random.pick([1200, 2500]) }]],
     [often(0.7, 0.3), () => [{ kind: random.pick(['kill', 'crash']), broker: 'paris', node: random.below(3) }]],
     [virtualHosts.length, () => [{ act: 'renew-host' }]],
@@ -54,8 +62,8 @@ export function drawGapRun(seed: number): Run {
     return choices.find(([weight]) => (left -= weight) < 0)![1]();
   });
   const early = readers.filter(() => random.chance(0.5)).map((reader) => ({ act: 'read', reader }) as const);
-  const steps = [...early, ...drawn.flat(), { act: 'finish' } as const].map(
-    (step): Step => ('act' in step ? { kind: 'streams', ...step, node: random.below(3) } : step),
+  const steps = [...early, ...drawn.flat(), { act: 'finish' } as const].map((step): Step =>
+    'act' in step ? { kind: 'streams', ...step, node: random.below(3) } : step,
   );
   const paris = { ...(virtualHosts.length > 0 && { virtualHosts }), destinations: policies(0.9) };
   return { seed, law: 'gaps', nodes, file: {}, settings: { paris }, clients: {}, steps };

@@ -146,7 +146,10 @@ export class GapOperator {
       host.kill();
       if (disk !== undefined) host.replaceDisk(disk ?? undefined);
     }
-    makeSteady(stage.world, hosts.map(({ name }) => name));
+    makeSteady(
+      stage.world,
+      hosts.map(({ name }) => name),
+    );
     const [process] = hosts.map((host) => host.start());
     await stage.world.simulation.run(() => command(process!));
     for (const index of hosts.keys()) broker.restart(index, 'kill');

@@ -40,7 +40,8 @@ export class Timeline {
   setPolicies(policies: readonly Entry[]): void {
     this.#policies = policies;
     for (const topic of topics) {
-      if (!this.#isStreamByPolicy(topic)) this.#lapsedFrom.set(topic, this.#lapsedFrom.get(topic) ?? this.messages.length);
+      if (!this.#isStreamByPolicy(topic))
+        this.#lapsedFrom.set(topic, this.#lapsedFrom.get(topic) ?? this.messages.length);
       else {
         this.memory.streams.add(topic);
         this.#lapsedFrom.delete(topic);
