@@ -54,7 +54,7 @@ export interface BrokerNodeOptions {
     | 'limitsQueues'
     | 'deletesIdleQueues'
     | 'hasStreams'
-    | 'retainedTopics'
+    | 'retainedTopics' | 'retentionRules'
     | 'isForDeadLetters'
     | 'collectors'
     | 'onReload'

@@ -275,7 +275,7 @@ async function describeResult(process: SimProcess) {
   const { survey: found, state, damages } = await survey(process);
   const { replica, status } = state.broker;
   const { queues: all, links, messages } = replica.state;
-  const { holes, isEndLost, lostThrough } = messages.streams;
+  const { records: ofStreams, isEndLost } = messages.streams;
   const waiting = [...replica.messages()].map(({ destination, position }) => {
     const queue = all.get(destination)!;
     return `${position} ${queue.list.find(position) ? queue.foundCounts : 'unlisted'}`;
@@ -285,7 +285,7 @@ async function describeResult(process: SimProcess) {
     waiting,
     counts: [...all.keys()].toSorted().map((queue) => status.accountOf(queue)),
     hasJumped: found.log.lastIndex > 1e9,
-    hasGap: isEndLost || lostThrough > 0 || holes.all.length > 0,
+    hasGap: isEndLost || ofStreams.shared.lost > 0 || ofStreams.capture().holes.length > 0,
     incarnation: links.self.incarnation,
     members: found.members,
   };

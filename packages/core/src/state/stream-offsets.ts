@@ -53,8 +53,8 @@ export class StreamOffsets {
     return origin !== '' && origin === this.origin;
   }
 
-  /** Later offsets are at least `lowest`. */
-  jump(from: string, position: number, lowest: number): void {
-    this.jumps.push({ from, position, base: Math.max(this.jumps.at(-1)?.base ?? 0, lowest - position) });
+  /** The base never falls. */
+  jump(from: string, position: number, base: number): void {
+    this.jumps.push({ from, position, base: Math.max(this.jumps.at(-1)?.base ?? 0, base) });
   }
 }

@@ -24,7 +24,6 @@ export const neverDrawn: Readonly<Record<string, string>> = {
   'header heart-beat': 'the clients have no timers',
   'header content-length': 'the codec writes it',
   'header receipt': 'every frame has one',
-  'header x-stream-origin': 'the readers of the law of gaps send it',
   'links.peer': 'the other broker is a Lockstep',
   'links.drain': 'it needs a broker of another kind',
   'links.tls': 'the simulated network has no TLS',

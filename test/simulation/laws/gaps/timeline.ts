@@ -57,7 +57,7 @@ export class Timeline {
   }
 
   /** `declares`: the message has made its queue a stream. */
-  confirm(index: number, { expires = false, declares = false } = {}): void {
+  confirm(index: number, { expires = false, declares = false }: { expires?: boolean; declares?: boolean }): void {
     const message = this.messages[index]!;
     const { destination } = message;
     if (declares || this.#isStreamByPolicy(destination)) this.memory.streams.add(destination);
