@@ -12,7 +12,13 @@ import { checkExport, readExportedSettings } from './offline/check-export.ts';
 import type { CheckExportFlags } from './offline/check-export.ts';
 import { commandPorts } from './offline/command-ports.ts';
 import type { CommandPorts } from './offline/command-ports.ts';
-import { eachExportLine, needsPolicy, readItemFilter, readTargetQueue } from './offline/export-lines.ts';
+import {
+  eachExportLine,
+  needsPolicy,
+  readExportOrigin,
+  readItemFilter,
+  readTargetQueue,
+} from './offline/export-lines.ts';
 import type { ExportedItem } from './offline/export-lines.ts';
 import { ProgressBar } from './offline/progress-bar.ts';
 import { formatCount } from './offline/texts.ts';
@@ -53,7 +59,7 @@ export async function importIntoRunning(
   // The master may run an earlier version, which expects the lines of an intact export.
   const isWhole = queue === null && flags.only === undefined && flags.host === undefined && damages.length === 0;
   const rewritten = isWhole && !isOfRejoin ? null : new ExportRewriter(queue);
-  await blocks.add(rewritten?.begin((flags.host ?? defaultHost) !== defaultHost) ?? '');
+  await blocks.add(rewritten?.begin((flags.host ?? defaultHost) !== defaultHost, await readExportOrigin(file, ports)) ?? '');
   let streamItems = 0;
   const take = (line: string, one: ExportedItem): Promise<unknown> | null => {
     if (queue === null && needsPolicy(one) && isWanted(one)) streamItems++;

@@ -1,6 +1,6 @@
 import { DiskError, silentLogger } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
-import { createRecoveryMachine } from '@lockstep/node';
+import { createRecoveryMachine, lossesOfCopy } from '@lockstep/node';
 import { lockDataDirectory, NodeDisk } from '@lockstep/platform';
 import { CommandError, exitCodes, fileErrorText, printText } from '@lockstep/platform/program';
 import { CorruptionError, NewerFormatError } from '@lockstep/raft-log';
@@ -95,7 +95,7 @@ export async function recoverDisk(directory: string, flags: RecoverFlags, ports:
   }
   if (flags.yes !== true) refuse('if the other members are permanently lost, copy the directory, then add `--yes`');
   if (damage !== undefined || survey.isUncut) await repairDisk(disk, data, ports.keep, ports, undefined, true);
-  else await takeOver({ disk, clock, random, log: silentLogger }, createRecoveryMachine(clock));
+  else await takeOver({ disk, clock, random, log: silentLogger }, createRecoveryMachine(clock, lossesOfCopy));
   const { clusterId } = (await readIdentity(disk))!;
   print(
     `${directory} is now the data of the only member of cluster ${clusterId}: start the node, then add empty nodes with \`lockstep members add\``,

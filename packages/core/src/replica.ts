@@ -3,6 +3,7 @@ import type { LogPosition } from '@lockstep/kernel';
 
 import { DamagedImports } from './model/commands/damaged-imports.ts';
 import { DestinationNames } from './model/commands/destination-names.ts';
+import { fromCopy, unusedOffsetAt } from './model/commands/streams.ts';
 import type { Binding, Collector, Declaration } from './model/declarations.ts';
 import type { LiveRecords } from './model/live-records.ts';
 import type { Ancestor } from './model/recovery.ts';
@@ -18,6 +19,7 @@ import { noteSuccession } from './state/recovery-history.ts';
 import { ReplicatedState } from './state/replicated-state.ts';
 import type { SettingsRevision } from './state/settings-history.ts';
 import { StateCommands } from './state/state-commands.ts';
+import type { StreamOffsets } from './state/stream-offsets.ts';
 import type { SequenceListener } from './protocol/sequence-listener.ts';
 import type { MessageTotals } from './model/status.ts';
 
@@ -92,9 +94,14 @@ export class Replica {
     noteSuccession(this.#state, ancestor, [...missing, ...this.#commands.lostEntries.positions], live);
   }
 
-  /** For a log that has lost its end: readers that resume at the lost offsets learn of a gap. */
-  loseEnd(): void {
+  /**
+   * For a log that has lost its end: readers that resume at the lost offsets learn of a gap. `copiedAtMs`: the
+   * present time, if the same data may have been continued before.
+   */
+  loseEnd(copiedAtMs: number | null = null): void {
     const { streams } = this.#state.messages;
+    if (copiedAtMs !== null && streams.hasOrigin)
+      streams.offsets.jump(fromCopy, this.applied, unusedOffsetAt(copiedAtMs));
     streams.isEndLost = streams.isEnabled;
   }
 
@@ -199,6 +206,10 @@ export class Replica {
   /** True for a declared stream, and for the queue that retains the messages of a topic. */
   isStream(queue: string): boolean {
     return this.#state.messages.streams.isStream(queue);
+  }
+
+  get offsets(): Readonly<Pick<StreamOffsets, 'origin' | 'offsetOf' | 'isOwn' | 'needsJump'>> {
+    return this.#state.messages.streams.offsets;
   }
 
   /** The share of `storeBytes` and `indexBytes` that streams take. */

@@ -2,7 +2,7 @@ import t from 'tap';
 
 import { defaultPolicy } from '../src/index.ts';
 import type { DestinationPolicy, Effect } from '../src/index.ts';
-import { depthOf, got, hour, read, restart, sendAll, write } from './support/stream-readers.ts';
+import { depthOf, got, hour, offsets, read, restart, sendAll, startOf, write } from './support/stream-readers.ts';
 import { Bench, newMessage, send, session, settle, subscribe, tags } from './support/test-bench.ts';
 import type { UnsentRequest } from './support/test-bench.ts';
 
@@ -11,11 +11,14 @@ function readAll(name: string, destination: string): UnsentRequest {
 }
 
 /** A broker with one policy for all queues. */
-function withPolicy(first: Partial<DestinationPolicy>): [Bench, (next: Partial<DestinationPolicy>) => Effect[]] {
+function withPolicy(
+  first: Partial<DestinationPolicy>,
+): [Bench, (next: Partial<DestinationPolicy>, isNewMaster?: boolean) => Effect[]] {
   let policy = { ...defaultPolicy, ...first };
   const bench = new Bench({ policyOf: () => policy, hasStreamPolicies: () => policy.isStream });
-  const change = (next: Partial<DestinationPolicy>): Effect[] => {
+  const change = (next: Partial<DestinationPolicy>, isNewMaster = false): Effect[] => {
     policy = { ...defaultPolicy, ...next };
+    if (isNewMaster) bench.changeMaster();
     bench.broker.edge.handlePolicyChange();
     bench.broker.master!.updateCollectors();
     return [...bench.do(), ...bench.pass(1100)];
@@ -61,6 +64,41 @@ t.test('a reader that resumes learns of a gap if its stream was a queue meanwhil
   t.match(bench.do(resume), [{ type: 'reply', refusal: null, start: { isGap: true } }]);
 });
 
+t.test('a queue is a stream from its first message, whatever limits its policy has for queues', async (t) => {
+  const [bench] = withPolicy({ isStream: true, messagesMax: 10, whenFull: 'drop-oldest' });
+  bench.do(...sendAll('/queue/s', 'x '.repeat(101).trim()));
+  t.same([depthOf(bench, '/queue/s'), bench.broker.replica.isStream('/queue/s')], [101, true]);
+});
+
+t.test('a reader hears of what consumers took in between, also after the stream has trimmed older ones', async (t) => {
+  const [bench, change] = withPolicy({ isStream: true });
+  const [first] = offsets(bench.do(send('p', '/queue/s', '1'), readAll('r', '/queue/s')));
+  change({});
+  const taken = bench.do(...sendAll('/queue/s', '2 3'), subscribe('c', 1, '/queue/s'));
+  bench.do(settle('c', 1, 'ack', tags(taken).slice(1, 2)));
+  change({ isStream: true, retained: 1 });
+  restart(bench);
+  t.equal(got(bench.do(read('/queue/s', { offset: first! + 1 }))), '!3');
+  t.equal(got(bench.do(read('/queue/s', { offset: offsets(taken)[1]! }))), '!3');
+  const { offset } = startOf(bench.do(read('/queue/s', 'next')));
+  t.equal(startOf(bench.do(read('/queue/s', { offset }))).isGap, false);
+});
+
+t.test('a new master ends no stream and routes no topic message until its policies are in force', async (t) => {
+  let isInForce = true;
+  const policyOf = (): DestinationPolicy => ({ ...defaultPolicy, ...(isInForce && { isStream: true, retained: 9 }) });
+  const bench = new Bench({ policyOf, hasStreamPolicies: () => isInForce, arePoliciesInForce: () => isInForce });
+  bench.do(send('p', '/queue/s', '1'), send('p', '/topic/t', '1'));
+  isInForce = false;
+  bench.changeMaster();
+  bench.do(send('p', '/topic/t', '2'));
+  bench.pass(2000);
+  t.ok(bench.broker.replica.isStream('/queue/s'));
+  isInForce = true;
+  bench.broker.master!.updateCollectors();
+  t.equal(got([...bench.do(), ...bench.do(read('/topic/t', { offset: 0 }))]), '1 2');
+});
+
 t.test('a delayed message that is moved to a stream enters it when it is due, also under another master', async (t) => {
   const bench = new Bench();
   const schedule = { delayMs: 5000, periodMs: 0, repeat: 0, cron: '' };
@@ -96,8 +134,7 @@ t.test('a topic loses its messages with its policy, but not because a master sta
   change({ retained: 2 });
   bench.do(send('p', '/topic/t', '4'));
   t.equal(got(bench.do(read('/topic/t', { offset: 1 }))), '!4');
-  bench.changeMaster();
-  change({});
+  change({}, true);
   t.equal(depthOf(bench, '/retained/t'), 1);
 });
 

@@ -126,15 +126,15 @@ export async function repairDisk(
   await disk.syncDirectory('.');
   if (found.survey.isUncut) await restoreCutOffFiles(disk);
   const { survey, state } = await rewriteFiles(disk, found, (path) => keep(path, plan.backupName));
-  const { isEndLost, mayHideDeliveries, messages, repeatsTransfers, uncounted } = plan;
+  const { isEndLost, mayHideDeliveries, messages, repeatsTransfers } = plan;
   const records = new Set(state.bodiless.map(({ position }) => position));
   // Linked brokers must not continue their series with one that has forgotten some of its numbers.
   const affectsLinks = repeatsTransfers || (state.broker.replica.hasLinked && records.size > 0);
   const losses = { isEndLost, mayHideDeliveries, messages: new Set(messages), records };
   const { clock, random } = ports;
-  if (isRecovery) await takeOver({ disk, clock, random, log: silentLogger }, createRecoveryMachine(clock, losses));
+  if (isRecovery) await takeOver({ disk, clock, random, log: silentLogger }, createRecoveryMachine(clock, { ...losses, mayBeCopy: true }));
   else if (mayHideDeliveries || affectsLinks) await SingleMemberLog.skipLostEnd(disk, clock, losses);
-  await discardLostMessages(disk, survey, state, uncounted, ports);
+  await discardLostMessages(disk, survey, state, plan, ports);
   await conclude(plan);
   await removeRepairFile(disk);
 }
@@ -180,13 +180,14 @@ async function discardLostMessages(
   disk: Disk,
   { identity }: Survey,
   { bodiless }: OfflineState,
-  uncounted: RepairPlan['uncounted'],
+  { uncounted, mayHideStreams }: RepairPlan,
   ports: OfflinePorts,
 ): Promise<void> {
-  if (bodiless.length + uncounted.length === 0 || identity === null) return;
+  if ((bodiless.length + uncounted.length === 0 && !mayHideStreams) || identity === null) return;
   const log = await SingleMemberLog.open(disk, identity, ports, true);
   await log.discard(bodiless);
   await log.countLost(uncounted);
+  if (mayHideStreams) await log.doubtOffsets();
   await log.close();
 }
 

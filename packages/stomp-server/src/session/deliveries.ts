@@ -149,7 +149,8 @@ export class Deliveries {
       if (isHidden) return this.#hidden.leaveOut(subscription, delivery.tag);
       if (isGap) delivery = { ...delivery, isGap };
     }
-    const { position, volatileId } = delivery.message;
+    const { volatileId } = delivery.message;
+    const position = delivery.offset ?? delivery.message.position;
     const messageId = volatileId ?? String(position);
     if (volatileId === null) this.#deliveredIds.addPosition(position);
     else this.#deliveredIds.addVolatile(volatileId);

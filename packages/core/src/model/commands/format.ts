@@ -47,6 +47,8 @@ export const commandType = {
   countLost: 81,
   /** A change of a stream: see `streamChange`. Needs feature level 5. */
   streams: 85,
+  /** A change of the records of streams: see `recordChange`. Needs feature level 6. */
+  streamRecords: 86,
   /** Like `importEnd`, but the messages stay at this broker. It can end a reconciliation. Needs feature level 6. */
   localImportEnd: 100,
 } as const;
