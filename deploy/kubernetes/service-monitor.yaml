@@ -1,5 +1,5 @@
 # Generated from deploy/helm/lockstep by `pnpm run manifests`. See docs/start/containers.md.
-# For the Prometheus Operator. The secret `lockstep-prometheus` has the name and password of any user of the broker.
+# For the Prometheus Operator. The secret `lockstep-prometheus` has the name and password of a user with `watch` for '>'.
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:

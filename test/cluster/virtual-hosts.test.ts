@@ -165,6 +165,38 @@ t.test('one node with client threads', async (t) => {
     t.same([await depths(node, 'lab'), await depths(node, 'shop')], [ofLab, ofShop]);
     t.match(await lockstep(node, 'hosts'), /^lab +11 /m);
   });
+
+  await t.test('the removal of a host outlasts a stop, and an import needs the host', async (t) => {
+    await lockstep(node, 'permissions', 'set', '>', 'write=lab', '--host', 'lab');
+    const bob = await open('bob', 'lab');
+    await Promise.all(Array.from({ length: 100 }, (_, i) => bob.send(`/queue/q${i}`, 'x')));
+    const { revision } = await get<{ revision: number }>(node, 'root', '/api/v1/settings');
+    const removal = lockstep(node, 'hosts', 'remove', 'lab', '--force');
+    await cluster.logged(
+      node,
+      new RegExp(`settings are in force.*"revision":${revision + 1}|"revision":${revision + 1}.*in force`),
+    );
+    await cluster.kill(node, 'SIGTERM');
+    await removal;
+    cluster.revive(node);
+    await cluster.settled();
+    const refusal = /virtual host lab, which the broker does not have .*: nothing was imported/;
+    t.match(await lockstep(node, 'import', join(cluster.directory, 'backup')), refusal);
+    await until('the name', async () => (await lockstep(node, 'hosts', 'add', 'lab')).includes('is in force'));
+    t.same(await depths(node, 'lab'), {});
+  });
+
+  await t.test('the first host names the values that clients have sent, and can keep them', async (t) => {
+    for (const host of ['shop', 'lab', 'tiny', 'logs']) await lockstep(node, 'hosts', 'remove', host, '--force');
+    await lockstep(node, 'hosts', 'aliases', 'remove', 'broker.example');
+    await open('dee', 'a.example');
+    const preview = await lockstep(node, 'hosts', 'add', 'shop', '--dry-run');
+    t.match(preview, /user dee with host:a.example is refused[^]*run: lockstep hosts aliases add a.example\n/);
+    t.match(await lockstep(node, 'hosts', 'add', 'shop', '--keep-aliases'), /0 connected clients lose access/);
+    t.equal((await open('dee', 'a.example')).answer.command, 'CONNECTED');
+    await lockstep(node, 'hosts', 'aliases', 'add', 'b.example', 'c.example');
+    t.equal(await lockstep(node, 'hosts', 'aliases'), 'a.example\nb.example\nc.example\n');
+  });
 });
 
 t.test('links join one host at each end, also through a slave and after a change of master', async (t) => {

@@ -27,7 +27,7 @@ export const featureMutants: readonly (Mutant & { readonly edits: readonly Sourc
     'retroactive subscribers',
     [
       {
-        file: 'core/build/src/master/stream-trimmer.js',
+        file: 'core/build/src/master/excess.js',
         from: 'messages > (retained ||',
         to: 'messages > 1 + (retained ||',
       },

@@ -32,13 +32,38 @@ const loss = z.object({
   deadLettered: countSchema('Those that become dead letters'),
   isConditional: z
     .boolean()
-    .meta({ description: 'It happens only if the queue stays unused, the messages expire, or a delivery fails' }),
+    .meta({
+      description: 'It happens only if the queue stays unused, the messages expire or age, or a delivery fails',
+    }),
+  text,
+});
+
+const accessChange = z.object({
+  kind: z.enum(['disconnected', 'link', 'refused', 'redirected', 'monitor', 'full']).meta({
+    description:
+      '`disconnected`, `link`: at once. `refused`, `redirected`: at the next CONNECT. `monitor`: it gets fewer metrics. `full`: a host is at a new limit.',
+  }),
+  user: entry('Null: without a login, or no user is concerned'),
+  sentHost: entry('`host` in CONNECT, or the virtual host that is full'),
+  link: entry('The name of the link'),
+  count: countSchema('For `disconnected`, the number of connections; otherwise 1'),
+  reason: text,
   text,
 });
 
 export const effectSchema: z.ZodType<SettingsEffect> = z.object({
   queues: countSchema('Queues that get another policy or other permissions'),
-  clients: countSchema('Connected clients that are disconnected or lose a permission'),
+  clients: countSchema(
+    'Connected clients that are disconnected, lose a permission, or cannot connect to their host again',
+  ),
+  disconnected: countSchema('Those that are disconnected'),
+  aliases: z.array(z.string()).meta({
+    description:
+      'Values of `host` that clients have sent for the default host, and that are refused unless they become aliases',
+  }),
+  access: z
+    .object({ items: z.array(accessChange), count: countSchema('Number of effects, listed or not') })
+    .meta({ description: 'The first 50 effects on clients, links and monitoring tools' }),
   destroyed: countSchema('Present messages that the change destroys, without conditional losses'),
   deadLettered: countSchema('Present messages that it makes dead letters, without conditional losses'),
   isEstimate: z.boolean().meta({ description: 'Too many messages are concerned, or the master has not answered' }),

@@ -1,4 +1,4 @@
-import { queuePages } from '@lockstep/config';
+import { queuePages } from '@lockstep/node';
 import type { QueueStatus } from '@lockstep/core';
 import { hasPrefix, withoutTemporarySecrets } from '@lockstep/kernel';
 import { PageMaker, sortQueueBy } from '@lockstep/node';

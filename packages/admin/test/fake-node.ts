@@ -233,8 +233,9 @@ export class FakeNode implements RunningNode {
     add: async () => ({ done: true, pending: [] }),
   };
 
-  readonly forecasts: OperatorServices['forecasts'] = {
-    losses: async () => ({ losses: [], count: 0, destroyed: 0, deadLettered: 0, isEstimate: false }),
+  readonly hostRemovals = {} as OperatorServices['hostRemovals'];
+  readonly effects: OperatorServices['effects'] = {
+    find: () => Promise.reject(new Error('a node without a broker has no settings')),
   };
 
   readonly jobs: OperatorServices['jobs'] = {

@@ -37,6 +37,7 @@ function security(
     virtualHosts: new Map(),
     permissions: null,
     isOperator: () => true,
+    recent: { noteMonitor() {} },
     failedLogins: 0,
     acceptsTokens: false,
     users: [],

@@ -18,6 +18,7 @@ function createNode(contact: NodeSituation['contact'], isWitness = false) {
     hosts: null,
     virtualHosts: new Map(),
     permissions: null,
+    recent: { noteMonitor() {} },
     isOperator: () => true,
     users: [],
     failedLogins: 0,

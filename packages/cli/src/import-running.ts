@@ -1,6 +1,7 @@
 import { defaultHost, plainName } from '@lockstep/kernel';
 import { randomUUID } from 'node:crypto';
 
+import { entriesOf } from '@lockstep/config';
 import type { ChangeResult, SettingsDocument } from '@lockstep/config';
 import { ExportRewriter } from '@lockstep/node';
 import { jsonText, printText } from '@lockstep/platform/program';
@@ -38,6 +39,10 @@ export async function importIntoRunning(file: string, flags: ImportRunningFlags)
   // They are checked first and applied last, because they may remove the user who imports.
   if (settings !== null) await requestChange('/api/v1/settings', settings, flags, { dryRun: true });
 
+  // The broker refuses the messages of a host that it does not have.
+  const hosts = settings === null ? undefined : await addHosts(settings.document, flags);
+  if (!quiet && hosts !== undefined) printChange(hosts, flags);
+
   const blocks = new BlockSender(url);
   // The first block starts the import and is empty: see `ImportBlock.number`.
   await blocks.send('', false);
@@ -64,22 +69,29 @@ export async function importIntoRunning(file: string, flags: ImportRunningFlags)
   if (!quiet)
     printText(`${formatCount(messages, 'message')} imported into ${queue === null ? 'the broker' : plainName(queue)}`);
   const change = settings === null ? undefined : await requestChange('/api/v1/settings', settings, flags);
-  if (quiet) printText(jsonText({ file, messages, damages, policies, settings: change }));
+  if (quiet) printText(jsonText({ file, messages, damages, hosts, policies, settings: change }));
   else if (change !== undefined) printChange(change, flags);
 }
 
-/** Applies the policies of `document` and adds the virtual hosts that they can name. Logins and permissions stay. */
+/** Adds the virtual hosts of `document` that the broker lacks. Undefined: it has all. */
+async function addHosts(document: SettingsDocument, flags: ImportRunningFlags): Promise<ChangeResult | undefined> {
+  const { document: current, revision } = await readSettings(flags);
+  const known = entriesOf(current, 'virtualHosts');
+  const added = entriesOf(document, 'virtualHosts').filter(({ name }) => !known.some((host) => host['name'] === name));
+  if (added.length === 0) return undefined;
+  // The aliases keep the default host open to its clients when the first virtual host appears.
+  const next = { ...current, hosts: document['hosts'] ?? current['hosts'], virtualHosts: [...known, ...added] };
+  return requestChange('/api/v1/settings', { document: next }, flags, { baseRevision: revision });
+}
+
+/** Applies the policies of `document`. Logins and permissions stay. */
 async function applyPolicies(document: SettingsDocument, flags: ImportRunningFlags): Promise<ChangeResult | undefined> {
-  const { destinations, hosts } = document;
+  const { destinations } = document;
   if (destinations === undefined) return undefined;
   const { document: current, revision } = await readSettings(flags);
-  const virtualHostsOf = (one: SettingsDocument) => (one['virtualHosts'] ?? []) as readonly { readonly name: string }[];
-  const known = virtualHostsOf(current);
-  const added = virtualHostsOf(document).filter(({ name }) => !known.some((host) => host.name === name));
-  // `hosts` keeps the default host open to its clients when the first virtual host appears.
-  const hostKeys = added.length === 0 ? {} : { hosts: hosts ?? current['hosts'], virtualHosts: [...known, ...added] };
-  const next = { ...current, ...hostKeys, destinations };
-  return requestChange('/api/v1/settings', { document: next }, flags, { baseRevision: revision });
+  return requestChange('/api/v1/settings', { document: { ...current, destinations } }, flags, {
+    baseRevision: revision,
+  });
 }
 
 class BlockSender {

@@ -68,7 +68,7 @@ export function checkHostNames({ virtualHosts = [], hosts = [] }: HostValues): F
     const other = seen.has(name)
       ? 'another virtual host'
       : hosts.includes(name)
-        ? 'the default host, in `hosts`'
+        ? 'the default host, as an alias in `hosts`'
         : null;
     seen.add(name);
     if (other === null) return [];

@@ -43,7 +43,14 @@ export {
   summarizeDifferences,
 } from './settings/differences.ts';
 export type { EntrySection } from './settings/differences.ts';
-export { adoptEntries, editEntry, passwordOf, SettingsRefusal } from './settings/edit-document.ts';
+export {
+  addAliases,
+  adoptEntries,
+  editAlias,
+  editEntry,
+  passwordOf,
+  SettingsRefusal,
+} from './settings/edit-document.ts';
 export type { EntryEdit } from './settings/edit-document.ts';
 export { effectLines } from './settings/effect-text.ts';
 export { FileOverrides, findPrevailing } from './settings/file-overrides.ts';
@@ -51,7 +58,6 @@ export { explainOpenings, findOpenings } from './settings/find-openings.ts';
 export { findValuesAboveLevel } from './settings/needed-level.ts';
 export { describePolicy, policySchema } from './settings/policy-in-force.ts';
 export type { PolicyInForce } from './settings/policy-in-force.ts';
-export { queuePages } from './settings/queue-pages.ts';
 export { environmentName, getIn, settings } from './sources.ts';
 export type { Texts } from './sources.ts';
 export { missingSecret, withoutSecrets } from './without-secrets.ts';

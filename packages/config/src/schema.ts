@@ -349,7 +349,7 @@ const top = sectionKey('', {
   hosts: listKey(
     wordKey('a name, as in the header `host` of CONNECT'),
     '[broker.example]',
-    'Names of the default host: values of the header `host` of CONNECT that lead to it. A CONNECT without this header is accepted. Default: any, or with `virtualHosts` only `/`.',
+    'Aliases of the default host: values of the header `host` of CONNECT that lead to it. `/`, and a CONNECT without this header, always do. Default: any value, or with `virtualHosts` none. `lockstep hosts aliases` changes them.',
   ).optional(),
   virtualHosts: listKey(
     virtualHostKey,

@@ -1,4 +1,4 @@
-import { assert, isRetainedQueue, isTopicBacklog, topicOfRetained } from '@lockstep/kernel';
+import { assert, isNamedQueue, isRetainedQueue, isTopicBacklog, topicOfRetained } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
 import { Edge } from './edge/edge.ts';
@@ -15,6 +15,7 @@ import type { BrokerEffect } from './model/effects.ts';
 import type { LiveRecords } from './model/live-records.ts';
 import type { BrokerOptions } from './model/options.ts';
 import { InvariantChecks } from './invariant-checks.ts';
+import { staysStream } from './model/stream-rules.ts';
 import { Replica } from './replica.ts';
 import { StatusReader } from './status-reader.ts';
 import type { SequenceListener } from './protocol/sequence-listener.ts';
@@ -108,6 +109,16 @@ export class Broker {
   /** Expired messages that this node has removed as the master. */
   get expiredMessages(): number {
     return this.#masterOptions.expired.total;
+  }
+
+  /** Returns the policy that a queue has under these policies of the settings. `isStream` holds for every kind of stream. */
+  policyUnder(policies: Pick<BrokerOptions, 'policyOf'>, queue: string): DestinationPolicy {
+    const options = { ...this.#options, ...policies, hasStreamPolicies: () => true };
+    const isStream =
+      isRetainedQueue(queue) || staysStream(options, queue, this.#replica.state.declarations.streamOf(queue));
+    return isStream || !isNamedQueue(queue)
+      ? { ...policyOf(queue, options, this.#replica), isStream }
+      : options.policyOf(queue);
   }
 
   /**

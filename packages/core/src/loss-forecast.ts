@@ -1,15 +1,17 @@
-import { endsWithConsumers, isDurableQueue, isRetainedQueue, isTopicBacklog } from '@lockstep/kernel';
+import { endsWithConsumers, hostOf, isRetainedQueue, isTopicBacklog } from '@lockstep/kernel';
 import type { Steps } from '@lockstep/kernel';
 
 import type { Broker } from './broker.ts';
+import { findFirstNewer, findOverflow, findStreamExcess, measureOverflow } from './master/excess.ts';
 import { idleLimitMs } from './master/idle-queues.ts';
 import { retainsMessages } from './model/destination-policy.ts';
 import type { DestinationPolicy } from './model/destination-policy.ts';
 import { splitComposite } from './model/destinations/composite.ts';
+import type { MessageAmount } from './model/destinations/queue-amounts.ts';
 import type { Queue } from './state/queue.ts';
 import type { QueueMessages } from './state/queue-messages.ts';
 
-/** What one key of a new policy does to the messages that are in a queue now. */
+/** What one key of a new policy, or the removal of a virtual host, does to the messages that are in a queue now. */
 export interface QueueLoss {
   readonly queue: string;
   readonly key:
@@ -19,13 +21,15 @@ export interface QueueLoss {
     | 'retainFor'
     | 'retainBytes'
     | 'deleteIdle'
+    | 'x-expires'
     | 'expired'
-    | 'maxDeliveries';
+    | 'maxDeliveries'
+    | 'virtualHosts';
   /** The messages in the queue. */
   readonly present: number;
   readonly destroyed: number;
   readonly deadLettered: number;
-  /** True: it happens only if the queue stays unused, the messages expire, or their next delivery fails. */
+  /** True: it happens only if the queue stays unused, the messages expire or age, or their next delivery fails. */
   readonly isConditional: boolean;
 }
 
@@ -63,28 +67,39 @@ export function policyDestinationOf(queue: string, topic: string | null): string
 }
 
 /**
- * Predicts what the master removes from the present messages if the policies change. A slave does not know which
- * messages consumers hold and which queues are in use, so its numbers are upper bounds.
+ * Predicts what the master removes from the present messages if the policies change, and these virtual hosts are removed.
+ * A slave does not know which messages consumers hold and which queues are in use, so its numbers are upper bounds.
  */
-export function* forecastLosses(broker: Broker, before: Policies, after: Policies): Steps<LossForecast> {
-  const forecaster = new Forecaster(broker);
+export function* forecastLosses(
+  broker: Broker,
+  before: Policies,
+  after: Policies,
+  removedHosts: readonly string[] = [],
+): Steps<LossForecast> {
+  const forecaster = new Forecaster(broker, before, after);
   const totals = { count: 0, destroyed: 0, deadLettered: 0 };
   const searchCost = before.rules.length + after.rules.length;
+  const { queues, links } = broker.replica.state;
+  const bound = links.describeBound();
   let losses: QueueLoss[] = [];
-  for (const queue of broker.replica.state.queues.values()) {
-    yield queue.list.length === 0 ? 1 : queueCost + searchCost;
-    const { name, list } = queue;
-    const present = list.length;
-    if (present === 0) continue;
-    const destination = policyDestinationOf(name, broker.replica.topicOf(name));
-    for (const loss of yield* forecaster.examine(queue, before.policyOf(destination), after.policyOf(destination))) {
-      if (sizeOf(loss) === 0) continue;
+  const add = (queue: string, present: number, found: readonly KeyLoss[]): void => {
+    for (const loss of found.filter((one) => sizeOf(one) > 0)) {
       totals.count++;
       totals.destroyed += loss.isConditional ? 0 : loss.destroyed;
       totals.deadLettered += loss.isConditional ? 0 : loss.deadLettered;
-      if (losses.push({ queue: name, present, ...loss }) > 2 * listedMax) losses = largestOf(losses);
+      if (losses.push({ queue, present, ...loss }) > 2 * listedMax) losses = largestOf(losses);
     }
+  };
+  for (const queue of queues.values()) {
+    yield queue.list.length === 0 ? 1 : queueCost + searchCost;
+    const { name, list } = queue;
+    if (removedHosts.length > 0 && removedHosts.includes(hostOf(name))) {
+      const present = (bound.get(name) ?? []).reduce((sum, { messages }) => sum + messages, list.length);
+      add(name, present, [destroys('virtualHosts', present, false)]);
+    } else if (list.length > 0) add(name, list.length, yield* forecaster.examine(queue));
   }
+  for (const [name, arriving] of forecaster.deadLetters)
+    add(name, queues.get(name)?.list.length ?? 0, yield* forecaster.examineTarget(name, arriving));
   return { losses: largestOf(losses), ...totals, isEstimate: forecaster.isEstimate };
 }
 
@@ -108,52 +123,118 @@ function hasDeadLetterQueue({ deadLetterQueue }: DestinationPolicy, queue: strin
   return deadLetterQueue !== null && deadLetterQueue !== queue;
 }
 
-/** The limits beyond which the oldest messages are removed. */
-function trimLimitsOf({ whenFull, messagesMax, bytesMax }: DestinationPolicy): readonly [number, number] {
-  return whenFull === 'drop-oldest' || whenFull === 'dead-letter' ? [messagesMax, bytesMax] : [Infinity, Infinity];
+/** The values of a policy that decide which messages a queue has room for. */
+function limitsOf(policy: DestinationPolicy): string {
+  const { isStream, retained, retainedMs, retainedBytes, messagesMax, bytesMax, whenFull } = policy;
+  return isStream
+    ? [retained, retainedMs, retainedBytes].join()
+    : [messagesMax, bytesMax, whenFull, policy.countsUnacknowledged].join();
 }
 
-/** Follows the rules of `QueueOverflow`, `StreamTrimmer`, the deletion of idle queues, `Expiry` and `SettlementWriter`. */
+const nothing: Readonly<MessageAmount> = { messages: 0, bytes: 0 };
+
+/**
+ * The master's own functions say what exceeds a limit, and when a queue is idle. The conditional losses follow the rules
+ * of `Expiry` and `SettlementWriter`.
+ */
 class Forecaster {
   isEstimate = false;
+  /** The certain dead letters so far, by the queue that gets them. */
+  readonly deadLetters = new Map<string, MessageAmount>();
   readonly #broker: Broker;
+  readonly #before: (queue: string) => DestinationPolicy;
+  readonly #after: (queue: string) => DestinationPolicy;
   #examined = 0;
 
-  constructor(broker: Broker) {
+  constructor(broker: Broker, before: Policies, after: Policies) {
+    const under = (policies: Policies) => (queue: string) =>
+      broker.policyUnder({ policyOf: (destination) => policies.policyOf(destination) }, queue);
     this.#broker = broker;
+    this.#before = under(before);
+    this.#after = under(after);
   }
 
-  *examine(queue: Queue, old: DestinationPolicy, fresh: DestinationPolicy): Steps<readonly KeyLoss[]> {
+  *examine(queue: Queue): Steps<readonly KeyLoss[]> {
     const { name, list } = queue;
-    if (queue.isStream || fresh.isStream) return isDurableQueue(name) ? [] : this.#trimStream(queue, old, fresh);
-    const idleLeftMs = this.#idleLeftMs(queue, old, fresh);
-    if (idleLeftMs <= 0) return [destroys('deleteIdle', list.length, false)];
-    const trimmed = yield* this.#trim(queue, old, fresh);
-    const remaining = list.length - (trimmed[0] === undefined ? 0 : sizeOf(trimmed[0]));
-    const later = [
-      ...(idleLeftMs === Infinity ? [] : [destroys('deleteIdle', remaining, true)]),
-      ...(yield* this.#expire(queue, old, fresh)),
-      ...(yield* this.#redeliver(queue, old, fresh)),
-    ];
-    return [...trimmed, ...later];
-  }
-
-  #trimStream({ name, list, bytes, isStream }: Queue, old: DestinationPolicy, fresh: DestinationPolicy): KeyLoss[] {
+    const [old, fresh] = [this.#before(name), this.#after(name)];
     if (isRetainedQueue(name) && !retainsMessages(fresh))
       return retainsMessages(old) ? [destroys('retain', list.length, false)] : [];
-    const isLower = (key: 'retained' | 'retainedMs' | 'retainedBytes'): boolean =>
-      fresh[key] > 0 && (!isStream || fresh[key] < (old[key] || Infinity));
-    const nowMs = this.#broker.time.now();
-    const { times } = this.#broker.replica.state.messages.streams;
-    const first = isStream && isLower('retainedMs') && list.findFrom(0) ? list.position : null;
-    const newer = first === null ? 0 : times.firstNewer(first, nowMs - fresh.retainedMs, nowMs);
-    const bySize = isLower('retainedBytes') ? Math.ceil((1 - fresh.retainedBytes / bytes) * list.length) : 0;
-    const losses = [
-      destroys('retain', isLower('retained') ? list.length - fresh.retained : 0, false),
-      destroys('retainFor', list.length - (newer === Infinity ? 0 : list.countFrom(newer)), false),
-      destroys('retainBytes', Math.min(list.length - 1, bySize), false),
+    const idleLeftMs = fresh.isStream ? Infinity : this.#idleLeftMs(queue, old, fresh);
+    if (idleLeftMs <= 0) return [destroys('deleteIdle', list.length, false)];
+    const trimmed = limitsOf(old) === limitsOf(fresh) ? null : yield* this.#trim(queue, fresh, nothing, true);
+    const remaining = list.length - (trimmed === null ? 0 : sizeOf(trimmed));
+    // A stream outlasts the time that a client has declared for its queue.
+    const expires =
+      old.isStream && !fresh.isStream && this.#broker.replica.state.declarations.expiryOf(name) !== undefined;
+    const agesSooner =
+      fresh.isStream && fresh.retainedMs > 0 && fresh.retainedMs < ((old.isStream && old.retainedMs) || Infinity);
+    return [
+      ...(trimmed === null ? [] : [trimmed]),
+      ...(idleLeftMs === Infinity ? [] : [destroys('deleteIdle', remaining, true)]),
+      ...(agesSooner ? [destroys('retainFor', remaining, true)] : []),
+      ...(expires ? [destroys('x-expires', remaining, true)] : []),
+      ...(yield* this.#expire(queue, old, fresh)),
+      ...(fresh.isStream ? [] : yield* this.#redeliver(queue, old, fresh)),
     ];
-    return largestOf(losses.filter(({ destroyed }) => destroyed > 0)).slice(0, 1);
+  }
+
+  /** The further loss of a queue that gets dead letters. */
+  *examineTarget(name: string, arriving: MessageAmount): Steps<readonly KeyLoss[]> {
+    const queue = this.#broker.replica.state.queues.get(name);
+    const policy = this.#after(name);
+    const own = queue === undefined ? null : yield* this.#trim(queue, policy, nothing, false);
+    const all = queue === undefined ? null : yield* this.#trim(queue, policy, arriving, false);
+    const { isStream, retained, retainedBytes, messagesMax, bytesMax, whenFull } = policy;
+    if (!isStream && whenFull !== 'drop-oldest' && whenFull !== 'dead-letter') return [];
+    const [byCount, bySize] = isStream ? [retained || Infinity, retainedBytes || Infinity] : [messagesMax, bytesMax];
+    const fitting = Math.max(+isStream, Math.floor((bySize * arriving.messages) / arriving.bytes));
+    const ofArriving = Math.max(0, arriving.messages - Math.min(byCount, fitting));
+    const ofPresent = (all === null ? 0 : sizeOf(all)) - (own === null ? 0 : sizeOf(own));
+    const keys = isStream ? (['retain', 'retainBytes'] as const) : (['maxMessages', 'maxBytes'] as const);
+    return [destroys(keys[byCount <= fitting ? 0 : 1], ofArriving + ofPresent, false)];
+  }
+
+  /** Null: the queue stays within its limits. `notesDeadLetters`: they are added to `deadLetters`. */
+  *#trim(
+    queue: Queue,
+    policy: DestinationPolicy,
+    arriving: Readonly<MessageAmount>,
+    notesDeadLetters: boolean,
+  ): Steps<KeyLoss | null> {
+    if (policy.isStream) return yield* this.#trimStream(queue, policy, arriving);
+    const { list } = queue;
+    const present = measureOverflow(queue, policy, this.#broker.master?.dispatcher ?? null);
+    if (present === null) return null;
+    const excess = { messages: present.messages + arriving.messages, bytes: present.bytes + arriving.bytes };
+    const averageSize = queue.bytes / list.length;
+    const byBytes = Math.ceil(excess.bytes / averageSize);
+    const counts = yield* this.#tally(findOverflow(queue, policy, excess), Math.max(excess.messages, byBytes));
+    if (notesDeadLetters && counts.deadLettered > 0) {
+      const { messages, bytes } = this.deadLetters.get(policy.deadLetterQueue!) ?? nothing;
+      this.deadLetters.set(policy.deadLetterQueue!, {
+        messages: messages + counts.deadLettered,
+        bytes: bytes + Math.round(counts.deadLettered * averageSize),
+      });
+    }
+    return { key: excess.messages >= byBytes ? 'maxMessages' : 'maxBytes', ...counts, isConditional: false };
+  }
+
+  *#trimStream(queue: Queue, policy: DestinationPolicy, arriving: Readonly<MessageAmount>): Steps<KeyLoss> {
+    const { list, bytes } = queue;
+    const { replica, time } = this.#broker;
+    const newer = findFirstNewer(replica.state.messages.streams, queue, policy, time.now());
+    const amount = { messages: list.length + arriving.messages, bytes: bytes + arriving.bytes };
+    const kept = Math.min(
+      newer === Infinity ? 0 : list.countFrom(newer),
+      policy.retained || Infinity,
+      Math.floor(((policy.retainedBytes || Infinity) * amount.messages) / amount.bytes),
+    );
+    let key: QueueLoss['key'] = 'retain';
+    const fates = function* (): Generator<Fate, void> {
+      for (key of findStreamExcess(queue, policy, newer, amount)) yield 'destroyed';
+    };
+    const { destroyed } = yield* this.#tally(fates(), amount.messages - kept);
+    return destroys(key, destroyed, false);
   }
 
   /** Infinity: the queue is in use, or no shorter `deleteIdle` applies to it. */
@@ -163,34 +244,12 @@ class Forecaster {
     const binding = declarations.bindingOf(queue.name);
     if (binding === undefined) {
       const limitMs = idleLimitMs(declarations, queue, fresh);
-      if (limitMs >= idleLimitMs(declarations, queue, old)) return Infinity;
+      if (limitMs >= (old.isStream ? Infinity : idleLimitMs(declarations, queue, old))) return Infinity;
       return limitMs - (master?.idleQueues.idleMs(queue) ?? 0);
     }
     const { deleteIdleMs } = fresh;
     if (deleteIdleMs >= old.deleteIdleMs || endsWithConsumers(queue.name)) return Infinity;
     return (master?.idle.deletionTimeMs(binding, deleteIdleMs) ?? binding.usedMs + deleteIdleMs) - time.now();
-  }
-
-  *#trim(queue: Queue, old: DestinationPolicy, fresh: DestinationPolicy): Steps<readonly KeyLoss[]> {
-    const { name, list } = queue;
-    const counted = this.#broker.master?.dispatcher.countForLimits(name, fresh);
-    const { messages, bytes } = counted ?? { messages: list.length, bytes: queue.bytes };
-    const [[oldMessagesMax, oldBytesMax], [messagesMax, bytesMax]] = [trimLimitsOf(old), trimLimitsOf(fresh)];
-    const countsMore = fresh.countsUnacknowledged && !old.countsUnacknowledged;
-    if (messagesMax >= oldMessagesMax && bytesMax >= oldBytesMax && !countsMore) return [];
-    const [excess, excessBytes] = [messages - messagesMax, bytes - bytesMax];
-    if (excess <= 0 && excessBytes <= 0) return [];
-    const byBytes = Math.ceil((excessBytes * messages) / bytes);
-    const mayMove = fresh.whenFull === 'dead-letter' && hasDeadLetterQueue(fresh, name);
-    let [removed, removedBytes] = [0, 0];
-    const counts = yield* this.#count(list, Math.max(excess, byBytes), () => {
-      if (removed >= excess && removedBytes >= excessBytes) return 'end';
-      if (list.holder !== 0) return null;
-      removed++;
-      removedBytes += list.size;
-      return mayMove && list.deadLetter === null && !list.found.isNonPersistent ? 'deadLettered' : 'destroyed';
-    });
-    return [{ key: excess >= byBytes ? 'maxMessages' : 'maxBytes', ...counts, isConditional: false }];
   }
 
   /** A message keeps the expiry that it got when it was sent. The policy decides what happens then. */
@@ -199,7 +258,7 @@ class Forecaster {
     if (before === after || before === 'discard' || after === 'dead-letter') return [];
     const isKept = (expired: string | undefined): boolean =>
       expired === 'dead-letter' ? !list.found.isNonPersistent : expired === 'asked' && list.found.isPersistent;
-    const counts = yield* this.#count(list, list.length, () =>
+    const counts = yield* this.#count(list, () =>
       list.expiresAtMs !== 0 && isKept(before) && !isKept(after) ? 'destroyed' : null,
     );
     return [{ key: 'expired', ...counts, isConditional: true }];
@@ -208,7 +267,7 @@ class Forecaster {
   /** Counts the messages that have failed before, and whose next failure becomes their last. */
   *#redeliver({ list }: Queue, old: DestinationPolicy, fresh: DestinationPolicy): Steps<readonly KeyLoss[]> {
     if (fresh.maxDeliveries >= old.maxDeliveries) return [];
-    const counts = yield* this.#count(list, list.length, () => {
+    const counts = yield* this.#count(list, () => {
       const isDestroyed = fresh.deadLetterQueue === null || list.found.isNonPersistent;
       const count = list.count - (isDestroyed ? list.found.lostConnections : 0);
       if (count === 0 || list.deadLetter !== null || count + 1 < fresh.maxDeliveries || count + 1 >= old.maxDeliveries)
@@ -218,20 +277,29 @@ class Forecaster {
     return [{ key: 'maxDeliveries', ...counts, isConditional: true }];
   }
 
-  /** Calls `fateOfFound` for each message, oldest first. `expected`: about how many it needs, for an extrapolation. */
-  *#count(list: QueueMessages, expected: number, fateOfFound: () => Fate | 'end'): Steps<Counts> {
+  /** Calls `fateOfFound` for each message, oldest first. */
+  #count(list: QueueMessages, fateOfFound: () => Fate): Steps<Counts> {
+    const fates = function* (): Generator<Fate, void> {
+      for (let from = 0; list.findFrom(from);) {
+        from = list.position + 1;
+        yield fateOfFound();
+      }
+    };
+    return this.#tally(fates(), list.length);
+  }
+
+  /** `expected`: about how many there are, for an extrapolation. */
+  *#tally(fates: Iterable<Fate>, expected: number): Steps<Counts> {
     const counts = { destroyed: 0, deadLettered: 0 };
-    for (let from = 0, seen = 0; list.findFrom(from); seen++) {
-      from = list.position + 1;
-      const fate = fateOfFound();
-      if (fate === 'end') break;
+    let seen = 0;
+    for (const fate of fates) {
       if (++this.#examined > examinedMax && seen >= sampleSize) {
         this.isEstimate = true;
         const scale = (count: number): number => Math.round(count * Math.max(1, expected / seen));
         return { destroyed: scale(counts.destroyed), deadLettered: scale(counts.deadLettered) };
       }
       if (fate !== null) counts[fate]++;
-      if (seen % 256 === 255) yield 256;
+      if (++seen % 256 === 0) yield 256;
     }
     yield sampleSize;
     return counts;

@@ -249,6 +249,11 @@ export class Replica {
     return this.#state.settings.revisions;
   }
 
+  /** See `SettingsHistory.removingHosts`. */
+  get removingHosts(): readonly string[] {
+    return this.#state.settings.removingHosts;
+  }
+
   /** The process of that node for which the log has last opened a sequence; null: none. */
   runOf(node: string): string | null {
     return this.#state.sequences.get(node)?.run ?? null;

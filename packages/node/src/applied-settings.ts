@@ -5,6 +5,7 @@ import type { Disk, Logger, NodeId, Timer } from '@lockstep/kernel';
 import { parseCheckedJson, readFile, writeCheckedJson } from '@lockstep/raft-log';
 import type { ReplicatedLogStatus } from '@lockstep/raft-log';
 
+import type { ProposedSettings } from './admin/effect-types.ts';
 import type { BrokerNodeOptions } from './node-options.ts';
 
 /** What a node says about a document before it becomes a revision. */
@@ -26,6 +27,8 @@ export interface SettingsFollower {
   putInForce(revision: SettingsRevision): void;
   /** `level`: the feature level in use. */
   check(document: string, level: number): SettingsCheck;
+  /** Returns what `putInForce` would use; null: the document is not valid at this node. */
+  propose(document: string): ProposedSettings | null;
 }
 
 /** The file in the data directory with the last revision that the node has applied. */
@@ -151,6 +154,11 @@ export class AppliedSettings {
   /** Null: nothing follows the settings. */
   check(document: string): SettingsCheck | null {
     return this.#follower?.check(document, this.#level()) ?? null;
+  }
+
+  /** Null: nothing follows the settings, or they are not valid here. */
+  propose(document: string): ProposedSettings | null {
+    return this.#follower?.propose(document) ?? null;
   }
 
   /** Whether a restart would use this revision or a later one. A witness uses none. */

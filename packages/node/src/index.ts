@@ -1,5 +1,8 @@
 /** One node of a logical broker, on the kernel's ports: nothing here is specific to Node.js. */
 export type { Backup } from './admin/backup-service.ts';
+export type { AccessEffect, AccessPreview, ProposedSettings } from './admin/effect-types.ts';
+export { explainMissingHost } from './admin/import-service.ts';
+export { queuePages } from './admin/queue-pages.ts';
 export type { JobView } from './admin/job-service.ts';
 export { PageMaker, readCursor } from './admin/paging.ts';
 export { sortQueueBy } from './admin/queue-service.ts';

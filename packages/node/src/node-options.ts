@@ -50,6 +50,7 @@ export interface BrokerNodeOptions {
   /** Absent: no destination has a policy of its own. */
   readonly destinations?: Pick<
     DestinationPolicies,
+    | 'rules'
     | 'policyOf'
     | 'limitsQueues'
     | 'deletesIdleQueues'

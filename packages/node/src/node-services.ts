@@ -50,10 +50,11 @@ export function createNodeServices(node: Omit<NodeParts, 'requests'>): NodeServi
     pressure: () => log.disk.state.pressure,
     transfer: node.transferMastership,
   });
+  const admin = createAdminServices(parts, linking);
   return {
     ...linking,
     ...watch,
-    ...createAdminServices(parts),
+    ...admin,
     hosts: node.hostLimits,
     handover,
     explainer: createExplainer(parts, linking.nodeLinks),
@@ -62,6 +63,7 @@ export function createNodeServices(node: Omit<NodeParts, 'requests'>): NodeServi
       watch.history.stop();
       users?.stop();
       handover.stop();
+      admin.hostRemovals.close();
     },
     publisher: new OperatorPublisher({ clock: options.clock, serve, siteRole: () => siteRoleOf(log.status) }),
   };

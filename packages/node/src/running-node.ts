@@ -5,7 +5,8 @@ import type { MemberChangeResult, ReplicatedLogStatus, TakeoverRequest, Takeover
 import type { BackupService } from './admin/backup-service.ts';
 import type { ClientService } from './admin/client-service.ts';
 import type { ClockService } from './admin/clock-service.ts';
-import type { ForecastService } from './admin/forecast-service.ts';
+import type { EffectService } from './admin/effect-service.ts';
+import type { HostRemovals } from './admin/host-removals.ts';
 import type { ImportService } from './admin/import-service.ts';
 import type { JobService } from './admin/job-service.ts';
 import type { QueueService } from './admin/queue-service.ts';
@@ -94,8 +95,10 @@ export interface OperatorServices {
   readonly jobs: Pick<JobService, 'list' | 'remove'>;
   /** The settings of the broker. */
   readonly settings: Pick<SettingsService, 'read' | 'history' | 'readForChange' | 'check' | 'checkWitnesses' | 'add'>;
-  /** The messages that a change of the policies would destroy. */
-  readonly forecasts: Pick<ForecastService, 'losses'>;
+  /** What a change of the settings would do. */
+  readonly effects: Pick<EffectService, 'find'>;
+  /** Deletes the contents of removed virtual hosts. */
+  readonly hostRemovals: Omit<HostRemovals, 'close'>;
   /** Sends messages. */
   readonly publisher: Pick<OperatorPublisher, 'publish'>;
   /** Active alarms of all nodes. */

@@ -6,9 +6,10 @@ import type { Grantee } from './permission-rules.ts';
 import type { UserSettings } from './security-settings.ts';
 
 /** See `NodeSecurity`. */
-interface CurrentSecurity {
+export interface CurrentSecurity {
   readonly generation: number;
   readonly hasUsers: boolean;
+  readonly refusesGuests: string | null;
   user(name: string): UserSettings | undefined;
   groupsOf(user: string | null): readonly string[];
   findRefusal(entrance: Entrance): EntranceRefusal | null;
@@ -61,11 +62,25 @@ export class ClientAccess implements Access {
     return this.#findChangeOfLogin() ?? this.#security.findRefusal(this.#entrance)?.reason ?? null;
   }
 
+  /** Returns the same client under other settings. `isRepeated`: it logs in again, with what it has sent before. */
+  under(security: CurrentSecurity, isRepeated: boolean): ClientAccess {
+    return new ClientAccess(security, this.#entrance, this.user, isRepeated ? this.#nextEntry(security) : this.#entry);
+  }
+
+  /** Without users, nobody has checked the client's passcode, so it may be right. */
+  #nextEntry(security: CurrentSecurity): AdmissionBasis {
+    const entry = this.#entry;
+    if (!security.hasUsers) return entry.by === 'default' ? entry : { by: 'default', isLocal: false };
+    if (entry.by !== 'default') return entry;
+    if (this.user === null) return this.#entrance.port === 'anonymous-stomp' ? { by: 'anonymous' } : entry;
+    return security.user(this.user) === undefined ? entry : { by: 'certificate' };
+  }
+
   #findChangeOfLogin(): string | null {
     const entry = this.#entry;
     if (entry.by === 'default')
       return this.#security.hasUsers ? 'This broker has users now: log in as one of them' : null;
-    if (this.user === null) return null;
+    if (this.user === null) return this.#security.refusesGuests;
     const known = this.#security.user(this.user);
     if (known === undefined) return `There is no user ${this.user} any more`;
     const isChanged = entry.by === 'password' && known.password !== entry.password;

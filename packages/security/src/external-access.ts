@@ -29,6 +29,8 @@ type CheckToken = (token: string) => Promise<ExternalIdentity | string | null>;
 export interface ExternalAccessParts {
   readonly permissions: GroupPermissions;
   readonly clock: Clock;
+  /** The section that has admitted the user, and its realm at that time (`realmsOf`). */
+  readonly source: { readonly kind: 'ldap' | 'oidc'; readonly realm: string | null };
   /** Returns why the current settings no longer admit the user; null if they do. */
   readonly findObjection: () => string | null;
   /** Null: the user has logged in with a password. */
@@ -75,6 +77,10 @@ export class ExternalAccess implements Access {
 
   get groups(): readonly string[] {
     return this.#identity.groups;
+  }
+
+  get source(): ExternalAccessParts['source'] {
+    return this.#parts.source;
   }
 
   get generation(): number {

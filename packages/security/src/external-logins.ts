@@ -331,7 +331,16 @@ export class ExternalLogins {
 
   #enter(kind: Kind, identity: ExternalIdentity): Admission {
     this.#reportMisspelledGroups(identity);
-    const realm = this.#realms[kind];
+    return { outcome: 'admitted', access: this.#accessOf(kind, this.#realms[kind], identity) };
+  }
+
+  /** Returns the same user under these settings, without an end. `isRepeated`: the user logs in again. */
+  adopt({ user: name, groups, source: { kind, realm } }: ExternalAccess, isRepeated: boolean): ExternalAccess {
+    const current = isRepeated ? (this.#realms[kind] ?? realm) : realm;
+    return this.#accessOf(kind, current, { name, groups, expiresAtMs: Infinity });
+  }
+
+  #accessOf(kind: Kind, realm: string | null, identity: ExternalIdentity): ExternalAccess {
     const findObjection = (): string | null => {
       if (this.#realms[kind] !== realm) return `The settings of \`${kind}\` have changed: log in again`;
       return this.#findFault(identity) === null
@@ -344,7 +353,7 @@ export class ExternalLogins {
     };
     const checkToken = kind === 'oidc' ? checkRenewal : null;
     const parts = { permissions: this.#permissions, clock: this.#clock, findObjection, checkToken };
-    return { outcome: 'admitted', access: new ExternalAccess(identity, parts) };
+    return new ExternalAccess(identity, { ...parts, source: { kind, realm } });
   }
 }
 

@@ -1,25 +1,11 @@
 import { ByHost, defaultHost, everyHost } from '@lockstep/kernel';
-import { HostAccess } from '@lockstep/stomp-server';
-import type { Access, Admission } from '@lockstep/stomp-server';
 import { allows, EVERY_GROUP, PermissionRules } from './permission-rules.ts';
 import type { Grantee, PermissionRule } from './permission-rules.ts';
-import { shorten } from './refusals.ts';
 import type { SecuritySettings, VirtualHostSettings } from './security-settings.ts';
 
 /** True for an entry whose `admin` groups administer the whole broker, unless an earlier one does. */
 export function isRuleOfBroker({ host = everyHost, match }: Pick<PermissionRule, 'host' | 'match'>): boolean {
   return host === everyHost && match === '>';
-}
-
-/** Admits a client that has logged in to a host. No refusal tells whether a host of other users exists. */
-export function enterHost(ofLogin: Access, host: string): Admission {
-  const access = new HostAccess(ofLogin, host);
-  if (host !== defaultHost && access.roleIn(host) === 'none')
-    return { outcome: 'refused', message: `CONNECT: no access to virtual host ${shorten(host)}` };
-  const { missingHost } = access;
-  if (missingHost === null) return { outcome: 'admitted', access };
-  const hint = 'A client sends the header `host` in CONNECT. A link sends the value of `host` in its settings.';
-  return { outcome: 'refused', message: `CONNECT: ${missingHost}`, hint };
 }
 
 /** The virtual hosts of the settings, who may use each of them, and their permissions. */

@@ -16,6 +16,8 @@ export type { NodeProgress, RefusedLogin } from './node-security.ts';
 export { ARTEMIS_HASH_PREFIX, isArtemisHash, isRabbitMqHash, parsePasswordHash } from './password-hash.ts';
 export { PermissionRules } from './permission-rules.ts';
 export type { PermissionRule, UserView } from './permission-rules.ts';
+export type { MonitorView } from './recent-access.ts';
+export { findWithOtherRules } from './rule-changes.ts';
 export { isToken, isUnchecked, tryAgainLater, withoutToken } from './refusals.ts';
 export { hashPassword, hashUnlessSame, ScryptHasher } from './scrypt-hasher.ts';
 export { ANONYMOUS_GROUP, hasLogins, isUserName } from './security-settings.ts';

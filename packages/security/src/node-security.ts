@@ -19,7 +19,7 @@ import { digestUsers } from './digest-users.ts';
 import { ExternalLogins } from './external-logins.ts';
 import type { LoginServices } from './external-logins.ts';
 import { noDirectory } from '@lockstep/node';
-import type { DestinationDirectory, NodeAccess, OtherMembers } from '@lockstep/node';
+import type { AccessPreview, DestinationDirectory, NodeAccess, OtherMembers } from '@lockstep/node';
 import { LoginCache } from './login-cache.ts';
 import { isRabbitMqHash, parsePasswordHash, PASSWORD_COST } from './password-hash.ts';
 import type { PasswordHash } from './password-hash.ts';
@@ -27,11 +27,14 @@ import { PasswordQueue } from './password-queue.ts';
 import type { PasswordHasher, PasswordQueueLimits } from './password-queue.ts';
 import { allPermissions, PermissionRules } from './permission-rules.ts';
 import type { Grantee, UserView } from './permission-rules.ts';
-import { isToken, refused, shorten, tooManyLogins, withoutToken, wrongLogin } from './refusals.ts';
+import { isToken, refused, tooManyLogins, withoutToken, wrongLogin } from './refusals.ts';
 import { ANONYMOUS_GROUP, hasLogins } from './security-settings.ts';
 import type { SecuritySettings, UserSettings, VirtualHostSettings } from './security-settings.ts';
 import { levelOfUser } from './user-level.ts';
-import { enterHost, HostPermissions } from './host-permissions.ts';
+import { HostPermissions } from './host-permissions.ts';
+import { ConnectionAccess, enterHost, findHost, refuseUnknownAlias } from './connection-access.ts';
+import { RecentAccess } from './recent-access.ts';
+import { SettingsPreview } from './settings-preview.ts';
 
 /** Hash for unknown users, so that their check takes as long as that of existing ones. */
 const UNKNOWN_USER_HASH: PasswordHash = { ...PASSWORD_COST, salt: new Uint8Array(16), hash: new Uint8Array(32) };
@@ -68,12 +71,16 @@ const caughtUp: NodeProgress = { isWitness: false, contact: 'caught-up', knowsSe
 const readyPollMs = 10;
 
 /** For the log only. Many clients send the name of the server as `host`. */
-const hostsAdvice = '; if it is a name of this broker, add it to `hosts` in the settings';
+const hostsAdvice =
+  '; if it is a name of this broker, make it an alias of the default host with `lockstep hosts aliases add`';
+/** A preview asks no directory and no issuer. */
+const neverLoaded = (): Promise<never> => new Promise(() => {});
 
 /** Users and permissions of a node. They can change while it runs. */
 export class NodeSecurity implements NodeAccess {
   /** Users of the directory, and tokens. */
   readonly external: ExternalLogins;
+  readonly recent: RecentAccess = new RecentAccess();
   readonly #hasher: PasswordHasher;
   readonly #clock: Clock;
   readonly #queue: PasswordQueue;
@@ -122,6 +129,13 @@ export class NodeSecurity implements NodeAccess {
     this.#usersDigest = settings.isReplicated === true ? null : digestUsers(settings);
     this.#memory.passwordsChanged();
     this.recheckSessions();
+  }
+
+  /** Returns what `reload` would do. `directory`: the destinations under the same settings. */
+  preview(settings: SecuritySettings, directory: DestinationDirectory): AccessPreview {
+    const next = new NodeSecurity(settings, this.#hasher, this.#clock, { ldap: neverLoaded, oidc: neverLoaded });
+    [next.#directory, next.#members, next.#progress] = [directory, this.#members, this.#progress];
+    return new SettingsPreview(this, next);
   }
 
   compareWith(members: OtherMembers): void {
@@ -224,6 +238,12 @@ export class NodeSecurity implements NodeAccess {
     return hasLogins(this.#settings);
   }
 
+  /** Why clients without a login are refused, also on an `anonymous` listener; null: they are not. */
+  get refusesGuests(): string | null {
+    const isClosed = this.#rules === null && this.#settings.anonymousNeedsPermissions === true;
+    return isClosed ? 'this broker asks for a login until it has permissions' : null;
+  }
+
   get acceptsTokens(): boolean {
     return this.external.acceptsTokens;
   }
@@ -262,7 +282,7 @@ export class NodeSecurity implements NodeAccess {
     return this.#hosts.virtualHosts;
   }
 
-  /** Further names of the default host; null: none are configured. */
+  /** The aliases of the default host; null: none are configured. */
   get hosts(): readonly string[] | null {
     return this.#settings.hosts;
   }
@@ -275,11 +295,10 @@ export class NodeSecurity implements NodeAccess {
       if (!isPending) return;
       isPending = false;
       // At the admin port, each request names its own host.
-      const admission = policy.entrance === undefined ? this.#enterHost(ofLogin, claim.host) : ofLogin;
+      const admission = policy.entrance === undefined ? this.#enterHost(ofLogin, claim) : ofLogin;
       if (admission.outcome === 'refused') {
         const login = claim.login === undefined ? null : withoutToken(claim.login);
-        const isKnown = this.#isDefaultHost(claim.host) || this.virtualHosts.has(claim.host!);
-        const advice = admission === ofLogin || isKnown ? '' : hostsAdvice;
+        const advice = admission === ofLogin || findHost(this, claim.host ?? null) !== null ? '' : hostsAdvice;
         const reason = admission.message.replace(/^CONNECT: /, '') + advice;
         const refusal = { login, remote: from.remote, listener: policy.listener ?? null, reason };
         for (const tell of this.#refusalListeners) tell(refusal);
@@ -305,13 +324,11 @@ export class NodeSecurity implements NodeAccess {
     };
   }
 
-  #isDefaultHost(host: string = defaultHost): boolean {
-    return this.virtualHosts.size === 0 || host === defaultHost || this.hosts?.includes(host) === true;
-  }
-
-  #enterHost(admission: Admission, host: string | undefined): Admission {
-    if (admission.outcome !== 'admitted') return admission;
-    return enterHost(admission.access, this.#isDefaultHost(host) ? defaultHost : host!);
+  #enterHost(ofLogin: Admission, { host, link }: ConnectCredentials): Admission {
+    if (ofLogin.outcome !== 'admitted') return ofLogin;
+    const admission = enterHost(ofLogin.access, { sentHost: host ?? null, link: link ?? null }, this);
+    if ('access' in admission && admission.access instanceof ConnectionAccess) this.recent.noteLogin(admission.access);
+    return admission;
   }
 
   /** Returns a function that removes the login from its queue, if it waits in one. */
@@ -348,9 +365,8 @@ export class NodeSecurity implements NodeAccess {
     admitted: Admitted,
   ): Admission | null {
     const { login, passcode, host } = claim;
-    if (this.virtualHosts.size === 0 && this.hosts !== null && host !== undefined && !this.hosts.includes(host)) {
-      return refused(`this broker does not serve host ${shorten(host)}`);
-    }
+    const ofHost = refuseUnknownAlias(this, host ?? null);
+    if (ofHost !== null) return ofHost;
     const certified = commonNames(from);
     if (typeof admitted !== 'string') return refused(admitted.reason);
     if (admitted === 'anybody')
@@ -362,8 +378,7 @@ export class NodeSecurity implements NodeAccess {
     if (name !== undefined && (login === undefined || login === name))
       return this.#enter(policy, name, { by: 'certificate' });
     const isGuest = policy.anonymous && login === undefined && !this.#isTokenLogin(claim);
-    if (isGuest && this.#rules === null && this.#settings.anonymousNeedsPermissions === true)
-      return refused('this broker asks for a login until it has permissions');
+    if (isGuest && this.refusesGuests !== null) return refused(this.refusesGuests);
     return isGuest ? this.#enter(policy, null, { by: 'anonymous' }) : null;
   }
 

@@ -46,6 +46,8 @@ export interface ConnectCredentials {
   readonly login: string | undefined;
   readonly passcode: string | undefined;
   readonly host: string | undefined;
+  /** The name of the link; absent: it is a client. */
+  readonly link?: string;
 }
 
 /** The client's side of the connection on which the credentials arrived. */

@@ -1,6 +1,8 @@
 import type { DestinationPolicy, DestinationSendStatus, Effect, Request } from '@lockstep/core';
 import type { SessionId } from '@lockstep/kernel';
 
+import type { Access } from './access.ts';
+
 /** How a client is connected. */
 export interface ClientProtocol {
   readonly transport: 'tcp' | 'websocket';
@@ -37,6 +39,10 @@ export interface SessionEndpoint {
   abandon(): void;
   /** The user's permissions have changed, or the user's right to connect. */
   recheckAccess(): void;
+  /** Absent: the session has no user. */
+  readonly access?: Access;
+  /** Returns the ERROR with which `recheckAccess` would end the session if it had these permissions; null: none. */
+  findObjection?(access: Access): string | null;
   /** Whether the session's user may read the queue. */
   mayRead(queue: string): boolean;
 }

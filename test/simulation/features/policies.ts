@@ -18,6 +18,7 @@ export const retainedTopics: readonly string[] = ['/topic/retained.news', roomTo
  */
 export function featurePolicies(features: readonly FeatureName[]): NonNullable<BrokerNodeOptions['destinations']> {
   return {
+    rules: [],
     collectors: [],
     onReload: null,
     isForDeadLetters: () => false,

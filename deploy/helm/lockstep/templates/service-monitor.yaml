@@ -1,6 +1,6 @@
 {{- if .Values.serviceMonitor.enabled }}
 {{- $secret := .Values.serviceMonitor.secretName | default (printf "%s-prometheus" .Release.Name) }}
-# For the Prometheus Operator. The secret `{{ $secret }}` has the name and password of any user of the broker.
+# For the Prometheus Operator. The secret `{{ $secret }}` has the name and password of a user with `watch` for '>'.
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:

@@ -114,7 +114,8 @@ function listsOfHosts(services: OperatorServices, scope: HostScope): ServicesVie
     imports: null,
     clocks: null,
     settings: null,
-    forecasts: null,
+    effects: null,
+    hostRemovals: null,
     links: { list: async () => linksOfHosts(await services.links.list(), scope) },
     backlogs: null,
   };

@@ -1,8 +1,8 @@
 import { defaultHost, hostOption } from '@lockstep/kernel';
+import type { MonitorView, NodeSecurity } from '@lockstep/security';
 import { HostAccess } from '@lockstep/stomp-server';
 import type { Access } from '@lockstep/stomp-server';
 import type { FastifyRequest } from 'fastify';
-import type { AdminAuthenticator } from '../login/admin-authenticator.ts';
 import { isRabbitMqRoute } from '../login/rights.ts';
 
 /**
@@ -65,26 +65,53 @@ interface ScopeRefusal {
   readonly reason: string;
 }
 
+type Security = Pick<NodeSecurity, 'hosts' | 'virtualHosts' | 'permissions'>;
+
 /** Confines a request to its scope, by setting `hostScope` and `access`. Call it after the login. */
-export function enterScope(
-  request: FastifyRequest,
-  security: AdminAuthenticator['security'] | null,
-): ScopeRefusal | null {
-  const { url = '' } = request.routeOptions;
+export function enterScope(request: FastifyRequest, security: Security | null): ScopeRefusal | null {
   const query = request.query as Record<string, unknown>;
   if (Array.isArray(query['host'])) return { code: 400, reason: 'host: must be given once' };
   request.namedHost = query['host'] as string | undefined;
   delete query['host'];
+  const found = findScope(targetOf(request), security, request.access);
+  if (found === null || 'code' in found) return found;
+  request.hostScope = found.scope;
+  if (found.scope.kind === 'host') request.access = new HostAccess(request.access, found.scope.host, !found.entersAll);
+  return null;
+}
+
+/** The route of a request, and the host that it names. */
+export interface ScopeTarget {
+  readonly url: string;
+  readonly vhost: string | undefined;
+  readonly namedHost: string | undefined;
+}
+
+export function targetOf({ routeOptions: { url = '' }, params, namedHost }: FastifyRequest): ScopeTarget {
+  return { url, vhost: (params as { readonly vhost?: string }).vhost, namedHost };
+}
+
+/** What a user gets from a route under these settings. */
+export function viewOfTarget(target: ScopeTarget, security: Security, access: Access): MonitorView {
+  const found = findScope(target, security, access);
+  if (found === null) return { isWhole: true, hosts: [defaultHost, ...security.virtualHosts.keys()] };
+  return 'code' in found ? found.reason : { isWhole: found.scope.seesBroker(), hosts: hostsIn(found.scope) };
+}
+
+/** Null: the request is not confined. */
+function findScope(
+  { url, vhost, namedHost }: ScopeTarget,
+  security: Security | null,
+  access: Access,
+): ScopeRefusal | { readonly scope: HostScope; readonly entersAll: boolean } | null {
   const scope = scopeOf(url);
-  const { access } = request;
   const seesBroker = (): boolean => access.denies('see', null) === null;
   const hasHosts = security !== null && security.virtualHosts.size > 0;
   if (scope === 'broker') {
     const reason = `this concerns the whole broker, which has virtual hosts: it needs admin permission for '>' in an entry that names no host; to only look, watch is enough`;
     return !hasHosts || seesBroker() ? null : { code: 403, reason };
   }
-  const { vhost } = request.params as { readonly vhost?: string };
-  const named = (hasHosts && vhost) || request.namedHost;
+  const named = (hasHosts && vhost) || namedHost;
   const host = named === undefined || security?.hosts?.includes(named) === true ? defaultHost : named;
   const code = isRabbitMqRoute(url) ? 404 : 403;
   const refuse = (): ScopeRefusal => {
@@ -96,20 +123,17 @@ export function enterScope(
   const entersAll = security.permissions !== null && seesBroker();
   const mayEnter = (name: string): boolean =>
     (name === defaultHost || security.virtualHosts.has(name)) && (entersAll || isUserOf(access, name));
-  const isNamed = named !== undefined;
-  if (scope === 'hosts' && !isNamed) {
+  const common = { isNamed: named !== undefined, seesBroker };
+  if (scope === 'hosts' && !common.isNamed) {
     if (url === '/metrics' && seesBroker()) return null;
     const hosts = [defaultHost, ...security.virtualHosts.keys()].filter(mayEnter);
-    request.hostScope = { kind: 'hosts', hosts, isNamed, seesBroker };
-    return null;
+    return { scope: { kind: 'hosts', hosts, ...common }, entersAll };
   }
   if (!mayEnter(host)) return refuse();
-  if (scope === 'host') request.access = new HostAccess(access, host, !entersAll);
-  request.hostScope =
-    scope === 'host'
-      ? { kind: 'host', host, isNamed, seesBroker }
-      : { kind: 'hosts', hosts: [host], isNamed, seesBroker };
-  return null;
+  return {
+    scope: scope === 'host' ? { kind: 'host', host, ...common } : { kind: 'hosts', hosts: [host], ...common },
+    entersAll,
+  };
 }
 
 function adviseHost(access: Access): string {

@@ -4,7 +4,10 @@ import type { AdminPort, Admitted, EntranceRefusal, NodeSecurity, RequestKind } 
 import { findDenied, fullAccess, planUnqualified } from '@lockstep/stomp-server';
 import type { Access, Action, Admission, Plan } from '@lockstep/stomp-server';
 
+import { viewOfTarget } from '../hosts/scopes.ts';
+import type { ScopeTarget } from '../hosts/scopes.ts';
 import { LoginSessions, SessionAccess } from './login-sessions.ts';
+import { isHealthCheck } from './rights.ts';
 import type { Right } from './rights.ts';
 
 /** How long a request waits for a node that is not ready for it. A change outlasts an election. */
@@ -37,7 +40,7 @@ export interface AdminAuthenticatorOptions {
     | 'virtualHosts'
     | 'permissions'
     | 'isOperator'
-  >;
+  > & { readonly recent: Pick<NodeSecurity['recent'], 'noteMonitor'> };
   readonly port: AdminPort;
   /** Whether users without `admin` or `watch` are refused. Absent: they are not. */
   readonly isForOperators?: boolean;
@@ -137,9 +140,26 @@ export class AdminAuthenticator {
   }
 
   /** Returns the reason why the port is closed to a user who has logged in, or null. */
-  explainClosedPort({ user, groups = [] }: Access): string | null {
-    const { isForOperators = false, security } = this.#options;
-    if (!isForOperators || this.isOpen || security.isOperator({ user, groups })) return null;
+  explainClosedPort(access: Access): string | null {
+    return this.isOpen ? null : this.#explainClosedPort(access, this.security);
+  }
+
+  /** Remembers the request of a monitoring tool, so that the preview of a change can say what the tool loses. */
+  noteMonitor(target: ScopeTarget, access: Access): void {
+    const { isOpen } = this;
+    // A session ends by itself, and such a port admits anybody under all settings.
+    if (this.#options.port === 'anonymous-admin' || (!isOpen && access instanceof SessionAccess)) return;
+    this.security.recent.noteMonitor({
+      route: target.url,
+      login: isOpen ? null : access,
+      viewUnder: (security, login) =>
+        (isHealthCheck(target.url) ? null : this.#explainClosedPort(login, security)) ??
+        viewOfTarget(target, security, login),
+    });
+  }
+
+  #explainClosedPort({ user, groups = [] }: Access, security: Pick<NodeSecurity, 'isOperator'>): string | null {
+    if (this.#options.isForOperators !== true || security.isOperator({ user, groups })) return null;
     return `user ${user} has neither admin nor watch permission, and this port is only for users with one of them (\`admin.operatorsOnly\`)`;
   }
 

@@ -13,7 +13,7 @@ import { parseQueueName, parseTopicName } from '../queue-names.ts';
 import type { TypedServer } from '../typed-server.ts';
 import type { AdminAuthenticator, Credentials, AdminClient } from './admin-authenticator.ts';
 import { isHealthCheck, isRabbitMqRoute, kindOfRequest, readsPrivateData, rightFor } from './rights.ts';
-import { enterScope } from '../hosts/scopes.ts';
+import { enterScope, targetOf } from '../hosts/scopes.ts';
 
 declare module 'fastify' {
   interface FastifyRequest {
@@ -112,6 +112,7 @@ export function requireLogin(server: TypedServer, gate: AdminAuthenticator | nul
     const shutOut = isHealthCheck(url!) ? null : gate.explainClosedPort(access);
     if (shutOut !== null) return reply.code(403).send({ reason: shutOut });
     if (confine() !== undefined) return reply;
+    if (url === '/metrics' || isRabbitMqRoute(url!)) gate.noteMonitor(targetOf(request), access);
     const refusal = gate.explainMissingRight(request.access, right, destinationIn(request));
     return refusal === null ? undefined : reply.code(403).send({ reason: refusal });
   });

@@ -2,12 +2,14 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import { z } from 'zod';
 
 import {
+  addAliases,
   adoptEntries,
   changeSettings,
   checkDocument,
   configJsonSchema,
   documentCharactersMax,
   documentOf,
+  editAlias,
   editEntry,
   nameSecrets,
   passwordOf,
@@ -120,11 +122,13 @@ const replace = {
 };
 
 const edit = {
-  summary: 'Change one user, permission, policy, exchange, link or virtual host',
+  summary: 'Change one user, permission, policy, exchange, link, virtual host or alias',
   body: inputOf({
-    section: z.enum(['users', 'permissions', 'destinations', 'exchanges', 'links', 'virtualHosts'], {
-      error: 'must be users, permissions, destinations, exchanges, links or virtualHosts',
-    }),
+    section: z
+      .enum(['users', 'permissions', 'destinations', 'exchanges', 'links', 'virtualHosts', 'hosts'], {
+        error: 'must be users, permissions, destinations, exchanges, links, virtualHosts or hosts',
+      })
+      .meta({ description: '`hosts`: the aliases of the default host' }),
     name: z.string({ error: 'must be a string' }).meta({ description: '`name` or `match` of the entry' }),
     host: z
       .string({ error: 'must be a string' })
@@ -139,6 +143,12 @@ const edit = {
       .min(1, { error: 'must not be empty' })
       .optional()
       .meta({ description: 'For a user: the password itself, of which the node stores a hash' }),
+    aliases: z
+      .array(z.string({ error: 'must be a string' }), { error: 'must be a list' })
+      .default([])
+      .meta({
+        description: 'Aliases of the default host to add in the same revision, such as `effect.aliases` of a dry run',
+      }),
     position: wholeNumber.optional().meta({
       description: 'Index of the entry in its list. By default a new pattern goes before the first one that covers it.',
     }),
@@ -218,11 +228,17 @@ export function addSettingsRoutes(server: TypedServer, ports: SettingsPorts): vo
   server.post('/api/v1/settings/entries', { ...options, schema: edit }, (request, reply) => {
     const body = { ...request.body, host: request.body.host ?? request.namedHost };
     const editOne = async (old: SettingsDocument): Promise<SettingsDocument> => {
-      if (body.password === undefined) return editEntry(old, body);
+      const { section } = body;
+      if (section === 'hosts') return editAlias(old, body);
+      if (body.password === undefined) return editEntry(old, { ...body, section });
       const password = await hashUnlessSame(body.password, passwordOf(old, body.name));
-      return editEntry(old, { ...body, values: { ...body.values, password } });
+      return editEntry(old, { ...body, section, values: { ...body.values, password } });
     };
-    return change(request, reply, { ...body, kind: 'entry', edit: editOne });
+    return change(request, reply, {
+      ...body,
+      kind: 'entry',
+      edit: async (old) => addAliases(await editOne(old), body.aliases),
+    });
   });
 
   server.post('/api/v1/settings/adopt', { ...options, schema: adopt }, (request, reply) => {

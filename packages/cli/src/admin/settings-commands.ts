@@ -28,6 +28,10 @@ const allowOpen = [
   'allow a change that removes the last user, all permissions or all settings',
 ] as const;
 const force = ['--force', 'allow a change that removes a virtual host with its messages'] as const;
+const keepAliases = [
+  '--keep-aliases',
+  'keep the values of `host` that clients have sent as aliases of the default host',
+] as const;
 const yes = ['--yes', 'do not ask'] as const;
 
 function addDocumentCommands(program: Command): void {
@@ -125,6 +129,8 @@ function addHostCommands(program: Command): void {
   act(
     addChange(hosts, 'add <name> [key=value...]', 'add a virtual host')
       .option(...group)
+      .option(...keepAliases)
+      .option(...yes)
       .addHelpText('after', '\nExample: lockstep hosts add shop groups=shop,ops maxConnections=500 maxBytes=10GiB'),
     (commands, flags, [name, ...pairs]) =>
       commands.setEntry('virtualHosts', name!, withGroups(pairs, flags), flags, 'add'),
@@ -143,6 +149,19 @@ function addHostCommands(program: Command): void {
       .option(...force)
       .option(...allowOpen),
     (commands, flags, [name]) => commands.removeEntry('virtualHosts', name!, flags),
+  );
+  const aliases = hosts
+    .command('aliases')
+    .description('list the values of `host` in CONNECT that lead to the default host');
+  act(aliases, (commands, flags) => commands.listAliases(flags));
+  act(
+    addChange(aliases, 'add <alias...>', 'add aliases of the default host')
+      .option(...keepAliases)
+      .option(...yes),
+    (commands, flags, names) => commands.changeAliases('add', names, flags),
+  );
+  act(addChange(aliases, 'remove <alias>', 'remove an alias of the default host'), (commands, flags, names) =>
+    commands.changeAliases('remove', names, flags),
   );
 }
 

@@ -1,24 +1,68 @@
 import type { ListedHost } from '@lockstep/admin';
-import { appliesToHost, defaultHost } from '@lockstep/kernel';
+import { appliesToHost, defaultHost, escapeControls } from '@lockstep/kernel';
 import { configJsonSchema, entriesOf, entryKeys, formatValue, getIn, passwordOf } from '@lockstep/config';
-import type { EntryEdit, EntrySection } from '@lockstep/config';
-import { CommandError, exitCodes, jsonText, printText, textTable } from '@lockstep/platform/program';
+import type { EntryEdit, EntrySection, SettingsEffect } from '@lockstep/config';
+import { formatList } from '@lockstep/node';
+import { CommandError, exitCodes, jsonText, printError, printText, textTable } from '@lockstep/platform/program';
 import { hashUnlessSame } from '@lockstep/security';
 import type { UserView } from '@lockstep/security';
 
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
 import { readPassword } from '../passwd.ts';
-import { confirmChange, printChange, readNumberFlag, readSettings, requestChange } from './settings.ts';
+import { ask, confirmChange, printChange, readNumberFlag, readSettings, requestChange } from './settings.ts';
 import type { SettingsFlags } from './settings.ts';
 
-async function edit(change: EntryEdit, flags: SettingsFlags): Promise<void> {
-  const path = '/api/v1/settings/entries';
-  // A person is asked before messages are destroyed; a script is not.
-  if (change.section === 'destinations' && process.stdin.isTTY && flags.yes !== true && flags.dryRun !== true) {
-    const { effect } = await requestChange(path, change, flags, { dryRun: true });
-    if (effect.destroyed > 0) return void (await confirmChange(path, change, flags));
+const entriesPath = '/api/v1/settings/entries';
+
+type Edit = Omit<EntryEdit, 'section'> & {
+  readonly section: EntrySection | 'hosts';
+  readonly aliases?: readonly string[];
+};
+
+/** A person is asked before messages are destroyed or values of `host` stop working; a script is not. */
+async function edit(change: Edit, flags: SettingsFlags): Promise<void> {
+  const asks = process.stdin.isTTY && flags.yes !== true && flags.dryRun !== true;
+  const addsNames = change.action === 'add' && (change.section === 'virtualHosts' || change.section === 'hosts');
+  let aliases = change.aliases ?? [];
+  if (asks ? addsNames || change.section === 'destinations' : flags.keepAliases === true) {
+    const { effect } = await requestChange(entriesPath, change, flags, { dryRun: true });
+    if (asks && effect.destroyed > 0) return void (await confirmChange(entriesPath, change, flags));
+    // A node of an earlier version sends none.
+    const { aliases: sent = [] } = effect as Partial<SettingsEffect>;
+    if (sent.length > 0 && (flags.keepAliases === true || (await offerAliases(sent)))) aliases = [...aliases, ...sent];
   }
-  printChange(await requestChange(path, change, flags), flags);
+  printChange(
+    await requestChange(entriesPath, { ...change, aliases: aliases.length > 0 ? aliases : undefined }, flags),
+    flags,
+  );
+}
+
+async function offerAliases(sent: readonly string[]): Promise<boolean> {
+  const values = escapeControls(formatList(sent.map((value) => `host:${value}`)));
+  printError(`clients have connected with ${values}, and would be refused`);
+  const answer = await ask('keep these values as aliases of the default host? [Y/n] ');
+  if (answer === null) throw new CommandError(exitCodes.failed, 'nothing was changed');
+  return !/^no?$/i.test(answer.trim());
+}
+
+export async function listAliases(flags: SettingsFlags): Promise<void> {
+  const { document, localKeys } = await readSettings(flags);
+  const aliases = ((document['hosts'] ?? []) as readonly unknown[]).map(String);
+  const hint = localKeys.includes('hosts')
+    ? "; those in the node's file apply, and `lockstep settings adopt` copies them"
+    : '';
+  if (flags.json === true) return printText(jsonText(aliases));
+  printText(
+    aliases.length > 0 ? aliases.map(escapeControls).join('\n') : `the settings of the broker have no aliases${hint}`,
+  );
+}
+
+export function changeAliases(
+  action: 'add' | 'remove',
+  [name, ...aliases]: readonly string[],
+  flags: SettingsFlags,
+): Promise<void> {
+  return edit({ section: 'hosts', name: name!, action, values: {}, aliases }, flags);
 }
 
 export async function listUsers(flags: SettingsFlags): Promise<void> {

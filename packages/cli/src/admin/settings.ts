@@ -8,7 +8,8 @@ import {
   pickDocument,
   readYamlFile,
 } from '@lockstep/config';
-import type { AdoptionResult, ChangeResult, SettingsHistoryItem, SettingsView } from '@lockstep/config';
+import type { AdoptionResult, ChangeResult, SettingsEffect, SettingsHistoryItem, SettingsView } from '@lockstep/config';
+import { escapeControls } from '@lockstep/kernel';
 import { formatList, formatTimestamp } from '@lockstep/node';
 import { CommandError, exitCodes, jsonText, printError, printText, textTable } from '@lockstep/platform/program';
 import { Document, isSeq, visit } from 'yaml';
@@ -23,6 +24,7 @@ export interface SettingsFlags extends AdminFlags {
   readonly yes?: boolean;
   readonly allowOpen?: boolean;
   readonly force?: boolean;
+  readonly keepAliases?: boolean;
   readonly position?: string;
   readonly group?: readonly string[];
   readonly password?: string | false;
@@ -118,19 +120,20 @@ export async function confirmChange(path: string, body: object, flags: SettingsF
   const plan = await requestChange(path, body, flags, { dryRun: true });
   if (plan.differences.length === 0) return printChange(plan, flags);
   printPlan(plan, flags.json === true ? printError : printText);
-  if (!/^y(?:es)?$/i.test((await ask('apply these changes? [y/N] ')).trim()))
+  if (!/^y(?:es)?$/i.test((await ask('apply these changes? [y/N] '))?.trim() ?? ''))
     throw new CommandError(exitCodes.failed, 'nothing was changed: answer y, or add --yes');
   const result = await requestChange(path, body, flags, { baseRevision: plan.revision });
   printText(flags.json === true ? jsonText(result) : describeOutcome(result));
   return result;
 }
 
-async function ask(question: string): Promise<string> {
+/** Null: the input has ended, or the user has interrupted it. */
+export async function ask(question: string): Promise<string | null> {
   const { stdin: input, stderr: output } = process;
   const lines = createInterface({ input, output });
   const timer = input.isTTY ? undefined : setTimeout(() => lines.close(), pipedAnswerMs);
-  const answer = await new Promise<string>((resolve) => {
-    lines.once('close', () => resolve('')).question(question, resolve);
+  const answer = await new Promise<string | null>((resolve) => {
+    lines.once('close', () => resolve(null)).question(question, resolve);
   });
   clearTimeout(timer);
   lines.close();
@@ -138,9 +141,18 @@ async function ask(question: string): Promise<string> {
   return answer;
 }
 
+/** Quotes a value for a shell, unless it is a plain word. */
+function quoteArgument(value: string): string {
+  return /^\w[\w.:/-]*$/.test(value) ? value : `'${value.replaceAll("'", "'\\''")}'`;
+}
+
 function printPlan({ differences, effect, warnings }: ChangeResult, print: (text: string) => void): void {
   if (differences.length > 0)
     print([...differences.map(formatDifference), `effect: ${effect.text}`, ...effectLines(effect)].join('\n'));
+  // A node of an earlier version sends none.
+  const { aliases = [] } = effect as Partial<SettingsEffect>;
+  const command = escapeControls(`lockstep hosts aliases add ${aliases.map(quoteArgument).join(' ')}`);
+  if (aliases.length > 0) printError(`warning: to let these clients enter the default host, run: ${command}`);
   for (const warning of warnings) printError(`warning: ${warning}`);
 }
 

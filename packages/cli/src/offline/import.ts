@@ -1,11 +1,11 @@
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 
-import { explainOpenings, findOpenings } from '@lockstep/config';
+import { entriesOf, explainOpenings, findOpenings } from '@lockstep/config';
 import type { SettingsDocument } from '@lockstep/config';
-import { DiskError } from '@lockstep/kernel';
+import { defaultHost, DiskError, hostOf } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
-import { redirectMessage, writeSettingsFile } from '@lockstep/node';
+import { explainMissingHost, redirectMessage, writeSettingsFile } from '@lockstep/node';
 import { NodeDisk } from '@lockstep/platform';
 import { CommandError, exitCodes, fileErrorText, jsonText, printText } from '@lockstep/platform/program';
 import { CorruptionError } from '@lockstep/raft-log';
@@ -50,6 +50,7 @@ export async function importMessages(data: string, file: string, flags: ImportFl
         const importing = new ProgressBar('importing', quiet);
         const take = (_line: string, one: ExportedItem): Promise<void> | null => {
           if (one === null || !isWanted(one)) return null;
+          requireHost(hostOf(queue ?? one.queue), settings ?? log.settings);
           if ('body' in one) return log.add(queue === null ? one : redirectMessage(one, queue));
           return queue === null ? log.bind(one) : null;
         };
@@ -71,6 +72,13 @@ export async function importMessages(data: string, file: string, flags: ImportFl
       `${formatCount(messages, 'message')} ${settings === null ? '' : 'and the settings '}imported into ${target}`,
     );
   }
+}
+
+/** Settings without `virtualHosts` leave that key to the node's file, which is unknown here. @throws CommandError */
+function requireHost(host: string, settings: SettingsDocument): void {
+  if (host === defaultHost || settings['virtualHosts'] === undefined) return;
+  if (entriesOf(settings, 'virtualHosts').some(({ name }) => String(name) === host)) return;
+  throw new CommandError(exitCodes.failed, `nothing was imported: ${explainMissingHost(host)}`);
 }
 
 /** Passes the log of the data directory to `add`, and returns the number of messages that it has imported. */

@@ -41,12 +41,27 @@ export interface MessageLoss {
   readonly text: string;
 }
 
+/** See `AccessEffect`. */
+export interface AccessChange {
+  readonly kind: 'disconnected' | 'link' | 'refused' | 'redirected' | 'monitor' | 'full';
+  readonly user: string | null;
+  readonly sentHost: string | null;
+  readonly link: string | null;
+  readonly count: number;
+  readonly reason: string;
+  readonly text: string;
+}
+
 /** What a change of the settings would do to the queues and clients that exist now. */
 export interface SettingsEffect {
   /** Queues that get another policy or other permissions. */
   readonly queues: number;
-  /** Connected clients that are disconnected, or whose user loses `read` or `write` for one of the queues. */
+  /** Connected clients that are disconnected, lose `read` or `write`, or cannot connect to the same host again. */
   readonly clients: number;
+  readonly disconnected: number;
+  /** Values of `host` that clients have sent for the default host, and that are refused unless they become aliases. */
+  readonly aliases: readonly string[];
+  readonly access: { readonly items: readonly AccessChange[]; readonly count: number };
   /** Present messages that the change removes, without the conditional losses. */
   readonly destroyed: number;
   readonly deadLettered: number;

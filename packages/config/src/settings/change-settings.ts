@@ -1,6 +1,6 @@
 import type { SettingsRevision } from '@lockstep/core';
 import type { Clock } from '@lockstep/kernel';
-import { formatList, formatQuantity } from '@lockstep/node';
+import { formatList } from '@lockstep/node';
 import type { RunningNode, SettingsCheck } from '@lockstep/node';
 import { hasLogins, HostPermissions, isRuleOfBroker } from '@lockstep/security';
 import type { SecuritySettings } from '@lockstep/security';
@@ -16,7 +16,8 @@ import { describeExchangeChanges } from './exchange-changes.ts';
 import { describeEntries } from './file-overrides.ts';
 import { findEffect } from './find-effect.ts';
 import { explainOpenings, findOpenings } from './find-openings.ts';
-import { countMessages, deleteContents, findRemovedHosts } from './host-removal.ts';
+import { checkHostChanges, findHostChanges, finishRemovals } from './host-changes.ts';
+import type { HostChanges } from './host-changes.ts';
 
 export interface SettingsPorts {
   readonly clock: Clock;
@@ -62,21 +63,27 @@ export async function changeSettings(
     if ('why' in latest) throw new SettingsRefusal(latest.why, latest.reason);
     if ((request.baseRevision ?? latest.revision) !== latest.revision)
       throw await describeConflict(node, request.baseRevision!, latest);
-    const { document, removedHosts, ...plan } = await planChange(node, ports, request, documentOf(latest)).catch(
-      refuseInvalid,
-    );
+    const { document, addedHosts, removedHosts, ...plan } = await planChange(
+      node,
+      ports,
+      request,
+      documentOf(latest),
+    ).catch(refuseInvalid);
     if (request.dryRun || plan.differences.length === 0)
       return { done: true, revision: latest.revision, changed: false, ...plan, pending: [] };
     const revision = latest.revision + 1;
+    const { hostRemovals } = node.services;
+    const { areRecorded } = hostRemovals;
     const outcome = await node.services.settings.add({
       revision,
       atMs: Math.floor(ports.clock.wallMs()),
       author: request.author ?? '',
       changes: summarizeDifferences(plan.differences),
       document,
+      ...(areRecorded && { addedHosts, removedHosts }),
     });
     if (outcome.done) {
-      const warnings = [...plan.warnings, ...(await deleteHosts(node, ports.clock, removedHosts))];
+      const warnings = [...plan.warnings, ...(await finishRemovals(hostRemovals, removedHosts, areRecorded))];
       return { done: true, revision, changed: true, ...plan, warnings, pending: outcome.pending };
     }
     if (outcome.why !== 'outdated' || attempt === attemptsMax) throw new SettingsRefusal(outcome.why, outcome.reason);
@@ -103,10 +110,7 @@ async function planChange(
   request: ChangeRequest,
   old: SettingsDocument,
 ): Promise<
-  Omit<ChangeResult, 'done' | 'revision' | 'changed' | 'pending'> & {
-    readonly document: string;
-    readonly removedHosts: readonly string[];
-  }
+  Omit<ChangeResult, 'done' | 'revision' | 'changed' | 'pending'> & HostChanges & { readonly document: string }
 > {
   const document = await request.edit(old);
   const text = JSON.stringify(document);
@@ -124,46 +128,22 @@ async function planChange(
   if (differences.length > 0) warnings.push(...checkAdministrators(before.security, after.security, request));
   if (review.problems.length > 0) throw new SettingsRefusal('refused', review.problems.join('\n'));
   warnings.push(...(await describeExchangeChanges(node, ports.clock, before.exchanges, after.exchanges)));
-  const removedHosts = findRemovedHosts(before.security, after.security);
-  warnings.push(...(await checkRemovedHosts(node, removedHosts, request)));
+  const hosts = findHostChanges(before.security, after.security);
+  warnings.push(
+    ...(await checkHostChanges(node.services.hostRemovals, hosts, request.force === true || request.dryRun)),
+  );
+  const { effect, missing } = await findEffect(node, ports.clock, text, [before, after]);
+  for (const id of differences.length === 0 ? [] : missing.filter((one) => !review.missing.includes(one)))
+    warnings.push(`the effect lacks the clients of node ${id}, which is too old or too busy to describe them`);
   return {
     document: text,
-    removedHosts,
+    ...hosts,
     differences,
-    effect: await findEffect(node, ports.clock, before, after),
+    effect,
     warnings: [...review.openings, ...warnings, ...review.warnings],
     needsAllowOpen: review.openings.length > 0,
     overrides: review.overrides,
   };
-}
-
-/** Returns warnings. @throws SettingsRefusal if messages would be deleted without `force` */
-async function checkRemovedHosts(
-  node: SettingsNode,
-  hosts: readonly string[],
-  { force, dryRun }: ChangeRequest,
-): Promise<string[]> {
-  const warnings: string[] = [];
-  for (const host of hosts) {
-    const messages = await countMessages(node.services, host);
-    if (messages === 0) continue;
-    const has = `virtual host ${host} has ${formatQuantity(messages, 'message')}`;
-    if (force !== true && !dryRun)
-      throw new SettingsRefusal('busy', `${has}: consume them first, or delete them with --force`);
-    warnings.push(`${has}, which its removal deletes`);
-  }
-  return warnings;
-}
-
-/** Returns warnings. */
-async function deleteHosts(node: SettingsNode, clock: Clock, hosts: readonly string[]): Promise<string[]> {
-  const warnings: string[] = [];
-  for (const host of hosts) {
-    if (await deleteContents(node.services, clock, host)) continue;
-    const remedy = 'add the host, run `lockstep links release` for links that hold its messages, and remove it again';
-    warnings.push(`some queues of virtual host ${host} could not be deleted: ${remedy}`);
-  }
-  return warnings;
 }
 
 /** Returns warnings. @throws SettingsRefusal if the broker would be closed to all administrators */
@@ -202,9 +182,11 @@ interface Review {
   readonly openings: readonly string[];
   readonly overrides: readonly FileOverride[];
   readonly warnings: readonly string[];
+  /** The members that do not answer. */
+  readonly missing: readonly string[];
 }
 
-const unreviewed: Review = { problems: [], openings: [], overrides: [], warnings: [] };
+const unreviewed: Review = { problems: [], openings: [], overrides: [], warnings: [], missing: [] };
 
 /** Asks all members about the change. @throws SettingsRefusal if it opens the broker without `allowOpen` */
 async function reviewChange(node: SettingsNode, request: ChangeRequest, change: PlannedChange): Promise<Review> {
@@ -228,6 +210,7 @@ async function reviewChange(node: SettingsNode, request: ChangeRequest, change: 
     problems: items.flatMap((check) => findProblems(check, request.kind === 'adoption' ? [] : differences, document)),
     openings: openings.map((opening) => opening.replace(/^it /, 'the change ')),
     overrides,
+    missing,
     warnings: [
       ...overrides.map(
         (one) =>

@@ -80,8 +80,8 @@ function hostIn(entry: SettingsEntry, key: string = 'host'): string | undefined 
 
 function withEntries(
   document: SettingsDocument,
-  section: EntrySection,
-  entries: readonly SettingsEntry[],
+  section: EntrySection | 'hosts',
+  entries: readonly unknown[],
 ): SettingsDocument {
   if (entries.length > 0) return { ...document, [section]: entries };
   return Object.fromEntries(Object.entries(document).filter(([one]) => one !== section));
@@ -96,6 +96,30 @@ function withoutEntriesOf(host: string, document: SettingsDocument): SettingsDoc
     if (kept.length < entries.length) rest = withEntries(rest, section, kept);
   }
   return rest;
+}
+
+function aliasesOf(document: SettingsDocument): readonly string[] {
+  return ((document['hosts'] ?? []) as readonly unknown[]).map(String);
+}
+
+/** Returns the document with these further aliases of the default host. */
+export function addAliases(document: SettingsDocument, aliases: readonly string[]): SettingsDocument {
+  const added = [...new Set(aliases)].filter((alias) => !aliasesOf(document).includes(alias));
+  return added.length === 0
+    ? document
+    : { ...document, hosts: [...((document['hosts'] ?? []) as unknown[]), ...added] };
+}
+
+/** Like `editEntry`, for an alias of the default host. @throws SettingsRefusal */
+export function editAlias(
+  document: SettingsDocument,
+  { name, action }: Pick<EntryEdit, 'name' | 'action'>,
+): SettingsDocument {
+  if (action !== 'remove') return addAliases(document, [name]);
+  const kept = aliasesOf(document).filter((alias) => alias !== name);
+  if (kept.length === aliasesOf(document).length)
+    throw new SettingsRefusal('not-found', `the settings of the broker have no alias ${quoteValue(name)}`);
+  return withEntries(document, 'hosts', kept);
 }
 
 /** Returns the password hash of a user of the document; undefined if there is none. */

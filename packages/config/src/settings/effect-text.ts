@@ -2,7 +2,7 @@ import type { LossForecast, QueueLoss } from '@lockstep/core';
 import { escapeControls } from '@lockstep/kernel';
 import { formatList, formatQuantity } from '@lockstep/node';
 
-import type { PolicyChange, SettingsEffect } from './answers.ts';
+import type { AccessChange, PolicyChange, SettingsEffect } from './answers.ts';
 
 type Counts = Pick<QueueLoss, 'destroyed' | 'deadLettered'>;
 
@@ -30,15 +30,40 @@ const causes: Readonly<Record<QueueLoss['key'], string>> = {
   retainFor: 'to meet retainFor',
   retainBytes: 'to meet retainBytes',
   deleteIdle: 'with the queue, which has been unused for longer than deleteIdle',
+  'x-expires': 'with the queue, unless a consumer comes within its x-expires',
   expired: 'on expiry, and not kept as dead letters',
   maxDeliveries: 'if one more delivery fails (maxDeliveries)',
+  virtualHosts: 'with its virtual host',
+};
+
+const laterCauses: Partial<typeof causes> = {
+  deleteIdle: 'with the queue, unless a consumer comes within deleteIdle',
+  retainFor: 'when retainFor has passed',
 };
 
 export function formatLoss(loss: QueueLoss): string {
   const { queue, key, present, isConditional } = loss;
-  const cause =
-    key === 'deleteIdle' && isConditional ? 'with the queue, unless a consumer comes within deleteIdle' : causes[key];
+  const cause = (isConditional ? laterCauses[key] : undefined) ?? causes[key];
   return `${queue} has ${formatQuantity(present, 'message')}: ${formatList(formatCounts(loss))} ${cause}`;
+}
+
+export function formatAccessChange({ kind, user, sentHost, link, count, reason }: Omit<AccessChange, 'text'>): string {
+  const ofUser = user === null ? 'without a login' : `of user ${user}`;
+  const who = `${link === null ? 'a client' : `link ${link}`} ${ofUser}${sentHost === null ? '' : ` with host:${sentHost}`}`;
+  switch (kind) {
+    case 'disconnected':
+      return `${formatQuantity(count, 'client')} ${ofUser} ${count === 1 ? 'is' : 'are'} disconnected: ${reason}`;
+    case 'link':
+      return `link ${link}${user === null ? '' : ` ${ofUser}`} is disconnected: ${reason}`;
+    case 'refused':
+      return `${who} is refused at its next CONNECT: ${reason}`;
+    case 'redirected':
+      return `${who} changes its host at its next CONNECT: ${reason}`;
+    case 'monitor':
+      return `the monitoring ${ofUser} loses data at ${reason}`;
+    case 'full':
+      return `virtual host ${sentHost} is full: ${reason}`;
+  }
 }
 
 /** Names the queues of a change. */
@@ -58,7 +83,7 @@ export function formatKey(change: Omit<PolicyChange['keys'][number], 'text'>, ol
 }
 
 /** The lines below the summary. The answer of an older node has none. */
-export function effectLines({ policies, losses }: Partial<SettingsEffect>): readonly string[] {
+export function effectLines({ policies, losses, access }: Partial<SettingsEffect>): readonly string[] {
   const more = (list: { readonly items: readonly unknown[]; readonly count: number } | undefined, what: string) =>
     list === undefined || list.count === list.items.length
       ? []
@@ -68,5 +93,7 @@ export function effectLines({ policies, losses }: Partial<SettingsEffect>): read
     ...more(policies, 'changes of policies'),
     ...(losses?.items ?? []).map(({ text }) => `  ${text}`),
     ...more(losses, 'losses'),
+    ...(access?.items ?? []).map(({ text }) => `  ${text}`),
+    ...more(access, 'effects on clients'),
   ].map(escapeControls);
 }

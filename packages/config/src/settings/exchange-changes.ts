@@ -12,10 +12,8 @@ import {
   runInTurns,
 } from '@lockstep/kernel';
 import type { Clock, ExchangeEntry, Steps } from '@lockstep/kernel';
-import { formatList, formatQuantity } from '@lockstep/node';
+import { formatList, formatQuantity, queuePages } from '@lockstep/node';
 import type { RunningNode } from '@lockstep/node';
-
-import { queuePages } from './queue-pages.ts';
 
 type Entries = readonly ExchangeEntry[];
 

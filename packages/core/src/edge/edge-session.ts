@@ -75,6 +75,8 @@ export class EdgeSession {
   hasGap = false;
   /** Names the session's temporary queues; empty: it has none. Set by `setOwner`. */
   owner = '';
+  /** See `ownerEntry`. */
+  ownerEntry = '';
   /** Token of the request that registered the owner. */
   #ownerToken = -1;
   /** The client's queue declarations, by queue; null: there are none. */

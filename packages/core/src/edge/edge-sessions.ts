@@ -1,3 +1,4 @@
+import { defaultHost } from '@lockstep/kernel';
 import type { SessionId } from '@lockstep/kernel';
 
 import type { BrokerEffect } from '../model/effects.ts';
@@ -5,6 +6,7 @@ import { RecentSet } from '../model/recent-set.ts';
 import { predecessorRefused, notUnacknowledged, overloaded } from '../model/refusals.ts';
 import type { NewMessage, Refusal, Request } from '../model/requests.ts';
 import type { TransactionPart } from '../state/proposal-sequence-state.ts';
+import { ownerEntry } from '../state/temporary-queues.ts';
 import { isComposite } from '../model/destinations/composite.ts';
 import { isJob } from '../schedule/job.ts';
 import type { EdgeParts } from './edge-parts.ts';
@@ -101,7 +103,7 @@ export class EdgeSessions {
       case 'commit':
         return this.#commit(session, request, effects);
       case 'registerOwner':
-        return this.#registerOwner(session, request.token, request.owner, effects);
+        return this.#registerOwner(session, request, effects);
       case 'claim':
         session.client = request.clientId;
         return this.#subscriptions.claim(session, request);
@@ -185,7 +187,7 @@ export class EdgeSessions {
     for (const session of this.#sessions.values()) {
       if (temporaryQueues.hasOwner(session.owner) && session.hasLostExclusiveQueue(declarations, position))
         this.abandon(session, 'it has lost an exclusive queue while this node was away', effects);
-      else if (session.owner !== '') this.#sequence.proposeOwner(null, session.owner, true);
+      else if (session.owner !== '') this.#sequence.proposeOwner(null, session.ownerEntry, true);
     }
   }
 
@@ -316,12 +318,18 @@ export class EdgeSessions {
     else this.#sequence.commit(session, toLog, groups, toTopics);
   }
 
-  #registerOwner(session: EdgeSession, token: number, owner: string, effects: BrokerEffect[]): void {
+  #registerOwner(
+    session: EdgeSession,
+    request: Extract<Request, { type: 'registerOwner' }>,
+    effects: BrokerEffect[],
+  ): void {
+    const { token, owner, host = defaultHost } = request;
     const refusal = this.#refusalInAdvance(session, 'temporary queues');
     if (refusal !== null) return this.#refuse(session, token, refusal, effects);
     if (session.hasBatchedSettlements) this.#parts.settlements.flush();
     session.setOwner(owner, token);
-    this.#sequence.proposeOwner(session, owner, true);
+    session.ownerEntry = ownerEntry(owner, hasFeature(this.#parts.options, 'hostedOwners') ? host : null);
+    this.#sequence.proposeOwner(session, session.ownerEntry, true);
   }
 
   /** Refuses everything while no sequence is open, and every request after a refused one of the same session. */

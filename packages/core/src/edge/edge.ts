@@ -6,6 +6,7 @@ import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import type { BrokerEffect, StoredDelivery } from '../model/effects.ts';
 import { hasFeature } from '../model/features.ts';
+import type { BrokerOptions } from '../model/options.ts';
 import { notUnacknowledged, overloaded } from '../model/refusals.ts';
 import type { Refusal, Request } from '../model/requests.ts';
 import type { DestinationSendStatus, SubscriptionDetails, TopicStatus } from '../model/status.ts';
@@ -349,6 +350,11 @@ export class Edge {
     yield* this.#parts.consumers.describe(destination);
     yield* this.#parts.topics.describe(destination);
     yield* this.#parts.readers.describe(destination);
+  }
+
+  /** See `StreamReaders.endedBy`. */
+  sessionsEndedBy(policies: Partial<BrokerOptions>): Iterable<readonly [SessionId, string]> {
+    return this.#parts.readers.endedBy(policies);
   }
 
   /** Describes the topics with subscriptions on this node, in no particular order. */

@@ -18,7 +18,8 @@ import { hasFeature } from '../model/features.ts';
 import { streamRefusal, streamsUnavailable } from '../model/refusals.ts';
 import type { Refusal } from '../model/requests.ts';
 import type { SubscriptionDetails } from '../model/status.ts';
-import { isStreamByPolicy } from '../model/stream-rules.ts';
+import type { BrokerOptions } from '../model/options.ts';
+import { isStreamByPolicy, staysStream } from '../model/stream-rules.ts';
 import type { StreamWatcher } from '../state/stream-store.ts';
 import type { EdgeContext } from './edge-context.ts';
 import type { EdgeSession, SessionSubscribeRequest, SubscribedSource } from './edge-session.ts';
@@ -242,8 +243,12 @@ export class StreamReaders implements StreamWatcher {
     session.reply(request.token, null, this.#effects, { offset: cursor.offset, isGap: cursor.isGap });
   }
 
-  #refusalOf({ sources }: StreamCursor): Refusal | null {
-    const { state, options } = this.#ports;
+  #refusalOf(
+    { sources }: StreamCursor,
+    options = this.#ports.options,
+    isDeclared = (queue: string): boolean => this.#ports.state.messages.streams.isDeclared(queue),
+  ): Refusal | null {
+    const { state } = this.#ports;
     if (!state.messages.streams.isEnabled) return streamsUnavailable(sources[0]!);
     for (const source of sources) {
       if (isTopic(source)) {
@@ -252,9 +257,9 @@ export class StreamReaders implements StreamWatcher {
           retainsMessages(options.policyOf(source)) || options.retainedTopics().some((one) => pattern?.overlaps(one));
         if (!isRetained || !isNamedTopic(source) || isAdvisoryTopic(source))
           return streamRefusal(source, 'the topic retains nothing: x-stream-offset needs retainFor in its policy');
-      } else if (isDurableQueue(source) && !state.messages.streams.isDeclared(source))
+      } else if (isDurableQueue(source) && !isDeclared(source))
         return streamRefusal(source, 'a durable subscription has no offsets: leave out x-stream-offset');
-      else if (!state.messages.streams.isDeclared(source))
+      else if (!isDeclared(source))
         return streamRefusal(source, 'the queue is no stream: x-stream-offset needs x-queue-type:stream');
     }
     return null;
@@ -266,16 +271,34 @@ export class StreamReaders implements StreamWatcher {
     this.#changed = new Set();
     const readers =
       changed === null ? this.#readers.values() : [...changed].flatMap((one) => [...this.#readersOf(one)]);
+    const isStream = (queue: string): boolean => this.isStream(queue);
+    const hasNewStream = changed === null || [...changed].some(isStream);
+    const broken = this.#findBroken(readers, (cursor) => this.#refusalOf(cursor), hasNewStream ? isStream : null);
+    for (const [session, message] of broken) this.onBroken(session, message, this.#effects);
+  }
+
+  /** The sessions that these policies would end, each with the message of its ERROR. */
+  endedBy(policies: Partial<BrokerOptions>): Iterable<readonly [SessionId, string]> {
+    const options = { ...this.#ports.options, ...policies };
+    const isStream = (queue: string): boolean =>
+      staysStream(options, queue, this.#ports.state.declarations.streamOf(queue));
+    return this.#findBroken(this.#readers.values(), (cursor) => this.#refusalOf(cursor, options, isStream), isStream);
+  }
+
+  /** `isStream` null: no queue has become a stream. */
+  *#findBroken(
+    readers: Iterable<Reader>,
+    refusalOf: (cursor: StreamCursor) => Refusal | null,
+    isStream: ((queue: string) => boolean) | null,
+  ): Generator<readonly [SessionId, string], void> {
     for (const { cursor, subscription, request, isStarted } of readers) {
-      if (request === null || !isStarted || this.#refusalOf(cursor) === null) continue;
+      if (request === null || !isStarted || refusalOf(cursor) === null) continue;
       const message = `${request.destination} is no stream any more: it was deleted, or its policy has changed`;
-      this.onBroken(subscription.session.id, message, this.#effects);
+      yield [subscription.session.id, message];
     }
-    if (changed !== null && ![...changed].some((queue) => this.isStream(queue))) return;
-    for (const consumer of this.#ports.consumers.openOf((queue) => this.isStream(queue))) {
-      const { session, destination, parent } = consumer;
+    for (const { session, destination, parent } of isStream === null ? [] : this.#ports.consumers.openOf(isStream)) {
       if (parent !== null && !parent.names.has(destination)) continue;
-      this.onBroken(session.id, `${destination} has become a stream: subscribe again to read it`, this.#effects);
+      yield [session.id, `${destination} has become a stream: subscribe again to read it`];
     }
   }
 }

@@ -9,7 +9,7 @@ import { isOriginGone, isQueueGone } from '../state/dead-letter-origins.ts';
 import type { MessageReference } from '../model/effects.ts';
 import { JobRemoval } from './job-removal.ts';
 import { MessageImport } from './message-import.ts';
-import { settingsCommand } from '../state/settings-history.ts';
+import { hostRemovedCommand, settingsCommand } from '../state/settings-history.ts';
 import type { SettingsRevision } from '../state/settings-history.ts';
 import type { MasterContext } from './master-context.ts';
 
@@ -169,8 +169,14 @@ export class QueueAdmin {
   }
 
   /** Proposes a revision of the broker's settings: see `SettingsHistory.add`. */
-  addSettings(revision: SettingsRevision): ProposedAdminWork | null {
-    const through = this.#context.proposer.propose([settingsCommand(revision)]);
+  addSettings(revision: SettingsRevision, removedHosts: readonly string[] = []): ProposedAdminWork | null {
+    const through = this.#context.proposer.propose([settingsCommand(revision, removedHosts)]);
+    return through === null ? null : { messages: 0, through };
+  }
+
+  /** Takes the host out of `Replica.removingHosts`. */
+  endHostRemoval(host: string): ProposedAdminWork | null {
+    const through = this.#context.proposer.propose([hostRemovedCommand(host)]);
     return through === null ? null : { messages: 0, through };
   }
 

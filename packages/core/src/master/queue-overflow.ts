@@ -1,4 +1,5 @@
 import type { Queue } from '../state/queue.ts';
+import { findOverflow, measureOverflow } from './excess.ts';
 import type { MasterContext } from './master-context.ts';
 
 /** Messages removed from a queue at a time. More follow once these are gone. */
@@ -72,24 +73,20 @@ export class QueueOverflow {
     this.#inFlight.delete(queue);
     const { options, dispatcher } = this.#context;
     const policy = options.policyOf(name);
-    const { messagesMax, bytesMax, whenFull, deadLetterQueue } = policy;
-    if (whenFull !== 'drop-oldest' && whenFull !== 'dead-letter') return true;
-    const counted = dispatcher.countForLimits(name, policy);
-    const settling = policy.countsUnacknowledged ? dispatcher.countSettling(name) : 0;
-    const messages = counted.messages - settling - messagesMax;
-    const bytes = counted.bytes - bytesMax;
-    if (messages <= 0 && bytes <= 0) return true;
+    const excess = measureOverflow(queue, policy, dispatcher);
+    if (excess === null || (excess.messages <= 0 && excess.bytes <= 0)) return true;
     // The dispatcher goes on in the next turn. If it stays behind the producers, the limit applies all the same.
-    const isClose = messages < removedMax && bytes < deferredBytesMax;
+    const isClose = excess.messages < removedMax && excess.bytes < deferredBytesMax;
     if (isClose && dispatcher.isDispatching(name)) return false;
-    const { dropped, dead } = this.#findOldest(
-      queue,
-      messages,
-      bytes,
-      whenFull === 'dead-letter' ? deadLetterQueue : null,
-    );
+    const dropped: number[] = [];
+    const dead: number[] = [];
+    for (const fate of findOverflow(queue, policy, excess)) {
+      (fate === 'destroyed' ? dropped : dead).push(list.position);
+      if (dropped.length + dead.length === removedMax) break;
+    }
     const [first] = dropped.length > 0 ? dropped : dead;
     if (first === undefined) return true;
+    const { deadLetterQueue } = policy;
     const to = deadLetterQueue === null ? 'displaced' : { to: deadLetterQueue, reason: 'queue-full' };
     const counts = [
       this.#context.settlements.propose(name, dropped, 'displaced'),
@@ -100,29 +97,4 @@ export class QueueOverflow {
     if (counts.some((count) => count !== null && count > 0)) this.#inFlight.set(queue, first);
     return false;
   }
-
-  /**
-   * Selects the oldest free messages, as many as exceed either limit. A dead letter never moves again automatically: it
-   * is dropped.
-   */
-  #findOldest(queue: Queue, messages: number, bytes: number, deadLetterQueue: string | null): OldestMessages {
-    const { list, name } = queue;
-    const oldest: OldestMessages = { dropped: [], dead: [] };
-    for (let from = 0, count = 0; (count < messages || bytes > 0) && count < removedMax && list.findFrom(from);) {
-      const { position, size, holder, deadLetter } = list;
-      from = position + 1;
-      if (holder !== 0) continue;
-      count++;
-      bytes -= size;
-      const mayMove = deadLetter === null && !list.found.isNonPersistent;
-      const becomesDeadLetter = mayMove && deadLetterQueue !== null && deadLetterQueue !== name;
-      (becomesDeadLetter ? oldest.dead : oldest.dropped).push(position);
-    }
-    return oldest;
-  }
-}
-
-interface OldestMessages {
-  readonly dropped: number[];
-  readonly dead: number[];
 }

@@ -6,6 +6,7 @@ import { streamKey } from '../model/declaration-encoding.ts';
 import { retainsMessages } from '../model/destination-policy.ts';
 import { isStreamByPolicy, policyStream } from '../model/stream-rules.ts';
 import type { Queue } from '../state/queue.ts';
+import { findFirstNewer, findStreamExcess } from './excess.ts';
 import type { MasterContext } from './master-context.ts';
 import { settlementWaitMs } from './proposer.ts';
 
@@ -160,27 +161,13 @@ export class StreamTrimmer {
     if (!queue.isStream || !list.findFrom(0)) return null;
     const policy = this.#context.options.policyOf(name);
     if (isRetainedQueue(name) && retainsMessages(policy)) this.#hadPolicy.add(queue);
-    const { retained, retainedMs, retainedBytes } = policy;
-    const newer = retainedMs === 0 ? 0 : this.#firstNewer(name, list.position, retainedMs);
+    const newer = findFirstNewer(this.#context.state.messages.streams, queue, policy, this.#context.now());
     const isOld = list.position < newer;
-    let [messages, bytes] = [list.length, queue.bytes];
-    const isTooLong = (): boolean =>
-      messages > (retained || Infinity) || (bytes > (retainedBytes || Infinity) && messages > 1);
     const positions: number[] = [];
-    while (positions.length < max && (isOld ? list.position < newer : isTooLong())) {
+    for (const limit of findStreamExcess(queue, policy, newer, { messages: list.length, bytes: queue.bytes })) {
+      if (positions.length >= max || isOld !== (limit === 'retainFor')) break;
       positions.push(list.position);
-      messages--;
-      bytes -= list.size;
-      if (!list.findFrom(list.position + 1)) break;
     }
     return positions.length === 0 ? null : { positions, reason: isOld ? 'expired' : 'displaced' };
-  }
-
-  #firstNewer(queue: string, from: number, ageMs: number): number {
-    const { times, adopted } = this.#context.state.messages.streams;
-    const nowMs = this.#context.now();
-    const { through = 0, timeMs = 0 } = adopted.get(queue) ?? {};
-    if (from > through) return times.firstNewer(from, nowMs - ageMs, nowMs);
-    return timeMs <= nowMs - ageMs ? through + 1 : from;
   }
 }

@@ -56,6 +56,10 @@ export const featureLevels = {
 
   /** Messages that return from a link to a repaired or restored broker are marked as redelivered. */
   doubtfulTransfers: 6,
+  /** The state has the virtual hosts whose contents are still to be deleted. */
+  removingHosts: 6,
+  /** The owner of temporary queues is registered with its virtual host. */
+  hostedOwners: 6,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -135,7 +135,13 @@ export type Request =
    * messages until the session ends, and are then deleted with their messages. Sent once, before the queues are used.
    * `owner` must never be reused by another session.
    */
-  | { readonly type: 'registerOwner'; readonly session: SessionId; readonly token: number; readonly owner: string }
+  | {
+      readonly type: 'registerOwner';
+      readonly session: SessionId;
+      readonly token: number;
+      readonly owner: string;
+      readonly host?: string;
+    }
   /** Returns the subscription's unacknowledged messages to their old places at once. No delivery is counted. */
   | { readonly type: 'unsubscribe'; readonly session: SessionId; readonly token: number; readonly subscription: number }
   /** Deletes the durable subscription with its messages. Succeeds if it does not exist. */

@@ -13,6 +13,11 @@ export function isStreamByPolicy(options: BrokerOptions, queue: string): boolean
   return options.hasStreamPolicies() && isNamedQueue(queue) && options.policyOf(queue).isStream;
 }
 
+/** Like `isStreamByPolicy`, for a queue that may be declared as a stream. An earlier policy's declaration does not count. */
+export function staysStream(options: BrokerOptions, queue: string, declared?: Declaration<'stream'>): boolean {
+  return declared?.isByPolicy === false || isStreamByPolicy(options, queue);
+}
+
 /** The declaration of a stream that only its policy asks for. */
 export function policyStream(queue: string): Declaration<'stream'> {
   return { kind: 'stream', queue, ageMs: 0, bytesMax: 0, isByPolicy: true, topic: virtualTopicOf(queue) ?? '' };

@@ -38,6 +38,7 @@ export interface CapturedState {
   readonly declarations: readonly Stored[];
   readonly links: ReturnType<typeof captureLinkState>;
   readonly settings: readonly SettingsRevision[];
+  readonly removingHosts: readonly string[];
   /** Null: copies are not enabled. */
   readonly copies: readonly PendingCopy[] | null;
   readonly accounts: readonly CapturedAccount[];
@@ -84,6 +85,7 @@ export function captureState(state: ReplicatedState): CapturedState {
     declarations,
     links,
     settings: state.settings.revisions,
+    removingHosts: state.settings.removingHosts,
     copies: state.copies.isEnabled ? [...state.copies.all()] : null,
     accounts: captureAccounts(state.accounts),
     streamStore: captureStreams(state.messages.streams),

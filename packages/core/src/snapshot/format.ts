@@ -36,6 +36,8 @@ export const sectionType = {
   streams: 85,
   /** See `ReplicatedState.hostRemovals`. From feature level 5. */
   hostRemovals: 90,
+  /** See `SettingsHistory.removingHosts`. From feature level 6. */
+  removingHosts: 95,
 } as const;
 
 /** The lowest bits of a number that also contains the counted deliveries, `nonPersistentFlag` and the lost connections, times `countScale`. */

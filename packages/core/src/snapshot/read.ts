@@ -98,6 +98,9 @@ export class StateSnapshotReader {
       case sectionType.settingsEnd:
         this.#settingsPiece(input, type === sectionType.settingsEnd);
         break;
+      case sectionType.removingHosts:
+        this.#removingHosts(input);
+        break;
       case sectionType.duplicateIds:
         this.#duplicateIds(input);
         break;
@@ -175,6 +178,11 @@ export class StateSnapshotReader {
     whole.start(this.#settings.view(0, this.#settings.length));
     this.#state.settings.add(whole);
     this.#settings.clear();
+  }
+
+  #removingHosts(input: ByteReader): void {
+    const { settings } = this.#state;
+    while (input.at < input.end) settings.removingHosts = [...settings.removingHosts, decodeText(input.prefixed())];
   }
 
   #owners(input: ByteReader): void {

@@ -57,6 +57,9 @@ export class StateSnapshot implements Iterable<Uint8Array> {
   *[Symbol.iterator](): Generator<Uint8Array, void, undefined> {
     this.#writeHead();
     for (const revision of this.#capture.settings) yield* this.#settings(revision);
+    yield* this.#runs(sectionType.removingHosts, this.#capture.removingHosts, (host) =>
+      this.#section.prefixed(encodeText(host)),
+    );
     for (const ofHost of this.#capture.duplicateIds) yield* this.#duplicateIds(ofHost);
     const declarations = [...this.#capture.declarations].sort((a, b) => a.position - b.position);
     yield* this.#runs(sectionType.declarations, declarations, (stored) => {

@@ -132,7 +132,7 @@ function checkSequences(state: ReplicatedState, recount: Recount): readonly Tran
       'a sequence has a position that is not applied',
     );
     for (const owner of sequence.owners)
-      assert(state.temporaryQueues.nodeOf(owner) === node, 'an owner has another node');
+      assert(state.temporaryQueues.nodeOf(owner.split('\n')[0]!) === node, 'an owner has another node');
     transactions.push(sequence.parts);
   }
   for (const parts of transactions) {

@@ -193,7 +193,9 @@ export class StateCommands {
         this.#links.apply(position, input);
         return;
       case commandType.settings:
-        return this.#state.settings.add(input);
+      case commandType.settingsRemovingHosts:
+      case commandType.hostRemoved:
+        return this.#state.settings.apply(type, input);
       case commandType.streams:
         return applyStreamChange(this.#state, this.#names, position, input);
       case commandType.lost:

@@ -66,6 +66,8 @@ export function removeStream(state: ReplicatedState, name: string): void {
     streams.count(queue, -queue.list.length, -queue.bytes);
     // Wildcard subscriptions have left the stream out.
     state.messages.newlyNonEmpty?.add(name);
+    // The limits of a queue apply from now on.
+    state.messages.grownQueues?.add(queue);
   }
   queue.listener?.onResumed();
 }

@@ -1,4 +1,4 @@
-import { decodeText, isTemporaryQueue, temporaryOwnerOf } from '@lockstep/kernel';
+import { decodeText, hostOf, isTemporaryQueue, temporaryOwnerOf } from '@lockstep/kernel';
 import type { ByteReader } from '../model/commands/byte-reader.ts';
 import { isTopicNote } from '../model/destinations/topic-route.ts';
 import type { Queue } from './queue.ts';
@@ -7,8 +7,17 @@ import type { ProposalSequenceState } from './proposal-sequence-state.ts';
 
 interface Owner {
   readonly sequence: ProposalSequenceState;
+  /** See `ownerEntry`. */
+  readonly entry: string;
+  /** Null: it has registered below feature level 6. */
+  readonly host: string | null;
   /** The owner's queues that have received a message. */
   readonly queues: Set<string>;
+}
+
+/** How the log and snapshots name an owner. Neither part can contain a line break. A host needs `hostedOwners`. */
+export function ownerEntry(owner: string, host: string | null): string {
+  return host === null ? owner : `${owner}\n${host}`;
 }
 
 /**
@@ -46,7 +55,7 @@ export class TemporaryQueues {
 
   /** True for a temporary queue whose owner is gone. The call changes nothing. */
   isGone(queue: string): boolean {
-    return isTemporaryQueue(queue) && !this.#owners.has(temporaryOwnerOf(queue));
+    return isTemporaryQueue(queue) && this.#ownerOf(queue) === undefined;
   }
 
   /**
@@ -62,9 +71,15 @@ export class TemporaryQueues {
   /** Like `admits`, for a message that otherwise stays where it is. */
   accepts(queue: string): boolean {
     if (!isTemporaryQueue(queue)) return true;
-    const owner = this.#owners.get(temporaryOwnerOf(queue));
+    const owner = this.#ownerOf(queue);
     owner?.queues.add(queue);
     return owner !== undefined;
+  }
+
+  /** A sender's own host is put into the name. An owner in another host could never read that queue. */
+  #ownerOf(queue: string): Owner | undefined {
+    const owner = this.#owners.get(temporaryOwnerOf(queue));
+    return owner?.host === null || owner?.host === hostOf(queue) ? owner : undefined;
   }
 
   /**
@@ -78,10 +93,11 @@ export class TemporaryQueues {
     else this.removeOwner(owner);
   }
 
-  addOwner(sequence: ProposalSequenceState, name: string): void {
+  addOwner(sequence: ProposalSequenceState, entry: string): void {
+    const [name = '', host = null] = entry.split('\n');
     if (this.#owners.has(name)) return;
-    sequence.owners.add(name);
-    this.#owners.set(name, { sequence, queues: new Set() });
+    sequence.owners.add(entry);
+    this.#owners.set(name, { sequence, entry, host, queues: new Set() });
   }
 
   /** Removes all owners at the sequence's node. */
@@ -90,10 +106,11 @@ export class TemporaryQueues {
   }
 
   /** Removes an owner and its queues with their messages. */
-  removeOwner(name: string): void {
+  removeOwner(entry: string): void {
+    const name = entry.split('\n')[0]!;
     const owner = this.#owners.get(name);
     if (owner === undefined) return;
-    owner.sequence.owners.delete(name);
+    owner.sequence.owners.delete(owner.entry);
     this.#owners.delete(name);
     this.#ended++;
     for (const queue of owner.queues) {

@@ -6,6 +6,7 @@ import { commandType } from '../../src/model/commands/format.ts';
 import { writeBeginAccounts, writeForgetQueue } from '../../src/model/commands/queue-admin.ts';
 import { hashChunks } from '../../src/snapshot/digest.ts';
 import { StateSnapshotReader } from '../../src/snapshot/read.ts';
+import { hostRemovedCommand, settingsCommand } from '../../src/state/settings-history.ts';
 import { StateSnapshot } from '../../src/snapshot/write.ts';
 import type { ReplicatedState } from '../../src/state/replicated-state.ts';
 import { StateCommands } from '../../src/state/state-commands.ts';
@@ -137,4 +138,13 @@ t.test('a snapshot contains the latest removal of each virtual host, from featur
   apply(writeBeginAccounts);
   const [, lab, shop] = ['shop', 'lab', 'shop'].map(remove);
   t.same([...restored(new StateSnapshot(bench.state)).hostRemovals], Object.entries({ lab, shop }));
+});
+
+t.test('a snapshot contains the hosts that a revision has removed, until their removal has ended', async (t) => {
+  const bench = new StateBench();
+  const revision = { revision: 1, atMs: 0, author: '', changes: '', document: '{}' };
+  bench.apply(settingsCommand(revision, ['shop', 'lab']));
+  bench.apply(settingsCommand(revision, ['of an outdated revision']));
+  bench.apply(hostRemovedCommand('shop'));
+  t.same(restored(new StateSnapshot(bench.state)).settings.removingHosts, ['lab']);
 });

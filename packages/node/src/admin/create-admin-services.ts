@@ -1,5 +1,6 @@
 import { messageFilter } from '@lockstep/stomp-server';
 
+import type { NodeLinking } from '../links/links-of.ts';
 import { nodeLimits } from '../node-limits.ts';
 import type { NodeParts } from '../node-parts.ts';
 import type { OperatorServices } from '../running-node.ts';
@@ -7,7 +8,8 @@ import { mergeTopicDrops } from '../watch/topic-drops.ts';
 import { BackupService } from './backup-service.ts';
 import { ClockService } from './clock-service.ts';
 import { ClientService } from './client-service.ts';
-import { ForecastService } from './forecast-service.ts';
+import { EffectService } from './effect-service.ts';
+import { HostRemovals } from './host-removals.ts';
 import { ImportService } from './import-service.ts';
 import { JobService } from './job-service.ts';
 import { Pager } from './paging.ts';
@@ -24,7 +26,8 @@ export interface AdminServices {
   readonly backups: BackupService;
   readonly clocks: ClockService;
   readonly jobs: JobService;
-  readonly forecasts: ForecastService;
+  readonly effects: EffectService;
+  readonly hostRemovals: HostRemovals;
   readonly imports: ImportService;
   readonly settings: SettingsService;
   readonly statistics: StatisticsService;
@@ -34,10 +37,12 @@ export interface AdminServices {
 }
 
 /** Creates the services of a node. */
-export function createAdminServices(parts: NodeParts): AdminServices {
+export function createAdminServices(parts: NodeParts, linking: NodeLinking): AdminServices {
   const { options, log, broker, requests, runner, topicDrops, appliedSettings: applied } = parts;
   const { node, clock } = options;
   const pager = new Pager(clock);
+  const level = (): number => log.level;
+  const hasHost = (host: string): boolean => options.access?.virtualHosts?.has(host) === true;
   const work = new QueueWork({ clock, broker, records: log, filterOf: messageFilter });
   const common = {
     node,
@@ -70,10 +75,22 @@ export function createAdminServices(parts: NodeParts): AdminServices {
       storeBytesMax,
       indexBytesMax: options.limits.indexBytes,
     },
-    level: () => log.level,
+    level,
+    hasHost,
     sendsRefused: () => (log.disk.state.pressure === 'hard' ? log.disk.state.reason : null),
   });
   const queueAdmin = new QueueService(common);
+  const jobs = new JobService(common);
+  const hostRemovals = new HostRemovals({
+    ...common,
+    ...linking,
+    log: options.log,
+    level,
+    hasHost,
+    queueAdmin,
+    jobs,
+    clients,
+  });
   requests.topicDrops.serve(() => topicDrops.list());
   return {
     work,
@@ -83,9 +100,10 @@ export function createAdminServices(parts: NodeParts): AdminServices {
     queueAdmin,
     statistics: new StatisticsService({ ...common, queues: queueAdmin, clients, storeBytesMax }),
     clocks: new ClockService(common),
-    forecasts: new ForecastService(clock, broker, requests),
-    jobs: new JobService(common),
-    settings: new SettingsService({ ...common, applied, level: () => log.level }),
+    effects: new EffectService(parts, linking),
+    hostRemovals,
+    jobs,
+    settings: new SettingsService({ ...common, applied, level }),
     topicDrops: {
       local: topicDrops,
       async list() {

@@ -1,5 +1,5 @@
 import { featureLevels } from '@lockstep/core';
-import { hasHostMark } from '@lockstep/kernel';
+import { hasHostMark, hostOf } from '@lockstep/kernel';
 import type { ImportedMessage, Mastership, MessageImport, Replica } from '@lockstep/core';
 import type { Clock, Timer } from '@lockstep/kernel';
 
@@ -12,6 +12,8 @@ import type { ImportBlock, ImportOutcome } from './types.ts';
 export interface ImportServicePorts {
   /** The feature level in use. */
   readonly level: () => number;
+  /** Whether the settings in force have the virtual host. */
+  readonly hasHost: (host: string) => boolean;
   readonly clock: Clock;
   readonly broker: {
     readonly master: Pick<Mastership, 'queueAdmin'> | null;
@@ -37,6 +39,8 @@ interface RunningImport {
   readonly mastership: number;
   readonly messages: MessageImport;
   readonly reader: ExportFileReader;
+  /** The virtual hosts of its lines so far. */
+  readonly hosts: Set<string>;
   number: number;
   outcome: Promise<ImportOutcome>;
   silence: Timer;
@@ -139,6 +143,7 @@ export class ImportService {
       messages,
       mastership: broker.mastershipNumber,
       reader: new ExportFileReader(),
+      hosts: new Set(),
       isOver: false,
       outcome: Promise.resolve(interrupted),
       silence: this.#silence(id),
@@ -183,11 +188,19 @@ export class ImportService {
         return refusal(
           `virtual hosts need feature level ${featureLevels.virtualHosts}: upgrade and start all members first`,
         );
-      const failure = 'body' in one ? await this.#add(running, one) : this.#bind(running, one);
+      if (hasHostMark(one.queue)) running.hosts.add(hostOf(one.queue));
+      const failure =
+        this.#findMissingHost(running) ?? ('body' in one ? await this.#add(running, one) : this.#bind(running, one));
       if (failure !== null) return failure;
       await this.#yieldIfDue();
     }
     return this.#until(running, () => messages.isStored);
+  }
+
+  /** Its messages would be in no list, and a later host of that name would get them. It can be removed during the import. */
+  #findMissingHost({ hosts }: RunningImport): Failure | null {
+    for (const host of hosts) if (!this.#ports.hasHost(host)) return refusal(explainMissingHost(host));
+    return null;
   }
 
   #bind({ messages }: RunningImport, binding: ExportedBinding | ExportedStream): Failure | null {
@@ -222,6 +235,8 @@ export class ImportService {
       if (error instanceof ExportFileError) return refusal(error.message);
       throw error;
     }
+    const missing = this.#findMissingHost(running);
+    if (missing !== null) return missing;
     let ended = running.messages.end();
     const failure = await this.#until(running, () => {
       if (ended === 'later') ended = running.messages.end();
@@ -261,6 +276,11 @@ export class ImportService {
   #pause(ms: number): Promise<void> {
     return new Promise((resolve) => void this.#ports.clock.setTimer(ms, resolve));
   }
+}
+
+export function explainMissingHost(host: string): string {
+  const remedies = 'add it with `lockstep hosts add` or with --settings, or choose another one with --host';
+  return `the export contains virtual host ${host}, which the broker does not have (${remedies})`;
 }
 
 function refusal(reason: string): Failure {

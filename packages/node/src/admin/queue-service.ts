@@ -29,7 +29,7 @@ export interface QueueServicePorts extends Pick<QueueWorkPorts, 'records'> {
   readonly clock: Clock;
   readonly broker: {
     readonly master: Pick<Mastership, 'queueAdmin'> | null;
-    readonly replica: Pick<Replica, 'topicOf'>;
+    readonly replica: Pick<Replica, 'topicOf' | 'isStream'>;
     readonly status: Pick<
       StatusReader,
       | 'eachQueue'
@@ -84,6 +84,12 @@ export class QueueService {
     order: QueueAdminRequest,
     isVisible: (queue: string) => boolean = () => true,
   ): Promise<QueueAdminResult> {
+    const readers = order.type === 'delete' && !order.forced ? await this.#countReaders(order.queue) : 0;
+    if (readers > 0) {
+      const who = `${formatQuantity(readers, 'reader')} ${readers === 1 ? 'has' : 'have'}`;
+      const reason = `${who} subscribed to ${order.queue}: stop them first, or force the deletion`;
+      return { done: false, why: 'busy', reason, messages: 0 };
+    }
     const { unknownQueue, ...result } = await this.#runSteps(order);
     // A queue need not exist any more for its dead letters to return.
     if (unknownQueue === undefined || (order.type === 'retry' && result.messages > 0)) return result;
@@ -95,6 +101,18 @@ export class QueueService {
     const hint = nearest === null ? '' : `; did you mean ${nearest}?`;
     if (result.done) return { ...result, warning: `${name} was unknown: it had no messages and no consumers${hint}` };
     return result.why === 'not-found' ? { ...result, reason: result.reason + hint } : result;
+  }
+
+  /** The master knows the consumers of a queue, but only their own nodes know the readers of a stream. */
+  async #countReaders(queue: string): Promise<number> {
+    const { node, requests, broker } = this.#ports;
+    if (!broker.replica.isStream(queue)) return 0;
+    const [own, others] = await Promise.all([
+      requests.clientsView.ask(node, queue),
+      requests.clientsView.askOthers(queue),
+    ]);
+    const subscriptions = [...(own.reply ? [own.reply] : []), ...others.items].flatMap((view) => view.subscriptions);
+    return subscriptions.filter(({ offset }) => offset !== undefined).length;
   }
 
   async #runSteps(order: QueueAdminRequest): Promise<QueueAdminResult & Pick<QueueAdminStep, 'unknownQueue'>> {

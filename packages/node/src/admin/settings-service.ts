@@ -1,5 +1,5 @@
 import { featureLevels } from '@lockstep/core';
-import type { SettingsRevision } from '@lockstep/core';
+import type { Replica, SettingsRevision } from '@lockstep/core';
 import type { Clock, NodeId } from '@lockstep/kernel';
 
 import type { AppliedSettings, SettingsCheck } from '../applied-settings.ts';
@@ -9,7 +9,7 @@ import { declined } from '../requests/request-router.ts';
 import type { Declined, NodeAnswers } from '../requests/request-router.ts';
 import { formatList } from '../explain/wording.ts';
 import type { QueueWork } from './queue-work.ts';
-import type { SettingsChange } from './types.ts';
+import type { NewRevision, SettingsChange } from './types.ts';
 
 export interface SettingsAnswer<Value> {
   readonly value: Value;
@@ -26,6 +26,7 @@ export type SettingsOutcome =
 export interface SettingsServicePorts extends AskingNode {
   readonly clock: Clock;
   readonly applied: AppliedSettings;
+  readonly replica: Pick<Replica, 'removingHosts'>;
   readonly isMaster: () => boolean;
   readonly work: Pick<QueueWork, 'proposeAndWait'>;
   /** The feature level in use. */
@@ -107,7 +108,7 @@ export class SettingsService {
   /**
    * Adds the revision unless its number is taken. Resolves when the reachable nodes have put it in force and stored it.
    */
-  async add(revision: SettingsRevision): Promise<SettingsOutcome> {
+  async add(revision: NewRevision): Promise<SettingsOutcome> {
     const { addSettings, confirmSettings } = this.#ports.requests;
     // A repeated proposal has no effect, so it can be sent to each new master.
     const isAdded = await this.#retry(masterWaitMs, async () => (await addSettings.ask(revision)).reply ?? null);
@@ -120,10 +121,12 @@ export class SettingsService {
   }
 
   /** On the master. Declines if the outcome is unknown. */
-  async #add(added: SettingsRevision): Promise<boolean | Declined> {
-    const { applied, work, level } = this.#ports;
+  async #add({ addedHosts = [], removedHosts, ...added }: NewRevision): Promise<boolean | Declined> {
+    const { applied, work, level, replica } = this.#ports;
     if (added.revision === applied.current.revision + 1 && level() >= featureLevels.settings) {
-      const outcome = await work.proposeAndWait((admin) => admin.addSettings(added));
+      // The node that asks may not know of the removal yet.
+      if (addedHosts.some((host) => replica.removingHosts.includes(host))) return false;
+      const outcome = await work.proposeAndWait((admin) => admin.addSettings(added, removedHosts));
       if (typeof outcome !== 'number') return declined;
     }
     const [found] = this.#find(added.revision);

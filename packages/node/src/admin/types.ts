@@ -263,3 +263,9 @@ export type RulesChange = readonly [before: readonly DestinationRule[], after: r
 
 /** A revision without its document. */
 export type SettingsChange = Omit<SettingsRevision, 'document'>;
+
+/** A revision with the virtual hosts that it adds and removes. The latter need the feature `removingHosts`. */
+export interface NewRevision extends SettingsRevision {
+  readonly addedHosts?: readonly string[];
+  readonly removedHosts?: readonly string[];
+}

@@ -2,7 +2,7 @@ import { defaultHost, encodeText } from '@lockstep/kernel';
 import type { Broker } from '@lockstep/core';
 import type { Connection, NodeId, ConnectionHandlers } from '@lockstep/kernel';
 import type { ReplicatedLog } from '@lockstep/raft-log';
-import type { IncomingLink } from '@lockstep/stomp-server';
+import type { Access, IncomingLink } from '@lockstep/stomp-server';
 
 import type { BrokerNodeOptions } from '../node-options.ts';
 import type { NodeRequests } from '../requests/node-requests.ts';
@@ -19,6 +19,11 @@ export interface LinkedNode {
   readonly master: () => NodeId | null;
 }
 
+/** Returns why a link that another broker has opened cannot go on with these permissions; null: it can. */
+export function findLinkObjection({ revoked, mayLink }: Access): string | null {
+  return revoked ?? (mayLink ? null : 'its user may no longer act as a link');
+}
+
 /**
  * Accepts links that other brokers open. They may connect to any node; a slave relays their connections to the master.
  */
@@ -33,6 +38,11 @@ export class LinkListener {
     node.options.access?.onChange(() => this.#recheckAccess());
   }
 
+  /** The links that are connected to this node. */
+  get incoming(): readonly IncomingLink[] {
+    return [...this.#incoming];
+  }
+
   accept(incoming: IncomingLink): void {
     this.#incoming.add(incoming);
     incoming.onClosed = () => this.#incoming.delete(incoming);
@@ -43,10 +53,12 @@ export class LinkListener {
   /** Disconnects links whose users have lost the permission to act as a link. */
   #recheckAccess(): void {
     for (const incoming of this.#incoming) {
-      if (incoming.access.revoked === null && incoming.access.mayLink) continue;
+      const reason = findLinkObjection(incoming.access);
+      if (reason === null) continue;
       this.#incoming.delete(incoming);
       this.#node.options.log.info(`link ${incoming.link}: disconnected, because its user may no longer act as a link`, {
         link: incoming.link,
+        reason,
       });
       incoming.connection.destroy();
     }

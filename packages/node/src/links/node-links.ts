@@ -16,6 +16,7 @@ import type {
 import { assert, defaultHost, inHost } from '@lockstep/kernel';
 import type { Clock, Connection, Logger, Timer } from '@lockstep/kernel';
 
+import { compareLinks, describeEndedLinks } from './link-changes.ts';
 import type { LinkConnector } from './link-connector.ts';
 import type { LinkObstacle } from './link-obstacle.ts';
 import type { LinkSettings } from './link-settings.ts';
@@ -173,21 +174,22 @@ export class NodeLinks implements ConnectionPort {
     return this.#settings.get(name);
   }
 
+  /** The links whose connections `reload` would end. */
+  endedBy(settings: readonly LinkSettings[]): ReturnType<typeof describeEndedLinks> {
+    return describeEndedLinks(compareLinks(this.#settings, settings), this.details);
+  }
+
   /** Applies new settings: adds new links, restarts changed ones and removes the others. */
   reload(settings: readonly LinkSettings[]): void {
+    const { removed, renewed, restartsAll } = compareLinks(this.#settings, settings);
     const before = this.#settings;
     this.#settings = byName(settings);
     const links = this.#links;
     if (links === null) return this.#ports.wake();
-    const known = [...before.values()];
-    // These options apply to all links.
-    if (JSON.stringify(networkOptions(known)) !== JSON.stringify(networkOptions(settings)))
-      return this.#restart('the configuration has changed');
-    for (const name of before.keys()) if (!this.#settings.has(name)) this.#removeLink(name, links);
-    for (const link of settings) {
-      const previous = before.get(link.name);
-      if (previous !== undefined && JSON.stringify(previous) === JSON.stringify(link)) continue;
-      if (previous !== undefined) this.#removeLink(link.name, links);
+    if (restartsAll) return this.#restart('the configuration has changed');
+    for (const name of removed) this.#removeLink(name, links);
+    for (const link of renewed) {
+      if (before.has(link.name)) this.#removeLink(link.name, links);
       this.#addLink(outgoingLinkOptions(link, this.#ports.bridges), links);
     }
     this.#ports.wake();

@@ -3,6 +3,7 @@ import { arrayOf, either, exactly, isCount, isFlag, isNumber, isText, orNull } f
 import type { NodeId } from '@lockstep/kernel';
 import type { LogMemberStatus } from '@lockstep/raft-log';
 
+import type { NodeEffects } from '../admin/effect-types.ts';
 import type { ListQuery, Page } from '../admin/paging.ts';
 import type * as admin from '../admin/types.ts';
 import type { Alarm } from '../alarms/types.ts';
@@ -33,6 +34,8 @@ export interface AskingNode {
 
 /** A busy node with a long list of clients needs many turns for a reply. */
 const clientsMs = 5000;
+/** A preview examines every connection and queue of a node. */
+const previewMs = 10_000;
 /** How long a node may take to check a document of settings, or to store it. */
 export const settingsMs = 2000;
 
@@ -130,8 +133,8 @@ export class NodeRequests extends RequestRouter {
     arrayOf(check.isSettingsChange),
   );
   /** False: another change has taken the number of the revision. */
-  readonly addSettings: MasterRequest<[SettingsRevision], boolean> = this.toMaster(
-    valueAt('settings.add', check.isRevision),
+  readonly addSettings: MasterRequest<[admin.NewRevision], boolean> = this.toMaster(
+    valueAt('settings.add', check.isNewRevision),
     isFlag,
   );
   readonly checkSettings: NodeRequest<[document: string], readonly SettingsCheck[]> = this.toNode(
@@ -145,6 +148,13 @@ export class NodeRequests extends RequestRouter {
     arrayOf(exactly(true)),
     settingsMs + 500,
   );
+  /** The reply is empty if the document is not valid at the node. */
+  readonly previewSettings: NodeRequest<[document: string], readonly NodeEffects[]> = this.toNode(
+    valueAt('settings.preview', isText),
+    arrayOf(check.isNodeEffects),
+    previewMs,
+  );
+  /** For versions without `previewSettings`. */
   readonly forecastLosses: MasterRequest<[admin.RulesChange], LossForecast> = this.toMaster(
     valueAt('forecast', check.isRulesChange),
     check.isForecast,

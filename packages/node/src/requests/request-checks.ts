@@ -21,6 +21,7 @@ import {
 } from '@lockstep/kernel';
 import type { JsonCheck } from '@lockstep/kernel';
 
+import type { AccessEffect, NodeEffects } from '../admin/effect-types.ts';
 import type { ListQuery, Page } from '../admin/paging.ts';
 import type * as admin from '../admin/types.ts';
 import type { Alarm } from '../alarms/types.ts';
@@ -208,6 +209,12 @@ export const isImportOutcome: JsonCheck<admin.ImportOutcome> = outcomeWith('mess
 const changeFields = { revision: isCount, atMs: isCount, author: isText, changes: isText };
 export const isSettingsChange: JsonCheck<admin.SettingsChange> = withFields(changeFields);
 export const isRevision: JsonCheck<SettingsRevision> = withFields({ ...changeFields, document: isText });
+export const isNewRevision: JsonCheck<admin.NewRevision> = withFields<admin.NewRevision>({
+  ...changeFields,
+  document: isText,
+  addedHosts: orAbsent(isTexts),
+  removedHosts: orAbsent(isTexts),
+});
 export const isSettingsCheck: JsonCheck<SettingsCheck> = withFields<SettingsCheck>({
   node: isNodeId,
   problems: isTexts,
@@ -226,6 +233,22 @@ export const isForecast: JsonCheck<LossForecast> = withFields({
   destroyed: isNumber,
   deadLettered: isNumber,
   isEstimate: isFlag,
+});
+export const isNodeEffects: JsonCheck<NodeEffects> = withFields<NodeEffects>({
+  clients: isCount,
+  disconnected: isCount,
+  access: arrayOf(
+    withFields<AccessEffect>({
+      kind: isName,
+      user: orNull(isText),
+      sentHost: orNull(isText),
+      link: orNull(isText),
+      count: isCount,
+      reason: isText,
+    }),
+  ),
+  aliases: isTexts,
+  losses: orAbsent(isForecast),
 });
 
 // Links

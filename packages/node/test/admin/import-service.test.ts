@@ -23,6 +23,7 @@ class Bench {
   constructor() {
     this.lead();
     this.service = new ImportService({
+      hasHost: () => true,
       level: () => Infinity,
       clock: {
         monotonicMs: () => this.#nowMs,

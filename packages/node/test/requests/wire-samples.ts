@@ -138,6 +138,13 @@ export const wireSamples: { readonly [Name in keyof NodeRequests]: WireSample<Na
     reply: '[{"node":"b","problems":[],"localKeys":["users"]}]',
   },
   confirmSettings: { to: 'node', args: [1], request: '{"settings":{"confirm":1}}', reply: '[true]' },
+  previewSettings: {
+    to: 'node',
+    args: ['{}'],
+    request: '{"settings":{"preview":"{}"}}',
+    reply:
+      '[{"clients":1,"disconnected":0,"access":[{"kind":"refused","user":"ann","sentHost":"a","link":null,"count":1,"reason":"no access"}],"aliases":["a"]}]',
+  },
   forecastLosses: {
     to: 'master',
     args: [[[], [rule]]],

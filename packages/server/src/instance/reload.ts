@@ -12,7 +12,13 @@ import type { NodeSettings, SettingsDocument } from '@lockstep/config';
 import type { SettingsRevision } from '@lockstep/core';
 import { exchangesByHost, formatAddress, isLoopback } from '@lockstep/kernel';
 import type { Address } from '@lockstep/kernel';
-import type { DestinationPolicies, OperatorServices, SettingsCheck, SettingsFollower } from '@lockstep/node';
+import type {
+  DestinationPolicies,
+  OperatorServices,
+  ProposedSettings,
+  SettingsCheck,
+  SettingsFollower,
+} from '@lockstep/node';
 import type { HttpsListener, LinkDialler, NodeNetwork } from '@lockstep/platform';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
 import { hasLogins } from '@lockstep/security';
@@ -33,7 +39,7 @@ export interface ReloadOptions {
   /** Reads the configuration as the start did. */
   readonly read: () => Promise<NodeSettings>;
   readonly clientTransports: Pick<ClientTransports, 'renewTls'> & {
-    readonly security: Pick<ClientTransports['security'], 'reload'> & {
+    readonly security: Pick<ClientTransports['security'], 'reload' | 'preview'> & {
       readonly external: { forgetRefusals(): void };
     };
   };
@@ -160,6 +166,17 @@ export class Reloader implements SettingsFollower {
     } catch (error) {
       if (!(error instanceof ConfigError || error instanceof CommandError)) throw error;
       return answer([error.message]);
+    }
+  }
+
+  propose(text: string): ProposedSettings | null {
+    try {
+      const { security, destinations, links } = this.#local!.withDocument(JSON.parse(text) as SettingsDocument);
+      const inForce = this.#options!.clientTransports.security;
+      return { destinations, links, access: (directory) => inForce.preview(security, directory) };
+    } catch (error) {
+      if (error instanceof ConfigError) return null;
+      throw error;
     }
   }
 

@@ -58,7 +58,9 @@ t.test('a new secret of the members is named among the keys that wait for a rest
     read,
     secret: readSecret(settings),
     https: null,
-    clientTransports: { security: { reload: ignore, external: { forgetRefusals: ignore } } },
+    clientTransports: {
+      security: { reload: ignore, preview: () => t.fail() as never, external: { forgetRefusals: ignore } },
+    },
     destinations: { reload: ignore },
     links: { renew: ignore },
     node: { services: { links: { reload: ignore }, clients: { forgetLogins: ignore } } },
@@ -87,7 +89,10 @@ async function reloadFrom(
     settings: await read('before.yaml'),
     secret: null,
     read: () => read('after.yaml'),
-    clientTransports: { security: { reload: nothing, external: { forgetRefusals: nothing } }, renewTls: nothing },
+    clientTransports: {
+      security: { preview: () => t.fail() as never, reload: nothing, external: { forgetRefusals: nothing } },
+      renewTls: nothing,
+    },
     https: null,
     peers: { renewTls: nothing },
     destinations: { reload: nothing },

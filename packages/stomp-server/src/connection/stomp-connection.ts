@@ -13,6 +13,7 @@ import { SessionDeadlines } from './session-deadlines.ts';
 import { TakeoverProbe } from './takeover-probe.ts';
 import type { Effect } from '@lockstep/core';
 import type { Connection, ConnectionHandlers, NetworkError } from '@lockstep/kernel';
+import type { Access } from '../access.ts';
 import type { BrokerPort, ClientProtocol, SessionEndpoint } from '../broker-port.ts';
 import type { FrameError } from '../session/frame-error.ts';
 import type { HeartBeat } from './heart-beats.ts';
@@ -217,6 +218,14 @@ export class StompConnection implements SessionEndpoint {
 
   recheckAccess(): void {
     this.#session.recheckAccess();
+  }
+
+  get access(): Access {
+    return this.#session.context.access;
+  }
+
+  findObjection(access: Access): string | null {
+    return this.#session.findObjection(access)?.message ?? null;
   }
 
   readonly mayRead = (queue: string): boolean => mayRead(this.#session.context.access, queue);

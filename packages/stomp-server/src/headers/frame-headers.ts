@@ -23,7 +23,7 @@ export const connectFrame: readonly HeaderRule<unknown>[] = [
   documented(
     'host',
     'text',
-    'The virtual host: one of `virtualHosts` or `hosts` in the configuration, if any are set.',
+    'The virtual host: `/`, or one of `virtualHosts` or of the aliases in `hosts`, if any are set.',
   ),
   documented('login', 'text', 'Name of the user. Empty counts as absent.'),
   documented('passcode', 'text', 'Password of the user.'),

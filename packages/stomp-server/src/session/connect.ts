@@ -37,8 +37,8 @@ export function readConnect(frame: Frame): ConnectRequest | FrameError {
   // Clients without a login may send both headers with empty values.
   const login = frame.header('login') || undefined;
   const passcode = login === undefined && frame.header('passcode') === '' ? undefined : frame.header('passcode');
-  const claim: ConnectCredentials = { login, passcode, host: frame.header('host') };
   const link = frame.header('lockstep-link') ?? null;
+  const claim: ConnectCredentials = { login, passcode, host: frame.header('host'), ...(link !== null && { link }) };
   return {
     version,
     heartBeat,

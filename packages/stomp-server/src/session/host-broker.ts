@@ -101,8 +101,8 @@ export class HostBroker implements SessionBroker {
         return { ...request, mayWrite: (queue) => hostOf(queue) === host && request.mayWrite(plainName(queue)) };
       case 'claim':
       case 'endDurable':
-        return { ...request, host };
       case 'registerOwner':
+        return { ...request, host };
       case 'unsubscribe':
       case 'settle':
       case 'expedite':

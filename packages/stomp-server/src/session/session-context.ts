@@ -107,7 +107,7 @@ export class SessionContext {
       secrets,
       (owner, command, written) => {
         const token = this.unanswered.add(command, written, undefined, 0);
-        broker.submit({ type: 'registerOwner', session, token, owner });
+        this.broker.submit({ type: 'registerOwner', session, token, owner });
       },
     );
     this.exchanges = new ExchangeDestinations(exchanges && (() => exchanges(this.broker.host)));
@@ -148,8 +148,8 @@ export class SessionContext {
   }
 
   /** Returns the error if the client may not carry out each line of the plan; otherwise null. */
-  check(command: string, plan: Plan): FrameError | null {
-    const denied = findDenied(this.access, plan, this.temporaryOwner);
+  check(command: string, plan: Plan, access: Access = this.access): FrameError | null {
+    const denied = findDenied(access, plan, this.temporaryOwner);
     if (denied === null) return null;
     const { role } = denied.line;
     return {

@@ -14,7 +14,7 @@ import { TransactionHandler } from './transaction-handler.ts';
 
 import type { Effect, Refusal } from '@lockstep/core';
 
-import type { Admission } from '../access.ts';
+import type { Access, Admission } from '../access.ts';
 import type { Frame, FrameWriter, StompError } from '../codec/index.ts';
 import type { ConnectRequest, BrokerIdentity } from './connect.ts';
 import type { FrameError } from './frame-error.ts';
@@ -152,12 +152,16 @@ export class Session {
    * or read a subscribed destination.
    */
   recheckAccess(): void {
-    if (this.#phase !== OPEN) return;
-    const { access, deliveries } = this.context;
-    if (access.revoked !== null) return this.fail({ message: access.revoked });
-    const plan = [...deliveries.all()].flatMap(planContinuation);
-    const fault = this.context.check('SUBSCRIBE', plan);
+    const fault = this.findObjection(this.context.access);
     if (fault !== null) this.fail(fault);
+  }
+
+  /** Returns why the session cannot go on with these permissions; null: it can. */
+  findObjection(access: Access): FrameError | null {
+    if (this.#phase !== OPEN) return null;
+    const { revoked } = access;
+    if (revoked !== null) return { message: revoked };
+    return this.context.check('SUBSCRIBE', [...this.context.deliveries.all()].flatMap(planContinuation), access);
   }
 
   /** The stream can't be parsed any further. */

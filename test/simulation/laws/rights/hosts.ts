@@ -71,8 +71,7 @@ export function checkHosts(scene: Scene): LawCheck {
           const site = { broker, host: (old ?? now)!.host };
           if (isSameSite(site, actor) || (isLinked && links.flat().some((end) => isSameSite(end, site)))) continue;
           const [was, is] = [old, now].map((state) => JSON.stringify(state));
-          // A reply to a connection of another host is never delivered, but stays until that connection ends.
-          if (was === is || (now === undefined && name.startsWith('/remote-temp-queue'))) continue;
+          if (was === is) continue;
           const detail = `after a step of ${describeActor(actor)}, ${name} at ${broker} changes from ${was} to ${is}`;
           const shape = `${step.kind === 'frame' ? step.command : step.kind} changes a queue`;
           scene.report({ rule, shape, detail, cause: { steps: [scene.step], subject: `${broker} ${name}` } });

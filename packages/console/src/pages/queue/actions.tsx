@@ -131,7 +131,18 @@ export async function resumeQueue({ name }: QueueAdminView): Promise<void> {
   }
 }
 
-export function confirmDelete({ name, depth, consumers }: QueueAdminView): void {
+/** The master does not count the readers of a stream. If their number is unknown, the broker refuses the deletion. */
+async function countReaders(stream: string): Promise<number> {
+  const path = `api/v1/subscriptions?limit=1000&search=${encodeURIComponent(stream)}`;
+  const page = await ask<{ readonly items: readonly { readonly destination: string }[] }>('GET', path).catch(
+    () => null,
+  );
+  return page?.value.items.filter(({ destination }) => destination === stream).length ?? 0;
+}
+
+export async function confirmDelete({ name, depth, consumers, stream }: QueueAdminView): Promise<void> {
+  const readers = stream === undefined ? 0 : await countReaders(name);
+  const read = readers === 0 ? '' : ` It has ${countText(readers, 'reader')}.`;
   const isSubscription = isDurableQueue(name);
   const lost =
     depth === 0 ? 'It is empty.' : `${countText(depth, 'message')} will be deleted with it. This cannot be undone.`;
@@ -142,11 +153,11 @@ export function confirmDelete({ name, depth, consumers }: QueueAdminView): void 
   const after = isSubscription ? ' The durable subscription ends.' : ' The next SEND or SUBSCRIBE creates it again.';
   openDialog({
     title: `Delete ${name}`,
-    text: lost + held + after,
+    text: lost + held + read + after,
     action: 'Delete',
     isDangerous: true,
     carryOut: async () => {
-      await order('DELETE', `${queuePath(name)}${consumers === 0 ? '' : '?force=true'}`);
+      await order('DELETE', `${queuePath(name)}${consumers + readers === 0 ? '' : '?force=true'}`);
       go(isSubscription ? '/subscriptions' : '/queues');
       return `${name} is deleted.`;
     },

@@ -114,7 +114,7 @@ function Actions({
         </>
       )}
       {may.includes('end') && (
-        <button type="button" class="danger" onClick={() => confirmDelete(queue)}>
+        <button type="button" class="danger" onClick={() => void confirmDelete(queue)}>
           Delete…
         </button>
       )}

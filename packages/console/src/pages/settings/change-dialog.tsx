@@ -123,7 +123,7 @@ function ConflictNote({ revision, differences }: Conflict): JSX.Element {
 function Review({ differences, effect, warnings }: ChangeResult): JSX.Element {
   return (
     <div class="review">
-      <p class={effect.clients + effect.destroyed + effect.deadLettered > 0 ? 'warn' : undefined}>
+      <p class={effect.clients + effect.access.count + effect.destroyed + effect.deadLettered > 0 ? 'warn' : undefined}>
         <b>{differences.length === 0 ? 'This changes nothing.' : `${effect.text}.`}</b>
       </p>
       <Differences differences={differences} />
@@ -143,6 +143,7 @@ const nouns: Readonly<Record<string, string>> = {
   destinations: 'policy',
   exchanges: 'exchange',
   links: 'link',
+  virtualHosts: 'virtual host',
 };
 const verbs = { added: 'Adds', removed: 'Removes', changed: 'Changes' } as const;
 

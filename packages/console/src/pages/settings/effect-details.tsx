@@ -3,9 +3,10 @@ import type { JSX } from 'preact';
 import type { ChangeResult } from '@lockstep/admin/types';
 
 import { numberText } from '../../format.ts';
+import { Sentence } from '../../parts/sentence.tsx';
 
-/** The messages that a change of the policies removes, and the queues with their old and new values. */
-export function EffectDetails({ losses, policies }: ChangeResult['effect']): JSX.Element {
+/** The messages that a change removes, the clients that it concerns, and the queues with their old and new values. */
+export function EffectDetails({ losses, access, policies }: ChangeResult['effect']): JSX.Element {
   return (
     <ul class="differences effect">
       {losses.items.map(({ queue, key, text }) => (
@@ -14,6 +15,12 @@ export function EffectDetails({ losses, policies }: ChangeResult['effect']): JSX
         </li>
       ))}
       <Unlisted list={losses} what="losses" />
+      {access.items.map(({ text }) => (
+        <li key={text} class="warn">
+          <Sentence text={text} />
+        </li>
+      ))}
+      <Unlisted list={access} what="effects on clients" />
       {policies.items.map(({ text, keys }) => (
         <li key={text}>
           Policy of {text}

@@ -47,6 +47,10 @@ export const commandType = {
   countLost: 81,
   /** A change of a stream: see `streamChange`. Needs feature level 5. */
   streams: 85,
+  /** A revision of the settings, and the virtual hosts that it removes. Needs feature level 6. */
+  settingsRemovingHosts: 95,
+  /** Nothing is left of a removed virtual host. Needs feature level 6. */
+  hostRemoved: 96,
 } as const;
 
 /** True for the types that store or refuse a message from another broker. */

@@ -44,6 +44,8 @@ const kinds: Readonly<Record<number, CommandSummary['kind']>> = {
   [commandType.countLost]: 'care',
   [commandType.streams]: 'care',
   [commandType.settings]: 'care',
+  [commandType.settingsRemovingHosts]: 'care',
+  [commandType.hostRemoved]: 'care',
   [commandType.link]: 'link',
   [commandType.takeOver]: 'link',
   [commandType.takeOverWithHistory]: 'link',

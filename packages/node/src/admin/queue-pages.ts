@@ -1,5 +1,7 @@
 import type { QueueStatus } from '@lockstep/core';
-import type { ListQuery, OperatorServices } from '@lockstep/node';
+
+import type { ListQuery } from './paging.ts';
+import type { QueueService } from './queue-service.ts';
 
 /** Request for one page of the complete list. */
 const pageRequest: ListQuery = {
@@ -13,7 +15,7 @@ const pageRequest: ListQuery = {
 
 /** Returns all queues, page by page. */
 export async function* queuePages(
-  queueAdmin: Pick<OperatorServices['queueAdmin'], 'list'>,
+  queueAdmin: Pick<QueueService, 'list'>,
   filter: Partial<Pick<ListQuery, 'search' | 'prefixes' | 'hosts'>> = {},
 ): AsyncGenerator<readonly QueueStatus[], void> {
   for (let after: string | null = null, isFirst = true; isFirst || after !== null; isFirst = false) {

@@ -1,0 +1,60 @@
+import type { LossForecast } from '@lockstep/core';
+import type { Steps } from '@lockstep/kernel';
+import type { Access } from '@lockstep/stomp-server';
+
+import type { DestinationDirectory } from '../destination-directory.ts';
+import type { DestinationRule } from '../destination-policies.ts';
+import type { LinkSettings } from '../links/link-settings.ts';
+
+/** What a change of the settings does to some clients, links or monitoring tools. */
+export interface AccessEffect {
+  /**
+   * - `disconnected`: open connections get an ERROR.
+   * - `link`: the connection of a link ends.
+   * - `refused`, `redirected`: the next CONNECT is refused, or leads to another virtual host.
+   * - `monitor`: a tool that reads metrics gets less.
+   * - `full`: the virtual host in `sentHost` is at a new limit.
+   */
+  readonly kind: 'disconnected' | 'link' | 'refused' | 'redirected' | 'monitor' | 'full';
+  readonly user: string | null;
+  /** The header `host` of CONNECT; null: it is absent, or does not matter. */
+  readonly sentHost: string | null;
+  readonly link: string | null;
+  /** For `disconnected`, the number of connections; otherwise 1. */
+  readonly count: number;
+  readonly reason: string;
+}
+
+/** The effects of proposed settings at one node, or at all. */
+export interface NodeEffects {
+  /** Connections that lose something, and those of them that are closed. */
+  readonly clients: number;
+  readonly disconnected: number;
+  /** At most 1,000 of each node. */
+  readonly access: readonly AccessEffect[];
+  /** Values of `host` that lead to the default host now, and would lead nowhere. */
+  readonly aliases: readonly string[];
+  /** Only the master answers this. */
+  readonly losses?: LossForecast;
+}
+
+/** A node's users and permissions under proposed settings, beside those in force. */
+export interface AccessPreview {
+  readonly virtualHosts: ReadonlyMap<string, { readonly maxConnections: number; readonly maxBytes: number }>;
+  /** Clients and links that have connected since the node's start. */
+  readonly recentLogins: readonly Access[];
+  /** Returns the permissions that an open connection would have. */
+  accessAfter(access: Access): Access;
+  /** Null: the same CONNECT has the same result as now. `needsAlias`: an alias of the default host would admit it. */
+  findNextConnect(access: Access): { readonly effect: AccessEffect; readonly needsAlias: boolean } | null;
+  /** Whether the client loses `read` or `write` for one of the queues, or `write` for one of `sendsTo`. */
+  losesPermission(access: Access, queues: readonly string[], sendsTo: readonly string[]): Steps<boolean>;
+  findMonitorEffects(): readonly AccessEffect[];
+}
+
+/** What a node would put in force for a document: its own configuration together with it. */
+export interface ProposedSettings {
+  readonly destinations: readonly DestinationRule[];
+  readonly links: readonly LinkSettings[];
+  readonly access: (directory: DestinationDirectory) => AccessPreview;
+}

@@ -1,0 +1,165 @@
+import { featureLevels } from '@lockstep/core';
+import type { Broker } from '@lockstep/core';
+import { wholeHostName } from '@lockstep/kernel';
+import type { Clock, Logger, Timer } from '@lockstep/kernel';
+
+import type { LinkService } from '../links/link-service.ts';
+import type { ClientService } from './client-service.ts';
+import type { JobService } from './job-service.ts';
+import { queuePages } from './queue-pages.ts';
+import type { QueueService } from './queue-service.ts';
+import type { QueueWork } from './queue-work.ts';
+
+export interface HostRemovalPorts {
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly broker: Pick<Broker, 'replica' | 'status' | 'mastershipNumber'>;
+  /** The feature level in use. */
+  readonly level: () => number;
+  /** Whether the settings in force at this node have the virtual host. */
+  readonly hasHost: (host: string) => boolean;
+  readonly work: Pick<QueueWork, 'proposeAndWait' | 'onProgress'>;
+  readonly queueAdmin: Pick<QueueService, 'carryOut' | 'list' | 'localAccounts'>;
+  readonly jobs: Pick<JobService, 'list' | 'remove'>;
+  readonly clients: Pick<ClientService, 'all'>;
+  readonly links: Pick<LinkService, 'execute'>;
+}
+
+/** Clients of a removed host can still send while the nodes close their connections. */
+const closingChecksMax = 20;
+const closingCheckMs = 100;
+const roundsMax = 10;
+/** These deletions share their writes to the disk. */
+const deletedAtOnceMax = 16;
+const retryMs = 1000;
+const pollMs = 20;
+
+/**
+ * Deletes the contents of virtual hosts that a revision of the settings has removed. The replicated state lists these
+ * hosts until that is done, so every master continues the work (ADR 0037).
+ */
+export class HostRemovals {
+  readonly #ports: HostRemovalPorts;
+  readonly #running = new Set<string>();
+  readonly #timers = new Set<Timer>();
+  #isClosed = false;
+
+  constructor(ports: HostRemovalPorts) {
+    this.#ports = ports;
+    ports.work.onProgress(() => this.#continue());
+  }
+
+  /** Whether a revision can record the hosts that it removes. If not, call `deleteContents` after it. */
+  get areRecorded(): boolean {
+    return this.#ports.level() >= featureLevels.removingHosts;
+  }
+
+  /** Costs less than `countMessages`. */
+  mayHaveMessages(host: string): boolean {
+    return this.#ports.broker.replica.usageOf(host).messages > 0;
+  }
+
+  /** Counts the messages and jobs that are stored for a virtual host, whether it exists or not. */
+  async countMessages(host: string): Promise<number> {
+    const { broker, queueAdmin } = this.#ports;
+    let messages = broker.replica.scheduledJobs(host).length;
+    for await (const page of queuePages(queueAdmin, { hosts: [host] })) for (const { depth } of page) messages += depth;
+    return messages;
+  }
+
+  /** Resolves with false if the removal of the host is still going on after that time. */
+  async waitFor(host: string, limitMs: number): Promise<boolean> {
+    const { broker, clock } = this.#ports;
+    for (const endMs = clock.monotonicMs() + limitMs; broker.replica.removingHosts.includes(host);) {
+      if (clock.monotonicMs() >= endMs || this.#isClosed) return false;
+      // `close` cancels only the timers of the work itself, so that a request gets its answer.
+      await new Promise<void>((resolve) => void clock.setTimer(pollMs, resolve));
+    }
+    return true;
+  }
+
+  /** Deletes all that the log holds of a removed host. False: some of it remains. Works on any node. */
+  async deleteContents(host: string, isWanted: () => boolean = () => true): Promise<boolean> {
+    const { queueAdmin, jobs, clients } = this.#ports;
+    const goesOn = (): boolean => !this.#isClosed && !this.#ports.hasHost(host) && isWanted();
+    for (let i = 0; i < closingChecksMax && (await clients.all('connections', '', [host])).items.length > 0; i++)
+      await this.#pause(closingCheckMs);
+    for (let round = 0; round < roundsMax && goesOn(); round++) {
+      // It is committed behind the messages in flight, so the lists below include them.
+      const { done } = await queueAdmin.carryOut({ type: 'delete', queue: wholeHostName(host), forced: true });
+      if (!done) return false;
+      const scheduled = await jobs.list(host);
+      await inBatches(scheduled, goesOn, ({ id }) => jobs.remove(id, host));
+      const queues = await this.#findQueues(host, round === 0);
+      if (scheduled.length + queues.size === 0) return true;
+      await inBatches([...queues], goesOn, (queue) => this.#deleteQueue(queue));
+    }
+    return false;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const timer of this.#timers) timer.cancel();
+  }
+
+  /** `withEmpty`: also those that have only counts, which would show their names to a later host. */
+  async #findQueues(host: string, withEmpty: boolean): Promise<ReadonlySet<string>> {
+    const { queueAdmin } = this.#ports;
+    const queues = new Set<string>();
+    for await (const page of queuePages(queueAdmin, { hosts: [host] }))
+      for (const { name, depth, paused, topic } of page) if (depth > 0 || paused || topic !== null) queues.add(name);
+    const accounts = withEmpty ? await queueAdmin.localAccounts(Infinity, [host]) : null;
+    for (const { name } of accounts?.queues ?? []) queues.add(name);
+    return queues;
+  }
+
+  /** A link serves one host, so all messages that are bound to it are to be deleted. */
+  async #deleteQueue(queue: string): Promise<void> {
+    const { broker, links, queueAdmin } = this.#ports;
+    for (const { link } of broker.status.describeQueue(queue).bound) await links.execute({ type: 'release', link });
+    await queueAdmin.carryOut({ type: 'delete', queue, forced: true });
+  }
+
+  #continue(): void {
+    const { replica, mastershipNumber } = this.#ports.broker;
+    if (replica.removingHosts.length === 0 || mastershipNumber === 0 || this.#isClosed) return;
+    for (const host of replica.removingHosts) {
+      if (this.#running.has(host)) continue;
+      this.#running.add(host);
+      void this.#remove(host);
+    }
+  }
+
+  async #remove(host: string): Promise<void> {
+    const { broker, work, hasHost, log } = this.#ports;
+    const isWanted = (): boolean => broker.mastershipNumber !== 0 && broker.replica.removingHosts.includes(host);
+    // The log is still applying entries.
+    for (await this.#pause(0); isWanted(); await this.#pause(retryMs)) {
+      // A node's file can have the host, and a repair can lose the end of an earlier removal. Its messages then stay.
+      if (!hasHost(host) && !(await this.deleteContents(host, isWanted))) continue;
+      if (this.#isClosed) return;
+      if (typeof (await work.proposeAndWait((admin) => admin.endHostRemoval(host))) !== 'number') continue;
+      log.info(`the removal of virtual host ${host} has ended`, { host });
+      break;
+    }
+    this.#running.delete(host);
+    this.#continue();
+  }
+
+  /** Never resolves after `close`. */
+  #pause(ms: number): Promise<void> {
+    return new Promise((resolve) => {
+      if (this.#isClosed) return;
+      const timer = this.#ports.clock.setTimer(ms, () => {
+        this.#timers.delete(timer);
+        resolve();
+      });
+      this.#timers.add(timer);
+    });
+  }
+}
+
+async function inBatches<Item>(items: readonly Item[], goesOn: () => boolean, work: (item: Item) => Promise<unknown>): Promise<void> {
+  for (let from = 0; from < items.length && goesOn(); from += deletedAtOnceMax)
+    await Promise.all(items.slice(from, from + deletedAtOnceMax).map(work));
+}

@@ -1,0 +1,35 @@
+import type { LinkDetails } from '@lockstep/federation';
+
+import { formatQuantity } from '../explain/wording.ts';
+import { networkOptions } from './link-options.ts';
+import type { LinkSettings } from './link-settings.ts';
+
+interface LinkChanges {
+  readonly removed: readonly string[];
+  /** New links, and those with other values. */
+  readonly renewed: readonly LinkSettings[];
+  /** Options have changed that apply to all links, also to those that other brokers open. */
+  readonly restartsAll: boolean;
+}
+
+export function compareLinks(before: ReadonlyMap<string, LinkSettings>, after: readonly LinkSettings[]): LinkChanges {
+  const kept = new Set(after.map(({ name }) => name));
+  return {
+    removed: [...before.keys()].filter((name) => !kept.has(name)),
+    renewed: after.filter((link) => JSON.stringify(before.get(link.name)) !== JSON.stringify(link)),
+    restartsAll: JSON.stringify(networkOptions([...before.values()])) !== JSON.stringify(networkOptions(after)),
+  };
+}
+
+export function describeEndedLinks(
+  { removed, renewed, restartsAll }: LinkChanges,
+  links: readonly LinkDetails[],
+): readonly { readonly link: string; readonly reason: string }[] {
+  return links.flatMap(({ name: link, state, bound }) => {
+    const left =
+      bound === 0 ? '' : `; \`lockstep links release\` returns the ${formatQuantity(bound, 'message')} bound to it`;
+    if (removed.includes(link)) return [{ link, reason: `it is removed${left}` }];
+    const restarts = state === 'open' && (restartsAll || renewed.some(({ name }) => name === link));
+    return restarts ? [{ link, reason: 'it connects again with the new settings' }] : [];
+  });
+}

@@ -1,0 +1,71 @@
+import { defaultHost } from '@lockstep/kernel';
+import { HostAccess } from '@lockstep/stomp-server';
+import type { Access, Admission } from '@lockstep/stomp-server';
+
+import { refused, shorten } from './refusals.ts';
+
+/** The values of `host` in CONNECT that the settings in force know. */
+export interface HostNames {
+  /** The aliases of the default host; null: none are configured. */
+  readonly hosts: readonly string[] | null;
+  readonly virtualHosts: ReadonlyMap<string, unknown>;
+}
+
+/** What a CONNECT says besides the login. */
+export interface Greeting {
+  /** Its header `host`. */
+  readonly sentHost: string | null;
+  /** The name of the link; null: it is a client. */
+  readonly link: string | null;
+}
+
+/** Returns the host to which a value of `host` leads; null: to none. */
+export function findHost({ hosts, virtualHosts }: HostNames, sentHost: string | null): string | null {
+  if (sentHost === null || sentHost === '' || sentHost === defaultHost || hosts?.includes(sentHost)) return defaultHost;
+  if (virtualHosts.has(sentHost)) return sentHost;
+  return hosts === null && virtualHosts.size === 0 ? defaultHost : null;
+}
+
+/** The refusal that needs no login, because the broker has no virtual hosts whose names it could give away. */
+export function refuseUnknownAlias(names: HostNames, sentHost: string | null): Admission | null {
+  if (names.virtualHosts.size > 0 || findHost(names, sentHost) !== null) return null;
+  return refused(`this broker does not serve host ${shorten(sentHost!)}`);
+}
+
+/** Admits a client that has logged in to a host. No refusal tells whether a host of other users exists. */
+export function enterHost(login: Access, greeting: Greeting, names: HostNames): Admission {
+  const host = findHost(names, greeting.sentHost);
+  const access = new ConnectionAccess(login, host ?? defaultHost, greeting, names);
+  if (host === null || (host !== defaultHost && access.roleIn(host) === 'none'))
+    return (
+      refuseUnknownAlias(names, greeting.sentHost) ??
+      refused(`no access to virtual host ${shorten(greeting.sentHost!)}`)
+    );
+  const { missingHost } = access;
+  if (missingHost === null) return { outcome: 'admitted', access };
+  const hint = 'A client sends the header `host` in CONNECT. A link sends the value of `host` in its settings.';
+  return { outcome: 'refused', message: `CONNECT: ${missingHost}`, hint };
+}
+
+/** The permissions of a STOMP client or link in the host that its CONNECT has led to. */
+export class ConnectionAccess extends HostAccess {
+  readonly login: Access;
+  readonly greeting: Greeting;
+  readonly #names: HostNames;
+
+  constructor(login: Access, host: string, greeting: Greeting, names: HostNames) {
+    super(login, host);
+    this.login = login;
+    this.greeting = greeting;
+    this.#names = names;
+  }
+
+  /** A client that stayed in the default host would get nothing from those that send the same `host` later. */
+  override get revoked(): string | null {
+    const named = findHost(this.#names, this.greeting.sentHost) ?? defaultHost;
+    const isMisplaced = this.host === defaultHost && named !== defaultHost;
+    const reason = (): string =>
+      `${named} is a virtual host now, and this connection is in the default one: connect again`;
+    return super.revoked ?? (isMisplaced ? reason() : null);
+  }
+}

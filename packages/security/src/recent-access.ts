@@ -1,0 +1,64 @@
+import type { Access } from '@lockstep/stomp-server';
+
+import type { ConnectionAccess } from './connection-access.ts';
+import type { Grantee } from './permission-rules.ts';
+import type { SecuritySettings, VirtualHostSettings } from './security-settings.ts';
+
+/** What the admin port needs to know of some settings. See `NodeSecurity`. */
+export interface PortSecurity extends Pick<SecuritySettings, 'hosts' | 'permissions'> {
+  readonly virtualHosts: ReadonlyMap<string, VirtualHostSettings>;
+  isOperator(who: Grantee): boolean;
+}
+
+/** What a monitoring tool gets from a route. A text is the reason why it gets nothing. */
+export type MonitorView = { readonly isWhole: boolean; readonly hosts: readonly string[] } | string;
+
+export interface Monitor {
+  readonly route: string;
+  /** Null: it has needed no login. */
+  readonly login: Access | null;
+  /** The admin port's own decision, for any settings. */
+  readonly viewUnder: (security: PortSecurity, login: Access) => MonitorView;
+}
+
+const sentHostsMax = 100;
+const loginsPerHostMax = 50;
+const monitorsMax = 200;
+/** No virtual host has a longer name, and no name of a server is longer. */
+const lengthMax = 255;
+
+/**
+ * Who has connected or monitored since the node's start. A change of the settings can shut them out although they are not
+ * connected at that moment.
+ */
+export class RecentAccess {
+  /** By the value of `host`, so that many users with one value displace no other value. */
+  readonly #logins = new Map<string | null, Map<string, ConnectionAccess>>();
+  readonly #monitors = new Map<string, Monitor>();
+
+  get logins(): readonly ConnectionAccess[] {
+    return [...this.#logins.values()].flatMap((ofHost) => [...ofHost.values()]);
+  }
+
+  get monitors(): readonly Monitor[] {
+    return [...this.#monitors.values()];
+  }
+
+  noteLogin(access: ConnectionAccess): void {
+    const { sentHost, link } = access.greeting;
+    if ([sentHost, link, access.user].some((text) => text !== null && text.length > lengthMax)) return;
+    const ofHost = this.#logins.get(sentHost) ?? new Map<string, ConnectionAccess>();
+    setLatest(this.#logins, sentHost, ofHost, sentHostsMax);
+    setLatest(ofHost, `${access.user} ${link}`, access, loginsPerHostMax);
+  }
+
+  noteMonitor(monitor: Monitor): void {
+    setLatest(this.#monitors, `${monitor.route} ${monitor.login?.user}`, monitor, monitorsMax);
+  }
+}
+
+function setLatest<Key, Value>(map: Map<Key, Value>, key: Key, value: Value, sizeMax: number): void {
+  map.delete(key);
+  map.set(key, value);
+  if (map.size > sizeMax) map.delete(map.keys().next().value!);
+}
