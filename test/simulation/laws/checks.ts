@@ -7,9 +7,10 @@ import { checkFlows } from './rights/flows.ts';
 import { checkHosts } from './rights/hosts.ts';
 import { checkLeftovers } from './rights/leftovers.ts';
 import { checkTopicLimits } from './rights/topic-limits.ts';
+import type { Run } from './run.ts';
 
 /** Each run has all of these. The check of a further law is one more entry. */
-export const lawChecks: readonly ((scene: Scene) => LawCheck)[] = [
+const lawChecks: readonly ((scene: Scene) => LawCheck)[] = [
   checkGuarantees,
   checkFlows,
   checkDeclarations,
@@ -19,3 +20,8 @@ export const lawChecks: readonly ((scene: Scene) => LawCheck)[] = [
   checkHosts,
   checkAdminRights,
 ];
+
+/** In a run for the law of changes, the operator compares by itself. */
+export function checksOf({ law }: Run): typeof lawChecks {
+  return law === 'changes' ? [checkGuarantees] : lawChecks;
+}

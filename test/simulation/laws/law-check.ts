@@ -58,6 +58,8 @@ export type Queues = ReadonlyMap<string, QueueState>;
 export interface Finding {
   /** The sentence of the law that does not hold. */
   readonly rule: string;
+  /** The `law` of its run. */
+  readonly law?: Run['law'];
   /** Findings of a rule with the same shape probably have the same cause. */
   readonly shape: string;
   readonly detail: string;

@@ -1,4 +1,5 @@
 import type { SeedOptions, SeedReport } from '../run-seed.ts';
+import { drawChangeRun } from './changes/draw-changes.ts';
 import { drawRun } from './draw/draw-run.ts';
 import { judge } from './judge.ts';
 import type { Finding } from './law-check.ts';
@@ -14,10 +15,15 @@ interface LawSeedOptions extends Pick<SeedOptions, 'seed' | 'log'> {
   readonly forms?: readonly string[] | undefined;
 }
 
+/** Every tenth seed has a second run, for the law of changes. */
+const hasChanges = (seed: number): boolean => seed % 10 === 0;
+
 /** Plays the run of a seed with the checks of all laws. */
 export async function runLawSeed({ seed, log, forms }: LawSeedOptions): Promise<LawReport> {
   const run = drawRun(seed, undefined, forms);
-  const { stage, findings } = await judge(run, log && { log });
+  const { stage, findings: ofRun } = await judge(run, log && { log });
+  const changes = hasChanges(seed) ? await judge(drawChangeRun(seed), log && { log }) : null;
+  const findings = [...ofRun, ...(changes?.findings.map((one) => ({ ...one, law: 'changes' as const })) ?? [])];
   const { traceHash, nowMs, eventCount } = stage.world.simulation;
   return {
     seed,
@@ -30,11 +36,12 @@ export async function runLawSeed({ seed, log, forms }: LawSeedOptions): Promise<
     receipts: stage.seen['RECEIPT'] ?? 0,
     deliveries: stage.seen['MESSAGE'] ?? 0,
     faults: {},
-    seen: stage.seen,
+    seen: { ...changes?.stage.seen, ...stage.seen },
   };
 }
 
 /** Describes the smallest run that is found within that of the seed, and still has the finding. */
 export async function explainFinding(seed: number, finding: Finding): Promise<string> {
-  return describeRun(await shrink(drawRun(seed), finding), finding.rule);
+  const run = finding.law === 'changes' ? drawChangeRun(seed) : drawRun(seed);
+  return describeRun(await shrink(run, finding), finding.rule);
 }

@@ -57,7 +57,17 @@ export interface RequestStep {
   readonly body?: Entry;
 }
 
+/** An action of the operator, for the law of changes. A `document` has only the keys that change. */
+export interface ChangeStep extends Pick<RequestStep, 'broker' | 'node' | 'route' | 'query' | 'body'> {
+  readonly kind: 'change';
+  /** Selects one of the existing queues, if the route needs one. */
+  readonly queue: number;
+  /** That node dies when the action has added more than `entries` to the log. */
+  readonly death?: { readonly how: 'kill' | 'crash'; readonly node: number; readonly entries: number };
+}
+
 export type Step =
+  | ChangeStep
   | FrameStep
   | RequestStep
   /** Closes the connection of that client without DISCONNECT; null: of all wild clients. */
@@ -69,6 +79,8 @@ export type Step =
 
 export interface Run {
   readonly seed: number;
+  /** The run is made for this law, and has no checks of the others. */
+  readonly law?: 'changes';
   /** The size of `paris`. `rome` has one node. */
   readonly nodes: number;
   /** Keys of each node's file. */

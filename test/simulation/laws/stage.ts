@@ -7,7 +7,8 @@ import { InvariantViolation } from '../invariants.ts';
 import { violationOf } from '../run-seed.ts';
 import { makeSteady } from '../steady/steady-scenario.ts';
 import { askAdminPort, urlOf } from './admin-port.ts';
-import { lawChecks } from './checks.ts';
+import { Operator } from './changes/operator.ts';
+import { checksOf } from './checks.ts';
 import { LawBroker } from './law-broker.ts';
 import { markOf, shapeOf } from './law-check.ts';
 import type { Actor, Finding, LawCheck, Message, Scene, SentFrame } from './law-check.ts';
@@ -50,6 +51,7 @@ export class Stage implements Scene {
   readonly #checks: readonly LawCheck[];
   readonly #process: SimProcess;
   readonly #ordinary: OrdinaryActors | null;
+  #operator: Operator | null = null;
 
   constructor(run: Run, options: PlayOptions = {}) {
     this.run = run;
@@ -60,7 +62,7 @@ export class Stage implements Scene {
     makeSteady(this.world, ['clients', ...this.brokers.flatMap((broker) => nodeNames(run, broker))]);
     this.#process = this.world.host('clients').start();
     this.#ordinary = run.ordinary ? new OrdinaryActors(run.ordinary, (...who) => this.#connect(...who)) : null;
-    this.#checks = lawChecks.map((create) => create(this));
+    this.#checks = checksOf(run).map((create) => create(this));
   }
 
   get nowMs(): number {
@@ -172,6 +174,8 @@ export class Stage implements Scene {
         return isLeftOut ? (this.#openPeer(step.client) ?? this.#actorOf(client)) : this.#sendFrame(step, client);
       case 'request':
         return isLeftOut ? this.#actorOf({ ...step, headers: step.query }) : this.#request(step);
+      case 'change':
+        return (this.#operator ??= this.#createOperator()).play(step, isLeftOut).then(() => null);
       case 'drop':
       case 'leave':
         for (const peer of this.peers) {
@@ -196,6 +200,20 @@ export class Stage implements Scene {
         await this.#ordinary?.[step.kind](this.step);
         return null;
     }
+  }
+
+  #createOperator(): Operator {
+    return new Operator({
+      scene: this,
+      world: this.world,
+      peers: this.peers,
+      broker: (name) => this.#brokers.get(name)!,
+      connect: (name, client) => this.#connect(name, client),
+      pass: (ms) => this.#pass(ms),
+      untilReady: () => this.#untilReady(),
+      trace: (line) => this.#options.trace?.(line),
+      count: (event) => this.#count(event),
+    });
   }
 
   async #sendFrame(step: FrameStep, client: Client): Promise<Actor> {

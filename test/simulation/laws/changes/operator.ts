@@ -1,0 +1,174 @@
+import type { ChangeResult } from '@lockstep/config';
+import { plainName } from '@lockstep/kernel';
+
+import { askAdminPort, urlOf } from '../admin-port.ts';
+import type { Finding } from '../law-check.ts';
+import type { LawPeer } from '../law-peer.ts';
+import { operator } from '../run.ts';
+import type { BrokerName, ChangeStep, Entry, RequestStep } from '../run.ts';
+import { compareAccess, compareConnections, compareHosts, compareMessages, lossesOf, rules } from './compare.ts';
+import type { Announced } from './compare.ts';
+import { Observer } from './observer.ts';
+import type { Clients, Contents, Controls } from './observer.ts';
+
+/** Longer than the timers that the drawn headers and keys start, with the master's checks. */
+const settleMs = 3600;
+/** Longer than the interval of these checks. */
+const quietMs = 1200;
+/** A node that has not died by then dies after the action. */
+const deathMsMax = 200;
+const deathPollMs = 0.25;
+
+type Request = Pick<RequestStep, 'route'> & Partial<Pick<RequestStep, 'parameters' | 'query' | 'body'>>;
+
+/** An action that is ready to run, with what the operator expects of it. */
+interface Action {
+  readonly request: Request;
+  readonly announced: Announced;
+  /** Null: the action has no preview. */
+  readonly preview: ChangeResult | null;
+}
+
+const nothing: Announced = () => [0, 0];
+
+/** Previews an action on a quiet broker, carries it out, and compares. */
+export class Operator {
+  readonly #controls: Controls;
+  /** From before the first action. */
+  readonly #backups = new Map<BrokerName, string>();
+  /** What the last action has left. */
+  #last: { readonly broker: BrokerName; readonly clients: Clients } | null = null;
+  readonly #report = (finding: Finding): void => this.#controls.scene.report(finding);
+
+  constructor(controls: Controls) {
+    this.#controls = controls;
+  }
+
+  /** `isLeftOut`: the action only takes its time. */
+  async play(step: ChangeStep, isLeftOut: boolean): Promise<void> {
+    const { scene, pass, count } = this.#controls;
+    const observer = new Observer(this.#controls, step.broker);
+    if (!this.#backups.has(step.broker)) {
+      await pass(settleMs);
+      this.#backups.set(step.broker, (await this.#ask(step, { route: 'GET /api/v1/backup' })).answer);
+    }
+    const earlier = observer.contents();
+    const clients = this.#last?.broker === step.broker ? this.#last.clients : await observer.clients();
+    await pass(quietMs);
+    const contents = observer.contents();
+    const isBlocked = this.#controls.peers.some(isWaiting);
+    const action = await this.#prepare(step, contents);
+    if (action === null) return;
+    const revisionOf = (): number => observer.master.appliedSettings.current.revision;
+    const revision = revisionOf();
+    const status = isLeftOut ? 0 : await this.#carryOut(step, action.request, observer);
+    await pass(settleMs);
+    const after = { contents: observer.contents(), clients: await observer.clients() };
+    this.#last = { broker: step.broker, clients: after.clients };
+    const { preview } = action;
+    const isDone = preview === null ? status === 200 : revisionOf() > revision;
+    // An action without a preview that gets no answer may have been carried out in part.
+    const partly: Announced = (queue) => [0, status === 0 && preview === null ? action.announced(queue)[1] : 0];
+    const shape = describeAction(step);
+    count(`change: ${isDone ? 'done' : 'not done'}${step.death ? ', with a death' : ''}`);
+    if (!isBlocked && isSame(earlier, contents) && (preview?.effect.losses.count ?? 0) <= 20) {
+      const announced = isDone ? action.announced : partly;
+      compareMessages([contents, after.contents], announced, { step: scene.step, shape }, this.#report);
+      if (isDone && [...contents.queues.keys()].some((queue) => announced(queue)[0] > 0)) count('change: with a loss');
+    } else count('change: not quiet');
+    if (isLeftOut) return;
+    const { virtualHosts = [] } = scene.settingsSince(step.broker, scene.step).at(-1)!;
+    const hosts = virtualHosts.map(({ name }) => name);
+    compareHosts(after.contents, hosts, shape, this.#report);
+    if (!isBlocked && step.death === undefined && step.query['force'] === undefined) {
+      const disconnected = isDone ? (preview?.effect.disconnected ?? 0) : 0;
+      compareConnections([clients, after.clients], disconnected, shape, this.#report);
+    }
+    if (preview === null || !isDone || step.death !== undefined) return;
+    compareAccess([clients, after.clients], preview.effect, shape, this.#report);
+    if (status !== 200)
+      this.#report({ rule: rules.messages, shape, detail: `the change is made, with status ${status}` });
+  }
+
+  /** Null: the broker refuses the action, or it has no object. */
+  async #prepare(step: ChangeStep, { queues }: Contents): Promise<Action | null> {
+    const { route, query } = step;
+    if (route.startsWith('DELETE')) {
+      const names = [...queues.keys()].filter((name) => !queues.get(name)!.followsClients).toSorted();
+      const name = names[step.queue % names.length];
+      if (name === undefined) return null;
+      const { host, positions, consumers } = queues.get(name)!;
+      const request = { route, parameters: { name: plainName(name) }, query: { ...query, host } };
+      // A purge leaves the messages that consumers hold.
+      const announced: Announced = (one) =>
+        one === name ? [consumers > 0 ? 0 : positions.size, positions.size] : [0, 0];
+      return { request, announced, preview: null };
+    }
+    if (route.endsWith('/import')) {
+      const block = { id: `import ${this.#controls.scene.step}`, number: 0, text: '' };
+      await this.#ask(step, { route, body: block });
+      const body = { ...block, number: 1, text: this.#backups.get(step.broker), last: true };
+      // The imported messages displace others, as those of a producer do.
+      return { request: { route, body }, announced: () => [0, Infinity], preview: null };
+    }
+    const current = this.#controls.scene.settingsSince(step.broker, this.#controls.scene.step).at(-1)!;
+    const keys = step.body?.['document'] as Entry | undefined;
+    const body = { ...step.body, ...(keys && { document: { ...current, ...keys } }) };
+    const { status, answer } = await this.#ask(step, { route, body: { ...body, dryRun: true } });
+    if (status !== 200) return null;
+    const preview = JSON.parse(answer) as ChangeResult;
+    const isChange = preview.differences.length > 0;
+    return { request: { route, body }, announced: isChange ? lossesOf(preview.effect) : nothing, preview };
+  }
+
+  /** A node dies when the log has grown by a number of entries, so that seeds reach each step of the action. */
+  async #carryOut(step: ChangeStep, request: Request, { master }: Observer): Promise<number> {
+    const { world, broker, trace, pass, untilReady } = this.#controls;
+    const { death } = step;
+    if (death === undefined) return (await this.#ask(step, request)).status;
+    const { simulation } = world;
+    const [lastIndex, endMs] = [master.status().lastIndex, simulation.nowMs + deathMsMax];
+    const { clock } = world.host(`fate ${this.#controls.scene.step}`).start();
+    const watch = (): void => {
+      if (master.status().lastIndex - lastIndex <= death.entries && simulation.nowMs < endMs)
+        return void clock.setTimer(deathPollMs, watch);
+      trace(`${death.how} and restart ${broker(step.broker).member(death.node).file.node}`);
+      broker(step.broker).restart(death.node, death.how);
+    };
+    watch();
+    const { status } = await this.#ask(step, request);
+    await pass(deathMsMax);
+    await untilReady();
+    return status;
+  }
+
+  async #ask({ broker, node }: ChangeStep, partial: Request): ReturnType<typeof askAdminPort> {
+    const { world, trace } = this.#controls;
+    const request = { user: operator, parameters: {}, query: {}, ...partial };
+    const member = this.#controls.broker(broker).member(node);
+    const body = JSON.stringify(request.body ?? {}).slice(0, 300);
+    trace(`${operator} at ${member.file.node} > ${request.route.split(' ')[0]} ${urlOf(request)} ${body}`);
+    const outcome = await askAdminPort(world.simulation, member, request);
+    const texts = outcome.answer.match(/(?<="(?:text|reason)":")[^"]*/g) ?? [];
+    trace(`  ${operator} < ${outcome.status} ${texts.join('; ')}`);
+    return outcome;
+  }
+}
+
+function describeAction({ route, body, death }: ChangeStep): string {
+  const what = body?.['section'] === undefined ? route : [body['action'], body['section']].join(' ');
+  return death === undefined ? what : `${what} and a death`;
+}
+
+function isSame(...pair: readonly [Contents, Contents]): boolean {
+  const [one, other] = pair.map(({ queues }) =>
+    JSON.stringify(Array.from(queues, ([name, queue]) => [name, queue, [...queue.positions]])),
+  );
+  return one === other;
+}
+
+/** A blocked producer can go on, or get its ERROR, at any time. */
+function isWaiting({ isOpen, sent, received }: LawPeer): boolean {
+  const { receipt } = sent.at(-1)!.headers;
+  return isOpen && receipt !== undefined && !received.some(({ headers }) => headers['receipt-id'] === receipt);
+}
