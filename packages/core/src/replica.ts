@@ -3,6 +3,7 @@ import type { LogPosition } from '@lockstep/kernel';
 
 import { DamagedImports } from './model/commands/damaged-imports.ts';
 import { DestinationNames } from './model/commands/destination-names.ts';
+import { fromCopy, unusedOffsetAt } from './model/commands/streams.ts';
 import type { Binding, Collector, Declaration } from './model/declarations.ts';
 import type { LiveRecords } from './model/live-records.ts';
 import type { SeriesId } from './links/series-id.ts';
@@ -16,6 +17,7 @@ import type { LiveMessage } from './state/live-messages.ts';
 import { ReplicatedState } from './state/replicated-state.ts';
 import type { SettingsRevision } from './state/settings-history.ts';
 import { StateCommands } from './state/state-commands.ts';
+import type { StreamOffsets } from './state/stream-offsets.ts';
 import type { SequenceListener } from './protocol/sequence-listener.ts';
 import type { MessageTotals } from './model/status.ts';
 
@@ -85,9 +87,14 @@ export class Replica {
     this.#commands.linkRecovery.lose(firstPosition - 1);
   }
 
-  /** For a log that has lost its end: readers that resume at the lost offsets learn of a gap. */
-  loseEnd(): void {
+  /**
+   * For a log that has lost its end: readers that resume at the lost offsets learn of a gap. `copiedAtMs`: the
+   * present time, if the same data may have been continued before.
+   */
+  loseEnd(copiedAtMs: number | null = null): void {
     const { streams } = this.#state.messages;
+    if (copiedAtMs !== null && streams.hasOrigin)
+      streams.offsets.jump(fromCopy, this.applied, unusedOffsetAt(copiedAtMs));
     streams.isEndLost = streams.isEnabled;
   }
 
@@ -192,6 +199,10 @@ export class Replica {
   /** True for a declared stream, and for the queue that retains the messages of a topic. */
   isStream(queue: string): boolean {
     return this.#state.messages.streams.isStream(queue);
+  }
+
+  get offsets(): Readonly<Pick<StreamOffsets, 'origin' | 'offsetOf' | 'isOwn' | 'needsJump'>> {
+    return this.#state.messages.streams.offsets;
   }
 
   /** The share of `storeBytes` and `indexBytes` that streams take. */

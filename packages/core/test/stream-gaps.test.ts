@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import { lostCommand } from '../src/index.ts';
+import { discardCommand, lostCommand } from '../src/index.ts';
 import { got, offsets, read, restart, sendAll, startOf, topics, write } from './support/stream-readers.ts';
 import { Bench, send, settle, tags } from './support/test-bench.ts';
 
@@ -65,12 +65,23 @@ t.test('if a topic of a pattern is trimmed, the gap comes before and behind what
   t.equal(got(bench.do(read('/topic/x.*', { offset: 1 }))), '!b2 !b4 a5 a6 a7');
 });
 
+t.test('a message that is lost while it waits for its copy is a gap', async (t) => {
+  const bench = new Bench();
+  bench.do(send('p', '/queue/q', 'moved'), write('1'));
+  const admin = bench.broker.master!.queueAdmin!;
+  const positions = admin.browse('/queue/q', 0, 1).map(({ position }) => position);
+  admin.move('/queue/q', positions, '/queue/s');
+  bench.log.propose([discardCommand('/queue/s', positions, 'lost')]);
+  bench.do(write('2'));
+  t.equal(got(bench.do(read('/queue/s', 'first'))), '1 !2');
+});
+
 t.test('no hole is forgotten if there are too many to keep their places', async (t) => {
   const bench = new Bench({ checksInvariants: false });
   bench.do(write('first'), ...sendAll('/queue/s', 'x '.repeat(2400).trim()));
   purge(bench, '/queue/s', (i) => i % 2 === 1);
   restart(bench);
-  t.equal(bench.broker.replica.state.messages.streams.holes.all.length, 1000);
+  t.equal(bench.broker.replica.state.messages.streams.records.capture().holes.length, 1000);
   const effects = bench.do(read('/queue/s', 'first', 5000));
   for (let turn = 0; turn < 5; turn++) effects.push(...bench.do());
   const bodies = got(effects).split(' ');

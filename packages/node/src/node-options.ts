@@ -55,7 +55,7 @@ export interface BrokerNodeOptions {
     | 'limitsQueues'
     | 'deletesIdleQueues'
     | 'hasStreams'
-    | 'retainedTopics'
+    | 'retainedTopics' | 'retentionRules'
     | 'isForDeadLetters'
     | 'collectors'
     | 'onReload'

@@ -1,5 +1,7 @@
+import { checkChanges } from './changes/operator.ts';
+import { checkGaps } from './gaps/check-gaps.ts';
 import { checkGuarantees } from './guarantees.ts';
-import type { LawCheck, Scene } from './law-check.ts';
+import type { Backstage, LawCheck, Scene } from './law-check.ts';
 import { checkAdminRights } from './rights/admin-rights.ts';
 import { checkDeclarations } from './rights/declarations.ts';
 import { checkDisclosures } from './rights/disclosures.ts';
@@ -10,7 +12,7 @@ import { checkTopicLimits } from './rights/topic-limits.ts';
 import type { Run } from './run.ts';
 
 /** Each run has all of these. The check of a further law is one more entry. */
-const lawChecks: readonly ((scene: Scene) => LawCheck)[] = [
+const lawChecks: readonly ((scene: Scene, stage: Backstage) => LawCheck)[] = [
   checkGuarantees,
   checkFlows,
   checkDeclarations,
@@ -21,7 +23,7 @@ const lawChecks: readonly ((scene: Scene) => LawCheck)[] = [
   checkAdminRights,
 ];
 
-/** In a run for the law of changes, the operator compares by itself. */
 export function checksOf({ law }: Run): typeof lawChecks {
-  return law === 'changes' ? [checkGuarantees] : lawChecks;
+  if (law === 'changes') return [checkChanges, checkGuarantees];
+  return law === 'gaps' ? [checkGaps] : lawChecks;
 }

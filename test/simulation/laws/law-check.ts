@@ -1,8 +1,11 @@
 /** What the check of a law observes, and how it reports. `checks.ts` lists the checks. */
 import type { StreamStatus } from '@lockstep/core';
 import type { BrokerNode } from '@lockstep/node';
+import type { SimWorld } from '@lockstep/testkit';
 
-import type { BrokerName, Headers, RequestStep, Run, Settings, Step } from './run.ts';
+import type { LawBroker } from './law-broker.ts';
+import type { LawPeer } from './law-peer.ts';
+import type { BrokerName, Client, Headers, RequestStep, Run, Settings, Step } from './run.ts';
 
 /** A user in a virtual host. */
 export interface Actor {
@@ -86,7 +89,21 @@ export interface Scene {
   report(finding: Finding): void;
 }
 
+/** What a check needs to play steps of its own. */
+export interface Backstage {
+  readonly world: SimWorld;
+  readonly broker: (name: BrokerName) => LawBroker;
+  /** Null: the client is refused. */
+  readonly connect: (name: string, client: Client) => Promise<LawPeer | null>;
+  readonly pass: (ms: number) => Promise<void>;
+  readonly untilReady: () => Promise<void>;
+  readonly trace: (line: string) => void;
+  readonly count: (event: string) => void;
+}
+
 export interface LawCheck {
+  /** Gets the steps that the stage does not know. `isLeftOut`: see `PlayOptions.without`. */
+  play?(step: Step, isLeftOut: boolean): Promise<void>;
   sent?(peer: Peer, frame: SentFrame): void;
   received?(peer: Peer, frame: Message): void;
   answered?(exchange: Exchange): void;

@@ -1,25 +1,17 @@
 import { hostOf, isJobQueue, isTemporary } from '@lockstep/kernel';
 import type { BrokerNode } from '@lockstep/node';
-import type { SimWorld } from '@lockstep/testkit';
 
 import { askAdminPort } from '../admin-port.ts';
 import type { LawBroker } from '../law-broker.ts';
-import type { Scene } from '../law-check.ts';
+import type { Backstage, Scene } from '../law-check.ts';
 import type { LawPeer } from '../law-peer.ts';
 import { wildUsers } from '../run.ts';
 import type { BrokerName, Client } from '../run.ts';
 
 /** What the operator of a run can do. */
-export interface Controls {
+export interface Controls extends Backstage {
   readonly scene: Scene;
-  readonly world: SimWorld;
   readonly peers: readonly LawPeer[];
-  readonly broker: (name: BrokerName) => LawBroker;
-  readonly connect: (name: string, client: Client) => Promise<LawPeer | null>;
-  readonly pass: (ms: number) => Promise<void>;
-  readonly untilReady: () => Promise<void>;
-  readonly trace: (line: string) => void;
-  readonly count: (event: string) => void;
 }
 
 export interface QueueContents {

@@ -2,7 +2,7 @@ import type { ChangeResult } from '@lockstep/config';
 import { plainName } from '@lockstep/kernel';
 
 import { askAdminPort, urlOf } from '../admin-port.ts';
-import type { Finding } from '../law-check.ts';
+import type { Backstage, Finding, LawCheck, Scene } from '../law-check.ts';
 import type { LawPeer } from '../law-peer.ts';
 import { operator } from '../run.ts';
 import type { BrokerName, ChangeStep, Entry, RequestStep } from '../run.ts';
@@ -31,8 +31,13 @@ interface Action {
 
 const nothing: Announced = () => [0, 0];
 
+export function checkChanges(scene: Scene, stage: Backstage): LawCheck {
+  const player = new Operator({ ...stage, scene, peers: scene.peers as readonly LawPeer[] });
+  return { play: async (step, isLeftOut) => (step.kind === 'change' ? player.play(step, isLeftOut) : undefined) };
+}
+
 /** Previews an action on a quiet broker, carries it out, and compares. */
-export class Operator {
+class Operator {
   readonly #controls: Controls;
   /** From before the first action. */
   readonly #backups = new Map<BrokerName, string>();

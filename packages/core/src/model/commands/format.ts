@@ -47,6 +47,8 @@ export const commandType = {
   countLost: 81,
   /** A change of a stream: see `streamChange`. Needs feature level 5. */
   streams: 85,
+  /** A change of the records of streams: see `recordChange`. Needs feature level 6. */
+  streamRecords: 86,
   /** A revision of the settings, and the virtual hosts that it removes. Needs feature level 6. */
   settingsRemovingHosts: 95,
   /** Nothing is left of a removed virtual host. Needs feature level 6. */
