@@ -194,9 +194,9 @@ export class BrokerNode implements RunningNode {
 
   measurements(): ReturnType<RunningNode['measurements']> {
     const { counts, times } = this.#runner.traffic;
-    const { status, expiredMessages: expired } = this.#broker;
+    const { status, replica, expiredMessages: expired } = this.#broker;
     const refused = { connections: this.#clients.connections.refused, halfSent: this.#clients.budget.refused };
-    return { counts, times, amounts: status.messageTotals, expired, refused };
+    return { counts, times, amounts: status.messageTotals, stateBytes: replica.indexBytes, expired, refused };
   }
 
   async members(): Promise<MembersAnswer> {

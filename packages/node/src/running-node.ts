@@ -122,6 +122,8 @@ export interface NodeMeasurements {
   readonly times: TrafficTimes;
   /** Totals over all queues, as known to this node. */
   readonly amounts: MessageTotals;
+  /** The memory for the replicated state, by the account that the limits use. */
+  readonly stateBytes: number;
   /**
    * Refusals since the process started, for limits that all clients of the node share: connections
    * (`limits.connections`) and frames (`limits.halfSentBytes`).

@@ -1,0 +1,130 @@
+import type { ProcessCluster, ProcessNode } from '@lockstep/test/harness';
+import { patientSettings } from '@lockstep/test/harness';
+
+import { withCluster } from '../shared/clusters.ts';
+import { LoadClient, range } from './load-client.ts';
+import { askProbe, cpuMsOf, measureIdle, probeOptions } from './probe.ts';
+import { operatorLogin } from './things.ts';
+import type { Thing } from './things.ts';
+
+/** What a node costs with some number of a thing. Times are CPU times. */
+export interface Costs {
+  readonly count: number;
+  /** After a restart for stored things, which leaves out the newest entries of the journal. */
+  readonly memoryBytes: number;
+  /** The memory according to the node's own account. */
+  readonly accountBytes: number;
+  /** Percent of a core. */
+  readonly idlePercent: number;
+  readonly restartMs: number;
+  readonly reloadMs: number;
+  /** 0 for settings, which change with a reload. */
+  readonly oneMoreMs: number;
+}
+
+/** Without the thing, with its usual number, and with ten times as many. */
+export type Growth = readonly [empty: Pick<Costs, 'memoryBytes' | 'accountBytes'>, usual: Costs, tenfold: Costs];
+
+/** The longest interval of a node's periodic work. */
+const idleSeconds = 10;
+
+/** One real node, in which a thing is created again and again. */
+class GrowingNode {
+  readonly #thing: Thing;
+  readonly #cluster: ProcessCluster;
+  readonly #node: ProcessNode;
+  #clients: LoadClient[] = [];
+  #count = 0;
+  #besideCount = 0;
+
+  constructor(thing: Thing, cluster: ProcessCluster) {
+    [this.#thing, this.#cluster, this.#node] = [thing, cluster, cluster.nodes[0]!];
+  }
+
+  async measureMemory(): Promise<Growth[0]> {
+    const metrics = await (await this.#cluster.ask(this.#node, '/metrics')).text();
+    const accountBytes = Number(/^lockstep_state_bytes (.*)$/m.exec(metrics)![1]);
+    return { accountBytes, memoryBytes: await askProbe(this.#node, 'memory') };
+  }
+
+  async measure(count: number): Promise<Costs> {
+    const [cluster, node] = [this.#cluster, this.#node];
+    await cluster.configure(configOf(this.#thing, count));
+    const oneMoreMs = await this.#growTo(count);
+    const reloadMs = await this.#timed(() => cluster.reload(node));
+    // The lowest counts, because the first intervals have the work that the new things have left.
+    const idle: number[] = [];
+    for (let i = 0; i < 3; i++) idle.push(...(await measureIdle([node], idleSeconds)));
+    const before = this.#thing.lasts === 'stored' ? null : await this.measureMemory();
+    await cluster.kill(node, 'SIGTERM');
+    this.dropClients();
+    cluster.revive(node);
+    await cluster.settled();
+    const restartMs = cpuMsOf(node, 'main');
+    if (this.#thing.lasts !== 'stored') this.#count = 0;
+    const memory = before ?? (await this.measureMemory());
+    return { count, ...memory, idlePercent: Math.min(...idle), restartMs, reloadMs, oneMoreMs };
+  }
+
+  dropClients(): void {
+    for (const client of this.#clients) client.drop();
+    this.#clients = [];
+  }
+
+  /** Returns the cost of one more: the lowest of three batches, since a collection or a snapshot may fall into one. */
+  async #growTo(count: number): Promise<number> {
+    const { usual, frames, beside, permanent } = this.#thing;
+    if (frames === undefined) return 0;
+    if (permanent !== undefined) await this.#connect([`client-id:${'c'.repeat(200)}`]).request(permanent);
+    if (beside !== undefined) await this.#connect([]).request(range(this.#besideCount, count, beside).join(''));
+    this.#besideCount = count;
+    const batch = Math.floor(usual / 5);
+    await this.#create(count - 3 * batch - this.#count);
+    const times: number[] = [];
+    for (let i = 0; i < 3; i++) times.push(await this.#timed(() => this.#create(batch)));
+    return Math.min(...times) / batch;
+  }
+
+  async #create(more: number): Promise<void> {
+    const { frames, connect, perConnection = 500, lasts } = this.#thing;
+    for (const end = this.#count + more; this.#count < end;) {
+      const from = this.#count;
+      this.#count = Math.min(end, from + perConnection);
+      const client = this.#connect(connect?.(from) ?? []);
+      await client.request(range(from, this.#count, frames!).join(''));
+      if (lasts !== 'connected') await client.disconnect();
+    }
+  }
+
+  #connect(headers: readonly string[]): LoadClient {
+    const client = new LoadClient(this.#node.stompPort, headers);
+    this.#clients.push(client);
+    return client;
+  }
+
+  async #timed(work: () => Promise<void>): Promise<number> {
+    const beforeMs = cpuMsOf(this.#node, 'main');
+    await work();
+    return cpuMsOf(this.#node, 'main') - beforeMs;
+  }
+}
+
+function configOf({ settings }: Thing, count: number): string {
+  return JSON.stringify({ limits: patientSettings.limits, ...settings?.(count) });
+}
+
+/** Takes a minute, most of it idle. `build`: see `Launch`. */
+export async function measureGrowth(thing: Thing, build?: string): Promise<Growth> {
+  // V8 would otherwise collect at times of its own choice while the node is idle.
+  const launch = { nodeOptions: [...probeOptions, '--no-memory-reducer'], ...(build !== undefined && { build }) };
+  const config = configOf(thing, 0);
+  const login = 'users' in (JSON.parse(config) as object) ? operatorLogin : '';
+  return withCluster({ nodes: 1, config, launch, login }, async (cluster) => {
+    const node = new GrowingNode(thing, cluster);
+    try {
+      return [await node.measureMemory(), await node.measure(thing.usual), await node.measure(thing.usual * 10)];
+    } finally {
+      node.dropClients();
+    }
+  });
+}

@@ -1,0 +1,207 @@
+/** Everything that clients or settings can create in any number. `things.test.ts` compares it with the product's tables. */
+import { password } from '../turns/stage.ts';
+import { frame, range } from './load-client.ts';
+
+export interface Thing {
+  /** The check makes this many, and then ten times as many. */
+  readonly usual: number;
+  /** The configuration for that number. Without `frames`, it creates the things. */
+  readonly settings?: (count: number) => object;
+  /** The frames that create the thing with that number. */
+  readonly frames?: (i: number) => string;
+  /** The frames for other things that grow with it, and whose cost is not that of one more. */
+  readonly beside?: (i: number) => string;
+  /** The frames of a client with a client-id that is connected all the time. */
+  readonly permanent?: string;
+  /** Header lines of the CONNECT of a client, by the number of its first thing. */
+  readonly connect?: (i: number) => readonly string[];
+  /** Things that one connection creates. Default: 500. */
+  readonly perConnection?: number;
+  /** `stored`: it outlasts its client and a restart. `connected`: it ends with its client. `gone`: nothing remains. */
+  readonly lasts: 'stored' | 'connected' | 'gone';
+  /** The limit that bounds its memory, if the node's account leaves it out. */
+  readonly limitedBy?: string;
+  /** Why one more is more work when there are more. */
+  readonly fansOut?: string;
+}
+
+/** The user of the configurations that have any. */
+export const operatorLogin = 'operator:secret';
+
+const send = (to: string, ...headers: readonly string[]): string => frame('SEND', `destination:${to}`, ...headers);
+const subscribe = (i: number, to: string, ...headers: readonly string[]): string =>
+  frame('SUBSCRIBE', `id:${i}`, `destination:${to}`, ...headers);
+const policy = (match: string, keys: object) => (): object => ({ destinations: [{ match, ...keys }] });
+const withClientId = (i: number): readonly string[] => [`client-id:client-${i}`];
+const dayMs = 86_400_000;
+const rooms = policy('/topic/chat.>', { retain: 100, retainFor: '7d', retainBytes: '1MiB' });
+const tenRooms = (i: number): string => range(i * 10, i * 10 + 10, (room) => send(`/topic/chat.${room}.text`)).join('');
+const reader = ['x-stream-offset:first', 'ack:client', 'prefetch-count:1'];
+const ofConnection = { lasts: 'connected', limitedBy: 'limits.subscriptions' } as const;
+const ofOperator = { lasts: 'stored', limitedBy: 'the operator' } as const;
+const longName = 'n'.repeat(200);
+/** Another half of 40 selectors for each number. */
+const someHalf = (i: number): readonly string[] =>
+  range(0, 20, (pair) => `h${pair * 2 + ((i >> (pair % 13)) & 1)}:yes`);
+
+const messages = {
+  message: { usual: 20_000, lasts: 'stored', perConnection: 5000, frames: () => send('/queue/orders') },
+  'delayed-message': {
+    usual: 5000,
+    lasts: 'stored',
+    frames: (i) => send('/queue/later', `AMQ_SCHEDULED_DELAY:${dayMs + i}`, `priority:${i % 10}`),
+  },
+  job: {
+    usual: 2000,
+    lasts: 'stored',
+    frames: (i) =>
+      send('/queue/later', `AMQ_SCHEDULED_DELAY:${dayMs + i}`, 'AMQ_SCHEDULED_PERIOD:1000', 'AMQ_SCHEDULED_REPEAT:5'),
+  },
+  'duplicate-id': {
+    usual: 3000,
+    lasts: 'stored',
+    limitedBy: 'duplicates.ids',
+    frames: (i) => send('/topic/news', `duplicate-id:message-${i}`),
+  },
+  'consumed-message': {
+    usual: 300,
+    lasts: 'gone',
+    permanent: range(0, 40, (i) =>
+      subscribe(i, '/topic/news', `activemq.subscriptionName:${longName}${i}`, `selector:h${i} = 'yes'`),
+    ).join(''),
+    frames: (i) => send('/topic/news', `JMSXGroupID:group-${i}`, ...someHalf(i)),
+  },
+  transaction: {
+    usual: 500,
+    lasts: 'connected',
+    limitedBy: 'limits.transactions',
+    perConnection: 50,
+    frames: (i) => frame('BEGIN', `transaction:${i}`) + send('/queue/orders', `transaction:${i}`),
+  },
+} satisfies Record<string, Thing>;
+
+const destinations = {
+  queue: {
+    usual: 2000,
+    lasts: 'stored',
+    settings: policy('/queue/>', { maxMessages: 100, maxBytes: '1MiB', deleteIdle: '1d', deleteIdleQueues: true }),
+    frames: (i) => send(`/queue/orders.${i}`),
+  },
+  'expiring-queue': {
+    usual: 2000,
+    lasts: 'stored',
+    settings: policy('/queue/>', { timeToLive: '2d' }),
+    frames: (i) => send(`/queue/orders.${i}`, `ttl:${dayMs + i}`),
+  },
+  'retaining-topic': { usual: 1000, lasts: 'stored', settings: rooms, frames: (i) => send(`/topic/chat.${i}.text`) },
+  stream: {
+    usual: 400,
+    lasts: 'stored',
+    settings: policy('/queue/other.>', { stream: true }),
+    frames: (i) => send(`/queue/events.${i}`, 'x-queue-type:stream', 'x-max-age:7D', 'x-max-length-bytes:1000000'),
+  },
+  'durable-subscription': {
+    usual: 2000,
+    lasts: 'stored',
+    connect: withClientId,
+    frames: (i) => subscribe(i, `/topic/chat.${i}.text`, `activemq.subscriptionName:${i}`),
+  },
+  'named-subscription': {
+    usual: 1000,
+    lasts: 'stored',
+    settings: policy('/topic/>', { deleteIdle: '1d' }),
+    frames: (i) =>
+      subscribe(i, `/topic/chat.${i}.*`, `x-queue-name:${i}`, 'durable:true', 'auto-delete:false', `x-expires:${dayMs}`),
+  },
+  'virtual-topic-queue': {
+    usual: 1000,
+    lasts: 'stored',
+    settings: policy('/queue/Consumer.>', { collectVirtualTopic: true }),
+    frames: (i) => subscribe(i, `/queue/Consumer.${i}.VirtualTopic.${i}`),
+  },
+} satisfies Record<string, Thing>;
+
+const clients = {
+  connection: {
+    usual: 200,
+    lasts: 'connected',
+    limitedBy: 'limits.connections',
+    perConnection: 1,
+    connect: withClientId,
+    frames: (i) => subscribe(i, '/topic/news'),
+  },
+  consumer: {
+    usual: 1000,
+    ...ofConnection,
+    frames: (i) => subscribe(i, `/queue/orders.${i}`, 'ack:client', 'ack-timeout:60000', `selector:kind = 'k${i}'`),
+  },
+  'exclusive-queue': {
+    usual: 500,
+    ...ofConnection,
+    frames: (i) => subscribe(i, `/queue/own.${i}`, i % 2 === 0 ? 'exclusive:true' : 'auto-delete:true'),
+  },
+  'temporary-queue': {
+    usual: 500,
+    ...ofConnection,
+    frames: (i) => subscribe(i, `/temp-queue/${i}`) + send('/topic/questions', `reply-to:/temp-queue/${i}`),
+  },
+  'topic-subscriber': {
+    usual: 1000,
+    ...ofConnection,
+    frames: (i) => subscribe(i, [`/topic/a.${i}`, `/topic/b.${i}.>`, `/temp-topic/${i}`][i % 3]!),
+  },
+  'pattern-consumer': {
+    usual: 100,
+    ...ofConnection,
+    beside: (i) => range(i * 10, i * 10 + 10, (queue) => send(`/queue/orders.${queue}.new`)).join(''),
+    frames: (i) => subscribe(i, `/queue/orders.${i}.*`, 'ack:client', `browser:${i % 2 === 0}`),
+  },
+  'room-reader': {
+    usual: 65,
+    ...ofConnection,
+    settings: rooms,
+    beside: tenRooms,
+    frames: (i) => subscribe(i, `/topic/chat.${i}.*`, ...reader),
+  },
+  'chat-reader': {
+    usual: 28,
+    ...ofConnection,
+    fansOut: 'it reads all rooms',
+    settings: rooms,
+    beside: tenRooms,
+    frames: (i) => subscribe(i, '/topic/chat.>', ...reader.with(0, i % 2 === 0 ? reader[0]! : 'retroactive:true')),
+  },
+} satisfies Record<string, Thing>;
+
+const settings = {
+  user: {
+    usual: 300,
+    ...ofOperator,
+    settings: (count) => ({
+      users: [{ name: 'operator', password }, ...range(0, count, (i) => ({ name: `user-${i}`, password }))],
+      permissions: [
+        { match: '>', admin: ['*'] },
+        ...range(0, count, (i) => ({ match: `/queue/user.${i}.>`, read: ['*'], write: ['*'] })),
+      ],
+    }),
+  },
+  'virtual-host': {
+    usual: 100,
+    ...ofOperator,
+    settings: (count) => ({ virtualHosts: range(0, count, (i) => ({ name: `host-${i}`, maxBytes: '1GiB' })) }),
+  },
+  'collecting-queue': {
+    usual: 200,
+    ...ofOperator,
+    settings: (count) => ({
+      destinations: range(0, count, (i) => ({ match: `/queue/all.${i}`, topics: [`/topic/${i}.>`], selector: 'a = 1' })),
+    }),
+  },
+  exchange: {
+    usual: 200,
+    ...ofOperator,
+    settings: (count) => ({ exchanges: range(0, count, (i) => ({ name: `exchange-${i}`, type: 'topic' })) }),
+  },
+} satisfies Record<string, Thing>;
+
+export const things: Readonly<Record<string, Thing>> = { ...messages, ...destinations, ...clients, ...settings };
