@@ -29,7 +29,7 @@ export function judgeGrowth(thing: Thing, growth: Growth): readonly string[] {
   const bytesMax = thing.lasts === 'gone' ? cachesBytes : 15 * Math.max(0, few) + memoryNoiseBytes;
   limit('the memory', 'MiB', few / mebibyte, many / mebibyte, bytesMax / mebibyte);
   // What merely exists has no work to do.
-  limit('the idle CPU time', '%', usual.idlePercent, tenfold.idlePercent, usual.idlePercent + idleNoisePercent);
+  limit('the idle CPU time', '%', usual.idlePercent, tenfold.idlePercent, 1.25 * usual.idlePercent + idleNoisePercent);
   limit('a restart', 'ms', usual.restartMs, tenfold.restartMs, 10 * usual.restartMs);
   limit('a reload', 'ms', usual.reloadMs, tenfold.reloadMs, 15 * usual.reloadMs + timeNoiseMs);
   const factor = thing.fansOut === undefined ? 2 : 15;

@@ -121,6 +121,7 @@ export type {
   QueueDetails,
   QueueStatus,
   QueueCounters,
+  QueueFeed,
   StreamStatus,
   SubscriptionDetails,
   TopicStatus,

@@ -11,8 +11,8 @@ import type {
   DeadLetterCounts,
   MessageDetails,
   MessageTotals,
-  QueueCounters,
   QueueDetails,
+  QueueFeed,
   QueueStatus,
   StreamStatus,
 } from './model/status.ts';
@@ -69,15 +69,36 @@ export class StatusReader {
     for (const name of this.queueNames()) yield read(name);
   }
 
-  /** Like `eachQueue`, with counters instead of rates, and with the queues that are empty again. */
-  *eachQueueCounters(): Generator<QueueCounters, void> {
-    const { queues, links } = this.#ports.state();
-    const bound = links.describeBound();
-    for (const { name, list, traffic } of queues.values()) {
+  /** Begins a feed, which lasts as long as this node is the master. */
+  followQueues(): QueueFeed {
+    const state = this.#ports.state();
+    const follower = state.messages.changes.follow();
+    if (this.#ports.master() === null) follower.close();
+    let isFirst = true;
+    return {
+      isOpen: () => follower.isOpen,
+      read: () => {
+        const [changed, bound] = [follower.take(), state.links.describeBound()];
+        for (const name of bound.keys()) {
+          changed.add(name);
+          // The end of a transfer does not change the queue.
+          state.messages.changes.noteName(name);
+        }
+        const names = isFirst ? state.queues.keys() : changed;
+        isFirst = false;
+        return this.#countersOf(names, bound);
+      },
+    };
+  }
+
+  *#countersOf(names: Iterable<string>, bound: BoundByQueue): ReturnType<QueueFeed['read']> {
+    for (const name of names) {
       if (isInternal(name)) continue;
-      const depth = bound.get(name)?.reduce((sum, { messages }) => sum + messages, list.length) ?? list.length;
+      const queue = this.#ports.state().queues.get(name);
+      const inTransfer = bound.get(name)?.reduce((sum, { messages }) => sum + messages, 0) ?? 0;
       const { consumers } = this.#consumersOf(name);
-      yield { name, depth, consumers, ...traffic.totals };
+      const depth = (queue?.list.length ?? 0) + inTransfer;
+      yield [name, queue && { depth, consumers, isStream: queue.isStream, ...queue.traffic.totals }];
     }
   }
 
@@ -189,8 +210,13 @@ export class StatusReader {
   }
 
   /** Yields for each queue what is wrong with its account, or null. The caller can pause between them. */
-  checkAccounts(): Iterable<Imbalance | null> {
-    return checkAccounts(this.#ports.state());
+  *checkAccounts(): Generator<Imbalance | null, void> {
+    const state = this.#ports.state();
+    for (const imbalance of checkAccounts(state)) {
+      yield imbalance;
+      // A snapshot has replaced the state, which must not stay in memory.
+      if (this.#ports.state() !== state) return;
+    }
   }
 
   /** Totals over all queues. */

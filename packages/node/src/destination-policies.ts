@@ -3,6 +3,7 @@ import type { Collector, DestinationPattern, DestinationPolicy } from '@lockstep
 import {
   allTopics,
   bareName,
+  BoundedCache,
   ByHost,
   defaultHost,
   hostOf,
@@ -60,8 +61,9 @@ interface CompiledRule {
   readonly rule: DestinationRule;
 }
 
-/** Number of destinations whose policy is cached. */
-const cachedMax = 10_000;
+const cacheBytesMax = 6 * 1024 * 1024;
+/** Memory for a policy, besides the name of its dead letter queue. */
+const policyBytes = 320;
 
 /** Finds the policy of each destination: that of the first matching rule. */
 export class DestinationPolicies {
@@ -74,7 +76,7 @@ export class DestinationPolicies {
   #retainedTopics: readonly string[] = [];
   /** Called after each `reload`. */
   onReload: (() => void) | null = null;
-  readonly #cache = new Map<string, DestinationPolicy>();
+  readonly #cache = new BoundedCache<DestinationPolicy>(cacheBytesMax);
 
   /** @throws Error for an invalid pattern; the configuration has been validated before. */
   constructor(rules: readonly DestinationRule[], virtualHosts: readonly { readonly name: string }[] = []) {
@@ -173,8 +175,7 @@ export class DestinationPolicies {
     const named = rule?.subscribeByName === true ? this.rulesNaming(destination) : null;
     const topics = named?.flatMap((one) => one.topics ?? []).map((topic) => inHostOf(destination, topic)) ?? null;
     const policy = rule === undefined ? defaultPolicyOf(destination) : createPolicy(rule, destination, topics);
-    if (this.#cache.size >= cachedMax) this.#cache.clear();
-    this.#cache.set(destination, policy);
+    this.#cache.set(destination, policy, policyBytes + 2 * destination.length);
     return policy;
   }
 }

@@ -4,6 +4,7 @@ import type { BrokerEffect } from '../model/effects.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { NodeOutbox } from './node-outbox.ts';
+import type { MergeRoom } from './stream-merge.ts';
 
 export interface EdgeOptions extends BrokerOptions {
   /** The master has reported the logical broker's time. */
@@ -20,4 +21,5 @@ export interface EdgeContext {
   readonly turns: TurnList<BrokerEffect[]>;
   /** Messages that clients may still receive in this turn of the event loop. */
   readonly turnBudget: TurnBudget;
+  readonly mergeRoom: MergeRoom;
 }

@@ -14,6 +14,7 @@ import { PendingTopicRequests } from './pending-topic-requests.ts';
 import { ProposalSequence } from './proposal-sequence.ts';
 import { QueueSubscriptions } from './queue-subscriptions.ts';
 import { SettlementBatch } from './settlement-batch.ts';
+import { MergeRoom } from './stream-merge.ts';
 import { StreamReaders } from './stream-readers.ts';
 import { TopicFanOut } from './topic-fan-out.ts';
 import { TopicMessages } from './topic-messages.ts';
@@ -31,6 +32,7 @@ export class EdgeParts implements EdgeContext {
   readonly outbox: NodeOutbox = new NodeOutbox();
   readonly turns: TurnList<BrokerEffect[]>;
   readonly turnBudget: TurnBudget = new TurnBudget(deliveriesPerTurn);
+  readonly mergeRoom: MergeRoom = new MergeRoom(() => this.state.messages.streams.filled.size);
   readonly sequence: ProposalSequence = new ProposalSequence(this);
   readonly settlements: SettlementBatch = new SettlementBatch(this, this.sequence);
   readonly consumers: QueueSubscriptions = new QueueSubscriptions(this, this.settlements);

@@ -328,10 +328,9 @@ export function* expandQueues(queues: readonly string[], state: ReplicatedState)
       continue;
     }
     const names: string[] = [];
-    for (const [name, { list }] of state.queues) {
-      const mayMatch = list.length > 0 && name.startsWith(pattern.prefix);
-      if (mayMatch && pattern.covers(name)) names.push(name);
-      yield mayMatch ? checkCost : 1;
+    for (const name of state.messages.directory.candidates(one)) {
+      if (name !== null && state.queues.get(name)!.list.length > 0 && pattern.covers(name)) names.push(name);
+      yield checkCost;
     }
     for (const name of yield* sortInSteps(names, compareNames)) {
       found.add(name);

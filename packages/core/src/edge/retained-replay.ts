@@ -20,8 +20,6 @@ export class RetainedReplay implements CopySource {
   #through = 0;
   /** The stored messages that wait at the subscription, which the replay leaves out. */
   readonly #waiting = new Set<number>();
-  /** By stream, the messages beyond `retain` that the master has yet to remove: those up to this position. */
-  readonly #surplus = new Map<string, number>();
   #position = 0;
   #isExtended = false;
   #hasEnded = false;
@@ -46,7 +44,6 @@ export class RetainedReplay implements CopySource {
       this.#through = Math.min(this.#through, applied);
       this.#hasEnded = true;
       this.#waiting.clear();
-      this.#surplus.clear();
       return null;
     }
     this.#position = message.position;
@@ -87,13 +84,9 @@ export class RetainedReplay implements CopySource {
   /** The master removes the oldest messages after their successors have their receipts. */
   #isSurplus({ destination, position }: CopiedMessage): boolean {
     const { state, options } = this.#context;
-    if (!this.#surplus.has(destination) && !this.#isExtended) {
-      const { list } = state.queues.get(destination)!;
-      const kept = (options.policyOf(destination).retained || Infinity) + list.countFrom(this.#through + 1);
-      let through = 0;
-      for (let excess = list.length - kept; excess > 0 && list.findFrom(through + 1); excess--) through = list.position;
-      this.#surplus.set(destination, through);
-    }
-    return position <= (this.#surplus.get(destination) ?? 0);
+    const { list } = state.queues.get(destination)!;
+    const kept = options.policyOf(destination).retained || Infinity;
+    if (this.#isExtended || list.length <= kept) return false;
+    return list.countFrom(position + 1) - list.countFrom(this.#through + 1) >= kept;
   }
 }

@@ -4,12 +4,12 @@ import type { Steps } from '@lockstep/kernel';
 import { DestinationPattern, hasWildcard } from '../model/destinations/destination-pattern.ts';
 import type { StoredDelivery } from '../model/effects.ts';
 import type { StreamStart } from '../model/requests.ts';
-import { QueueMerge } from '../state/queue-merge.ts';
 import type { Queue } from '../state/queue.ts';
 import type { EdgeContext } from './edge-context.ts';
 import type { CopiedMessage, CopyOutcome, CopySource } from './local-copy-subscription.ts';
 import { freeMessages } from './replay-pace.ts';
 import type { Replay, ReplayPace } from './replay-pace.ts';
+import { StreamMerge } from './stream-merge.ts';
 
 /** A reader this far behind replays old messages, mostly from the disk. */
 const replayDistance = 20_000;
@@ -25,7 +25,9 @@ export class StreamCursor implements CopySource, Replay {
   /** One queue, or names and patterns of topics. */
   readonly sources: readonly string[];
   readonly #patterns: readonly DestinationPattern[];
-  readonly #merge = new QueueMerge();
+  readonly #merge: StreamMerge;
+  /** Adds the streams to the merge again, after it has left out some. */
+  #refilling: Steps | null = null;
   /** The position at which the search for the next message begins. */
   #from = 0;
   /** The client has got, or does not want, all messages below this position. */
@@ -50,6 +52,7 @@ export class StreamCursor implements CopySource, Replay {
   constructor(context: EdgeContext, sources: readonly string[], pace: ReplayPace | null) {
     this.#pace = pace;
     this.#context = context;
+    this.#merge = new StreamMerge(context.mergeRoom);
     this.sources = sources;
     this.#patterns = sources.filter(isPattern).flatMap((source) => DestinationPattern.parse(source) ?? []);
   }
@@ -67,7 +70,9 @@ export class StreamCursor implements CopySource, Replay {
   get lag(): number {
     const { queues } = this.#context.state;
     let messages = 0;
-    for (const name of this.#merge.queues) messages += queues.get(name)?.list.countFrom(this.#offset) ?? 0;
+    const names = this.#refilling === null ? this.#merge.queues : null;
+    for (const queue of names === null ? this.#filledStreams() : Array.from(names, (name) => queues.get(name)))
+      messages += queue?.list.countFrom(this.#offset) ?? 0;
     return messages;
   }
 
@@ -106,6 +111,7 @@ export class StreamCursor implements CopySource, Replay {
   *resume(): Steps {
     const { streams } = this.#context.state.messages;
     this.isReady = false;
+    this.#refilling = null;
     let removed = 0;
     for (const source of this.sources)
       removed = Math.max(
@@ -134,7 +140,14 @@ export class StreamCursor implements CopySource, Replay {
 
   /** One of its streams has new messages. */
   handleGrown(queue: string): void {
-    this.#merge.add(queue, 0);
+    const list = this.#context.state.queues.get(queue)?.list;
+    // The first offset may be yet to find.
+    if (list?.findFrom(this.isReady ? this.#from : 0) === true) this.#merge.add(queue, list.position);
+  }
+
+  /** Frees its memory. It must not read any more. */
+  close(): void {
+    this.#merge.clear();
   }
 
   /** One of its streams has removed messages. */
@@ -156,8 +169,8 @@ export class StreamCursor implements CopySource, Replay {
       return replayCost;
     }
     const { state, options } = this.#context;
-    const queue = this.#merge.step(state.queues, this.#fromOf);
-    if (queue === 'again') return 1;
+    const queue = this.#step();
+    if (typeof queue === 'number') return queue;
     if (queue === null || queue.paused) return 'wait';
     const { position, size, priority, deadLetter, expiresAtMs } = queue.list;
     const isOld = position < state.applied - replayDistance;
@@ -168,6 +181,22 @@ export class StreamCursor implements CopySource, Replay {
     this.#isCostDue = isOld;
     const destination = queue.name;
     return { position, destination, deadLetter, size, priority, expiresAtMs, redelivered: false, deliveryCount: 1 };
+  }
+
+  /** Returns the stream whose list has found the next message, null at the end, or the cost of a step without a result. */
+  #step(): Queue | number | null {
+    const step = this.#refilling?.next();
+    if (step?.done === false) return step.value;
+    const queue = this.#merge.step(this.#context.state.queues, this.#fromOf);
+    this.#refilling = queue === 'refill' ? this.#refill() : null;
+    return typeof queue === 'string' ? 1 : queue;
+  }
+
+  *#refill(): Steps {
+    for (const queue of this.#filledStreams()) {
+      if (queue?.list.findFrom(this.#from) === true) this.#merge.add(queue.name, queue.list.position);
+      yield 4;
+    }
   }
 
   has({ destination, position, expiresAtMs }: CopiedMessage): boolean {
@@ -214,8 +243,14 @@ export class StreamCursor implements CopySource, Replay {
   *#filledStreams(): Generator<Queue | null, void> {
     const { queues, messages } = this.#context.state;
     for (const source of this.sources) if (!isPattern(source)) yield queues.get(queueOf(source)) ?? null;
-    if (this.#patterns.length === 0) return;
-    for (const queue of messages.streams.filled) yield this.#matches(queue.name) ? queue : null;
+    for (const [i, { text }] of this.#patterns.entries()) {
+      for (const name of messages.directory.candidates(retainedQueueName(text))) {
+        const topic = name === null ? null : topicOfRetained(name);
+        // Each stream comes once, with the first source that has it.
+        const isFound = topic !== null && this.#patterns.findIndex((one) => one.covers(topic)) === i;
+        yield isFound && !this.sources.includes(topic) ? (queues.get(name!) ?? null) : null;
+      }
+    }
   }
 }
 

@@ -111,6 +111,7 @@ export class StreamReaders implements StreamWatcher {
     if (reader === undefined) return;
     this.#readers.delete(subscription);
     this.#tasks.delete(reader);
+    reader.cursor.close();
     for (const source of reader.cursor.sources) {
       if (isTopic(source)) this.#ofTopics.delete(source, reader);
       else if (this.#ofQueues.get(source)?.delete(reader) && this.#ofQueues.get(source)!.size === 0)

@@ -1,15 +1,11 @@
+import type { Steps } from '@lockstep/kernel';
+
 import type { Queue } from '../state/queue.ts';
 import type { MasterContext } from './master-context.ts';
+import { costPerRun, QueuePasses } from './queue-passes.ts';
 
-/** Pause between two passes through the queues, milliseconds. */
-const passIntervalMs = 1000;
-/**
- * A pass pauses after this many steps, so that other work can run. A step covers one queue or some hundred messages.
- */
-const stepsPerRun = 512;
-/** A pass also pauses after the step that reaches this many removed messages. */
-const removedPerRun = 2000;
-const pauseMs = 1;
+/** The cost of a search among some hundred messages. Each removed message costs 1. */
+const searchCost = 4;
 
 /**
  * Removes expired messages from their queues, also from queues without consumers: it drops them or makes them dead
@@ -17,25 +13,21 @@ const pauseMs = 1;
  * messages stay with their consumers. While no message has an expiry, it does nothing.
  */
 export class Expiry {
+  readonly passes: QueuePasses;
   readonly #context: MasterContext;
-  #isTimerSet = false;
-  /** The pass in progress. */
-  #steps: Iterator<void> | null = null;
-  /** Messages removed since the last pause. */
-  #removed = 0;
 
   constructor(context: MasterContext) {
+    const { expiringQueues } = context.state.messages;
     this.#context = context;
-  }
-
-  /** See `ReplicatedState.onRareChange`. */
-  get hasWork(): boolean {
-    return !this.#isTimerSet && this.#context.state.messages.counts.expiring > 0;
-  }
-
-  /** Starts the timer of the next pass. */
-  flush(): void {
-    if (this.hasWork) this.#startTimer(passIntervalMs);
+    this.passes = new QueuePasses(context, {
+      pauseMs: 1,
+      isNeeded: () => expiringQueues.size > 0,
+      *all() {
+        for (const { name } of expiringQueues) yield name;
+      },
+      begin: context.now,
+      examine: (name) => this.#examine(name),
+    });
   }
 
   /**
@@ -47,50 +39,33 @@ export class Expiry {
     if (queue === undefined) return true;
     const { list } = queue;
     const positions: number[] = [];
-    for (let from = 0; positions.length < removedPerRun && list.findFrom(from); from = list.position + 1)
+    for (let from = 0; positions.length < costPerRun && list.findFrom(from); from = list.position + 1)
       positions.push(list.position);
-    return this.#remove(queue, positions, true) && positions.length < removedPerRun;
+    return this.#remove(queue, positions, true) && positions.length < costPerRun;
   }
 
-  #startTimer(ms: number): void {
-    this.#isTimerSet = true;
-    this.#context.timers.after(ms, () => this.#run());
+  *#examine(name: string): Steps<number> {
+    const queue = this.#context.state.queues.get(name);
+    if (queue === undefined || queue.expiring === 0) return Infinity;
+    const { list } = queue;
+    for (const priority of list.priorities) yield* this.#examineList(queue, priority);
+    return Math.min(...list.priorities.map((priority) => list.list(priority)!.earliestExpiryMs));
   }
 
-  #run(): void {
-    this.#isTimerSet = false;
-    const steps = (this.#steps ??= this.#pass());
-    this.#removed = 0;
-    for (let i = 0; i < stepsPerRun && this.#removed < removedPerRun; i++) {
-      if (steps.next().done !== true) continue;
-      this.#steps = null;
-      return this.#context.turns.add(this);
-    }
-    this.#startTimer(pauseMs);
-  }
-
-  *#pass(): Generator<void, void, undefined> {
-    for (const queue of this.#context.state.queues.values()) {
-      for (const priority of queue.list.priorities) yield* this.#passList(queue, priority);
-      yield;
-    }
-  }
-
-  *#passList(queue: Queue, priority: number): Generator<void, void, undefined> {
+  *#examineList(queue: Queue, priority: number): Steps {
     for (let from = 0; from !== Infinity;) {
       const expired: number[] = [];
       // The list may have been removed since the last step.
       from = queue.list.list(priority)?.findExpired(this.#context.now(), from, expired) ?? Infinity;
       // The log does not accept commands at present. The next pass finds the messages again.
       if (expired.length > 0 && !this.#remove(queue, expired)) return;
-      yield;
+      yield searchCost + expired.length;
     }
   }
 
   #remove({ name, list }: Queue, positions: readonly number[], assumesAsked = false): boolean {
     const { options, settlements, expired: counts } = this.#context;
     const { expired, deadLetterQueue: to } = options.policyOf(name);
-    this.#removed += positions.length;
     const dropped: number[] = [];
     const dead: number[] = [];
     for (const position of positions) {

@@ -5,11 +5,9 @@ import type { Declarations } from '../state/declarations.ts';
 import type { Queue } from '../state/queue.ts';
 import type { MasterContext } from './master-context.ts';
 import type { QueueAdmin } from './queue-admin.ts';
+import { costPerRun, nextPass, QueuePasses } from './queue-passes.ts';
 
-const passIntervalMs = 1000;
-const pauseMs = 5;
-/** A pass pauses after this much work. Examining a queue and deleting a message cost 1 each. */
-const costPerRun = 2000;
+/** Examining a queue and deleting a message cost 1 each. */
 const proposalCost = 50;
 
 /** Returns the time after which a queue without a binding is deleted if it is unused; Infinity: never. */
@@ -24,15 +22,28 @@ export function idleLimitMs(declarations: Declarations, { name, paused }: Queue,
  * their use, so the time begins anew with each master.
  */
 export class IdleQueues {
+  readonly passes: QueuePasses;
   readonly #context: MasterContext;
   readonly #queueAdmin: QueueAdmin;
   /** The first pass that found the queue unused, by the monotonic clock. */
   #unusedSinceMs = new WeakMap<Queue, number>();
-  #isTimerSet = false;
 
   constructor(context: MasterContext, queueAdmin: QueueAdmin) {
     this.#context = context;
     this.#queueAdmin = queueAdmin;
+    this.passes = new QueuePasses(context, {
+      pauseMs: 5,
+      isNeeded: () => context.options.deletesIdleQueues(),
+      all: () => context.state.queues.keys(),
+      begin: () => context.options.monotonicMs(),
+      examine: (name) => this.#examine(name),
+    });
+  }
+
+  /** The policies have changed. */
+  checkAll(): void {
+    if (!this.#context.options.deletesIdleQueues()) this.#unusedSinceMs = new WeakMap();
+    this.passes.examineAll();
   }
 
   /** A consumer has left the queue. It may have come after the last pass. */
@@ -51,45 +62,29 @@ export class IdleQueues {
     return nowMs - (this.#unusedSinceMs.get(queue) ?? nowMs);
   }
 
-  get hasWork(): boolean {
-    return !this.#isTimerSet && this.#context.options.deletesIdleQueues();
+  *#examine(name: string): Steps<number> {
+    const { state, options } = this.#context;
+    const queue = state.queues.get(name);
+    if (queue === undefined) return Infinity;
+    const leftMs = this.#leftMs(queue);
+    if (leftMs > 0) return options.monotonicMs() + leftMs;
+    yield* this.#delete(queue);
+    return nextPass;
   }
 
-  /** Starts the timer of the next pass. */
-  flush(): void {
-    if (!this.hasWork) return;
-    this.#isTimerSet = true;
-    this.#context.timers.after(passIntervalMs, () => this.#run(this.#pass()));
-  }
-
-  #run(steps: Steps): void {
-    const { options, timers, turns } = this.#context;
-    for (let cost = 0; cost < costPerRun;) {
-      const step = steps.next();
-      if (step.done === true) {
-        if (!options.deletesIdleQueues()) this.#unusedSinceMs = new WeakMap();
-        this.#isTimerSet = false;
-        return turns.add(this);
-      }
-      cost += step.value;
-    }
-    timers.after(pauseMs, () => this.#run(steps));
-  }
-
-  *#pass(): Steps {
-    for (const queue of this.#context.state.queues.values()) {
-      if (this.#isDue(queue)) yield* this.#delete(queue);
-      yield 1;
-    }
-  }
-
-  #isDue(queue: Queue): boolean {
-    const { state, options, changes } = this.#context;
+  /** Returns the time until the queue is deleted, or must be examined again. Infinity: only a change can bring that. */
+  #leftMs(queue: Queue): number {
+    const { state, options, changes, dispatcher } = this.#context;
     const limitMs = idleLimitMs(state.declarations, queue, options.policyOf(queue.name));
     const idleMs = limitMs === Infinity || changes.isInFlight(queue.name) ? -Infinity : this.idleMs(queue);
-    if (idleMs === -Infinity) this.#unusedSinceMs.delete(queue);
-    else if (!this.#unusedSinceMs.has(queue)) this.#unusedSinceMs.set(queue, options.monotonicMs());
-    return idleMs >= limitMs;
+    if (idleMs !== -Infinity) {
+      if (!this.#unusedSinceMs.has(queue)) this.#unusedSinceMs.set(queue, options.monotonicMs());
+      return limitMs - idleMs;
+    }
+    this.#unusedSinceMs.delete(queue);
+    const [consumer] = dispatcher.consumersOf(queue.name);
+    // No change of the queue tells that the wait for a node or for the log is over.
+    return limitMs === Infinity || consumer !== undefined ? Infinity : 1;
   }
 
   /** A consumer that arrives between two steps keeps the rest. Later messages begin a new queue with its own time. */
@@ -101,7 +96,7 @@ export class IdleQueues {
       if (this.#queueAdmin.drop(queue.name, positions, false, 'deleted') === null) return;
       from = next;
       yield proposalCost + positions.length;
-      if (!this.#isDue(queue)) return;
+      if (this.#leftMs(queue) > 0) return;
     }
     if (this.#queueAdmin.forget(queue.name) !== null) this.#unusedSinceMs.delete(queue);
   }

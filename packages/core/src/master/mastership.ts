@@ -44,7 +44,7 @@ export class Mastership {
   readonly proposer: Proposer;
   readonly dispatcher: Dispatcher;
   readonly timekeeping: Timekeeping;
-  readonly idle: Pick<IdleBindingExpiry, 'deletionTimeMs'>;
+  readonly idle: Pick<IdleBindingExpiry, 'deletionTimeMs' | 'passes'>;
   readonly idleQueues: IdleQueues;
   /** The budgets of this turn of the event loop, one for each kind of work. */
   readonly turnBudgets: readonly TurnBudget[];
@@ -100,8 +100,8 @@ export class Mastership {
     turns.setOrder(
       [
         [new AccountStart(context), leaseExpiry, attachments, this.#copier, this.#waitingNodes],
-        [collectors, receiver, this.#trimmer, changes, declared, consumers, idle, this.idleQueues],
-        [clientIds, marks, timekeeping, timekeeping.expiry, timekeeping.schedules],
+        [collectors, receiver, this.#trimmer, changes, declared, consumers, idle.passes, this.idleQueues.passes],
+        [clientIds, marks, timekeeping, timekeeping.expiry.passes, timekeeping.schedules],
       ].flat(),
     );
     state.onRareChange = () => turns.addAll();
@@ -111,6 +111,7 @@ export class Mastership {
   /** Ends the mastership: stops listening to the state. */
   close(): void {
     this.#context.state.onRareChange = null;
+    this.#context.state.messages.changes.closeAll();
     this.#links?.close();
     this.#context.dispatcher.close();
     this.#overflow.close();
@@ -196,7 +197,8 @@ export class Mastership {
   updateCollectors(): void {
     this.#overflow.checkAll();
     this.#context.collectors.invalidate();
-    this.#context.turns.add(this.idleQueues);
+    this.idle.passes.examineAll();
+    this.idleQueues.checkAll();
     this.#context.turns.add(this.#trimmer);
     this.#links?.handlePolicyChange();
   }

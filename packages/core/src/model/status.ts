@@ -227,10 +227,22 @@ export interface SubscriptionDetails {
 }
 
 /** A queue with the numbers of messages that this process has added to it and removed from it. */
-export interface QueueCounters extends Pick<QueueStatus, 'name' | 'depth' | 'consumers'> {
+export interface QueueCounters extends Pick<QueueStatus, 'depth' | 'consumers'> {
+  readonly isStream: boolean;
   readonly added: number;
   readonly removed: number;
   /** The parts of `removed` that went to another queue, and that were destroyed. */
   readonly moved: number;
   readonly destroyed: number;
+}
+
+/** The queues for one periodic task of the master. Those that do not change cost it no time. */
+export interface QueueFeed {
+  /** False: the mastership has ended, and the feed with it. */
+  isOpen(): boolean;
+  /**
+   * Yields all queues the first time, also empty ones, and then those that have changed since the last call. Undefined: the
+   * queue is gone. The caller can pause between them.
+   */
+  read(): Iterable<readonly [name: string, counters: QueueCounters | undefined]>;
 }

@@ -32,10 +32,11 @@ export class Declarations {
   readonly #durableOwners = new Map<string, Set<Stored<'durable-owner'>>>();
   #exclusiveCount = 0;
   #setCount = 0;
-  readonly #onSet: () => void;
+  readonly #onChange: (queue: string) => void;
 
-  constructor(onSet: () => void) {
-    this.#onSet = onSet;
+  /** `onChange` is called when a declaration of the queue is set or deleted. */
+  constructor(onChange: (queue: string) => void) {
+    this.#onChange = onChange;
   }
 
   get size(): number {
@@ -162,7 +163,7 @@ export class Declarations {
       this.#exclusiveCount++;
     }
     this.#setCount++;
-    this.#onSet();
+    this.#onChange(stored.queue);
   }
 
   delete(key: string): void {
@@ -176,6 +177,7 @@ export class Declarations {
     if (stored.kind === 'durable-owner') deleteFrom(this.#durableOwners, stored.queue, stored);
     if (stored.kind === 'stream') this.#streams.delete(stored.queue);
     if (stored.kind === 'exclusive') this.#exclusive.delete(stored);
+    this.#onChange(stored.queue);
   }
 
   /** For `checkState`: each index has the current declarations of its kinds, and no others. */

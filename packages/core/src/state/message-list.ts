@@ -191,6 +191,11 @@ export class MessageList {
     return this.#chunk.hasTimes;
   }
 
+  /** No message expires before this time. It takes one step for each chunk. */
+  get earliestExpiryMs(): number {
+    return this.#chunks.reduce((earliestMs, chunk) => Math.min(earliestMs, chunk.earliestExpiryMs), Infinity);
+  }
+
   /**
    * Searches for expired messages without a holder, starting with the chunk of the position `from` (0: the first one),
    * until it has found some. Adds them to `expired`. Returns the position at which to continue, Infinity at the end.

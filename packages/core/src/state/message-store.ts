@@ -6,6 +6,7 @@ import type { Epochs } from './message-list.ts';
 import { sharedFlag } from './message-chunk.ts';
 import type { MessageTraits } from './message-traits.ts';
 import { QualifiedQueues } from './qualified-queues.ts';
+import { QueueChanges } from './queue-changes.ts';
 import { QueueDirectory } from './queue-directory.ts';
 import type { Queue } from './queue.ts';
 import { indexBytesOf, recordOverheadBytes } from './costs.ts';
@@ -97,6 +98,9 @@ class SharedRecords {
  */
 export class MessageStore {
   readonly #epochs: Epochs = { snapshot: 0, mastership: 0 };
+  readonly changes: QueueChanges = new QueueChanges();
+  /** The queues that have messages with an expiry time. */
+  readonly expiringQueues: Set<Queue> = new Set();
   /** Lets callers remove queues or watch them. */
   readonly directory: QueueDirectory;
   /** All queue objects, including empty ones. */
@@ -126,7 +130,7 @@ export class MessageStore {
   constructor(accounts: QueueAccounts, onRareChange: () => void) {
     this.accounts = accounts;
     this.#onRareChange = onRareChange;
-    this.directory = new QueueDirectory(this.#epochs, (queue) => {
+    this.directory = new QueueDirectory(this.#epochs, this.changes, (queue) => {
       queue.isStream = this.streams.isStream(queue.name);
       onRareChange();
     });
@@ -166,7 +170,8 @@ export class MessageStore {
     }
     this.#counts.change(1);
     if ((counts & sharedFlag) === 0) this.#counts.messageBytes += size;
-    if (traits !== null && traits.expiresAtMs !== 0 && this.#counts.expiring++ === 0) this.#onRareChange();
+    if (traits !== null && traits.expiresAtMs !== 0) this.#countExpiring(queue, 1);
+    this.changes.note(queue);
     queue.add(priority, position, size, counts, traits);
     this.grownQueues?.add(queue);
     if (queue.isStream) this.streams.count(queue, 1, size);
@@ -181,13 +186,22 @@ export class MessageStore {
     const { found } = queue.list;
     this.#counts.change(-1);
     if (!found.isShared) this.#counts.messageBytes -= found.size;
-    if (found.expiresAtMs !== 0) this.#counts.expiring--;
+    if (found.expiresAtMs !== 0) this.#countExpiring(queue, -1);
+    this.changes.note(queue);
     if (queue.isStream) this.#removeFromStream(queue, reason);
     else queue.removeFound(reason);
     if (queue.list.length > 0) return;
     this.#counts.queues--;
     this.qualified.delete(queue);
     queue.suspectBelow = 0;
+  }
+
+  #countExpiring(queue: Queue, change: 1 | -1): void {
+    if (this.#counts.expiring === 0) this.#onRareChange();
+    if (queue.expiring === 0) this.expiringQueues.add(queue);
+    this.#counts.expiring += change;
+    queue.expiring += change;
+    if (queue.expiring === 0) this.expiringQueues.delete(queue);
   }
 
   #removeFromStream(queue: Queue, reason: LeaveReason | null): void {

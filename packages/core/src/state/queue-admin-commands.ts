@@ -47,6 +47,7 @@ export function applyQueueCommand(
       const on = input.byte() === 1;
       const queue = state.messages.queue(names.read(input, input.end - input.at));
       queue.paused = on;
+      state.messages.changes.note(queue);
       if (!on) queue.listener?.onResumed();
       if (queue.isStream) state.messages.streams.watcher?.onGrown(queue.name);
       return true;
@@ -58,6 +59,7 @@ export function applyQueueCommand(
       const queue = state.queues.get(name);
       if (queue === undefined) return true;
       queue.paused = false;
+      state.messages.changes.note(queue);
       queue.listener?.onResumed();
       state.messages.directory.drop(queue);
       return true;

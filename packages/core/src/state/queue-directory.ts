@@ -1,5 +1,7 @@
 import { defaultHost, hostOf, isJobQueue } from '@lockstep/kernel';
+import { NameMap } from '../model/destinations/name-map.ts';
 import type { Epochs } from './message-list.ts';
+import type { QueueChanges } from './queue-changes.ts';
 import { Queue } from './queue.ts';
 import { TrafficTime } from './queue-traffic.ts';
 import type { MessageAmount } from '../model/destinations/queue-amounts.ts';
@@ -18,15 +20,17 @@ export interface QueueWatcher {
 /** The queue objects of a state, by name. */
 export class QueueDirectory {
   readonly #epochs: Epochs;
+  readonly #changes: QueueChanges;
   readonly #onCreated: (queue: Queue) => void;
-  readonly #byName = new Map<string, Queue>();
+  readonly #byName = new NameMap<Queue>();
   readonly #jobQueues = new Set<Queue>();
   readonly #usage = new Map<string, MessageAmount>();
   #dropIdleAt = idleQueuesMin;
   readonly trafficTime: TrafficTime = new TrafficTime();
   watcher: QueueWatcher | null = null;
 
-  constructor(epochs: Epochs, onCreated: (queue: Queue) => void) {
+  constructor(epochs: Epochs, changes: QueueChanges, onCreated: (queue: Queue) => void) {
+    this.#changes = changes;
     this.#onCreated = onCreated;
     this.#epochs = epochs;
   }
@@ -34,6 +38,11 @@ export class QueueDirectory {
   /** All queue objects, including empty ones. */
   get all(): ReadonlyMap<string, Queue> {
     return this.#byName;
+  }
+
+  /** See `NameMap.candidates`. */
+  candidates(pattern: string): Iterable<string | null> {
+    return this.#byName.candidates(pattern);
   }
 
   /** Returns the queue with that name and creates it if necessary. */
@@ -44,6 +53,7 @@ export class QueueDirectory {
     const queue = new Queue(name, this.#epochs, this.trafficTime, this.#usageFor(hostOf(name)));
     if (isJobQueue(name)) this.#jobQueues.add(queue);
     this.#byName.set(name, queue);
+    this.#changes.note(queue);
     this.#onCreated(queue);
     this.watcher?.changed(name, 'created');
     return queue;
@@ -82,9 +92,9 @@ export class QueueDirectory {
 
   #dropIfIdle(queue: Queue): boolean {
     const { name, list, listener, paused } = queue;
-    return (
-      list.length === 0 && listener === null && !paused && !this.#jobQueues.has(queue) && this.#byName.delete(name)
-    );
+    if (list.length > 0 || listener !== null || paused || this.#jobQueues.has(queue)) return false;
+    this.#changes.note(queue);
+    return this.#byName.delete(name);
   }
 
   #dropIdle(): void {

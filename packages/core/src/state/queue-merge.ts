@@ -20,6 +20,20 @@ export class QueueMerge {
     heap[at] = added;
   }
 
+  get size(): number {
+    return this.#heap.length;
+  }
+
+  /** Keeps that many queues, those with the lowest positions. Returns the lowest position of the others. It has more. */
+  keepFirst(count: number): number {
+    const all = this.#heap.splice(0);
+    const limit = Float64Array.from(all, ({ position }) => position).sort()[count]!;
+    this.#members.clear();
+    for (const { queue, position } of all) if (position < limit) this.add(queue, position);
+    for (const { queue, position } of all) if (position === limit && this.size < count) this.add(queue, position);
+    return limit;
+  }
+
   get queues(): Iterable<string> {
     return this.#members.keys();
   }

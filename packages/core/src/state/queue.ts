@@ -52,6 +52,10 @@ export class Queue {
   paused = false;
   /** See `StreamStore.isStream`. No consumer gets its messages. */
   isStream = false;
+  /** The number of its messages with an expiry time. */
+  expiring = 0;
+  /** See `QueueChanges`. */
+  changedInRound = 0;
   /** Shared by all queues of its virtual host. */
   readonly #hostUsage: MessageAmount;
   #bytes = 0;

@@ -36,7 +36,10 @@ export class ReplicatedState {
     onFirstDestroyed: (queue, reason) => this.onFirstDestroyed?.(queue, reason),
   });
   readonly messages: MessageStore = new MessageStore(this.accounts, () => this.onRareChange?.());
-  readonly declarations: Declarations = new Declarations(() => this.onRareChange?.());
+  readonly declarations: Declarations = new Declarations((queue) => {
+    this.messages.changes.noteName(queue);
+    this.onRareChange?.();
+  });
   readonly links: ReplicatedLinkState = new ReplicatedLinkState();
   readonly proposalSequences: ProposalSequences = new ProposalSequences();
   /** All queue objects, including empty ones. */

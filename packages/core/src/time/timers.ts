@@ -5,7 +5,7 @@ const timersPerRun = 1000;
 
 interface Timer {
   readonly dueMs: number;
-  /** Null: the timer was cancelled. It stays in the heap until it is due, but holds nothing. */
+  /** Null: the timer was cancelled. It may stay in the heap until it is due, but holds nothing. */
   run: (() => void) | null;
 }
 
@@ -20,6 +20,8 @@ export class Timers {
   readonly #monotonicMs: () => number;
   /** A binary heap, earliest timer first. */
   readonly #heap: Timer[] = [];
+  /** The size of the heap at which cancelled timers are removed. Clients can cancel any number that are due in a year. */
+  #sweepAt = timersPerRun;
 
   constructor(monotonicMs: () => number) {
     this.#monotonicMs = monotonicMs;
@@ -27,6 +29,7 @@ export class Timers {
 
   after(delayMs: number, run: () => void): Cancel {
     const timer: Timer = { dueMs: this.#monotonicMs() + delayMs, run };
+    if (this.#heap.length >= this.#sweepAt) this.#sweep();
     this.#push(timer);
     return () => {
       timer.run = null;
@@ -57,6 +60,11 @@ export class Timers {
   /** Cancels all timers. */
   clear(): void {
     this.#heap.length = 0;
+  }
+
+  #sweep(): void {
+    for (const timer of this.#heap.splice(0)) if (timer.run !== null) this.#push(timer);
+    this.#sweepAt = Math.max(timersPerRun, 2 * this.#heap.length);
   }
 
   #push(timer: Timer): void {

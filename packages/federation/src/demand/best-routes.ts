@@ -1,4 +1,5 @@
 import { DestinationPattern, hasWildcard } from '@lockstep/core';
+import { BoundedCache } from '@lockstep/kernel';
 
 import type { DemandRoute } from './demand-route.ts';
 
@@ -9,8 +10,10 @@ export interface FoundRoute {
   readonly route: DemandRoute;
 }
 
-/** Cached results of `for`. */
-const cachedMax = 10_000;
+const cacheBytesMax = 4 * 1024 * 1024;
+/** Memory for an array, and for each of its routes. */
+const arrayBytes = 160;
+const routeBytes = 8;
 
 /**
  * The best route for each destination and each broker with demand for it. Patterns are found by the names that they
@@ -19,8 +22,8 @@ const cachedMax = 10_000;
 export class BestRoutes {
   readonly #byDestination = new Map<string, Map<string, FoundRoute>>();
   readonly #patterns = new Map<string, DestinationPattern>();
-  /** Results of `for` since the last change, because routing calls it for each message. */
-  readonly #cache = new Map<string, readonly FoundRoute[]>();
+  /** Results of `routesFor` since the last change, because routing calls it for each message. */
+  readonly #cache = new BoundedCache<readonly FoundRoute[]>(cacheBytesMax);
 
   get(destination: string, broker: string): FoundRoute | undefined {
     return this.#byDestination.get(destination)?.get(broker);
@@ -62,8 +65,7 @@ export class BestRoutes {
     const found = [...this.routesNamed(destination)];
     for (const [text, pattern] of this.#patterns)
       if (pattern.covers(destination)) found.push(...this.routesNamed(text));
-    if (this.#cache.size >= cachedMax) this.#cache.clear();
-    this.#cache.set(destination, found);
+    this.#cache.set(destination, found, arrayBytes + found.length * routeBytes);
     return found;
   }
 

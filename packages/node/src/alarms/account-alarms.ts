@@ -1,18 +1,25 @@
 import type { Imbalance } from '@lockstep/core';
-import { runInTurns } from '@lockstep/kernel';
-import type { Clock, Steps } from '@lockstep/kernel';
+import type { Clock } from '@lockstep/kernel';
 
 import type { AlarmCondition } from './types.ts';
 
 const checkIntervalMs = 10_000;
-/** A check ends with this many queues that do not balance. */
+/** The steps of one check, about a millisecond. A queue takes two. */
+const stepsPerCheck = 5000;
+/** A round ends with this many queues that do not balance. */
 const alarmsMax = 20;
 
-/** Detects queues whose messages do not add up. Every node checks its own replica, every ten seconds. */
+/**
+ * Detects queues whose messages do not add up. Every node checks its own replica, every ten seconds. If there are many
+ * queues, a round through all of them takes several checks.
+ */
 export class AccountAlarms {
   readonly #clock: Clock;
   readonly #checkAccounts: () => Iterable<Imbalance | null>;
+  #round: Iterator<Imbalance | null> | null = null;
+  /** The findings of the last whole round, and of the current one. */
   #findings: readonly AlarmCondition[] = [];
+  #found: AlarmCondition[] = [];
   #dueMs = -Infinity;
 
   constructor(clock: Clock, checkAccounts: () => Iterable<Imbalance | null>) {
@@ -20,23 +27,24 @@ export class AccountAlarms {
     this.#checkAccounts = checkAccounts;
   }
 
-  /** Returns the result of the latest check, and starts the next one when it is due. */
+  /** Continues the round when that is due, and returns the alarms. */
   check(): readonly AlarmCondition[] {
     if (this.#clock.monotonicMs() >= this.#dueMs) {
-      this.#dueMs = Infinity;
-      void runInTurns(this.#clock, this.#find());
+      this.#dueMs = this.#clock.monotonicMs() + checkIntervalMs;
+      this.#continueRound();
     }
-    return this.#findings;
+    return this.#findings.length > 0 ? this.#findings : this.#found;
   }
 
-  *#find(): Steps<void> {
-    const findings: AlarmCondition[] = [];
-    for (const imbalance of this.#checkAccounts()) {
-      if (imbalance !== null && findings.push(imbalanceAlarm(imbalance)) === alarmsMax) break;
-      yield 2;
+  #continueRound(): void {
+    const round = (this.#round ??= this.#checkAccounts()[Symbol.iterator]());
+    for (let i = 0; i < stepsPerCheck; i++) {
+      const step = round.next();
+      if (step.done !== true && (step.value === null || this.#found.push(imbalanceAlarm(step.value)) < alarmsMax))
+        continue;
+      [this.#round, this.#findings, this.#found] = [null, this.#found, []];
+      return;
     }
-    this.#findings = findings;
-    this.#dueMs = this.#clock.monotonicMs() + checkIntervalMs;
   }
 }
 

@@ -1,13 +1,13 @@
-import { hostOf } from '@lockstep/kernel';
-import type { QueueStatus } from '@lockstep/core';
-import type { Clock } from '@lockstep/kernel';
+import type { QueueCounters, QueueFeed } from '@lockstep/core';
+import { hostOf, runInTurns } from '@lockstep/kernel';
+import type { Clock, Steps } from '@lockstep/kernel';
 
 import { formatCommand, formatQuantity } from '../explain/wording.ts';
 import type { AlarmCondition } from './types.ts';
 
 const checkIntervalMs = 10_000;
-/** Number of queues checked before messages get a turn; takes a millisecond or two. */
-const queuesPerTurn = 2000;
+/** To check a queue, in the units of `Steps`. */
+const queueCost = 5;
 /** Fewer messages may wait for a consumer that is about to connect. */
 const depthMin = 1000;
 /** How long the alarm lasts after the latest dead letter. */
@@ -19,26 +19,30 @@ export interface QueueAlarmsPorts {
   readonly clock: Clock;
   /** Whether this node is the master. Other nodes know no consumers. */
   readonly isMaster: () => boolean;
-  readonly eachQueue: () => Iterable<QueueStatus>;
+  readonly followQueues: () => QueueFeed;
   readonly isForDeadLetters: (queue: string) => boolean;
 }
 
-interface QueueObservation {
-  readonly depth: number;
-  /** Monotonic time; null if the queue has not grown since it was first observed. */
-  readonly grewAtMs: number | null;
+/** A queue that has grown since it was first observed. */
+interface GrownQueue extends QueueCounters {
+  readonly name: string;
+  /** Monotonic time. */
+  readonly grewAtMs: number;
 }
 
 /**
- * Detects queues that grow without a consumer, and growing dead letter queues. Checks all queues every ten seconds, in
- * batches.
+ * Detects queues that grow without a consumer, and growing dead letter queues. Every ten seconds, it checks the queues that
+ * have changed.
  */
 export class QueueAlarms {
   readonly #ports: QueueAlarmsPorts;
-  /** Queues that may cause an alarm; null before this master's first check. */
-  #observations: ReadonlyMap<string, QueueObservation> | null = null;
+  #feed: QueueFeed | null = null;
+  /** The depths of the queues that may cause an alarm. */
+  readonly #depths = new Map<string, number>();
+  readonly #grown = new Map<string, GrownQueue>();
   #findings: readonly AlarmCondition[] = [];
   #checkedAtMs = -Infinity;
+  #isChecking = false;
 
   constructor(ports: QueueAlarmsPorts) {
     this.#ports = ports;
@@ -47,48 +51,62 @@ export class QueueAlarms {
   /** Returns the result of the latest check, and starts the next one when it is due. */
   check(): readonly AlarmCondition[] {
     const { clock, isMaster } = this.#ports;
-    if (!isMaster()) {
-      this.#observations = null;
+    if (this.#isChecking) return this.#findings;
+    if (!isMaster() || this.#feed?.isOpen() === false) {
+      this.#feed = null;
+      this.#depths.clear();
+      this.#grown.clear();
       this.#findings = [];
     } else if (clock.monotonicMs() - this.#checkedAtMs >= checkIntervalMs) {
       this.#checkedAtMs = clock.monotonicMs();
-      void this.#check();
+      this.#isChecking = true;
+      void runInTurns(clock, this.#check());
     }
     return this.#findings;
   }
 
-  async #check(): Promise<void> {
-    const { clock, eachQueue, isForDeadLetters } = this.#ports;
+  *#check(): Steps {
+    const { clock, followQueues, isForDeadLetters } = this.#ports;
     const now = clock.monotonicMs();
-    const observations = new Map<string, QueueObservation>();
-    const [withoutConsumer, withDeadLetters]: [QueueStatus[], QueueStatus[]] = [[], []];
-    let checkedCount = 0;
-    for (const queue of eachQueue()) {
-      if (++checkedCount % queuesPerTurn === 0) await new Promise<void>((resolve) => void clock.setTimer(0, resolve));
-      const { name, depth, consumers } = queue;
-      const holdsDeadLetters = isForDeadLetters(name);
-      if (depth === 0 || (!holdsDeadLetters && (consumers > 0 || depth < depthMin || queue.stream !== undefined)))
-        continue;
-      const previous = this.#observations?.get(name);
-      // Queues of dead letters are observed as long as they hold any, so this one was empty.
-      const isNew = previous === undefined && holdsDeadLetters && this.#observations !== null;
-      const hasGrown = isNew || (previous !== undefined && depth > previous.depth);
-      const grewAtMs = hasGrown ? now : (previous?.grewAtMs ?? null);
-      observations.set(name, { depth, grewAtMs });
-      if (grewAtMs === null) continue;
-      if (!holdsDeadLetters) withoutConsumer.push(queue);
-      else if (now - grewAtMs < deadLetterMs) withDeadLetters.push(queue);
+    const isFirst = this.#feed === null;
+    for (const [name, queue] of (this.#feed ??= followQueues()).read()) {
+      this.#observe(name, queue, isFirst, now);
+      yield queueCost;
     }
-    this.#observations = observations;
+    const [withoutConsumer, withDeadLetters]: [GrownQueue[], GrownQueue[]] = [[], []];
+    for (const queue of this.#grown.values()) {
+      const holdsDeadLetters = isForDeadLetters(queue.name);
+      if (holdsDeadLetters ? now - queue.grewAtMs >= deadLetterMs : !isAbandoned(queue)) this.#grown.delete(queue.name);
+      else (holdsDeadLetters ? withDeadLetters : withoutConsumer).push(queue);
+      yield queueCost;
+    }
     this.#findings = [
       ...deepest(withoutConsumer).map(noConsumerAlarm),
       ...deepest(withDeadLetters).map(deadLetterAlarm),
     ];
+    this.#isChecking = false;
+  }
+
+  #observe(name: string, queue: QueueCounters | undefined, isFirst: boolean, now: number): void {
+    const holdsDeadLetters = this.#ports.isForDeadLetters(name);
+    if (queue === undefined || queue.depth === 0 || !(holdsDeadLetters || isAbandoned(queue))) {
+      this.#depths.delete(name);
+      return void this.#grown.delete(name);
+    }
+    // Queues of dead letters are observed as long as they hold any, so an unknown one was empty.
+    const before = this.#depths.get(name) ?? (holdsDeadLetters && !isFirst ? 0 : Infinity);
+    const grewAtMs = queue.depth > before ? now : this.#grown.get(name)?.grewAtMs;
+    this.#depths.set(name, queue.depth);
+    if (grewAtMs !== undefined) this.#grown.set(name, { ...queue, name, grewAtMs });
   }
 }
 
+function isAbandoned({ depth, consumers, isStream }: QueueCounters): boolean {
+  return consumers === 0 && depth >= depthMin && !isStream;
+}
+
 /** The limit applies to each virtual host, so that none displaces the alarms of another. */
-function deepest(queues: readonly QueueStatus[]): readonly QueueStatus[] {
+function deepest(queues: readonly GrownQueue[]): readonly GrownQueue[] {
   const counts = new Map<string, number>();
   return queues
     .toSorted((a, b) => b.depth - a.depth)
@@ -98,7 +116,7 @@ function deepest(queues: readonly QueueStatus[]): readonly QueueStatus[] {
     });
 }
 
-function noConsumerAlarm({ name, depth }: QueueStatus): AlarmCondition {
+function noConsumerAlarm({ name, depth }: GrownQueue): AlarmCondition {
   return {
     code: 'no-consumer',
     severity: 'warning',
@@ -108,7 +126,7 @@ function noConsumerAlarm({ name, depth }: QueueStatus): AlarmCondition {
   };
 }
 
-function deadLetterAlarm({ name, depth }: QueueStatus): AlarmCondition {
+function deadLetterAlarm({ name, depth }: GrownQueue): AlarmCondition {
   return {
     code: 'dead-letters',
     severity: 'warning',

@@ -1,6 +1,6 @@
-import type { QueueCounters } from '@lockstep/core';
+import type { QueueCounters, QueueFeed } from '@lockstep/core';
 import { hostOf, runInTurns } from '@lockstep/kernel';
-import type { Clock, Disk, Timer } from '@lockstep/kernel';
+import type { Clock, Disk, Steps, Timer } from '@lockstep/kernel';
 
 import type { NodeRequests } from '../requests/node-requests.ts';
 import type { FiguresEvent } from '../watch/events.ts';
@@ -28,7 +28,7 @@ export interface BrokerHistoryPorts {
   readonly disk: Disk;
   readonly requests: NodeRequests;
   readonly isMaster: () => boolean;
-  readonly eachQueue: () => Iterable<QueueCounters>;
+  readonly followQueues: () => QueueFeed;
   /** See `Replica.generationOf`. */
   readonly generationOf: (host: string) => number;
   /** The rates are those since the previous call. Must not reject. */
@@ -36,9 +36,10 @@ export interface BrokerHistoryPorts {
 }
 
 /** A queue as the master saw it last. */
-interface SeenQueue extends Omit<QueueCounters, 'name'> {
+interface SeenQueue extends QueueCounters {
+  /** See `#idOf`. */
+  readonly id: string;
   readonly key: number;
-  readonly scan: number;
 }
 
 const intervalMs = 10_000;
@@ -47,8 +48,8 @@ const delayMs = 1000;
 const bytesMax = 32 * 1024 * 1024;
 /** Further queues have no history. A sample then fits into one answer between nodes. */
 const queuesMax = 150_000;
-/** Number of queues read before messages get a turn; takes a few milliseconds. */
-const queuesPerTurn = 1000;
+/** To read a queue, in the units of `Steps`. */
+const queueCost = 10;
 /** An answer ends with the sample that exceeds this size. */
 const answerBytes = 256 * 1024;
 /** The figures of the whole broker are stored like those of a queue. */
@@ -62,7 +63,7 @@ export class BrokerHistory {
   readonly #ports: BrokerHistoryPorts;
   readonly #store: SampleStore;
   readonly #seen = new Map<string, SeenQueue>();
-  #scans = 0;
+  #feed: QueueFeed | null = null;
   /** Null: this master has not read the queues yet. */
   #scannedAt: { readonly wallMs: number; readonly monotonicMs: number } | null = null;
   /** Whether the next sample must name all queues, because the previous one may be of another master. */
@@ -134,10 +135,12 @@ export class BrokerHistory {
   /** Returns the time until the next sample. The first call of a master only reads the counters. */
   async #takeSample(): Promise<number> {
     const { clock, readFigures, isMaster } = this.#ports;
+    if (this.#feed?.isOpen() !== true) this.#forgetQueues();
+    const feed = (this.#feed ??= this.#ports.followQueues());
     const before = this.#scannedAt;
     const now = { wallMs: Math.round(clock.wallMs()), monotonicMs: clock.monotonicMs() };
     const spanMs = Math.max(1, Math.round(now.monotonicMs - (before?.monotonicMs ?? 0)));
-    const [figures, rows] = await Promise.all([readFigures(), this.#scanQueues(spanMs)]);
+    const [figures, rows] = await Promise.all([readFigures(), runInTurns(clock, this.#scanQueues(feed, spanMs))]);
     this.#scannedAt = isMaster() && !this.#isStopped ? now : null;
     if (this.#scannedAt === null) return delayMs;
     if (before !== null) {
@@ -151,47 +154,36 @@ export class BrokerHistory {
   }
 
   /** Returns the queues that have changed during the last `spanMs`. */
-  async #scanQueues(spanMs: number): Promise<Map<number, QueueFigures>> {
-    const { clock, eachQueue } = this.#ports;
+  *#scanQueues(feed: QueueFeed, spanMs: number): Steps<Map<number, QueueFigures>> {
     const rows = new Map<number, QueueFigures>();
-    const scan = ++this.#scans;
-    // A counter begins at 0 again if its queue was removed.
-    const perSecond = (count: number, before: number): number =>
-      ((count < before ? count : count - before) * 1000) / spanMs;
-    let count = 0;
-    for (const { name, depth, consumers, added, removed, moved, destroyed } of eachQueue()) {
-      if (++count % queuesPerTurn === 0) await new Promise<void>((resolve) => void clock.setTimer(0, resolve));
+    for (const [name, counters] of feed.read()) {
+      yield queueCost;
       if (this.#isStopped) return rows;
-      const id = this.#idOf(name);
-      const seen = this.#seen.get(id);
-      if (seen === undefined && this.#seen.size >= queuesMax) continue;
-      const key = seen?.key ?? keyOf(id);
-      const [inPerSecond, outPerSecond] = [perSecond(added, seen?.added ?? 0), perSecond(removed, seen?.removed ?? 0)];
-      const previous = this.#needsComplete || seen === undefined ? noFigures : seen;
-      if (inPerSecond + outPerSecond > 0 || depth !== previous.depth || consumers !== previous.consumers)
-        rows.set(key, { depth, consumers, inPerSecond, outPerSecond });
-      const unconsumed = {
-        inPerSecond: perSecond(moved, seen?.moved ?? 0),
-        outPerSecond: perSecond(destroyed, seen?.destroyed ?? 0),
-      };
-      if (unconsumed.inPerSecond + unconsumed.outPerSecond > 0)
-        rows.set(unconsumedKeyOf(key), { ...noFigures, ...unconsumed });
-      const now = { key, scan, depth, consumers, added, removed, moved, destroyed };
-      if (seen === undefined) this.#seen.set(id, now);
-      else Object.assign(seen, now);
+      const [id, seen] = [this.#idOf(name), this.#seen.get(name)];
+      if (seen !== undefined && (counters === undefined || seen.id !== id)) {
+        this.#seen.delete(name);
+        if (seen.depth + seen.consumers > 0) rows.set(seen.key, noFigures);
+      }
+      if (counters === undefined || (!this.#seen.has(name) && this.#seen.size >= queuesMax)) continue;
+      const key = seen?.id === id ? seen.key : keyOf(id);
+      addRows(rows, key, counters, this.#seen.get(name), spanMs);
+      this.#seen.set(name, { id, key, ...counters });
     }
-    for (const [id, seen] of this.#seen) {
-      if (seen.scan === scan) continue;
-      this.#seen.delete(id);
-      if (seen.depth + seen.consumers > 0) rows.set(seen.key, noFigures);
+    for (const { key, depth, consumers } of this.#needsComplete ? this.#seen.values() : []) {
+      if (depth + consumers > 0 && !rows.has(key)) rows.set(key, { ...noFigures, depth, consumers });
+      yield 2;
     }
     return rows;
   }
 
+  #forgetQueues(): void {
+    this.#feed = this.#scannedAt = null;
+    this.#seen.clear();
+  }
+
   /** Returns the time until the next request. */
   async #copySamples(): Promise<number> {
-    this.#scannedAt = null;
-    this.#seen.clear();
+    this.#forgetQueues();
     const { reply, failure } = await this.#ports.requests.samplesAfter.ask(this.#store.samples.at(-1)?.toMs ?? 0);
     if (failure !== undefined || this.#ports.isMaster()) return delayMs;
     const samples = reply.flatMap((text) => decodeSample(Buffer.from(text, 'base64')) ?? []);
@@ -220,4 +212,26 @@ export class BrokerHistory {
     // A timer can fire a little early.
     return leftMs < delayMs / 2 ? leftMs + intervalMs : leftMs;
   }
+}
+
+/** Adds the rows of a queue whose figures differ from those that were `seen` before. */
+function addRows(
+  rows: Map<number, QueueFigures>,
+  key: number,
+  now: QueueCounters,
+  seen: QueueCounters | undefined,
+  spanMs: number,
+): void {
+  const perSecond = (counter: 'added' | 'removed' | 'moved' | 'destroyed'): number => {
+    const [count, before] = [now[counter], seen?.[counter] ?? 0];
+    // A counter begins at 0 again if its queue was removed.
+    return ((count < before ? count : count - before) * 1000) / spanMs;
+  };
+  const { depth, consumers } = now;
+  const [inPerSecond, outPerSecond] = [perSecond('added'), perSecond('removed')];
+  if (inPerSecond + outPerSecond > 0 || depth !== (seen?.depth ?? 0) || consumers !== (seen?.consumers ?? 0))
+    rows.set(key, { depth, consumers, inPerSecond, outPerSecond });
+  const unconsumed = { inPerSecond: perSecond('moved'), outPerSecond: perSecond('destroyed') };
+  if (unconsumed.inPerSecond + unconsumed.outPerSecond > 0)
+    rows.set(unconsumedKeyOf(key), { ...noFigures, ...unconsumed });
 }

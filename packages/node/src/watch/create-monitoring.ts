@@ -55,7 +55,7 @@ export function createMonitoring(parts: NodeParts, linking: NodeLinking): Monito
     disk: options.disk,
     requests,
     isMaster,
-    eachQueue: () => broker.status.eachQueueCounters(),
+    followQueues: () => broker.status.followQueues(),
     generationOf: (name) => broker.replica.generationOf(name),
     readFigures: createFiguresReader(overview, clock),
   });
@@ -71,7 +71,7 @@ function createAlarms(parts: NodeParts, { links, backlogs }: NodeLinking): Alarm
   const queues = new QueueAlarms({
     clock,
     isMaster,
-    eachQueue: () => broker.status.eachQueue(),
+    followQueues: () => broker.status.followQueues(),
     isForDeadLetters: (queue) =>
       isDefaultDeadLetterQueue(queue) || options.destinations?.isForDeadLetters(queue) === true,
   });

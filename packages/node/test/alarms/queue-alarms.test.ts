@@ -1,8 +1,9 @@
-import type { QueueStatus } from '@lockstep/core';
 import { SimWorld } from '@lockstep/testkit';
 import t from 'tap';
 
 import { QueueAlarms } from '../../src/alarms/queue-alarms.ts';
+import { feedOf } from '../queue-feed.ts';
+import type { NamedCounters } from '../queue-feed.ts';
 
 t.test('new dead letters raise an alarm, but those from before this mastership do not', async (t) => {
   const world = new SimWorld(1);
@@ -11,7 +12,7 @@ t.test('new dead letters raise an alarm, but those from before this mastership d
   const alarms = new QueueAlarms({
     clock: world.host('a').start().clock,
     isMaster: () => isMaster,
-    eachQueue: () => [...depths].map(([name, depth]) => ({ name, depth, consumers: 0 }) as QueueStatus),
+    followQueues: () => feedOf(() => [...depths].map(([name, depth]) => ({ name, depth, consumers: 0 }) as NamedCounters)),
     isForDeadLetters: (queue) => queue.startsWith('/queue/DLQ'),
   });
   /** Returns the queues that have an alarm ten seconds later. */

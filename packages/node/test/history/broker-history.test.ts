@@ -1,4 +1,3 @@
-import type { QueueCounters } from '@lockstep/core';
 import { runInTurns } from '@lockstep/kernel';
 import { SimWorld } from '@lockstep/testkit';
 import t from 'tap';
@@ -7,6 +6,8 @@ import { BrokerHistory } from '../../src/history/broker-history.ts';
 import { SampleStore } from '../../src/history/sample-store.ts';
 import { encodeRows, noFigures } from '../../src/history/sample.ts';
 import type { FiguresEvent } from '../../src/watch/events.ts';
+import { feedOf } from '../queue-feed.ts';
+import type { NamedCounters } from '../queue-feed.ts';
 import { RequestNetwork } from '../requests/request-network.ts';
 
 const hourMs = 3_600_000;
@@ -17,7 +18,7 @@ class Nodes {
   readonly world = new SimWorld(1);
   readonly network = new RequestNetwork();
   /** Returns the queues at a time since the start. */
-  queues: (seconds: number) => readonly QueueCounters[] = () => [];
+  queues: (seconds: number) => readonly NamedCounters[] = () => [];
   readonly generations = new Map<string, number>();
 
   start(name: string): BrokerHistory {
@@ -26,7 +27,7 @@ class Nodes {
       clock,
       disk,
       isMaster: () => this.network.master === name,
-      eachQueue: () => this.queues(this.world.simulation.nowMs / 1000),
+      followQueues: () => feedOf(() => this.queues(this.world.simulation.nowMs / 1000)),
       generationOf: (host) => this.generations.get(host) ?? 0,
       readFigures: async () => ({ messages: 7, receivedPerSecond: 0.5, deliveredPerSecond: 1 }) as FiguresEvent,
       requests: this.network.join(name),
@@ -45,16 +46,17 @@ class Nodes {
   }
 }
 
-const busy = (seconds: number): QueueCounters => ({
+const busy = (seconds: number): NamedCounters => ({
   name: 'busy',
   depth: Math.floor(seconds),
   consumers: 2,
+  isStream: false,
   added: 3 * seconds,
   removed: 2 * seconds,
   moved: 0,
   destroyed: 0,
 });
-const idle = { name: 'idle', depth: 20_000, consumers: 0, added: 0, removed: 0, moved: 0, destroyed: 0 };
+const idle = { ...busy(0), name: 'idle', depth: 20_000, consumers: 0 };
 
 t.test('the history has the last hour in detail, the last day in outline, and idle queues all along', async (t) => {
   const nodes = new Nodes();

@@ -138,6 +138,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     const consumer = new Consumer(receiver, queue, this.#lastHolderId, request, windowOf);
     this.#consumers.set(consumer.holderId, consumer);
     queue.add(consumer);
+    this.#state.messages.changes.note(queue.queue);
     return consumer;
   }
 
@@ -147,6 +148,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     consumer.queue.remove(consumer);
     consumer.window.close();
     consumer.ackTimeout?.close();
+    this.#state.messages.changes.note(consumer.queue.queue);
     this.onUnsubscribed?.(consumer.queue.queue.name);
     if (consumer.receiver === this.#linkConsumers) consumer.queue.linkConsumers--;
     else {

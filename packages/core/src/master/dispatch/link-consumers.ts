@@ -1,4 +1,4 @@
-import { hostOf } from '@lockstep/kernel';
+import { BoundedCache, hostOf } from '@lockstep/kernel';
 import { noConsumerAttributes } from '../../model/consumer-attributes.ts';
 import type { ConsumerAttributes } from '../../model/consumer-attributes.ts';
 import type { Message } from '../../model/effects.ts';
@@ -22,7 +22,9 @@ const exclusivePriority = Number.MAX_SAFE_INTEGER;
 /** Delay before messages that no link accepted are offered again, milliseconds. */
 const retryMs = 1000;
 /** Compiled selectors that are cached. Request/reply traffic uses a new selector for each request. */
-const filtersMax = 1000;
+const filtersBytesMax = 4 * 1024 * 1024;
+/** Memory for a compiled selector, for each character of its text. */
+const filterBytesPerCharacter = 64;
 
 /** A queue message that was assigned to a link. */
 export interface ForwardedQueueMessage extends ChosenLinkCredit {
@@ -85,7 +87,7 @@ export class LinkConsumers implements ConsumerNode {
   readonly #byKey = new Map<ConsumerKey, LinkConsumer>();
   #lastKey = 0;
   #assigned: ForwardedQueueMessage[] = [];
-  readonly #filters = new Map<string, MessageFilter>();
+  readonly #filters = new BoundedCache<MessageFilter>(filtersBytesMax);
 
   constructor(remoteDemand: RemoteDemandSource, ports: LinkConsumersPorts) {
     this.#remoteDemand = remoteDemand;
@@ -159,9 +161,8 @@ export class LinkConsumers implements ConsumerNode {
   #localFilter(selector: string): MessageFilter {
     let filter = this.#filters.get(selector);
     if (filter === undefined) {
-      if (this.#filters.size >= filtersMax) this.#filters.clear();
       filter = this.#ports.filterOf(selector);
-      this.#filters.set(selector, filter);
+      this.#filters.set(selector, filter, selector.length * filterBytesPerCharacter);
     }
     return filter;
   }

@@ -6,7 +6,10 @@ interface CachedName {
   readonly bytes: Uint8Array;
 }
 
-const cachedNamesMax = 65_536;
+/** The route of a topic message can name any number of queues, so the cache counts bytes. */
+const cacheBytesMax = 8 * 1024 * 1024;
+/** Memory for the objects of an entry. Its text takes up to two bytes for each character. */
+const entryBytes = 320;
 
 /**
  * Converts destination names between text and bytes, with a cache, because the same few names come with every message.
@@ -14,6 +17,7 @@ const cachedNamesMax = 65_536;
 export class DestinationNames {
   readonly #byName = new Map<string, CachedName>();
   readonly #byHash = new Map<number, CachedName>();
+  #cacheBytes = 0;
   /** The last result of `read`. Consecutive commands mostly have the same name. */
   #last: CachedName = { name: '', bytes: new Uint8Array(0) };
 
@@ -38,7 +42,10 @@ export class DestinationNames {
   }
 
   #addToCache(name: string, bytes: Uint8Array): CachedName {
-    if (this.#byName.size >= cachedNamesMax) {
+    const size = entryBytes + 2 * name.length + bytes.length;
+    this.#cacheBytes += size;
+    if (this.#cacheBytes > cacheBytesMax) {
+      this.#cacheBytes = size;
       this.#byName.clear();
       this.#byHash.clear();
     }

@@ -1,9 +1,10 @@
-import { bareName, prefixOf } from '@lockstep/kernel';
+import { bareName, BoundedCache, prefixOf } from '@lockstep/kernel';
 import { DestinationPattern, hasInnerMultiLevelWildcard, hasWildcard } from './destination-pattern.ts';
 
-/** Limits of the cache: names, and values in all results together. */
-const cachedNamesMax = 10_000;
-const cachedValuesMax = 100_000;
+const cacheBytesMax = 4 * 1024 * 1024;
+/** Memory for a set, and for each of its values. */
+const setBytes = 160;
+const valueBytes = 32;
 
 /** One level of the patterns. `*` is stored like a name. */
 class Level<T> {
@@ -29,8 +30,7 @@ export class DestinationIndex<T> {
   readonly #innerRestPatterns = new Map<string, { readonly pattern: DestinationPattern; readonly values: Set<T> }>();
   readonly #noValues: ReadonlySet<T> = new Set();
   /** Results of recent searches since the last change of a pattern. */
-  readonly #cache = new Map<string, ReadonlySet<T>>();
-  #cachedValues = 0;
+  readonly #cache = new BoundedCache<ReadonlySet<T>>(cacheBytesMax);
 
   /** Adds a value once for each name or pattern. */
   add(nameOrPattern: string, value: T): void {
@@ -39,14 +39,14 @@ export class DestinationIndex<T> {
       const pattern = known?.pattern ?? DestinationPattern.parse(nameOrPattern);
       if (pattern !== undefined)
         this.#innerRestPatterns.set(nameOrPattern, { pattern, values: (known?.values ?? new Set()).add(value) });
-      this.#clearCache();
+      this.#cache.clear();
       return;
     }
     if (hasWildcard(nameOrPattern)) {
       const { level, isRest } = this.#levelOf(nameOrPattern);
       if (isRest) (level.rest ??= new Set()).add(value);
       else (level.ends ??= new Set()).add(value);
-      this.#clearCache();
+      this.#cache.clear();
       return;
     }
     const values = this.#byName.get(nameOrPattern);
@@ -60,12 +60,12 @@ export class DestinationIndex<T> {
       const values = this.#innerRestPatterns.get(nameOrPattern)?.values;
       values?.delete(value);
       if (values?.size === 0) this.#innerRestPatterns.delete(nameOrPattern);
-      this.#clearCache();
+      this.#cache.clear();
       return;
     }
     if (hasWildcard(nameOrPattern)) {
       removeFrom(this.#root, levelsOf(nameOrPattern), 0, value);
-      this.#clearCache();
+      this.#cache.clear();
       return;
     }
     const values = this.#byName.get(nameOrPattern);
@@ -78,7 +78,7 @@ export class DestinationIndex<T> {
     this.#byName.clear();
     this.#root.next.clear();
     this.#innerRestPatterns.clear();
-    this.#clearCache();
+    this.#cache.clear();
   }
 
   /** Returns each value once, even if several of its patterns match. Valid until the next change. */
@@ -93,15 +93,8 @@ export class DestinationIndex<T> {
       if (pattern.covers(name)) for (const value of values) all.add(value);
     }
     const found = all.size === named.size ? named : all;
-    this.#cachedValues += found.size;
-    if (this.#cache.size >= cachedNamesMax || this.#cachedValues > cachedValuesMax) this.#clearCache();
-    this.#cache.set(name, found);
+    this.#cache.set(name, found, found === named ? 0 : setBytes + found.size * valueBytes);
     return found;
-  }
-
-  #clearCache(): void {
-    this.#cache.clear();
-    this.#cachedValues = 0;
   }
 
   #levelOf(pattern: string): { readonly level: Level<T>; readonly isRest: boolean } {

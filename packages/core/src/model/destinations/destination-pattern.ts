@@ -18,6 +18,10 @@ export class DestinationPattern {
     this.prefix = kind + (wildAt === -1 ? levels : levels.slice(0, wildAt)).join('.');
   }
 
+  get text(): string {
+    return this.#kind + this.#levels.join('.');
+  }
+
   /** Undefined: the text is not a valid pattern. */
   static parse(text: string): DestinationPattern | undefined {
     if (text === '>') return new DestinationPattern('', ['>']);
