@@ -16,6 +16,7 @@ export interface Costs {
   readonly accountBytes: number;
   /** Percent of a core. */
   readonly idlePercent: number;
+  /** 0 for things that a restart ends. */
   readonly restartMs: number;
   readonly reloadMs: number;
   /** 0 for settings, which change with a reload. */
@@ -33,9 +34,8 @@ class GrowingNode {
   readonly #thing: Thing;
   readonly #cluster: ProcessCluster;
   readonly #node: ProcessNode;
-  #clients: LoadClient[] = [];
+  readonly #clients: LoadClient[] = [];
   #count = 0;
-  #besideCount = 0;
 
   constructor(thing: Thing, cluster: ProcessCluster) {
     [this.#thing, this.#cluster, this.#node] = [thing, cluster, cluster.nodes[0]!];
@@ -55,29 +55,27 @@ class GrowingNode {
     // The lowest counts, because the first intervals have the work that the new things have left.
     const idle: number[] = [];
     for (let i = 0; i < 3; i++) idle.push(...(await measureIdle([node], idleSeconds)));
-    const before = this.#thing.lasts === 'stored' ? null : await this.measureMemory();
-    await cluster.kill(node, 'SIGTERM');
-    this.dropClients();
-    cluster.revive(node);
-    await cluster.settled();
-    const restartMs = cpuMsOf(node, 'main');
-    if (this.#thing.lasts !== 'stored') this.#count = 0;
-    const memory = before ?? (await this.measureMemory());
-    return { count, ...memory, idlePercent: Math.min(...idle), restartMs, reloadMs, oneMoreMs };
+    const restartMs = this.#thing.lasts === 'stored' ? await this.#restart() : 0;
+    return { count, ...(await this.measureMemory()), idlePercent: Math.min(...idle), restartMs, reloadMs, oneMoreMs };
   }
 
   dropClients(): void {
     for (const client of this.#clients) client.drop();
-    this.#clients = [];
+  }
+
+  async #restart(): Promise<number> {
+    await this.#cluster.kill(this.#node, 'SIGTERM');
+    this.#cluster.revive(this.#node);
+    await this.#cluster.settled();
+    return cpuMsOf(this.#node, 'main');
   }
 
   /** Returns the cost of one more: the lowest of three batches, since a collection or a snapshot may fall into one. */
   async #growTo(count: number): Promise<number> {
     const { usual, frames, beside, permanent } = this.#thing;
     if (frames === undefined) return 0;
-    if (permanent !== undefined) await this.#connect([`client-id:${'c'.repeat(200)}`]).request(permanent);
-    if (beside !== undefined) await this.#connect([]).request(range(this.#besideCount, count, beside).join(''));
-    this.#besideCount = count;
+    if (permanent !== undefined && this.#count === 0) await this.#connect(['client-id:permanent']).request(permanent);
+    if (beside !== undefined) await this.#connect([]).request(range(this.#count, count, beside).join(''));
     const batch = Math.floor(usual / 5);
     await this.#create(count - 3 * batch - this.#count);
     const times: number[] = [];

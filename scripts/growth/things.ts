@@ -39,7 +39,7 @@ const tenRooms = (i: number): string => range(i * 10, i * 10 + 10, (room) => sen
 const reader = ['x-stream-offset:first', 'ack:client', 'prefetch-count:1'];
 const ofConnection = { lasts: 'connected', limitedBy: 'limits.subscriptions' } as const;
 const ofOperator = { lasts: 'stored', limitedBy: 'the operator' } as const;
-const longName = 'n'.repeat(200);
+const longName = 'n'.repeat(220);
 /** Another half of 40 selectors for each number. */
 const someHalf = (i: number): readonly string[] =>
   range(0, 20, (pair) => `h${pair * 2 + ((i >> (pair % 13)) & 1)}:yes`);
@@ -64,7 +64,7 @@ const messages = {
     frames: (i) => send('/topic/news', `duplicate-id:message-${i}`),
   },
   'consumed-message': {
-    usual: 300,
+    usual: 400,
     lasts: 'gone',
     permanent: range(0, 40, (i) =>
       subscribe(i, '/topic/news', `activemq.subscriptionName:${longName}${i}`, `selector:h${i} = 'yes'`),

@@ -58,7 +58,9 @@ export class MasterAttachment {
 
   /** True if the attachment or a master message waits until this node has applied more. */
   get waitsForApply(): boolean {
-    return this.isOpen && (!this.isAccepted || this.#inbox.size > 0);
+    // Messages also wait in the inbox for the budget of a turn.
+    const next = this.#inbox.peek();
+    return this.isOpen && (!this.isAccepted || (next !== undefined && !this.#hasAppliedFor(next)));
   }
 
   /** True if the master has accepted the attachment and its window has room for SENDs. */
@@ -176,8 +178,11 @@ export class MasterAttachment {
   }
 
   #isDue(message: EdgeMessage): boolean {
-    const { turnBudget, state } = this.#parts;
-    return !turnBudget.isSpent && (!('applied' in message) || message.applied <= state.applied);
+    return !this.#parts.turnBudget.isSpent && this.#hasAppliedFor(message);
+  }
+
+  #hasAppliedFor(message: EdgeMessage): boolean {
+    return !('applied' in message) || message.applied <= this.#parts.state.applied;
   }
 
   /** `owned`: the message's bytes are already a copy. */

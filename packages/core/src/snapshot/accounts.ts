@@ -12,16 +12,15 @@ export type CapturedAccount = readonly [queue: string, account: Readonly<OpenAcc
 /** In the place of a queue's name: the account of all queues together. */
 const allQueues = '';
 
-/** Copies the accounts, with the total first. Empty while nothing is counted. */
-export function captureAccounts({ isEnabled, total, all }: QueueAccounts): readonly CapturedAccount[] {
-  if (!isEnabled) return [];
-  const captured = [capture(allQueues, total)];
-  for (const [queue, account] of all) captured.push(capture(queue, account));
-  return captured;
-}
-
-function capture(queue: string, { entered, left, isUsed }: Readonly<OpenAccount>): CapturedAccount {
-  return [queue, { entered, left: { ...left }, isUsed }];
+/** Captures the accounts, with the total first. Empty while nothing is counted. */
+export function captureAccounts(accounts: QueueAccounts): Iterable<CapturedAccount> {
+  if (!accounts.isEnabled) return [];
+  const total = { ...accounts.total, left: { ...accounts.total.left } };
+  const [queues, captured] = accounts.capture();
+  return (function* (): Generator<CapturedAccount, void> {
+    yield [allQueues, total];
+    for (const [i, queue] of queues.entries()) yield [queue, captured[i]!];
+  })();
 }
 
 /** Layout: queue, whether it is used, entered, a bit for each reason that has a count, and these counts. */

@@ -15,8 +15,9 @@ import { writeRevision } from '../state/settings-history.ts';
 import type { SettingsRevision } from '../state/settings-history.ts';
 import type { TransactionPart, ProposalSequenceView } from '../state/proposal-sequence-state.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
-import { captureState, sortByHash } from './capture-state.ts';
-import type { CapturedState, CapturedList, CapturedQueue } from './capture-state.ts';
+import type { CapturedList, CapturedQueue } from './capture-queues.ts';
+import { captureState } from './capture-state.ts';
+import type { CapturedState } from './capture-state.ts';
 import { countScale, messageFlag, sectionType, stateSnapshotVersion } from './format.ts';
 import { writeLinkItem, writePlace } from './links.ts';
 import { writeAccount } from './accounts.ts';
@@ -30,6 +31,8 @@ const chunkBytes = 40 * 1024;
 const chunkSlots = 32_768;
 /** A queue counts as this many slots. */
 const queueSlots = 8;
+/** The accounts precede the queues, and a chunk has about half as many. So all queues are captured when their turn comes. */
+const queuesPerChunk = 4000;
 
 /**
  * A snapshot of the state at the time of construction, in chunks of at most 64 KiB. Each chunk is made on demand and
@@ -58,7 +61,8 @@ export class StateSnapshot implements Iterable<Uint8Array> {
     this.#writeHead();
     for (const revision of this.#capture.settings) yield* this.#settings(revision);
     for (const ofHost of this.#capture.duplicateIds) yield* this.#duplicateIds(ofHost);
-    const declarations = [...this.#capture.declarations].sort((a, b) => a.position - b.position);
+    // They are nearly always in this order already.
+    const declarations = this.#capture.declarations.toSorted((a, b) => a.position - b.position);
     yield* this.#runs(sectionType.declarations, declarations, (stored) => {
       this.#section.number(stored.position);
       this.#section.number(stored.usedMs);
@@ -75,7 +79,7 @@ export class StateSnapshot implements Iterable<Uint8Array> {
       this.#section.prefixed(encodeText(host));
       this.#section.number(position);
     });
-    for (const bin of this.#capture.bins) for (const queue of sortByHash(bin)) yield* this.#queue(queue);
+    for (const queue of this.#capture.queues.sorted()) yield* this.#queue(queue);
     this.#beginSection(sectionType.end);
     this.#section.number(this.#messageCount);
     this.#endSection();
@@ -291,6 +295,7 @@ export class StateSnapshot implements Iterable<Uint8Array> {
     const bytes = this.#chunk.view(0, this.#chunk.length).slice();
     this.#chunk.clear();
     this.#slotsInChunk = 0;
+    this.#capture.queues.advance(queuesPerChunk);
     return bytes;
   }
 }

@@ -150,7 +150,10 @@ export class Declarations {
   /** Replaces a declaration with the same key. */
   set(declaration: Declaration, position: number, usedMs: number): void {
     const stored: Stored = { ...declaration, key: declarationKey(declaration), position, usedMs };
-    this.delete(stored.key);
+    const known = this.#byKey.get(stored.key);
+    if (known !== undefined) this.#unindex(known);
+    // The map keeps the order of the positions, so that a snapshot has nothing to sort.
+    if (known?.position !== position) this.#byKey.delete(stored.key);
     this.#byKey.set(stored.key, stored);
     if (isTopicSource(stored)) for (const topic of splitComposite(stored.topic)) this.#sources.add(topic, stored);
     else addTo(this.#byEndedTopic, endedTopicOf(stored), stored);
@@ -170,6 +173,11 @@ export class Declarations {
     const stored = this.#byKey.get(key);
     if (stored === undefined) return;
     this.#byKey.delete(key);
+    this.#unindex(stored);
+    this.#onChange(stored.queue);
+  }
+
+  #unindex(stored: Stored): void {
     if (isTopicSource(stored)) for (const topic of splitComposite(stored.topic)) this.#sources.delete(topic, stored);
     else deleteFrom(this.#byEndedTopic, endedTopicOf(stored), stored);
     if (stored.kind === 'collector') deleteFrom(this.#collectors, stored.queue, stored);
@@ -177,7 +185,6 @@ export class Declarations {
     if (stored.kind === 'durable-owner') deleteFrom(this.#durableOwners, stored.queue, stored);
     if (stored.kind === 'stream') this.#streams.delete(stored.queue);
     if (stored.kind === 'exclusive') this.#exclusive.delete(stored);
-    this.#onChange(stored.queue);
   }
 
   /** For `checkState`: each index has the current declarations of its kinds, and no others. */

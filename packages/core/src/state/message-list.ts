@@ -28,6 +28,12 @@ export interface Epochs {
   mastership: number;
 }
 
+/** A list for those who change no replicated part of it. */
+export type MessageListView = Omit<
+  MessageList,
+  'insert' | 'removeFound' | 'setCount' | 'setNotBefore' | 'setReturned' | 'countLostConnection'
+>;
+
 const firstCapacity = 8;
 const capacityMax = 512;
 

@@ -2,7 +2,7 @@ import { assert } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
 import type { LiveRecords } from '../model/live-records.ts';
-import type { Epochs } from './message-list.ts';
+import type { QueueEpochs } from './queue-messages.ts';
 import { sharedFlag } from './message-chunk.ts';
 import type { MessageTraits } from './message-traits.ts';
 import { QualifiedQueues } from './qualified-queues.ts';
@@ -97,7 +97,7 @@ class SharedRecords {
  * keep the totals and the record references right.
  */
 export class MessageStore {
-  readonly #epochs: Epochs = { snapshot: 0, mastership: 0 };
+  readonly #epochs: QueueEpochs = { snapshot: 0, mastership: 0, capture: null };
   readonly changes: QueueChanges = new QueueChanges();
   /** The queues that have messages with an expiry time. */
   readonly expiringQueues: Set<Queue> = new Set();
@@ -256,9 +256,18 @@ export class MessageStore {
       assert(all.get(position) === count, 'a shared record miscounts its holders');
   }
 
-  /** Starts a snapshot epoch. The queues' current chunks do not change any more, so a snapshot can keep them. */
-  beginSnapshotEpoch(): void {
+  /**
+   * Starts a snapshot epoch. The queues' current chunks do not change any more, so a snapshot can keep them. `capture` is
+   * told of changes until `endCapture`.
+   */
+  beginSnapshotEpoch(capture: NonNullable<QueueEpochs['capture']>): void {
+    this.#epochs.capture?.finish();
+    this.#epochs.capture = capture;
     this.#epochs.snapshot++;
+  }
+
+  endCapture(): void {
+    this.#epochs.capture = null;
   }
 
   /** Starts a mastership epoch, which invalidates the dispatcher's notes on messages. */

@@ -12,6 +12,8 @@ export interface OpenAccount extends QueueAccount {
   readonly left: Record<LeaveReason, number>;
   /** A message has entered since the account was last examined for removal. */
   isUsed: boolean;
+  /** An account of an earlier epoch may belong to a snapshot, and is copied before a change. Not replicated. */
+  readonly epoch: number;
 }
 
 export interface QueueAccountsPorts {
@@ -37,6 +39,7 @@ export class QueueAccounts {
   readonly total: OpenAccount = emptyAccount();
   readonly #ports: QueueAccountsPorts;
   readonly #byQueue = new Map<string, OpenAccount>();
+  #epoch = 0;
 
   constructor(ports: QueueAccountsPorts) {
     this.#ports = ports;
@@ -58,6 +61,12 @@ export class QueueAccounts {
     }
   }
 
+  /** Returns the queues and their accounts, in the order of `all`. These accounts do not change any more. */
+  capture(): readonly [queues: readonly string[], accounts: readonly Readonly<OpenAccount>[]] {
+    this.#epoch++;
+    return [[...this.#byQueue.keys()], [...this.#byQueue.values()]];
+  }
+
   /** Adds an account from a snapshot. */
   restore(queue: string, account: OpenAccount): void {
     this.#byQueue.set(queue, account);
@@ -65,7 +74,7 @@ export class QueueAccounts {
 
   enter(queue: string): void {
     if (!this.isEnabled) return;
-    const account = this.#byQueue.get(queue) ?? this.#open(queue);
+    const account = this.#writable(queue);
     account.entered++;
     account.isUsed = true;
     if (!isRetainedQueue(queue)) this.total.entered++;
@@ -73,7 +82,7 @@ export class QueueAccounts {
 
   leave(queue: string, reason: LeaveReason): void {
     if (!this.isEnabled) return;
-    const { left } = this.#byQueue.get(queue) ?? this.#open(queue);
+    const { left } = this.#writable(queue);
     const isFirst = left[reason]++ === 0;
     if (isRetainedQueue(queue)) return;
     this.total.left[reason]++;
@@ -86,10 +95,18 @@ export class QueueAccounts {
     if (account !== undefined && isEmpty(account)) this.#byQueue.delete(queue);
   }
 
+  #writable(queue: string): OpenAccount {
+    const account = this.#byQueue.get(queue) ?? this.#open(queue);
+    if (account.epoch === this.#epoch) return account;
+    const copy = { ...account, left: { ...account.left }, epoch: this.#epoch };
+    this.#byQueue.set(queue, copy);
+    return copy;
+  }
+
   #open(queue: string): OpenAccount {
     const accountsMax = idleAccountsMax + this.#ports.countQueues();
     for (let i = 0; i < examinedMax && this.#byQueue.size >= accountsMax; i++) this.#examineOldest();
-    const account = emptyAccount();
+    const account = emptyAccount(this.#epoch);
     this.#byQueue.set(queue, account);
     return account;
   }
@@ -99,12 +116,12 @@ export class QueueAccounts {
     const [queue, account] = this.#byQueue.entries().next().value!;
     this.#byQueue.delete(queue);
     if (!account.isUsed && isEmpty(account) && !this.#ports.isKept(queue)) return;
-    account.isUsed = false;
     this.#byQueue.set(queue, account);
+    this.#writable(queue).isUsed = false;
   }
 }
 
-export function emptyAccount(): OpenAccount {
+export function emptyAccount(epoch: number = 0): OpenAccount {
   const left = {
     acknowledged: 0,
     autoAcknowledged: 0,
@@ -118,7 +135,7 @@ export function emptyAccount(): OpenAccount {
     dropped: 0,
     lost: 0,
   };
-  return { entered: 0, left, isUsed: false };
+  return { entered: 0, left, isUsed: false, epoch };
 }
 
 /** Returns the counts as they are now. */

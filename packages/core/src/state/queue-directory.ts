@@ -1,6 +1,6 @@
 import { defaultHost, hostOf, isJobQueue } from '@lockstep/kernel';
 import { NameMap } from '../model/destinations/name-map.ts';
-import type { Epochs } from './message-list.ts';
+import type { QueueEpochs } from './queue-messages.ts';
 import type { QueueChanges } from './queue-changes.ts';
 import { Queue } from './queue.ts';
 import { TrafficTime } from './queue-traffic.ts';
@@ -19,7 +19,7 @@ export interface QueueWatcher {
 
 /** The queue objects of a state, by name. */
 export class QueueDirectory {
-  readonly #epochs: Epochs;
+  readonly #epochs: QueueEpochs;
   readonly #changes: QueueChanges;
   readonly #onCreated: (queue: Queue) => void;
   readonly #byName = new NameMap<Queue>();
@@ -29,7 +29,7 @@ export class QueueDirectory {
   readonly trafficTime: TrafficTime = new TrafficTime();
   watcher: QueueWatcher | null = null;
 
-  constructor(epochs: Epochs, changes: QueueChanges, onCreated: (queue: Queue) => void) {
+  constructor(epochs: QueueEpochs, changes: QueueChanges, onCreated: (queue: Queue) => void) {
     this.#changes = changes;
     this.#onCreated = onCreated;
     this.#epochs = epochs;

@@ -2,8 +2,18 @@ import type { LogPosition } from '@lockstep/kernel';
 import { defaultPriority, priorityMax } from '../model/attributes.ts';
 import type { DeadLetter } from '../model/effects.ts';
 import { MessageList } from './message-list.ts';
-import type { Epochs } from './message-list.ts';
+import type { Epochs, MessageListView } from './message-list.ts';
 import type { MessageTraits } from './message-traits.ts';
+
+export interface QueueEpochs extends Epochs {
+  /** The snapshot that has yet to capture some queues; null: there is none. */
+  capture: {
+    /** The messages are about to change for the first time since the snapshot began. */
+    save(messages: QueueMessages): void;
+    /** Captures the rest at once. */
+    finish(): void;
+  } | null;
+}
 
 const onlyDefault: readonly number[] = [defaultPriority];
 
@@ -12,7 +22,9 @@ const onlyDefault: readonly number[] = [defaultPriority];
  * message that the last search has found, until the messages change.
  */
 export class QueueMessages {
-  readonly #epochs: Epochs;
+  readonly #epochs: QueueEpochs;
+  /** The snapshot epoch of the last change. */
+  #changedIn: number;
   readonly #defaultList: MessageList;
   /** By priority; null: all messages have the default priority. */
   #lists: (MessageList | null)[] | null = null;
@@ -20,7 +32,8 @@ export class QueueMessages {
   #foundPriority = defaultPriority;
   #length = 0;
 
-  constructor(epochs: Epochs) {
+  constructor(epochs: QueueEpochs) {
+    this.#changedIn = epochs.snapshot;
     this.#epochs = epochs;
     this.#defaultList = new MessageList(epochs);
     this.#found = this.#defaultList;
@@ -47,7 +60,11 @@ export class QueueMessages {
   }
 
   /** The messages of that priority; null: there are none. */
-  list(priority: number): MessageList | null {
+  list(priority: number): MessageListView | null {
+    return this.#list(priority);
+  }
+
+  #list(priority: number): MessageList | null {
     if (this.#lists === null) return priority === defaultPriority ? this.#defaultList : null;
     return this.#lists[priority] ?? null;
   }
@@ -64,6 +81,7 @@ export class QueueMessages {
 
   /** The position must not be in any of the lists. */
   insert(priority: number, position: number, size: number, counts: number, traits: MessageTraits | null): void {
+    this.#beforeChange();
     this.#length++;
     const list = priority === defaultPriority ? this.#defaultList : this.#listFor(priority);
     list.insert(position, size, counts, traits);
@@ -99,7 +117,7 @@ export class QueueMessages {
   }
 
   /** The list that contains the found message. It has the same getters and is slightly faster. */
-  get found(): MessageList {
+  get found(): MessageListView {
     return this.#found;
   }
 
@@ -162,24 +180,41 @@ export class QueueMessages {
 
   /** `count`: at most `deliveriesMax`. */
   setCount(count: number): void {
+    this.#beforeChange();
     this.#found.setCount(count);
+  }
+
+  /** See `MessageList.countLostConnection`. */
+  countLostConnection(): void {
+    this.#beforeChange();
+    this.#found.countLostConnection();
   }
 
   /** Sets the earliest delivery time; 0: no restriction. */
   setNotBefore(timeMs: number): void {
+    this.#beforeChange();
     this.#found.setNotBefore(timeMs);
   }
 
   /** Marks the message as delivered, whether or not the delivery is ever counted. */
   setReturned(): void {
+    this.#beforeChange();
     this.#found.setReturned();
   }
 
   /** Removes the message that the last search has found. */
   removeFound(): void {
+    this.#beforeChange();
     this.#length--;
     this.#found.removeFound();
     if (this.#lists !== null && this.#found.length === 0) this.#dropFoundList(this.#lists);
+  }
+
+  #beforeChange(): void {
+    const epochs = this.#epochs;
+    if (this.#changedIn === epochs.snapshot) return;
+    this.#changedIn = epochs.snapshot;
+    epochs.capture?.save(this);
   }
 
   #selectDefaultList(): true {
@@ -190,7 +225,7 @@ export class QueueMessages {
 
   #selectList(priority: number): true {
     this.#foundPriority = priority;
-    this.#found = this.list(priority)!;
+    this.#found = this.#list(priority)!;
     return true;
   }
 

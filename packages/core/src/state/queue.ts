@@ -2,10 +2,10 @@ import { assert, isTemporaryQueue, isVirtualTopicQueue, unqualifiedQueueOf } fro
 import type { DeadLetters } from '../model/commands/settlements-reader.ts';
 import type { DeadLetter } from '../model/effects.ts';
 import type { LeaveReason } from '../model/queue-account.ts';
-import type { Epochs } from './message-list.ts';
 import { returnedFlag } from './message-chunk.ts';
 import type { MessageTraits } from './message-traits.ts';
 import { QueueMessages } from './queue-messages.ts';
+import type { QueueEpochs } from './queue-messages.ts';
 import { QueueTraffic } from './queue-traffic.ts';
 import type { TrafficTime } from './queue-traffic.ts';
 import type { MessageAmount } from '../model/destinations/queue-amounts.ts';
@@ -61,7 +61,7 @@ export class Queue {
   #bytes = 0;
   #deadLetters: DeadLetter[] | null = null;
 
-  constructor(name: string, epochs: Epochs, time: TrafficTime, hostUsage: MessageAmount) {
+  constructor(name: string, epochs: QueueEpochs, time: TrafficTime, hostUsage: MessageAmount) {
     this.#hostUsage = hostUsage;
     this.name = name;
     this.hash = hashOf(name);

@@ -72,7 +72,7 @@ export class Settler implements SettlementSink {
       queue.list.setReturned();
       queue.listener?.onRequeued();
     } else if (this.#removal !== null) this.#messages.dropFound(queue, isJobQueue(queue.name) ? null : this.#removal);
-    else if (this.#outcome === outcomeCode.lose) queue.list.found.countLostConnection();
+    else if (this.#outcome === outcomeCode.lose) queue.list.countLostConnection();
     else this.#countDelivery(queue);
   }
 

@@ -66,6 +66,16 @@ t.test('a node waits for its log until it is attached and has applied what its d
   t.end();
 });
 
+t.test('a node whose deliveries wait for the next turn does not wait for its log', (t) => {
+  const node = new Node();
+  node.broker.edge.attach(node.effects);
+  node.apply(openSequence('n', 'r'));
+  node.receive(attached(1));
+  for (let i = 0; i < 1000; i++) node.receive(delivery(1));
+  t.same([node.broker.needsTurn, node.broker.edge.waitsForApply], [true, false]);
+  t.end();
+});
+
 t.test('a message to a queue waits for the log, and an unstored topic message does not', (t) => {
   const node = new Node();
   const { broker } = node;

@@ -1,0 +1,109 @@
+import { setTimeout as pause } from 'node:timers/promises';
+
+import { patientSettings, until } from '@lockstep/test/harness';
+import type { ProcessCluster } from '@lockstep/test/harness';
+
+import { frame, LoadClient, range } from '../growth/load-client.ts';
+import { askProbe, measureIdle, probeOptions } from '../growth/probe.ts';
+import { measurement } from '../measurements.ts';
+import { withCluster } from '../shared/clusters.ts';
+import { decimal, positiveNumber, print } from '../shared/command-line.ts';
+import { Table } from '../shared/table.ts';
+import { inBatches } from '../turns/clients.ts';
+
+const { scale, nodes, seconds, profile } = measurement(
+  'chat',
+  'Each room is a topic that retains messages, and has one message and a durable subscription whose client is away. Each reader has a connection without heart-beats, and reads the pattern of one room. The command fails if a node idles at 2 % of a core or more, or if a turn takes more than 100 ms of CPU time.',
+)
+  .option('--scale <factor>', 'how much larger all amounts are', decimal, 1)
+  .option('--nodes <n>', 'nodes of the broker', positiveNumber, 3)
+  .option('--seconds <n>', 'duration of each phase', positiveNumber, 30)
+  .option('--profile <directory>', 'write CPU profiles of all nodes')
+  .parse()
+  .opts();
+
+const [rooms, readerCount] = [Math.round(100_000 * scale), Math.round(10_000 * scale)];
+const [idlePercentMax, turnMsMax] = [2, 100];
+const messagesPerSecond = 200;
+const perConnection = 500;
+/** Enough for every node to take a snapshot. */
+const snapshotBytes = 72 * 1024 * 1024;
+const bodyBytes = 64 * 1024;
+
+const say = (room: number): string => frame('SEND', `destination:/topic/chat.${room}.text`);
+
+async function createRooms(port: number): Promise<void> {
+  for (let from = 0; from < rooms; from += perConnection) {
+    const client = new LoadClient(port, [`client-id:members-${from}`]);
+    const to = Math.min(rooms, from + perConnection);
+    const subscribe = (i: number): string =>
+      frame('SUBSCRIBE', `id:${i}`, `destination:/topic/chat.${i}.text`, `activemq.subscriptionName:${i}`);
+    await client.request(range(from, to, subscribe).join(''));
+    await client.disconnect();
+    const sender = new LoadClient(port);
+    await sender.request(range(from, to, say).join(''));
+    await sender.disconnect();
+  }
+}
+
+async function connectReaders(cluster: ProcessCluster): Promise<readonly LoadClient[]> {
+  return inBatches(readerCount, async (i) => {
+    const reader = new LoadClient(cluster.nodes[i % nodes]!.stompPort);
+    await reader.request(frame('SUBSCRIBE', 'id:0', `destination:/topic/chat.${i}.*`, 'x-stream-offset:first'));
+    return reader;
+  });
+}
+
+async function talk(sender: LoadClient, readers: readonly LoadClient[]): Promise<void> {
+  const batch = messagesPerSecond / 10;
+  const count = seconds * messagesPerSecond;
+  for (let from = 0; from < count; from += batch)
+    await Promise.all([sender.request(range(from, from + batch, (i) => say(i % readerCount)).join('')), pause(100)]);
+  const received = (): number => readers.reduce((sum, { messages }) => sum + messages, 0);
+  await until('all messages', () => received() === readerCount + count);
+}
+
+async function fillJournal(sender: LoadClient): Promise<void> {
+  const send = `SEND\ndestination:/topic/chat.pictures\n\n${'x'.repeat(bodyBytes)}\0`;
+  for (let bytes = 0; bytes < snapshotBytes; bytes += bodyBytes) await sender.request(send);
+  await pause(seconds * 1000);
+}
+
+async function measure(cluster: ProcessCluster): Promise<void> {
+  const master = await cluster.settled();
+  const all = [master, ...cluster.nodes.filter((node) => node !== master)];
+  const table = new Table([['figure', 52], ...all.map((_, i) => [i === 0 ? 'master' : 'slave', 10] as const)], 1);
+  await createRooms(master.stompPort);
+  const readers = await connectReaders(cluster);
+  const sender = new LoadClient(master.stompPort);
+  // The periodic work on the new queues ends, and V8 shrinks the heap.
+  await pause(seconds * 2000);
+  const idle = await measureIdle(all, seconds);
+  print(table.head());
+  print(table.row(['idle, % of a core', ...idle.map((percent) => percent.toFixed(2))]));
+  if (Math.max(...idle) >= idlePercentMax) process.exitCode = 1;
+  await Promise.all(all.map(async (node) => askProbe(node, 'turns')));
+  for (const [name, phase] of [
+    ['idle', () => pause(seconds * 1000)],
+    [`${messagesPerSecond} msg/s`, () => talk(sender, readers)],
+    ['a snapshot', () => fillJournal(sender)],
+  ] as const) {
+    await phase();
+    const turns = await Promise.all(all.map(async (node) => askProbe(node, 'turns')));
+    const cells = turns.map(({ cpuMs, wallMs }) => `${cpuMs.toFixed(0)}; ${wallMs.toFixed(0)}`);
+    print(table.row([`longest turn, CPU and elapsed ms: ${name}`, ...cells]));
+    if (turns.some(({ cpuMs }) => cpuMs > turnMsMax)) process.exitCode = 1;
+  }
+  const memory = await Promise.all(all.map(async (node) => askProbe(node, 'memory')));
+  print(table.row(['heap and buffers, MB', ...memory.map((bytes) => (bytes / 1e6).toFixed(0))]));
+  for (const client of [sender, ...readers]) client.drop();
+  if (profile !== undefined) await Promise.all(all.map(async (node) => cluster.kill(node, 'SIGTERM')));
+}
+
+const config = JSON.stringify({
+  cluster: { electionMs: '10s' },
+  limits: { ...patientSettings.limits, connections: readerCount + 100 },
+  destinations: [{ match: '/topic/chat.>', retain: 100, retainFor: '7d' }],
+});
+const profiling = profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${profile}`];
+await withCluster({ nodes, config, launch: { nodeOptions: [...probeOptions, ...profiling] } }, measure);
