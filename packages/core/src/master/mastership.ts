@@ -100,8 +100,9 @@ export class Mastership {
     turns.setOrder(
       [
         [new AccountStart(context), leaseExpiry, attachments, this.#copier, this.#waitingNodes],
-        [collectors, receiver, this.#trimmer, changes, declared, consumers, idle.passes, this.idleQueues.passes],
-        [clientIds, marks, timekeeping, timekeeping.expiry.passes, timekeeping.schedules],
+        [collectors, context.streams, receiver, this.#trimmer, changes, declared, consumers],
+        [idle.passes, this.idleQueues.passes, clientIds, marks],
+        [timekeeping, timekeeping.expiry.passes, timekeeping.schedules],
       ].flat(),
     );
     state.onRareChange = () => turns.addAll();
@@ -199,7 +200,8 @@ export class Mastership {
     this.#context.collectors.invalidate();
     this.idle.passes.examineAll();
     this.idleQueues.checkAll();
-    this.#context.turns.add(this.#trimmer);
+    this.#context.streams.invalidate();
+    this.#trimmer.examineAll();
     this.#links?.handlePolicyChange();
   }
 
