@@ -21,6 +21,10 @@ const budgets: Readonly<Record<string, Partial<Work>>> = {
   'all queues are listed': { total: 600_000 },
   'a client sends while all others leave': { total: 100_000 },
   'a transaction acknowledges one of all messages': { total: 5000 },
+  'a reader subscribes to one of all rooms': { total: 1500 },
+  'a pattern matches one of all queues': { total: 1500 },
+  // Most of it is the check of the accounts, which has a fixed number of steps.
+  'subscriptions, rooms and queues lie idle': { total: 60_000 },
 };
 
 /** A deliberate bug, and the events that must exceed their budgets because of it. */
@@ -113,6 +117,33 @@ const delayFault: Fault = {
   shownBy: ['a consumer finds only delayed messages'],
 };
 
+const idle = ['subscriptions, rooms and queues lie idle'];
+
+/** Each of these needs a run of its own. */
+const scans: readonly Fault[] = [
+  {
+    name: 'each pass of the master examines all queues',
+    file: 'core/build/src/master/queue-passes.js',
+    from: 'const all = this.#follower === null ?',
+    to: 'const all = true ?',
+    shownBy: idle,
+  },
+  {
+    name: 'history and alarms read all queues',
+    file: 'core/build/src/status-reader.js',
+    from: 'isFirst = false;',
+    to: '',
+    shownBy: idle,
+  },
+  {
+    name: 'a pattern is compared with all names',
+    file: 'core/build/src/model/destinations/name-map.js',
+    from: 'if (keys.length === 0)',
+    to: 'if (true)',
+    shownBy: ['a reader subscribes to one of all rooms', 'a pattern matches one of all queues'],
+  },
+];
+
 const allGroups = ['queues', 'clients', 'messages'];
 
 async function measure(groups: readonly string[], edits: readonly SourceEdit[]): Promise<Record<string, Work>> {
@@ -127,7 +158,7 @@ function isWithinBudget(event: string, work: Work): boolean {
 }
 
 t.test('no turn does work in proportion to all queues, clients or messages', async (t) => {
-  for (const [event, work] of Object.entries(await measure(allGroups, [])))
+  for (const [event, work] of Object.entries(await measure([...allGroups, 'declarations'], [])))
     t.ok(isWithinBudget(event, work), `${event}: ${JSON.stringify(work)}`);
 });
 
@@ -136,6 +167,7 @@ if (!isShortRun) {
     for (const [groups, inserted] of [
       [allGroups, faults],
       [['messages'], [delayFault]],
+      ...scans.map((fault) => [['declarations'], [fault]] as const),
     ] as const) {
       const events = await measure(groups, inserted);
       for (const { name, shownBy } of inserted) {

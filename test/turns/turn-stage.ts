@@ -1,4 +1,6 @@
-import { BrokerNode } from '@lockstep/node';
+import { destinationKey } from '@lockstep/config';
+import { BrokerNode, DestinationPolicies } from '@lockstep/node';
+import type { DestinationRule } from '@lockstep/node';
 import { decodeText, encodeText, silentLogger } from '@lockstep/kernel';
 import type { Connection, NodeId } from '@lockstep/kernel';
 import { SimWorld } from '@lockstep/testkit';
@@ -56,7 +58,8 @@ export class TurnStage {
   readonly #clients: SimProcess = this.world.host('clients').start();
   #work = { longestTurn: 0, total: 0 };
 
-  static async start(nodes: number): Promise<TurnStage> {
+  /** `policies`: entries of `destinations`. */
+  static async start(nodes: number, policies: readonly object[] = []): Promise<TurnStage> {
     const stage = new TurnStage();
     const { world } = stage;
     const names = ['n1', 'n2', 'n3'].slice(0, nodes) as NodeId[];
@@ -72,7 +75,11 @@ export class TurnStage {
       const process = world.host(name).start();
       const options = nodeOptions(name, names, process, process.disk, silentLogger, nodes === 1, { ...cluster, sizes });
       const limits = { ...options.limits, connections: 20_000, subscriptions: 20_000 };
-      return BrokerNode.start({ ...options, limits, journal: { ...options.journal, cacheBytes: 64 * mebibyte } });
+      const destinations = new DestinationPolicies(
+        policies.map((entry) => destinationKey.parse(entry) as unknown as DestinationRule),
+      );
+      const journal = { ...options.journal, cacheBytes: 64 * mebibyte };
+      return BrokerNode.start({ ...options, limits, journal, destinations });
     });
     stage.nodes.push(...(await stage.finish(Promise.all(starts))));
     await stage.until('a master', () => stage.nodes.every((node) => node.readiness().ready));

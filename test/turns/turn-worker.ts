@@ -19,7 +19,7 @@ async function manyQueues(): Promise<void> {
   await stage.fill(count, (i) => `destination:/queue/orders.${i}`);
   const client = await stage.connect(slave);
   events['a pattern matches no queue'] = await stage.measure(async () => {
-    await stage.request([client], () => subscribe('/queue/none.*'));
+    await stage.request([client], () => subscribe('/queue/>.none'));
     await stage.pass(100);
   });
   events['a browser matches all queues'] = await stage.measure(async () => {
@@ -108,10 +108,38 @@ async function manyMessages(): Promise<void> {
   });
 }
 
+async function manyDeclarations(): Promise<void> {
+  const count = 1000;
+  const policies = [{ match: '>', retain: 10, retainFor: '1d', deleteIdle: '1d', deleteIdleQueues: true }];
+  const stage = await TurnStage.start(1, policies);
+  const { master } = stage;
+  const client = await stage.connect(master);
+  const named = 'auto-delete:false\ndurable:true\nx-expires:86400000\nx-queue-name';
+  const frames = Array.from({ length: count }, (_, i) => subscribe(`/topic/other.${i}`, `${named}:${i}`));
+  await stage.request([client], () => `${frames.join('').replaceAll('receipt:s\n', '')}DISCONNECT\nreceipt:d\n\n\0`);
+  await stage.fill(count, (i) => `destination:/topic/chat.${i}.text`);
+  await stage.fill(count, (i) => `destination:/queue/orders.${i}.new\nttl:86400000`);
+  const reader = await stage.connect(master);
+  const readRoom = async (room: number): Promise<void> => {
+    await stage.request([reader], () => subscribe(`/topic/chat.${room}.*`, 'x-stream-offset:offset=1'));
+    await stage.until('the message of the room', () => reader.messages.length === room + 1);
+  };
+  // The first search builds the index.
+  await readRoom(0);
+  events['a reader subscribes to one of all rooms'] = await stage.measure(() => readRoom(1));
+  events['a pattern matches one of all queues'] = await stage.measure(async () => {
+    await stage.request([reader], () => subscribe('/queue/orders.7.*'));
+    await stage.until('the message of the queue', () => reader.messages.length === 3);
+  });
+  await stage.pass(20_000);
+  events['subscriptions, rooms and queues lie idle'] = await stage.measure(() => stage.pass(20_000));
+}
+
 const groups: Readonly<Record<string, () => Promise<void>>> = {
   queues: manyQueues,
   clients: manyClients,
   messages: manyMessages,
+  declarations: manyDeclarations,
 };
 
 startCounting();

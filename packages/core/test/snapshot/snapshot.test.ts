@@ -176,6 +176,30 @@ t.test('a snapshot reads no message when it is taken, and a limited number for e
   }
 });
 
+t.test('a snapshot has the queues and accounts of its beginning, whatever changes between its chunks', async (t) => {
+  const state = stateOf(9000, 1, 1);
+  const queues = [...state.queues.values()];
+  state.accounts.begin(new Map(queues.map(({ name }) => [name, 1])));
+  const expected = Buffer.concat([...new StateSnapshot(state)]);
+  const changes: ((queue: (typeof queues)[number]) => void)[] = [
+    (queue) => state.messages.removeFound(queue, 'purged'),
+    (queue) => state.messages.add(queue, 9, queue.list.position + 10_000, 1, 0, null),
+    ({ name }) => state.accounts.enter(name),
+    ({ list }) => list.setCount(3),
+    ({ list }) => list.setNotBefore(5),
+    ({ list }) => list.setReturned(),
+    ({ list }) => list.countLostConnection(),
+    (queue) => (queue.paused = true),
+    (queue) => (queue.suspectBelow = 7),
+  ];
+  const chunks: Uint8Array[] = [];
+  for (const chunk of new StateSnapshot(state)) {
+    if (chunks.push(chunk) > 1) continue;
+    for (const [i, queue] of queues.entries()) if (queue.list.findFrom(0)) changes[i % changes.length]!(queue);
+  }
+  t.ok(Buffer.concat(chunks).equals(expected));
+});
+
 t.test('equal states have equal snapshots, however they were reached', async (t) => {
   const straight = stateOf(5000, 500, 3);
   // The same messages, added and removed in another order among others, in queues that were created in another order.

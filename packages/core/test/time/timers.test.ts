@@ -63,6 +63,15 @@ t.test('a cancelled timer keeps nothing in memory until it is due', async (t) =>
   t.equal(timers.nextInMs, 1);
 });
 
+t.test('cancelled timers do not pile up until they are due', async (t) => {
+  const timers = new Timers(() => 0);
+  timers.after(1, () => {});
+  const before = queryObjects(Object, { format: 'count' });
+  for (let i = 0; i < 20_000; i++) timers.after(1000, () => {})();
+  t.ok(queryObjects(Object, { format: 'count' }) - before < 5000);
+  t.equal(timers.nextInMs, 1);
+});
+
 t.test('a timer that another one starts runs at the next call', async (t) => {
   const timers = new Timers(() => 0);
   let runs = 0;

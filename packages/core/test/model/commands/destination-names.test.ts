@@ -1,0 +1,14 @@
+import t from 'tap';
+
+import { DestinationNames } from '../../../src/model/commands/destination-names.ts';
+
+t.test('the cache keeps 10,000 ordinary names, but not 1,000 long routes', async (t) => {
+  const isFirstKeptAfter = (count: number, length: number): boolean => {
+    const names = new DestinationNames();
+    const first = names.bytesOf('/queue/first');
+    for (let i = 0; i < count; i++) names.bytesOf(`/queue/${i}`.padEnd(length, 'x'));
+    return names.bytesOf('/queue/first') === first;
+  };
+  t.ok(isFirstKeptAfter(10_000, 40));
+  t.notOk(isFirstKeptAfter(1000, 10_000));
+});
