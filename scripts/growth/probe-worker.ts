@@ -1,18 +1,22 @@
 /** Preloaded into a node (`node --expose-gc --import`). On SIGUSR2, it answers the question in `<data directory>.question`. */
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { PerformanceObserver } from 'node:perf_hooks';
 import { isMainThread } from 'node:worker_threads';
 
 export interface Answers {
   /** Bytes of heap and buffers after a collection. */
   readonly memory: number;
-  /** The longest turn since the last such question. The first one starts the meter, which itself takes CPU time. */
-  readonly turns: { readonly wallMs: number; readonly cpuMs: number };
+  /**
+   * The longest turn, and the longest pause for a collection, since the last such question. The first one starts the meter,
+   * which itself takes CPU time.
+   */
+  readonly turns: Record<'wallMs' | 'cpuMs' | 'collectionMs', number>;
 }
 
 const data = process.argv[process.argv.indexOf('--data') + 1]!;
 let longest: Answers['turns'] | null = null;
 
-function readTimes(): Answers['turns'] {
+function readTimes(): Record<'wallMs' | 'cpuMs', number> {
   const cpuNs = Number.parseInt(readFileSync(`/proc/self/task/${process.pid}/schedstat`, 'latin1'), 10);
   return { wallMs: performance.now(), cpuMs: cpuNs / 1e6 };
 }
@@ -21,10 +25,12 @@ function startMeter(): void {
   let before = readTimes();
   setInterval(() => {
     const now = readTimes();
-    const wallMs = Math.max(longest!.wallMs, now.wallMs - before.wallMs);
-    longest = { wallMs, cpuMs: Math.max(longest!.cpuMs, now.cpuMs - before.cpuMs) };
+    for (const time of ['wallMs', 'cpuMs'] as const) longest![time] = Math.max(longest![time], now[time] - before[time]);
     before = now;
   }, 4).unref();
+  new PerformanceObserver((list) => {
+    longest!.collectionMs = Math.max(longest!.collectionMs, ...list.getEntries().map(({ duration }) => duration));
+  }).observe({ type: 'gc' });
 }
 
 const answers: { readonly [Question in keyof Answers]: () => Answers[Question] } = {
@@ -36,7 +42,7 @@ const answers: { readonly [Question in keyof Answers]: () => Answers[Question] }
     return heapUsed + external;
   },
   turns() {
-    const none = { wallMs: 0, cpuMs: 0 };
+    const none = { wallMs: 0, cpuMs: 0, collectionMs: 0 };
     const answer = longest ?? none;
     if (longest === null) startMeter();
     longest = none;

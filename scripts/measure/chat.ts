@@ -13,12 +13,12 @@ import { inBatches } from '../turns/clients.ts';
 
 const { scale, nodes, seconds, profile } = measurement(
   'chat',
-  'Each room is a topic that retains messages, and has one message and a durable subscription whose client is away. Each reader has a connection without heart-beats, and reads the pattern of one room. The command fails if a node idles at 2 % of a core or more, or if a turn takes more than 100 ms of CPU time.',
+  'Each room is a topic that retains messages, and has one message and a durable subscription whose client is away. Each reader has a connection without heart-beats, and reads the pattern of one room. A row of turns has the CPU time of the longest turn, the longest elapsed time, and the longest pause for garbage collection. The command fails if a node idles at 2 % of a core or more, or if a turn takes more than 100 ms of CPU time.',
 )
   .option('--scale <factor>', 'how much larger all amounts are', decimal, 1)
   .option('--nodes <n>', 'nodes of the broker', positiveNumber, 3)
   .option('--seconds <n>', 'duration of each phase', positiveNumber, 30)
-  .option('--profile <directory>', 'write CPU profiles of all nodes')
+  .option('--profile <directory>', 'write CPU profiles of all nodes, which itself takes several percent of a core')
   .parse()
   .opts();
 
@@ -72,7 +72,7 @@ async function fillJournal(sender: LoadClient): Promise<void> {
 async function measure(cluster: ProcessCluster): Promise<void> {
   const master = await cluster.settled();
   const all = [master, ...cluster.nodes.filter((node) => node !== master)];
-  const table = new Table([['figure', 52], ...all.map((_, i) => [i === 0 ? 'master' : 'slave', 10] as const)], 1);
+  const table = new Table([['figure', 30], ...all.map((_, i) => [i === 0 ? 'master' : 'slave', 14] as const)], 1);
   await createRooms(master.stompPort);
   const readers = await connectReaders(cluster);
   const sender = new LoadClient(master.stompPort);
@@ -90,8 +90,8 @@ async function measure(cluster: ProcessCluster): Promise<void> {
   ] as const) {
     await phase();
     const turns = await Promise.all(all.map(async (node) => askProbe(node, 'turns')));
-    const cells = turns.map(({ cpuMs, wallMs }) => `${cpuMs.toFixed(0)}; ${wallMs.toFixed(0)}`);
-    print(table.row([`longest turn, CPU and elapsed ms: ${name}`, ...cells]));
+    const cells = turns.map(({ cpuMs, wallMs, collectionMs }) => [cpuMs, wallMs, collectionMs].map(Math.round).join('; '));
+    print(table.row([`longest turn, ms: ${name}`, ...cells]));
     if (turns.some(({ cpuMs }) => cpuMs > turnMsMax)) process.exitCode = 1;
   }
   const memory = await Promise.all(all.map(async (node) => askProbe(node, 'memory')));
