@@ -8,22 +8,24 @@ import { askProbe, measureIdle, probeOptions } from '../growth/probe.ts';
 import { measurement } from '../measurements.ts';
 import { withCluster } from '../shared/clusters.ts';
 import { decimal, positiveNumber, print } from '../shared/command-line.ts';
+import { median } from '../shared/statistics.ts';
 import { Table } from '../shared/table.ts';
 import { inBatches } from '../turns/clients.ts';
 
 const { scale, nodes, seconds, profile } = measurement(
   'chat',
-  'Each room is a topic that retains messages, and has one message and a durable subscription whose client is away. Each reader has a connection without heart-beats, and reads the pattern of one room. A row of turns has the CPU time of the longest turn, the longest elapsed time, and the longest pause for garbage collection. The command fails if a node idles at 2 % of a core or more, or if a turn takes more than 100 ms of CPU time.',
+  "Each room is a topic that retains messages, and has one message and a durable subscription whose client is away. Each reader has a connection without heart-beats, and reads the pattern of one room. A row of turns has the CPU time of the longest turn, the longest elapsed time, and the longest pause for garbage collection. The command fails if the median of a node's idle CPU time is 2 % of a core or more, or if a turn takes more than 100 ms of CPU time.",
 )
   .option('--scale <factor>', 'how much larger all amounts are', decimal, 1)
   .option('--nodes <n>', 'nodes of the broker', positiveNumber, 3)
-  .option('--seconds <n>', 'duration of each phase', positiveNumber, 30)
+  .option('--seconds <n>', 'duration of each phase, and of each of nine idle intervals', positiveNumber, 30)
   .option('--profile <directory>', 'write CPU profiles of all nodes, which itself takes several percent of a core')
   .parse()
   .opts();
 
 const [rooms, readerCount] = [Math.round(100_000 * scale), Math.round(10_000 * scale)];
 const [idlePercentMax, turnMsMax] = [2, 100];
+const idleIntervals = 9;
 const messagesPerSecond = 200;
 const perConnection = 500;
 /** Enough for every node to take a snapshot. */
@@ -76,12 +78,15 @@ async function measure(cluster: ProcessCluster): Promise<void> {
   await createRooms(master.stompPort);
   const readers = await connectReaders(cluster);
   const sender = new LoadClient(master.stompPort);
-  // The periodic work on the new queues ends, and V8 shrinks the heap.
-  await pause(seconds * 2000);
-  const idle = await measureIdle(all, seconds);
+  // In the first minutes, V8 shrinks the heap with a few full collections. The median leaves them out, and the mean has them.
+  const intervals: (readonly number[])[] = [];
+  while (intervals.length < idleIntervals) intervals.push(await measureIdle(all, seconds));
+  const idle = all.map((_, i) => intervals.map((percents) => percents[i]!));
+  const meanOf = (percents: readonly number[]): number => percents.reduce((sum, one) => sum + one) / percents.length;
   print(table.head());
-  print(table.row(['idle, % of a core', ...idle.map((percent) => percent.toFixed(2))]));
-  if (Math.max(...idle) >= idlePercentMax) process.exitCode = 1;
+  print(table.row(['idle, % of a core: median', ...idle.map((percents) => median(percents).toFixed(2))]));
+  print(table.row(['idle, % of a core: mean', ...idle.map((percents) => meanOf(percents).toFixed(2))]));
+  if (idle.some((percents) => median(percents) >= idlePercentMax)) process.exitCode = 1;
   await Promise.all(all.map(async (node) => askProbe(node, 'turns')));
   for (const [name, phase] of [
     ['idle', () => pause(seconds * 1000)],

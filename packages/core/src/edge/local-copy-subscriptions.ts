@@ -35,7 +35,7 @@ export class LocalCopySubscriptions {
   ): LocalCopySubscription {
     const selector = request.attributes?.selector ?? '';
     const filter = selector === '' ? null : this.#context.options.filterOf(selector);
-    const subscription = new LocalCopySubscription(++this.#lastKey, session, { ...request, filter, source, onEnded });
+    const subscription = new LocalCopySubscription(++this.#lastKey, session, { filter, source, onEnded, ...request });
     this.#byKey.set(subscription.key, subscription);
     this.whenSynced((effects) => {
       session.reply(token, null, effects);

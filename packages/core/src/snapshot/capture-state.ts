@@ -17,7 +17,7 @@ export interface CapturedState {
   readonly mastershipStart: MastershipStart;
   readonly duplicateLimits: DuplicateLimits;
   readonly duplicateIds: readonly CapturedDuplicateIds[];
-  /** In no particular order. */
+  /** Ordered by position. */
   readonly declarations: readonly Stored[];
   readonly links: ReturnType<typeof captureLinkState>;
   readonly settings: readonly SettingsRevision[];
@@ -42,7 +42,7 @@ export function captureState(state: ReplicatedState): CapturedState {
   const sequences = [...state.sequences.values()].map(copyOf);
   const { limits: duplicateLimits } = state.duplicateIds;
   const duplicateIds = state.duplicateIds.capture();
-  const declarations = [...state.declarations.all()];
+  const declarations = state.declarations.inOrder();
   const links = captureLinkState(state.links);
   return {
     applied,

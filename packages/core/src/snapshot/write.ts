@@ -61,9 +61,7 @@ export class StateSnapshot implements Iterable<Uint8Array> {
     this.#writeHead();
     for (const revision of this.#capture.settings) yield* this.#settings(revision);
     for (const ofHost of this.#capture.duplicateIds) yield* this.#duplicateIds(ofHost);
-    // They are nearly always in this order already.
-    const declarations = this.#capture.declarations.toSorted((a, b) => a.position - b.position);
-    yield* this.#runs(sectionType.declarations, declarations, (stored) => {
+    yield* this.#runs(sectionType.declarations, this.#capture.declarations, (stored) => {
       this.#section.number(stored.position);
       this.#section.number(stored.usedMs);
       writeDeclaration(this.#section, stored);

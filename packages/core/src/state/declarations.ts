@@ -32,6 +32,8 @@ export class Declarations {
   readonly #durableOwners = new Map<string, Set<Stored<'durable-owner'>>>();
   #exclusiveCount = 0;
   #setCount = 0;
+  /** The position of the last entry of `#byKey`; Infinity: the entries are not in the order of their positions. */
+  #lastPosition = 0;
   readonly #onChange: (queue: string) => void;
 
   /** `onChange` is called when a declaration of the queue is set or deleted. */
@@ -46,6 +48,12 @@ export class Declarations {
   /** In no particular order. */
   all(): Iterable<Stored> {
     return this.#byKey.values();
+  }
+
+  /** Returns a copy, ordered by position. The log and snapshots set them in this order, which saves a long sort. */
+  inOrder(): readonly Stored[] {
+    const all = [...this.#byKey.values()];
+    return this.#lastPosition === Infinity ? all.sort((one, other) => one.position - other.position) : all;
   }
 
   /** For the name of a queue, returns the declaration that defines it (`definesQueue`). */
@@ -149,11 +157,14 @@ export class Declarations {
 
   /** Replaces a declaration with the same key. */
   set(declaration: Declaration, position: number, usedMs: number): void {
-    const stored: Stored = { ...declaration, key: declarationKey(declaration), position, usedMs };
+    // With the spread first, V8 would make a hidden class of 300 bytes for each declaration.
+    const stored: Stored = { key: declarationKey(declaration), position, usedMs, ...declaration };
     const known = this.#byKey.get(stored.key);
     if (known !== undefined) this.#unindex(known);
-    // The map keeps the order of the positions, so that a snapshot has nothing to sort.
-    if (known?.position !== position) this.#byKey.delete(stored.key);
+    if (known?.position !== position) {
+      this.#byKey.delete(stored.key);
+      this.#lastPosition = position < this.#lastPosition ? Infinity : position;
+    }
     this.#byKey.set(stored.key, stored);
     if (isTopicSource(stored)) for (const topic of splitComposite(stored.topic)) this.#sources.add(topic, stored);
     else addTo(this.#byEndedTopic, endedTopicOf(stored), stored);

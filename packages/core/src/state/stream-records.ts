@@ -176,8 +176,13 @@ export class StreamRecords {
   }
 
   /** Copies what a snapshot needs besides `shared` and the declarations. */
-  capture(): Record<'removed' | 'ended', (readonly [string, number])[]> & { holes: readonly StreamHole[] } {
-    const removed = Array.from(this.#shortened, ([queue, record]) => [queue, record.removedThrough] as const);
+  capture(): Record<'removed' | 'ended', Iterable<readonly [string, number]>> & { holes: readonly StreamHole[] } {
+    // There may be too many to make an object for each in one turn.
+    const queues = [...this.#shortened.keys()];
+    const positions = [...this.#shortened.values()].map(({ removedThrough }) => removedThrough);
+    const removed = (function* (): Generator<readonly [string, number], void> {
+      for (const [i, queue] of queues.entries()) yield [queue, positions[i]!];
+    })();
     return { removed, ended: [...this.#ended], holes: [...this.#holes] };
   }
 

@@ -97,7 +97,7 @@ export class QueueAlarms {
     const before = this.#depths.get(name) ?? (holdsDeadLetters && !isFirst ? 0 : Infinity);
     const grewAtMs = queue.depth > before ? now : this.#grown.get(name)?.grewAtMs;
     this.#depths.set(name, queue.depth);
-    if (grewAtMs !== undefined) this.#grown.set(name, { ...queue, name, grewAtMs });
+    if (grewAtMs !== undefined) this.#grown.set(name, { name, grewAtMs, ...queue });
   }
 }
 
