@@ -31,7 +31,7 @@ export const featureMutants: readonly (Mutant & { readonly edits: readonly Sourc
         from: 'messages > (retained ||',
         to: 'messages > 1 + (retained ||',
       },
-      { file: 'core/build/src/edge/retained-replay.js', from: 'list.length - kept;', to: 'list.length - kept - 1;' },
+      { file: 'core/build/src/edge/retained-replay.js', from: '>= kept;', to: '> kept;' },
     ],
     ['transfer'],
   ),

@@ -229,6 +229,6 @@ export const sourceMutants: readonly Mutant[] = [
   {
     name: 'a snapshot changes after its start',
     trial: protocolTrial,
-    edits: [{ file: 'core/build/src/snapshot/capture-state.js', from: 'state.messages.beginSnapshotEpoch();', to: '' }],
+    edits: [{ file: 'core/build/src/state/message-store.js', from: 'this.#epochs.snapshot++;', to: '' }],
   },
 ];

@@ -58,7 +58,7 @@ export class TurnStage {
   readonly #clients: SimProcess = this.world.host('clients').start();
   #work = { longestTurn: 0, total: 0 };
 
-  /** `policies`: entries of `destinations`. */
+  /** `policies`: entries of `destinations`. With them, the nodes also check for alarms and keep a history. */
   static async start(nodes: number, policies: readonly object[] = []): Promise<TurnStage> {
     const stage = new TurnStage();
     const { world } = stage;
@@ -79,7 +79,8 @@ export class TurnStage {
         policies.map((entry) => destinationKey.parse(entry) as unknown as DestinationRule),
       );
       const journal = { ...options.journal, cacheBytes: 64 * mebibyte };
-      return BrokerNode.start({ ...options, limits, journal, destinations });
+      const monitoring = policies.length > 0 && { alarms: { finders: [], lookups: () => [] } };
+      return BrokerNode.start({ ...options, limits, journal, destinations, ...monitoring });
     });
     stage.nodes.push(...(await stage.finish(Promise.all(starts))));
     await stage.until('a master', () => stage.nodes.every((node) => node.readiness().ready));

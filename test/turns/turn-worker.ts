@@ -19,7 +19,7 @@ async function manyQueues(): Promise<void> {
   await stage.fill(count, (i) => `destination:/queue/orders.${i}`);
   const client = await stage.connect(slave);
   events['a pattern matches no queue'] = await stage.measure(async () => {
-    await stage.request([client], () => subscribe('/queue/>.none'));
+    await stage.request([client], () => subscribe('/queue/*'));
     await stage.pass(100);
   });
   events['a browser matches all queues'] = await stage.measure(async () => {
