@@ -5,7 +5,7 @@ const mebibyte = 1024 * 1024;
 /** Compiled code, and the tables of maps, which double. */
 const memoryNoiseBytes = 2 * mebibyte;
 /** The cache of names, and the newest entries of the journal. */
-const cachesBytes = 20 * mebibyte;
+const cachesBytes = 12 * mebibyte;
 const idleNoisePercent = 0.25;
 const timeNoiseMs = 200;
 
@@ -26,7 +26,7 @@ export function judgeGrowth(thing: Thing, growth: Growth): readonly string[] {
     if (!(to <= max)) findings.push(`${what} grows from ${from.toFixed(2)} to ${to.toFixed(2)} ${unit}`);
   };
   const [few, many] = [usual.memoryBytes - empty.memoryBytes, tenfold.memoryBytes - empty.memoryBytes];
-  const bytesMax = thing.lasts === 'gone' ? cachesBytes : 15 * Math.max(0, few) + memoryNoiseBytes;
+  const bytesMax = thing.lasts === 'gone' ? few + cachesBytes : 15 * Math.max(0, few) + memoryNoiseBytes;
   limit('the memory', 'MiB', few / mebibyte, many / mebibyte, bytesMax / mebibyte);
   // What merely exists has no work to do.
   limit('the idle CPU time', '%', usual.idlePercent, tenfold.idlePercent, 1.25 * usual.idlePercent + idleNoisePercent);

@@ -66,6 +66,8 @@ const messages = {
   'consumed-message': {
     usual: 400,
     lasts: 'gone',
+    // A node frees the entries of its journal at intervals that depend on this size.
+    settings: () => ({ journal: { snapshotBytes: '4MiB' } }),
     permanent: range(0, 40, (i) =>
       subscribe(i, '/topic/news', `activemq.subscriptionName:${longName}${i}`, `selector:h${i} = 'yes'`),
     ).join(''),

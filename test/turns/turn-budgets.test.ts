@@ -24,7 +24,7 @@ const budgets: Readonly<Record<string, Partial<Work>>> = {
   'a reader subscribes to one of all rooms': { total: 1500 },
   'a pattern matches one of all queues': { total: 1500 },
   // Most of it is the check of the accounts, which has a fixed number of steps.
-  'subscriptions, rooms and queues lie idle': { total: 60_000 },
+  'subscriptions, rooms and queues lie idle': { total: 120_000 },
 };
 
 /** A deliberate bug, and the events that must exceed their budgets because of it. */

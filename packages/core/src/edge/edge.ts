@@ -341,11 +341,11 @@ export class Edge {
 
   /** Describes the subscriptions of this node's sessions to that destination (null: to any), in no particular order. */
   subscriptions(destination: string | null): readonly SubscriptionDetails[] {
-    return [...this.eachSubscription(destination)];
+    return [...this.eachSubscription(destination)].filter((one) => typeof one !== 'number');
   }
 
-  /** Like `subscriptions`, but one at a time. The caller can pause between them. */
-  *eachSubscription(destination: string | null): Generator<SubscriptionDetails, void> {
+  /** Like `subscriptions`, but one at a time. The caller can pause between them. A number is the cost of a step (`Steps`). */
+  *eachSubscription(destination: string | null): Generator<SubscriptionDetails | number, void> {
     yield* this.#parts.consumers.describe(destination);
     yield* this.#parts.topics.describe(destination);
     yield* this.#parts.readers.describe(destination);

@@ -71,12 +71,14 @@ export class StreamCursor implements CopySource, Replay {
   }
 
   /** Counts the stored messages that the client has not got. */
-  get lag(): number {
+  *countLag(): Steps<number> {
     const { queues } = this.#context.state;
     let messages = 0;
     const names = this.#refilling === null ? this.#merge.queues : null;
-    for (const queue of names === null ? this.#filledStreams() : Array.from(names, (name) => queues.get(name)))
+    for (const queue of names === null ? this.#filledStreams() : Array.from(names, (name) => queues.get(name))) {
       messages += queue?.list.countFrom(this.#offset) ?? 0;
+      yield 5;
+    }
     return messages;
   }
 

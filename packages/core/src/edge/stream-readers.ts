@@ -180,7 +180,7 @@ export class StreamReaders implements StreamWatcher {
   }
 
   /** Describes the readers of that stream or pattern; null: all. A topic's stream has the readers of the topic. */
-  *describe(destination: string | null): Generator<SubscriptionDetails, void> {
+  *describe(destination: string | null): Generator<SubscriptionDetails | number, void> {
     const named = destination === null ? [] : this.#readersOf(destination);
     const readers = new Set(named);
     for (const reader of this.#readers.values())
@@ -192,7 +192,7 @@ export class StreamReaders implements StreamWatcher {
         destination: isTopic(cursor.sources[0]!) ? request.destination : cursor.sources[0]!,
         subscription: one.subscription,
       };
-      const waiting = { waitingMessages: cursor.lag, waitingBytes: 0, droppedMessages: 0 };
+      const waiting = { waitingMessages: yield* cursor.countLag(), waitingBytes: 0, droppedMessages: 0 };
       yield { ...about, consumer: null, unsettled: one.unsettled, offset: cursor.offset, ...waiting };
     }
   }

@@ -36,7 +36,7 @@ export interface ClientServicePorts extends AskingNode {
   readonly pager: Pager;
   /** Connections of this node's clients. Both lists are read over several turns. */
   readonly connections: () => Iterable<LocalConnection>;
-  readonly subscriptions: () => Iterable<SubscriptionDetails>;
+  readonly subscriptions: () => RowSource<SubscriptionDetails>;
   /** Absent: this node reports none. */
   readonly topicRates?: () => TopicRates;
   /** Returns false if this node has no such session. */
@@ -230,7 +230,12 @@ export class ClientService {
   *#connections(): RowSource<ConnectionView> {
     const { node, connections, subscriptions } = this.#ports;
     const bySession = new Map<SessionId, { subscriptions: number; unsettled: number }>();
-    for (const { session, unsettled } of subscriptions()) {
+    for (const one of subscriptions()) {
+      if (typeof one === 'number') {
+        yield one;
+        continue;
+      }
+      const { session, unsettled } = one;
       const totals = bySession.get(session) ?? { subscriptions: 0, unsettled: 0 };
       bySession.set(session, { subscriptions: totals.subscriptions + 1, unsettled: totals.unsettled + unsettled });
       yield rowCost;
@@ -263,6 +268,10 @@ export class ClientService {
       yield rowCost;
     }
     for (const one of subscriptions()) {
+      if (typeof one === 'number') {
+        yield one;
+        continue;
+      }
       const { session, subscription, destination, unsettled, waitingMessages, waitingBytes, droppedMessages } = one;
       const waiting = {
         waitingMessages,
@@ -278,7 +287,12 @@ export class ClientService {
 
   *#topics(): RowSource<TopicView> {
     const topics = new Map<string, TopicView>();
-    for (const { destination: name, ...waiting } of this.#ports.subscriptions()) {
+    for (const one of this.#ports.subscriptions()) {
+      if (typeof one === 'number') {
+        yield one;
+        continue;
+      }
+      const { destination: name, ...waiting } = one;
       if (isNamedTopic(name)) addTopic(topics, { name, consumers: 1, ...waiting });
       yield rowCost;
     }

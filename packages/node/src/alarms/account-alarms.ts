@@ -5,7 +5,7 @@ import type { AlarmCondition } from './types.ts';
 
 const checkIntervalMs = 10_000;
 /** The steps of one check, about a millisecond. A queue takes two. */
-const stepsPerCheck = 5000;
+const stepsPerCheck = 2000;
 /** A round ends with this many queues that do not balance. */
 const alarmsMax = 20;
 
