@@ -122,6 +122,7 @@ export type {
   QueueDetails,
   QueueStatus,
   QueueCounters,
+  QueueFeed,
   StreamStatus,
   SubscriptionDetails,
   TopicStatus,

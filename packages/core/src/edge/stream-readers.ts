@@ -113,6 +113,7 @@ export class StreamReaders implements StreamWatcher {
     if (reader === undefined) return;
     this.#readers.delete(subscription);
     this.#tasks.delete(reader);
+    reader.cursor.close();
     for (const source of reader.cursor.sources) {
       if (isTopic(source)) this.#ofTopics.delete(source, reader);
       else if (this.#ofQueues.get(source)?.delete(reader) && this.#ofQueues.get(source)!.size === 0)
@@ -180,7 +181,7 @@ export class StreamReaders implements StreamWatcher {
   }
 
   /** Describes the readers of that stream or pattern; null: all. A topic's stream has the readers of the topic. */
-  *describe(destination: string | null): Generator<SubscriptionDetails, void> {
+  *describe(destination: string | null): Generator<SubscriptionDetails | number, void> {
     const named = destination === null ? [] : this.#readersOf(destination);
     const readers = new Set(named);
     for (const reader of this.#readers.values())
@@ -192,7 +193,7 @@ export class StreamReaders implements StreamWatcher {
         destination: isTopic(cursor.sources[0]!) ? request.destination : cursor.sources[0]!,
         subscription: one.subscription,
       };
-      const waiting = { waitingMessages: cursor.lag, waitingBytes: 0, droppedMessages: 0 };
+      const waiting = { waitingMessages: yield* cursor.countLag(), waitingBytes: 0, droppedMessages: 0 };
       yield { ...about, consumer: null, unsettled: one.unsettled, offset: cursor.offset, ...waiting };
     }
   }

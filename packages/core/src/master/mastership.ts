@@ -45,7 +45,7 @@ export class Mastership {
   readonly proposer: Proposer;
   readonly dispatcher: Dispatcher;
   readonly timekeeping: Timekeeping;
-  readonly idle: Pick<IdleBindingExpiry, 'deletionTimeMs'>;
+  readonly idle: Pick<IdleBindingExpiry, 'deletionTimeMs' | 'passes'>;
   readonly idleQueues: IdleQueues;
   /** The budgets of this turn of the event loop, one for each kind of work. */
   readonly turnBudgets: readonly TurnBudget[];
@@ -103,8 +103,9 @@ export class Mastership {
     turns.setOrder(
       [
         [new AccountStart(context), leaseExpiry, attachments, this.#copier, this.#waitingNodes],
-        [collectors, context.streams, receiver, this.#trimmer, changes, declared, consumers, idle, this.idleQueues],
-        [clientIds, marks, timekeeping, timekeeping.expiry, timekeeping.schedules, this.#aliases],
+        [collectors, context.streams, receiver, this.#trimmer, changes, declared, consumers],
+        [idle.passes, this.idleQueues.passes, clientIds, marks],
+        [timekeeping, timekeeping.expiry.passes, timekeeping.schedules, this.#aliases],
       ].flat(),
     );
     state.onRareChange = () => turns.addAll();
@@ -114,6 +115,7 @@ export class Mastership {
   /** Ends the mastership: stops listening to the state. */
   close(): void {
     this.#context.state.onRareChange = null;
+    this.#context.state.messages.changes.closeAll();
     this.#links?.close();
     this.#context.dispatcher.close();
     this.#overflow.close();
@@ -200,7 +202,8 @@ export class Mastership {
   updateCollectors(): void {
     this.#overflow.checkAll();
     this.#context.collectors.invalidate();
-    this.#context.turns.add(this.idleQueues);
+    this.idle.passes.examineAll();
+    this.idleQueues.checkAll();
     this.#context.streams.invalidate();
     this.#trimmer.examineAll();
     this.#links?.handlePolicyChange();

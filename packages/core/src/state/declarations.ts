@@ -32,10 +32,13 @@ export class Declarations {
   readonly #durableOwners = new Map<string, Set<Stored<'durable-owner'>>>();
   #exclusiveCount = 0;
   #setCount = 0;
-  readonly #onSet: () => void;
+  /** The position of the last entry of `#byKey`; Infinity: the entries are not in the order of their positions. */
+  #lastPosition = 0;
+  readonly #onChange: (queue: string) => void;
 
-  constructor(onSet: () => void) {
-    this.#onSet = onSet;
+  /** `onChange` is called when a declaration of the queue is set or deleted. */
+  constructor(onChange: (queue: string) => void) {
+    this.#onChange = onChange;
   }
 
   get size(): number {
@@ -45,6 +48,12 @@ export class Declarations {
   /** In no particular order. */
   all(): Iterable<Stored> {
     return this.#byKey.values();
+  }
+
+  /** Returns a copy, ordered by position. The log and snapshots set them in this order, which saves a long sort. */
+  inOrder(): readonly Stored[] {
+    const all = [...this.#byKey.values()];
+    return this.#lastPosition === Infinity ? all.sort((one, other) => one.position - other.position) : all;
   }
 
   /** For the name of a queue, returns the declaration that defines it (`definesQueue`). */
@@ -148,8 +157,14 @@ export class Declarations {
 
   /** Replaces a declaration with the same key. */
   set(declaration: Declaration, position: number, usedMs: number): void {
-    const stored: Stored = { ...declaration, key: declarationKey(declaration), position, usedMs };
-    this.delete(stored.key);
+    // With the spread first, V8 would make a hidden class of 300 bytes for each declaration.
+    const stored: Stored = { key: declarationKey(declaration), position, usedMs, ...declaration };
+    const known = this.#byKey.get(stored.key);
+    if (known !== undefined) this.#unindex(known);
+    if (known?.position !== position) {
+      this.#byKey.delete(stored.key);
+      this.#lastPosition = position < this.#lastPosition ? Infinity : position;
+    }
     this.#byKey.set(stored.key, stored);
     if (isTopicSource(stored)) for (const topic of splitComposite(stored.topic)) this.#sources.add(topic, stored);
     else addTo(this.#byEndedTopic, endedTopicOf(stored), stored);
@@ -162,13 +177,18 @@ export class Declarations {
       this.#exclusiveCount++;
     }
     this.#setCount++;
-    this.#onSet();
+    this.#onChange(stored.queue);
   }
 
   delete(key: string): void {
     const stored = this.#byKey.get(key);
     if (stored === undefined) return;
     this.#byKey.delete(key);
+    this.#unindex(stored);
+    this.#onChange(stored.queue);
+  }
+
+  #unindex(stored: Stored): void {
     if (isTopicSource(stored)) for (const topic of splitComposite(stored.topic)) this.#sources.delete(topic, stored);
     else deleteFrom(this.#byEndedTopic, endedTopicOf(stored), stored);
     if (stored.kind === 'collector') deleteFrom(this.#collectors, stored.queue, stored);

@@ -28,6 +28,12 @@ export interface Epochs {
   mastership: number;
 }
 
+/** A list for those who change no replicated part of it. */
+export type MessageListView = Omit<
+  MessageList,
+  'insert' | 'removeFound' | 'setCount' | 'setNotBefore' | 'setReturned' | 'countLostConnection'
+>;
+
 const firstCapacity = 8;
 const capacityMax = 512;
 
@@ -189,6 +195,11 @@ export class MessageList {
   /** True if the message, or one in the same chunk, may have an expiry or delivery time. */
   get mayHaveTimes(): boolean {
     return this.#chunk.hasTimes;
+  }
+
+  /** No message expires before this time. It takes one step for each chunk. */
+  get earliestExpiryMs(): number {
+    return this.#chunks.reduce((earliestMs, chunk) => Math.min(earliestMs, chunk.earliestExpiryMs), Infinity);
   }
 
   /**
