@@ -201,6 +201,7 @@ export class Stage implements Scene {
         this.#brokers.get(step.broker)!.restart(step.node, step.kind);
         return this.#untilReady().then(() => null);
       case 'streams':
+      case 'change':
         for (const check of this.#checks) await check.play?.(step, isLeftOut);
         return null;
       case 'produce':
