@@ -27,11 +27,11 @@ export const featureMutants: readonly (Mutant & { readonly edits: readonly Sourc
     'retroactive subscribers',
     [
       {
-        file: 'core/build/src/master/stream-trimmer.js',
+        file: 'core/build/src/master/excess.js',
         from: 'messages > (retained ||',
         to: 'messages > 1 + (retained ||',
       },
-      { file: 'core/build/src/edge/retained-replay.js', from: 'list.length - kept;', to: 'list.length - kept - 1;' },
+      { file: 'core/build/src/edge/retained-replay.js', from: '>= kept;', to: '> kept;' },
     ],
     ['transfer'],
   ),

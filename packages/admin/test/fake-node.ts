@@ -236,8 +236,9 @@ export class FakeNode implements RunningNode {
     add: async () => ({ done: true, pending: [] }),
   };
 
-  readonly forecasts: OperatorServices['forecasts'] = {
-    losses: async () => ({ losses: [], count: 0, destroyed: 0, deadLettered: 0, isEstimate: false }),
+  readonly hostRemovals = {} as OperatorServices['hostRemovals'];
+  readonly effects: OperatorServices['effects'] = {
+    find: () => Promise.reject(new Error('a node without a broker has no settings')),
   };
 
   readonly jobs: OperatorServices['jobs'] = {
@@ -271,7 +272,7 @@ export class FakeNode implements RunningNode {
     const times = { receipt, endToEnd, replication: new Map([['b' as NodeId, replication]]) };
     const refused = { connections: 0, halfSent: 0 };
     const amounts = { messages: 2, bytes: 10 };
-    return { counts: { received: 11, delivered: 12 }, times, amounts, expired: 5, refused };
+    return { counts: { received: 11, delivered: 12 }, times, amounts, stateBytes: 1600, expired: 5, refused };
   }
   published: PublishOutcome = { done: true };
   readonly alarms: OperatorServices['alarms'] = {

@@ -1,3 +1,4 @@
+import { checkChanges } from './changes/operator.ts';
 import { checkGaps } from './gaps/check-gaps.ts';
 import { checkGuarantees } from './guarantees.ts';
 import type { Backstage, LawCheck, Scene } from './law-check.ts';
@@ -23,5 +24,6 @@ const lawChecks: readonly ((scene: Scene, stage: Backstage) => LawCheck)[] = [
 ];
 
 export function checksOf({ law }: Run): typeof lawChecks {
+  if (law === 'changes') return [checkChanges, checkGuarantees];
   return law === 'gaps' ? [checkGaps] : lawChecks;
 }

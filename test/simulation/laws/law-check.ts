@@ -92,18 +92,18 @@ export interface Scene {
 /** What a check needs to play steps of its own. */
 export interface Backstage {
   readonly world: SimWorld;
-  broker(name: BrokerName): LawBroker;
+  readonly broker: (name: BrokerName) => LawBroker;
   /** Null: the client is refused. */
-  connect(name: string, client: Client): Promise<LawPeer | null>;
-  pass(ms: number): Promise<void>;
-  untilReady(): Promise<void>;
-  trace(line: string): void;
-  count(event: string): void;
+  readonly connect: (name: string, client: Client) => Promise<LawPeer | null>;
+  readonly pass: (ms: number) => Promise<void>;
+  readonly untilReady: () => Promise<void>;
+  readonly trace: (line: string) => void;
+  readonly count: (event: string) => void;
 }
 
 export interface LawCheck {
-  /** Gets the steps that the stage does not know. */
-  play?(step: Step): Promise<void>;
+  /** Gets the steps that the stage does not know. `isLeftOut`: see `PlayOptions.without`. */
+  play?(step: Step, isLeftOut: boolean): Promise<void>;
   sent?(peer: Peer, frame: SentFrame): void;
   received?(peer: Peer, frame: Message): void;
   answered?(exchange: Exchange): void;

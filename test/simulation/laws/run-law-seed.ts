@@ -1,8 +1,10 @@
 import type { SeedOptions, SeedReport } from '../run-seed.ts';
+import { drawChangeRun } from './changes/draw-changes.ts';
 import { drawRun } from './draw/draw-run.ts';
 import { drawGapRun } from './gaps/draw-gaps.ts';
 import { judge } from './judge.ts';
 import type { Finding } from './law-check.ts';
+import type { Run } from './run.ts';
 import { describeRun, shrink } from './shrink.ts';
 
 export interface LawReport extends SeedReport {
@@ -15,15 +17,19 @@ interface LawSeedOptions extends Pick<SeedOptions, 'seed' | 'log'> {
   readonly forms?: readonly string[] | undefined;
 }
 
-/** Every fifth seed has a second run, for the law of gaps. */
-const hasGaps = (seed: number): boolean => seed % 5 === 3;
+/** Some seeds have a second run, for one law. */
+function drawSecondRun(seed: number): Run | null {
+  if (seed % 10 === 0) return drawChangeRun(seed);
+  return seed % 5 === 3 ? drawGapRun(seed) : null;
+}
 
 /** Plays the run of a seed with the checks of all laws. */
 export async function runLawSeed({ seed, log, forms }: LawSeedOptions): Promise<LawReport> {
   const run = drawRun(seed, undefined, forms);
   const { stage, findings: ofRun } = await judge(run, log && { log });
-  const gaps = hasGaps(seed) && forms === undefined ? await judge(drawGapRun(seed), log && { log }) : null;
-  const findings = [...ofRun, ...(gaps?.findings.map((one) => ({ ...one, law: 'gaps' as const })) ?? [])];
+  const second = forms === undefined ? drawSecondRun(seed) : null;
+  const ofLaw = second && (await judge(second, log && { log }));
+  const findings = [...ofRun, ...(ofLaw?.findings.map((one) => ({ ...one, law: second!.law })) ?? [])];
   const { traceHash, nowMs, eventCount } = stage.world.simulation;
   return {
     seed,
@@ -36,12 +42,12 @@ export async function runLawSeed({ seed, log, forms }: LawSeedOptions): Promise<
     receipts: stage.seen['RECEIPT'] ?? 0,
     deliveries: stage.seen['MESSAGE'] ?? 0,
     faults: {},
-    seen: { ...gaps?.stage.seen, ...stage.seen },
+    seen: { ...ofLaw?.stage.seen, ...stage.seen },
   };
 }
 
 /** Describes the smallest run that is found within that of the seed, and still has the finding. */
 export async function explainFinding(seed: number, finding: Finding): Promise<string> {
-  const run = finding.law === 'gaps' ? drawGapRun(seed) : drawRun(seed);
+  const run = finding.law === undefined ? drawRun(seed) : drawSecondRun(seed)!;
   return describeRun(await shrink(run, finding), finding.rule);
 }

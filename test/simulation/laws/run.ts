@@ -59,7 +59,17 @@ export interface RequestStep {
   readonly body?: Entry;
 }
 
+/** An action of the operator, for the law of changes. A `document` has only the keys that change. */
+export interface ChangeStep extends Pick<RequestStep, 'broker' | 'node' | 'route' | 'query' | 'body'> {
+  readonly kind: 'change';
+  /** Selects one of the existing queues, if the route needs one. */
+  readonly queue: number;
+  /** That node dies when the action has added more than `entries` to the log. */
+  readonly death?: { readonly how: 'kill' | 'crash'; readonly node: number; readonly entries: number };
+}
+
 export type Step =
+  | ChangeStep
   | FrameStep
   | RequestStep
   | GapStep
@@ -73,7 +83,7 @@ export type Step =
 export interface Run {
   readonly seed: number;
   /** The run is made for this law, and has no checks of the others. */
-  readonly law?: 'gaps';
+  readonly law?: 'gaps' | 'changes';
   /** The size of `paris`. `rome` has one node. */
   readonly nodes: number;
   /** Keys of each node's file. */

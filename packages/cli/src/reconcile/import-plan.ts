@@ -133,7 +133,7 @@ export class ImportPlan {
   #declare({ log: { replica }, hasHad }: Difference, queue: string, facts: BrokerQueueFacts): Reason | null {
     if (facts.isHostRemoved) return 'hostRemoved';
     if (!facts.hasHost) {
-      const remedy = 'add it to `virtualHosts` in the settings, and run the command again';
+      const remedy = 'add it with `lockstep hosts add`, and run the command again';
       const text = `the logs have messages or subscriptions of the virtual host ${hostOf(queue)}, which the broker lacks`;
       throw new CommandError(exitCodes.failed, `nothing was imported: ${text}; ${remedy}`);
     }

@@ -6,6 +6,7 @@ import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import type { BrokerEffect, StoredDelivery } from '../model/effects.ts';
 import { hasFeature } from '../model/features.ts';
+import type { BrokerOptions } from '../model/options.ts';
 import { notUnacknowledged, overloaded } from '../model/refusals.ts';
 import type { Refusal, Request } from '../model/requests.ts';
 import type { DestinationSendStatus, SubscriptionDetails, TopicStatus } from '../model/status.ts';
@@ -341,14 +342,19 @@ export class Edge {
 
   /** Describes the subscriptions of this node's sessions to that destination (null: to any), in no particular order. */
   subscriptions(destination: string | null): readonly SubscriptionDetails[] {
-    return [...this.eachSubscription(destination)];
+    return [...this.eachSubscription(destination)].filter((one) => typeof one !== 'number');
   }
 
-  /** Like `subscriptions`, but one at a time. The caller can pause between them. */
-  *eachSubscription(destination: string | null): Generator<SubscriptionDetails, void> {
+  /** Like `subscriptions`, but one at a time. The caller can pause between them. A number is the cost of a step (`Steps`). */
+  *eachSubscription(destination: string | null): Generator<SubscriptionDetails | number, void> {
     yield* this.#parts.consumers.describe(destination);
     yield* this.#parts.topics.describe(destination);
     yield* this.#parts.readers.describe(destination);
+  }
+
+  /** See `StreamReaders.endedBy`. */
+  sessionsEndedBy(policies: Partial<BrokerOptions>): Iterable<readonly [SessionId, string]> {
+    return this.#parts.readers.endedBy(policies);
   }
 
   /** Describes the topics with subscriptions on this node, in no particular order. */

@@ -58,6 +58,10 @@ export const featureLevels = {
   doubtfulTransfers: 6,
   /** The state knows the origin of its offsets, restored backups, and which topics have lost their retention. */
   streamRecords: 6,
+  /** The state has the virtual hosts whose contents are still to be deleted. */
+  removingHosts: 6,
+  /** The owner of temporary queues is registered with its virtual host. */
+  hostedOwners: 6,
   /** The state knows what it has of the logs of lost clusters, and an import can end without reaching linked brokers. */
   reconciliations: 6,
 } as const;

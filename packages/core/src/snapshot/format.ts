@@ -36,6 +36,8 @@ export const sectionType = {
   streams: 85,
   /** See `ReplicatedState.hostRemovals`. From feature level 5. */
   hostRemovals: 90,
+  /** See `SettingsHistory.removingHosts`. From feature level 6. */
+  removingHosts: 95,
   /** A piece of the `RecoveryHistory` as JSON, and its last piece. From feature level 6. */
   recoveriesPiece: 100,
   recoveriesEnd: 101,

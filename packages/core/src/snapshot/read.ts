@@ -102,6 +102,9 @@ export class StateSnapshotReader {
       case sectionType.recoveriesEnd:
         this.#piece(input, type);
         break;
+      case sectionType.removingHosts:
+        this.#removingHosts(input);
+        break;
       case sectionType.duplicateIds:
         this.#duplicateIds(input);
         break;
@@ -183,6 +186,11 @@ export class StateSnapshotReader {
       this.#state.recoveries = JSON.parse(decodeText(bytes)) as RecoveryHistory;
     else return;
     this.#pieces.clear();
+  }
+
+  #removingHosts(input: ByteReader): void {
+    const { settings } = this.#state;
+    while (input.at < input.end) settings.removingHosts = [...settings.removingHosts, decodeText(input.prefixed())];
   }
 
   #owners(input: ByteReader): void {

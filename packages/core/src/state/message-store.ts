@@ -2,10 +2,11 @@ import { assert } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
 import type { LiveRecords } from '../model/live-records.ts';
-import type { Epochs } from './message-list.ts';
+import type { QueueEpochs } from './queue-messages.ts';
 import { sharedFlag } from './message-chunk.ts';
 import type { MessageTraits } from './message-traits.ts';
 import { QualifiedQueues } from './qualified-queues.ts';
+import { QueueChanges } from './queue-changes.ts';
 import { QueueDirectory } from './queue-directory.ts';
 import type { Queue } from './queue.ts';
 import { indexBytesOf, recordOverheadBytes } from './costs.ts';
@@ -96,7 +97,10 @@ class SharedRecords {
  * keep the totals and the record references right.
  */
 export class MessageStore {
-  readonly #epochs: Epochs = { snapshot: 0, mastership: 0 };
+  readonly #epochs: QueueEpochs = { snapshot: 0, mastership: 0, capture: null };
+  readonly changes: QueueChanges = new QueueChanges();
+  /** The queues that have messages with an expiry time. */
+  readonly expiringQueues: Set<Queue> = new Set();
   /** Lets callers remove queues or watch them. */
   readonly directory: QueueDirectory;
   /** All queue objects, including empty ones. */
@@ -128,7 +132,7 @@ export class MessageStore {
   constructor(accounts: QueueAccounts, onRareChange: () => void) {
     this.accounts = accounts;
     this.#onRareChange = onRareChange;
-    this.directory = new QueueDirectory(this.#epochs, (queue) => {
+    this.directory = new QueueDirectory(this.#epochs, this.changes, (queue) => {
       queue.isStream = this.streams.isStream(queue.name);
       onRareChange();
     });
@@ -169,7 +173,8 @@ export class MessageStore {
     }
     this.#counts.change(1);
     if ((counts & sharedFlag) === 0) this.#counts.messageBytes += size;
-    if (traits !== null && traits.expiresAtMs !== 0 && this.#counts.expiring++ === 0) this.#onRareChange();
+    if (traits !== null && traits.expiresAtMs !== 0) this.#countExpiring(queue, 1);
+    this.changes.note(queue);
     queue.add(priority, position, size, counts, traits);
     this.grownQueues?.add(queue);
     if (queue.isStream) this.streams.count(queue, 1, size);
@@ -184,7 +189,8 @@ export class MessageStore {
     const { found } = queue.list;
     this.#counts.change(-1);
     if (!found.isShared) this.#counts.messageBytes -= found.size;
-    if (found.expiresAtMs !== 0) this.#counts.expiring--;
+    if (found.expiresAtMs !== 0) this.#countExpiring(queue, -1);
+    this.changes.note(queue);
     const { records, hasOrigin } = this.streams;
     if (!queue.isStream && records.hasEnded(queue.name) && hasOrigin) records.noteConsumed(queue.name, found.position);
     if (queue.isStream) this.#removeFromStream(queue, reason);
@@ -193,6 +199,14 @@ export class MessageStore {
     this.#counts.queues--;
     this.qualified.delete(queue);
     queue.suspectBelow = 0;
+  }
+
+  #countExpiring(queue: Queue, change: 1 | -1): void {
+    if (this.#counts.expiring === 0) this.#onRareChange();
+    if (queue.expiring === 0) this.expiringQueues.add(queue);
+    this.#counts.expiring += change;
+    queue.expiring += change;
+    if (queue.expiring === 0) this.expiringQueues.delete(queue);
   }
 
   #removeFromStream(queue: Queue, reason: LeaveReason | null): void {
@@ -247,9 +261,18 @@ export class MessageStore {
       assert(all.get(position) === count, 'a shared record miscounts its holders');
   }
 
-  /** Starts a snapshot epoch. The queues' current chunks do not change any more, so a snapshot can keep them. */
-  beginSnapshotEpoch(): void {
+  /**
+   * Starts a snapshot epoch. The queues' current chunks do not change any more, so a snapshot can keep them. `capture` is
+   * told of changes until `endCapture`.
+   */
+  beginSnapshotEpoch(capture: NonNullable<QueueEpochs['capture']>): void {
+    this.#epochs.capture?.finish();
+    this.#epochs.capture = capture;
     this.#epochs.snapshot++;
+  }
+
+  endCapture(): void {
+    this.#epochs.capture = null;
   }
 
   /** Starts a mastership epoch, which invalidates the dispatcher's notes on messages. */

@@ -2,10 +2,10 @@ import { assert, isTemporaryQueue, isVirtualTopicQueue, unqualifiedQueueOf } fro
 import type { DeadLetters } from '../model/commands/settlements-reader.ts';
 import type { DeadLetter } from '../model/effects.ts';
 import type { LeaveReason } from '../model/queue-account.ts';
-import type { Epochs } from './message-list.ts';
 import { returnedFlag } from './message-chunk.ts';
 import type { MessageTraits } from './message-traits.ts';
 import { QueueMessages } from './queue-messages.ts';
+import type { QueueEpochs } from './queue-messages.ts';
 import { QueueTraffic } from './queue-traffic.ts';
 import type { TrafficTime } from './queue-traffic.ts';
 import type { MessageAmount } from '../model/destinations/queue-amounts.ts';
@@ -52,12 +52,16 @@ export class Queue {
   paused = false;
   /** See `StreamStore.isStream`. No consumer gets its messages. */
   isStream = false;
+  /** The number of its messages with an expiry time. */
+  expiring = 0;
+  /** See `QueueChanges`. */
+  changedInRound = 0;
   /** Shared by all queues of its virtual host. */
   readonly #hostUsage: MessageAmount;
   #bytes = 0;
   #deadLetters: DeadLetter[] | null = null;
 
-  constructor(name: string, epochs: Epochs, time: TrafficTime, hostUsage: MessageAmount) {
+  constructor(name: string, epochs: QueueEpochs, time: TrafficTime, hostUsage: MessageAmount) {
     this.#hostUsage = hostUsage;
     this.name = name;
     this.hash = hashOf(name);

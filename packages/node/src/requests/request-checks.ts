@@ -22,6 +22,7 @@ import {
 import type { JsonCheck } from '@lockstep/kernel';
 
 import type { ComparisonOutcome } from '../admin/comparison-service.ts';
+import type { AccessEffect, NodeEffects } from '../admin/effect-types.ts';
 import type { ListQuery, Page } from '../admin/paging.ts';
 import type * as admin from '../admin/types.ts';
 import type { Alarm } from '../alarms/types.ts';
@@ -218,6 +219,12 @@ export const isComparisonOutcome: JsonCheck<ComparisonOutcome> = outcomeWith();
 const changeFields = { revision: isCount, atMs: isCount, author: isText, changes: isText };
 export const isSettingsChange: JsonCheck<admin.SettingsChange> = withFields(changeFields);
 export const isRevision: JsonCheck<SettingsRevision> = withFields({ ...changeFields, document: isText });
+export const isNewRevision: JsonCheck<admin.NewRevision> = withFields<admin.NewRevision>({
+  ...changeFields,
+  document: isText,
+  addedHosts: orAbsent(isTexts),
+  removedHosts: orAbsent(isTexts),
+});
 export const isSettingsCheck: JsonCheck<SettingsCheck> = withFields<SettingsCheck>({
   node: isNodeId,
   problems: isTexts,
@@ -236,6 +243,22 @@ export const isForecast: JsonCheck<LossForecast> = withFields({
   destroyed: isNumber,
   deadLettered: isNumber,
   isEstimate: isFlag,
+});
+export const isNodeEffects: JsonCheck<NodeEffects> = withFields<NodeEffects>({
+  clients: isCount,
+  disconnected: isCount,
+  access: arrayOf(
+    withFields<AccessEffect>({
+      kind: isName,
+      user: orNull(isText),
+      sentHost: orNull(isText),
+      link: orNull(isText),
+      count: isCount,
+      reason: isText,
+    }),
+  ),
+  aliases: isTexts,
+  losses: orAbsent(isForecast),
 });
 
 // Links

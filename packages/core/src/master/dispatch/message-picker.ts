@@ -1,6 +1,6 @@
 import { assert } from '@lockstep/kernel';
 import type { MessageFilter } from '../../model/message-filter.ts';
-import type { MessageList } from '../../state/message-list.ts';
+import type { MessageListView } from '../../state/message-list.ts';
 import type { QueueMessages } from '../../state/queue-messages.ts';
 import type { SelectorScan, InspectionClient } from './selector-scan.ts';
 import { MessageGroups } from './message-groups.ts';
@@ -20,7 +20,7 @@ export interface MessagePickerPorts<T extends InspectionClient> {
    * Checks a message that has a delivery time or an expiry. False: `views.ready` is called if it becomes available
    * later.
    */
-  readonly isDeliverable: (found: MessageList) => boolean;
+  readonly isDeliverable: (found: MessageListView) => boolean;
 }
 
 /**

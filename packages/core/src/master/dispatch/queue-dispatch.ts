@@ -3,7 +3,7 @@ import { isClientDestination } from '../../model/destinations/client-id.ts';
 import type { DeadLetters } from '../../model/commands/settlements-reader.ts';
 import type { ConsumerAttributes } from '../../model/consumer-attributes.ts';
 import { packDelivery } from '../../model/packed-delivery.ts';
-import type { MessageList } from '../../state/message-list.ts';
+import type { MessageListView } from '../../state/message-list.ts';
 import type { Queue, QueueListener } from '../../state/queue.ts';
 import type { DispatchContext } from './dispatch-context.ts';
 import { ReadyConsumers } from './ready-consumers.ts';
@@ -243,7 +243,7 @@ export class QueueDispatch implements QueueListener {
   }
 
   /** False: the message has expired, and `Expiry` removes it; or it is delayed, and is examined again when due. */
-  #isDeliverable({ position, notBeforeMs, expiresAtMs }: MessageList): boolean {
+  #isDeliverable({ position, notBeforeMs, expiresAtMs }: MessageListView): boolean {
     if (notBeforeMs === 0 && expiresAtMs === 0) return true;
     const nowMs = this.#context.now();
     if (expiresAtMs !== 0 && expiresAtMs <= nowMs) return false;

@@ -49,6 +49,10 @@ export const commandType = {
   streams: 85,
   /** A change of the records of streams: see `recordChange`. Needs feature level 6. */
   streamRecords: 86,
+  /** A revision of the settings, and the virtual hosts that it removes. Needs feature level 6. */
+  settingsRemovingHosts: 95,
+  /** Nothing is left of a removed virtual host. Needs feature level 6. */
+  hostRemoved: 96,
   /** Like `importEnd`, but the messages stay at this broker. It can end a reconciliation. Needs feature level 6. */
   localImportEnd: 100,
 } as const;

@@ -46,6 +46,8 @@ const kinds: Readonly<Record<number, CommandSummary['kind']>> = {
   [commandType.streams]: 'care',
   [commandType.streamRecords]: 'care',
   [commandType.settings]: 'care',
+  [commandType.settingsRemovingHosts]: 'care',
+  [commandType.hostRemoved]: 'care',
   [commandType.link]: 'link',
   [commandType.takeOver]: 'link',
   [commandType.takeOverWithHistory]: 'link',
