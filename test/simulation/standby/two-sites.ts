@@ -227,7 +227,7 @@ export class TwoSites {
       ...options,
       cluster,
       destinations,
-      access: hostAccess,
+      access: { ...hostAccess, virtualHosts: new Map([['shop', { maxConnections: 0, maxBytes: 0 }]]) },
       ...(this.#options.acceptsLinks === true && { links: { settings: [] } }),
       checksInvariants: true,
       alarms: { finders: [] },
