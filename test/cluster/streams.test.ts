@@ -78,8 +78,11 @@ t.test('readers hear of a lapse of retention, a new broker, a restore and a seco
   const uriOf = (cluster: ProcessCluster): string => cluster.uriOf(cluster.nodes[0]!);
   const admin = async (cluster: ProcessCluster, ...words: string[]): Promise<void> =>
     void t.match(await lockstep(...words, '--admin', `127.0.0.1:${cluster.nodes[0]!.adminPort}`), { code: 0 });
-  const send = (cluster: ProcessCluster, to: string, from: number, count: number): Promise<unknown> =>
-    lockstep('send', uriOf(cluster), to, ...Array.from({ length: count }, (_, i) => String(from + i)));
+  const send = async (cluster: ProcessCluster, to: string, from: number, count: number): Promise<void> => {
+    const producer = await connect(uriOf(cluster));
+    await Promise.all(Array.from({ length: count }, (_, i) => producer.send(to, String(from + i))));
+    await producer.close();
+  };
   /** The first message, with `!` for a gap, and its offset. */
   const readOne = async (cluster: ProcessCluster, name: string, from: number): Promise<readonly [string, number]> => {
     const { stdout, stderr } = await lockstep('receive', uriOf(cluster), name, '--from', String(from), '--offsets');
@@ -94,7 +97,7 @@ t.test('readers hear of a lapse of retention, a new broker, a restore and a seco
   t.equal(first, '1', 'a stream from its first message');
 
   await admin(old, 'policies', 'set', '/topic/t', 'retain=9');
-  await admin(old, 'policies', 'unset', '/topic/t', 'retain', '--force');
+  await admin(old, 'policies', 'unset', '/topic/t', 'retain', '--yes');
   await send(old, '/topic/t', 1, 2);
   await admin(old, 'policies', 'set', '/topic/t', 'retain=9');
   await send(old, '/topic/t', 3, 1);
@@ -105,8 +108,10 @@ t.test('readers hear of a lapse of retention, a new broker, a restore and a seco
   const reader = await connect(`failover:(${uriOf(old)},${uriOf(fresh)})?randomize=false`);
   t.teardown(async () => reader.close());
   const messages = await reader.subscribe('/queue/s', { from: 'last' });
+  let resumeAt = 0;
   const next = async (): Promise<string> => {
     const message = (await messages.next()).value!;
+    resumeAt ||= Number(message.id);
     await message.ack();
     return `${message.headers.has('gap') ? '!' : ''}${message.text()}`;
   };
@@ -117,7 +122,7 @@ t.test('readers hear of a lapse of retention, a new broker, a restore and a seco
   t.same([await next(), await next()], ['!1001', '1002'], 'the client notices a broker that was set up anew');
   await messages.unsubscribe();
 
-  await admin(fresh, 'purge', '/queue/s', '--yes');
+  await admin(fresh, 'purge', '/queue/s');
   await admin(fresh, 'import', file);
   await send(fresh, '/queue/s', 2001, 150);
   for (const before of [offset + 1, offset + 200, offset + 300])
@@ -127,11 +132,10 @@ t.test('readers hear of a lapse of retention, a new broker, a restore and a seco
 
   const copy = join(old.directory, 'copy');
   await cp(node.data, copy, { recursive: true });
-  let resumeAt = offset + 101;
   for (const from of [3001, 4001]) {
     await rm(node.data, { recursive: true });
     await cp(copy, node.data, { recursive: true });
-    t.match(await lockstep('recover', node.data, '--yes'), { code: 0 });
+    t.match(await lockstep('recover', node.data, '--yes', '--sole-member'), { code: 0 });
     old.revive(node);
     await old.settled();
     await send(old, '/queue/s', from, 3);
