@@ -64,7 +64,9 @@ export async function importIntoRunning(
   // The master may run an earlier version, which expects the lines of an intact export.
   const isWhole = queue === null && flags.only === undefined && flags.host === undefined && damages.length === 0;
   const rewritten = isWhole && !isOfRejoin ? null : new ExportRewriter(queue);
-  await blocks.add(rewritten?.begin((flags.host ?? defaultHost) !== defaultHost, await readExportOrigin(file, ports)) ?? '');
+  await blocks.add(
+    rewritten?.begin((flags.host ?? defaultHost) !== defaultHost, await readExportOrigin(file, ports)) ?? '',
+  );
   let streamItems = 0;
   const take = (line: string, one: ExportedItem): Promise<unknown> | null => {
     if (queue === null && needsPolicy(one) && isWanted(one)) streamItems++;

@@ -132,7 +132,11 @@ export async function repairDisk(
   const affectsLinks = repeatsTransfers || (state.broker.replica.hasLinked && records.size > 0);
   const losses = { isEndLost, mayHideDeliveries, messages: new Set(messages), records };
   const { clock, random } = ports;
-  if (isRecovery) await takeOver({ disk, clock, random, log: silentLogger }, createRecoveryMachine(clock, { ...losses, mayBeCopy: true }));
+  if (isRecovery)
+    await takeOver(
+      { disk, clock, random, log: silentLogger },
+      createRecoveryMachine(clock, { ...losses, mayBeCopy: true }),
+    );
   else if (mayHideDeliveries || affectsLinks) await SingleMemberLog.skipLostEnd(disk, clock, losses);
   await discardLostMessages(disk, survey, state, plan, ports);
   await conclude(plan);
