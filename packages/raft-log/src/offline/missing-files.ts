@@ -8,7 +8,7 @@ import { lacksEntriesBefore } from '../driver/standby/takeover-notice.ts';
 import { indexBeforeLog } from './survey-journal.ts';
 import { damageAt } from './damage.ts';
 import type { Damage, FoundDamage } from './damage.ts';
-import type { RecordTable } from './record-table.ts';
+import type { LogRows, RecordTable } from './record-table.ts';
 import type { Identity } from '../driver/storage-types.ts';
 
 /** The parts of a `Survey` that show gaps in the log. */
@@ -70,16 +70,18 @@ function reportCutEnd(votes: StoredHardState, { segments, ends }: SurveyedFiles,
   found.push(damageAt(path, lostEnd.offset, 0, 'record', lostEnd.detail));
 }
 
-/** For the only voter: adds the entries that it has confirmed after the `end` of its log, unless other damage covers them. */
+/** For the only voter: adds the entries that it has confirmed after the end of its log, unless other damage covers them. */
 export function withLostEnd(
   damages: readonly Damage[],
   committedIndex: number,
-  { path, offset, index }: { readonly path: string | undefined; readonly offset: number; readonly index: number },
+  { segments, ends, log, snapshot }: Pick<SurveyedFiles, 'segments' | 'ends' | 'snapshot'> & { readonly log: LogRows },
 ): readonly Damage[] {
+  const path = segments.at(-1)?.path;
+  const index = Math.max(log.lastIndex, snapshot?.index ?? 0);
   const covers = ({ kind, file, entries }: Damage): boolean =>
     kind === 'record' && (entries === null ? [path, journalDirectory].includes(file) : entries.to >= committedIndex);
   if (path === undefined || committedIndex <= index || damages.some(covers)) return damages;
-  const { damage } = damageAt(path, offset, 0, 'record', describeShortLog(index, committedIndex));
+  const { damage } = damageAt(path, ends.at(-1)!, 0, 'record', describeShortLog(index, committedIndex));
   return [...damages.filter(({ kind }) => kind !== 'torn'), damage];
 }
 

@@ -78,21 +78,13 @@ export async function surveyData(disk: ReadableDisk, onProgress: OnProgress, isU
   const votes = written !== null && isUncut ? { ...written, newestSegment: 0, journalEnd: 0 } : written;
   const hardState = votes?.state ?? null;
   const segments = await listSegments(disk);
-  for (const one of segments) {
-    if (one.header === null) found.push(damageAt(one.path, 0, segmentHeaderBytes, 'segment', one.damage.detail));
-  }
+  reportSegmentHeaders(segments, found);
   const snapshotPath = await findNewestSnapshot(disk);
   const committedIndex = (await readHistory(disk)).last.index;
-  const leastIndex =
-    identity?.members.length === 1
-      ? Math.max(committedIndex, snapshotPath === null ? 0 : indexOfSnapshot(snapshotPath))
-      : 0;
+  const leastIndex = findLeastIndex(identity, snapshotPath, committedIndex);
   const recordFiles = await listRecordFiles(disk);
-  const sizes = await sizesOf(disk, [
-    ...segments.map(({ path }) => path),
-    ...recordFiles,
-    ...(snapshotPath === null ? [] : [snapshotPath]),
-  ]);
+  const snapshotPaths = snapshotPath === null ? [] : [snapshotPath];
+  const sizes = await sizesOf(disk, [...segments.map(({ path }) => path), ...recordFiles, ...snapshotPaths]);
   const total = sizes.reduce((sum, size) => sum + size, 0);
   let done = 0;
   const journal = new JournalSurvey(found, leastIndex);
@@ -113,12 +105,8 @@ export async function surveyData(disk: ReadableDisk, onProgress: OnProgress, isU
   }
   const snapshot = snapshotPath === null ? null : await surveySnapshot(disk, snapshotPath, found);
   onProgress(total, total);
-  const log = new LogRows(
-    table,
-    snapshot?.intact === true ? snapshot.index : indexBeforeLog(segments),
-    logFrom,
-    findVoidings(found, table),
-  );
+  const above = snapshot?.intact === true ? snapshot.index : indexBeforeLog(segments);
+  const log = new LogRows(table, above, logFrom, findVoidings(found, table));
   const members = knownMembers(identity, snapshot, configurations);
   const alone = identity === null ? members.length <= 1 : members.length === 1 && members[0] === identity.node;
   reportMissingFiles({ identity, votes, snapshot, segments, records: table, ends, alone }, found);
@@ -129,11 +117,6 @@ export async function surveyData(disk: ReadableDisk, onProgress: OnProgress, isU
   const configuration = configurations.list.at(-1) ?? snapshot?.configuration ?? null;
   const votesAlone = identity !== null && isOnlyVoter(identity, configuration);
   const damages = found.map((one) => addEntryRange(one, table, log));
-  const end = {
-    path: segments.at(-1)?.path,
-    offset: ends.at(-1)!,
-    index: Math.max(log.lastIndex, snapshot?.index ?? 0),
-  };
   return {
     identity,
     members,
@@ -144,7 +127,7 @@ export async function surveyData(disk: ReadableDisk, onProgress: OnProgress, isU
     hardState,
     snapshot,
     stored,
-    damages: votesAlone ? withLostEnd(damages, committedIndex, end) : damages,
+    damages: votesAlone ? withLostEnd(damages, committedIndex, { segments, ends, log, snapshot }) : damages,
     files: sizes.length + (identity === null ? 0 : 1) + (hardState === null ? 0 : 1),
     bytes: total,
     records: table,
@@ -181,6 +164,17 @@ async function readOrReport<T>(
     else throw error;
     return null;
   }
+}
+
+function reportSegmentHeaders(segments: readonly SegmentFile[], found: FoundDamage[]): void {
+  for (const one of segments)
+    if (one.header === null) found.push(damageAt(one.path, 0, segmentHeaderBytes, 'segment', one.damage.detail));
+}
+
+/** An entry that the journal of a single node is known to have reached; 0: none. */
+function findLeastIndex(identity: Identity | null, snapshotPath: string | null, committedIndex: number): number {
+  if (identity?.members.length !== 1) return 0;
+  return Math.max(committedIndex, snapshotPath === null ? 0 : indexOfSnapshot(snapshotPath));
 }
 
 function indexOfSnapshot(path: string): number {

@@ -21,7 +21,8 @@ export interface TakeoverNotice {
 /** The positions that a takeover leaves out: more entries than a log is expected to have lost at its end. */
 export const skippedEntries = 1_000_000_000;
 
-const positionsFromMs = Date.UTC(2025, 11, 1);
+/** 2025-12-01. */
+const positionsFromMs = 1_764_547_200_000;
 /** More than a broker writes. */
 const positionsPerMs = 1000;
 const clockPositionMax = 2 ** 51;
