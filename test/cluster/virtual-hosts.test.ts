@@ -170,12 +170,8 @@ t.test('one node with client threads', async (t) => {
     await lockstep(node, 'permissions', 'set', '>', 'write=lab', '--host', 'lab');
     const bob = await open('bob', 'lab');
     await Promise.all(Array.from({ length: 100 }, (_, i) => bob.send(`/queue/q${i}`, 'x')));
-    const { revision } = await get<{ revision: number }>(node, 'root', '/api/v1/settings');
     const removal = lockstep(node, 'hosts', 'remove', 'lab', '--force');
-    await cluster.logged(
-      node,
-      new RegExp(`settings are in force.*"revision":${revision + 1}|"revision":${revision + 1}.*in force`),
-    );
+    await until('the revision', async () => !(await ask(node, 'root', 'GET', '/api/v1/hosts')).text.includes('"lab"'));
     await cluster.kill(node, 'SIGTERM');
     await removal;
     cluster.revive(node);

@@ -30,11 +30,9 @@ const loss = z.object({
   present: countSchema('Messages in the queue'),
   destroyed: countSchema('Those that are destroyed'),
   deadLettered: countSchema('Those that become dead letters'),
-  isConditional: z
-    .boolean()
-    .meta({
-      description: 'It happens only if the queue stays unused, the messages expire or age, or a delivery fails',
-    }),
+  isConditional: z.boolean().meta({
+    description: 'It happens only if the queue stays unused, the messages expire or age, or a delivery fails',
+  }),
   text,
 });
 

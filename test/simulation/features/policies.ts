@@ -19,6 +19,7 @@ export const retainedTopics: readonly string[] = ['/topic/retained.news', roomTo
 export function featurePolicies(features: readonly FeatureName[]): NonNullable<BrokerNodeOptions['destinations']> {
   return {
     rules: [],
+    retentionRules: [],
     collectors: [],
     onReload: null,
     isForDeadLetters: () => false,

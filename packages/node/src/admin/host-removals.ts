@@ -159,7 +159,11 @@ export class HostRemovals {
   }
 }
 
-async function inBatches<Item>(items: readonly Item[], goesOn: () => boolean, work: (item: Item) => Promise<unknown>): Promise<void> {
+async function inBatches<Item>(
+  items: readonly Item[],
+  goesOn: () => boolean,
+  work: (item: Item) => Promise<unknown>,
+): Promise<void> {
   for (let from = 0; from < items.length && goesOn(); from += deletedAtOnceMax)
     await Promise.all(items.slice(from, from + deletedAtOnceMax).map(work));
 }
