@@ -45,7 +45,7 @@ export type { ExportedBinding } from './export/export-file.ts';
 export type { ExportedStream } from './export/export-streams.ts';
 export { ExportRewriter, redirectMessage } from './export/export-rewriter.ts';
 export { comparedAtOnceMax } from './admin/comparison-service.ts';
-export type { BrokerAnswers, BrokerBasis, BrokerQueueFacts, ComparisonOutcome } from './admin/comparison-service.ts';
+export type { BrokerAnswers, BrokerBasis, BrokerQueueFacts, ComparisonOutcome } from './admin/comparison-types.ts';
 export { readLines } from './export/decode-file.ts';
 export type { DiscardOutcome, LinkOutcome, LinkView, RemoteBacklogView } from './links/link-views.ts';
 export { linkPeers } from './links/link-settings.ts';

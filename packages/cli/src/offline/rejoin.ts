@@ -41,7 +41,11 @@ export async function rejoin(data: string, file: string, flags: RejoinFlags): Pr
   const directory = await requireStoppedNode(data);
   const whileLocked = async (change: (disk: Disk) => Promise<void>): Promise<void> => {
     const lock = await lockDataDirectory(directory);
-    await change(lock.protect(new NodeDisk(directory))).finally(() => lock.release());
+    try {
+      await change(lock.protect(new NodeDisk(directory)));
+    } finally {
+      await lock.release();
+    }
   };
   try {
     await rejoinDisk(directory, resolve(file), flags, thisMachine, whileLocked);
@@ -80,7 +84,11 @@ export async function rejoinDisk(
   // The folder is made when the file is complete.
   if (!names.includes(aside)) {
     const log = await openDataLog(disk, survey, readEntry(findFirstEntry(directory, survey, flags)));
-    await save(directory, file, log, isWitness(survey), flags, machine).finally(() => log.close());
+    try {
+      await save(directory, file, log, isWitness(survey), flags, machine);
+    } finally {
+      await log.close();
+    }
   }
   await whileLocked((locked) => setAside(locked, aside, survey));
   machine.print(
@@ -161,7 +169,7 @@ async function writeFile<Result>(
     await disk.syncDirectory('.');
     return result;
   } catch (error) {
-    await Promise.allSettled([output.close().finally(() => disk.remove(temporary))]);
+    await Promise.allSettled([output.close(), disk.remove(temporary)]);
     throw error;
   }
 }

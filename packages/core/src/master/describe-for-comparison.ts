@@ -6,7 +6,7 @@ import { retainsMessages } from '../model/destination-policy.ts';
 import { isStreamByPolicy } from '../model/stream-rules.ts';
 import type { DuplicateLimits, StoredDuplicateId } from '../state/duplicate-ids.ts';
 import type { Queue } from '../state/queue.ts';
-import type { RecoveryHistory } from '../state/recovery-history.ts';
+import type { RecoveryHistory } from '../model/recovery.ts';
 import type { MasterContext } from './master-context.ts';
 
 /** The older messages of a stream whose sizes are added up. Beyond them, there counts to be room for any number. */

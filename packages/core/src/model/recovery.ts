@@ -42,7 +42,7 @@ export interface Ancestor {
 }
 
 /** A takeover or a `recover`. */
-export interface Succession extends Ancestor {
+interface Succession extends Ancestor {
   /** Positions up to `position` whose messages did not come along: their records were missing, or their transactions open. */
   readonly lacking: Ranges;
 }
@@ -65,13 +65,21 @@ export interface LogExtent {
 }
 
 /** A finished import of what the logs of a lost cluster had and the broker lacked. */
-export interface Reconciliation {
+interface Reconciliation {
   /** Its messages have positions between these two. */
   readonly from: number;
   readonly position: number;
   readonly messages: number;
   readonly logs: readonly LogExtent[];
 }
+
+/** What the broker has of the logs of lost clusters (ADR 0038), oldest first. Immutable, so snapshots can share it. */
+export interface RecoveryHistory {
+  readonly successions: readonly Succession[];
+  readonly reconciliations: readonly Reconciliation[];
+}
+
+export const noRecoveries: RecoveryHistory = { successions: [], reconciliations: [] };
 
 /** What a reconciliation adds to an import. Messages are named by their numbers in the import, from 0. */
 export interface ReconciliationOrder {

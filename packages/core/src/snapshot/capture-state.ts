@@ -1,7 +1,7 @@
 import type { Stored } from '../state/declarations.ts';
 import type { CapturedDuplicateIds, DuplicateLimits } from '../state/duplicate-ids.ts';
 import type { PendingCopy } from '../state/pending-copies.ts';
-import type { RecoveryHistory } from '../state/recovery-history.ts';
+import type { RecoveryHistory } from '../model/recovery.ts';
 import type { SettingsRevision } from '../state/settings-history.ts';
 import type { TransactionPart, ProposalSequenceView } from '../state/proposal-sequence-state.ts';
 import type { MastershipStart, ReplicatedState } from '../state/replicated-state.ts';

@@ -11,7 +11,7 @@ import { persistentFlag, returnedFlag, sharedFlag } from '../state/message-chunk
 import { noTraits } from '../state/message-traits.ts';
 import type { MessageTraits } from '../state/message-traits.ts';
 import type { Queue } from '../state/queue.ts';
-import type { RecoveryHistory } from '../state/recovery-history.ts';
+import type { RecoveryHistory } from '../model/recovery.ts';
 import { ReplicatedState } from '../state/replicated-state.ts';
 import type { DeadLetter } from '../model/effects.ts';
 import { ProposalSequenceState } from '../state/proposal-sequence-state.ts';
@@ -20,6 +20,9 @@ import { LinkItemReader, readPlace } from './links.ts';
 import { readAccount } from './accounts.ts';
 import { recordStream } from '../state/stream-changes.ts';
 import { readStreamItem } from './stream-store.ts';
+
+const { settingsPiece, settingsEnd, recoveriesPiece, recoveriesEnd } = sectionType;
+const pieceTypes: ReadonlySet<number> = new Set([settingsPiece, settingsEnd, recoveriesPiece, recoveriesEnd]);
 
 /** Builds a new state from the chunks of a snapshot, divided anywhere. Invalid bytes cause an AssertionError. */
 export class StateSnapshotReader {
@@ -92,15 +95,10 @@ export class StateSnapshotReader {
     const type = input.byte();
     const isInPlace = !this.#hasEnded && this.#hasBegun === (type !== sectionType.head);
     assert(isInPlace, 'the snapshot has a section before its head or after its end');
+    if (pieceTypes.has(type)) return this.#piece(input, type);
     switch (type) {
       case sectionType.head:
         this.#head(input);
-        break;
-      case sectionType.settingsPiece:
-      case sectionType.settingsEnd:
-      case sectionType.recoveriesPiece:
-      case sectionType.recoveriesEnd:
-        this.#piece(input, type);
         break;
       case sectionType.removingHosts:
         this.#removingHosts(input);

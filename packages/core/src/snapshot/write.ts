@@ -11,7 +11,7 @@ import { persistentFlag, removedSlot, returnedFlag, sharedFlag } from '../state/
 import type { MessageChunk } from '../state/message-chunk.ts';
 import type { MessageTraits } from '../state/message-traits.ts';
 import type { PendingCopy } from '../state/pending-copies.ts';
-import { noRecoveries } from '../state/recovery-history.ts';
+import { noRecoveries } from '../model/recovery.ts';
 import { writeRevision } from '../state/settings-history.ts';
 import type { SettingsRevision } from '../state/settings-history.ts';
 import type { TransactionPart, ProposalSequenceView } from '../state/proposal-sequence-state.ts';

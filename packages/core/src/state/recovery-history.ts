@@ -1,18 +1,10 @@
 import { toRanges } from '../model/recovery.ts';
-import type { Ancestor, Ranges, Reconciliation, ReconciliationOrder, Succession } from '../model/recovery.ts';
+import type { Ancestor, Ranges, ReconciliationOrder } from '../model/recovery.ts';
 import type { TransactionPart } from './proposal-sequence-state.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 
 /** Of each kind. Part of the format: all replicas must agree. */
 const keptMax = 1000;
-
-/** What the broker has of the logs of lost clusters (ADR 0038), oldest first. Immutable, so snapshots can share it. */
-export interface RecoveryHistory {
-  readonly successions: readonly Succession[];
-  readonly reconciliations: readonly Reconciliation[];
-}
-
-export const noRecoveries: RecoveryHistory = { successions: [], reconciliations: [] };
 
 /** The positions of the messages in transactions and imports that have not ended. */
 export function openParts({ transactions, sequences }: ReplicatedState): readonly number[] {

@@ -1,34 +1,13 @@
 import { featureLevels, readMessage } from '@lockstep/core';
-import type { ComparisonAnswers, ComparisonBasis, ComparisonQuery, Mastership, QueueFacts } from '@lockstep/core';
+import type { ComparisonQuery, Mastership } from '@lockstep/core';
 import { defaultHost, hostOf } from '@lockstep/kernel';
 import type { ReplicatedLog } from '@lockstep/raft-log';
 
 import type { NodeRequests } from '../requests/node-requests.ts';
+import type { ComparisonOutcome } from './comparison-types.ts';
 
 /** The longest list of a query, so that its answer takes one short turn. */
 export const comparedAtOnceMax = 500;
-
-export interface BrokerBasis extends ComparisonBasis {
-  readonly broker: string;
-  readonly clusterId: string;
-  /** The clusters that takeovers have replaced, oldest first. They include those from before feature level 6. */
-  readonly formers: readonly { readonly clusterId: string; readonly position: number }[];
-}
-
-export interface BrokerQueueFacts extends QueueFacts {
-  readonly hasHost: boolean;
-  /** When the message at `lastPosition` was sent; null: it is not known. */
-  readonly lastSentMs: number | null;
-}
-
-export interface BrokerAnswers extends ComparisonAnswers {
-  readonly queues: readonly BrokerQueueFacts[];
-}
-
-/** Without a query, `basis` is set, unless the broker's feature level is too low for a reconciliation. */
-export type ComparisonOutcome =
-  | { readonly done: true; readonly basis: BrokerBasis | null; readonly answers: BrokerAnswers | null }
-  | { readonly done: false; readonly why: 'no-leader'; readonly reason: string };
 
 export interface ComparisonServicePorts {
   readonly id: string;

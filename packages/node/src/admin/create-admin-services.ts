@@ -70,43 +70,18 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
   });
   const backups = new BackupService({ ...common, id: options.broker });
   const storeBytesMax = options.journal.hardLimitBytes ?? Infinity;
-  const imports = new ImportService({
-    ...common,
-    limits: {
-      commandBytesMax: nodeLimits(options.limits).broker.commandBytesMax,
-      storeBytesMax,
-      indexBytesMax: options.limits.indexBytes,
-    },
-    level,
-    hasHost,
-    clusterId: () => log.status.clusterId,
-    sendsRefused: () => (log.disk.state.pressure === 'hard' ? log.disk.state.reason : null),
-  });
+  const { imports, comparisons } = createImportServices(parts, hasHost);
   const queueAdmin = new QueueService(common);
   const jobs = new JobService(common);
-  const hostRemovals = new HostRemovals({
-    ...common,
-    ...linking,
-    log: options.log,
-    level,
-    hasHost,
-    queueAdmin,
-    jobs,
-    clients,
-  });
+  const removing = { ...common, ...linking, log: options.log, level, hasHost, queueAdmin, jobs, clients };
+  const hostRemovals = new HostRemovals(removing);
   requests.topicDrops.serve(() => topicDrops.list());
   return {
     work,
     clients,
     backups,
     imports,
-    comparisons: new ComparisonService({
-      id: options.broker,
-      broker,
-      log,
-      requests,
-      hasHost,
-    }),
+    comparisons,
     queueAdmin,
     statistics: new StatisticsService({ ...common, queues: queueAdmin, clients, storeBytesMax }),
     clocks: new ClockService(common),
@@ -127,4 +102,25 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
       imports.close();
     },
   };
+}
+
+function createImportServices(
+  { options, log, broker, requests }: NodeParts,
+  hasHost: (host: string) => boolean,
+): Pick<AdminServices, 'imports' | 'comparisons'> {
+  const imports = new ImportService({
+    clock: options.clock,
+    broker,
+    requests,
+    limits: {
+      commandBytesMax: nodeLimits(options.limits).broker.commandBytesMax,
+      storeBytesMax: options.journal.hardLimitBytes ?? Infinity,
+      indexBytesMax: options.limits.indexBytes,
+    },
+    level: () => log.level,
+    hasHost,
+    clusterId: () => log.status.clusterId,
+    sendsRefused: () => (log.disk.state.pressure === 'hard' ? log.disk.state.reason : null),
+  });
+  return { imports, comparisons: new ComparisonService({ id: options.broker, broker, log, requests, hasHost }) };
 }

@@ -5,7 +5,7 @@ import type { LogMemberStatus } from '@lockstep/raft-log';
 
 import type { NodeEffects } from '../admin/effect-types.ts';
 import type { ListQuery, Page } from '../admin/paging.ts';
-import type { ComparisonOutcome } from '../admin/comparison-service.ts';
+import type { ComparisonOutcome } from '../admin/comparison-types.ts';
 import type * as admin from '../admin/types.ts';
 import type { Alarm } from '../alarms/types.ts';
 import type { SettingsCheck } from '../applied-settings.ts';

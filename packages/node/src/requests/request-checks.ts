@@ -21,7 +21,7 @@ import {
 } from '@lockstep/kernel';
 import type { JsonCheck } from '@lockstep/kernel';
 
-import type { ComparisonOutcome } from '../admin/comparison-service.ts';
+import type { ComparisonOutcome } from '../admin/comparison-types.ts';
 import type { AccessEffect, NodeEffects } from '../admin/effect-types.ts';
 import type { ListQuery, Page } from '../admin/paging.ts';
 import type * as admin from '../admin/types.ts';
