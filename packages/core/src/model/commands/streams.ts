@@ -9,10 +9,10 @@ export const streamChange = { begin: 0, time: 1, trim: 2, dropEmpty: 3 } as cons
 /** The third byte of a `streamRecords` command. These numbers are stored in logs. */
 export const recordChange = { begin: 0, retention: 1, jump: 2, loss: 3 } as const;
 
-/** No broker writes more entries in a millisecond, so no earlier broker has reached the offset for the present time. */
-const offsetsPerMs = 1000;
-/** Leaves room below 2^53 even if the clock is far ahead. */
-const firstOffsetMax = 2 ** 52;
+/** No broker keeps writing more entries in a millisecond, so no earlier one has reached the offset for the present time. */
+const offsetsPerMs = 250;
+/** `lockstep receive` takes offsets of up to 15 digits. Only a wrong clock gets this far before the year 2084. */
+const firstOffsetMax = 9e14;
 
 /** In the place of an origin: offsets from before `recover`, and from before a repair with unknown effects. */
 export const fromCopy = '(copy)';
