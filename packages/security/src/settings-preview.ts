@@ -72,9 +72,11 @@ export class SettingsPreview implements AccessPreview {
     const [old, fresh] = [access, after].map(({ groups }) => JSON.stringify(groups));
     const key = JSON.stringify([access.host, old, fresh, this.#isPerUser ? access.user : null]);
     if (this.#losses.has(key)) return this.#losses.get(key)!;
-    this.#withOtherRules ??= yield* findWithOtherRules(queues, this.#now.permissions, this.#next.permissions);
+    const changed =
+      this.#withOtherRules ?? (yield* findWithOtherRules(queues, this.#now.permissions, this.#next.permissions));
+    this.#withOtherRules = changed;
     this.#losses.set(key, true);
-    for (const queue of old === fresh ? this.#withOtherRules : queues) {
+    for (const queue of old === fresh ? changed : queues) {
       if (hostOf(queue) === access.host && (loses('read', queue) || loses('write', queue))) return true;
       yield 20;
     }

@@ -97,11 +97,9 @@ export class StateSnapshotReader {
         break;
       case sectionType.settingsPiece:
       case sectionType.settingsEnd:
-        this.#settingsPiece(input, type === sectionType.settingsEnd);
-        break;
+        return this.#settingsPiece(input, type === sectionType.settingsEnd);
       case sectionType.removingHosts:
-        this.#removingHosts(input);
-        break;
+        return this.#removingHosts(input);
       case sectionType.duplicateIds:
         this.#duplicateIds(input);
         break;

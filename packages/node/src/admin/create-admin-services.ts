@@ -38,11 +38,9 @@ export interface AdminServices {
 
 /** Creates the services of a node. */
 export function createAdminServices(parts: NodeParts, linking: NodeLinking): AdminServices {
-  const { options, log, broker, requests, runner, topicDrops, appliedSettings: applied } = parts;
+  const { options, log, broker, requests, runner, appliedSettings: applied } = parts;
   const { node, clock } = options;
   const pager = new Pager(clock);
-  const level = (): number => log.level;
-  const hasHost = (host: string): boolean => options.access?.virtualHosts?.has(host) === true;
   const work = new QueueWork({ clock, broker, records: log, filterOf: messageFilter });
   const common = {
     node,
@@ -57,6 +55,8 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
     isMaster: () => broker.isMaster,
     disk: () => log.disk.usage,
     wake: () => runner.wake(),
+    level: () => log.level,
+    hasHost: (host: string) => options.access?.virtualHosts?.has(host) === true,
   };
   const clients = new ClientService({
     ...common,
@@ -75,23 +75,12 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
       storeBytesMax,
       indexBytesMax: options.limits.indexBytes,
     },
-    level,
-    hasHost,
     sendsRefused: () => (log.disk.state.pressure === 'hard' ? log.disk.state.reason : null),
   });
   const queueAdmin = new QueueService(common);
   const jobs = new JobService(common);
-  const hostRemovals = new HostRemovals({
-    ...common,
-    ...linking,
-    log: options.log,
-    level,
-    hasHost,
-    queueAdmin,
-    jobs,
-    clients,
-  });
-  requests.topicDrops.serve(() => topicDrops.list());
+  const ofHosts = { ...common, ...linking, log: options.log };
+  const hostRemovals = new HostRemovals({ ...ofHosts, queueAdmin, jobs, clients });
   return {
     work,
     clients,
@@ -103,18 +92,23 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
     effects: new EffectService(parts, linking),
     hostRemovals,
     jobs,
-    settings: new SettingsService({ ...common, applied, level }),
-    topicDrops: {
-      local: topicDrops,
-      async list() {
-        const { items, missing } = await requests.topicDrops.collect();
-        return { items: mergeTopicDrops(items), missing };
-      },
-    },
+    settings: new SettingsService({ ...common, applied }),
+    topicDrops: serveTopicDrops(parts),
     close() {
       pager.close();
       backups.close();
       imports.close();
+    },
+  };
+}
+
+function serveTopicDrops({ requests, topicDrops }: NodeParts): OperatorServices['topicDrops'] {
+  requests.topicDrops.serve(() => topicDrops.list());
+  return {
+    local: topicDrops,
+    async list() {
+      const { items, missing } = await requests.topicDrops.collect();
+      return { items: mergeTopicDrops(items), missing };
     },
   };
 }
