@@ -101,8 +101,7 @@ export class StateSnapshotReader {
         this.#head(input);
         break;
       case sectionType.removingHosts:
-        this.#removingHosts(input);
-        break;
+        return this.#removingHosts(input);
       case sectionType.duplicateIds:
         this.#duplicateIds(input);
         break;
