@@ -25,7 +25,8 @@ function startMeter(): void {
   let before = readTimes();
   setInterval(() => {
     const now = readTimes();
-    for (const time of ['wallMs', 'cpuMs'] as const) longest![time] = Math.max(longest![time], now[time] - before[time]);
+    for (const time of ['wallMs', 'cpuMs'] as const)
+      longest![time] = Math.max(longest![time], now[time] - before[time]);
     before = now;
   }, 4).unref();
   new PerformanceObserver((list) => {

@@ -77,7 +77,8 @@ function listUsed(): readonly string[] {
 t.test('each header, list of the configuration, key of a policy and kind has a thing or a reason', async (t) => {
   const [entries, used] = [listEntries(), listUsed()];
   const excused = Object.values(unused).flatMap((names) => names.split(' '));
-  const isIn = (names: readonly string[], known: readonly string[]): boolean => names.some((one) => known.includes(one));
+  const isIn = (names: readonly string[], known: readonly string[]): boolean =>
+    names.some((one) => known.includes(one));
   t.same(
     entries.filter((names) => !isIn(names, used) && !isIn(names, excused)),
     [],

@@ -113,7 +113,14 @@ const destinations = {
     lasts: 'stored',
     settings: policy('/topic/>', { deleteIdle: '1d' }),
     frames: (i) =>
-      subscribe(i, `/topic/chat.${i}.*`, `x-queue-name:${i}`, 'durable:true', 'auto-delete:false', `x-expires:${dayMs}`),
+      subscribe(
+        i,
+        `/topic/chat.${i}.*`,
+        `x-queue-name:${i}`,
+        'durable:true',
+        'auto-delete:false',
+        `x-expires:${dayMs}`,
+      ),
   },
   'virtual-topic-queue': {
     usual: 1000,
@@ -196,7 +203,11 @@ const settings = {
     usual: 200,
     ...ofOperator,
     settings: (count) => ({
-      destinations: range(0, count, (i) => ({ match: `/queue/all.${i}`, topics: [`/topic/${i}.>`], selector: 'a = 1' })),
+      destinations: range(0, count, (i) => ({
+        match: `/queue/all.${i}`,
+        topics: [`/topic/${i}.>`],
+        selector: 'a = 1',
+      })),
     }),
   },
   exchange: {

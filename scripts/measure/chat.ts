@@ -95,7 +95,9 @@ async function measure(cluster: ProcessCluster): Promise<void> {
   ] as const) {
     await phase();
     const turns = await Promise.all(all.map(async (node) => askProbe(node, 'turns')));
-    const cells = turns.map(({ cpuMs, wallMs, collectionMs }) => [cpuMs, wallMs, collectionMs].map(Math.round).join('; '));
+    const cells = turns.map(({ cpuMs, wallMs, collectionMs }) =>
+      [cpuMs, wallMs, collectionMs].map(Math.round).join('; '),
+    );
     print(table.row([`longest turn, ms: ${name}`, ...cells]));
     if (turns.some(({ cpuMs }) => cpuMs > turnMsMax)) process.exitCode = 1;
   }

@@ -24,7 +24,18 @@ export interface PlanInput {
 }
 
 /** The suites that the gate runs in short, in part, or not at all. The first has the longest piece. */
-const fullSuites = ['searches', 'federation', 'upgrade', 'chaos', 'package', 'cluster', 'browser', 'threads', 'turns', 'growth'];
+const fullSuites = [
+  'searches',
+  'federation',
+  'upgrade',
+  'chaos',
+  'package',
+  'cluster',
+  'browser',
+  'threads',
+  'turns',
+  'growth',
+];
 const nodeVersions = ['20', '22', '24', '26'];
 const propertySeeds = 10;
 const conversions = { seeds: 80, batch: 20 };

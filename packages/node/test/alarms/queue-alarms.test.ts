@@ -12,7 +12,8 @@ t.test('new dead letters raise an alarm, but those from before this mastership d
   const alarms = new QueueAlarms({
     clock: world.host('a').start().clock,
     isMaster: () => isMaster,
-    followQueues: () => feedOf(() => [...depths].map(([name, depth]) => ({ name, depth, consumers: 0 }) as NamedCounters)),
+    followQueues: () =>
+      feedOf(() => [...depths].map(([name, depth]) => ({ name, depth, consumers: 0 }) as NamedCounters)),
     isForDeadLetters: (queue) => queue.startsWith('/queue/DLQ'),
   });
   /** Returns the queues that have an alarm ten seconds later. */
