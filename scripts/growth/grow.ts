@@ -2,6 +2,7 @@ import type { ProcessCluster, ProcessNode } from '@lockstep/test/harness';
 import { patientSettings } from '@lockstep/test/harness';
 
 import { withCluster } from '../shared/clusters.ts';
+import { patienceMs } from '../turns/stage.ts';
 import { LoadClient, range } from './load-client.ts';
 import { askProbe, cpuMsOf, measureIdle, probeOptions } from './probe.ts';
 import { operatorLogin } from './things.ts';
@@ -42,7 +43,7 @@ class GrowingNode {
   }
 
   async measureMemory(): Promise<Growth[0]> {
-    const metrics = await (await this.#cluster.ask(this.#node, '/metrics')).text();
+    const metrics = await (await this.#cluster.ask(this.#node, '/metrics', { waitMs: patienceMs })).text();
     const accountBytes = Number(/^lockstep_state_bytes (.*)$/m.exec(metrics)![1]);
     return { accountBytes, memoryBytes: await askProbe(this.#node, 'memory') };
   }

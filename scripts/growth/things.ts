@@ -44,6 +44,16 @@ const longName = 'n'.repeat(220);
 const someHalf = (i: number): readonly string[] =>
   range(0, 20, (pair) => `h${pair * 2 + ((i >> (pair % 13)) & 1)}:yes`);
 
+const consumedByHalf = {
+  usual: 400,
+  lasts: 'gone',
+  // A node frees the entries of its journal at intervals that depend on this size.
+  settings: () => ({ journal: { snapshotBytes: '4MiB' } }),
+  permanent: range(0, 40, (i) =>
+    subscribe(i, '/topic/news', `activemq.subscriptionName:${longName}${i}`, `selector:h${i} = 'yes'`),
+  ).join(''),
+} as const;
+
 const messages = {
   message: { usual: 20_000, lasts: 'stored', perConnection: 5000, frames: () => send('/queue/orders') },
   'delayed-message': {
@@ -63,16 +73,8 @@ const messages = {
     limitedBy: 'duplicates.ids',
     frames: (i) => send('/topic/news', `duplicate-id:message-${i}`),
   },
-  'consumed-message': {
-    usual: 400,
-    lasts: 'gone',
-    // A node frees the entries of its journal at intervals that depend on this size.
-    settings: () => ({ journal: { snapshotBytes: '4MiB' } }),
-    permanent: range(0, 40, (i) =>
-      subscribe(i, '/topic/news', `activemq.subscriptionName:${longName}${i}`, `selector:h${i} = 'yes'`),
-    ).join(''),
-    frames: (i) => send('/topic/news', `JMSXGroupID:group-${i}`, ...someHalf(i)),
-  },
+  'consumed-message': { ...consumedByHalf, frames: (i) => send('/topic/news', ...someHalf(i)) },
+  'message-group': { ...consumedByHalf, frames: (i) => send('/topic/news', `JMSXGroupID:${i}`, ...someHalf(i)) },
   transaction: {
     usual: 500,
     lasts: 'connected',

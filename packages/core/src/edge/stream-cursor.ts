@@ -234,11 +234,6 @@ export class StreamCursor implements CopySource, Replay {
     this.#gapThrough = Math.max(this.#gapThrough, through);
   }
 
-  #matches(queue: string): boolean {
-    const topic = topicOfRetained(queue);
-    return topic !== null && this.#patterns.some((pattern) => pattern.covers(topic));
-  }
-
   /** Yields null for each stream that it has examined in vain. */
   *#filledStreams(): Generator<Queue | null, void> {
     const { queues, messages } = this.#context.state;
