@@ -44,6 +44,16 @@ const longName = 'n'.repeat(220);
 const someHalf = (i: number): readonly string[] =>
   range(0, 20, (pair) => `h${pair * 2 + ((i >> (pair % 13)) & 1)}:yes`);
 
+const consumedByHalf = {
+  usual: 400,
+  lasts: 'gone',
+  // A node frees the entries of its journal at intervals that depend on this size.
+  settings: () => ({ journal: { snapshotBytes: '4MiB' } }),
+  permanent: range(0, 40, (i) =>
+    subscribe(i, '/topic/news', `activemq.subscriptionName:${longName}${i}`, `selector:h${i} = 'yes'`),
+  ).join(''),
+} as const;
+
 const messages = {
   message: { usual: 20_000, lasts: 'stored', perConnection: 5000, frames: () => send('/queue/orders') },
   'delayed-message': {
@@ -63,16 +73,8 @@ const messages = {
     limitedBy: 'duplicates.ids',
     frames: (i) => send('/topic/news', `duplicate-id:message-${i}`),
   },
-  'consumed-message': {
-    usual: 400,
-    lasts: 'gone',
-    // A node frees the entries of its journal at intervals that depend on this size.
-    settings: () => ({ journal: { snapshotBytes: '4MiB' } }),
-    permanent: range(0, 40, (i) =>
-      subscribe(i, '/topic/news', `activemq.subscriptionName:${longName}${i}`, `selector:h${i} = 'yes'`),
-    ).join(''),
-    frames: (i) => send('/topic/news', `JMSXGroupID:group-${i}`, ...someHalf(i)),
-  },
+  'consumed-message': { ...consumedByHalf, frames: (i) => send('/topic/news', ...someHalf(i)) },
+  'message-group': { ...consumedByHalf, frames: (i) => send('/topic/news', `JMSXGroupID:${i}`, ...someHalf(i)) },
   transaction: {
     usual: 500,
     lasts: 'connected',
@@ -113,7 +115,14 @@ const destinations = {
     lasts: 'stored',
     settings: policy('/topic/>', { deleteIdle: '1d' }),
     frames: (i) =>
-      subscribe(i, `/topic/chat.${i}.*`, `x-queue-name:${i}`, 'durable:true', 'auto-delete:false', `x-expires:${dayMs}`),
+      subscribe(
+        i,
+        `/topic/chat.${i}.*`,
+        `x-queue-name:${i}`,
+        'durable:true',
+        'auto-delete:false',
+        `x-expires:${dayMs}`,
+      ),
   },
   'virtual-topic-queue': {
     usual: 1000,
@@ -196,7 +205,11 @@ const settings = {
     usual: 200,
     ...ofOperator,
     settings: (count) => ({
-      destinations: range(0, count, (i) => ({ match: `/queue/all.${i}`, topics: [`/topic/${i}.>`], selector: 'a = 1' })),
+      destinations: range(0, count, (i) => ({
+        match: `/queue/all.${i}`,
+        topics: [`/topic/${i}.>`],
+        selector: 'a = 1',
+      })),
     }),
   },
   exchange: {
