@@ -201,7 +201,7 @@ export class Replica {
     return this.#state.messages.streams.isStream(queue);
   }
 
-  get offsets(): Readonly<Pick<StreamOffsets, 'origin' | 'offsetOf' | 'isOwn' | 'needsJump'>> {
+  get offsets(): Readonly<Pick<StreamOffsets, 'exportedOrigin' | 'offsetOf' | 'isOwn' | 'needsJump'>> {
     return this.#state.messages.streams.offsets;
   }
 

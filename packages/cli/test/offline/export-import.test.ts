@@ -83,9 +83,7 @@ t.test('the clients of a broker receive messages that were imported from another
   const data = `${made.data}-new`;
   t.equal((await lockstep(['import', data, file])).code, 0);
   t.equal((await lockstep(['export', data, `${file}-2`])).code, 0);
-  // The origin names the broker, and the checksum includes it.
-  const contentOf = (path: string): string => readFileSync(path, 'latin1').replace(/,"(?:origin|sha256)":"\w+"/g, '');
-  t.ok(contentOf(file) === contentOf(`${file}-2`));
+  t.ok(readFileSync(file).equals(readFileSync(`${file}-2`)));
   const node = started(['start', '--data', data, '--stomp', '0']);
   const uri = `tcp://${String((await node.line('ready'))['stomp'])}`;
   const got = await lockstep(['receive', uri, '/queue/a', '--count', String(made.waiting.length)]);

@@ -25,6 +25,11 @@ export class StreamOffsets {
   /** Ordered by position. Only an operator adds one. */
   readonly jumps: OffsetJump[] = [];
 
+  /** A directory that no master has continued yet holds only imported messages, so its export names their broker. */
+  get exportedOrigin(): string {
+    return this.origin || (this.jumps.findLast(({ from }) => from !== fromRepair)?.from ?? '');
+  }
+
   offsetOf(position: number): number {
     if (this.jumps.length === 0) return position;
     return position + (this.jumps.findLast((jump) => jump.position < position)?.base ?? 0);

@@ -45,7 +45,7 @@ export async function* exportBlocks({ replica, id, read }: ExportSource): AsyncG
   const bindings = replica.bindings().map((one) => bindingLine({ ...one, owner: replica.durableOwnerOf(one.queue) }));
   const streams = replica.streams().map(streamLine);
   const isExtended = streams.length > 0 || replica.usesVirtualHosts;
-  const head = headLine(id, replica.settings.at(-1)?.document, isExtended, replica.offsets.origin);
+  const head = headLine(id, replica.settings.at(-1)?.document, isExtended, replica.offsets.exportedOrigin);
   yield block([head, ...streams, ...bindings, ''].join('\n'));
   const backlogs = replica.bindings().filter(({ queue }) => isTopicBacklog(queue));
   const boundTopics = new Map(backlogs.map(({ queue, topic }) => [queue, topic]));

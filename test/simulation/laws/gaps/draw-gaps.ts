@@ -64,7 +64,9 @@ export function drawGapRun(seed: number): Run {
   const early = readers.filter(() => random.chance(0.5)).map((reader) => ({ act: 'read', reader }) as const);
   // A reader that is there from the start also declares its stream, so these come last and ask for everything.
   const plain = { start: 'offset=0', colour: null, isSlow: false, knowsOrigin: true } as const;
-  const late = names.map((name) => ({ act: 'read', reader: { name: `late:${name}`, destination: name, ...plain } }) as const);
+  const late = names.map(
+    (name) => ({ act: 'read', reader: { name: `late:${name}`, destination: name, ...plain } }) as const,
+  );
   const steps = [...early, ...drawn.flat(), ...late, { act: 'finish' } as const].map((step): Step =>
     'act' in step ? { kind: 'streams', ...step, node: random.below(3) } : step,
   );
