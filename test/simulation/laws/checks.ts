@@ -1,6 +1,7 @@
 import { checkGaps } from './gaps/check-gaps.ts';
 import { checkGuarantees } from './guarantees.ts';
-import type { Backstage, LawCheck, Scene } from './law-check.ts';
+import type { Backstage } from './backstage.ts';
+import type { LawCheck, Scene } from './law-check.ts';
 import { checkAdminRights } from './rights/admin-rights.ts';
 import { checkDeclarations } from './rights/declarations.ts';
 import { checkDisclosures } from './rights/disclosures.ts';

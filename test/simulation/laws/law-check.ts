@@ -1,11 +1,8 @@
 /** What the check of a law observes, and how it reports. `checks.ts` lists the checks. */
 import type { StreamStatus } from '@lockstep/core';
 import type { BrokerNode } from '@lockstep/node';
-import type { SimWorld } from '@lockstep/testkit';
 
-import type { LawBroker } from './law-broker.ts';
-import type { LawPeer } from './law-peer.ts';
-import type { BrokerName, Client, Headers, RequestStep, Run, Settings, Step } from './run.ts';
+import type { BrokerName, Headers, RequestStep, Run, Settings, Step } from './run.ts';
 
 /** A user in a virtual host. */
 export interface Actor {
@@ -87,18 +84,6 @@ export interface Scene {
   queues(broker: BrokerName): { readonly before: Queues | null; readonly after: Queues | null };
   nodes(broker: BrokerName): readonly BrokerNode[];
   report(finding: Finding): void;
-}
-
-/** What a check needs to play steps of its own. */
-export interface Backstage {
-  readonly world: SimWorld;
-  broker(name: BrokerName): LawBroker;
-  /** Null: the client is refused. */
-  connect(name: string, client: Client): Promise<LawPeer | null>;
-  pass(ms: number): Promise<void>;
-  untilReady(): Promise<void>;
-  trace(line: string): void;
-  count(event: string): void;
 }
 
 export interface LawCheck {
