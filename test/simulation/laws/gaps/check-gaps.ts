@@ -1,4 +1,5 @@
-import type { Backstage, LawCheck, Message, Peer, Scene } from '../law-check.ts';
+import type { Backstage } from '../backstage.ts';
+import type { LawCheck, Message, Peer, Scene } from '../law-check.ts';
 import type { LawPeer } from '../law-peer.ts';
 import { operator } from '../run.ts';
 import type { Headers, Step } from '../run.ts';

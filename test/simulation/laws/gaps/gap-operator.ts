@@ -10,7 +10,8 @@ import type { SimDevice, SimProcess } from '@lockstep/testkit';
 import { survey } from '../../networks/interventions.ts';
 import { makeSteady } from '../../steady/steady-scenario.ts';
 import { askAdminPort, urlOf } from '../admin-port.ts';
-import type { Backstage, Scene } from '../law-check.ts';
+import type { Backstage } from '../backstage.ts';
+import type { Scene } from '../law-check.ts';
 import { firstSettings, operator } from '../run.ts';
 import type { Entry, Settings } from '../run.ts';
 import type { Timeline } from './timeline.ts';
@@ -30,7 +31,7 @@ export class GapOperator {
     this.#scene = scene;
     this.#stage = stage;
     this.#timeline = timeline;
-    this.host = String(scene.run.settings.paris.virtualHosts?.[0]?.['name'] ?? '/');
+    this.host = scene.run.settings.paris.virtualHosts?.length ? 'shop' : '/';
     timeline.setPolicies(scene.run.settings.paris.destinations ?? []);
   }
 

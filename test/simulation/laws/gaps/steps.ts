@@ -1,5 +1,4 @@
 /** The steps of a run for the law of gaps, as plain data. */
-import type { Entry } from '../run.ts';
 
 export const queues: readonly string[] = ['/queue/a', '/queue/b'];
 export const topics: readonly string[] = ['/topic/r.a', '/topic/r.b'];
@@ -29,7 +28,10 @@ export type GapAction =
   | { readonly act: 'leave' | 'acknowledge'; readonly name: string }
   /** A consumer takes two messages. The operator removes all, the newest or the oldest one, or the whole stream. */
   | { readonly act: 'consume' | 'purge' | 'delete-message' | 'move-out' | 'delete'; readonly name: string }
-  | { readonly act: 'policies'; readonly body: { readonly destinations?: readonly Entry[] } }
+  | {
+      readonly act: 'policies';
+      readonly body: { readonly destinations?: readonly Readonly<Record<string, unknown>>[] };
+    }
   /** `renew-host` removes the virtual host and adds it again. `replace` sets the broker up anew. */
   | { readonly act: 'renew-host' | 'backup' | 'import' | 'replace' }
   /** For a single node: copies its directory, runs `recover` on that copy, or damages a record and runs `repair`. */
