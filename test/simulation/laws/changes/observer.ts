@@ -3,7 +3,8 @@ import type { BrokerNode } from '@lockstep/node';
 
 import { askAdminPort } from '../admin-port.ts';
 import type { LawBroker } from '../law-broker.ts';
-import type { Backstage, Scene } from '../law-check.ts';
+import type { Backstage } from '../backstage.ts';
+import type { Scene } from '../law-check.ts';
 import type { LawPeer } from '../law-peer.ts';
 import { wildUsers } from '../run.ts';
 import type { BrokerName, Client } from '../run.ts';

@@ -2,7 +2,8 @@ import type { ChangeResult } from '@lockstep/config';
 import { plainName } from '@lockstep/kernel';
 
 import { askAdminPort, urlOf } from '../admin-port.ts';
-import type { Backstage, Finding, LawCheck, Scene } from '../law-check.ts';
+import type { Backstage } from '../backstage.ts';
+import type { Finding, LawCheck, Scene } from '../law-check.ts';
 import type { LawPeer } from '../law-peer.ts';
 import { operator } from '../run.ts';
 import type { BrokerName, ChangeStep, Entry, RequestStep } from '../run.ts';
