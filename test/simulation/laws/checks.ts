@@ -1,3 +1,4 @@
+import { checkBounds } from './bounds/check-bounds.ts';
 import { checkGuarantees } from './guarantees.ts';
 import type { LawCheck, Scene } from './law-check.ts';
 import { checkAdminRights } from './rights/admin-rights.ts';
@@ -11,6 +12,7 @@ import { checkTopicLimits } from './rights/topic-limits.ts';
 /** Each run has all of these. The check of a further law is one more entry. */
 export const lawChecks: readonly ((scene: Scene) => LawCheck)[] = [
   checkGuarantees,
+  checkBounds,
   checkFlows,
   checkDeclarations,
   checkTopicLimits,

@@ -1,6 +1,7 @@
 /** What the check of a law observes, and how it reports. `checks.ts` lists the checks. */
 import type { StreamStatus } from '@lockstep/core';
 import type { BrokerNode } from '@lockstep/node';
+import type { SimWorld } from '@lockstep/testkit';
 
 import type { BrokerName, Headers, RequestStep, Run, Settings, Step } from './run.ts';
 
@@ -84,7 +85,18 @@ export interface Scene {
   report(finding: Finding): void;
 }
 
+/** What a check needs to play a part of its own. */
+export interface Stagehand {
+  readonly world: SimWorld;
+  /** @throws the error that has ended a node. */
+  pass(ms: number): Promise<void>;
+  trace(line: string): void;
+  count(event: string): void;
+}
+
 export interface LawCheck {
+  /** Plays the check's own part after the last step. */
+  act?(hand: Stagehand): Promise<void>;
   sent?(peer: Peer, frame: SentFrame): void;
   received?(peer: Peer, frame: Message): void;
   answered?(exchange: Exchange): void;

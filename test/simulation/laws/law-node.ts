@@ -36,6 +36,7 @@ function readFile(run: Run, broker: BrokerName, node: string): NodeSettings {
     flags: {},
     anonymous: false,
     memoryBytes: 1024 ** 3,
+    ...run.repetition?.machine,
     workingDirectory: '',
     resolvePath: (_directory, path) => path,
     exists: () => false,
@@ -54,6 +55,7 @@ export class LawNode {
   readonly #reloader = new Reloader([]);
 
   constructor(run: Run, broker: BrokerName, host: SimHost, log: Logger | null, onFailure: (error: unknown) => void) {
+    if (run.repetition !== undefined) host.device.capacityBytes = run.repetition.machine.diskBytes;
     this.process = host.start();
     const { clock, random } = this.process;
     this.file = readFile(run, broker, host.name);

@@ -1,6 +1,8 @@
 /** A run as plain data. It can be played again with any part removed, which is how a failure shrinks. */
 import type { ClientCommand } from '@lockstep/stomp-server/codec';
 
+import type { Repetition } from './bounds/repetition.ts';
+
 export type Headers = Readonly<Record<string, string>>;
 export type BrokerName = 'paris' | 'rome';
 
@@ -75,6 +77,7 @@ export interface Run {
   readonly file: Entry;
   readonly settings: { readonly paris: Settings; readonly rome?: Settings };
   readonly clients: Readonly<Record<string, Client>>;
+  readonly repetition?: Repetition;
   readonly ordinary?: OrdinaryClients;
   readonly steps: readonly Step[];
 }

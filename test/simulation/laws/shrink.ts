@@ -55,6 +55,7 @@ export async function shrink(whole: Run, { rule, shape }: Pick<Finding, 'rule' |
     }
     const used = new Set(run.steps.map((step) => (step.kind === 'frame' ? step.client : null)));
     for (const client of used) if (client !== null) await prune(['clients', client, 'headers']);
+    if (run.repetition !== undefined) await shorten(['repetition', 'habits']);
     await prune(['settings']);
     await prune(['file']);
   }
@@ -68,6 +69,8 @@ export async function describeRun(run: Run, rule: string): Promise<string> {
       .replace(/"([\w/][\w./-]*)"/g, '$1')
       .replace(/([:,])(?=(?:[^"]*"[^"]*")*[^"]*$)/g, '$1 ');
   const lines = Object.keys(run.file).length === 0 ? [] : [`file of each node: ${flow(run.file)}`];
+  if (run.repetition !== undefined)
+    lines.push(`each machine: ${flow(run.repetition.machine)}; wild clients use the host ${run.repetition.host}`);
   for (const broker of Object.keys(run.settings) as BrokerName[]) {
     lines.push(`settings of ${broker}${broker === 'paris' && run.nodes > 1 ? ` (${run.nodes} nodes)` : ''}:`);
     for (const [section, entries] of Object.entries(firstSettings(run, broker))) {

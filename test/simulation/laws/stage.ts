@@ -138,6 +138,9 @@ export class Stage implements Scene {
   }
 
   async #finish(): Promise<void> {
+    const [pass, count] = [this.#pass.bind(this), this.#count.bind(this)];
+    const hand = { world: this.world, pass, count, trace: this.#options.trace ?? (() => {}) };
+    for (const check of this.#checks) await check.act?.(hand);
     const endMs = this.nowMs + endWaitMs;
     this.step = this.run.steps.length;
     while (this.#checks.some((check) => check.isWaiting?.()) && this.nowMs < endMs) {

@@ -1,5 +1,6 @@
 import { SimRandom } from '@lockstep/testkit';
 
+import { drawRepeatingRun, isRepeating } from '../bounds/draw-repetition.ts';
 import { goneAfterMs } from '../rights/leftovers.ts';
 import { entriesOf, meaningsOf, Rights } from '../rights/reference.ts';
 import { groupOf, linkUser, nodeNames, operator, sections, wildUsers } from '../run.ts';
@@ -11,7 +12,7 @@ import { routeTable } from './tables.ts';
 /** `drawn` gets the entries of the tables that the run uses. `forms`: see `Swarm`. */
 export function drawRun(seed: number, drawn?: Set<string>, forms?: readonly string[]): Run {
   const swarm = new Swarm(new SimRandom(`laws ${seed}`), forms);
-  const run = new RunDraw(seed, swarm).run;
+  const run = isRepeating(seed) && forms === undefined ? drawRepeatingRun(seed, swarm) : new RunDraw(seed, swarm).run;
   for (const entry of swarm.drawn) drawn?.add(entry);
   return run;
 }
