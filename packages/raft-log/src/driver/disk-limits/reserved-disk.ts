@@ -6,7 +6,7 @@ const temporaryName = 'reserve.tmp';
 const pieceBytes = 1024 * 1024;
 
 /**
- * A disk with a space reserve, which is a file of zeros. The first write that finds the disk full deletes that file and
+ * A disk with a space reserve, which is a file of noise. The first write that finds the disk full deletes that file and
  * is repeated. So there is still space to settle messages and to take the snapshots that free more space. Only when the
  * reserve is used up do callers see a full disk.
  *
@@ -18,6 +18,7 @@ export class ReservedDisk implements Disk {
   readonly #disk: Disk;
   readonly #log: Logger;
   #isAllocated: boolean;
+  #isCompressible = false;
   #releasing: Promise<void> | null = null;
   #allocating: Promise<boolean> | null = null;
   /** Counts releases of the reserve. An allocation in progress aborts when it changes. */
@@ -33,7 +34,15 @@ export class ReservedDisk implements Disk {
 
   /** Opens the disk and adopts a reserve that an earlier run of the node allocated. */
   static async open(disk: Disk, log: Logger, bytes: number): Promise<ReservedDisk> {
-    return new ReservedDisk(disk, log, bytes, (await disk.list('.')).includes(reserveFileName));
+    const reserved = new ReservedDisk(disk, log, bytes, (await disk.list('.')).includes(reserveFileName));
+    // An unreadable reserve still takes its space.
+    if (reserved.#isAllocated) reserved.#isCompressible = await beginsWithZeros(disk).catch(() => false);
+    return reserved;
+  }
+
+  /** The reserve consists of zeros, as versions up to 0.4.0 wrote it. A compressing file system gives it no space. */
+  get isCompressible(): boolean {
+    return this.#isCompressible;
   }
 
   /** Whether the reserve is allocated. */
@@ -47,7 +56,7 @@ export class ReservedDisk implements Disk {
   }
 
   /**
-   * Allocates the reserve: writes the file of zeros in pieces. Returns false when there is not enough space for it, or
+   * Allocates the reserve: writes the file in pieces, in place of a compressible one. Returns false when there is not enough space for it, or
    * when the space was needed meanwhile.
    */
   async allocate(pace: (bytes: number) => Promise<void>): Promise<boolean> {
@@ -57,14 +66,18 @@ export class ReservedDisk implements Disk {
 
   async #allocate(pace: (bytes: number) => Promise<void>): Promise<boolean> {
     const releaseCount = this.#releaseCount;
-    const zeros = new Uint8Array(Math.min(pieceBytes, this.reserveBytes));
     try {
+      if (this.#isCompressible) {
+        this.#isCompressible = this.#isAllocated = false;
+        await this.#disk.remove(reserveFileName);
+      }
       await this.#disk.remove(temporaryName);
       const file = await this.#disk.open(temporaryName, 'create');
       try {
-        for (let at = 0; at < this.reserveBytes && releaseCount === this.#releaseCount; at += zeros.length) {
-          await file.write([zeros.subarray(0, Math.min(zeros.length, this.reserveBytes - at))], at);
-          await pace(zeros.length);
+        for (let at = 0; at < this.reserveBytes && releaseCount === this.#releaseCount; at += pieceBytes) {
+          const piece = noiseAt(at, Math.min(pieceBytes, this.reserveBytes - at));
+          await file.write([piece], at);
+          await pace(piece.length);
         }
         await file.sync();
       } finally {
@@ -154,4 +167,27 @@ export class ReservedDisk implements Disk {
     }
     await this.#releasing;
   }
+}
+
+/** Returns bytes that a file system can neither compress nor share between blocks: a hash of each word's offset. */
+function noiseAt(offset: number, length: number): Uint8Array {
+  const words = new Int32Array(Math.ceil(length / 4));
+  for (let i = 0; i < words.length; i++) {
+    let value = Math.imul(offset / 4 + i + 1, 0x9e3779b1);
+    value = Math.imul(value ^ (value >>> 16), 0x85ebca6b);
+    value = Math.imul(value ^ (value >>> 13), 0xc2b2ae35);
+    words[i] = value ^ (value >>> 16);
+  }
+  return new Uint8Array(words.buffer, 0, length);
+}
+
+async function beginsWithZeros(disk: Disk): Promise<boolean> {
+  const start = new Uint8Array(16);
+  const file = await disk.open(reserveFileName, 'read');
+  try {
+    await file.read(start, 0);
+  } finally {
+    await file.close();
+  }
+  return start.every((byte) => byte === 0);
 }

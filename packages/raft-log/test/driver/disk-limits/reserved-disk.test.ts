@@ -1,3 +1,5 @@
+import { deflateSync } from 'node:zlib';
+
 import { silentLogger } from '@lockstep/kernel';
 import type { DiskFile } from '@lockstep/kernel';
 import { patternBytes, SimDevice, SimDisk, SimRandom } from '@lockstep/testkit';
@@ -20,6 +22,22 @@ async function fullDisk(): Promise<{ disk: ReservedDisk; sim: SimDisk; file: Dis
   await file.write([patternBytes(6 * block)], 0);
   return { disk, sim, file, warnings };
 }
+
+t.test('a file system cannot compress the reserve, and one of zeros is replaced', async (t) => {
+  const sim = new SimDisk(new SimDevice(new SimRandom('reserve')));
+  const old = await sim.open('reserve', 'create');
+  await old.write([new Uint8Array(reserveBytes)], 0);
+  await old.close();
+  const bytes = 1024 * 1024 + block;
+  const disk = await ReservedDisk.open(sim, silentLogger, bytes);
+  t.same([disk.isAllocated, disk.isCompressible], [true, true]);
+  t.ok(await disk.allocate(noPace));
+  const content = new Uint8Array(bytes);
+  await (await sim.open('reserve', 'read')).read(content, 0);
+  t.ok(deflateSync(content).length >= bytes);
+  t.notSame(content.subarray(0, 16), content.subarray(-block, 16 - block), 'nor share its blocks');
+  t.notOk((await ReservedDisk.open(sim, silentLogger, bytes)).isCompressible);
+});
 
 t.test('a write to a full disk releases the reserve and is repeated', async (t) => {
   const { disk, sim, file, warnings } = await fullDisk();
