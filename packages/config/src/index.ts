@@ -21,7 +21,7 @@ export {
   readSecret,
   readStoredDocument,
   readYamlFile,
-  usableMemoryBytes,
+  measureMemory,
 } from './read-config.ts';
 export { documentKeys, nameSecrets, pickDocument, secretVariable } from './settings-document.ts';
 export type { SettingsDocument } from './settings-document.ts';

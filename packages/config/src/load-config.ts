@@ -168,7 +168,7 @@ function load(sources: ConfigSources, document: SettingsDocument | null): Loaded
   const broken = checkRules(values, origin, document !== null);
   if (broken.length > 0) throw new ConfigError([...unprotected, ...broken]);
   const paths = new PathReader(sources, merged);
-  const settled = settle(values, (path, text) => paths.read(path, text), sources.memoryBytes);
+  const settled = settle(values, (path, text) => paths.read(path, text), sources);
   if (paths.problems.length > 0) throw new ConfigError(paths.problems);
   const security = {
     ...settled.security,
@@ -246,7 +246,7 @@ function unknownKey(path: ConfigPath, merged: MergedSources): ConfigProblem {
 function settle(
   values: ConfigValues,
   absolute: (path: ConfigPath, text: string) => string,
-  memoryBytes: number,
+  { memoryBytes, heapBytes }: Pick<ConfigSources, 'memoryBytes' | 'heapBytes'>,
 ): SettledValues {
   const { cluster, journal, log, limits, listeners, exchanges = [] } = values;
   const exchangeNames = exchangesByHost(exchanges);
@@ -309,6 +309,7 @@ function settle(
       transactionAgeMs: transactionAge,
       halfSentBytes: limits.halfSentBytes ?? defaultHalfSentBytes(limits, memoryBytes),
       indexBytes: limits.indexBytes ?? Math.floor(memoryBytes / 2),
+      ...(heapBytes !== undefined && { heapBytes }),
     },
     log: { ...log, auditFile: log.auditFile === undefined ? null : absolute(['log', 'auditFile'], log.auditFile) },
   };

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
+import { getHeapStatistics } from 'node:v8';
 
 import { decodeFile, parseSettingsFile, settingsFileName } from '@lockstep/node';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
@@ -40,10 +41,15 @@ export function readSecretFile(path: string, source: string): Buffer {
   throw new CommandError(exitCodes.usage, `${source}: the file that it names does not exist`);
 }
 
-/** Returns the memory of the machine, or of the container. */
-export function usableMemoryBytes(): number {
+/** Returns the memory of the machine or container, and the limit of this process's heap. */
+export function measureMemory(): { readonly memoryBytes: number; readonly heapBytes: number } {
   // Zero, or a value above the machine's memory, means that the process has no limit.
-  return Math.min(totalmem(), process.constrainedMemory() || Infinity);
+  const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity);
+  // V8 reports its limit with the young generation, which can be the larger part of a small heap.
+  const options = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
+  const [, mebibytes] = [...options.matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1) ?? [];
+  const heapBytes = Math.min(Number(mebibytes ?? Infinity) * 2 ** 20, getHeapStatistics().heap_size_limit);
+  return { memoryBytes, heapBytes };
 }
 
 /** Returns the broker's settings that the node of this data directory has applied last; null if that is unknown. */
@@ -103,7 +109,7 @@ export async function readConfig(
     environment: { ...environment, LOCKSTEP_USERS: users },
     flags,
     anonymous,
-    memoryBytes: usableMemoryBytes(),
+    ...measureMemory(),
     workingDirectory: process.cwd(),
     resolvePath: resolve,
     exists: existsSync,

@@ -289,7 +289,7 @@ const limits = sectionKey(
     ).prefault('30m'),
     topicBacklogBytes: bytesKey(
       '1KiB',
-      'Maximum backlog of a topic subscription. Each message counts with its headers, its body and 420 bytes of memory. A client that exceeds it is too slow, and is disconnected unless `slowSubscriber` of the destination says otherwise.',
+      'Maximum backlog of a topic subscription. Each message counts with its headers, its body and 420 bytes of memory. One message that is larger than the limit can wait besides. A client that exceeds it is too slow, and is disconnected unless `slowSubscriber` of the destination says otherwise.',
     ).prefault('16MiB'),
   },
 );

@@ -145,6 +145,8 @@ export interface ConfigSources {
   readonly anonymous: boolean;
   /** Memory of the machine, from which some defaults are derived. */
   readonly memoryBytes: number;
+  /** See `LimitOptions.heapBytes`. */
+  readonly heapBytes?: number;
   readonly workingDirectory: string;
   /** Makes a path absolute. */
   readonly resolvePath: (directory: string, path: string) => string;

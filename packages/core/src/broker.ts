@@ -156,7 +156,7 @@ export class Broker {
     this.#effects = effects;
     const isDone = this.#replica.apply(position, command, records, this.#listener);
     if (isDone && typesForSubscribers.has(command[1]!)) this.edge.publishLogged(position, command);
-    if (this.#master?.handleApplied(command) === false) this.resign();
+    if (this.#master?.handleApplied() === false) this.resign();
   }
 
   readonly #listener: SequenceListener = {

@@ -63,7 +63,7 @@ export { discardCommand, lostCommand } from './model/commands/encoder.ts';
 export { settingsCommand } from './state/settings-history.ts';
 export { countLostCommand } from './model/commands/queue-admin.ts';
 export { beginStreamsCommand } from './model/commands/streams.ts';
-export { retainShare, streamShare } from './master/stream-share.ts';
+export { retainShare, streamShare } from './master/admission/bounds.ts';
 export { featureLevels } from './model/features.ts';
 export type { SettingsRevision } from './state/settings-history.ts';
 export { storedFormats } from './model/stored-formats.ts';

@@ -196,7 +196,7 @@ export class Replica {
 
   /** The share of `storeBytes` and `indexBytes` that streams take. */
   get streamUsage(): { readonly storeBytes: number; readonly indexBytes: number } {
-    return this.#state.messages.streams;
+    return this.#state.costs.streams;
   }
 
   /** All queues that receive the messages of a topic. */
@@ -273,12 +273,16 @@ export class Replica {
 
   /** Whether a virtual host other than the default one has messages, jobs or bindings. */
   get usesVirtualHosts(): boolean {
-    return this.#state.messages.directory.hasHostedMessages || this.bindings().some(({ queue }) => hasHostMark(queue));
+    return this.#state.costs.hasHostedMessages || this.bindings().some(({ queue }) => hasHostMark(queue));
   }
 
-  /** The messages and jobs that a virtual host stores. A message in several queues counts once for each. */
+  /**
+   * The messages and jobs that a virtual host stores. A message in several queues counts once for each. The bytes include
+   * those that wait for other brokers.
+   */
   usageOf(host: string): MessageTotals {
-    return this.#state.messages.directory.usageOf(host);
+    const { messages, bytes } = this.#state.costs.ofHost(host);
+    return { messages, bytes };
   }
 
   /** Tells a virtual host from earlier ones of its name: the position of its latest removal, or 0. */
@@ -322,11 +326,11 @@ export class Replica {
 
   /** Size in bytes of the live messages in the log, as limited by `storeBytesMax`. */
   get storeBytes(): number {
-    return this.#state.messages.counts.storeBytes;
+    return this.#state.costs.all.storeBytes;
   }
 
   /** Memory in bytes that the live messages use, as limited by `indexBytesMax`. */
   get indexBytes(): number {
-    return this.#state.messages.counts.indexBytes;
+    return this.#state.costs.all.indexBytes;
   }
 }

@@ -195,8 +195,8 @@ export class StatusReader {
 
   /** Totals over all queues. */
   get messageTotals(): MessageTotals {
-    const { messages, messageBytes } = this.#ports.state().messages.counts;
-    return { messages, bytes: messageBytes };
+    const { messages, costs, transactions } = this.#ports.state();
+    return { messages: messages.counts.messages, bytes: costs.all.bytes - transactions.bytes };
   }
 
   /**

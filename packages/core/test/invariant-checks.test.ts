@@ -25,7 +25,7 @@ function start(checksInvariants: boolean): Parts & { readonly bench: Bench } {
 /** Each change imitates a bug. */
 const bugs: readonly (readonly [finding: RegExp, change: (parts: Parts) => unknown])[] = [
   [/total of messages/, ({ state }) => state.messages.counts.change(1)],
-  [/size of the store/, ({ state }) => state.messages.counts.addPart({ size: 1 })],
+  [/size of the store/, ({ state }) => state.costs.all.bytes++],
   [/miscounts its holders/, ({ state, queue }) => state.messages.retainShared(queue.list.position, queue.list.size)],
   [/suspects messages/, ({ queue }) => (queue.suspectBelow = 1_000_000)],
   [/held by no consumer/, ({ queue, consumer }) => queue.list.noteDelivery(consumer.holderId + 2, 1)],

@@ -190,9 +190,6 @@ export class BrokerRunner implements BrokerPort {
 
   readonly durableChange: BrokerPort['durableChange'] = (...args) => this.#broker.edge.durableChange(...args);
 
-  readonly replacesOldest = (destination: string, size: number): boolean =>
-    this.#broker.edge.replacesOldest(destination, size);
-
   readonly isStream = (queue: string): boolean => this.#broker.edge.isStream(queue);
 
   needsLiteralName(destination: string): boolean {

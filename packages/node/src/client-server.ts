@@ -190,7 +190,6 @@ export class ClientServer {
       limits,
       budget: this.budget,
       exchanges: this.#options.exchangeNames,
-      hostSpace: this.#parts.hostLimits.spaceOf,
       statistics,
       heartBeatTimers: this.#heartBeatTimers,
       flow: defaultFlowOptions,

@@ -5,7 +5,7 @@ import { advisoryMessage, jobsDeletedBy, messageFilter } from '@lockstep/stomp-s
 
 import type { NodeLimits } from './node-limits.ts';
 import type { BrokerRunner } from './broker-runner.ts';
-import type { BrokerNodeOptions } from './node-options.ts';
+import type { BrokerNodeOptions, NodeAccess } from './node-options.ts';
 import { createDestructionLog } from './watch/destruction-log.ts';
 
 export interface NodeBrokerPorts {
@@ -18,6 +18,16 @@ export interface NodeBrokerPorts {
   readonly log: () => ReplicatedLog;
   readonly runner: () => BrokerRunner;
   readonly onTopicDrop: TopicDropListener;
+}
+
+/** By the map of hosts, which each change of the settings replaces. */
+const limitedCounts = new WeakMap<object, number>();
+
+function countLimited(hosts: NodeAccess['virtualHosts']): number {
+  if (hosts === undefined) return 0;
+  if (!limitedCounts.has(hosts))
+    limitedCounts.set(hosts, [...hosts.values()].filter(({ maxBytes }) => maxBytes > 0).length);
+  return limitedCounts.get(hosts)!;
 }
 
 /** Creates the node's `Broker`, and connects it with the log and the sessions, which are created later. */
@@ -52,9 +62,11 @@ export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPo
     deletesIdleQueues: () => destinations?.deletesIdleQueues ?? false,
     policyOf: (destination) => destinations?.policyOf(destination) ?? defaultPolicyOf(destination),
     hostBytesMax: (name) => options.access?.virtualHosts?.get(name)?.maxBytes || Infinity,
+    limitedHostCount: () => countLimited(options.access?.virtualHosts),
     collectors: () => destinations?.collectors ?? [],
     storeBytesMax: options.journal.hardLimitBytes ?? Infinity,
     ...limits.broker,
+    diskRoom: () => openedLog()?.disk.room ?? defaultBrokerOptions.diskRoom(),
     sendsRefused: () => {
       const state = openedLog()?.disk.state;
       return state?.pressure === 'hard' ? state.reason : null;

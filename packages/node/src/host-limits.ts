@@ -1,5 +1,5 @@
 import { featureLevels } from '@lockstep/core';
-import type { MessageTotals } from '@lockstep/core';
+import type { Mastership, MessageTotals } from '@lockstep/core';
 import { defaultHost } from '@lockstep/kernel';
 import type { Clock, Timer } from '@lockstep/kernel';
 import type { AccessControl, Admission } from '@lockstep/stomp-server';
@@ -23,11 +23,6 @@ export interface HostLimitsPorts {
   readonly level: () => number;
 }
 
-interface HostSpace {
-  inFlightBytes: number;
-  freeBytes: number;
-}
-
 /** A new broker reaches its feature level just after its start. */
 const levelWaitMs = 1000;
 const levelPollMs = 20;
@@ -35,11 +30,10 @@ const levelPollMs = 20;
 const nearlyFull = 0.9;
 const unlimited = { maxConnections: 0, maxBytes: 0 };
 
-/** Counts the connections and bytes of each virtual host, and compares them with its limits. */
+/** Limits the connections of each virtual host, and reports those that are full. The master limits what they store. */
 export class HostLimits {
   readonly #ports: HostLimitsPorts;
   readonly #connections = new Map<string, number>();
-  readonly #spaces = new Map<string, HostSpace>();
 
   constructor(ports: HostLimitsPorts) {
     this.#ports = ports;
@@ -55,16 +49,6 @@ export class HostLimits {
       },
     );
   }
-
-  /** See `SessionOptions.hostSpace`. */
-  readonly spaceOf = (host: string): HostSpace | null => {
-    const { maxBytes } = this.#limitsOf(host);
-    if (maxBytes === 0) return null;
-    let space = this.#spaces.get(host);
-    if (space === undefined) this.#spaces.set(host, (space = { inFlightBytes: 0, freeBytes: 0 }));
-    space.freeBytes = maxBytes - this.#ports.usageOf(host).bytes;
-    return space;
-  };
 
   /** Adds the limit of connections to the access control of one connection. Call `release` when that has closed. */
   guard(control: AccessControl): AccessControl & { release(): void } {
@@ -97,13 +81,18 @@ export class HostLimits {
     };
   }
 
-  /** All nodes know the same bytes, so only the master reports them. */
-  findAlarms(isMaster: boolean): readonly AlarmCondition[] {
+  /** All nodes know the same bytes, so only the master reports them. `admission` null: this node is a slave. */
+  findAlarms(admission: Mastership['admission'] | null): readonly AlarmCondition[] {
     return this.list().flatMap(({ name, bytes, maxBytes, connections, maxConnections }) => {
       const found: AlarmCondition[] = [];
-      if (isMaster && maxBytes > 0 && bytes >= nearlyFull * maxBytes) {
+      const other = maxBytes === 0 ? undefined : admission?.fullnessOf(name);
+      if (other !== undefined && bytes >= nearlyFull * maxBytes) {
         const reason = `virtual host ${name} stores ${bytes} of ${maxBytes} bytes; SENDs beyond that are refused`;
         const remedy = 'consume or purge its messages, or raise `maxBytes` in `virtualHosts`';
+        found.push({ code: 'host-full', severity: 'warning', about: name, reason, remedy });
+      } else if (other !== undefined && other.ratio >= nearlyFull) {
+        const reason = `virtual host ${name} takes ${Math.floor(other.ratio * 100)}% of its share of ${other.limit}; SENDs beyond that are refused`;
+        const remedy = `consume or purge its messages, delete its unused subscriptions, or enlarge ${other.limit}`;
         found.push({ code: 'host-full', severity: 'warning', about: name, reason, remedy });
       }
       if (maxConnections > 0 && connections >= maxConnections) {

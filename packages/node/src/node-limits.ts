@@ -43,11 +43,13 @@ const windowBytes = 32 * mebibyte;
 const uncommittedBytesMax = 256 * mebibyte;
 /** A node that receives the master's messages too slowly loses its channel. */
 const unsentBytesMax = 64 * mebibyte;
+/** The rest of the heap is for the program, its connections and garbage. */
+const stateHeapShare = 0.6;
 
 export interface NodeLimits {
   readonly broker: Pick<
     BrokerOptions,
-    'messageBytesMax' | 'commandBytesMax' | 'requestBytesMax' | 'waitingBytesMax' | 'indexBytesMax'
+    'messageBytesMax' | 'commandBytesMax' | 'requestBytesMax' | 'waitingBytesMax' | 'indexBytesMax' | 'heapBytesMax'
   >;
   readonly channel: ChannelLimits;
   readonly log: Pick<ReplicatedLogSettings, 'payloadBytesMax' | 'uncommittedBytesMax'>;
@@ -77,6 +79,7 @@ export function nodeLimits(limits: LimitOptions): NodeLimits {
       // A client may send this much before the node stops reading from it, plus one more request.
       waitingBytesMax: defaultFlowOptions.unansweredBytes + ownRequestBytesMax,
       indexBytesMax: limits.indexBytes,
+      heapBytesMax: stateHeapShare * (limits.heapBytes ?? Infinity),
     },
     channel: { frameBytesMax: channelFrameBytesMax, unsentBytesMax },
     log: { payloadBytesMax: entryBytesMax, uncommittedBytesMax },

@@ -91,8 +91,6 @@ export interface BrokerPort {
   durableChange(request: DurableRequest, clientId: string): DurableChange;
   /** Whether messages for `/topic/A::Q` must go to that topic, and not to `/queue/A::Q`. */
   needsLiteralName(destination: string): boolean;
-  /** Whether only streams would store a message of that size, in place of their oldest ones. Absent: there are none. */
-  replacesOldest?(destination: string, size: number): boolean;
   /** Whether the queue is a stream, by its policy or by a declaration that this node has applied. Absent: none is. */
   isStream?(queue: string): boolean;
   /** The policy in force on this node. */

@@ -237,7 +237,8 @@ export class EdgeSessions {
     const refusal =
       this.#limits.refusalOf(destination, message) ??
       (kind === 'composite' ? this.#limits.refusalOfAll(destination, [{ destination, message }]) : null) ??
-      this.#refusalInAdvance(session, destination);
+      this.#refusalInAdvance(session, destination) ??
+      this.#limits.refusalOfHost(destination, message);
     if (refusal !== null) {
       this.#refuse(session, token, refusal, effects);
     } else if (kind === 'composite' || (kind === 'topic' && this.#mustFollowThroughLog(session, request))) {
@@ -287,6 +288,8 @@ export class EdgeSessions {
     let refusal = this.#refusalInAdvance(session, 'COMMIT');
     for (const { destination, message } of sends) refusal ??= this.#limits.refusalOf(destination, message);
     refusal ??= this.#limits.refusalOfAll('COMMIT', sends);
+    if (settlements.length === 0)
+      for (const { destination, message } of sends) refusal ??= this.#limits.refusalOfHost(destination, message);
     if (session.hasBatchedSettlements) this.#parts.settlements.flush();
     const held = refusal === null ? this.#subscriptions.settleInTransaction(session, settlements) : null;
     if (held === null) return this.#refuse(session, token, refusal ?? notUnacknowledged(), effects);

@@ -12,7 +12,6 @@ import type { DestinationSendStatus, SubscriptionDetails, TopicStatus } from '..
 import { isSameDeclaration, requestedDeclaration } from '../model/declaration-encoding.ts';
 import type { TransactionPart } from '../state/proposal-sequence-state.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
-import { replacesOldest } from '../state/stream-growth.ts';
 import type { MasterMessage, NodeMessage } from '../protocol/messages.ts';
 import { boundQueueOf } from './bound-queue.ts';
 import type { EdgeOptions } from './edge-context.ts';
@@ -177,11 +176,6 @@ export class Edge {
   /** See `StreamReaders.isStream`. */
   isStream(queue: string): boolean {
     return this.#parts.readers.isStream(queue);
-  }
-
-  /** See `replacesOldest`. */
-  replacesOldest(destination: string, size: number): boolean {
-    return splitComposite(destination).every((part) => replacesOldest(this.#parts.state, this.#options, part, size));
   }
 
   /** The policies have changed. Another turn must follow. */

@@ -1,5 +1,7 @@
 import {
   hasBareName,
+  hasHostMark,
+  hostOf,
   isDurableQueue,
   isNamedDestination,
   isReadableLength,
@@ -7,7 +9,9 @@ import {
   isTopic,
 } from '@lockstep/kernel';
 import { isComposite, splitComposite } from '../model/destinations/composite.ts';
-import { badDestination, requestTooLarge, tooLarge } from '../model/refusals.ts';
+import { hasFeature } from '../model/features.ts';
+import { receiversOf, replacesOldest } from '../state/stream-growth.ts';
+import { badDestination, hostFull, requestTooLarge, tooLarge } from '../model/refusals.ts';
 import type { NewMessage, Refusal } from '../model/requests.ts';
 import type { EdgeContext } from './edge-context.ts';
 import { messageCommandBytesMax } from './proposal-sequence.ts';
@@ -45,6 +49,17 @@ export class RequestLimits {
     if (bytes > messageBytesMax) return tooLarge(destination, bytes, messageBytesMax);
     const commandBytes = addedBytesMax + messageCommandBytesMax(destination, message);
     return commandBytes > commandBytesMax ? tooLarge(destination, commandBytes, commandBytesMax) : null;
+  }
+
+  /** A master of version 0.4.0 leaves `maxBytes` of virtual hosts to the nodes. Later ones check it themselves. */
+  refusalOfHost(destination: string, { headerBlock, body, attributes }: NewMessage): Refusal | null {
+    const { state, options } = this.#context;
+    if (hasFeature(options, 'hostAdmission') || !hasHostMark(destination)) return null;
+    const [host, size] = [hostOf(destination), headerBlock.length + body.length];
+    if (state.costs.ofHost(host).bytes + size <= options.hostBytesMax(host)) return null;
+    const grows = (part: string): boolean =>
+      receiversOf(state, options, part).length > 0 && !replacesOldest(state, options, part, size);
+    return attributes?.schedule || splitComposite(destination).some(grows) ? hostFull(host, 'maxBytes') : null;
   }
 
   /** Checks the messages of one request together. Each topic gets its own message; all queues of one SEND share one. */

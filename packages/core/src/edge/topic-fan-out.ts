@@ -129,7 +129,7 @@ export class TopicFanOut {
   #limitBacklog(consumer: TopicSubscription, effects: BrokerEffect[]): boolean {
     const { policyOf, topicBacklogBytesMax: bytesMax } = this.#context.options;
     const { pendingMessagesMax: messagesMax, backlogBytes: waitingBytes } = consumer;
-    if (waitingBytes <= bytesMax && consumer.backlogMessages <= messagesMax) return false;
+    if (consumer.countedBytes <= bytesMax && consumer.backlogMessages <= messagesMax) return false;
     const { session, subscription, destination, droppedMessages: before } = consumer;
     // A subscriber with a limit of its own has asked for the newest messages.
     const whenSlow = messagesMax === Infinity ? policyOf(destination).whenSlow : 'drop-oldest';

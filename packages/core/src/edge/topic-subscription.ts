@@ -75,6 +75,8 @@ export class TopicSubscription {
   readonly #window: PrefetchWindow;
   readonly #backlog = new Fifo<Message>();
   #backlogBytes = 0;
+  /** The waiting messages that exceed the limit alone; null: none. The first does not count towards it. */
+  #oversized: Message[] | null = null;
   #dropped = 0;
   readonly #onDrop: TopicDropListener;
   #delivered = new DeliveredMessages(1);
@@ -114,6 +116,11 @@ export class TopicSubscription {
   /** Memory that the waiting messages take. */
   get backlogBytes(): number {
     return this.#backlogBytes;
+  }
+
+  /** The part of `backlogBytes` that counts towards the limit. */
+  get countedBytes(): number {
+    return this.#backlogBytes - (this.#oversized === null ? 0 : memoryBytesOf(this.#oversized[0]!));
   }
 
   get backlogMessages(): number {
@@ -167,9 +174,9 @@ export class TopicSubscription {
 
   /** Drops the oldest or newest waiting messages until at most `bytesMax` bytes and `pendingMessagesMax` remain. */
   drop(which: 'oldest' | 'newest', bytesMax: number): void {
-    while (this.#backlogBytes > bytesMax || this.#backlog.size > this.pendingMessagesMax) {
+    while (this.countedBytes > bytesMax || this.#backlog.size > this.pendingMessagesMax) {
       const message = (which === 'oldest' ? this.#backlog.shift() : this.#backlog.pop())!;
-      this.#backlogBytes -= memoryBytesOf(message);
+      this.#subtract(message);
       this.#dropped++;
       this.#onDrop(message.destination, 'backlog-limit', this.session);
     }
@@ -182,18 +189,29 @@ export class TopicSubscription {
       this.#onDrop(destination, 'disconnected', this.session);
     }
     this.#backlogBytes = 0;
+    this.#oversized = null;
+  }
+
+  #subtract(message: Message): void {
+    this.#backlogBytes -= memoryBytesOf(message);
+    const index = this.#oversized?.indexOf(message) ?? -1;
+    if (index === -1) return;
+    this.#oversized!.splice(index, 1);
+    if (this.#oversized!.length === 0) this.#oversized = null;
   }
 
   /** `bytesMax`: the limit of the backlog. */
   publish(message: Message, bytesMax: number): void {
     if (this.#replay !== null && !this.#replay.source.admits(message)) return;
     this.#backlog.push(message);
-    this.#backlogBytes += memoryBytesOf(message);
+    const bytes = memoryBytesOf(message);
+    this.#backlogBytes += bytes;
+    if (bytes > bytesMax) (this.#oversized ??= []).push(message);
     // Stored messages need not wait in memory.
     const isReplayed = this.#backlogBytes > bytesMax / 2 ? (this.#replay?.source.extend() ?? null) : null;
     for (let left = isReplayed === null ? 0 : this.#backlog.size; left > 0; left--) {
       const waiting = this.#backlog.shift()!;
-      if (isReplayed!(waiting)) this.#backlogBytes -= memoryBytesOf(waiting);
+      if (isReplayed!(waiting)) this.#subtract(waiting);
       else this.#backlog.push(waiting);
     }
   }
@@ -221,7 +239,7 @@ export class TopicSubscription {
       const returned = this.#returned.shift();
       const message = returned?.message ?? this.#backlog.shift();
       if (message === undefined) return;
-      if (returned === undefined) this.#backlogBytes -= memoryBytesOf(message);
+      if (returned === undefined) this.#subtract(message);
       const expiresAtMs = message.attributes?.expiresAtMs ?? 0;
       if (expiresAtMs !== 0 && expiresAtMs <= now()) {
         this.#onDrop(message.destination, 'time-to-live', this.session);

@@ -87,7 +87,7 @@ export class AliasForwarder {
 
   #forward({ name, list }: Queue, target: string, from: number): void {
     const { limits, options, dispatcher } = this.#context;
-    const room = limits.countFree(target);
+    const room = limits.queues.countFree(target);
     const search = { queue: name, from, through: Infinity, of: 'all', seenMax: messagesPerTurn } as const;
     const found = this.#admin.find({ ...search, foundMax: Math.min(room, messagesPerTurn) });
     const filter = options.filterOf(`"${routeHeader}" IS NULL`);

@@ -2,7 +2,12 @@ import { isNamedQueue, isSharedSubscription, isTopicBacklog, qualifiedTopicOf } 
 import { splitComposite } from '../model/destinations/composite.ts';
 import type { Refusal } from '../model/requests.ts';
 import type { Declaration } from '../model/declarations.ts';
-import { isSameDeclaration, requestedDeclaration, requestedScope } from '../model/declaration-encoding.ts';
+import {
+  declarationKey,
+  isSameDeclaration,
+  requestedDeclaration,
+  requestedScope,
+} from '../model/declaration-encoding.ts';
 import type { AttachedConsumer, ConsumerRequest, NodeMessage } from '../protocol/messages.ts';
 import type { Cancel } from '../time/timers.ts';
 import type { AttachedNode } from './attached-node.ts';
@@ -22,6 +27,9 @@ const graceMs = 500;
  * waits as long if the node of the queue's owner was away.
  */
 const otherNodeGraceMs = 10_000;
+
+/** Room for a usual binding, which must be left behind the claim to a new durable subscription. */
+const bindingReserveBytes = 4096;
 
 type Unbind = Extract<NodeMessage, { type: 'unbind' }>;
 
@@ -54,6 +62,8 @@ export class BoundConsumers {
   readonly #declared: DeclaredQueues;
   /** In order of arrival. */
   #pending: Pending[] = [];
+  /** New durable subscriptions whose owner found no room. Their binding follows, and must not exist without it. */
+  readonly #unclaimed = new Map<string, Refusal>();
 
   constructor(context: MasterContext, declared: DeclaredQueues) {
     this.#declared = declared;
@@ -188,10 +198,7 @@ export class BoundConsumers {
     if (pending.waitsForNode && answer !== 'wait') this.#startGrace(pending, otherNodeGraceMs);
     pending.waitsForNode = answer === 'wait';
     if (answer === 'wait' || (typeof answer === 'object' && !pending.isLate)) return false;
-    if (answer === 'declare') {
-      if (wanted !== null) changes.declare(wanted);
-      return false;
-    }
+    if (answer === 'declare') return wanted !== null && this.#declare(pending, consumerRequest, wanted);
     this.#answer(pending, consumerRequest, answer === 'take' ? null : answer);
     return true;
   }
@@ -204,10 +211,10 @@ export class BoundConsumers {
     pending.arrivedAt ??= proposer.position;
     if (state.applied < pending.arrivedAt || changes.isInFlight(queue)) return false;
     const answer = this.#declared.decideStream(wanted, requestedScope(consumerRequest));
-    if (answer !== 'take' && 'kind' in answer) changes.declare(answer);
-    else if (answer === 'take' && topic !== '' && state.declarations.get(queue) === undefined)
-      changes.declare({ kind: 'binding', queue, topic, selector: '', notFrom: '' });
-    else if (answer === 'take' || pending.isLate || state.messages.streams.isDeclared(queue)) {
+    if (answer !== 'take' && 'kind' in answer) return this.#declare(pending, consumerRequest, answer);
+    if (answer === 'take' && topic !== '' && state.declarations.get(queue) === undefined)
+      return this.#declare(pending, consumerRequest, { kind: 'binding', queue, topic, selector: '', notFrom: '' });
+    if (answer === 'take' || pending.isLate || state.messages.streams.isDeclared(queue)) {
       this.#answer(pending, consumerRequest, answer === 'take' ? null : answer);
       return true;
     }
@@ -217,7 +224,7 @@ export class BoundConsumers {
   /** Handles a consumer of a queue that is bound to a topic, or one that only stores an owner or an expiry. */
   #isBound(pending: Pending, consumerRequest: ConsumerRequest, wanted: Declaration): boolean {
     const queue = consumerRequest.destination;
-    const { changes, options, dispatcher } = this.#context;
+    const { options, dispatcher } = this.#context;
     const existing = this.#context.state.declarations.get(queue);
     const isSame = existing !== undefined && isSameDeclaration(existing, wanted);
     const canBeShared =
@@ -233,12 +240,36 @@ export class BoundConsumers {
     const isFirstBinding = existing === undefined && qualifiedTopicOf(queue) !== null;
     const refusal = isShared || isFirstBinding ? null : this.#inUse(queue, isLate);
     if (refusal === 'wait') return false;
-    if (refusal === null && !isSame) {
-      changes.declare(wanted);
-      return false;
-    }
+    if (refusal === null && !isSame) return this.#declare(pending, consumerRequest, wanted);
     this.#answer(pending, consumerRequest, refusal);
     return true;
+  }
+
+  /** Proposes the declaration, unless the limits refuse it. Returns whether the request was answered. */
+  #declare(pending: Pending, consumerRequest: ConsumerRequest, wanted: Declaration): boolean {
+    const { changes, limits } = this.#context;
+    const refusal = this.#admit(wanted, pending.isReattached);
+    if (refusal === null) {
+      changes.declare(wanted);
+      limits.reservations.cancel();
+      return false;
+    }
+    if (wanted.kind === 'durable-owner') this.#unclaimed.set(wanted.queue, refusal);
+    // No client waits for these answers. A queue without its expiry still works, so its consumers can drain it.
+    const isAuxiliary = wanted.kind === 'durable-owner' || wanted.kind === 'expiry';
+    this.#answer(pending, consumerRequest, isAuxiliary ? null : refusal);
+    return true;
+  }
+
+  /** `isReattached`: the client may have its RECEIPT. */
+  #admit(wanted: Declaration, isReattached: boolean): Refusal | null {
+    const { state, limits } = this.#context;
+    const { kind, queue } = wanted;
+    const unclaimed = kind === 'binding' ? this.#unclaimed.get(queue) : undefined;
+    if (unclaimed !== undefined && this.#unclaimed.delete(queue)) return unclaimed;
+    if (isReattached || (kind === 'durable-owner' && state.declarations.get(queue) !== undefined)) return null;
+    const cost = limits.newCost().addDeclaration(wanted, state.declarations.get(declarationKey(wanted)));
+    return limits.admit(kind === 'durable-owner' ? cost.addDeclared(queue, bindingReserveBytes) : cost);
   }
 
   #answer({ connection, attachedNode }: Pending, consumerRequest: ConsumerRequest, refusal: Refusal | null): void {

@@ -31,7 +31,7 @@ import { MasterRecordReader } from './master-record-reader.ts';
 import { RefusedTopicTransfers } from './refused-topic-transfers.ts';
 import { RemoteBacklogs } from './forward-removal.ts';
 import { retainUnstored } from './retain-unstored.ts';
-import type { StoreLimits } from './store-limits.ts';
+import type { Admission } from './admission/admission.ts';
 import type { MasterContext } from './master-context.ts';
 import { hasFeature } from '../model/features.ts';
 
@@ -49,7 +49,7 @@ export class MasterLinkPort implements LinkPort {
   readonly checksInvariants: boolean;
   readonly now: () => number;
   readonly backlogs: RemoteBacklogs;
-  readonly limits: StoreLimits;
+  readonly limits: Admission;
   readonly topicMessages: OutgoingTopicMessages;
   isClosed = false;
   readonly #context: MasterContext;
@@ -174,7 +174,7 @@ export class MasterLinkPort implements LinkPort {
   }
 
   capacityFor(destination: string): LocalCapacity {
-    const queueSpace = hasWildcard(destination) ? Infinity : this.#context.limits.countFree(destination);
+    const queueSpace = hasWildcard(destination) ? Infinity : this.#context.limits.queues.countFree(destination);
     return { ...this.#localDemand.capacityFor(destination), queueSpace };
   }
 
@@ -239,6 +239,8 @@ export class MasterLinkPort implements LinkPort {
     // The command also contains the message's path and the queues of its topic.
     const isTooLarge = bytes.length > this.#context.options.commandBytesMax;
     if (isTooLarge) bytes = receiveMessageCommand({ ...command, refusal: 'message' }, route, this.now(), false);
+    const size = message.headerBlock.length + message.body.length;
+    if (!isTooLarge && command.refusal === null) this.limits.reserve({ destination: route, size });
     const position = this.#context.proposer.propose([bytes]);
     if (position === null) return false;
     if (isTooLarge || command.refusal !== null) return true;
@@ -259,12 +261,15 @@ export class MasterLinkPort implements LinkPort {
     return { ...message, deadLetter: { reason: deadLetter.reason, originalDestination } };
   }
 
-  refusalOf({ destination, headerBlock, body }: ForwardedMessage): TransferRefusal | null {
+  refusalOf({ destination, headerBlock, body, to }: ForwardedMessage): TransferRefusal | null {
     const limit = this.limits.refusalOfReceived({ destination, size: headerBlock.length + body.length });
     if (limit?.code === 'too-large') return 'message';
     if (this.#isAbandoned(destination)) return 'gone';
     // `receiveMessage` decides for a topic, when it knows which queues select the message.
-    return limit === null || (limit.code === 'queue-full' && isTopic(destination)) ? null : 'destination';
+    const isDecidedLater =
+      isTopic(destination) &&
+      (limit?.code === 'queue-full' || to.some(([name]) => name === this.#state.links.self.broker));
+    return limit === null || isDecidedLater ? null : 'destination';
   }
 
   toForwarded(copy: BoundCopy): ForwardedMessage | null | undefined {
@@ -322,9 +327,11 @@ export class MasterLinkPort implements LinkPort {
 
   enqueueUnnumbered(message: ForwardedMessage): boolean {
     const { destination, timestampMs, headerBlock, body } = message;
-    const limit = this.limits.refusalOfReceived({ destination, size: headerBlock.length + body.length });
+    const received = { destination, size: headerBlock.length + body.length };
+    const limit = this.limits.refusalOfReceived(received);
     // The sender has no copy to which a refusal could return the message. Its credit limits what a full queue gets.
-    if (limit !== null && limit.code !== 'queue-full') return true;
+    if (limit !== null && limit.code !== 'queue-full' && limit.code !== 'host-full') return true;
+    this.limits.reserve(received);
     const position = this.#context.proposer.propose([enqueueCommand(destination, timestampMs, message)]);
     if (position === null) return false;
     this.#localDemand.noteArrival(destination, position);

@@ -20,7 +20,7 @@ import { Proposer } from './proposer.ts';
 import { QueueAdmin } from './queue-admin.ts';
 import { QueueOverflow } from './queue-overflow.ts';
 import type { RecordCopier } from './record-copier.ts';
-import { StoreLimits } from './store-limits.ts';
+import { Admission } from './admission/admission.ts';
 import { StreamTrimmer } from './stream-trimmer.ts';
 import { Timekeeping } from './timekeeping.ts';
 import type { ProposalAcceptance } from './sequence-proposals.ts';
@@ -43,6 +43,7 @@ const noMessages: ReadonlyMap<string, readonly MasterMessage[]> = new Map();
  */
 export class Mastership {
   readonly proposer: Proposer;
+  readonly admission: Pick<Admission, 'heapRatio' | 'fullnessOf'>;
   readonly dispatcher: Dispatcher;
   readonly timekeeping: Timekeeping;
   readonly idle: Pick<IdleBindingExpiry, 'deletionTimeMs'>;
@@ -72,8 +73,9 @@ export class Mastership {
   #linksRestartPosition = 0;
 
   constructor({ state, options, names, timers, log, gap, expired }: MastershipOptions) {
-    const limits = new StoreLimits(state, options, names, () => this.dispatcher);
-    const proposer = new Proposer(log, state.applied, limits);
+    const limits = new Admission(state, options, names, () => this.dispatcher);
+    const proposer = new Proposer(log, state.applied, limits.reservations);
+    this.admission = limits;
     const turns = new TurnList<boolean>(options.checksInvariants);
     const connections = new EdgeConnections();
     const ports = { state, options, names, timers, proposer, limits, connections, turns, now: options.wallMs };
@@ -206,13 +208,13 @@ export class Mastership {
   }
 
   /** False: another master has started, so this mastership is over, even if its node has not been notified. */
-  handleApplied(command: Uint8Array): boolean {
+  handleApplied(): boolean {
     const { state, starts, limits } = this.#context;
     if (state.mastershipStart.position > this.#checkedPosition) {
       if (!starts.includes(state.mastershipStart)) return false;
       this.#checkedPosition = state.mastershipStart.position;
     }
-    limits.noteApplied(command);
+    limits.reservations.noteApplied(state.applied);
     return true;
   }
 

@@ -1,7 +1,7 @@
 import type { LogPosition } from '@lockstep/kernel';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { Fifo } from '../model/fifo.ts';
-import type { StoreLimits } from './store-limits.ts';
+import type { Reservations } from './admission/reservations.ts';
 
 /**
  * The longest delay of a settlement that no client waits for. At 20 messages per second and more, the next message
@@ -18,7 +18,7 @@ export interface CommandLog {
 /** Proposes the commands of one mastership to the log, and counts each of them while it is in flight. */
 export class Proposer {
   readonly #log: CommandLog;
-  readonly #limits: StoreLimits;
+  readonly #reservations: Reservations;
   /** Entries in the log have this position or a lower one; later proposals have higher ones. */
   position: number;
   /** Clients may have the RECEIPTs of messages up to this position before they are applied: see `EdgeSession.answerAccepted`. */
@@ -28,8 +28,8 @@ export class Proposer {
   #bytes = 0;
 
   /** `position`: the last entry in the log. */
-  constructor(log: CommandLog, position: number, limits: StoreLimits) {
-    this.#limits = limits;
+  constructor(log: CommandLog, position: number, reservations: Reservations) {
+    this.#reservations = reservations;
     this.#log = log;
     this.position = position;
   }
@@ -42,13 +42,14 @@ export class Proposer {
    */
   propose(commands: readonly Uint8Array[], waitMs: number = 0): LogPosition | null {
     const first = this.#log.propose(commands, waitMs);
-    if (typeof first !== 'number') return null;
-    let bytes = 0;
-    for (const command of commands) {
-      bytes += command.length;
-      this.#limits.noteProposed(command);
+    if (typeof first !== 'number') {
+      this.#reservations.cancel();
+      return null;
     }
+    let bytes = 0;
+    for (const command of commands) bytes += command.length;
     this.position = first + commands.length - 1;
+    this.#reservations.noteProposed(first, this.position);
     this.#inFlight.push({ position: this.position, bytes });
     this.#bytes += bytes;
     return first;

@@ -57,8 +57,7 @@ export class RecordCopier {
 
   #copyBatch(): void {
     const { copies, messages, queues } = this.#ports.state;
-    const isFull =
-      messages.counts.storeBytes >= this.#ports.options.storeBytesMax || this.#ports.options.sendsRefused() !== null;
+    const isFull = this.#ports.limits.isStoreFull;
     const records = new Map<LogPosition, Uint8Array | null | undefined>();
     const commands: ByteWriter[] = [];
     const add = (): ByteWriter => commands[commands.push(new ByteWriter(0)) - 1]!;

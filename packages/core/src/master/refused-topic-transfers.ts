@@ -11,7 +11,7 @@ interface Refused {
   readonly transfers: Map<string, number>;
 }
 
-/** Decides which topic messages from links stay at their senders, because a queue with `rejectsTopics` is full. */
+/** Decides which topic messages from links stay at their senders, because a limit refuses them. */
 export class RefusedTopicTransfers {
   readonly #ports: MasterPorts;
   /** The messages that their sender has to transfer again, by lane and topic. */
@@ -23,19 +23,17 @@ export class RefusedTopicTransfers {
 
   /** `route`: the queues that select the message. */
   refuses(transfer: Transfer, route: string): boolean {
-    const { options, limits, state } = this.#ports;
-    if (!options.hasQueueLimits()) return false;
+    const { limits, state } = this.#ports;
     const { series, number, message } = transfer;
     const { destination, headerBlock, body, origin, to } = message;
     const mine = to.find(([broker]) => broker === state.links.self.broker);
     if (mine === undefined) return false;
+    const isFull = limits.refusalOfReceived({ destination: route, size: headerBlock.length + body.length }) !== null;
+    if (!isFull && this.#refused.size === 0) return false;
     const [key, id] = [`${seriesLane(series)} ${destination}`, `${origin} ${mine[1]}`];
     const known = this.#refused.get(key);
     const transfers = known !== undefined && compareSeries(known.series, series) === 0 ? known.transfers : null;
-    const size = headerBlock.length + body.length;
-    const isRefused =
-      (transfers !== null && wouldOvertake(id, transfer, transfers)) ||
-      limits.refusalOfReceived({ destination: route, size })?.code === 'queue-full';
+    const isRefused = (transfers !== null && wouldOvertake(id, transfer, transfers)) || isFull;
     if (isRefused) {
       this.#refused.set(key, { series, transfers: (transfers ?? new Map<string, number>()).set(id, number) });
       return true;

@@ -19,9 +19,10 @@ export function retainUnstored(
   if (changes.isInFlight(queue) && state.declarations.get(queue) !== undefined)
     changes.declare({ kind: 'binding', queue, topic, selector: '', notFrom: '' });
   const size = message.headerBlock.length + message.body.length;
+  const hasRoom = limits.refusalOfReceived({ destination: queue, size }) === null;
+  if (hasRoom) limits.reserve({ destination: queue, size });
   // A command for the topic itself would send the message to other brokers again.
   const isStored =
-    limits.refusalOfReceived({ destination: queue, size }) === null &&
-    proposer.propose([enqueueCommand(encodeNotedRoute(queue, topic), timestampMs, message)]) !== null;
+    hasRoom && proposer.propose([enqueueCommand(encodeNotedRoute(queue, topic), timestampMs, message)]) !== null;
   if (!isStored) options.onTopicDrop(topic, 'queue-full', queue);
 }

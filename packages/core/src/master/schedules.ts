@@ -14,6 +14,7 @@ import { readMessage } from '../model/read-message.ts';
 import { RecordCache } from './record-cache.ts';
 import { Cron } from '../schedule/cron.ts';
 import { firstRun, nextRun } from '../schedule/turns.ts';
+import { WaitingJobs } from './waiting-jobs.ts';
 import type { MasterContext } from './master-context.ts';
 
 /** Limits of the jobs that run at a time. */
@@ -21,6 +22,14 @@ const runningJobsMax = 256;
 const runningBytesMax = 16 * 1024 * 1024;
 /** Retry delay when the log does not accept commands or has no capacity. */
 const retryMs = 200;
+
+interface JobRun {
+  readonly command: Uint8Array;
+  /** The job ends with this run, and its room is free then. */
+  readonly isLast: boolean;
+  /** The line in which it waits if it is refused. It begins with the destination; empty: it sends nothing. */
+  readonly line: string;
+}
 
 /**
  * Runs scheduled jobs. It consumes the queue of jobs, which delivers each job when it is due. One log entry contains
@@ -33,6 +42,11 @@ export class Schedules implements ConsumerNode {
   /** By the queue of jobs. Each virtual host has its own, so that jobs that must wait hold back no other host. */
   readonly #consumers = new Map<string, DispatchConsumer>();
   #due: number[] = [];
+  readonly #waiting = new WaitingJobs();
+  #isRetrySet = false;
+  #isRetryDue = false;
+  /** Waiting jobs have run in the last round, so the next one begins as soon as it has its records. */
+  #isMoving = false;
   readonly #cache = new RecordCache(runningBytesMax);
   readonly #requested = new Set<number>();
 
@@ -47,12 +61,17 @@ export class Schedules implements ConsumerNode {
 
   /** See `ReplicatedState.onRareChange` for the first job. */
   get hasWork(): boolean {
-    return this.#due.length > 0 || this.#consumers.size < this.#context.state.messages.directory.jobQueues.size;
+    return (
+      this.#due.length > 0 ||
+      this.#isRetryDue ||
+      this.#consumers.size < this.#context.state.messages.directory.jobQueues.size
+    );
   }
 
   flush(mayDispatch: boolean): void {
     if (!mayDispatch) return;
     this.#subscribe();
+    if (this.#isRetryDue) this.#retry();
     this.runDueJobs();
   }
 
@@ -74,7 +93,8 @@ export class Schedules implements ConsumerNode {
   runDueJobs(): void {
     if (this.#due.length === 0) return;
     const due = this.#due;
-    this.#due = due.filter((position) => !this.#runJob(position as LogPosition));
+    this.#due = due.filter((position) => !this.#runJob(position as LogPosition, false));
+    this.#retryLater(retryMs);
     if (this.#due.some((position) => !this.#requested.has(position))) this.#context.timers.after(retryMs, () => {});
   }
 
@@ -83,10 +103,31 @@ export class Schedules implements ConsumerNode {
     for (const [i, position] of positions.entries()) {
       if (this.#requested.delete(position)) this.#cache.add([[position, records[i]!]]);
     }
+    if (this.#isMoving) this.#requestRetry();
   }
 
-  /** False: the job must be tried again. */
-  #runJob(position: LogPosition): boolean {
+  #retryLater(delayMs: number): void {
+    if (this.#isRetrySet || this.#waiting.isEmpty) return;
+    this.#isRetrySet = true;
+    this.#context.timers.after(delayMs, () => {
+      this.#isRetrySet = false;
+      this.#requestRetry();
+    });
+  }
+
+  #requestRetry(): void {
+    this.#isRetryDue = true;
+    this.#context.turns.add(this);
+  }
+
+  #retry(): void {
+    this.#isRetryDue = false;
+    this.#isMoving = this.#waiting.retry((position) => this.#runJob(position as LogPosition, true)) > 0;
+    this.#retryLater(this.#isMoving && this.#requested.size === 0 ? 1 : retryMs);
+  }
+
+  /** False: the job must be tried again. `isWaiting`: it is the first of its line in `WaitingJobs`. */
+  #runJob(position: LogPosition, isWaiting: boolean): boolean {
     const { state, options } = this.#context;
     const { records } = options;
     const queue = state.messages.directory.findJob(position);
@@ -95,7 +136,7 @@ export class Schedules implements ConsumerNode {
       this.#cache.delete(position);
       return true;
     }
-    const dueMs = queue.list.notBeforeMs;
+    const { notBeforeMs: dueMs, size } = queue.list;
     const record = records.payload(position) ?? this.#cache.get(position);
     if (record === undefined) {
       if (!this.#requested.has(position)) records.read([position]);
@@ -104,26 +145,40 @@ export class Schedules implements ConsumerNode {
     }
     // An unreadable job stays until the next master, which may be able to read it.
     if (record === null) return true;
-    const command = this.#command(position, record, dueMs);
-    if (command === null || !this.#propose(queue.name, position, command)) return false;
+    const run = this.#runOf(position, record, dueMs);
+    if (run === null) return false;
+    const { command, line, isLast } = run;
+    if ((isWaiting || !this.#waiting.has(line)) && this.#admits(command, queue.name, isLast ? [position] : [])) {
+      if (!this.#propose(queue.name, position, command)) return false;
+      if (isTopic(line)) this.#context.router.reportMissed();
+    } else if (isWaiting) return false;
+    else this.#waiting.add(line, { position, size, consumer: this.#consumers.get(queue.name)! });
     this.#cache.delete(position);
     return true;
   }
 
-  #command(job: LogPosition, record: Uint8Array, dueMs: number): Uint8Array | null {
-    const { now, names, router, limits } = this.#context;
+  /** `ended`: the job, if the command removes it. */
+  #admits(command: Uint8Array, queue: string, ended: readonly number[]): boolean {
+    const { limits } = this.#context;
+    const cost = limits.costOf([command]);
+    return limits.admit('code' in cost ? cost : cost.addRemovals(queue, ended)) === null;
+  }
+
+  /** Null: the queues of its topic are not known in this turn. */
+  #runOf(job: LogPosition, record: Uint8Array, dueMs: number): JobRun | null {
+    const { now, names, router } = this.#context;
     const message = readMessage(record, { position: job, destination: jobQueue, deadLetter: null });
     const schedule = message.attributes?.schedule ?? null;
     const out = new ByteWriter(0);
     if (schedule === null) {
       // The message is not a job: it is removed.
       writeJobPostponement(out, { job, nextMs: 0 });
-      return out.view(0, out.length);
+      return { command: out.view(0, out.length), isLast: false, line: '' };
     }
     if (schedule.cron !== '' && dueMs === 0) {
       const nextMs = firstRun(Cron.parse(schedule.cron)!, schedule.delayMs, message.timestampMs);
       writeJobPostponement(out, { job, nextMs });
-      return out.view(0, out.length);
+      return { command: out.view(0, out.length), isLast: false, line: '' };
     }
     const sentTo = inspectCommand(record)?.queue ?? '';
     const topic = isTopic(sentTo) ? readRouteTopic(sentTo) : null;
@@ -133,11 +188,9 @@ export class Schedules implements ConsumerNode {
     const destination = topic === null ? sentTo : (router.route(topic, message, '', false) ?? encodeEmptyRoute(topic));
     const nextMs = nextRun(schedule, message.timestampMs, dueMs, nowMs);
     writeJobRun(out, { job, nextMs }, names.bytesOf(destination), nowMs, message, attributes);
-    const command = out.view(0, out.length);
-    if (limits.refusalOf(command, { messages: 0, bytes: 0, queues: new Map() }) !== null) return null;
-    if (limits.refusalOfHost(sentTo, 0) !== null) return null;
-    if (topic !== null) router.reportMissed();
-    return command;
+    const isLast = nextMs === 0;
+    // A last run needs less room, so it does not wait behind others.
+    return { command: out.view(0, out.length), isLast, line: `${topic ?? sentTo} ${isLast}` };
   }
 
   /** The message's lifetime is the same as if it had been sent when it was first due. */
@@ -150,9 +203,12 @@ export class Schedules implements ConsumerNode {
   }
 
   #propose(queue: string, position: number, command: Uint8Array): boolean {
-    const { dispatcher, proposer } = this.#context;
+    const { dispatcher, proposer, limits } = this.#context;
     // The job is being removed.
-    if (!dispatcher.startSettlement(this.#consumers.get(queue)!, queue, position)) return true;
+    if (!dispatcher.startSettlement(this.#consumers.get(queue)!, queue, position)) {
+      limits.reservations.cancel();
+      return true;
+    }
     if (proposer.propose([command]) === null) {
       dispatcher.cancelSettlement(queue, position);
       return false;

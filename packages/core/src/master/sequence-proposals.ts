@@ -13,7 +13,7 @@ import { removeCompletedRefusals, noteRefused } from '../protocol/refused-sessio
 import type { AttachedNode } from './attached-node.ts';
 import { predecessorRefused, notUnacknowledged } from '../model/refusals.ts';
 import type { SettlementWriter } from './settlement-writer.ts';
-import type { StoreLimits } from './store-limits.ts';
+import type { Admission } from './admission/admission.ts';
 
 type Propose = Extract<NodeMessage, { type: 'propose' }>;
 type Settle = Extract<NodeMessage, { type: 'settle' }>;
@@ -44,7 +44,7 @@ export class SequenceProposals {
   readonly #proposer: Proposer;
   readonly #dispatcher: Dispatcher;
   readonly #attachments: MasterContext['attachments'];
-  readonly #limits: StoreLimits;
+  readonly #limits: Admission;
   readonly #writer: SettlementWriter;
   readonly #scratch = new ByteWriter(scratchBytesKept);
 
@@ -64,7 +64,7 @@ export class SequenceProposals {
     if (!areNext(attachedNode, commands, commandType.enqueue, commandType.temporary)) return 'invalid';
     removeCompletedRefusals(attachedNode.refused, lastCompleted);
     const hasRefusals = attachedNode.refused.size > 0 || attachedNode.publisher.isAnyRefused(sessions);
-    if (hasRefusals || !this.#limits.admitsAll(commands)) {
+    if (hasRefusals || !this.#limits.admitAll(commands)) {
       return this.#proposePermitted(
         attachedNode,
         commands,
@@ -111,7 +111,7 @@ export class SequenceProposals {
     removeCompletedRefusals(attachedNode.refused, lastCompleted);
     const refusal = attachedNode.isRefused(session)
       ? refusalBehind(attachedNode, session)
-      : this.#refusalOfParts(commands);
+      : this.#admitTransaction(commands, groups);
     if (refusal !== null) return this.#refuse(attachedNode, session, last, refusal, lastCompleted);
     const settling: SettlementGroup[] = [];
     for (const group of groups) {
@@ -119,6 +119,7 @@ export class SequenceProposals {
       settling.push({ ...group, positions });
       if (positions.length === group.positions.length) continue;
       this.#undo(settling);
+      this.#limits.reservations.cancel();
       return this.#refuse(attachedNode, session, last, notUnacknowledged(), lastCompleted);
     }
     this.#scratch.clear();
@@ -165,7 +166,6 @@ export class SequenceProposals {
     sessions: readonly SessionKey[],
     lastCompleted: number,
   ): ProposalAcceptance {
-    const before = { messages: 0, bytes: 0, queues: new Map() };
     const decided: (Uint8Array | RefusedRun)[] = [];
     const newlyRefused = new Set<SessionKey>();
     for (const [i, command] of commands.entries()) {
@@ -176,8 +176,9 @@ export class SequenceProposals {
       let refusal: Refusal | null;
       // A client that has its RECEIPT does not send the message again.
       if (number <= (attachedNode.receipted.get(session) ?? 0))
-        refusal = this.#limits.refusalOfReceipted(command, before);
-      else refusal = isBehind ? refusalBehind(attachedNode, session) : this.#limits.refusalOf(command, before);
+        refusal = this.#limits.admitReceipted(command, decided.length);
+      else if (isBehind) refusal = refusalBehind(attachedNode, session);
+      else refusal = this.#limits.admit(this.#limits.costOf([command]), decided.length);
       if (refusal === null) {
         decided.push(command);
         continue;
@@ -198,14 +199,13 @@ export class SequenceProposals {
     return 'accepted';
   }
 
-  #refusalOfParts(commands: readonly Uint8Array[]): Refusal | null {
-    if (commands.length === 0 || this.#limits.admitsAll(commands)) return null;
-    const before = { messages: 0, bytes: 0, queues: new Map() };
-    for (const command of commands) {
-      const refusal = this.#limits.refusalOf(command, before);
-      if (refusal !== null) return refusal;
-    }
-    return null;
+  #admitTransaction(commands: readonly Uint8Array[], groups: readonly SettlementGroup[]): Refusal | null {
+    if (commands.length === 0) return null;
+    const cost = this.#limits.costOf(commands);
+    if ('code' in cost) return cost;
+    for (const { destination, positions, outcome } of groups)
+      if (outcome === 'ack' || outcome === 'discard') cost.addRemovals(destination, positions);
+    return this.#limits.admit(cost);
   }
 
   /** Refuses all numbers up to `through`. */

@@ -220,10 +220,13 @@ export class TopicReceiver {
     const out = new ByteWriter(0);
     writePublished(out, publication, route, distribution.isConfirmed);
     const command = out.view(0, out.length);
-    const refusal = limits.refusalOf(command, { messages: 0, bytes: 0, queues: new Map() });
+    const refusal = limits.admit(limits.costOf([command]));
     if (refusal !== null) return refusal;
     const position = distribution.store(publication, command);
-    if (position === null) return null;
+    if (position === null) {
+      limits.reservations.cancel();
+      return null;
+    }
     const id = duplicateIdOf(publication.message);
     if (id !== '') this.#idsInFlight.set(duplicateKey({ destination: publication.destination, id }), position);
     return position;

@@ -100,7 +100,7 @@ export class TopicRouter {
       const { queue } = source;
       const selects = this.#selects(source, message, sender);
       // A full queue misses the message, unless its policy removes old ones or refuses it.
-      const isMissed = selects && this.#ports.limits.misses(queue, size, mayRefuse);
+      const isMissed = selects && this.#ports.limits.queues.misses(queue, size, mayRefuse);
       if (isMissed) (full ??= new Set()).add(queue);
       (selects && !isMissed ? selected : rejected).push(queue);
     }

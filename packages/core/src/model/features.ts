@@ -56,6 +56,8 @@ export const featureLevels = {
 
   /** Messages that return from a link to a repaired or restored broker are marked as redelivered. */
   doubtfulTransfers: 6,
+  /** The master checks the limits of virtual hosts for all messages, and refuses them with the code `host-full`. */
+  hostAdmission: 6,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -11,6 +11,15 @@ import type { RecordPort } from './record-port.ts';
 import type { LeaveReason } from './queue-account.ts';
 import type { TopicDropListener } from './topic-drops.ts';
 
+export interface DiskRoom {
+  /** The size that the node's files may reach before SENDs are refused; Infinity: unknown. */
+  readonly capacityBytes: number;
+  /** How much may be written until the next measurement although SENDs are refused. */
+  readonly spareBytes: number;
+}
+
+const unknownDiskRoom: DiskRoom = { capacityBytes: Infinity, spareBytes: 0 };
+
 export interface BrokerOptions {
   /** The name of this node and of its proposal sequence. */
   readonly node: string;
@@ -40,6 +49,8 @@ export interface BrokerOptions {
   readonly hasQueueLimits: () => boolean;
   /** Returns `maxBytes` of a virtual host; Infinity: it has no limit. */
   readonly hostBytesMax: (host: string) => number;
+  /** The number of virtual hosts that have `maxBytes`. */
+  readonly limitedHostCount: () => number;
   /** True if any queue may have `isStream`. After a change of this or the next, call `Mastership.updateCollectors`. */
   readonly hasStreamPolicies: () => boolean;
   /** Names and patterns that cover all topics whose policy retains messages. */
@@ -75,6 +86,10 @@ export interface BrokerOptions {
    * never are.
    */
   readonly indexBytesMax: number;
+  /** Maximum memory for queues, declarations and the other objects that `Cost.heapBytes` counts. */
+  readonly heapBytesMax: number;
+  /** Returns a new object after each measurement of the disk. */
+  readonly diskRoom: () => DiskRoom;
   /**
    * Returns the reason why messages can't be stored, with the name of the exceeded limit; null: they can. Called on the
    * master for each message.
@@ -112,6 +127,7 @@ export const defaultBrokerOptions: BrokerOptions = {
   mayRead: () => true,
   hasQueueLimits: () => false,
   hostBytesMax: () => Infinity,
+  limitedHostCount: () => 0,
   hasStreamPolicies: () => false,
   retainedTopics: () => [],
   deletesIdleQueues: () => false,
@@ -129,6 +145,8 @@ export const defaultBrokerOptions: BrokerOptions = {
   duplicateAgeMs: 600_000,
   storeBytesMax: 1024 * 1024 * 1024,
   indexBytesMax: 1024 * 1024 * 1024,
+  heapBytesMax: Infinity,
+  diskRoom: () => unknownDiskRoom,
   sendsRefused: () => null,
   servingNodes: () => [],
   topicBacklogBytesMax: 16 * 1024 * 1024,

@@ -3,8 +3,8 @@
  * one message.
  */
 export class PrefetchWindow {
-  readonly messagesMax: number;
-  readonly bytesMax: number;
+  messagesMax: number;
+  bytesMax: number;
   #messages = 0;
   #bytes = 0;
 
@@ -42,6 +42,12 @@ export class PrefetchWindow {
   remove(bytes: number, messages: number = 1): void {
     this.#messages -= messages;
     this.#bytes -= bytes;
+  }
+
+  /** Negative numbers narrow it. */
+  widen(messages: number, bytes: number): void {
+    this.messagesMax += messages;
+    this.bytesMax += bytes;
   }
 
   /** Called when its consumer is gone; the consumers that share the window regain its capacity. */

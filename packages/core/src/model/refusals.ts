@@ -16,6 +16,7 @@ export const refusalNumbers: Readonly<Record<Refusal['code'], number>> = {
   'behind-refused': 5,
   'queue-full': 6,
   'client-id-in-use': 7,
+  'host-full': 8,
 };
 
 const codesByNumber = new Map(
@@ -43,6 +44,12 @@ export function storeFull(destination: string, limit: string): Refusal {
 /** `limit`: the queue's limit, at most 65 bytes. */
 export function queueFull(destination: string, limit: string): Refusal {
   return { code: 'queue-full', message: `${shortenName(destination)}: the queue is full: ${limit}` };
+}
+
+/** `limit`: the host's limit, at most 45 bytes. */
+export function hostFull(host: string, limit: string): Refusal {
+  const name = host.length <= nameLengthMax ? host : `${host.slice(0, nameLengthMax - 3)}...`;
+  return { code: 'host-full', message: `virtual host ${name} is full (${limit}); try again later` };
 }
 
 export function overloaded(destination: string): Refusal {

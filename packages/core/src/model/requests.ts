@@ -222,6 +222,7 @@ export interface Refusal {
   readonly code:
     | 'store-full'
     | 'queue-full'
+    | 'host-full'
     | 'client-id-in-use'
     | 'overloaded'
     | 'no-such-message'

@@ -1,5 +1,6 @@
-import { assert } from '@lockstep/kernel';
-import { indexBytesOf, recordOverheadBytes } from './costs.ts';
+import { assert, hostOf } from '@lockstep/kernel';
+import { CostAccount } from './cost-account.ts';
+import { recordOverheadBytes } from './costs.ts';
 import { removedSlot, sharedFlag } from './message-chunk.ts';
 import type { MessageChunk } from './message-chunk.ts';
 import type { TransactionPart } from './proposal-sequence-state.ts';
@@ -39,7 +40,9 @@ export function checkState(state: ReplicatedState): void {
   for (const { position, size } of state.links.forwards.values()) recount.addReference(position, size, true);
   for (const { series } of state.links.bound.values())
     for (const { position, size } of series.items()) recount.addReference(position, size, true);
-  checkTotals(state, recount, checkSequences(state, recount));
+  const parts = checkSequences(state, recount);
+  checkTotals(state, recount);
+  checkCosts(state, recount, parts);
   state.messages.checkReferences(recount.references);
   state.declarations.checkIndexes();
 }
@@ -94,16 +97,12 @@ function checkChunk(chunk: MessageChunk, after: number, positions: Set<number>, 
 }
 
 function checkStreamStore({ queues, messages: { streams }, copies }: ReplicatedState): void {
-  let [messages, bytes, filled] = [0, 0, 0];
   for (const queue of queues.values()) {
     assert(queue.isStream === streams.isStream(queue.name), 'a queue does not know whether it is a stream');
     if (!queue.isStream || queue.list.length === 0) continue;
     assert(streams.filled.has(queue), 'a stream with messages is not listed');
     assert(!streams.isEnabled || queue.list.lastPosition <= streams.end, 'a stream has a message beyond the end');
-    [messages, bytes, filled] = [messages + queue.list.length, bytes + queue.bytes, filled + 1];
   }
-  assert(streams.indexBytes === indexBytesOf(messages, filled), 'the index of the streams is miscounted');
-  assert(streams.storeBytes === bytes + messages * recordOverheadBytes, 'the size of the streams is miscounted');
   assert(streams.ordered.size <= copies.size, 'messages wait behind a copy that is done');
 }
 
@@ -146,15 +145,33 @@ function checkSequences(state: ReplicatedState, recount: Recount): readonly Tran
   return transactions.flat();
 }
 
-function checkTotals({ messages }: ReplicatedState, recount: Recount, parts: readonly TransactionPart[]): void {
+function checkTotals({ messages }: ReplicatedState, recount: Recount): void {
   const { counts } = messages;
   assert(counts.messages === recount.messages, 'the total of messages is wrong');
   assert(counts.queues === recount.queues, 'the total of queues with messages is wrong');
   assert(counts.expiring === recount.expiring, 'the total of expiring messages is wrong');
-  const items = recount.messages + parts.length;
-  let storeBytes = items * recordOverheadBytes;
-  for (const size of recount.sizes.values()) storeBytes += size;
-  for (const { size } of parts) storeBytes += size;
-  assert(counts.storeBytes === storeBytes, 'the size of the store is wrong');
-  assert(counts.indexBytes === indexBytesOf(items, recount.queues), 'the size of the index is wrong');
+}
+
+function checkCosts(state: ReplicatedState, recount: Recount, parts: readonly TransactionPart[]): void {
+  const { costs } = state;
+  const expected = new CostAccount();
+  const hosts = new Set<string>();
+  for (const { name, list, bytes, overheadBytes, isStream } of state.queues.values()) {
+    const host = hostOf(name);
+    hosts.add(host);
+    if (list.length === 0) continue;
+    expected.all.addMessages(list.length, 0, overheadBytes, 1);
+    expected.ofHost(host).addMessages(list.length, bytes, overheadBytes, 1);
+    if (isStream) expected.streams.addMessages(list.length, bytes, overheadBytes, 1);
+  }
+  for (const size of recount.sizes.values()) expected.all.bytes += size;
+  for (const { size } of parts) expected.all.addMessages(1, size, recordOverheadBytes, 0);
+  for (const { destination, size } of state.copies.all()) expected.addUnqueued(destination, 1, size);
+  for (const { topic, size } of state.links.forwards.values()) expected.addUnqueued(topic, 1, size);
+  for (const declaration of state.declarations.all()) expected.addDeclaration(declaration, 1);
+  assert(costs.all.storeBytes === expected.all.storeBytes, 'the size of the store is wrong');
+  assert(costs.all.equals(expected.all), 'the size of the index is wrong');
+  assert(costs.streams.equals(expected.streams), 'the cost of the streams is wrong');
+  assert(costs.declarations.equals(expected.declarations), 'the cost of the declarations is wrong');
+  for (const host of hosts) assert(costs.ofHost(host).equals(expected.ofHost(host)), 'the cost of a host is wrong');
 }

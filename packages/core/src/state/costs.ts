@@ -1,7 +1,20 @@
+import { encodeText } from '@lockstep/kernel';
+
+import { isTopicSource } from '../model/declarations.ts';
+import type { Declaration } from '../model/declarations.ts';
+import { splitComposite } from '../model/destinations/composite.ts';
+
 /**
  * Approximate size of a message in the log besides its header block and body. Counting it limits empty messages too.
  */
 export const recordOverheadBytes = 64;
+const recordFieldBytes = 32;
+
+/** Like `recordOverheadBytes`, for a message of that queue. Its record contains the name. */
+export function overheadBytesOf(queue: string): number {
+  const nameBytes = /^[ -~]*$/.test(queue) ? queue.length : encodeText(queue).length;
+  return Math.max(recordOverheadBytes, recordFieldBytes + nameBytes);
+}
 
 /** Memory for the objects of a message that waits outside the log, besides its header block and body. */
 export const memoryOverheadBytes = 420;
@@ -13,9 +26,25 @@ export function memoryBytesOf(message: { readonly headerBlock: Uint8Array; reado
 
 /** 16 bytes in its chunk and 8 for the dispatcher's notes, if any; chunks are seldom full. */
 const messageIndexBytes = 32;
-const queueIndexBytes = 1536;
+/** A queue with messages. */
+export const queueHeapBytes = 1536;
+/** A message that waits for another broker, or for a copy of its record. */
+export const unqueuedHeapBytes = 256;
 
 /** Approximate memory in bytes for the state of that many messages and queues. */
 export function indexBytesOf(messages: number, queues: number): number {
-  return messages * messageIndexBytes + queues * queueIndexBytes;
+  return messages * messageIndexBytes + queues * queueHeapBytes;
+}
+
+/** Approximate memory in bytes for a declaration with its entries in indexes, and for its compiled selector. */
+export function declarationBytesOf(declaration: Declaration): number {
+  const bytes = 512 + 2 * declaration.queue.length;
+  if (!isTopicSource(declaration)) return bytes;
+  const { topic, selector } = declaration;
+  return bytes + 256 * splitComposite(topic).length + 2 * topic.length + 16 * selector.length;
+}
+
+/** Approximate memory in bytes for a remembered duplicate id. */
+export function duplicateIdBytesOf({ destination, id }: { readonly destination: string; readonly id: string }): number {
+  return 160 + destination.length + 2 * id.length;
 }

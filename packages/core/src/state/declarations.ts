@@ -5,6 +5,7 @@ import { isTopicSource } from '../model/declarations.ts';
 import type { Declaration, DeclarationKind } from '../model/declarations.ts';
 import { joinComposite, splitComposite } from '../model/destinations/composite.ts';
 import { DestinationIndex } from '../model/destinations/destination-index.ts';
+import type { CostAccount } from './cost-account.ts';
 
 /** A declaration in the replicated state. */
 export type Stored<Kind extends DeclarationKind = DeclarationKind> = Declaration<Kind> & {
@@ -32,9 +33,11 @@ export class Declarations {
   readonly #durableOwners = new Map<string, Set<Stored<'durable-owner'>>>();
   #exclusiveCount = 0;
   #setCount = 0;
+  readonly #costs: CostAccount;
   readonly #onSet: () => void;
 
-  constructor(onSet: () => void) {
+  constructor(costs: CostAccount, onSet: () => void) {
+    this.#costs = costs;
     this.#onSet = onSet;
   }
 
@@ -151,6 +154,7 @@ export class Declarations {
     const stored: Stored = { ...declaration, key: declarationKey(declaration), position, usedMs };
     this.delete(stored.key);
     this.#byKey.set(stored.key, stored);
+    this.#costs.addDeclaration(stored, 1);
     if (isTopicSource(stored)) for (const topic of splitComposite(stored.topic)) this.#sources.add(topic, stored);
     else addTo(this.#byEndedTopic, endedTopicOf(stored), stored);
     if (stored.kind === 'collector') addTo(this.#collectors, stored.queue, stored);
@@ -169,6 +173,7 @@ export class Declarations {
     const stored = this.#byKey.get(key);
     if (stored === undefined) return;
     this.#byKey.delete(key);
+    this.#costs.addDeclaration(stored, -1);
     if (isTopicSource(stored)) for (const topic of splitComposite(stored.topic)) this.#sources.delete(topic, stored);
     else deleteFrom(this.#byEndedTopic, endedTopicOf(stored), stored);
     if (stored.kind === 'collector') deleteFrom(this.#collectors, stored.queue, stored);

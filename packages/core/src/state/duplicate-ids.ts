@@ -1,5 +1,8 @@
 import { compareNames, hostOf } from '@lockstep/kernel';
 
+import type { CostAccount } from './cost-account.ts';
+import { duplicateIdBytesOf } from './costs.ts';
+
 /** The size of `ReplicatedState.committedTopicIds`: more than clients have without a RECEIPT when their node fails. */
 export const committedTopicIdsMax = 20_000;
 
@@ -52,6 +55,11 @@ export class DuplicateIds {
   #limits: DuplicateLimits = { idsMax: 0, ageMs: 0 };
   readonly #byKey = new Map<string, StoredDuplicateId>();
   readonly #byHost = new Map<string, HostIds>();
+  readonly #costs: CostAccount;
+
+  constructor(costs: CostAccount) {
+    this.#costs = costs;
+  }
 
   get limits(): DuplicateLimits {
     return this.#limits;
@@ -106,6 +114,7 @@ export class DuplicateIds {
     if ((ids.chunks.at(-1)?.length ?? chunkLength) === chunkLength) ids.chunks.push([]);
     ids.chunks.at(-1)!.push(known);
     ids.length++;
+    this.#costs.duplicateIdBytes += duplicateIdBytesOf(known);
     this.#byKey.set(duplicateKey(known), known);
     return ids;
   }
@@ -113,6 +122,7 @@ export class DuplicateIds {
   #forgetOldest(ids: HostIds): void {
     const known = ids.chunks[0]![ids.head++]!;
     ids.length--;
+    this.#costs.duplicateIdBytes -= duplicateIdBytesOf(known);
     const key = duplicateKey(known);
     // The id may have been used again since.
     if (this.#byKey.get(key) === known) this.#byKey.delete(key);

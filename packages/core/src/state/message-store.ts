@@ -8,7 +8,7 @@ import type { MessageTraits } from './message-traits.ts';
 import { QualifiedQueues } from './qualified-queues.ts';
 import { QueueDirectory } from './queue-directory.ts';
 import type { Queue } from './queue.ts';
-import { indexBytesOf, recordOverheadBytes } from './costs.ts';
+import { CostAccount } from './cost-account.ts';
 import type { LeaveReason } from '../model/queue-account.ts';
 import type { QueueAccounts } from './queue-accounts.ts';
 import { StreamStore } from './stream-store.ts';
@@ -16,8 +16,6 @@ import { StreamStore } from './stream-store.ts';
 /** Totals of a state, updated with each change. */
 class LiveCounts {
   messages = 0;
-  /** Total size of the records. A record in several queues counts once. */
-  messageBytes = 0;
   /** Messages with an expiry time. */
   expiring = 0;
   /** Queues with messages. */
@@ -27,36 +25,12 @@ class LiveCounts {
    * replicated state.
    */
   changes = 0;
-  /** Parts of incomplete transactions, including those of sequences. */
-  #parts = 0;
-  #partBytes = 0;
 
   /** Counts a change: a message was added (1), removed (-1) or modified (0). */
   change(messages: number): void {
     this.messages += messages;
     this.changes++;
     assert(this.messages >= 0, 'more messages are removed than were added');
-  }
-
-  addPart({ size }: { readonly size: number }): void {
-    this.#parts++;
-    this.#partBytes += size;
-  }
-
-  removeParts(parts: readonly { readonly size: number }[]): void {
-    assert(this.#parts >= parts.length, 'more parts are removed than were added');
-    this.#parts -= parts.length;
-    for (const { size } of parts) this.#partBytes -= size;
-  }
-
-  /** Approximate size in the log, in bytes. */
-  get storeBytes(): number {
-    return this.messageBytes + this.#partBytes + (this.messages + this.#parts) * recordOverheadBytes;
-  }
-
-  /** Approximate memory, in bytes. */
-  get indexBytes(): number {
-    return indexBytesOf(this.messages + this.#parts, this.queues);
   }
 }
 
@@ -102,6 +76,7 @@ export class MessageStore {
   /** All queue objects, including empty ones. */
   readonly queues: ReadonlyMap<string, Queue>;
   readonly accounts: QueueAccounts;
+  readonly costs: CostAccount = new CostAccount();
   readonly #onRareChange: () => void;
   readonly #counts = new LiveCounts();
   readonly #shared = new SharedRecords();
@@ -126,7 +101,7 @@ export class MessageStore {
   constructor(accounts: QueueAccounts, onRareChange: () => void) {
     this.accounts = accounts;
     this.#onRareChange = onRareChange;
-    this.directory = new QueueDirectory(this.#epochs, (queue) => {
+    this.directory = new QueueDirectory(this.#epochs, this.costs, (queue) => {
       queue.isStream = this.streams.isStream(queue.name);
       onRareChange();
     });
@@ -140,6 +115,11 @@ export class MessageStore {
 
   get hasSharedRecords(): boolean {
     return !this.#shared.isEmpty;
+  }
+
+  /** The number of holders of a shared record. */
+  countHolders(position: number): number {
+    return this.#shared.all.get(position) ?? 1;
   }
 
   get counts(): Readonly<LiveCounts> {
@@ -165,11 +145,11 @@ export class MessageStore {
       if (queue.isOfVirtualTopic) this.onVirtualQueueFilled?.(queue);
     }
     this.#counts.change(1);
-    if ((counts & sharedFlag) === 0) this.#counts.messageBytes += size;
+    if ((counts & sharedFlag) === 0) this.costs.all.bytes += size;
     if (traits !== null && traits.expiresAtMs !== 0 && this.#counts.expiring++ === 0) this.#onRareChange();
     queue.add(priority, position, size, counts, traits);
     this.grownQueues?.add(queue);
-    if (queue.isStream) this.streams.count(queue, 1, size);
+    if (queue.isStream) this.streams.count(queue, 1);
   }
 
   /**
@@ -180,7 +160,7 @@ export class MessageStore {
     if (reason !== null) this.accounts.leave(queue.name, reason);
     const { found } = queue.list;
     this.#counts.change(-1);
-    if (!found.isShared) this.#counts.messageBytes -= found.size;
+    if (!found.isShared) this.costs.all.bytes -= found.size;
     if (found.expiresAtMs !== 0) this.#counts.expiring--;
     if (queue.isStream) this.#removeFromStream(queue, reason);
     else queue.removeFound(reason);
@@ -191,9 +171,9 @@ export class MessageStore {
   }
 
   #removeFromStream(queue: Queue, reason: LeaveReason | null): void {
-    const { position, size } = queue.list;
+    const { position } = queue.list;
     queue.removeFound(reason);
-    this.streams.count(queue, -1, -size);
+    this.streams.count(queue, -1);
     // Readers skip a message whose own time to live has ended.
     if (reason === 'expired') return;
     const hasOlder = reason !== 'displaced' && queue.list.findFrom(0) && queue.list.position < position;
@@ -213,14 +193,14 @@ export class MessageStore {
   retainShared(position: number, size: number, queues: number = 1): boolean {
     if (this.#shared.isEmpty) this.#onRareChange();
     const isFirst = this.#shared.add(position, queues);
-    if (isFirst) this.#counts.messageBytes += size;
+    if (isFirst) this.costs.all.bytes += size;
     return isFirst;
   }
 
   /** Removes one holder of a shared record. */
   releaseShared(position: LogPosition, size: number): void {
     if (!this.#shared.remove(position)) return;
-    this.#counts.messageBytes -= size;
+    this.costs.all.bytes -= size;
     this.release(position);
   }
 

@@ -71,7 +71,7 @@ export class PendingCopies {
     const copies = this.#byPosition.get(copy.position);
     if (copies === undefined) this.#byPosition.set(copy.position, [copy]);
     else copies.push(copy);
-    this.#count(copy.destination, 1);
+    this.#count(copy, 1);
   }
 
   /** Removes the oldest message that waits with that record, for `queue` if given, and releases its reference. */
@@ -84,7 +84,7 @@ export class PendingCopies {
       this.#byPosition.delete(position);
       this.#messages.streams.ordered.delete(position);
     }
-    this.#count(copy.destination, -1);
+    this.#count(copy, -1);
     this.#messages.releaseShared(copy.position, copy.size);
     return copy;
   }
@@ -96,7 +96,8 @@ export class PendingCopies {
         copies[i] = { ...copy, place: { ...copy.place, counts: copy.place.counts | returnedFlag } };
   }
 
-  #count(queue: string, change: number): void {
+  #count({ destination: queue, size }: PendingCopy, change: 1 | -1): void {
+    this.#messages.costs.addUnqueued(queue, change, size);
     const count = this.countFor(queue) + change;
     assert(count >= 0, 'more copies leave a queue than have waited for it');
     if (count === 0) this.#byQueue.delete(queue);

@@ -2,6 +2,7 @@ import { addAmount, subtractAmount } from '../model/destinations/queue-amounts.t
 import type { MessageAmount, QueueAmounts } from '../model/destinations/queue-amounts.ts';
 import type { LogPosition } from '@lockstep/kernel';
 import type { ForwardingTarget } from '../links/forwarded-message.ts';
+import type { CostAccount } from './cost-account.ts';
 
 /** A message for a topic or a remote temporary destination that other brokers have not received yet. Immutable. */
 export interface PendingForward {
@@ -25,6 +26,11 @@ const nothing: Readonly<MessageAmount> = { messages: 0, bytes: 0 };
 export class PendingForwards {
   readonly #byPosition = new Map<number, PendingForward>();
   readonly #amounts: QueueAmounts = new Map();
+  readonly #costs: CostAccount;
+
+  constructor(costs: CostAccount) {
+    this.#costs = costs;
+  }
 
   get size(): number {
     return this.#byPosition.size;
@@ -39,6 +45,7 @@ export class PendingForwards {
     const { position, size, to } = forward;
     this.#subtract(this.#byPosition.get(position));
     this.#byPosition.set(position, forward);
+    this.#costs.addUnqueued(forward.topic, 1, size);
     for (const [broker] of to) addAmount(this.#amounts, broker, 1, size);
   }
 
@@ -64,6 +71,7 @@ export class PendingForwards {
 
   #subtract(forward: PendingForward | undefined): void {
     if (forward === undefined) return;
+    this.#costs.addUnqueued(forward.topic, -1, forward.size);
     for (const [broker] of forward.to) subtractAmount(this.#amounts, broker, forward.size);
   }
 }

@@ -2,6 +2,7 @@ import type { LogPosition } from '@lockstep/kernel';
 import type { MessageAttributes } from '../model/attributes.ts';
 import type { RefusedSessions } from '../protocol/refused-sessions.ts';
 import { assert } from '@lockstep/kernel';
+import { recordOverheadBytes } from './costs.ts';
 import type { MessageStore } from './message-store.ts';
 
 /** A message of an incomplete transaction. */
@@ -98,9 +99,15 @@ export class ProposalSequences {
 export class TransactionParts {
   readonly #messages: MessageStore;
   #unsequenced: TransactionPart[] = [];
+  #bytes = 0;
 
   constructor(messages: MessageStore) {
     this.#messages = messages;
+  }
+
+  /** The size of all parts. */
+  get bytes(): number {
+    return this.#bytes;
   }
 
   /** Parts of the transaction or import outside of sequences. */
@@ -110,14 +117,14 @@ export class TransactionParts {
 
   add(sequence: ProposalSequenceState | null, part: TransactionPart): void {
     (sequence?.parts ?? this.#unsequenced).push(part);
-    this.#messages.counts.addPart(part);
+    this.#count(1, part.size);
   }
 
   /** Removes and returns the transaction's parts. Their records are still needed. */
   take(sequence: ProposalSequenceState | null): readonly TransactionPart[] {
     const parts = sequence?.parts ?? this.#unsequenced;
     if (parts.length === 0) return parts;
-    this.#messages.counts.removeParts(parts);
+    for (const { size } of parts) this.#count(-1, -size);
     if (sequence === null) this.#unsequenced = [];
     else sequence.parts = [];
     return parts;
@@ -126,6 +133,11 @@ export class TransactionParts {
   /** Removes the parts of a transaction that will not end, with their records. */
   drop(sequence: ProposalSequenceState | null): void {
     this.release(this.take(sequence));
+  }
+
+  #count(parts: number, bytes: number): void {
+    this.#bytes += bytes;
+    this.#messages.costs.all.addMessages(parts, bytes, recordOverheadBytes, 0);
   }
 
   /** Releases the records of parts that were taken. */

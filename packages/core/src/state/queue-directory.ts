@@ -1,8 +1,8 @@
-import { defaultHost, hostOf, isJobQueue } from '@lockstep/kernel';
+import { isJobQueue } from '@lockstep/kernel';
 import type { Epochs } from './message-list.ts';
 import { Queue } from './queue.ts';
 import { TrafficTime } from './queue-traffic.ts';
-import type { MessageAmount } from '../model/destinations/queue-amounts.ts';
+import type { CostAccount } from './cost-account.ts';
 
 /**
  * From this number of queue objects on, empty ones are removed; below, they are kept for their next message. Not part
@@ -21,12 +21,13 @@ export class QueueDirectory {
   readonly #onCreated: (queue: Queue) => void;
   readonly #byName = new Map<string, Queue>();
   readonly #jobQueues = new Set<Queue>();
-  readonly #usage = new Map<string, MessageAmount>();
+  readonly #costs: CostAccount;
   #dropIdleAt = idleQueuesMin;
   readonly trafficTime: TrafficTime = new TrafficTime();
   watcher: QueueWatcher | null = null;
 
-  constructor(epochs: Epochs, onCreated: (queue: Queue) => void) {
+  constructor(epochs: Epochs, costs: CostAccount, onCreated: (queue: Queue) => void) {
+    this.#costs = costs;
     this.#onCreated = onCreated;
     this.#epochs = epochs;
   }
@@ -41,7 +42,7 @@ export class QueueDirectory {
     const known = this.#byName.get(name);
     if (known !== undefined) return known;
     if (this.#byName.size >= this.#dropIdleAt) this.#dropIdle();
-    const queue = new Queue(name, this.#epochs, this.trafficTime, this.#usageFor(hostOf(name)));
+    const queue = new Queue(name, this.#epochs, this.trafficTime, this.#costs);
     if (isJobQueue(name)) this.#jobQueues.add(queue);
     this.#byName.set(name, queue);
     this.#onCreated(queue);
@@ -58,21 +59,6 @@ export class QueueDirectory {
   findJob(position: number): Queue | undefined {
     for (const queue of this.#jobQueues) if (queue.list.find(position)) return queue;
     return undefined;
-  }
-
-  /** The sums over the queues of a virtual host. They are derived from the queues, and not stored. */
-  usageOf(host: string): Readonly<MessageAmount> {
-    return this.#usage.get(host) ?? { messages: 0, bytes: 0 };
-  }
-
-  get hasHostedMessages(): boolean {
-    return [...this.#usage].some(([host, { messages }]) => host !== defaultHost && messages > 0);
-  }
-
-  #usageFor(host: string): MessageAmount {
-    const usage = this.#usage.get(host) ?? { messages: 0, bytes: 0 };
-    this.#usage.set(host, usage);
-    return usage;
   }
 
   /** Removes the queue object unless it is still in use. */

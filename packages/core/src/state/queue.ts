@@ -1,4 +1,4 @@
-import { assert, isTemporaryQueue, isVirtualTopicQueue, unqualifiedQueueOf } from '@lockstep/kernel';
+import { assert, hostOf, isTemporaryQueue, isVirtualTopicQueue, unqualifiedQueueOf } from '@lockstep/kernel';
 import type { DeadLetters } from '../model/commands/settlements-reader.ts';
 import type { DeadLetter } from '../model/effects.ts';
 import type { LeaveReason } from '../model/queue-account.ts';
@@ -8,7 +8,8 @@ import type { MessageTraits } from './message-traits.ts';
 import { QueueMessages } from './queue-messages.ts';
 import { QueueTraffic } from './queue-traffic.ts';
 import type { TrafficTime } from './queue-traffic.ts';
-import type { MessageAmount } from '../model/destinations/queue-amounts.ts';
+import type { Cost, CostAccount } from './cost-account.ts';
+import { overheadBytesOf } from './costs.ts';
 
 /**
  * Notifies the dispatcher of a queue's changes, on the master alone. Each call except `onAdded` and
@@ -50,15 +51,18 @@ export class Queue {
   suspectBelow = 0;
   /** True if an operator has paused the delivery of its messages. */
   paused = false;
-  /** See `StreamStore.isStream`. No consumer gets its messages. */
-  isStream = false;
-  /** Shared by all queues of its virtual host. */
-  readonly #hostUsage: MessageAmount;
+  /** What each of its messages needs in the log besides its size. */
+  readonly overheadBytes: number;
+  readonly #costs: CostAccount;
+  readonly #hostCost: Cost;
+  #isStream = false;
   #bytes = 0;
   #deadLetters: DeadLetter[] | null = null;
 
-  constructor(name: string, epochs: Epochs, time: TrafficTime, hostUsage: MessageAmount) {
-    this.#hostUsage = hostUsage;
+  constructor(name: string, epochs: Epochs, time: TrafficTime, costs: CostAccount) {
+    this.#costs = costs;
+    this.#hostCost = costs.ofHost(hostOf(name));
+    this.overheadBytes = overheadBytesOf(name);
     this.name = name;
     this.hash = hashOf(name);
     this.isTemporary = isTemporaryQueue(name);
@@ -66,6 +70,18 @@ export class Queue {
     this.unqualifiedName = unqualifiedQueueOf(name);
     this.list = new QueueMessages(epochs);
     this.traffic = new QueueTraffic(time);
+  }
+
+  /** See `StreamStore.isStream`. No consumer gets its messages. */
+  get isStream(): boolean {
+    return this.#isStream;
+  }
+
+  set isStream(isStream: boolean) {
+    const sign = Number(isStream) - Number(this.#isStream);
+    const { length } = this.list;
+    this.#isStream = isStream;
+    if (length > 0) this.#costs.streams.addMessages(sign * length, sign * this.#bytes, this.overheadBytes, sign);
   }
 
   /** Size of the live messages' header blocks and bodies. */
@@ -91,9 +107,7 @@ export class Queue {
   add(priority: number, position: number, size: number, counts: number, traits: MessageTraits | null): void {
     this.list.insert(priority, position, size, counts, traits);
     this.traffic.countAdded();
-    this.#bytes += size;
-    this.#hostUsage.messages++;
-    this.#hostUsage.bytes += size;
+    this.#count(1, size);
     this.listener?.onAdded(priority, position);
   }
 
@@ -106,11 +120,18 @@ export class Queue {
       assert(this.list.position === position, 'a listener has searched the list before a removal');
     }
     this.traffic.countRemoved(reason);
-    const { size } = this.list.found;
-    this.#bytes -= size;
-    this.#hostUsage.messages--;
-    this.#hostUsage.bytes -= size;
+    this.#count(-1, -this.list.found.size);
     this.list.removeFound();
+  }
+
+  /** Call it while the list has the message. `MessageStore` counts the bytes of the whole broker. */
+  #count(messages: 1 | -1, bytes: number): void {
+    const { overheadBytes } = this;
+    const queues = this.list.length === 1 ? messages : 0;
+    this.#bytes += bytes;
+    this.#costs.all.addMessages(messages, 0, overheadBytes, queues);
+    this.#hostCost.addMessages(messages, bytes, overheadBytes, queues);
+    if (this.#isStream) this.#costs.streams.addMessages(messages, bytes, overheadBytes, queues);
   }
 
   /** Returns the dead-letter details for that reason, one shared object for all messages. */

@@ -12,6 +12,7 @@ import type { LinkedBroker } from '../links/series-id.ts';
 import type { Fifo } from '../model/fifo.ts';
 import type { BoundMessageDetails } from '../model/status.ts';
 import type { MessageTraits } from './message-traits.ts';
+import type { CostAccount } from './cost-account.ts';
 import { PendingForwards } from './pending-forwards.ts';
 import type { PendingForward } from './pending-forwards.ts';
 
@@ -88,7 +89,7 @@ export class ReplicatedLinkState {
   readonly seen: Map<string, ReceivedNumbers> = new Map();
   /** The last number assigned for each broker. */
   readonly numbers: Map<string, number> = new Map();
-  readonly forwards: PendingForwards = new PendingForwards();
+  readonly forwards: PendingForwards;
   readonly interests: RemoteInterests = new RemoteInterests();
   /** The topic that ended first comes first. */
   readonly endedTopics: Set<string> = new Set();
@@ -106,6 +107,10 @@ export class ReplicatedLinkState {
   doubtfulThrough = 0;
   /** Added to the numbers that this broker assigns to topic messages. 0, except in a damaged log (`LinkRecovery`). */
   numberOffset = 0;
+
+  constructor(costs: CostAccount) {
+    this.forwards = new PendingForwards(costs);
+  }
 
   /** Continues the history of `earlier`, which this state replaces. It comes from a snapshot made at `applied`. */
   continueHistory(

@@ -1,3 +1,4 @@
+import type { CostAccount } from './cost-account.ts';
 import { Declarations } from './declarations.ts';
 import { DuplicateIds } from './duplicate-ids.ts';
 import { MessageStore } from './message-store.ts';
@@ -36,8 +37,9 @@ export class ReplicatedState {
     onFirstDestroyed: (queue, reason) => this.onFirstDestroyed?.(queue, reason),
   });
   readonly messages: MessageStore = new MessageStore(this.accounts, () => this.onRareChange?.());
-  readonly declarations: Declarations = new Declarations(() => this.onRareChange?.());
-  readonly links: ReplicatedLinkState = new ReplicatedLinkState();
+  readonly costs: CostAccount = this.messages.costs;
+  readonly declarations: Declarations = new Declarations(this.costs, () => this.onRareChange?.());
+  readonly links: ReplicatedLinkState = new ReplicatedLinkState(this.costs);
   readonly proposalSequences: ProposalSequences = new ProposalSequences();
   /** All queue objects, including empty ones. */
   readonly queues: ReadonlyMap<string, Queue> = this.messages.queues;
@@ -46,7 +48,7 @@ export class ReplicatedState {
   readonly temporaryQueues: TemporaryQueues = new TemporaryQueues(this.messages);
   readonly transactions: TransactionParts = new TransactionParts(this.messages);
   readonly copies: PendingCopies = new PendingCopies(this.messages);
-  readonly duplicateIds: DuplicateIds = new DuplicateIds();
+  readonly duplicateIds: DuplicateIds = new DuplicateIds(this.costs);
   readonly settings: SettingsHistory = new SettingsHistory();
   /** The virtual hosts that were removed last, oldest first, each with the position of its latest removal. */
   readonly hostRemovals: Map<string, number> = new Map();

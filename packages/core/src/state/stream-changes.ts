@@ -26,7 +26,7 @@ export function addStream(state: ReplicatedState, name: string, timeMs: number):
   queue.isStream = true;
   for (const copy of delayed) state.copies.enqueue(copy);
   if (queue.list.length === 0) return;
-  streams.count(queue, queue.list.length, queue.bytes);
+  streams.count(queue, queue.list.length);
   streams.adopted.set(name, { through: (streams.end = state.applied), timeMs });
 }
 
@@ -63,7 +63,7 @@ export function removeStream(state: ReplicatedState, name: string): void {
   if (queue === undefined) return;
   queue.isStream = false;
   if (queue.list.length > 0) {
-    streams.count(queue, -queue.list.length, -queue.bytes);
+    streams.count(queue, -queue.list.length);
     // Wildcard subscriptions have left the stream out.
     state.messages.newlyNonEmpty?.add(name);
   }

@@ -1,7 +1,8 @@
-import { isTopic } from '@lockstep/kernel';
+import { isNamedTopic, isTopic, retainedQueueName } from '@lockstep/kernel';
 
+import { retainsMessages } from '../model/destination-policy.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
-import { isTopicNote } from '../model/destinations/topic-route.ts';
+import { isTopicNote, readRouteTopic } from '../model/destinations/topic-route.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import { boundQueues } from './enqueue-message.ts';
 import type { ReplicatedState } from './replicated-state.ts';
@@ -9,9 +10,13 @@ import type { ReplicatedState } from './replicated-state.ts';
 type Policies = Pick<BrokerOptions, 'policyOf'>;
 
 /** Returns the queues that receive a message for this route, or for these queues. */
-export function receiversOf(state: ReplicatedState, destination: string): readonly string[] {
-  if (isTopic(destination)) return boundQueues(state, destination);
-  return splitComposite(destination).filter((name) => !isTopicNote(name));
+export function receiversOf(state: ReplicatedState, options: Policies, destination: string): readonly string[] {
+  if (!isTopic(destination)) return splitComposite(destination).filter((name) => !isTopicNote(name));
+  const [topic, queues] = [readRouteTopic(destination), boundQueues(state, destination)];
+  if (!isNamedTopic(topic) || !retainsMessages(options.policyOf(topic))) return queues;
+  // The first message of a topic is in flight together with the declaration of its stream.
+  const stream = retainedQueueName(topic);
+  return state.declarations.get(stream) === undefined ? [...queues, stream] : queues;
 }
 
 /**
@@ -38,6 +43,6 @@ export function streamGrowthOf(
 
 /** True if only streams receive the message, and each of them removes old messages to make room for it. */
 export function replacesOldest(state: ReplicatedState, options: Policies, destination: string, size: number): boolean {
-  const queues = receiversOf(state, destination);
+  const queues = receiversOf(state, options, destination);
   return queues.length > 0 && queues.every((queue) => streamGrowthOf(state, options, queue, size).keepsSize);
 }

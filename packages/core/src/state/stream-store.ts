@@ -1,6 +1,5 @@
 import { isRetainedQueue } from '@lockstep/kernel';
 
-import { indexBytesOf, recordOverheadBytes } from './costs.ts';
 import type { Queue } from './queue.ts';
 import { anyStream, StreamHoles } from './stream-holes.ts';
 import type { StreamHole } from './stream-holes.ts';
@@ -54,20 +53,9 @@ export class StreamStore {
   readonly declared: Set<string> = new Set();
   /** The streams that have messages. */
   readonly filled: Set<Queue> = new Set();
-  #messages = 0;
-  #bytes = 0;
   watcher: StreamWatcher | null = null;
   /** Called on the master when a stream gets a message. */
   onAdded: ((queue: Queue) => void) | null = null;
-
-  /** The size of all streams, as `LiveCounts` measures it. */
-  get storeBytes(): number {
-    return this.#bytes + this.#messages * recordOverheadBytes;
-  }
-
-  get indexBytes(): number {
-    return indexBytesOf(this.#messages, this.filled.size);
-  }
 
   isStream(queue: string): boolean {
     return isRetainedQueue(queue) || this.isDeclared(queue);
@@ -90,9 +78,7 @@ export class StreamStore {
   }
 
   /** Counts messages that a stream has gained, or (negative) lost. */
-  count(queue: Queue, messages: number, bytes: number): void {
-    this.#messages += messages;
-    this.#bytes += bytes;
+  count(queue: Queue, messages: number): void {
     if (messages < 0) {
       if (queue.list.length === 0 || !queue.isStream) this.filled.delete(queue);
       return;

@@ -2,12 +2,13 @@ import type { LogPosition } from '@lockstep/kernel';
 import { TurnList } from '@lockstep/kernel';
 import t from 'tap';
 import { DeclarationChanges } from '../../src/master/declaration-changes.ts';
+import { Reservations } from '../../src/master/admission/reservations.ts';
 import { Proposer } from '../../src/master/proposer.ts';
 
 t.test('changes are forgotten at the end of the turn in which they are applied', async (t) => {
   const state = { applied: 0, declarations: new Map(), queues: new Map() };
   let position = 0;
-  const proposer = new Proposer({ propose: () => ++position as LogPosition }, 0, { noteProposed() {} } as never);
+  const proposer = new Proposer({ propose: () => ++position as LogPosition }, 0, new Reservations());
   const settlements = { propose: () => null };
   const ports = { state, proposer, now: () => 0, turns: new TurnList(false) };
   const changes = new DeclarationChanges(ports as never, settlements as never);

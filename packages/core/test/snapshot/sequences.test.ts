@@ -54,7 +54,7 @@ t.test('a snapshot contains proposal sequences with their marks and open transac
   t.match(state.sequences.get('a'), { epoch: 1, run: 'r1', number: 1, leaseExpiredAt: 7, parts: [{ position: 9 }] });
   t.same([...state.sequences.get('a')!.marks], ['/queue/y', '/queue/z']);
   t.same(new Set(positions), bench.records.positions);
-  t.equal(state.messages.counts.storeBytes, bench.state.messages.counts.storeBytes);
+  t.equal(state.costs.all.storeBytes, bench.state.costs.all.storeBytes);
   t.equal(hashChunks(new StateSnapshot(state)), hashChunks(new StateSnapshot(bench.state)));
   const { list } = state.queues.get(queue)!;
   const delivered: [number, boolean][] = [];

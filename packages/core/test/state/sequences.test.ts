@@ -62,7 +62,7 @@ t.test('transactions of several nodes can alternate in the log', async (t) => {
   bench.apply(part(b, 1, 'b1'));
   bench.apply(part(a, 2, 'a2'));
   t.same(bench.in(queue), []);
-  t.ok(bench.state.messages.counts.storeBytes > 0);
+  t.ok(bench.state.costs.all.storeBytes > 0);
   bench.apply(settled(b, 2, queue, 'ack', [], 1));
   t.same(bench.in(queue), ['4']);
   bench.apply(settled(a, 3, queue, 'ack', [4], 2));

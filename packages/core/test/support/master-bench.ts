@@ -146,7 +146,7 @@ export class MasterBench {
         marked: (epoch, queues) => mastership.handleMarked(epoch, queues),
         leaseExpired: (epoch) => mastership.handleLeaseExpiry(epoch),
       });
-      mastership.handleApplied(bytes);
+      mastership.handleApplied();
     }
   }
 

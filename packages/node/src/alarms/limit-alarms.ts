@@ -17,6 +17,10 @@ export interface StoreUsage {
   };
   readonly indexBytesMax: number;
   readonly storeBytesMax: number;
+  /** See `DiskRoom.capacityBytes`. */
+  readonly diskBytesMax?: number;
+  /** See `Admission.heapRatio`. */
+  readonly heapRatio?: number;
   readonly disk: Pick<DiskState, 'pressure'>;
 }
 
@@ -24,7 +28,8 @@ export interface StoreUsage {
  * Alarms for the size of waiting messages. The master refuses SENDs because of it, independently of the size of the
  * files on the disk.
  */
-export function storeAlarms({ broker, indexBytesMax, storeBytesMax, disk }: StoreUsage): readonly AlarmCondition[] {
+export function storeAlarms(usage: StoreUsage): readonly AlarmCondition[] {
+  const { broker, indexBytesMax, storeBytesMax, disk, diskBytesMax = Infinity, heapRatio = 0 } = usage;
   if (!broker.isMaster) return [];
   const findings: AlarmCondition[] = [];
   const common = { about: null, remedy: indexRemedy } as const;
@@ -41,21 +46,34 @@ export function storeAlarms({ broker, indexBytesMax, storeBytesMax, disk }: Stor
     const remedy = 'let consumers catch up, purge messages that are not needed, or raise journal.hardLimitBytes';
     findings.push({ code: 'store-full', severity: 'critical', about: null, reason, remedy });
   }
+  if (heapRatio > warningShare) {
+    const reason = `queues, streams or subscriptions take ${Math.floor(heapRatio * 100)}% of their share of the heap; new ones are refused at 100%`;
+    const remedy =
+      'delete those that are not needed, or give all nodes a larger heap (NODE_OPTIONS=--max-old-space-size=MIB)';
+    findings.push({
+      code: 'heap-full',
+      severity: heapRatio > 0.99 ? 'critical' : 'warning',
+      about: null,
+      reason,
+      remedy,
+    });
+  }
   const streams = broker.replica.streamUsage ?? { indexBytes: 0, storeBytes: 0 };
   const [ofIndex, ofStore] = [
     (streams.indexBytes + indexBytesOf(1, 0)) / indexBytesMax,
-    streams.storeBytes / storeBytesMax,
+    streams.storeBytes / Math.max(1, Math.min(storeBytesMax, diskBytesMax)),
   ];
   const share = Math.max(ofIndex, ofStore);
   if (share > warningShare * streamShare) {
-    const limit = ofIndex > ofStore ? 'limits.indexBytes' : 'journal.hardLimitBytes';
+    const store = storeBytesMax <= diskBytesMax ? 'journal.hardLimitBytes' : 'the disk';
+    const limit = ofIndex > ofStore ? 'limits.indexBytes' : store;
     const refused = `SENDs to streams are refused from ${streamShare * 100}%, and to topics with retain alone from ${retainShare * 100}%`;
     findings.push({
       code: 'streams-full',
       severity: share > streamShare * 0.99 ? 'critical' : 'warning',
       about: null,
       reason: `streams and retained messages take ${Math.floor(share * 100)}% of ${limit}; ${refused}`,
-      remedy: `lower retain, retainFor or retainBytes in the policies, delete streams that are not needed, or raise ${limit}`,
+      remedy: `lower retain, retainFor or retainBytes in the policies, delete streams that are not needed, or ${limit === 'the disk' ? 'enlarge' : 'raise'} ${limit}`,
     });
   }
   return findings;

@@ -17,6 +17,7 @@ export type AlarmCode =
   | 'store-full'
   | 'index-filling'
   | 'index-full'
+  | 'heap-full'
   | 'streams-full'
   | 'connections-full'
   | 'host-full'

@@ -35,6 +35,24 @@ t.test('an alarm is raised if waiting messages exceed the store limit before the
   t.end();
 });
 
+t.test('alarms are raised for the heap, and for streams on a disk without a configured limit', (t) => {
+  const reasons = (heapRatio: number, storeBytes: number): readonly string[] =>
+    storeAlarms({
+      broker: { isMaster: true, replica: { indexBytes: 0, storeBytes, streamUsage: { indexBytes: 0, storeBytes } } },
+      indexBytesMax: Infinity,
+      storeBytesMax: Infinity,
+      diskBytesMax: 1000,
+      heapRatio,
+      disk,
+    }).map(({ code, severity, reason }) => `${code} ${severity} ${/\d+% of [\w ]+/.exec(reason)![0]}`);
+  t.same(reasons(0.8, 400), []);
+  t.same(reasons(1, 450), [
+    'heap-full critical 100% of their share of the heap',
+    'streams-full warning 45% of the disk',
+  ]);
+  t.end();
+});
+
 t.test('an alarm is raised for a minute after a shared limit has turned a client away', (t) => {
   let now = 0;
   const clock = { monotonicMs: () => now } as Clock;

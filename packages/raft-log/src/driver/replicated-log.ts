@@ -28,7 +28,7 @@ import { CorruptionError } from './storage-types.ts';
 import { writeStoredFormats } from './storage/formats-file.ts';
 
 /** State of the disk, for the users of the log. */
-export interface DiskReport extends Readonly<Pick<DiskLimits, 'state' | 'usage' | 'onChange'>> {
+export interface DiskReport extends Readonly<Pick<DiskLimits, 'state' | 'usage' | 'room' | 'onChange'>> {
   /** Sets the handler that replaces `transferLeadership(to)` when this member leads and its disk is too slow. */
   onSlow(handler: (to: NodeId) => void): void;
 }
@@ -83,6 +83,9 @@ export class ReplicatedLog {
       },
       get usage() {
         return diskLimits().usage;
+      },
+      get room() {
+        return diskLimits().room;
       },
       onChange: (listener) => this.#register(() => diskLimits().onChange(listener)),
       onSlow: (handler) => void (onSlow = handler),

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { isAbsolute, resolve } from 'node:path';
 
-import { brokerHasUsers, ConfigError, loadConfig, usableMemoryBytes } from '@lockstep/config';
+import { brokerHasUsers, ConfigError, loadConfig, measureMemory } from '@lockstep/config';
 import type { NodeSettings } from '@lockstep/config';
 
 import { BrokerError } from './api.ts';
@@ -54,7 +54,7 @@ export function readOptions(values: Values, directory: string | null): NodeSetti
       environment: {},
       flags: {},
       anonymous: false,
-      memoryBytes: usableMemoryBytes(),
+      ...measureMemory(),
       workingDirectory: directory ?? '',
       resolvePath,
       exists: existsSync,

@@ -163,7 +163,9 @@ export class Deliveries {
       }
       subscription.unsentMessages++;
     } else {
-      const held = subscription.hold(messageId, delivery.tag, ++this.#order);
+      const { destination, headerBlock, body } = delivery.message;
+      const queue = subscription.source === 'copies' ? '' : destination;
+      const held = subscription.hold(messageId, delivery.tag, ++this.#order, queue, headerBlock.length + body.length);
       if (held.repeated) this.#voidDeliveries.add(messageId);
       ackId = held.ackId;
     }

@@ -74,6 +74,12 @@ export function refusedByBroker({ command, destination }: PendingBrokerRequest, 
   return { message: `${command} ${message.startsWith(`${where}: `) ? '' : `${where}: `}${message}` };
 }
 
+/** Like `refusedByBroker`, for a limit of the client's virtual host. */
+export function hostIsFull({ command }: PendingBrokerRequest, message: string): FrameError {
+  const hint = 'Its consumers must take messages first, or an administrator raises `maxBytes` in `virtualHosts`.';
+  return { message: `${command}: ${message}`, hint };
+}
+
 /** The configuration key of each limit that a frame can exceed. */
 const limitConfigKeys: Readonly<Partial<Record<StompErrorCode, string>>> = {
   'headers-too-large': 'limits.headerBytes',

@@ -10,7 +10,6 @@ export type SessionBroker = Pick<
   | 'appliedPosition'
   | 'durableChange'
   | 'needsLiteralName'
-  | 'replacesOldest'
   | 'isStream'
   | 'policyOf'
   | 'sendStatusOf'
@@ -58,10 +57,6 @@ export class HostBroker implements SessionBroker {
 
   needsLiteralName(destination: string): boolean {
     return this.#broker.needsLiteralName(this.toCanonical(destination));
-  }
-
-  replacesOldest(destination: string, size: number): boolean {
-    return this.#broker.replacesOldest?.(this.toCanonical(destination), size) === true;
   }
 
   isStream(queue: string): boolean {

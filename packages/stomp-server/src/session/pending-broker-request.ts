@@ -17,11 +17,6 @@ export interface PendingBrokerRequest {
   receipts: string[] | null;
 }
 
-/** The size of the unanswered requests of several sessions. */
-export interface SharedBytes {
-  inFlightBytes: number;
-}
-
 /** Answered requests are removed in batches of at least this size. */
 const DROPPED_BATCH_MIN = 256;
 
@@ -39,7 +34,6 @@ export class PendingBrokerRequests {
   #firstUnanswered = 0;
   #count = 0;
   #bytes = 0;
-  #shared: SharedBytes | null = null;
 
   get count(): number {
     return this.#count;
@@ -48,13 +42,6 @@ export class PendingBrokerRequests {
   /** The size of the messages in the unanswered requests. */
   get bytes(): number {
     return this.#bytes;
-  }
-
-  /** Includes `bytes` in that sum from now on, and not in the previous one. */
-  countIn(shared: SharedBytes | null): void {
-    if (this.#shared !== null) this.#shared.inFlightBytes -= this.#bytes;
-    if (shared !== null) shared.inFlightBytes += this.#bytes;
-    this.#shared = shared;
   }
 
   /** The request that has waited longest. */
@@ -77,7 +64,6 @@ export class PendingBrokerRequests {
     const receipts = receipt === undefined ? null : [receipt];
     const waitReason = receipt === undefined ? null : this.waitReason;
     this.#bytes += bytes;
-    if (this.#shared !== null) this.#shared.inFlightBytes += bytes;
     this.#count++;
     this.#requests.push({ command, destination, bytes, canWait, waitReason, receipts });
     return this.#dropped + this.#requests.length;
@@ -90,7 +76,6 @@ export class PendingBrokerRequests {
     if (request === undefined) return undefined;
     this.#requests[index] = undefined;
     this.#bytes -= request.bytes;
-    if (this.#shared !== null) this.#shared.inFlightBytes -= request.bytes;
     this.#count--;
     assert(this.#count > 0 || this.#bytes === 0, 'only unanswered requests count towards the bytes in flight');
     this.#dropAnswered();

@@ -110,10 +110,6 @@ export class SendHandler {
     this.#declared = null;
     if ('message' in message) return message;
     const bytes = message.headerBlock.length + message.body.length;
-    // A full host can still delete its jobs.
-    const isFull = this.#context.isHostFull(bytes) && !(this.#isJobCommand && jobsDeletedBy(message) !== null);
-    const full = isFull ? this.#context.refuseInFullHost('SEND', [{ destination, message }]) : null;
-    if (full !== null) return full;
     const transactionId = frame.header('transaction');
     if (transactionId !== undefined) {
       const transaction = this.#context.transactions.addFrame('SEND', transactionId, bytes);

@@ -1,14 +1,12 @@
-import { defaultHost } from '@lockstep/kernel';
 import { fullAccess } from '../access.ts';
 import { findDenied, isHiddenTopic } from '../plan.ts';
 import type { Plan } from '../plan.ts';
 import { Deliveries } from './deliveries.ts';
 import { ExchangeDestinations } from './exchange-destinations.ts';
 import { PendingBrokerRequests } from './pending-broker-request.ts';
-import type { PendingBrokerRequest, SharedBytes } from './pending-broker-request.ts';
+import type { PendingBrokerRequest } from './pending-broker-request.ts';
 import { TemporaryDestinations } from './temporary-destinations.ts';
 import { OpenTransactions } from './transaction.ts';
-import type { Transaction } from './transaction.ts';
 import type { ExchangeNames, Random, SessionId } from '@lockstep/kernel';
 import type { Access, ConnectCredentials, Action } from '../access.ts';
 import type { Frame, FrameWriter } from '../codec/index.ts';
@@ -20,7 +18,6 @@ import type { FrameError } from './frame-error.ts';
 import type { StompLimits } from './limits.ts';
 import type { Subscription } from './subscription.ts';
 import { HostBroker } from './host-broker.ts';
-import { quoteForError } from './frame-error.ts';
 import type { SessionBroker } from './host-broker.ts';
 
 export interface SessionOptions {
@@ -34,11 +31,6 @@ export interface SessionOptions {
   readonly budget: InputBudget;
   /** Returns the exchanges of a virtual host by the settings in force. Absent: there are none. */
   readonly exchanges?: ((host: string) => ExchangeNames) | undefined;
-  /**
-   * Returns the same object for all sessions of a virtual host at this node. `freeBytes`: how many more bytes the host may
-   * store. Null or absent: any number.
-   */
-  readonly hostSpace?: (host: string) => (SharedBytes & { readonly freeBytes: number }) | null;
   /** Called only for a client that is connected. Absent: requests for statistics are ordinary messages. */
   readonly statistics?: () => StatisticsSource;
 }
@@ -90,7 +82,6 @@ export class SessionContext {
   clientId: string | null = null;
   /** Set by CONNECT. */
   access: Access = fullAccess;
-  readonly #hostSpace: SessionOptions['hostSpace'];
 
   constructor(options: SessionOptions, writer: FrameWriter, broker: SessionBroker, events: SessionEvents) {
     const { session, secrets, self, limits, budget, exchanges } = options;
@@ -98,7 +89,6 @@ export class SessionContext {
     this.limits = limits;
     this.writer = writer;
     this.broker = new HostBroker(broker);
-    this.#hostSpace = options.hostSpace;
     this.events = events;
     this.temporaryOwner = `${session}.${self.broker}`;
     this.temporary = new TemporaryDestinations(
@@ -121,30 +111,6 @@ export class SessionContext {
       },
     });
     this.transactions = new OpenTransactions(limits, budget);
-  }
-
-  /** True if messages of that size would exceed `maxBytes` of the virtual host, with those in flight at this node. */
-  isHostFull(bytes: number): boolean {
-    const { host } = this.broker;
-    if (host === defaultHost) return false;
-    const space = this.#hostSpace?.(host) ?? null;
-    this.unanswered.countIn(space);
-    return space !== null && space.inFlightBytes + bytes > space.freeBytes;
-  }
-
-  /** Returns the error for messages to a full host; null: they replace the oldest messages of streams. */
-  refuseInFullHost(command: string, sends: Transaction['sends']): FrameError | null {
-    const { host } = this.broker;
-    const needsNoSpace = sends.every(
-      ({ destination, message: { headerBlock, body, attributes } }) =>
-        !attributes?.schedule && this.broker.replacesOldest(destination, headerBlock.length + body.length),
-    );
-    if (needsNoSpace) return null;
-    this.events.onRefused?.('host-full');
-    return {
-      message: `${command}: virtual host ${quoteForError(host)} is full (maxBytes); try again later`,
-      hint: 'Its consumers must take messages first, or an administrator raises `maxBytes` in `virtualHosts`.',
-    };
   }
 
   /** Returns the error if the client may not carry out each line of the plan; otherwise null. */

@@ -2,7 +2,7 @@ import { assert, defaultHost, withPlainNames } from '@lockstep/kernel';
 
 import { writeError } from '../codec/index.ts';
 import { readConnect, refuseLink, writeConnected } from './connect.ts';
-import { hintInHost, invalidFrame, refusedByBroker } from './frame-error.ts';
+import { hintInHost, hostIsFull, invalidFrame, refusedByBroker } from './frame-error.ts';
 import { writeStartReceipt } from './message-frame.ts';
 import { SendHandler } from './send-handler.ts';
 import { SessionContext } from './session-context.ts';
@@ -265,10 +265,7 @@ export class Session {
   /** Stops accepting frames. Open transactions never take effect. */
   #close(phase: typeof FINISHING | typeof OVER): void {
     this.#phase = phase;
-    if (phase === OVER) {
-      this.#statistics?.stop();
-      this.context.unanswered.countIn(null);
-    }
+    if (phase === OVER) this.#statistics?.stop();
     this.context.transactions.endAll();
     this.context.events.onEnding?.();
   }
@@ -298,7 +295,9 @@ export class Session {
     if (this.#connecting !== null) return this.#completeClaim(this.#connecting, reply.refusal);
     if (reply.refusal !== null) {
       if (this.#refusedToken === Infinity) this.context.events.onRefused?.(reply.refusal.code);
-      const fault = refusedByBroker(request, this.context.withoutHiddenNames(reply.refusal.message, request));
+      const message = this.context.withoutHiddenNames(reply.refusal.message, request);
+      const fault =
+        reply.refusal.code === 'host-full' ? hostIsFull(request, message) : refusedByBroker(request, message);
       // Later settlements may have succeeded and get their receipts before this ERROR. Later messages are refused as
       // well, and their replies can arrive first; the ERROR reports the earliest request.
       if (reply.token > this.#refusedToken) {

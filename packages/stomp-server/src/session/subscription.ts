@@ -10,6 +10,9 @@ export interface UnacknowledgedMessage {
   /** Unique within the session: the `ack` header of the MESSAGE. */
   readonly ackId: string;
   readonly tag: number;
+  /** The canonical name of the queue in which an ACK frees `size` bytes; empty: there is none. */
+  readonly queue: string;
+  readonly size: number;
   /** Increases with each delivery of the session. Earlier deliveries are settled first. */
   readonly order: number;
   /**
@@ -104,7 +107,7 @@ export class Subscription {
   }
 
   /** Records a delivery. A redelivery has the same tag; the same message from another destination has a different one. */
-  hold(messageId: string, tag: number, order: number): UnacknowledgedMessage {
+  hold(messageId: string, tag: number, order: number, queue: string = '', size: number = 0): UnacknowledgedMessage {
     const other = this.#byAckId.get(messageId);
     const isSame = other?.subscription === this && other.tag === tag;
     const before = isSame ? other : this.#copiesOf(messageId)?.find((copy) => copy.tag === tag);
@@ -119,6 +122,8 @@ export class Subscription {
       messageId,
       ackId,
       tag,
+      queue,
+      size,
       order,
       repeated: before !== undefined,
       transaction: null,

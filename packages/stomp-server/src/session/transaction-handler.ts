@@ -1,4 +1,4 @@
-import { notUnacknowledged, splitComposite } from '@lockstep/core';
+import { notUnacknowledged } from '@lockstep/core';
 import { missingHeader, quoteForError } from './frame-error.ts';
 import { Transaction } from './transaction.ts';
 import type { Frame } from '../codec/index.ts';
@@ -22,11 +22,14 @@ export class TransactionHandler {
     return this.#context.writeReceipt(frame);
   }
 
-  /** The destinations of the messages that a COMMIT sends. */
+  /** The destinations that a COMMIT makes grow. A worker that writes back to its own full queue must not wait for room. */
   destinationsOf(frame: Frame): readonly string[] {
     const transaction = this.#context.transactions.find('COMMIT', frame.header('transaction') ?? '');
     if (!(transaction instanceof Transaction)) return [];
-    return [...new Set(transaction.sends.flatMap(({ destination }) => splitComposite(destination)))];
+    const { broker } = this.#context;
+    return Array.from(transaction.growthByDestination()).flatMap(([destination, { messages, bytes }]) =>
+      messages > 0 || (bytes > 0 && broker.policyOf(destination).bytesMax !== Infinity) ? [destination] : [],
+    );
   }
 
   commit(frame: Frame): FrameError | null {
@@ -38,11 +41,7 @@ export class TransactionHandler {
       return { message, hint: 'The transaction had no effect.' };
     }
     if (transaction.wouldRepeatSends) return { message: `COMMIT: ${notUnacknowledged().message}` };
-    const denied =
-      this.#findForbidden(transaction) ??
-      (this.#context.isHostFull(transaction.bytes)
-        ? this.#context.refuseInFullHost('COMMIT', transaction.sends)
-        : null);
+    const denied = this.#findForbidden(transaction);
     if (denied !== null) return denied;
     if (transaction.isEmpty) {
       this.#context.transactions.end(transaction);

@@ -1,7 +1,8 @@
-import { isKeepable } from '@lockstep/kernel';
+import { splitComposite } from '@lockstep/core';
+import { isKeepable, plainName } from '@lockstep/kernel';
 import { BudgetShare } from '../input-budget.ts';
 import { quoteForError } from './frame-error.ts';
-import type { NewMessage, Settlement } from '@lockstep/core';
+import type { MessageTotals, NewMessage, Settlement } from '@lockstep/core';
 import type { InputBudget } from '../input-budget.ts';
 import type { FrameError } from './frame-error.ts';
 import type { SendPlan } from '../plan.ts';
@@ -71,6 +72,20 @@ export class Transaction {
   /** Tells the subscriptions the outcome for the messages that were acknowledged in the transaction. */
   endSettlements(isCommitted: boolean): void {
     for (const { held } of this.#settled) for (const one of held) one.subscription.endTransaction(one, isCommitted);
+  }
+
+  /** What its messages add to each of their destinations, less what it acknowledges there. */
+  growthByDestination(): ReadonlyMap<string, MessageTotals> {
+    const growth = new Map<string, MessageTotals>();
+    const add = (destination: string, count: number, size: number): void => {
+      const { messages = 0, bytes = 0 } = growth.get(destination) ?? {};
+      growth.set(destination, { messages: messages + count, bytes: bytes + size });
+    };
+    for (const { destination, message } of this.sends)
+      for (const part of splitComposite(destination)) add(part, 1, message.headerBlock.length + message.body.length);
+    for (const { action, held } of this.#settled)
+      for (const { queue, size } of action.outcome === 'ack' ? held : []) add(plainName(queue), -1, -size);
+    return growth;
   }
 
   /** One settlement for each combination of subscription and action. */

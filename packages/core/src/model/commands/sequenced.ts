@@ -34,23 +34,6 @@ export function innerTypeAt(command: Uint8Array, from: number = 0): number {
   return skipVarint(command, skipVarint(command, from + 2));
 }
 
-/**
- * True if the command adds a client's message to the log: an `enqueue` or a part of a transaction, `sequenced` or not.
- */
-function isMessage(command: Uint8Array): boolean {
-  const outer = command[1]!;
-  const type = hasInner(outer) && outer !== commandType.copy ? command[innerTypeAt(command)]! : outer;
-  return type === commandType.enqueue || type === commandType.transactionPart;
-}
-
-/** True if nodes propose the command themselves, in one series with their messages. */
-export function isProposedByNode(command: Uint8Array): boolean {
-  return (
-    isMessage(command) ||
-    (command[1] === commandType.sequenced && command[innerTypeAt(command)] === commandType.temporary)
-  );
-}
-
 /** Returns the type of the inner command; 0: this is no `sequenced` command with that epoch and number. */
 export function sequencedType(command: Uint8Array, epoch: number, number: number): number {
   if (command[0] !== commandVersion || command[1] !== commandType.sequenced) return 0;

@@ -22,6 +22,14 @@ export interface DiskUsage {
   readonly totalBytes: number;
 }
 
+/** What the latest check leaves to the node, in bytes. */
+interface DiskRoom {
+  /** The size of its own files at which the file system is full, or has reached the default of the hard limit. */
+  readonly capacityBytes: number;
+  /** What may be written beyond the hard limit until the next check, and still leaves compaction its space. */
+  readonly spareBytes: number;
+}
+
 export type DiskLimitsOptions = Pick<ReplicatedLogSettings, 'softLimitBytes' | 'hardLimitBytes'>;
 
 export interface DiskLimitsPorts {
@@ -49,6 +57,11 @@ const ampleFactor = 64;
 const allocateFactor = 2;
 const allocateBytesPerSecond = 64 * 1024 * 1024;
 
+/** Compaction needs this part of the reserve's size for a new file. */
+const compactionShare = 0.75;
+/** The files may exceed a configured hard limit by this factor, with records that replace others. */
+const excessFactor = 1.5;
+
 const none: DiskState = { pressure: 'none', reason: null };
 
 /** Checks the disk every second, reports when it fills up, and keeps a reserve allocated on it. */
@@ -58,6 +71,8 @@ export class DiskLimits {
   #state: DiskState = none;
   /** Result of the latest check; null before the first one, and if the size of the disk is unknown. */
   usage: DiskUsage | null = null;
+  /** A new object after each check. */
+  room: DiskRoom = { capacityBytes: Infinity, spareBytes: 0 };
   readonly #throttle: Throttle;
   readonly #listeners: ((state: DiskState) => void)[] = [];
   #timer: Timer | null = null;
@@ -68,7 +83,10 @@ export class DiskLimits {
     this.#options = options;
     this.#ports = ports;
     this.#throttle = new Throttle(ports.clock);
-    ports.disk.onReleased(() => this.#setState({ pressure: 'hard', reason: 'the disk is full' }));
+    ports.disk.onReleased(() => {
+      this.room = { ...this.room, spareBytes: 0 };
+      this.#setState({ pressure: 'hard', reason: 'the disk is full' });
+    });
   }
 
   get state(): DiskState {
@@ -103,8 +121,9 @@ export class DiskLimits {
       const { totalBytes, freeBytes } = await disk.space();
       this.usage = totalBytes === Infinity ? null : { ownBytes: this.#ports.ownBytes(), freeBytes, totalBytes };
       if (this.#stopped) return;
+      this.room = this.#roomOf(totalBytes, freeBytes);
       const isScarce = freeBytes < disk.reserveBytes * ampleFactor;
-      if (isScarce && !disk.isAllocated && freeBytes >= disk.reserveBytes * allocateFactor)
+      if (isScarce && (!disk.isAllocated || disk.isCompressible) && freeBytes >= disk.reserveBytes * allocateFactor)
         await this.#allocateReserve();
       if (this.#stopped) return;
       if (isScarce && !disk.isAllocated) {
@@ -115,6 +134,19 @@ export class DiskLimits {
     } catch (error) {
       if (!(error instanceof StoppedError)) failed(error);
     }
+  }
+
+  #roomOf(totalBytes: number, freeBytes: number): DiskRoom {
+    const { reserveBytes, isAllocated } = this.#ports.disk;
+    const { hardLimitBytes } = this.#options;
+    const ownBytes = this.#ports.ownBytes();
+    const unusedBytes = hardLimitBytes === null ? (1 - limitShare.hard) * totalBytes : 0;
+    const writableBytes = isAllocated ? freeBytes : freeBytes - compactionShare * reserveBytes;
+    const spareBytes = Math.min(writableBytes / 4, excessFactor * (hardLimitBytes ?? Infinity) - ownBytes);
+    return {
+      capacityBytes: totalBytes === Infinity ? Infinity : Math.max(0, ownBytes + freeBytes - unusedBytes),
+      spareBytes: Math.max(0, spareBytes),
+    };
   }
 
   async #allocateReserve(): Promise<void> {

@@ -67,6 +67,19 @@ class Bench {
   }
 }
 
+t.test('the room of the node is what other programs leave below the hard limit', async (t) => {
+  const bench = await new Bench().open();
+  const inBlocks = (): number[] => Object.values(bench.limits.room).map((bytes: number) => Math.round(bytes / block));
+  await bench.fillWithOtherFiles(38);
+  t.same(inBlocks(), [50, 15]);
+  await bench.fillWithOtherFiles(94);
+  t.same(inBlocks(), [0, 1], 'a quarter of the free space is spare');
+  const limited = await new Bench().open({ hardLimitBytes: 10 * block });
+  limited.ownBytes = 14 * block;
+  await limited.runCallbacks();
+  t.equal(limited.limits.room.spareBytes, block, 'up to one and a half times a configured limit');
+});
+
 t.test('the default limits are 80 % and 90 % of the file system, with a hysteresis', async (t) => {
   const bench = await new Bench().open();
   t.ok(bench.disk.isAllocated, 'the reserve of a small disk is allocated at the start');

@@ -1,0 +1,53 @@
+import type { BrokerOptions } from '../../model/options.ts';
+import type { Cost } from '../../state/cost-account.ts';
+
+/** Streams together may take this share of the store, the index and the heap, so that queues keep the rest. */
+export const streamShare = 0.5;
+/** The share at which topics with `retain` alone are refused. Earlier versions let them take everything. */
+export const retainShare = 0.8;
+
+/** The owners of `CostAccount`, with what their bounds depend on. */
+export type Owner =
+  | { readonly kind: 'broker' | 'declarations' }
+  | { readonly kind: 'streams'; readonly share: number }
+  | { readonly kind: 'host'; readonly name: string; readonly maxBytes: number };
+
+export type Resource = 'bytes' | 'overheadBytes' | 'storeBytes' | 'indexBytes' | 'heapBytes';
+
+export const boundedResources: Readonly<Record<Owner['kind'], readonly Resource[]>> = {
+  broker: ['storeBytes', 'indexBytes', 'heapBytes'],
+  streams: ['storeBytes', 'indexBytes', 'heapBytes'],
+  declarations: ['heapBytes'],
+  host: ['bytes', 'overheadBytes', 'indexBytes', 'heapBytes'],
+};
+
+function capacityOf(options: BrokerOptions, resource: Resource): number {
+  if (resource === 'indexBytes') return options.indexBytesMax;
+  if (resource === 'heapBytes') return options.heapBytesMax;
+  return Math.min(options.storeBytesMax, options.diskRoom().capacityBytes);
+}
+
+/**
+ * Returns how much of the resource the owner may have. `own`: what it has. `all`: what the broker has.
+ *
+ * Each owner within the broker gets only a part of what the others leave. Fixed shares could add up to everything.
+ */
+export function boundOf(options: BrokerOptions, owner: Owner, resource: Resource, own: number, all: Cost): number {
+  // Without a limit of its own, the store is full when the disk says so (`sendsRefused`).
+  if (owner.kind === 'broker') return resource === 'storeBytes' ? options.storeBytesMax : capacityOf(options, resource);
+  if (owner.kind === 'host' && resource === 'bytes') return owner.maxBytes;
+  const capacity = capacityOf(options, resource);
+  const left = capacity - Math.max(0, all[resource === 'overheadBytes' ? 'storeBytes' : resource] - own);
+  if (owner.kind === 'streams') return Math.min(owner.share * capacity, retainShare * left);
+  if (owner.kind !== 'host') return left / 2;
+  // Small hosts together get one half, and a large one is not stopped long before its `maxBytes`.
+  const equalPart = capacity / 2 / Math.max(1, options.limitedHostCount());
+  return Math.min(Math.max(equalPart, owner.maxBytes), left / 2);
+}
+
+/** Names the limit from which the bounds of a resource are derived, for people. */
+export function limitNameOf(options: BrokerOptions, resource: Resource): string {
+  if (resource === 'indexBytes') return 'limits.indexBytes';
+  if (resource === 'heapBytes') return 'the heap';
+  return options.storeBytesMax <= options.diskRoom().capacityBytes ? 'journal.hardLimitBytes' : 'the disk';
+}

@@ -1,0 +1,192 @@
+import { hasHostMark, hostOf, inHostOf, isRetainedQueue, isTopic, jobQueue, virtualTopicOf } from '@lockstep/kernel';
+
+import type { SequencedMessage } from '../../model/commands/sequenced-message-reader.ts';
+import type { Declaration } from '../../model/declarations.ts';
+import { addAmount } from '../../model/destinations/queue-amounts.ts';
+import type { QueueAmounts } from '../../model/destinations/queue-amounts.ts';
+import { readRouteTopic } from '../../model/destinations/topic-route.ts';
+import type { BrokerOptions } from '../../model/options.ts';
+import { isStreamByPolicy, policyStream } from '../../model/stream-rules.ts';
+import { isJob } from '../../schedule/job.ts';
+import { Cost } from '../../state/cost-account.ts';
+import { declarationBytesOf, overheadBytesOf, recordOverheadBytes } from '../../state/costs.ts';
+import type { ReplicatedState } from '../../state/replicated-state.ts';
+import { receiversOf, streamGrowthOf } from '../../state/stream-growth.ts';
+import { retainShare, streamShare } from './bounds.ts';
+import { keepsOut } from './queue-limits.ts';
+
+export interface PricingPorts {
+  readonly state: ReplicatedState;
+  readonly options: BrokerOptions;
+  /** The empty queues that messages in flight will fill. */
+  readonly opening: ReadonlySet<string>;
+}
+
+/** The part of a `NetCost` for a virtual host with `maxBytes`. */
+export class HostCost extends Cost {
+  /** The part of `bytes` for the second and further queues of a message. */
+  repeatedBytes = 0;
+}
+
+/**
+ * What commands that enter the log together will add to the `CostAccount`, less what they will free. Most commands
+ * concern only the broker, so the other parts are null until they are needed.
+ */
+export class NetCost {
+  readonly all: Cost = new Cost();
+  streams: Cost | null = null;
+  declarations: Cost | null = null;
+  hosts: Map<string, HostCost> | null = null;
+  /** For the queues whose policy keeps messages out. */
+  queues: QueueAmounts | null = null;
+  /** The empty queues that get messages. */
+  opened: Set<string> | null = null;
+  /** The destination that a refusal names, and the same for the streams. */
+  destination = '';
+  streamDestination = '';
+  /** The lowest share of the streams that grow. */
+  streamShare: number = retainShare;
+  /** What the log has to take before anything is freed. */
+  writtenBytes = 0;
+  /** Messages or a job are removed in the same step. */
+  isExchange = false;
+  readonly #ports: PricingPorts;
+
+  constructor(ports: PricingPorts) {
+    this.#ports = ports;
+  }
+
+  /** Adds `count` messages with that destination and those attributes. `size`: of all together. */
+  addMessages({ destination, size, attributes = null }: SequencedMessage, count: number = 1): this {
+    const { state, options } = this.#ports;
+    const isOfTopic = isTopic(destination);
+    const receivers = receiversOf(state, options, destination);
+    const waits =
+      attributes?.schedule != null &&
+      (isJob(destination, attributes) || receivers.some((queue) => state.messages.streams.isDeclared(queue)));
+    const host = this.#hostOf(destination);
+    const before = host?.bytes ?? 0;
+    let recordBytes = 0;
+    this.destination ||= destination;
+    this.writtenBytes += size + count * recordOverheadBytes;
+    for (const queue of receivers) {
+      // A job that its queues would refuse now would probably wait for ever. It is charged for them when it runs.
+      recordBytes = Math.max(recordBytes, this.#addToQueue(queue, count, size, waits ? null : this.all, host));
+      if (this.streams !== null) this.streamDestination ||= destination;
+      if (options.hasQueueLimits() && !(waits && isOfTopic)) this.#addToLimit(queue, count, size, isOfTopic);
+    }
+    if (waits) recordBytes = this.#addToQueue(inHostOf(destination, jobQueue), count, size, this.all, host);
+    else if (isOfTopic && state.links.needsStored(readRouteTopic(destination), true)) {
+      this.all.addUnqueued(count, 0);
+      host?.addUnqueued(count, size);
+      recordBytes = size;
+    }
+    this.all.bytes += recordBytes;
+    if (host !== null) host.repeatedBytes += host.bytes - before - recordBytes;
+    return this;
+  }
+
+  /** Subtracts messages that leave a queue for good. */
+  addRemovals(name: string, positions: readonly number[]): this {
+    const { state, options } = this.#ports;
+    const queue = state.queues.get(name);
+    if (queue === undefined) return this;
+    let [messages, bytes, recordBytes] = [0, 0, 0];
+    for (const position of positions) {
+      if (!queue.list.find(position)) continue;
+      const { size, isShared } = queue.list.found;
+      messages++;
+      bytes += size;
+      // Otherwise the workers of two subscriptions would each wait for the other to free the record.
+      recordBytes += isShared ? Math.floor(size / state.messages.countHolders(position)) : size;
+    }
+    this.isExchange ||= messages > 0;
+    this.all.addMessages(-messages, -recordBytes, queue.overheadBytes, 0);
+    this.#hostOf(name)?.addMessages(-messages, -bytes, queue.overheadBytes, 0);
+    if (this.queues?.has(name) === true && options.policyOf(name).countsUnacknowledged)
+      addAmount(this.queues, name, -messages, -bytes);
+    return this;
+  }
+
+  /** `replaced`: the declaration with the same key. */
+  addDeclaration(declaration: Declaration, replaced?: Declaration): this {
+    const bytes = declarationBytesOf(declaration) - (replaced === undefined ? 0 : declarationBytesOf(replaced));
+    return this.addDeclared(declaration.queue, bytes);
+  }
+
+  /** Adds memory for declarations about that queue. */
+  addDeclared(queue: string, bytes: number): this {
+    const host = this.#hostOf(queue);
+    this.destination ||= queue;
+    this.all.heapBytes += bytes;
+    if (host !== null) host.heapBytes += bytes;
+    (this.declarations ??= new Cost()).heapBytes += bytes;
+    return this;
+  }
+
+  /** Leaves out what an opened queue and its first message cost besides the message's bytes. */
+  waiveOpening(queue: string): void {
+    for (const cost of [this.all, this.#hostOf(queue)]) cost?.addMessages(-1, 0, overheadBytesOf(queue), -1);
+  }
+
+  /** Returns the bytes by which the queue grows. `all` null: only the streams are charged. */
+  #addToQueue(name: string, count: number, size: number, all: Cost | null, host: Cost | null): number {
+    const { state, options, opening } = this.#ports;
+    const queue = state.queues.get(name);
+    const isEmpty = queue === undefined || queue.list.length === 0;
+    const opens = isEmpty && !opening.has(name) && this.opened?.has(name) !== true;
+    const isStream = (queue?.isStream ?? state.messages.streams.isStream(name)) || isStreamByPolicy(options, name);
+    let [messages, bytes] = [count, size];
+    const overheadBytes = queue?.overheadBytes ?? overheadBytesOf(name);
+    let waivedBytes = 0;
+    if (isStream) {
+      const { keepsSize, keepsCount } = streamGrowthOf(state, options, name, size / count);
+      if (keepsCount) messages = 0;
+      // The newest message stays even if it exceeds the limit alone.
+      if (keepsSize) bytes = Math.max(0, size - count * queue!.bytes);
+      if (bytes === 0 && size > 0) waivedBytes = messages * overheadBytes;
+      this.streams ??= new Cost();
+      if (messages + bytes > 0) this.streamShare = Math.min(this.streamShare, this.#shareOf(name));
+    }
+    for (const cost of [all, all && host, isStream ? this.streams : null]) {
+      if (cost === null) continue;
+      cost.addMessages(messages, cost === all ? 0 : bytes, overheadBytes, Number(opens));
+      cost.overheadBytes -= waivedBytes;
+    }
+    if (opens && all !== null) this.#open(name, isStream);
+    return bytes;
+  }
+
+  /** The master declares some queues when they get their first message. */
+  #open(queue: string, isStream: boolean): void {
+    const { state, options } = this.#ports;
+    (this.opened ??= new Set()).add(queue);
+    const topic = virtualTopicOf(queue);
+    if ((!isStream && topic === null) || isRetainedQueue(queue) || state.declarations.keeps(queue)) return;
+    if (isStream) this.addDeclaration(policyStream(queue));
+    if (topic !== null && options.policyOf(queue).collectsVirtualTopic)
+      this.addDeclaration({ kind: 'binding', queue, topic, selector: '', notFrom: '' });
+  }
+
+  #shareOf(stream: string): number {
+    const { retainedMs, retainedBytes } = this.#ports.options.policyOf(stream);
+    return isRetainedQueue(stream) && retainedMs + retainedBytes === 0 ? retainShare : streamShare;
+  }
+
+  /** Of a topic's queues, only those with `rejectsTopics` refuse a message. The others miss it (`TopicRouter`). */
+  #addToLimit(queue: string, count: number, size: number, isOfTopic: boolean): void {
+    const policy = this.#ports.options.policyOf(queue);
+    if (keepsOut(policy) && (!isOfTopic || policy.rejectsTopics))
+      addAmount((this.queues ??= new Map()), queue, count, size);
+  }
+
+  /** Null: the destination's host has no limit. */
+  #hostOf(destination: string): HostCost | null {
+    if (!hasHostMark(destination)) return null;
+    const host = hostOf(destination);
+    if (this.#ports.options.hostBytesMax(host) === Infinity) return null;
+    let cost = this.hosts?.get(host);
+    if (cost === undefined) (this.hosts ??= new Map()).set(host, (cost = new HostCost()));
+    return cost;
+  }
+}

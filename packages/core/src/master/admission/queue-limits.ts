@@ -1,0 +1,98 @@
+import type { DestinationPolicy } from '../../model/destination-policy.ts';
+import type { QueueAmounts } from '../../model/destinations/queue-amounts.ts';
+import type { BrokerOptions } from '../../model/options.ts';
+import { queueFull } from '../../model/refusals.ts';
+import type { Refusal } from '../../model/requests.ts';
+import type { MessageTotals } from '../../model/status.ts';
+import type { ReplicatedState } from '../../state/replicated-state.ts';
+
+const nothing: MessageTotals = { messages: 0, bytes: 0 };
+
+/** What the limits need to know of consumers: see `Dispatcher`. */
+export interface QueueConsumers {
+  countForLimits(queue: string, policy: DestinationPolicy): MessageTotals;
+  countTakenAtOnce(queue: string, size: number): number;
+  canDispatch(queue: string): boolean;
+  isDispatching(queue: string): boolean;
+}
+
+/** The limits of queues whose policy keeps further messages out. */
+export class QueueLimits {
+  readonly #state: ReplicatedState;
+  readonly #options: BrokerOptions;
+  readonly #consumers: () => QueueConsumers;
+  readonly #inFlight: QueueAmounts;
+
+  /** `inFlight` counts as if it were in the queues. */
+  constructor(state: ReplicatedState, options: BrokerOptions, consumers: () => QueueConsumers, inFlight: QueueAmounts) {
+    this.#state = state;
+    this.#options = options;
+    this.#consumers = consumers;
+    this.#inFlight = inFlight;
+  }
+
+  /** Returns why the queues refuse to grow by these amounts. `includesWaiting`: also those that make clients wait. */
+  refusalOf(added: QueueAmounts, includesWaiting: boolean): Refusal | null {
+    for (const [queue, amount] of added) {
+      const refuses = includesWaiting || this.#options.policyOf(queue).whenFull === 'reject';
+      const refusal = refuses ? this.#excess(queue, amount) : null;
+      if (refusal !== null) return refusal;
+    }
+    return null;
+  }
+
+  /** Returns how many more messages the limits of a queue admit, apart from those in flight; Infinity: any number. */
+  countFree(queue: string): number {
+    if (!this.#options.hasQueueLimits()) return Infinity;
+    const policy = this.#options.policyOf(queue);
+    if (!keepsOut(policy)) return Infinity;
+    const { messages, bytes } = this.#consumers().countForLimits(queue, policy);
+    return bytes >= policy.bytesMax ? 0 : Math.max(0, policy.messagesMax - messages);
+  }
+
+  /**
+   * Returns whether a queue that is bound to a topic misses a message because it is full. Messages in flight are not
+   * counted, so the limit may be exceeded by these. A queue with `rejectsTopics` misses only a message that nobody could
+   * send again (`mayRefuse` false), and `refusalOf` decides about the others.
+   */
+  misses(queue: string, size: number, mayRefuse: boolean): boolean {
+    if (!this.#options.hasQueueLimits()) return false;
+    const policy = this.#options.policyOf(queue);
+    if (!keepsOut(policy)) return false;
+    if (policy.rejectsTopics && mayRefuse) return false;
+    if (policy.rejectsTopics || !policy.countsUnacknowledged)
+      return this.#excess(queue, { messages: 1, bytes: size }) !== null;
+    const found = this.#state.queues.get(queue);
+    return found !== undefined && (found.list.length >= policy.messagesMax || found.bytes >= policy.bytesMax);
+  }
+
+  /** Returns the limit of the queue that the added messages would exceed. */
+  #excess(queue: string, added: MessageTotals): Refusal | null {
+    const policy = this.#options.policyOf(queue);
+    const { messagesMax, bytesMax } = policy;
+    const consumers = this.#consumers();
+    const stored = consumers.countForLimits(queue, policy);
+    const inFlight = this.#inFlight.get(queue) ?? nothing;
+    let messages = stored.messages + inFlight.messages + added.messages;
+    let bytes = stored.bytes + inFlight.bytes + added.bytes;
+    if (!policy.countsUnacknowledged && (messages > messagesMax || bytes > bytesMax)) {
+      // A node that has yet to attach may hold all of them.
+      if (!consumers.canDispatch(queue)) return null;
+      // Consumers may have capacity and still leave messages in the queue, because of selectors, groups or delays.
+      const isFull = stored.messages >= messagesMax || stored.bytes >= bytesMax;
+      const size = added.bytes / added.messages;
+      const taken = isFull && !consumers.isDispatching(queue) ? 0 : consumers.countTakenAtOnce(queue, size);
+      messages -= taken;
+      bytes -= taken * size;
+    }
+    if (added.messages > 0 && messages > messagesMax)
+      return queueFull(queue, `${messagesMax} messages are allowed (maxMessages)`);
+    if (added.bytes > 0 && bytes > bytesMax) return queueFull(queue, `${bytesMax} bytes are allowed (maxBytes)`);
+    return null;
+  }
+}
+
+/** Whether the policy keeps new messages out of a full queue. Others have no limit, or remove old messages. */
+export function keepsOut({ messagesMax, bytesMax, whenFull }: DestinationPolicy): boolean {
+  return (messagesMax !== Infinity || bytesMax !== Infinity) && (whenFull === 'wait' || whenFull === 'reject');
+}

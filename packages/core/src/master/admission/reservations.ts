@@ -1,0 +1,58 @@
+import { addAmount } from '../../model/destinations/queue-amounts.ts';
+import type { QueueAmounts } from '../../model/destinations/queue-amounts.ts';
+import { Fifo } from '../../model/fifo.ts';
+import { CostAccount } from '../../state/cost-account.ts';
+import type { NetCost } from './net-cost.ts';
+
+/**
+ * The room that admitted commands have taken, until they are applied. What they will free counts only then, because a
+ * transaction can still fail.
+ */
+export class Reservations {
+  readonly costs: CostAccount = new CostAccount();
+  /** See `NetCost.queues`. */
+  readonly queues: QueueAmounts = new Map();
+  /** See `PricingPorts.opening`. */
+  readonly opening: Set<string> = new Set();
+  #unproposed: { readonly cost: NetCost; readonly index: number }[] = [];
+  readonly #proposed = new Fifo<{ readonly cost: NetCost; readonly position: number }>();
+
+  /** `index`: of its command in the next proposal; Infinity: the last one. */
+  add(cost: NetCost, index: number): void {
+    this.#unproposed.push({ cost, index });
+    this.#count(cost, 1);
+  }
+
+  /** The log has accepted the next proposal at these positions. */
+  noteProposed(first: number, last: number): void {
+    if (this.#unproposed.length === 0) return;
+    for (const { cost, index } of this.#unproposed)
+      this.#proposed.push({ cost, position: Math.min(last, first + index) });
+    this.#unproposed = [];
+  }
+
+  /** Releases the room of the commands that were to be in the next proposal. */
+  cancel(): void {
+    for (const { cost } of this.#unproposed.splice(0)) this.#count(cost, -1);
+  }
+
+  noteApplied(position: number): void {
+    while (this.#proposed.size > 0 && this.#proposed.peek()!.position <= position)
+      this.#count(this.#proposed.shift()!.cost, -1);
+  }
+
+  #count({ all, streams, declarations, hosts, queues, opened }: NetCost, sign: 1 | -1): void {
+    const { costs } = this;
+    costs.all.addGrowth(all, sign);
+    if (streams !== null) costs.streams.addGrowth(streams, sign);
+    if (declarations !== null) costs.declarations.addGrowth(declarations, sign);
+    if (hosts !== null) for (const [host, cost] of hosts) costs.ofHost(host).addGrowth(cost, sign);
+    if (opened !== null) for (const queue of opened) this.opening[sign === 1 ? 'add' : 'delete'](queue);
+    if (queues === null) return;
+    for (const [queue, { messages, bytes }] of queues) {
+      addAmount(this.queues, queue, sign * Math.max(0, messages), sign * Math.max(0, bytes));
+      const left = this.queues.get(queue)!;
+      if (left.messages + left.bytes === 0) this.queues.delete(queue);
+    }
+  }
+}
