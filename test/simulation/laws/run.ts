@@ -1,8 +1,6 @@
 /** A run as plain data. It can be played again with any part removed, which is how a failure shrinks. */
 import type { ClientCommand } from '@lockstep/stomp-server/codec';
 
-import type { Repetition } from './bounds/repetition.ts';
-
 export type Headers = Readonly<Record<string, string>>;
 export type BrokerName = 'paris' | 'rome';
 
@@ -68,6 +66,30 @@ export type Step =
   | { readonly kind: 'kill' | 'crash'; readonly broker: BrokerName; readonly node: number }
   /** The ordinary producer sends a message; the ordinary consumer subscribes, or leaves. */
   | { readonly kind: 'produce' | 'consume' | 'leave' };
+
+/** The sizes of each node's machine, from which the node derives its default limits. */
+export interface Machine {
+  readonly memoryBytes: number;
+  readonly heapBytes: number;
+  readonly diskBytes: number;
+}
+
+/** Frames that a wild client sends again and again. `{n}` in a header is the number of the round. */
+export interface Habit {
+  readonly broker: BrokerName;
+  /** Of CONNECT, besides the login and the host. */
+  readonly headers: Headers;
+  readonly frames: readonly Pick<FrameStep, 'command' | 'headers' | 'padding'>[];
+}
+
+/** What a run adds in which wild clients repeat themselves. */
+export interface Repetition {
+  readonly machine: Machine;
+  /** The virtual host of the wild clients. */
+  readonly host: string;
+  /** One after the other. What each leaves behind stays for the next. */
+  readonly habits: readonly Habit[];
+}
 
 export interface Run {
   readonly seed: number;

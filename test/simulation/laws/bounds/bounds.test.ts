@@ -2,9 +2,8 @@ import t from 'tap';
 
 import { judge } from '../judge.ts';
 import { linkUser, ordinaryUser, userEntry, wildUsers } from '../run.ts';
-import type { BrokerName, Entry, Headers, Run } from '../run.ts';
+import type { BrokerName, Entry, Habit, Headers, Run } from '../run.ts';
 import { ownNames, quietHost, smallMachine } from './repetition.ts';
-import type { Habit } from './repetition.ts';
 
 const send = (destination: string, padding: number, broker: BrokerName = 'paris'): Habit => ({
   broker,

@@ -1,14 +1,16 @@
-import type { Replica } from '@lockstep/core';
 import { hostOf, isNamedQueue, plainName } from '@lockstep/kernel';
+import type { BrokerNode } from '@lockstep/node';
 
 import { shapeOf } from '../law-check.ts';
 import type { LawCheck, Scene, Stagehand } from '../law-check.ts';
 import type { LawPeer } from '../law-peer.ts';
 import { fillPlaceholders } from '../placeholders.ts';
 import { ordinaryUser, wildUsers } from '../run.ts';
+import type { Habit, Repetition } from '../run.ts';
 import { Callers, errorOf, messagesOf } from './callers.ts';
 import { ownNames, quietHost } from './repetition.ts';
-import type { Habit, Repetition } from './repetition.ts';
+
+type Replica = BrokerNode['broker']['replica'];
 
 /** The rounds of all habits of a run. Empty messages need half of them to fill its memory. */
 const roundsMax = 2000;

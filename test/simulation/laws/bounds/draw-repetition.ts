@@ -3,9 +3,8 @@ import type { SimRandom } from '@lockstep/testkit';
 import { SettingsDraw } from '../draw/draw-settings.ts';
 import type { Swarm } from '../draw/swarm.ts';
 import { groupOf, linkUser, nodeNames, operator, ordinaryUser, userEntry, wildUsers } from '../run.ts';
-import type { BrokerName, Entry, Headers, Run, Settings } from '../run.ts';
+import type { BrokerName, Entry, Habit, Headers, Run, Settings } from '../run.ts';
 import { ownNames, quietHost, smallMachine } from './repetition.ts';
-import type { Habit } from './repetition.ts';
 
 const habitCount = 16;
 

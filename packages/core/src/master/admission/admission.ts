@@ -267,7 +267,5 @@ const ofStreams = (account: CostAccount): Cost => account.streams;
 const ofDeclarations = (account: CostAccount): Cost => account.declarations;
 
 function isAlike(one: SequencedMessage, other: SequencedMessage): boolean {
-  return (
-    one.destination === other.destination && one.attributes?.schedule == null && other.attributes?.schedule == null
-  );
+  return one.destination === other.destination && !one.attributes?.schedule && !other.attributes?.schedule;
 }

@@ -62,7 +62,7 @@ export class NetCost {
     const isOfTopic = isTopic(destination);
     const receivers = receiversOf(state, options, destination);
     const waits =
-      attributes?.schedule != null &&
+      Boolean(attributes?.schedule) &&
       (isJob(destination, attributes) || receivers.some((queue) => state.messages.streams.isDeclared(queue)));
     const host = this.#hostOf(destination);
     const before = host?.bytes ?? 0;
