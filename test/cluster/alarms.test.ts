@@ -103,13 +103,11 @@ t.test('an alarm reports that the journal has reached its soft limit, until mess
 });
 
 t.test('an alarm reports a full index of waiting messages, until they are consumed', async (t) => {
-  // Queues use most of the index. Without the transaction, the first ones could fill it before the last SEND arrives.
-  client.say('BEGIN\ntransaction:t\n\n\0');
-  for (let i = 0; i < 700; i++) client.say(`SEND\ndestination:/queue/index.${i}\ntransaction:t\n\nx\0`);
-  client.say('COMMIT\ntransaction:t\n\n\0');
-  t.match(await alarms.raised('index-full'), { severity: 'critical', reason: /limits\.indexBytes/ });
+  // Queues use most of the index, and the messages of one of them the rest.
   const refused = await RawClient.connected(places.stompPort);
-  refused.say('SEND\ndestination:/queue/index.0\n\nx\0');
+  for (let i = 0; i < 660; i++) refused.say(`SEND\ndestination:/queue/index.${i}\n\nx\0`);
+  refused.say('SEND\ndestination:/queue/index.0\n\nx\0'.repeat(500));
+  t.match(await alarms.raised('index-full'), { severity: 'critical', reason: /limits\.indexBytes/ });
   t.match((await refused.frame('ERROR')).headers['message'], /limits\.indexBytes/);
   refused.drop();
   client.say('SUBSCRIBE\nid:index\ndestination:/queue/index.>\n\n\0');
