@@ -64,7 +64,7 @@ export { settingsCommand } from './state/settings-history.ts';
 export { countLostCommand } from './model/commands/queue-admin.ts';
 export { beginStreamsCommand, fromRepair, offsetJumpCommand, streamLossCommand } from './model/commands/streams.ts';
 export type { RetentionRule } from './model/retention-rules.ts';
-export { retainShare, streamShare } from './master/stream-share.ts';
+export { retainShare, streamShare } from './master/admission/bounds.ts';
 export { featureLevels } from './model/features.ts';
 export type { SettingsRevision } from './state/settings-history.ts';
 export { storedFormats } from './model/stored-formats.ts';

@@ -1,3 +1,4 @@
+import { checkBounds } from './bounds/check-bounds.ts';
 import { checkChanges } from './changes/operator.ts';
 import { checkGaps } from './gaps/check-gaps.ts';
 import { checkGuarantees } from './guarantees.ts';
@@ -15,6 +16,7 @@ import type { Run } from './run.ts';
 /** Each run has all of these. The check of a further law is one more entry. */
 const lawChecks: readonly ((scene: Scene, stage: Backstage) => LawCheck)[] = [
   checkGuarantees,
+  checkBounds,
   checkFlows,
   checkDeclarations,
   checkTopicLimits,

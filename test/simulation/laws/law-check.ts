@@ -89,6 +89,8 @@ export interface Scene {
 export interface LawCheck {
   /** Gets the steps that the stage does not know. `isLeftOut`: see `PlayOptions.without`. */
   play?(step: Step, isLeftOut: boolean): Promise<void>;
+  /** Plays the check's own part after the last step. */
+  act?(): Promise<void>;
   sent?(peer: Peer, frame: SentFrame): void;
   received?(peer: Peer, frame: Message): void;
   answered?(exchange: Exchange): void;

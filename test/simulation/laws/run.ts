@@ -80,6 +80,30 @@ export type Step =
   /** The ordinary producer sends a message; the ordinary consumer subscribes, or leaves. */
   | { readonly kind: 'produce' | 'consume' | 'leave' };
 
+/** The sizes of each node's machine, from which the node derives its default limits. */
+export interface Machine {
+  readonly memoryBytes: number;
+  readonly heapBytes: number;
+  readonly diskBytes: number;
+}
+
+/** Frames that a wild client sends again and again. `{n}` in a header is the number of the round. */
+export interface Habit {
+  readonly broker: BrokerName;
+  /** Of CONNECT, besides the login and the host. */
+  readonly headers: Headers;
+  readonly frames: readonly Pick<FrameStep, 'command' | 'headers' | 'padding'>[];
+}
+
+/** What a run adds in which wild clients repeat themselves. */
+export interface Repetition {
+  readonly machine: Machine;
+  /** The virtual host of the wild clients. */
+  readonly host: string;
+  /** One after the other. What each leaves behind stays for the next. */
+  readonly habits: readonly Habit[];
+}
+
 export interface Run {
   readonly seed: number;
   /** The run is made for this law, and has no checks of the others. */
@@ -90,6 +114,7 @@ export interface Run {
   readonly file: Entry;
   readonly settings: { readonly paris: Settings; readonly rome?: Settings };
   readonly clients: Readonly<Record<string, Client>>;
+  readonly repetition?: Repetition;
   readonly ordinary?: OrdinaryClients;
   readonly steps: readonly Step[];
 }

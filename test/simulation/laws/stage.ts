@@ -148,6 +148,7 @@ export class Stage implements Scene {
   }
 
   async #finish(): Promise<void> {
+    for (const check of this.#checks) await check.act?.();
     const endMs = this.nowMs + endWaitMs;
     this.step = this.run.steps.length;
     while (this.#checks.some((check) => check.isWaiting?.()) && this.nowMs < endMs) {

@@ -64,6 +64,8 @@ export const featureLevels = {
   hostedOwners: 6,
   /** The state knows what it has of the logs of lost clusters, and an import can end without reaching linked brokers. */
   reconciliations: 6,
+  /** The master checks the limits of virtual hosts for all messages, and refuses them with the code `host-full`. */
+  hostAdmission: 6,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -5,6 +5,7 @@ import { isTopicSource } from '../model/declarations.ts';
 import type { Declaration, DeclarationKind } from '../model/declarations.ts';
 import { joinComposite, splitComposite } from '../model/destinations/composite.ts';
 import { DestinationIndex } from '../model/destinations/destination-index.ts';
+import type { CostAccount } from './cost-account.ts';
 
 /** A declaration in the replicated state. */
 export type Stored<Kind extends DeclarationKind = DeclarationKind> = Declaration<Kind> & {
@@ -35,10 +36,12 @@ export class Declarations {
   /** The position of the last entry of `#byKey`; Infinity: the entries are not in the order of their positions. */
   #lastPosition = 0;
   readonly #onChange: (queue: string) => void;
+  readonly #costs: CostAccount;
 
   /** `onChange` is called when a declaration of the queue is set or deleted. */
-  constructor(onChange: (queue: string) => void) {
+  constructor(costs: CostAccount, onChange: (queue: string) => void) {
     this.#onChange = onChange;
+    this.#costs = costs;
   }
 
   get size(): number {
@@ -166,6 +169,7 @@ export class Declarations {
       this.#lastPosition = position < this.#lastPosition ? Infinity : position;
     }
     this.#byKey.set(stored.key, stored);
+    this.#costs.addDeclaration(stored, 1);
     if (isTopicSource(stored)) for (const topic of splitComposite(stored.topic)) this.#sources.add(topic, stored);
     else addTo(this.#byEndedTopic, endedTopicOf(stored), stored);
     if (stored.kind === 'collector') addTo(this.#collectors, stored.queue, stored);
@@ -189,6 +193,7 @@ export class Declarations {
   }
 
   #unindex(stored: Stored): void {
+    this.#costs.addDeclaration(stored, -1);
     if (isTopicSource(stored)) for (const topic of splitComposite(stored.topic)) this.#sources.delete(topic, stored);
     else deleteFrom(this.#byEndedTopic, endedTopicOf(stored), stored);
     if (stored.kind === 'collector') deleteFrom(this.#collectors, stored.queue, stored);

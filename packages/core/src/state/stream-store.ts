@@ -1,6 +1,5 @@
 import { isRetainedQueue } from '@lockstep/kernel';
 
-import { indexBytesOf, recordOverheadBytes } from './costs.ts';
 import type { Queue } from './queue.ts';
 import { StreamOffsets } from './stream-offsets.ts';
 import { StreamRecords } from './stream-records.ts';
@@ -46,20 +45,9 @@ export class StreamStore {
   readonly declared: ReadonlySet<string> = this.records.declared;
   /** The streams that have messages. */
   readonly filled: Set<Queue> = new Set();
-  #messages = 0;
-  #bytes = 0;
   watcher: StreamWatcher | null = null;
   /** Called on the master when a stream begins, ends, gets a message (`isAdded`) or loses its last one. */
   onActivity: ((queue: string, isAdded: boolean) => void) | null = null;
-
-  /** The size of all streams, as `LiveCounts` measures it. */
-  get storeBytes(): number {
-    return this.#bytes + this.#messages * recordOverheadBytes;
-  }
-
-  get indexBytes(): number {
-    return indexBytesOf(this.#messages, this.filled.size);
-  }
 
   /** False: members may run a version that does not know `offsets`, `retention` and the marks that came with them. */
   get hasOrigin(): boolean {
@@ -87,9 +75,7 @@ export class StreamStore {
   }
 
   /** Counts messages that a stream has gained, or (negative) lost. */
-  count(queue: Queue, messages: number, bytes: number): void {
-    this.#messages += messages;
-    this.#bytes += bytes;
+  count(queue: Queue, messages: number): void {
     if (messages < 0) {
       if (queue.list.length > 0 && queue.isStream) return;
       this.filled.delete(queue);

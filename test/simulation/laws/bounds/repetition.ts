@@ -1,0 +1,14 @@
+import type { Machine } from '../run.ts';
+
+/** Its index holds 1,000 messages, and its disk 250 large ones. */
+export const smallMachine: Machine = { memoryBytes: 64 * 1024, heapBytes: 128 * 1024, diskBytes: 2048 * 1024 };
+
+/** The virtual host that only ordinary clients use. */
+export const quietHost = 'blog';
+/** The destinations of the ordinary clients in each host. */
+export const ownNames = {
+  all: '/queue/own.>',
+  probe: '/queue/own.probe',
+  work: '/queue/own.work',
+  done: '/queue/own.done',
+} as const;
