@@ -74,7 +74,12 @@ const messages = {
     frames: (i) => send('/topic/news', `duplicate-id:message-${i}`),
   },
   'consumed-message': { ...consumedByHalf, frames: (i) => send('/topic/news', ...someHalf(i)) },
-  'message-group': { ...consumedByHalf, frames: (i) => send('/topic/news', `JMSXGroupID:${i}`, ...someHalf(i)) },
+  'message-group': {
+    ...consumedByHalf,
+    lasts: 'connected',
+    limitedBy: 'a share of the heap',
+    frames: (i) => send('/topic/news', `JMSXGroupID:${i}`, ...someHalf(i)),
+  },
   transaction: {
     usual: 500,
     lasts: 'connected',

@@ -199,7 +199,14 @@ export class BrokerNode implements RunningNode {
     const { counts, times } = this.#runner.traffic;
     const { status, replica, expiredMessages: expired } = this.#broker;
     const refused = { connections: this.#clients.connections.refused, halfSent: this.#clients.budget.refused };
-    return { counts, times, amounts: status.messageTotals, stateBytes: replica.state.costs.memoryBytes, expired, refused };
+    return {
+      counts,
+      times,
+      amounts: status.messageTotals,
+      stateBytes: replica.state.costs.memoryBytes,
+      expired,
+      refused,
+    };
   }
 
   async members(): Promise<MembersAnswer> {

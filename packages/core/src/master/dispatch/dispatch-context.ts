@@ -4,6 +4,7 @@ import type { MessageFilter } from '../../model/message-filter.ts';
 import type { Timers } from '../../time/timers.ts';
 import type { AwaitedLinks } from './awaited-links.ts';
 import type { Consumer, ConsumerQueue } from './consumer.ts';
+import type { GroupRoom } from './group-room.ts';
 import type { SelectorScan } from './selector-scan.ts';
 
 /** The parts that all queues of one mastership share. */
@@ -23,6 +24,7 @@ export interface DispatchContext<Queue extends ConsumerQueue> {
   /** Neither consumers nor links get the messages of a stream. */
   isStream(queue: { readonly name: string; readonly isStream: boolean }): boolean;
   readonly awaitedLinks: AwaitedLinks;
+  readonly groupRoom: GroupRoom;
   /** The message that the queue's list has found becomes a dead letter. */
   reportDeadLetter(queue: Queue, dead: DeadLetters, count: number): void;
   /** Queues that may have room for more messages from other brokers. Null: not tracked. */

@@ -17,6 +17,7 @@ import { checkDispatch } from './check-dispatch.ts';
 import { describeDelayed, describeDispatch, describeHolder } from './describe-dispatch.ts';
 import type { MessageHolder } from './describe-dispatch.ts';
 import { DeliveryTimes } from './delivery-times.ts';
+import { GroupRoom } from './group-room.ts';
 import { SelectorScan } from './selector-scan.ts';
 import { Consumer } from './consumer.ts';
 import type { ConsumerNode } from './consumer.ts';
@@ -37,7 +38,10 @@ export const linkSelectorPrefix = '\0';
 /** The receiver of the consumers that represent linked brokers. */
 type LinkReceiver = ConsumerNode & { filterOf(link: string): MessageFilter };
 
-export interface DispatcherOptions extends Pick<BrokerOptions, 'filterOf' | 'monotonicMs' | 'records'> {
+export interface DispatcherOptions extends Pick<
+  BrokerOptions,
+  'filterOf' | 'heapBytesMax' | 'monotonicMs' | 'records'
+> {
   readonly timers: Timers;
   /** See `Attachments.canDispatch`. */
   readonly canDispatch: (queue: string) => boolean;
@@ -61,6 +65,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   readonly timers: Timers;
   readonly inspection: SelectorScan<QueueDispatch>;
   readonly awaitedLinks: AwaitedLinks;
+  readonly groupRoom: GroupRoom;
   readonly #queues = new Map<string, QueueDispatch>();
   readonly #consumers = new Map<number, DispatchConsumer>();
   #awakeQueues: QueueDispatch[] = [];
@@ -85,6 +90,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     this.#options = options;
     this.now = options.now;
     this.timers = options.timers;
+    this.groupRoom = new GroupRoom(options.heapBytesMax);
     this.awaitedLinks = new AwaitedLinks(state.links.owningLinks.values(), this.timers, (queue) =>
       this.resumeQueue(queue),
     );

@@ -2,16 +2,12 @@ import { assert } from '@lockstep/kernel';
 import type { QueueMessages } from '../../state/queue-messages.ts';
 import { GroupAssignments, isReassigned } from './group-assignments.ts';
 import type { MessageGroup } from './group-assignments.ts';
+import type { GroupRoom } from './group-room.ts';
 import type { QueuePlaces } from './queue-places.ts';
 import type { Consumer } from './consumer.ts';
 import { cursorDecision } from './queue-cursors.ts';
 import type { SelectorView, SelectorViews } from './selector-views.ts';
 
-/**
- * Groups remembered for one queue. Beyond this number, groups without in-flight messages are evicted; their next
- * message may go to any consumer.
- */
-export const groupsMax = 16_384;
 /** Groups examined in one search for a group to evict. */
 const evictionTriesMax = 32;
 /** Stale positions tolerated for one group and view, beyond twice the queue's length. */
@@ -20,6 +16,9 @@ const stalePositionsMax = 64;
 export interface MessageGroupsPorts {
   readonly list: QueueMessages;
   readonly views: SelectorViews;
+  readonly room: GroupRoom;
+  /** The queue may have messages to deliver. */
+  readonly wake: () => void;
   readonly consumers: ReadonlySet<Consumer>;
   /** The consumer receives messages whenever it has capacity. */
   readonly isActive: (consumer: Consumer) => boolean;
@@ -41,6 +40,10 @@ export class MessageGroups {
 
   constructor(ports: MessageGroupsPorts) {
     this.#ports = ports;
+  }
+
+  get size(): number {
+    return this.#groups.size;
   }
 
   /** Makes the list find the first message that waits for the consumer; false: none does. */
@@ -282,7 +285,7 @@ export class MessageGroups {
   }
 
   #add(key: number): MessageGroup {
-    if (this.#groups.size >= groupsMax) this.#evict();
+    this.#ports.room.take(this);
     const group = {
       key,
       owner: null,
@@ -301,14 +304,18 @@ export class MessageGroups {
   #forget(group: MessageGroup): void {
     this.#shares.assign(group, null);
     this.#groups.delete(group.key);
+    this.#ports.room.release(this);
     this.#returnToAll(group, null);
   }
 
   /** Evicts a group that has no in-flight messages and was not used since the last search. */
-  #evict(): void {
+  evict(): void {
     let tries = 0;
     for (const group of this.#groups.values()) {
-      if (group.inFlight === 0 && !group.isUsed) return this.#forget(group);
+      if (group.inFlight === 0 && !group.isUsed) {
+        this.#forget(group);
+        return this.#ports.wake();
+      }
       group.isUsed = false;
       this.#groups.delete(group.key);
       this.#groups.set(group.key, group);

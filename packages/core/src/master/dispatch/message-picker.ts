@@ -3,6 +3,7 @@ import type { MessageFilter } from '../../model/message-filter.ts';
 import type { MessageListView } from '../../state/message-list.ts';
 import type { QueueMessages } from '../../state/queue-messages.ts';
 import type { SelectorScan, InspectionClient } from './selector-scan.ts';
+import type { GroupRoom } from './group-room.ts';
 import { MessageGroups } from './message-groups.ts';
 import type { Consumer } from './consumer.ts';
 import { cursorDecision } from './queue-cursors.ts';
@@ -14,6 +15,8 @@ export interface MessagePickerPorts<T extends InspectionClient> {
   readonly inspection: SelectorScan<T>;
   readonly filterOf: (selector: string) => MessageFilter;
   readonly consumers: ReadonlySet<Consumer>;
+  readonly groupRoom: GroupRoom;
+  readonly wake: () => void;
   /** The consumer receives messages whenever it has capacity. */
   readonly isActive: (consumer: Consumer) => boolean;
   /**
@@ -153,10 +156,12 @@ export class MessagePicker<T extends InspectionClient> {
   }
 
   get #getOrCreateGroups(): MessageGroups {
-    const { consumers, isActive } = this.#ports;
+    const { consumers, isActive, groupRoom: room, wake } = this.#ports;
     return (this.#groups ??= new MessageGroups({
       list: this.#list,
       views: this.views,
+      room,
+      wake,
       consumers,
       isActive,
       selects: (view) => this.#select(view),

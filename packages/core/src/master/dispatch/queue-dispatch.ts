@@ -47,6 +47,8 @@ export class QueueDispatch implements QueueListener {
       inspection: context.inspection,
       filterOf: (selector) => context.filterOf(selector),
       consumers: this.consumers,
+      groupRoom: context.groupRoom,
+      wake: () => context.wake(this),
       isActive: this.#isActive,
       isDeliverable: (found) => this.#isDeliverable(found),
     });

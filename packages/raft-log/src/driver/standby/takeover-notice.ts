@@ -23,9 +23,10 @@ export const skippedEntries = 1_000_000_000;
 
 /** 2025-12-01. */
 const positionsFromMs = 1_764_547_200_000;
-/** More than a broker writes. */
-const positionsPerMs = 1000;
-const clockPositionMax = 2 ** 51;
+/** More than a broker writes on average. */
+const positionsPerMs = 200;
+/** It lasts until 2048. A wrong clock must not lead to positions that leave no room for the marks above 2^48. */
+const clockPositionMax = 2 ** 47;
 
 /**
  * The position after which a log continues that has lost its end. It grows with the clock, because the same copy of the

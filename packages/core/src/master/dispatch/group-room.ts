@@ -1,0 +1,55 @@
+/** Groups remembered for one queue. */
+const groupsMax = 16_384;
+/** Approximate memory for one of them. */
+const groupBytes = 440;
+/** The groups of all queues may take this much besides the state's part of the heap, as a share of that part. */
+const heapShare = 0.1;
+/** Queues examined in one search for a queue with more than its share. */
+const triesMax = 32;
+
+/** The groups of one queue. */
+interface GroupHolder {
+  readonly size: number;
+  /** Forgets a group without messages in flight, if it finds one soon. Its next message may go to any consumer. */
+  evict(): void;
+}
+
+/** Bounds the message groups that a master remembers, for each queue and for all together. */
+export class GroupRoom {
+  readonly #max: number;
+  readonly #holders = new Set<GroupHolder>();
+  #size = 0;
+
+  /** See `BrokerOptions.heapBytesMax`. */
+  constructor(heapBytesMax: number) {
+    this.#max = Math.max(groupsMax, (heapShare * heapBytesMax) / groupBytes);
+  }
+
+  /** Call it before the holder adds a group. */
+  take(holder: GroupHolder): void {
+    // Twice, to make up for the searches that have found nothing.
+    for (let round = 0; round < 2; round++) {
+      if (holder.size >= groupsMax) holder.evict();
+      else if (this.#size >= this.#max) this.#findLarge()?.evict();
+    }
+    this.#size++;
+    this.#holders.add(holder);
+  }
+
+  /** Call it after the holder has forgotten a group. */
+  release(holder: GroupHolder): void {
+    this.#size--;
+    if (holder.size === 0) this.#holders.delete(holder);
+  }
+
+  /** The queues take turns. One with fewer than half the mean number of groups is passed over. */
+  #findLarge(): GroupHolder | undefined {
+    let tries = 0;
+    for (const holder of this.#holders) {
+      this.#holders.delete(holder);
+      this.#holders.add(holder);
+      if (2 * holder.size * this.#holders.size >= this.#size || ++tries === triesMax) return holder;
+    }
+    return undefined;
+  }
+}
