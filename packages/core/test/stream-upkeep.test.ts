@@ -2,7 +2,7 @@ import t from 'tap';
 
 import { defaultPolicy, indexBytesOf } from '../src/index.ts';
 import type { DestinationPolicy } from '../src/index.ts';
-import { depthOf, got, hour, read, refusalOf, topics } from './support/stream-readers.ts';
+import { depthOf, got, hour, read, refusalOf, sendAll, topics } from './support/stream-readers.ts';
 import { Bench, newMessage, send, session } from './support/test-bench.ts';
 import type { UnsentRequest } from './support/test-bench.ts';
 
@@ -57,3 +57,18 @@ t.test('an idle master looks only at the streams whose oldest message gets too o
   bench.pass(5000);
   t.same(bench.broker.status.queues(), [], 'all are trimmed and deleted in the end');
 });
+
+t.test(
+  'a queue that was filled below the feature level of streams follows its policy when the level rises',
+  async (t) => {
+    let level = 4;
+    const policyOf = (): DestinationPolicy => ({ ...defaultPolicy, isStream: true, retained: 2 });
+    const bench = new Bench({ featureLevel: () => level, policyOf, hasStreamPolicies: () => true });
+    bench.do(...sendAll('/queue/s', '1 2 3'));
+    bench.pass(2000);
+    level = 6;
+    bench.do(...sendAll('/queue/s', '4 5'));
+    bench.pass(3000);
+    t.same([bench.broker.replica.isStream('/queue/s'), depthOf(bench, '/queue/s')], [true, 2]);
+  },
+);

@@ -155,6 +155,9 @@ export class StreamTrimmer {
     // A time that is already over would keep the master busy.
     const soonestMs = this.#tickedMs + 1;
     if (queue?.isStream !== true || !queue.list.findFrom(0)) {
+      // Nothing reports the feature level that lets the queue become a stream.
+      if (!state.messages.streams.isEnabled && queue?.list.length && isStreamByPolicy(options, name))
+        return Math.max(soonestMs, now() + tickMs);
       const binding = isRetainedQueue(name) ? state.declarations.bindingOf(name) : undefined;
       if (binding === undefined) return Infinity;
       if (wasEmpty && state.messages.streams.isEnabled && !changes.isInFlight(name)) changes.removeIfEmpty(binding);
