@@ -70,7 +70,8 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
   });
   const backups = new BackupService({ ...common, id: options.broker });
   const storeBytesMax = options.journal.hardLimitBytes ?? Infinity;
-  const { imports, comparisons } = createImportServices(parts, common.hasHost);
+  const settings = new SettingsService({ ...common, applied });
+  const { imports, comparisons } = createImportServices(parts, common.hasHost, settings);
   const queueAdmin = new QueueService(common);
   const jobs = new JobService(common);
   const ofHosts = { ...common, ...linking, log: options.log };
@@ -87,7 +88,7 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
     effects: new EffectService(parts, linking),
     hostRemovals,
     jobs,
-    settings: new SettingsService({ ...common, applied }),
+    settings,
     topicDrops: serveTopicDrops(parts),
     close() {
       pager.close();
@@ -111,6 +112,7 @@ function serveTopicDrops({ requests, topicDrops }: NodeParts): OperatorServices[
 function createImportServices(
   { options, log, broker, requests }: NodeParts,
   hasHost: (host: string) => boolean,
+  settings: SettingsService,
 ): Pick<AdminServices, 'imports' | 'comparisons'> {
   const imports = new ImportService({
     clock: options.clock,
@@ -123,6 +125,7 @@ function createImportServices(
     },
     level: () => log.level,
     hasHost,
+    takeAnnouncedHosts: () => settings.takeAnnouncedHosts(),
     clusterId: () => log.status.clusterId,
     sendsRefused: () => (log.disk.state.pressure === 'hard' ? log.disk.state.reason : null),
   });

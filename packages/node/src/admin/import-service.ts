@@ -15,6 +15,8 @@ export interface ImportServicePorts {
   readonly clusterId: () => string | null;
   /** Whether the settings in force have the virtual host. */
   readonly hasHost: (host: string) => boolean;
+  /** See `SettingsService.takeAnnouncedHosts`. */
+  readonly takeAnnouncedHosts: () => readonly string[];
   readonly clock: Clock;
   readonly broker: {
     readonly master: Pick<Mastership, 'queueAdmin'> | null;
@@ -42,6 +44,8 @@ interface RunningImport {
   readonly reader: ExportFileReader;
   /** The virtual hosts of its lines so far. */
   readonly hosts: Set<string>;
+  /** The hosts that its command will add afterwards. */
+  readonly announcedHosts: ReadonlySet<string>;
   number: number;
   outcome: Promise<ImportOutcome>;
   silence: Timer;
@@ -149,6 +153,7 @@ export class ImportService {
       mastership: broker.mastershipNumber,
       reader: new ExportFileReader(),
       hosts: new Set(),
+      announcedHosts: new Set(this.#ports.takeAnnouncedHosts()),
       isOver: false,
       outcome: Promise.resolve(interrupted),
       silence: this.#silence(id),
@@ -222,8 +227,9 @@ export class ImportService {
   }
 
   /** Its messages would be in no list, and a later host of that name would get them. It can be removed during the import. */
-  #findMissingHost({ hosts }: RunningImport): Failure | null {
-    for (const host of hosts) if (!this.#ports.hasHost(host)) return refusal(explainMissingHost(host));
+  #findMissingHost({ hosts, announcedHosts }: RunningImport): Failure | null {
+    for (const host of hosts)
+      if (!this.#ports.hasHost(host) && !announcedHosts.has(host)) return refusal(explainMissingHost(host));
     return null;
   }
 

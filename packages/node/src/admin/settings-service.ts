@@ -38,12 +38,16 @@ const masterWaitMs = 6000;
 /** The feature level of a new cluster rises just after its first election. */
 const levelWaitMs = 3000;
 const pollMs = 20;
+/** Longer than a command waits for the answer to a dry run. */
+const announcementMs = 60_000;
 
 const outdated = { done: false, why: 'outdated', reason: 'the settings have been changed meanwhile' } as const;
 
 /** Reads and changes the settings of the broker, on whichever node is asked. */
 export class SettingsService {
   readonly #ports: SettingsServicePorts;
+  /** The last valid document that this node has checked, and the revision that was in force then. */
+  #checked: { readonly document: string; readonly revision: number; readonly atMs: number } | null = null;
 
   constructor(ports: SettingsServicePorts) {
     this.#ports = ports;
@@ -120,6 +124,20 @@ export class SettingsService {
     return { done: true, pending: (await confirmSettings.collect(revision.revision)).missing };
   }
 
+  /**
+   * Returns the virtual hosts that a dry run has just proposed to add, once. `import --settings` of version 0.4 makes such a
+   * dry run, sends the messages, and adds their hosts afterwards.
+   */
+  takeAnnouncedHosts(): readonly string[] {
+    const { applied, clock, replica } = this.#ports;
+    const checked = this.#checked;
+    this.#checked = null;
+    if (checked?.revision !== applied.current.revision || clock.monotonicMs() > checked.atMs + announcementMs)
+      return [];
+    const known = new Set([...virtualHostsOf(applied.current.document), ...replica.removingHosts]);
+    return virtualHostsOf(checked.document).filter((host) => !known.has(host));
+  }
+
   /** On the master. Declines if the outcome is unknown. */
   async #add({ addedHosts = [], removedHosts, ...added }: NewRevision): Promise<boolean | Declined> {
     const { applied, work, level, replica } = this.#ports;
@@ -134,7 +152,10 @@ export class SettingsService {
   }
 
   #check(document: string): readonly SettingsCheck[] {
-    const check = this.#ports.applied.check(document);
+    const { applied, clock } = this.#ports;
+    const check = applied.check(document);
+    if (check?.problems.length === 0)
+      this.#checked = { document, revision: applied.current.revision, atMs: clock.monotonicMs() };
     return check === null ? [] : [check];
   }
 
@@ -163,4 +184,9 @@ export class SettingsService {
       await new Promise<void>((resolve) => void clock.setTimer(pollMs, resolve));
     }
   }
+}
+
+function virtualHostsOf(document: string): readonly string[] {
+  const { virtualHosts } = JSON.parse(document) as { virtualHosts?: readonly { name: string | number }[] | null };
+  return virtualHosts?.map(({ name }) => String(name)) ?? [];
 }

@@ -24,6 +24,7 @@ class Bench {
     this.lead();
     this.service = new ImportService({
       hasHost: () => true,
+      takeAnnouncedHosts: () => [],
       level: () => Infinity,
       clusterId: () => 'cluster',
       clock: {
