@@ -36,3 +36,8 @@ t.test('a dry run admits no import after another revision', async (t) => {
   await lockstep('hosts', 'aliases', 'add', 'shop', ...admin);
   t.match((await lockstep('import', file, ...admin)).stderr, /virtual host shop, which the broker does not have/);
 });
+
+t.test('the current command restores a host whose name is an alias meanwhile', async (t) => {
+  t.equal((await lockstep('import', file, '--settings', ...admin)).code, 0);
+  t.match(await queuesOfShop(), [{ name: '/queue/orders', depth: 1 }]);
+});

@@ -122,7 +122,9 @@ async function addHosts(document: SettingsDocument, flags: ImportRunningFlags): 
   const added = entriesOf(document, 'virtualHosts').filter(({ name }) => !known.some((host) => host['name'] === name));
   if (added.length === 0) return undefined;
   // The aliases keep the default host open to its clients when the first virtual host appears.
-  const next = { ...current, hosts: document['hosts'] ?? current['hosts'], virtualHosts: [...known, ...added] };
+  const aliases = (document['hosts'] ?? current['hosts']) as readonly unknown[] | undefined;
+  const hosts = aliases?.filter((alias) => !added.some(({ name }) => String(name) === String(alias)));
+  const next = { ...current, hosts: hosts?.length ? hosts : undefined, virtualHosts: [...known, ...added] };
   return requestChange('/api/v1/settings', { document: next }, flags, { baseRevision: revision });
 }
 
