@@ -57,9 +57,20 @@ export function findLostRetention(
 
 function covers(rule: RetentionRule, other: RetentionRule): boolean {
   if (rule.topics === other.topics && rule.narrower === other.narrower) return true;
-  return rule.narrower === '' && DestinationPattern.parse(rule.topics)?.covers(other.topics) === true;
+  return rule.narrower === '' && patternOf(rule)?.covers(other.topics) === true;
 }
 
 function overlaps(rule: RetentionRule, other: RetentionRule): boolean {
-  return DestinationPattern.parse(rule.topics)?.overlaps(other.topics) ?? true;
+  const [ours, theirs] = [patternOf(rule), patternOf(other)];
+  if (ours === undefined || theirs === undefined) return true;
+  return (
+    (ours.prefix.startsWith(theirs.prefix) || theirs.prefix.startsWith(ours.prefix)) && ours.overlaps(other.topics)
+  );
+}
+
+/** The master compares all rules with each other in one turn, so a comparison must be cheap. */
+const patterns = new WeakMap<RetentionRule, DestinationPattern | undefined>();
+
+function patternOf(rule: RetentionRule): DestinationPattern | undefined {
+  return patterns.get(rule) ?? patterns.set(rule, DestinationPattern.parse(rule.topics)).get(rule);
 }
