@@ -272,4 +272,22 @@ t.test('links join one host at each end, also through a slave and after a change
     ['two'],
   ]);
   t.same(await depths(node, 'shop'), { '/queue/q': 1 });
+
+  // A link of a later host would send the topic messages that wait for the other broker, or are bound to the link.
+  const owner = await HostClient.open(slave, 'ann', 'shop', { 'client-id': 'c' });
+  await owner.subscribe('/topic/kept', { 'activemq.subscriptionName': 'n' });
+  await waiting.subscribe('/queue/last');
+  await labHere.send('/queue/last', 'last');
+  await waiting.message('last');
+  for (const one of there.nodes) if (one !== master) there.signal(one, 'SIGSTOP');
+  await labHere.send('/topic/kept', 'bound');
+  await lockstep(node, 'links', 'pause', 'shop');
+  await labHere.send('/topic/kept', 'waiting');
+  await defaultHere.send('/topic/kept', 'of another host');
+  t.match(await lockstep(node, 'hosts', 'remove', 'lab'), /virtual host lab has \d+ messages: .*--force/);
+  t.match(await lockstep(node, 'hosts', 'remove', 'lab', '--force'), /kept has 2 messages: 2 messages are destroyed/);
+  t.notMatch(await lockstep(node, 'hosts', 'add', 'lab'), /lab gets/);
+  t.match(await lockstep(node, 'hosts'), /^lab +0 +0 /m);
+  for (const one of there.nodes) if (one !== master) there.signal(one, 'SIGCONT');
+  await labThere.message('of another host');
 });

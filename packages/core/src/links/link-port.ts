@@ -125,8 +125,8 @@ export interface BacklogPort {
   list(): readonly RemoteBacklog[];
   /** Log position of the broker's first message; null: it has none. */
   firstPosition(broker: string): LogPosition | null;
-  /** Deletes the broker's backlog. Its interests must have ended, or it continues to grow. */
-  remove(broker: string): BacklogRemoval;
+  /** Deletes the broker's backlog, or its part in one virtual host. Its interests must have ended, or it continues to grow. */
+  remove(broker: string, host?: string): BacklogRemoval;
 }
 
 /**

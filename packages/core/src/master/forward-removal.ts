@@ -3,6 +3,7 @@ import type { LinkEntry } from '../model/commands/links.ts';
 import type { TopicBinding } from '../links/link-command.ts';
 import { removalSeriesOf } from '../links/series-id.ts';
 import type { PendingForward } from '../state/pending-forwards.ts';
+import { hostOf } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import type { BacklogRemoval, BacklogPort, RemoteBacklog } from '../links/link-port.ts';
 import type { MasterPorts } from './master-ports.ts';
@@ -18,6 +19,8 @@ const messagesMax = 4000;
 export class ForwardRemoval {
   readonly #ports: MasterPorts;
   readonly #broker: string;
+  /** Undefined: all virtual hosts. */
+  readonly #host: string | undefined;
   /**
    * The entry that opened the first series. Later messages stay: the broker may have returned. 0: there is none yet.
    */
@@ -29,9 +32,10 @@ export class ForwardRemoval {
   /** Position of the last proposed command. */
   #proposed = 0;
 
-  constructor(broker: string, ports: MasterPorts) {
+  constructor(broker: string, ports: MasterPorts, host?: string) {
     this.#ports = ports;
     this.#broker = broker;
+    this.#host = host;
     this.#rest = ports.state.links.forwards.values();
   }
 
@@ -61,6 +65,7 @@ export class ForwardRemoval {
     while (this.#next.length < messagesMax) {
       const forward = this.#rest.next().value;
       if (forward === undefined) return;
+      if (this.#host !== undefined && hostOf(forward.topic) !== this.#host) continue;
       const isForBroker = forward.to.some(([broker]) => broker === this.#broker);
       if (isForBroker && forward.position < this.#endPosition) this.#next.push({ position: forward.position, to });
     }
@@ -99,7 +104,7 @@ export class RemoteBacklogs implements BacklogPort {
     return null;
   }
 
-  remove(broker: string): BacklogRemoval {
-    return new ForwardRemoval(broker, this.#ports);
+  remove(broker: string, host?: string): BacklogRemoval {
+    return new ForwardRemoval(broker, this.#ports, host);
   }
 }

@@ -1,4 +1,4 @@
-import { homeBrokerOf, inHostOf, isTemporary, temporaryDestinationDemand } from '@lockstep/kernel';
+import { homeBrokerOf, hostOf, inHostOf, isTemporary, temporaryDestinationDemand } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import type { ForwardingTarget } from '../links/forwarded-message.ts';
 import type { BoundSeries } from '../links/bound-series.ts';
@@ -63,6 +63,16 @@ export interface OwningLink {
   /** See `groupKeyOf`; 0: the queue's exclusive consumer is behind the link. */
   readonly group: number;
   readonly link: string;
+}
+
+/** What a virtual host keeps for other brokers, besides the messages of its queues. */
+export interface HostBacklog {
+  /** The number of messages that they have not confirmed, by topic. */
+  readonly topics: ReadonlyMap<string, number>;
+  /** The links to which some of these are bound. */
+  readonly links: ReadonlySet<string>;
+  /** True if further messages would be kept. */
+  readonly hasInterests: boolean;
 }
 
 const owningLinksMax = 16_384;
@@ -231,6 +241,22 @@ export class ReplicatedLinkState {
         found.set(queue, [...(found.get(queue) ?? []), { link, broker: series.peer.broker, ...amount }]);
     }
     return found;
+  }
+
+  /** Call it only on an operator's request. */
+  describeBacklog(host: string): HostBacklog {
+    const [topics, links, seen] = [new Map<string, number>(), new Set<string>(), new Set<number>()];
+    const count = ({ topic, position }: PendingForward): boolean => {
+      if (hostOf(topic) !== host) return false;
+      if (!seen.has(position)) topics.set(topic, (topics.get(topic) ?? 0) + 1);
+      seen.add(position);
+      return true;
+    };
+    for (const forward of this.forwards.values()) count(forward);
+    for (const [link, { series }] of this.bound)
+      for (const { forward } of series.items()) if (forward !== null && count(forward)) links.add(link);
+    const hasInterests = [...this.interests.all()].some(({ destination }) => hostOf(destination) === host);
+    return { topics, links, hasInterests };
   }
 
   /** Queue messages that are bound to links, each with its link. */

@@ -46,6 +46,19 @@ export class AwayBrokers {
     return true;
   }
 
+  /** Like `discard`, for all brokers in a virtual host that has no links any more. Repeat it until nothing is left. */
+  discardHost(host: string): void {
+    // Two removals for one broker would end each other's series.
+    if (this.#removals.length > 0) return;
+    if (!this.#interests.endHost(host, (changes) => this.#port.propose({ type: 'interests', changes }))) return;
+    this.#forwards.removeHost(host);
+    const { backlogs } = this.#port;
+    this.#removals = backlogs
+      .list()
+      .flatMap(({ broker, messages }) => (messages > 0 ? [backlogs.remove(broker, host)] : []));
+    this.advance();
+  }
+
   /** Continues the deletion of messages. Call it once in each turn. */
   advance(): void {
     if (this.#removals.length > 0) this.#removals = this.#removals.filter((removal) => !removal.advance());

@@ -209,6 +209,11 @@ export class MasterLinks {
     return this.#proposals.length === 0 && this.#away.discard(broker);
   }
 
+  /** See `AwayBrokers.discardHost`. */
+  discardHost(host: string): void {
+    if (this.#proposals.length === 0) this.#away.discardHost(host);
+  }
+
   /**
    * Takes back the messages bound to the link, which may then be delivered twice. Forgets the link if another broker
    * opens it, until it connects again. Returns false if the log accepts no proposals now.

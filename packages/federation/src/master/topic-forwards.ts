@@ -1,5 +1,5 @@
 import type { LinkPort, TopicForward, TopicBinding } from '@lockstep/core';
-import { assert } from '@lockstep/kernel';
+import { assert, hostOf } from '@lockstep/kernel';
 
 import type { Link } from '../link/link.ts';
 import type { MessageRouter } from '../routing/message-router.ts';
@@ -57,6 +57,12 @@ export class TopicForwards<M> {
   /** Drops the messages for that broker. */
   remove(broker: string): void {
     for (const [key, queue] of this.#queues) if (queue.broker === broker) this.#queues.delete(key);
+  }
+
+  /** Drops the messages of that virtual host. */
+  removeHost(host: string): void {
+    for (const [key, { messages }] of this.#queues)
+      if (hostOf(messages[0]!.destination) === host) this.#queues.delete(key);
   }
 
   /** Assigns messages to the links that have capacity now. Each link gets them in the order of the log. */

@@ -1,6 +1,6 @@
 import { compareStamps, RemoteInterests } from '@lockstep/core';
 import type { InterestChange, RemoteInterest } from '@lockstep/core';
-import { assert } from '@lockstep/kernel';
+import { assert, hostOf } from '@lockstep/kernel';
 
 import { isTopicDemand } from '../demand/network-demand.ts';
 import type { NetworkDemand, DemandChange } from '../demand/network-demand.ts';
@@ -60,9 +60,21 @@ export class InterestSynchronizer {
    * result.
    */
   endAll(broker: string, propose: (changes: readonly InterestChange[]) => boolean): boolean {
-    const ending = [...this.#interests.all()].filter((interest) => interest.broker === broker);
-    if (!propose(ending.map(({ destination }) => ({ destination, broker, interest: null })))) return false;
-    for (const { destination } of ending) this.#end(destination, broker);
+    return this.#endWhere((interest) => interest.broker === broker, propose);
+  }
+
+  /** Like `endAll`, for the interests of all brokers in a virtual host. */
+  endHost(host: string, propose: (changes: readonly InterestChange[]) => boolean): boolean {
+    return this.#endWhere(({ destination }) => hostOf(destination) === host, propose);
+  }
+
+  #endWhere(
+    ends: (interest: RemoteInterest) => boolean,
+    propose: (changes: readonly InterestChange[]) => boolean,
+  ): boolean {
+    const ending = [...this.#interests.all()].filter(ends);
+    if (!propose(ending.map(({ destination, broker }) => ({ destination, broker, interest: null })))) return false;
+    for (const { destination, broker } of ending) this.#end(destination, broker);
     return true;
   }
 

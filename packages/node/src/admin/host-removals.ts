@@ -4,6 +4,7 @@ import { wholeHostName } from '@lockstep/kernel';
 import type { Clock, Logger, Timer } from '@lockstep/kernel';
 
 import type { LinkService } from '../links/link-service.ts';
+import type { NodeLinks } from '../links/node-links.ts';
 import type { ClientService } from './client-service.ts';
 import type { JobService } from './job-service.ts';
 import { queuePages } from './queue-pages.ts';
@@ -23,6 +24,7 @@ export interface HostRemovalPorts {
   readonly jobs: Pick<JobService, 'list' | 'remove'>;
   readonly clients: Pick<ClientService, 'all'>;
   readonly links: Pick<LinkService, 'execute'>;
+  readonly nodeLinks: Pick<NodeLinks, 'discardHost'>;
 }
 
 /** Clients of a removed host can still send while the nodes close their connections. */
@@ -56,13 +58,15 @@ export class HostRemovals {
 
   /** Costs less than `countMessages`. */
   mayHaveMessages(host: string): boolean {
-    return this.#ports.broker.replica.usageOf(host).messages > 0;
+    const { replica } = this.#ports.broker;
+    return replica.usageOf(host).messages > 0 || replica.state.links.describeBacklog(host).topics.size > 0;
   }
 
   /** Counts the messages and jobs that are stored for a virtual host, whether it exists or not. */
   async countMessages(host: string): Promise<number> {
     const { broker, queueAdmin } = this.#ports;
     let messages = broker.replica.scheduledJobs(host).length;
+    for (const waiting of broker.replica.state.links.describeBacklog(host).topics.values()) messages += waiting;
     for await (const page of queuePages(queueAdmin, { hosts: [host] })) for (const { depth } of page) messages += depth;
     return messages;
   }
@@ -91,7 +95,8 @@ export class HostRemovals {
       const scheduled = await jobs.list(host);
       await inBatches(scheduled, goesOn, ({ id }) => jobs.remove(id, host));
       const queues = await this.#findQueues(host, round === 0);
-      if (scheduled.length + queues.size === 0) return true;
+      const hadBacklog = goesOn() && (await this.#discardBacklog(host));
+      if (scheduled.length + queues.size === 0 && !hadBacklog) return true;
       await inBatches([...queues], goesOn, (queue) => this.#deleteQueue(queue));
     }
     return false;
@@ -111,6 +116,17 @@ export class HostRemovals {
     const accounts = withEmpty ? await queueAdmin.localAccounts(Infinity, [host]) : null;
     for (const { name } of accounts?.queues ?? []) queues.add(name);
     return queues;
+  }
+
+  /** A link of a later host would send these messages. Only the master can delete them. False: there are none. */
+  async #discardBacklog(host: string): Promise<boolean> {
+    const { broker, links, nodeLinks } = this.#ports;
+    const { topics, links: bound, hasInterests } = broker.replica.state.links.describeBacklog(host);
+    if (topics.size === 0 && !(hasInterests && broker.mastershipNumber !== 0)) return false;
+    nodeLinks.discardHost(host);
+    for (const link of bound) await links.execute({ type: 'release', link });
+    await this.#pause(closingCheckMs);
+    return true;
   }
 
   /** A link serves one host, so all messages that are bound to it are to be deleted. */

@@ -165,6 +165,12 @@ export class NodeLinks implements ConnectionPort {
     return done;
   }
 
+  /** See `MasterLinks.discardHost`. */
+  discardHost(host: string): void {
+    this.#links?.discardHost(host);
+    this.#ports.wake();
+  }
+
   /** See `MessageLocator.locate`. */
   locate(link: string, series: SeriesId, number: number): Promise<number | null> {
     return this.#locator.locate(link, series, number);

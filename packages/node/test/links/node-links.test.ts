@@ -86,6 +86,7 @@ class FakeLinks implements BrokerLinks {
   discardBacklog(): boolean {
     return true;
   }
+  discardHost(): void {}
   release(): boolean {
     return true;
   }
