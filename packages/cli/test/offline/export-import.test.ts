@@ -210,8 +210,8 @@ t.test('an incomplete or invalid export is refused before any data is written', 
     ],
     [
       'of a newer version',
-      fileOf([], { lockstep: 'export', version: 3 }),
-      /line 1: the export has version 3, and this program supports versions up to 2/,
+      fileOf([], { lockstep: 'export', version: 4 }),
+      /line 1: the export has version 4, and this program supports versions up to 3/,
     ],
     ['something else', '{"a":1}\n', /line 1: this is not an export/],
     ['empty', '', /the closing line is missing/],
@@ -299,12 +299,12 @@ t.test('a partial import into one queue takes messages of damaged durable subscr
 });
 
 t.test('a partial import refuses a file without intact messages, and one of a newer version', async (t) => {
-  const newer = fileOf(lines, { ...exportHead, version: 3 });
+  const newer = fileOf(lines, { ...exportHead, version: 4 });
   const directory = t.testdir({ 'other.txt': 'hello\nworld\n', 'newer.jsonl': newer });
   const importOf = (name: string): ReturnType<typeof lockstep> =>
     lockstep(['import', join(directory, 'data'), join(directory, name), '--partial']);
   t.match(await importOf('other.txt'), { code: 1, stderr: /other\.txt has no intact message: line 1: / });
-  t.match(await importOf('newer.jsonl'), { code: 1, stderr: /the export has version 3/ });
+  t.match(await importOf('newer.jsonl'), { code: 1, stderr: /the export has version 4/ });
   t.notOk(existsSync(join(directory, 'data')));
 });
 
