@@ -154,16 +154,16 @@ t.test('a pattern brings no message of A::Q to a user who may not read A', async
   t.same(await receivedUpTo(permitted, 'last'), ['one', 'two', 'last']);
   t.same(await receivedUpTo(live, 'last'), ['last']);
 
-  const get = async (path: string) => {
+  const get = async <Answer>(path: string): Promise<Answer> => {
     const headers = { authorization: `Basic ${btoa('web:secret')}` };
     return (
       await fetch(`http://127.0.0.1:${node.adminPort}/api/v1/${path}?host=shop`, { headers })
-    ).json() as Promise<any>;
+    ).json() as Promise<Answer>;
   };
-  const { name } = (await get('queues')).find((one: any) => one.topic === '/topic/*.x');
-  const { messages } = await get(`queues/${encodeURIComponent(name)}/messages`);
+  const { name } = (await get<{ name: string; topic: string }[]>('queues')).find((one) => one.topic === '/topic/*.x')!;
+  const { messages } = await get<{ messages: { body: string }[] }>(`queues/${encodeURIComponent(name)}/messages`);
   t.same(
-    messages.map(({ body }: any) => body),
+    messages.map(({ body }) => body),
     ['last'],
     'at the admin port',
   );

@@ -27,7 +27,6 @@ export function featurePolicies(features: readonly FeatureName[]): NonNullable<B
     deletesIdleQueues: false,
     hasStreams: false,
     retainedTopics,
-    retentionRules: [],
     policyOf: (destination) => {
       if (destination === '/queue/narrow') return { ...defaultPolicy, messagesMax: fullQueueMessagesMax };
       if (destination === shortRoom) return { ...defaultPolicy, retained: 12 };
