@@ -299,6 +299,12 @@ export class SimCluster {
       const node = await BrokerNode.start(options);
       if (member.process !== process) return;
       member.node = node;
+      // The documents of these runs mean nothing, but a master waits until something has put them in force.
+      node.appliedSettings.follow({
+        putInForce: () => {},
+        check: () => ({ node: options.node, problems: [], localKeys: [] }),
+        propose: () => null,
+      });
       this.sessions.attachments(node.broker);
       node.onFailure((error) => this.#failed(member, process, error));
     } catch (error) {
