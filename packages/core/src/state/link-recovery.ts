@@ -119,6 +119,9 @@ export class LinkRecovery {
       let lastUnknown = isEndLost ? applied + 1 : 0;
       for (const position of this.#unknown) lastUnknown = Math.max(lastUnknown, position);
       this.#markQueued(lastUnknown, isTopicBacklog);
+      // A receiver that was restored, too, does not recognise a topic's copy by its number. The mark needs level 6.
+      if (this.#state.messages.streams.hasOrigin)
+        links.doubtfulThrough = Math.max(links.doubtfulThrough, lastUnknown - 1);
       for (const link of links.bound.keys()) {
         this.#dropCopies(link, records);
         if (lastUnknown > 0) this.#markBound(link, Infinity);
