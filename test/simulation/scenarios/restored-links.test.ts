@@ -85,6 +85,40 @@ class Pair {
     if (this.#link.duplex) await this.#exchange('b', 'a');
   }
 
+  /** `a` is restored to a state in which it keeps a topic's message for `b`, which has had it, and is restored too. */
+  async repeatTopicMessage(): Promise<string | undefined> {
+    const clients = this.#world.host('clients');
+    let process = clients.start();
+    const { links } = this.node('a')!.broker.replica.state;
+    const subscribe = async (): Promise<ScriptedClient> => {
+      clients.kill(process);
+      const consumer = await this.#connect((process = clients.start()), 'b');
+      consumer.send('SUBSCRIBE', { id: '1', destination: '/queue/Consumer.x.VirtualTopic.t', ack: 'client' });
+      return consumer;
+    };
+    await subscribe();
+    await this.until('the subscription', () => links.interests.get('/topic/VirtualTopic.t', 'b') !== undefined);
+    this.#backups.set('b', this.#host('b').device.crashClone(1));
+    this.#stop('b');
+    const producer = await this.#connect(process, 'a');
+    producer.send('SEND', { destination: '/topic/VirtualTopic.t', persistent: 'true' }, 'kept');
+    await this.until('the stored message', () => links.forwards.size > 0);
+    this.#backups.set('a', this.#host('a').device.crashClone(1));
+    this.#start('b');
+    const first = await subscribe();
+    await this.until('the first delivery', () => first.bodies.includes('kept'));
+    for (const side of sides) this.#stop(side);
+    for (const side of sides) {
+      this.#host(side).replaceDisk(this.#backups.get(side)!.crashClone(1));
+      await this.#recover(this.#host(side));
+    }
+    this.#start('b');
+    const second = await subscribe();
+    this.#start('a');
+    await this.until('the second delivery', () => second.bodies.includes('kept'));
+    return second.messages.at(-1)!.header('redelivered');
+  }
+
   async until(what: string, isReached: () => boolean): Promise<void> {
     const failure = (): Error | undefined =>
       [...this.#clusters.values()].find((one) => one.failure)?.failure ?? undefined;
@@ -184,6 +218,10 @@ t.test('a link refuses a broker on an old copy of its data, until it is recovere
     await pair.recover(side);
     await t.resolves(pair.exchange(), side);
   }
+});
+
+t.test("a topic's message that comes again after a restore of both brokers is marked", async (t) => {
+  t.equal(await (await Pair.start(false)).repeatTopicMessage(), 'true');
 });
 
 t.test('links work after a change of `networkTtl` has restarted them', async (t) => {
