@@ -1,13 +1,15 @@
+import type { LogPosition } from '@lockstep/kernel';
 import t from 'tap';
 
 import { defaultPolicy, indexBytesOf } from '../src/index.ts';
-import type { BrokerOptions, Effect } from '../src/index.ts';
+import type { BrokerOptions, Effect, RecordPort } from '../src/index.ts';
 import { depthOf, got, hour, refusalOf, restart, topics, write } from './support/stream-readers.ts';
 import {
   Bench,
   deliveries,
   end,
   everywhere,
+  newMessage,
   replies,
   send,
   session,
@@ -203,6 +205,33 @@ t.test('jobs that wait for a full destination hold back no others, and run in th
   messagesMax = Infinity;
   bench.pass(1000);
   t.equal(got(bench.do(subscribe('d', 1, '/queue/full'))), ['first', ...bodies].join(' '));
+});
+
+t.test('waiting jobs run although their records together exceed the cache', async (t) => {
+  let limited: readonly string[] = [];
+  const policyOf = (name: string) =>
+    limited.includes(name) ? { ...defaultPolicy, bytesMax: 1, whenFull: 'reject' as const } : defaultPolicy;
+  const requested: LogPosition[] = [];
+  const records: RecordPort = { payload: () => null, read: (positions) => void requested.push(...positions) };
+  const bench = new Bench({ records, policyOf, hasQueueLimits: () => true });
+  /** Returns the most records that were requested together. */
+  const passAndRead = (rounds: number): number => {
+    let most = 0;
+    for (let round = 0; round < rounds; round++) {
+      bench.pass(200);
+      most = Math.max(most, requested.length);
+      for (const one of requested.splice(0)) bench.broker.master!.recordsRead([one], [bench.log.record(one)!]);
+    }
+    return most;
+  };
+  const message = { ...newMessage('', after(100, 1)), body: new Uint8Array(6 * mebibyte) };
+  const queues = times(6, (i) => `/queue/${i}`);
+  for (const destination of queues) bench.do({ type: 'send', session: session('p'), destination, message });
+  limited = queues;
+  passAndRead(8);
+  limited = queues.filter((queue) => queue !== '/queue/1');
+  t.ok(passAndRead(30) <= 1, 'few are read at a time');
+  t.equal(depthOf(bench, '/queue/1'), 2);
 });
 
 t.test('300 delayed messages for a full stream hold back no other job', async (t) => {

@@ -122,7 +122,8 @@ export class Schedules implements ConsumerNode {
 
   #retry(): void {
     this.#isRetryDue = false;
-    this.#isMoving = this.#waiting.retry((position) => this.#runJob(position as LogPosition, true)) > 0;
+    const run = (position: number): boolean => this.#runJob(position as LogPosition, true);
+    this.#isMoving = this.#waiting.retry(run, (position) => this.#requested.has(position)) > 0;
     this.#retryLater(this.#isMoving && this.#requested.size === 0 ? 1 : retryMs);
   }
 

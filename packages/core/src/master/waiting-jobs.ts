@@ -9,6 +9,8 @@ interface WaitingJob {
 
 /** Lines whose first job is tried in one round, and jobs that run in it. */
 const triedMax = 256;
+/** The size of the jobs that one round tries. Their records must fit in the cache of `Schedules` until the next one. */
+const triedBytesMax = 8 * 1024 * 1024;
 
 /**
  * Due jobs that the limits have refused, in a line for each destination. They take no place in the window of their
@@ -36,12 +38,23 @@ export class WaitingJobs {
     if (this.#size >= this.#checkAt) this.#dropDeleted();
   }
 
-  /** Runs the first jobs of each line until `run` returns false. Returns how many have run. */
-  retry(run: (position: number) => boolean): number {
-    let [lines, done] = [Math.min(triedMax, this.#lines.size), 0];
+  /**
+   * Runs the first jobs of each line until `run` returns false. Returns how many have run. `isReading`: the job's record
+   * is on its way from the disk.
+   */
+  retry(run: (position: number) => boolean, isReading: (position: number) => boolean): number {
+    let [lines, done, bytes] = [Math.min(triedMax, this.#lines.size), 0, 0];
+    const mayTry = ({ size }: WaitingJob): boolean => done < triedMax && (bytes === 0 || bytes + size <= triedBytesMax);
     for (const [name, line] of this.#lines) {
-      if (lines-- === 0 || done === triedMax) break;
-      for (; line.size > 0 && done < triedMax && run(line.peek()!.position); done++) this.#count(line.shift()!, -1);
+      if (lines-- === 0 || !mayTry(line.peek()!)) break;
+      const first = line.peek()!;
+      for (let job = line.peek(); job !== undefined && mayTry(job); job = line.peek(), done++) {
+        bytes += job.size;
+        if (!run(job.position)) break;
+        this.#count(line.shift()!, -1);
+      }
+      // It keeps its place. After a turn of all other lines, the cache could have dropped the record again.
+      if (line.peek() === first && isReading(first.position)) continue;
       this.#lines.delete(name);
       if (line.size > 0) this.#lines.set(name, line);
     }
