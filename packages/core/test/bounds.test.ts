@@ -187,6 +187,14 @@ t.test('declarations get half of the heap, and those that exist keep working', a
   t.equal(bench.broker.replica.state.costs.memoryBytes, memoryBytes, 'a snapshot gives the same account');
 });
 
+t.test('jobs count towards the heap, and those that have filled it still run', async (t) => {
+  const bench = new Bench({ heapBytesMax: 16 * kibibyte });
+  const effects = bench.do(subscribe('c', 1, '/topic/t'), ...times(200, () => send('p', '/topic/t', 'x', after(100))));
+  t.match(refusalOf(effects), /share of the heap/);
+  t.equal(deliveries(bench.pass(1000)).length, countReceipts(effects) - 1);
+  t.equal(bench.broker.replica.state.costs.all.heapBytes, 0);
+});
+
 t.test('jobs that wait for a full destination hold back no others, and run in their order later', async (t) => {
   let messagesMax = Infinity;
   const policyOf = (name: string) =>

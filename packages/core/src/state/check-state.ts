@@ -156,12 +156,13 @@ function checkCosts(state: ReplicatedState, recount: Recount, parts: readonly Tr
   const { costs } = state;
   const expected = new CostAccount();
   const hosts = new Set<string>();
-  for (const { name, list, bytes, overheadBytes, isStream } of state.queues.values()) {
+  for (const { name, list, bytes, overheadBytes, isStream, isOfJobs } of state.queues.values()) {
     const host = hostOf(name);
     hosts.add(host);
     if (list.length === 0) continue;
     expected.all.addMessages(list.length, 0, overheadBytes, 1);
     expected.ofHost(host).addMessages(list.length, bytes, overheadBytes, 1);
+    if (isOfJobs) for (const cost of [expected.all, expected.ofHost(host)]) cost.addJobs(list.length);
     if (isStream) expected.streams.addMessages(list.length, bytes, overheadBytes, 1);
   }
   for (const size of recount.sizes.values()) expected.all.bytes += size;

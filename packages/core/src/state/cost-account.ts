@@ -1,7 +1,14 @@
 import { defaultHost, hostOf, isRetainedQueue } from '@lockstep/kernel';
 
 import type { Declaration } from '../model/declarations.ts';
-import { declarationBytesOf, indexBytesOf, queueHeapBytes, recordOverheadBytes, unqueuedHeapBytes } from './costs.ts';
+import {
+  declarationBytesOf,
+  indexBytesOf,
+  jobHeapBytes,
+  queueHeapBytes,
+  recordOverheadBytes,
+  unqueuedHeapBytes,
+} from './costs.ts';
 
 /** What an owner keeps, or what a request would add to that. `costs.ts` has the prices. */
 export class Cost {
@@ -32,6 +39,11 @@ export class Cost {
     this.overheadBytes += messages * overheadBytes;
     this.indexBytes += indexBytesOf(messages, queues);
     this.heapBytes += queues * queueHeapBytes;
+  }
+
+  /** Adds what jobs cost besides `addMessages`. */
+  addJobs(jobs: number): void {
+    this.heapBytes += jobs * jobHeapBytes;
   }
 
   /** Adds messages that wait outside of queues: for another broker, or for a copy of their record. */

@@ -30,6 +30,8 @@ const messageIndexBytes = 32;
 export const queueHeapBytes = 1536;
 /** A message that waits for another broker, or for a copy of its record. */
 export const unqueuedHeapBytes = 256;
+/** A job, besides its place in the index: the master keeps its due time in a heap and in a map (`DelayedMessages`). */
+export const jobHeapBytes = 128;
 
 /** Approximate memory in bytes for the state of that many messages and queues. */
 export function indexBytesOf(messages: number, queues: number): number {

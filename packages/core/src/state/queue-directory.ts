@@ -1,4 +1,3 @@
-import { isJobQueue } from '@lockstep/kernel';
 import { NameMap } from '../model/destinations/name-map.ts';
 import type { QueueEpochs } from './queue-messages.ts';
 import type { QueueChanges } from './queue-changes.ts';
@@ -52,7 +51,7 @@ export class QueueDirectory {
     if (known !== undefined) return known;
     if (this.#byName.size >= this.#dropIdleAt) this.#dropIdle();
     const queue = new Queue(name, this.#epochs, this.trafficTime, this.#costs);
-    if (isJobQueue(name)) this.#jobQueues.add(queue);
+    if (queue.isOfJobs) this.#jobQueues.add(queue);
     this.#byName.set(name, queue);
     this.#changes.note(queue);
     this.#onCreated(queue);

@@ -1,4 +1,11 @@
-import { assert, hostOf, isTemporaryQueue, isVirtualTopicQueue, unqualifiedQueueOf } from '@lockstep/kernel';
+import {
+  assert,
+  hostOf,
+  isJobQueue,
+  isTemporaryQueue,
+  isVirtualTopicQueue,
+  unqualifiedQueueOf,
+} from '@lockstep/kernel';
 import type { DeadLetters } from '../model/commands/settlements-reader.ts';
 import type { DeadLetter } from '../model/effects.ts';
 import type { LeaveReason } from '../model/queue-account.ts';
@@ -40,6 +47,7 @@ export class Queue {
   /** Temporary queues are deleted with their messages when their owner is gone. */
   readonly isTemporary: boolean;
   readonly isOfVirtualTopic: boolean;
+  readonly isOfJobs: boolean;
   /** `/queue/Q` for `/queue/A::Q`; usually null. */
   readonly unqualifiedName: string | null;
   readonly list: QueueMessages;
@@ -71,6 +79,7 @@ export class Queue {
     this.hash = hashOf(name);
     this.isTemporary = isTemporaryQueue(name);
     this.isOfVirtualTopic = isVirtualTopicQueue(name);
+    this.isOfJobs = isJobQueue(name);
     this.unqualifiedName = unqualifiedQueueOf(name);
     this.list = new QueueMessages(epochs);
     this.traffic = new QueueTraffic(time);
@@ -136,6 +145,9 @@ export class Queue {
     this.#costs.all.addMessages(messages, 0, overheadBytes, queues);
     this.#hostCost.addMessages(messages, bytes, overheadBytes, queues);
     if (this.#isStream) this.#costs.streams.addMessages(messages, bytes, overheadBytes, queues);
+    if (!this.isOfJobs) return;
+    this.#costs.all.addJobs(messages);
+    this.#hostCost.addJobs(messages);
   }
 
   /** Returns the dead-letter details for that reason, one shared object for all messages. */

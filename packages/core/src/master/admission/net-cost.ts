@@ -75,8 +75,10 @@ export class NetCost {
       if (this.streams !== null) this.streamDestination ||= destination;
       if (options.hasQueueLimits() && !(waits && isOfTopic)) this.#addToLimit(queue, count, size, isOfTopic);
     }
-    if (waits) recordBytes = this.#addToQueue(inHostOf(destination, jobQueue), count, size, this.all, host);
-    else if (isOfTopic && state.links.needsStored(readRouteTopic(destination), true)) {
+    if (waits) {
+      recordBytes = this.#addToQueue(inHostOf(destination, jobQueue), count, size, this.all, host);
+      for (const cost of [this.all, host]) cost?.addJobs(count);
+    } else if (isOfTopic && state.links.needsStored(readRouteTopic(destination), true)) {
       this.all.addUnqueued(count, 0);
       host?.addUnqueued(count, size);
       recordBytes = size;
@@ -103,6 +105,7 @@ export class NetCost {
     this.isExchange ||= messages > 0;
     this.all.addMessages(-messages, -recordBytes, queue.overheadBytes, 0);
     this.#hostOf(name)?.addMessages(-messages, -bytes, queue.overheadBytes, 0);
+    if (queue.isOfJobs) for (const cost of [this.all, this.#hostOf(name)]) cost?.addJobs(-messages);
     if (this.queues?.has(name) === true && options.policyOf(name).countsUnacknowledged)
       addAmount(this.queues, name, -messages, -bytes);
     return this;
