@@ -1,7 +1,9 @@
+import type { LogPosition } from '@lockstep/kernel';
 import t from 'tap';
 import {
   Bench,
   deliveries,
+  newMessage,
   replies,
   send,
   session,
@@ -97,4 +99,21 @@ t.test('an earlier consumer of A::Q gets nothing of a topic that its user may no
   bench.do(subscribeWith('c', '/topic/A::Q,/queue/A::Q', { bindsQualified: true }));
   isBound = true;
   t.throws(() => bench.do(send('p', '/topic/A', '1'), send('p', '/topic/A', '2')), /earlier was abandoned/);
+});
+
+t.test('large messages of A::A are read a few at a time for the consumer of a declared queue A', async (t) => {
+  const reads: (readonly LogPosition[])[] = [];
+  const bench = new Bench({ records: { payload: () => null, read: (positions) => void reads.push(positions) } });
+  const message = { ...newMessage(''), body: new Uint8Array(3 << 20) };
+  for (let i = 0; i < 5; i++) bench.do({ type: 'send', session: session('p'), destination: '/queue/A::A', message });
+  bench.do(subscribeWith('c', '/queue/A', { declares: { isExclusive: false, isAutoDelete: true } }));
+  bench.pass(1000);
+  // The loop also gets the reads that it causes.
+  for (const positions of reads) {
+    const records = positions.map((position) => bench.log.record(position)!);
+    bench.broker.master!.recordsRead(positions, records);
+    bench.pass(10);
+  }
+  t.equal(Math.max(...reads.map(({ length }) => length)), 2);
+  t.equal(bench.broker.status.describeQueue('/queue/A').depth, 5);
 });

@@ -12,6 +12,7 @@ const retryMs = 1000;
 /** Limits of one turn. */
 const queuesPerTurn = 100;
 const messagesPerTurn = 500;
+const bytesPerTurn = 8 * 1024 * 1024;
 /** Limit of the queues that are examined again within `retryMs`. */
 const retriedMax = 1000;
 
@@ -90,13 +91,20 @@ export class AliasForwarder {
     const room = limits.queues.countFree(target);
     const search = { queue: name, from, through: Infinity, of: 'all', seenMax: messagesPerTurn } as const;
     const found = this.#admin.find({ ...search, foundMax: Math.min(room, messagesPerTurn) });
+    let bytes = 0;
+    // Their records are in memory together. The first one may have any size.
+    const positions = (found.positions as readonly LogPosition[]).filter((position, i) => {
+      list.find(position);
+      bytes += list.size;
+      return i === 0 || bytes <= bytesPerTurn;
+    });
     const filter = options.filterOf(`"${routeHeader}" IS NULL`);
     const chosen: number[] = [];
     let next = from;
-    for (const [i, position] of (found.positions as readonly LogPosition[]).entries()) {
+    for (const [i, position] of positions.entries()) {
       const record = this.#records.take(position);
       if (record === null) {
-        this.#records.request(found.positions.slice(i) as LogPosition[]);
+        this.#records.request(positions.slice(i));
         if (next === from) this.#reading.set(name, from);
         break;
       }
