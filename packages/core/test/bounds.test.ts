@@ -264,6 +264,15 @@ t.test('delayed messages that fill a host still come, and repeated ones wait', a
   t.equal(depthOf(other, '/queue@shop/q'), 4);
 });
 
+t.test('jobs leave room for a run, however many queues their topic has', async (t) => {
+  const bench = new Bench({ ...limitedShop, indexBytesMax: 2 * indexBytesOf(170, 71) });
+  const job = (): UnsentRequest => send('p', '/topic@shop/t', '', after(100));
+  bench.do(...times(70, (i) => durable(`c${i}`, '/topic@shop/t', `s${i}`)));
+  const effects = bench.do(...times(3000, job));
+  t.same([countReceipts(effects), replies(effects).includes('p host-full')], [100, true]);
+  t.equal(deliveries(bench.pass(1000)).length, 70, 'the first has run');
+});
+
 t.test('a topic message that is larger than the backlog can wait for a busy subscriber', async (t) => {
   const bench = new Bench({ topicBacklogBytesMax: 4 * kibibyte });
   const large = (): UnsentRequest => sendBytes('p', '/topic/t', 4 * kibibyte);

@@ -132,7 +132,7 @@ export class NetCost {
     for (const cost of [this.all, this.#hostOf(queue)]) cost?.addMessages(-1, 0, overheadBytesOf(queue), -1);
   }
 
-  /** Returns the bytes by which the queue grows. `all` null: only the streams are charged. */
+  /** Returns the bytes by which the queue grows. `all` null: the message is a job, and does not enter it yet. */
   #addToQueue(name: string, count: number, size: number, all: Cost | null, host: Cost | null): number {
     const { state, options, opening } = this.#ports;
     const queue = state.queues.get(name);
@@ -156,7 +156,9 @@ export class NetCost {
       cost.addMessages(messages, cost === all ? 0 : bytes, overheadBytes, Number(opens));
       cost.overheadBytes -= waivedBytes;
     }
-    if (opens && all !== null) this.#open(name, isStream);
+    // Jobs must leave room for one run. Otherwise they could take all of it, and no consumer could free any.
+    if (opens && all === null) for (const cost of [this.all, host]) cost?.addMessages(1, 0, overheadBytes, 1);
+    if (opens) this.#open(name, isStream);
     return bytes;
   }
 
