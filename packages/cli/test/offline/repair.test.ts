@@ -139,7 +139,10 @@ t.test('repair refuses data with a damaged identity, which can still be exported
   const data = copyOf(made);
   flip(join(data, 'identity.json'), 60);
   t.match(await report(data), { ok: false, damages: [{ file: 'identity.json', kind: 'identity' }] });
-  t.match(await lockstep(['repair', data, '--yes']), { code: 1, stderr: /`lockstep export` and `lockstep import`/ });
+  t.match(await lockstep(['repair', data, '--yes']), {
+    code: 1,
+    stderr: /`lockstep export --partial` and `lockstep import`/,
+  });
   t.same(await exportedMessages(t, data), expectedMessages(made));
 });
 

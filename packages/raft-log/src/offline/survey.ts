@@ -81,7 +81,8 @@ export async function surveyData(disk: ReadableDisk, onProgress: OnProgress, isU
   reportSegmentHeaders(segments, found);
   const snapshotPath = await findNewestSnapshot(disk);
   const committedIndex = (await readHistory(disk)).last.index;
-  const leastIndex = findLeastIndex(identity, snapshotPath, committedIndex);
+  // After a clean stop, the hard state tells more exactly where the journal has ended.
+  const leastIndex = findLeastIndex(identity, snapshotPath, (votes?.journalEnd ?? 0) > 0 ? 0 : committedIndex);
   const recordFiles = await listRecordFiles(disk);
   const snapshotPaths = snapshotPath === null ? [] : [snapshotPath];
   const sizes = await sizesOf(disk, [...segments.map(({ path }) => path), ...recordFiles, ...snapshotPaths]);

@@ -219,7 +219,9 @@ export class Takeovers {
     const { clusterId, followers } = order;
     const agreed = await Promise.all(followers.map((id) => this.#ask(id, { follow: clusterId })));
     const failed = followers.find((_, at) => agreed[at] !== true);
-    if (failed !== undefined) return refusal(`node ${failed} no longer answers, and nothing has changed: try again`);
+    // The same takeover may have begun meanwhile, at the command of another operator.
+    if (failed !== undefined && !this.#context.isStopped)
+      return refusal(`node ${failed} no longer answers, and nothing has changed: try again`);
     const outcome = this.#awaitLeader(plan, ({ storage: { identity }, raft }) =>
       identity?.clusterId === clusterId && plan.members.includes(raft!.leader!)
         ? identity.takeover!.formers.at(-1)!.position
