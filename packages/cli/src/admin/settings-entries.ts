@@ -9,7 +9,7 @@ import type { UserView } from '@lockstep/security';
 
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
 import { readPassword } from '../passwd.ts';
-import { ask, confirmChange, printChange, readNumberFlag, readSettings, requestChange } from './settings.ts';
+import { askOnTerminal, confirmChange, printChange, readNumberFlag, readSettings, requestChange } from './settings.ts';
 import type { SettingsFlags } from './settings.ts';
 
 const entriesPath = '/api/v1/settings/entries';
@@ -40,7 +40,7 @@ async function edit(change: Edit, flags: SettingsFlags): Promise<void> {
 async function offerAliases(sent: readonly string[]): Promise<boolean> {
   const values = escapeControls(formatList(sent.map((value) => `host:${value}`)));
   printError(`clients have connected with ${values}, and would be refused`);
-  const answer = await ask('keep these values as aliases of the default host? [Y/n] ');
+  const answer = await askOnTerminal('keep these values as aliases of the default host? [Y/n] ');
   if (answer === null) throw new CommandError(exitCodes.failed, 'nothing was changed');
   return !/^no?$/i.test(answer.trim());
 }

@@ -120,7 +120,7 @@ export async function confirmChange(path: string, body: object, flags: SettingsF
   const plan = await requestChange(path, body, flags, { dryRun: true });
   if (plan.differences.length === 0) return printChange(plan, flags);
   printPlan(plan, flags.json === true ? printError : printText);
-  if (!/^y(?:es)?$/i.test((await ask('apply these changes? [y/N] '))?.trim() ?? ''))
+  if (!/^y(?:es)?$/i.test((await askOnTerminal('apply these changes? [y/N] '))?.trim() ?? ''))
     throw new CommandError(exitCodes.failed, 'nothing was changed: answer y, or add --yes');
   const result = await requestChange(path, body, flags, { baseRevision: plan.revision });
   printText(flags.json === true ? jsonText(result) : describeOutcome(result));
@@ -128,7 +128,7 @@ export async function confirmChange(path: string, body: object, flags: SettingsF
 }
 
 /** Null: the input has ended, or the user has interrupted it. */
-export async function ask(question: string): Promise<string | null> {
+export async function askOnTerminal(question: string): Promise<string | null> {
   const { stdin: input, stderr: output } = process;
   const lines = createInterface({ input, output });
   const timer = input.isTTY ? undefined : setTimeout(() => lines.close(), pipedAnswerMs);

@@ -41,7 +41,7 @@ export async function exportMessages(data: string, file: string, flags: ExportFl
     throw new CommandError(exitCodes.usage, `${path} already exists: name another file`);
   const fromEntry = readEntry(flags.fromEntry ?? '1');
   const survey = { ...(await surveyOfflineData(data, flags.json === true, fromEntry)), fromEntry };
-  requireIntact(survey, flags);
+  requireIntactData(survey, flags);
   const quiet = flags.json === true;
   let messages: number;
   try {
@@ -74,7 +74,7 @@ function lossesOf({ damages }: OfflineData): OfflineData['damages'] {
 }
 
 /** @throws CommandError if an export would lack something, unless `--partial` allows that */
-export function requireIntact(data: OfflineData, { partial }: Pick<ExportFlags, 'partial'>): void {
+export function requireIntactData(data: OfflineData, { partial }: Pick<ExportFlags, 'partial'>): void {
   const { isSnapshotDamaged, abandoned } = data.state;
   const isIncomplete = isSnapshotDamaged || lossesOf(data).length > 0 || abandoned.length > 0;
   if (isIncomplete && partial !== true) throw damageError(data);

@@ -10,11 +10,11 @@ import { keptPosition, writeStandbyFile } from '@lockstep/raft-log/offline';
 import type { Survey } from '@lockstep/raft-log/offline';
 
 import { hasLog, logLines, openLogFile } from '../reconcile/log-file.ts';
-import { isWitness, openDataLog } from '../reconcile/saved-log.ts';
+import { isOfWitness, openDataLog } from '../reconcile/saved-log.ts';
 import type { SavedLog } from '../reconcile/saved-log.ts';
 import { thisMachine } from './command-ports.ts';
 import type { MachinePorts } from './command-ports.ts';
-import { describeExport, readEntry, requireIntact, writeExport } from './export.ts';
+import { describeExport, readEntry, requireIntactData, writeExport } from './export.ts';
 import type { ExportFlags } from './export.ts';
 import { requireStoppedNode } from './offline-data.ts';
 import { formatCount } from './texts.ts';
@@ -85,7 +85,7 @@ export async function rejoinDisk(
   if (!names.includes(aside)) {
     const log = await openDataLog(disk, survey, readEntry(findFirstEntry(directory, survey, flags)));
     try {
-      await save(directory, file, log, isWitness(survey), flags, machine);
+      await save(directory, file, log, isOfWitness(survey), flags, machine);
     } finally {
       await log.close();
     }
@@ -123,7 +123,7 @@ async function save(
   }
   const fromEntry = log.fromEntry!;
   const data = { ...(await machine.examine(directory, false, fromEntry)), fromEntry };
-  requireIntact(data, flags);
+  requireIntactData(data, flags);
   const messages = await writeFile(output, name, (write) => writeExport(data, write, false, logLines(log)));
   machine.print(describeExport(data, messages, file));
   machine.print(`the log of this node ended at entry ${log.lastIndex}`);

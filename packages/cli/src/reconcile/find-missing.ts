@@ -19,7 +19,7 @@ export interface MissingMessage {
 }
 
 /** The result of comparing one old log with the broker. */
-export interface Difference {
+export interface LogDifference {
   readonly log: OldLog;
   /** The last entry that the broker shares with it. */
   readonly shared: number;
@@ -58,7 +58,7 @@ export class MissingMessages {
   }
 
   /** `log` has loaded its base. Null: the logs before it have dealt with all of it. */
-  async compare(log: OldLog, lineage: Lineage): Promise<Difference | null> {
+  async compare(log: OldLog, lineage: Lineage): Promise<LogDifference | null> {
     const reach = { ...lineage, ...log.reach, holes: [], lacking: [], isInherited: false };
     if (this.#known.some((known) => includes(known, reach))) return null;
     const shared = sharedEnd(lineage, this.#broker.lineage)!;

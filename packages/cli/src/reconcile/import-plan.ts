@@ -5,7 +5,7 @@ import type { BrokerQueueFacts, ExportedBinding, ExportedStream } from '@lockste
 import { CommandError, exitCodes } from '@lockstep/platform/program';
 
 import type { BrokerView } from './broker-view.ts';
-import type { Difference, MissingMessage } from './find-missing.ts';
+import type { LogDifference, MissingMessage } from './find-missing.ts';
 
 /** Why a missing message is not imported, as the end of a sentence. */
 export const reasons = {
@@ -17,7 +17,7 @@ export const reasons = {
   displaced: 'newer messages have taken their place',
 } as const;
 
-export type Reason = keyof typeof reasons;
+export type OmissionReason = keyof typeof reasons;
 
 export interface PlannedMessage extends MissingMessage {
   /** The destination under which its duplicate id counts; null: it has none that does. */
@@ -40,7 +40,7 @@ export class ImportPlan {
   readonly newBindings: Set<string> = new Set();
   readonly newStreams: Map<string, ExportedStream> = new Map();
   /** Numbers of messages by queue. */
-  readonly leftOut: Map<string, Map<Reason, number>> = new Map();
+  readonly leftOut: Map<string, Map<OmissionReason, number>> = new Map();
   readonly #broker: BrokerView;
   readonly #rooms = new Map<string, Room>();
   /** The time of the SEND that has each duplicate id in this import. */
@@ -51,7 +51,7 @@ export class ImportPlan {
   }
 
   /** Call it with the latest log first. @throws CommandError */
-  async add(difference: Difference): Promise<void> {
+  async add(difference: LogDifference): Promise<void> {
     const { log, shared, hasHad } = difference;
     const byQueue = new Map<string, PlannedMessage[]>();
     for (const { kind, queue, position } of log.replica.state.declarations.all())
@@ -74,13 +74,13 @@ export class ImportPlan {
     this.messages = [...messages.flatMap(({ live }) => chosen.get(live) ?? []), ...this.messages];
   }
 
-  #leaveOut(queue: string, reason: Reason, count: number): void {
+  #leaveOut(queue: string, reason: OmissionReason, count: number): void {
     if (count === 0) return;
-    const counts = this.leftOut.get(queue) ?? new Map<Reason, number>();
+    const counts = this.leftOut.get(queue) ?? new Map<OmissionReason, number>();
     this.leftOut.set(queue, counts.set(reason, (counts.get(reason) ?? 0) + count));
   }
 
-  async #withoutResent({ log, shared, messages }: Difference): Promise<readonly PlannedMessage[]> {
+  async #withoutResent({ log, shared, messages }: LogDifference): Promise<readonly PlannedMessage[]> {
     // A message may be in another queue than the one under which its id counts.
     const sends = new Map<string, Set<string>>();
     for (const { id, timestampMs, destination } of log.replica.state.duplicateIds.all())
@@ -130,7 +130,7 @@ export class ImportPlan {
   }
 
   /** Plans the binding and the stream of a queue. Returns the reason if it gets no messages. */
-  #declare({ log: { replica }, hasHad }: Difference, queue: string, facts: BrokerQueueFacts): Reason | null {
+  #declare({ log: { replica }, hasHad }: LogDifference, queue: string, facts: BrokerQueueFacts): OmissionReason | null {
     if (facts.isHostRemoved) return 'hostRemoved';
     if (!facts.hasHost) {
       const remedy = 'add it with `lockstep hosts add`, and run the command again';

@@ -13,12 +13,12 @@ import { ProgressBar } from '../offline/progress-bar.ts';
 import { BrokerView } from './broker-view.ts';
 import { byLatestEnd } from './compare-logs.ts';
 import { MissingMessages } from './find-missing.ts';
-import type { Difference } from './find-missing.ts';
+import type { LogDifference } from './find-missing.ts';
 import { ImportPlan } from './import-plan.ts';
 import { hasLog, openLogFile } from './log-file.ts';
 import { OldLog } from './old-log.ts';
 import { describeReport, makeReport } from './report.ts';
-import type { Report } from './report.ts';
+import type { ReconcileReport } from './report.ts';
 import { openDataLog } from './saved-log.ts';
 import type { SavedLog } from './saved-log.ts';
 
@@ -63,14 +63,14 @@ export async function reconcileWith(
   sources: readonly string[],
   options: Options,
   ports: CommandPorts,
-): Promise<Report | string> {
+): Promise<ReconcileReport | string> {
   const logs: SavedLog[] = [];
   try {
     for (const source of new Set(sources.map((one) => resolve(one))))
       logs.push(await openSource(source, options, ports));
     const missing = new MissingMessages(broker);
     const plan = new ImportPlan(broker);
-    const differences: Difference[] = [];
+    const differences: LogDifference[] = [];
     for (const head of logs.toSorted(byLatestEnd)) {
       const log = new OldLog(
         head,

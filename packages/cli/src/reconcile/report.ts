@@ -11,16 +11,16 @@ import { formatList } from '@lockstep/node';
 
 import { formatCount } from '../offline/texts.ts';
 import { byLatestEnd, isMajority } from './compare-logs.ts';
-import type { Difference } from './find-missing.ts';
+import type { LogDifference } from './find-missing.ts';
 import { reasons } from './import-plan.ts';
-import type { ImportPlan, Reason } from './import-plan.ts';
+import type { ImportPlan, OmissionReason } from './import-plan.ts';
 import type { LogSummary } from './saved-log.ts';
 
 /** Each list is printed up to this length. `--json` has all of it. */
 const printedMax = 20;
 
 /** What a reconciliation does, or would do. Its fields are those of `--json`. */
-export interface Report {
+export interface ReconcileReport {
   /** False: it is a preview. */
   readonly done: boolean;
   readonly nodes: readonly string[];
@@ -28,7 +28,7 @@ export interface Report {
   readonly queues: readonly { readonly host: string; readonly queue: string; readonly messages: number }[];
   /** Subscriptions and streams that were made at the lost site. */
   readonly declared: readonly { readonly host: string; readonly queue: string }[];
-  readonly leftOut: readonly (Report['queues'][number] & { readonly reason: Reason })[];
+  readonly leftOut: readonly (ReconcileReport['queues'][number] & { readonly reason: OmissionReason })[];
   /** Among the messages in `queues`, those that came by another way during the import, or that no linked broker asks for. */
   readonly outdated: number;
   /** Among the messages in `queues`, those that the broker may have had. */
@@ -49,10 +49,10 @@ function nameOf(queue: string): { readonly host: string; readonly queue: string 
 /** `imported`: null for a preview. */
 export function makeReport(
   logs: readonly LogSummary[],
-  differences: readonly Difference[],
+  differences: readonly LogDifference[],
   plan: ImportPlan,
   imported: number | null,
-): Report {
+): ReconcileReport {
   const counts = new Map<string, number>();
   for (const { live } of plan.messages) counts.set(live.destination, (counts.get(live.destination) ?? 0) + 1);
   const declared = new Set([...plan.newBindings, ...plan.newStreams.keys()].filter((queue) => !isRetainedQueue(queue)));
@@ -60,7 +60,8 @@ export function makeReport(
   const latest = differences.filter(({ log: { head } }, i) =>
     differences.slice(0, i).every(({ log }) => log.head.clusterId !== head.clusterId),
   );
-  const sum = (count: (difference: Difference) => number): number => latest.reduce((all, one) => all + count(one), 0);
+  const sum = (count: (difference: LogDifference) => number): number =>
+    latest.reduce((all, one) => all + count(one), 0);
   const lostEntries = sum(({ log, shared }) =>
     log.holes.reduce((all, [first, last]) => all + Math.max(0, last - Math.max(first - 1, shared)), 0),
   );
@@ -87,7 +88,7 @@ export function makeReport(
   };
 }
 
-function describeQueue({ host, queue }: Report['declared'][number]): string {
+function describeQueue({ host, queue }: ReconcileReport['declared'][number]): string {
   const name = isRetainedQueue(queue)
     ? `${topicOfRetained(queue)}, retained`
     : isJobQueue(queue)
@@ -104,7 +105,7 @@ function listed(lines: readonly string[]): readonly string[] {
 }
 
 /** The lines that follow the number of messages. */
-export function describeDetails(report: Report): readonly string[] {
+export function describeDetails(report: ReconcileReport): readonly string[] {
   const { queues, declared, leftOut, outdated, doubtful, unreadable, lostEntries, incomplete, absent } = report;
   const messages = (count: number): string => formatCount(count, 'message');
   const notes = [
@@ -129,7 +130,7 @@ export function describeDetails(report: Report): readonly string[] {
   ];
 }
 
-export function describeReport(report: Report): string {
+export function describeReport(report: ReconcileReport): string {
   const { done, nodes, messages, declared } = report;
   const sources = `${nodes.length === 1 ? 'the log' : 'the logs'} of ${formatList(nodes)}`;
   const head = `${formatCount(messages, 'message')} ${done ? 'imported' : 'would be imported'} from ${sources}`;

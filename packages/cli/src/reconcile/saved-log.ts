@@ -44,7 +44,7 @@ export interface SavedLog extends LogSummary {
   close(): Promise<void>;
 }
 
-export function isWitness({ identity }: Survey): boolean {
+export function isOfWitness({ identity }: Survey): boolean {
   return identity?.witnesses?.includes(identity.node) === true;
 }
 
@@ -57,7 +57,7 @@ export async function openDataLog(disk: ReadableDisk, survey: Survey, fromEntry:
   const own = formers.findIndex((former) => former.clusterId === clusterId);
   const { voters = members, votersOutgoing = [] } = configuration?.configuration ?? {};
   const baseIndex = log.firstIndex - 1;
-  const hasSnapshot = snapshot?.intact === true && !isWitness(survey);
+  const hasSnapshot = snapshot?.intact === true && !isOfWitness(survey);
   const finder = new RecordFinder(disk, survey);
   return {
     broker,

@@ -31,7 +31,7 @@ import { MasterRecordReader } from './master-record-reader.ts';
 import { RefusedTopicTransfers } from './refused-topic-transfers.ts';
 import { RemoteBacklogs } from './forward-removal.ts';
 import { retainUnstored } from './retain-unstored.ts';
-import type { Admission } from './admission/admission.ts';
+import type { CostAdmission } from './admission/admission.ts';
 import type { MasterContext } from './master-context.ts';
 import { hasFeature } from '../model/features.ts';
 
@@ -49,7 +49,7 @@ export class MasterLinkPort implements LinkPort {
   readonly checksInvariants: boolean;
   readonly now: () => number;
   readonly backlogs: RemoteBacklogs;
-  readonly limits: Admission;
+  readonly limits: CostAdmission;
   readonly topicMessages: OutgoingTopicMessages;
   isClosed = false;
   readonly #context: MasterContext;

@@ -3,7 +3,7 @@ import type { DestinationNames } from '../model/commands/destination-names.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { Timers } from '../time/timers.ts';
-import type { Admission } from './admission/admission.ts';
+import type { CostAdmission } from './admission/admission.ts';
 import type { EdgeConnections } from './edge-connection.ts';
 import type { Proposer } from './proposer.ts';
 
@@ -15,7 +15,7 @@ export interface MasterPorts {
   /** Due ones run before `Mastership.flush`. They are cancelled when the mastership ends. */
   readonly timers: Timers;
   readonly proposer: Proposer;
-  readonly limits: Admission;
+  readonly limits: CostAdmission;
   readonly connections: EdgeConnections;
   /** The parts with work are told whether the master may dispatch. */
   readonly turns: TurnList<boolean>;

@@ -20,7 +20,7 @@ import { Proposer } from './proposer.ts';
 import { QueueAdmin } from './queue-admin.ts';
 import { QueueOverflow } from './queue-overflow.ts';
 import type { RecordCopier } from './record-copier.ts';
-import { Admission } from './admission/admission.ts';
+import { CostAdmission } from './admission/admission.ts';
 import { StreamTrimmer } from './stream-trimmer.ts';
 import { Timekeeping } from './timekeeping.ts';
 import type { ProposalAcceptance } from './sequence-proposals.ts';
@@ -43,7 +43,7 @@ const noMessages: ReadonlyMap<string, readonly MasterMessage[]> = new Map();
  */
 export class Mastership {
   readonly proposer: Proposer;
-  readonly admission: Pick<Admission, 'heapRatio' | 'fullnessOf'>;
+  readonly admission: Pick<CostAdmission, 'heapRatio' | 'fullnessOf'>;
   readonly dispatcher: Dispatcher;
   readonly timekeeping: Timekeeping;
   readonly idle: Pick<IdleBindingExpiry, 'deletionTimeMs' | 'passes'>;
@@ -73,7 +73,7 @@ export class Mastership {
   #linksRestartPosition = 0;
 
   constructor({ state, options, names, timers, log, gap, expired }: MastershipOptions) {
-    const limits = new Admission(state, options, names, () => this.dispatcher);
+    const limits = new CostAdmission(state, options, names, () => this.dispatcher);
     const proposer = new Proposer(log, state.applied, limits.reservations);
     this.admission = limits;
     const turns = new TurnList<boolean>(options.checksInvariants);

@@ -13,7 +13,7 @@ import { removeCompletedRefusals, noteRefused } from '../protocol/refused-sessio
 import type { AttachedNode } from './attached-node.ts';
 import { predecessorRefused, notUnacknowledged } from '../model/refusals.ts';
 import type { SettlementWriter } from './settlement-writer.ts';
-import type { Admission } from './admission/admission.ts';
+import type { CostAdmission } from './admission/admission.ts';
 
 type Propose = Extract<NodeMessage, { type: 'propose' }>;
 type Settle = Extract<NodeMessage, { type: 'settle' }>;
@@ -44,7 +44,7 @@ export class SequenceProposals {
   readonly #proposer: Proposer;
   readonly #dispatcher: Dispatcher;
   readonly #attachments: MasterContext['attachments'];
-  readonly #limits: Admission;
+  readonly #limits: CostAdmission;
   readonly #writer: SettlementWriter;
   readonly #scratch = new ByteWriter(scratchBytesKept);
 

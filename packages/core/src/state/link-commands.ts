@@ -3,7 +3,7 @@ import type { LogPosition } from '@lockstep/kernel';
 import { defaultPriority } from '../model/attributes.ts';
 import type { ByteReader } from '../model/commands/byte-reader.ts';
 import { commandType } from '../model/commands/format.ts';
-import { readHistory, readReceivedMessageHead } from '../model/commands/link-heads.ts';
+import { readDeliveryHistory, readReceivedMessageHead } from '../model/commands/link-heads.ts';
 import { readLinkEntry, readSeriesNote } from '../model/commands/links.ts';
 import type { LinkEntry } from '../model/commands/links.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
@@ -120,7 +120,7 @@ export class LinkCommands {
     if (!received.take(series, number, settled, refusal)) return false;
     if (followsLoss) this.#lastTaken.set(received, position);
     if (refusal !== null) return false;
-    const history = type === commandType.takeOverWithHistory ? readHistory(input) : null;
+    const history = type === commandType.takeOverWithHistory ? readDeliveryHistory(input) : null;
     input.skip(1);
     const part = read();
     this.#links.receivedHistory.note({ series: received.progress.id, broker: series.broker }, number, position);

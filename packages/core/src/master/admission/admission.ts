@@ -42,7 +42,7 @@ export interface Fullness {
  * Decides whether commands may enter the log (ADR 0035). It refuses only what would make an owner grow beyond a bound,
  * so a transaction that frees as much as it adds passes in a full broker. Commands in flight count as applied.
  */
-export class Admission {
+export class CostAdmission {
   readonly queues: QueueLimits;
   readonly reservations: Reservations = new Reservations();
   readonly #state: ReplicatedState;

@@ -134,7 +134,7 @@ export function writeHistory(out: ByteWriter, { deliveries = 0, redelivered, dea
   writeText(out, deadLetter.originalDestination);
 }
 
-export function readHistory(input: ByteReader): Required<DeliveryHistory> {
+export function readDeliveryHistory(input: ByteReader): Required<DeliveryHistory> {
   const [deliveries, flags] = [input.number(), input.byte()];
   const isDead = (flags & historyFlag.deadLetter) !== 0;
   const deadLetter = isDead ? { reason: readText(input), originalDestination: readText(input) } : null;
