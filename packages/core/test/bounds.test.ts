@@ -1,13 +1,15 @@
+import type { LogPosition } from '@lockstep/kernel';
 import t from 'tap';
 
 import { defaultPolicy, indexBytesOf } from '../src/index.ts';
-import type { BrokerOptions, Effect } from '../src/index.ts';
+import type { BrokerOptions, Effect, RecordPort } from '../src/index.ts';
 import { depthOf, got, hour, refusalOf, restart, topics, write } from './support/stream-readers.ts';
 import {
   Bench,
   deliveries,
   end,
   everywhere,
+  newMessage,
   replies,
   send,
   session,
@@ -185,6 +187,14 @@ t.test('declarations get half of the heap, and those that exist keep working', a
   t.equal(bench.broker.replica.state.costs.memoryBytes, memoryBytes, 'a snapshot gives the same account');
 });
 
+t.test('jobs count towards the heap, and those that have filled it still run', async (t) => {
+  const bench = new Bench({ heapBytesMax: 16 * kibibyte });
+  const effects = bench.do(subscribe('c', 1, '/topic/t'), ...times(200, () => send('p', '/topic/t', 'x', after(100))));
+  t.match(refusalOf(effects), /share of the heap/);
+  t.equal(deliveries(bench.pass(1000)).length, countReceipts(effects) - 1);
+  t.equal(bench.broker.replica.state.costs.all.heapBytes, 0);
+});
+
 t.test('jobs that wait for a full destination hold back no others, and run in their order later', async (t) => {
   let messagesMax = Infinity;
   const policyOf = (name: string) =>
@@ -203,6 +213,33 @@ t.test('jobs that wait for a full destination hold back no others, and run in th
   messagesMax = Infinity;
   bench.pass(1000);
   t.equal(got(bench.do(subscribe('d', 1, '/queue/full'))), ['first', ...bodies].join(' '));
+});
+
+t.test('waiting jobs run although their records together exceed the cache', async (t) => {
+  let limited: readonly string[] = [];
+  const policyOf = (name: string) =>
+    limited.includes(name) ? { ...defaultPolicy, bytesMax: 1, whenFull: 'reject' as const } : defaultPolicy;
+  const requested: LogPosition[] = [];
+  const records: RecordPort = { payload: () => null, read: (positions) => void requested.push(...positions) };
+  const bench = new Bench({ records, policyOf, hasQueueLimits: () => true });
+  /** Returns the most records that were requested together. */
+  const passAndRead = (rounds: number): number => {
+    let most = 0;
+    for (let round = 0; round < rounds; round++) {
+      bench.pass(200);
+      most = Math.max(most, requested.length);
+      for (const one of requested.splice(0)) bench.broker.master!.recordsRead([one], [bench.log.record(one)!]);
+    }
+    return most;
+  };
+  const message = { ...newMessage('', after(100, 1)), body: new Uint8Array(6 * mebibyte) };
+  const queues = times(6, (i) => `/queue/${i}`);
+  for (const destination of queues) bench.do({ type: 'send', session: session('p'), destination, message });
+  limited = queues;
+  passAndRead(8);
+  limited = queues.filter((queue) => queue !== '/queue/1');
+  t.ok(passAndRead(30) <= 1, 'few are read at a time');
+  t.equal(depthOf(bench, '/queue/1'), 2);
 });
 
 t.test('300 delayed messages for a full stream hold back no other job', async (t) => {
@@ -225,6 +262,15 @@ t.test('delayed messages that fill a host still come, and repeated ones wait', a
   other.do(send('p', '/queue@shop/q', 'x'.repeat(1000), after(100, 100)));
   other.pass(20_000);
   t.equal(depthOf(other, '/queue@shop/q'), 4);
+});
+
+t.test('jobs leave room for a run, however many queues their topic has', async (t) => {
+  const bench = new Bench({ ...limitedShop, indexBytesMax: 2 * indexBytesOf(170, 71) });
+  const job = (): UnsentRequest => send('p', '/topic@shop/t', '', after(100));
+  bench.do(...times(70, (i) => durable(`c${i}`, '/topic@shop/t', `s${i}`)));
+  const effects = bench.do(...times(3000, job));
+  t.same([countReceipts(effects), replies(effects).includes('p host-full')], [100, true]);
+  t.equal(deliveries(bench.pass(1000)).length, 70, 'the first has run');
 });
 
 t.test('a topic message that is larger than the backlog can wait for a busy subscriber', async (t) => {
