@@ -11,6 +11,7 @@ const codes = [
   'behind-refused',
   'queue-full',
   'client-id-in-use',
+  'host-full',
 ];
 
 t.test('refusal codes keep their numbers', async (t) => {
