@@ -352,3 +352,35 @@ t.test('a file that cannot be compared is refused with a remedy', async (t) => {
   t.match((await stranger.import(copy)).text, /has not replaced its cluster.*\n1 message imported into the broker/);
   t.match((await drill.reconcile([file!])).text, /^1 message imported/);
 });
+
+t.test('a backup has a waiting message whose record is replaced while it runs', async (t) => {
+  const drill = await Drill.open({ sizes: [1, 0], logSizes: { segmentBytes: 8192, tailBytesMax: 4096 } });
+  const { sites } = drill;
+  const churn = async (): Promise<void> => {
+    for (let round = 0; round < 6; round++) {
+      await drill.say(...sends('/queue/filler', ['x'.repeat(10_000)]));
+      await drill.take('/queue/filler');
+    }
+    await sites.pass(2000);
+  };
+  const padding = { padding: 'x'.repeat(10_000) };
+  // When the backup begins, the record of the job is in the record store, and that of `moved` in the log.
+  await drill.say(...sends('/queue/s', ['first'], { 'x-queue-type': 'stream' }));
+  await drill.say(...sends('/queue/s', ['job'], { ...padding, AMQ_SCHEDULED_DELAY: '8000' }));
+  await churn();
+  await drill.say(...sends('/queue/from', ['moved'], padding));
+  const { log, broker, services } = sites.master!;
+  const replaced = [...broker.replica.messages()].filter(({ destination }) => destination !== '/queue/s');
+  const blocks = (await sites.settle('the start', services.backups.begin()))!.blocks[Symbol.asyncIterator]();
+  await sites.settle('the first line', blocks.next());
+  const move = { type: 'move', queue: '/queue/from', to: '/queue/s', selector: null, count: null } as const;
+  await sites.settle('the move', services.queueAdmin.carryOut(move));
+  await sites.pass(8000);
+  await churn();
+  let text = '';
+  for (let block; (block = (await sites.settle('a block', blocks.next()))!).done !== true;) text += block.value.text;
+  t.same(Array.from(text.matchAll(/"body":"(\w+)"/g), ([, body]) => body).toSorted(), ['first', 'job', 'moved']);
+  await churn();
+  const later = await sites.settle('the records', log.readPayloads(replaced.map(({ position }) => position)));
+  t.same(later, ['gone', 'gone'], 'the end of the backup frees them');
+});

@@ -3,7 +3,7 @@ import type { NodeId, Timer, Clock, LogPosition } from '@lockstep/kernel';
 import type { ExportBlock } from '../export/export-blocks.ts';
 import type { AskingNode } from '../requests/node-requests.ts';
 import { Replica } from '@lockstep/core';
-import type { PayloadRead } from '@lockstep/raft-log';
+import type { ReplicatedLog } from '@lockstep/raft-log';
 import { exportBlocks } from '../export/export-blocks.ts';
 import type { BackupPage, BackupPageRequest } from './types.ts';
 
@@ -20,7 +20,7 @@ export interface BackupServicePorts extends AskingNode {
   readonly replica: Pick<Replica, 'snapshot' | 'applied'>;
   /** Id of the logical broker. */
   readonly id: string;
-  readonly records: { readPayloads(positions: readonly LogPosition[]): Promise<readonly PayloadRead[]> };
+  readonly records: Pick<ReplicatedLog, 'readPayloads' | 'pinRecords'>;
   readonly isMaster: () => boolean;
 }
 
@@ -129,11 +129,12 @@ async function readNext(blocks: AsyncGenerator<ExportBlock, void>): Promise<Back
 const pollMs = 20;
 /** How long a node that is behind may take to apply everything that has been acknowledged. */
 const catchUpTimeoutMs = 30_000;
+const goneText =
+  'was deleted from the node that makes the copy, because its disk is at its limit or it has fallen behind the master: repeat the backup';
 
 /**
- * Exports all messages that this node's log holds once it has applied all entries up to `applied`. Messages that are
- * settled meanwhile may be missing. Needs the memory of a second index of all messages. @throws Error if a message
- * can't be read or the node is too far behind.
+ * Exports all messages that this node's log holds once it has applied all entries up to `applied`. Needs the memory of
+ * a second index of all messages. @throws Error if a message can't be read or the node is too far behind.
  */
 async function* backupCopy(
   { clock, replica, id, records }: BackupServicePorts,
@@ -146,22 +147,29 @@ async function* backupCopy(
       throw new Error('the node that should make the copy is too far behind the master');
     await pause(pollMs);
   }
-  const copy = new Replica();
-  const restore = copy.restore(() => {});
-  for (const chunk of replica.snapshot()) {
-    restore.write(chunk);
-    // Lets the broker process messages in between.
-    await pause(0);
-  }
-  restore.finish();
-  const read = async (positions: readonly LogPosition[]): Promise<(Uint8Array | null)[]> => {
+  const read = async (positions: readonly LogPosition[]): Promise<Uint8Array[]> => {
     // Records in memory are returned within the same turn.
     await pause(0);
     const found = await records.readPayloads(positions);
     return found.map((record, i) => {
       if (record === 'lost') throw new Error(`message ${positions[i]} is damaged on all members and can't be read`);
-      return record === 'gone' ? null : record;
+      if (record === 'gone') throw new Error(`message ${positions[i]} ${goneText}`);
+      return record;
     });
   };
-  yield* exportBlocks({ replica: copy, id, read });
+  // A released record need not mean a settled message: a job that fires and a copy replace the record of a waiting one.
+  const unpin = records.pinRecords();
+  try {
+    const copy = new Replica();
+    const restore = copy.restore(() => {});
+    for (const chunk of replica.snapshot()) {
+      restore.write(chunk);
+      // Lets the broker process messages in between.
+      await pause(0);
+    }
+    restore.finish();
+    yield* exportBlocks({ replica: copy, id, read });
+  } finally {
+    unpin();
+  }
 }

@@ -1,3 +1,5 @@
+import { assert } from '@lockstep/kernel';
+
 /**
  * The positions of the live records: those that the state machine still refers to. Stored as a bitmap in pages, and
  * only pages with set bits exist: a full page costs one bit per position, and gaps between distant live records cost
@@ -132,6 +134,21 @@ export class LiveSet implements LivePositions {
     this.#lastNumber = -1;
     this.#last = null;
     return frozen;
+  }
+
+  /** The positions of all these sets, which `freeze` has returned. Pages that they share are not copied. */
+  static union(sets: readonly LivePositions[]): LivePositions {
+    const all = new LiveSet();
+    for (const set of sets) {
+      assert(set instanceof LiveSet, 'only frozen sets are joined');
+      for (const [number, page] of set.#pages) {
+        const known = all.#pages.get(number) ?? page;
+        const words = known === page ? null : known.words.map((word, i) => word | page.words[i]!);
+        all.#pages.set(number, words ? { words, count: countBits(words, 0, pagePositions - 1), owner: all } : page);
+      }
+    }
+    for (const { count } of all.#pages.values()) all.#size += count;
+    return all;
   }
 
   #writablePage(number: number, create: boolean): Page | null {

@@ -156,6 +156,14 @@ export class ReplicatedLog {
   }
 
   /**
+   * Keeps the records that are live now readable until the returned function is called. The hard limit of the disk and
+   * a snapshot from the leader override this.
+   */
+  pinRecords(): () => void {
+    return this.#loop?.snapshots.taker.pinRecords() ?? (() => {});
+  }
+
+  /**
    * Whether this member leads, has recently heard from a majority, and has applied all entries committed before its
    * term. Elapsed time is counted first: after a stall of this process the answer is false until a majority has replied
    * again.

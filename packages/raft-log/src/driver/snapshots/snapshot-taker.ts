@@ -3,6 +3,7 @@ import type { RaftNode } from '../../node/index.ts';
 import type { DurableSnapshot } from '../compaction/compaction.ts';
 import type { DriverContext } from '../context.ts';
 import { LiveSet } from '../live-set.ts';
+import type { LivePositions } from '../live-set.ts';
 
 /** Pause after a snapshot failed because the disk was full. */
 const retryMs = 60_000;
@@ -30,6 +31,7 @@ export class SnapshotTaker {
   #reclaimableBytes = 0;
   /** On a witness: entries up to this index are no longer needed. Null on other members. */
   #releasedIndex: number | null;
+  readonly #pinned = new Set<LivePositions>();
   #isChecking = false;
   #retryAtMs = Number.NEGATIVE_INFINITY;
 
@@ -41,6 +43,24 @@ export class SnapshotTaker {
     this.#releasedIndex = isWitness ? 0 : null;
     this.#capturedIndex = context.appliedIndex;
     this.durableSnapshot = { index: context.appliedIndex, live: context.live.freeze() };
+  }
+
+  /** `durableSnapshot` with the pinned records. No other records below it need to stay on disk. */
+  get kept(): DurableSnapshot {
+    const { index, live } = this.durableSnapshot;
+    return { index, live: this.#withPinned(live) };
+  }
+
+  /** See `ReplicatedLog.pinRecords`. */
+  pinRecords(): () => void {
+    const live = this.#context.live.freeze();
+    this.#pinned.add(live);
+    return () => void this.#pinned.delete(live);
+  }
+
+  #withPinned(live: LivePositions): LivePositions {
+    const isIgnored = this.#pinned.size === 0 || this.#context.diskLimits.state.pressure === 'hard';
+    return isIgnored ? live : LiveSet.union([live, ...this.#pinned]);
   }
 
   /** Called when a leader's snapshot has replaced the state. */
@@ -142,7 +162,7 @@ export class SnapshotTaker {
       const [frozen, chunks] = [live.freeze(), machine.snapshot()];
       const reclaimedBytes = this.#reclaimableBytes;
       this.#capturedIndex = index;
-      await storage.saveSnapshot(index, term, chunks, frozen, stored);
+      await storage.saveSnapshot(index, term, chunks, this.#withPinned(frozen), stored);
       this.isTaking = false;
       // A newer snapshot from a leader may have been installed meanwhile.
       if (storage.snapshot?.index === index) {

@@ -66,7 +66,7 @@ export class Snapshots {
       this.#maintenance.wake();
       this.#reportSnapshot();
     });
-    this.#maintenance = new StoreMaintenance(context, () => this.taker.durableSnapshot, repair);
+    this.#maintenance = new StoreMaintenance(context, () => this.taker.kept, repair);
     storage.setLogRetention(() => this.#heldIndex);
     this.#maintenance.start();
     // After a repair, the log of a single node ends with the removal of the messages that the node lacks.
@@ -217,7 +217,7 @@ export class Snapshots {
     if (!this.#wasLogHeld) return;
     this.#wasLogHeld = false;
     // The next snapshot would remove the kept segments too, but may be a long time away.
-    const { index, live } = this.taker.durableSnapshot;
+    const { index, live } = this.taker.kept;
     this.#context.storage.retireSegments(index, live).then(() => this.#maintenance.wake(), this.#context.fail);
   }
 
