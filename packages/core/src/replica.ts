@@ -3,7 +3,7 @@ import type { LogPosition } from '@lockstep/kernel';
 
 import { DamagedImports } from './model/commands/damaged-imports.ts';
 import { DestinationNames } from './model/commands/destination-names.ts';
-import { fromCopy, unusedOffsetAt } from './model/commands/streams.ts';
+import { unusedOffsetAt } from './model/commands/streams.ts';
 import type { Binding, Collector, Declaration } from './model/declarations.ts';
 import type { LiveRecords } from './model/live-records.ts';
 import type { Ancestor } from './model/recovery.ts';
@@ -94,15 +94,18 @@ export class Replica {
     noteSuccession(this.#state, ancestor, [...missing, ...this.#commands.lostEntries.positions], live);
   }
 
-  /**
-   * For a log that has lost its end: readers that resume at the lost offsets learn of a gap. `copiedAtMs`: the
-   * present time, if the same data may have been continued before.
-   */
-  loseEnd(copiedAtMs: number | null = null): void {
+  /** For a log that has lost its end: readers that resume at the lost offsets learn of a gap. */
+  loseEnd(): void {
     const { streams } = this.#state.messages;
-    if (copiedAtMs !== null && streams.hasOrigin)
-      streams.offsets.jump(fromCopy, this.applied, unusedOffsetAt(copiedAtMs));
     streams.isEndLost = streams.isEnabled;
+  }
+
+  /** For a log that continues after a far position. `mayBeCopy`: the same data may have been continued before. */
+  skipTo(position: number, nowMs: number, mayBeCopy: boolean): void {
+    const { hasOrigin, offsets } = this.#state.messages.streams;
+    const hasBase = offsets.offsetOf(position) > position;
+    // The snapshot has that position, so it gets a new offset too.
+    if (hasOrigin && (mayBeCopy || hasBase)) offsets.skip(this.applied, position - 1, unusedOffsetAt(nowMs));
   }
 
   /** For a log that has lost entries, records or its end. */

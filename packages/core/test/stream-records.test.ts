@@ -2,7 +2,9 @@ import t from 'tap';
 
 import { defaultPolicy, DestinationPattern, fromRepair, offsetJumpCommand } from '../src/index.ts';
 import type { Effect, RetentionRule } from '../src/index.ts';
+import { unusedOffsetAt } from '../src/model/commands/streams.ts';
 import { findLostRetention } from '../src/model/retention-rules.ts';
+import { StreamOffsets } from '../src/state/stream-offsets.ts';
 import { got, read, restart, sendAll, startOf, write } from './support/stream-readers.ts';
 import { Bench, send } from './support/test-bench.ts';
 
@@ -136,4 +138,28 @@ t.test('after a repair with unknown effects, the origin does not vouch for an ea
   bench.log.propose([offsetJumpCommand(fromRepair, 0)]);
   bench.rest();
   t.equal(got(bench.do(read('/queue/s', { offset, origin }))), '!2');
+});
+
+t.test('offsets stay below those of a later restore, however far the log skips', async (t) => {
+  const [timeMs, far] = [1_800_000_000_000, 7e12];
+  const restored = (atMs: number): number => {
+    const offsets = new StreamOffsets();
+    offsets.jump('other', 5, unusedOffsetAt(atMs));
+    return offsets.offsetOf(6);
+  };
+  for (const isRestored of [false, true]) {
+    const offsets = new StreamOffsets();
+    if (isRestored) offsets.jump('first', 5, unusedOffsetAt(timeMs));
+    const [kept, lost] = [offsets.offsetOf(20), offsets.offsetOf(30)];
+    offsets.skip(20, far, unusedOffsetAt(timeMs + 1000));
+    const recovered = offsets.offsetOf(far + 9);
+    offsets.jump('second', far + 10, unusedOffsetAt(timeMs + 2000));
+    const all = [kept, lost, recovered, offsets.offsetOf(far + 11), restored(timeMs + 3000)];
+    t.same(
+      all,
+      all.toSorted((one, other) => one - other),
+    );
+    const positions = [kept, lost, recovered].map((offset) => offsets.resumeAt(offset, undefined)?.position);
+    t.same(positions, [20, 30, far + 9]);
+  }
 });

@@ -58,8 +58,17 @@ export class StreamOffsets {
     return origin !== '' && origin === this.origin;
   }
 
-  /** The base never falls. */
-  jump(from: string, position: number, base: number): void {
-    this.jumps.push({ from, position, base: Math.max(this.jumps.at(-1)?.base ?? 0, base) });
+  /** The offsets after that position exceed `unused`. */
+  jump(from: string, position: number, unused: number): void {
+    this.jumps.push({ from, position, base: Math.max(this.jumps.at(-1)?.base ?? 0, unused - position) });
+  }
+
+  /**
+   * The log skips the positions from `last` to `position`. The base falls by as much as `unused` allows: otherwise the
+   * offsets would run ahead of the clock, and those of a later restore would be lower.
+   */
+  skip(last: number, position: number, unused: number): void {
+    if (unused <= this.offsetOf(last)) this.jump(fromCopy, position, unused);
+    else this.jumps.push({ from: fromCopy, position, base: Math.max(0, unused - position) });
   }
 }

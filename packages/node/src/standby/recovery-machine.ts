@@ -44,10 +44,11 @@ export function createRecoveryMachine(
       if (others.size > 0) for (const { position } of replica.messages()) others.delete(position);
       return positions.length - others.size;
     },
+    skipTo: (position) => replica.skipTo(position, clock.wallMs(), known.mayBeCopy === true),
     snapshot: () => {
       if (losses.isEndLost || losses.mayHideDeliveries === true) replica.linkRecovery.markAllWaiting();
       replica.linkRecovery.finish(clock.wallMs(), losses);
-      if (losses.isEndLost) replica.loseEnd(known.mayBeCopy === true ? clock.wallMs() : null);
+      if (losses.isEndLost) replica.loseEnd();
       return replica.snapshot();
     },
     restore: (refersTo) => {

@@ -89,6 +89,8 @@ export interface RecoveryMachine extends StateMachine {
     records: LivePositionSource,
     former: FormerLog | null,
   ): void;
+  /** Called just before `snapshot`: the log continues after this position. */
+  skipTo(position: LogPosition): void;
   /** The number of these records that hold waiting messages, unlike the parts of an open transaction. */
   countMessages(positions: readonly LogPosition[]): number;
 }

@@ -100,7 +100,7 @@ export async function finishTakeover(ports: ClosedLogPorts, machine: RecoveryMac
  * as it is afterwards.
  * @throws CorruptionError, NewerFormatError, DiskError
  */
-export function skipLostEntries(ports: ClosedLogPorts, machine: StateMachine): Promise<void> {
+export function skipLostEntries(ports: ClosedLogPorts, machine: RecoveryMachine): Promise<void> {
   return withStorage(ports, async (storage) => {
     const live = await replay(storage, machine);
     await skipTo(positionAfterLoss(storage.recovered.lastIndex, ports.clock.wallMs()), storage, machine, live);
@@ -233,9 +233,10 @@ export function findMissing(storage: Storage, live: LiveSet): readonly LogPositi
   return missing;
 }
 
-async function skipTo(position: number, storage: Storage, machine: StateMachine, live: LiveSet): Promise<void> {
+async function skipTo(position: number, storage: Storage, machine: RecoveryMachine, live: LiveSet): Promise<void> {
   const { hardState, lastIndex, configurations } = storage.recovered;
   const configuration = configurations.at(-1) ?? null;
+  machine.skipTo(position as LogPosition);
   const snapshot = await storage.snapshots.create(position, hardState.term, configuration, machine.snapshot());
   await storage.installSnapshot(snapshot, null, { committedIndex: lastIndex, live });
 }
