@@ -44,11 +44,11 @@ t.test(
 
     cluster.revive(keeper);
     const advice =
-      /this node has kept its data: save its messages with `lockstep export (\S+) FILE --from-entry (\d+)`/;
+      /this node has kept its data: bring its messages into the running broker with `lockstep reconcile (\S+) --from-entry (\d+) --yes`/;
     const [, data, entry] = await until('the advice', () => advice.exec(readFileSync(`${keeper.data}.log`, 'utf8')));
     await until('the node to end', () => keeper.process === null);
 
-    // The operator removes the node before its messages are exported.
+    // The operator removes the node before its messages are brought back.
     const admin = ['--admin', `127.0.0.1:${master.adminPort}`];
     t.match(await lockstep('members', 'remove', keeper.id, ...admin), { code: 0, stdout: /keep its data/ });
     await until(
@@ -56,7 +56,7 @@ t.test(
       async () => !(await lockstep('members', '--json', ...admin)).stdout.includes(`"${keeper.id}"`),
     );
     cluster.revive(keeper);
-    const remedy = `save its messages with \`lockstep export DATA FILE --from-entry ${entry}\``;
+    const remedy = `\`lockstep reconcile DATA --from-entry ${entry} --yes\``;
     await until('the remedy in the log', () => readFileSync(`${keeper.data}.log`, 'utf8').includes(remedy));
     // The node may log this before its admin port is open.
     const alarms = await until('the alarm', async () => {
@@ -69,7 +69,9 @@ t.test(
 
     const file = join(cluster.directory, 'saved.jsonl');
     t.match(await lockstep('export', data!, file, '--from-entry', entry!), { code: 0, stdout: /^20 messages written/ });
-    t.match(await lockstep('import', file, ...admin), { code: 0 });
+    const reconcile = ['reconcile', data!, '--from-entry', entry!, '--yes', ...admin];
+    t.match(await lockstep(...reconcile), { code: 0, stdout: /^20 messages imported/ });
+    t.match(await lockstep(...reconcile), { code: 0, stdout: /^0 messages imported/ });
 
     const client = await RawClient.connected(master.stompPort);
     client.say('SUBSCRIBE\nid:0\ndestination:/queue/q\n\n\0');

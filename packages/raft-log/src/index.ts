@@ -25,7 +25,7 @@ export type { LeaderTerm } from './driver/cluster/election-logger.ts';
 export type { DiskPressure, DiskState, DiskUsage } from './driver/disk-limits/disk-limits.ts';
 export { reserveFileName } from './driver/disk-limits/reserved-disk.ts';
 export { LogDamageError } from './driver/loop/peer-reads.ts';
-export { DivergenceError } from './node/index.ts';
+export { describeRescue, DivergenceError } from './node/index.ts';
 export type { PayloadRead } from './driver/records/payload-reader.ts';
 export { certifies } from './driver/peers/validate-hello.ts';
 export { FrameReader } from './driver/peers/frames.ts';

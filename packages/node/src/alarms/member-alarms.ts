@@ -1,4 +1,5 @@
 import type { NodeId } from '@lockstep/kernel';
+import { describeRescue } from '@lockstep/raft-log';
 import type { LogMemberStatus, RemovedEntries } from '@lockstep/raft-log';
 
 import type { MasterWait } from '../explain/types.ts';
@@ -86,8 +87,7 @@ function removal(node: NodeId, entries: RemovedEntries): AlarmCondition {
   }
   if (entries.kind === 'missing') {
     const reason = `${removed}; it has committed entries that the members lack, and may have the only copies of confirmed messages`;
-    const flag = entries.fromIndex === null ? '' : ` --from-entry ${entries.fromIndex}`;
-    const remedy = `keep its data: stop it, save its messages with \`lockstep export DATA FILE${flag}\`, and bring them into the running broker with \`lockstep import FILE\`; ${rejoin}`;
+    const remedy = `keep its data: stop it, ${describeRescue('DATA', entries.fromIndex)}; ${rejoin}`;
     return { code: 'removed', severity: 'critical', about: null, reason, remedy };
   }
   const reason = `${removed}; it can't tell whether the members have all of its confirmed messages`;

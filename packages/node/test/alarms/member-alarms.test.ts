@@ -20,7 +20,7 @@ t.test('a removed node raises an alarm about its removal, not about a missing ma
   const [unknown] = memberAlarms({ ...facts, removed: { kind: 'unknown' } });
   t.match(unknown, { severity: 'warning', remedy: /`lockstep export DATA FILE`/ });
   const [missing] = memberAlarms({ ...facts, removed: { kind: 'missing', fromIndex: 7 } });
-  t.match(missing, { severity: 'critical', remedy: /`lockstep export DATA FILE --from-entry 7`/ });
+  t.match(missing, { severity: 'critical', remedy: /`lockstep reconcile DATA --from-entry 7 --yes`/ });
   for (const { remedy, isLogged } of [unknown!, missing!])
     t.same([/delete/.test(remedy), isLogged], [false, undefined]);
   t.end();
