@@ -75,8 +75,10 @@ export class NetCost {
       if (this.streams !== null) this.streamDestination ||= destination;
       if (options.hasQueueLimits() && !(waits && isOfTopic)) this.#addToLimit(queue, count, size, isOfTopic);
     }
-    if (waits) recordBytes = this.#addToQueue(inHostOf(destination, jobQueue), count, size, this.all, host);
-    else if (isOfTopic && state.links.needsStored(readRouteTopic(destination), true)) {
+    if (waits) {
+      recordBytes = this.#addToQueue(inHostOf(destination, jobQueue), count, size, this.all, host);
+      for (const cost of [this.all, host]) cost?.addJobs(count);
+    } else if (isOfTopic && state.links.needsStored(readRouteTopic(destination), true)) {
       this.all.addUnqueued(count, 0);
       host?.addUnqueued(count, size);
       recordBytes = size;
@@ -103,6 +105,7 @@ export class NetCost {
     this.isExchange ||= messages > 0;
     this.all.addMessages(-messages, -recordBytes, queue.overheadBytes, 0);
     this.#hostOf(name)?.addMessages(-messages, -bytes, queue.overheadBytes, 0);
+    if (queue.isOfJobs) for (const cost of [this.all, this.#hostOf(name)]) cost?.addJobs(-messages);
     if (this.queues?.has(name) === true && options.policyOf(name).countsUnacknowledged)
       addAmount(this.queues, name, -messages, -bytes);
     return this;
@@ -129,7 +132,7 @@ export class NetCost {
     for (const cost of [this.all, this.#hostOf(queue)]) cost?.addMessages(-1, 0, overheadBytesOf(queue), -1);
   }
 
-  /** Returns the bytes by which the queue grows. `all` null: only the streams are charged. */
+  /** Returns the bytes by which the queue grows. `all` null: the message is a job, and does not enter it yet. */
   #addToQueue(name: string, count: number, size: number, all: Cost | null, host: Cost | null): number {
     const { state, options, opening } = this.#ports;
     const queue = state.queues.get(name);
@@ -153,7 +156,9 @@ export class NetCost {
       cost.addMessages(messages, cost === all ? 0 : bytes, overheadBytes, Number(opens));
       cost.overheadBytes -= waivedBytes;
     }
-    if (opens && all !== null) this.#open(name, isStream);
+    // Jobs must leave room for one run. Otherwise they could take all of it, and no consumer could free any.
+    if (opens && all === null) for (const cost of [this.all, host]) cost?.addMessages(1, 0, overheadBytes, 1);
+    if (opens) this.#open(name, isStream);
     return bytes;
   }
 
