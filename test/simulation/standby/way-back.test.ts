@@ -377,9 +377,13 @@ t.test('a backup has a waiting message whose record is replaced while it runs', 
   await sites.settle('the move', services.queueAdmin.carryOut(move));
   await sites.pass(8000);
   await churn();
-  let text = '';
-  for (let block; (block = (await sites.settle('a block', blocks.next()))!).done !== true;) text += block.value.text;
-  t.same(Array.from(text.matchAll(/"body":"(\w+)"/g), ([, body]) => body).toSorted(), ['first', 'job', 'moved']);
+  const readRest = async (): Promise<string> => {
+    const block = await blocks.next();
+    return block.done === true ? '' : block.value.text + (await readRest());
+  };
+  const text = (await sites.settle('the backup', readRest()))!;
+  const bodies = Array.from(text.matchAll(/"body":"(\w+)"/g), (match) => match[1]!);
+  t.same(bodies.toSorted(), ['first', 'job', 'moved']);
   await churn();
   const later = await sites.settle('the records', log.readPayloads(replaced.map(({ position }) => position)));
   t.same(later, ['gone', 'gone'], 'the end of the backup frees them');
