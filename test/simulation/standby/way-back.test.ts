@@ -296,7 +296,8 @@ for (const order of ['together', 'first site first', 'second site first'] as con
     t.same(await drill.take('/queue/q'), ['first site*', 'second site*']);
   });
 
-t.test('a linked broker gets once what waited for it, however many subscriptions get the message here', async (t) => {
+/** The broker `far` has a link to whichever site serves. */
+async function openLinkedDrill(): Promise<Drill> {
   const drill = await Drill.open({ acceptsLinks: true });
   const { sites } = drill;
   const process = sites.world.host('far').start();
@@ -320,6 +321,31 @@ t.test('a linked broker gets once what waited for it, however many subscriptions
     }),
   );
   await sites.until('the link', () => far!.services.links.details.some(({ state }) => state === 'open'));
+  return drill;
+}
+
+t.test('messages for a linked broker wait until it has asked the new master for them', async (t) => {
+  const drill = await openLinkedDrill();
+  const { sites } = drill;
+  const received: string[] = [];
+  sites.cutLine();
+  (await drill.connect({ id: 'far' as NodeId }, received)).say([durable('far')]);
+  await sites.pass(500);
+  for (const node of ['a', 'd']) sites.world.wires.cut('far', node);
+  await drill.say(...sends('/topic/news', ['n'], { persistent: 'true' }));
+  const [file] = await drill.takeOver();
+  t.match((await drill.reconcile([file!])).error, /nothing was imported: .* for linked brokers, and none asks for them/);
+  t.match((await drill.reconcile([file!], { partial: true })).text, /left out: 1 message of \/topic\/news/);
+  sites.world.wires.heal('far', 'd');
+  await sites.pass(20_000);
+  t.match((await drill.reconcile([file!])).text, /^1 message imported/);
+  await sites.until('the message', () => received.length > 0);
+  t.same(received, ['n*']);
+});
+
+t.test('a linked broker gets once what waited for it, however many subscriptions get the message here', async (t) => {
+  const drill = await openLinkedDrill();
+  const { sites } = drill;
   const received: string[] = [];
   (await drill.connect({ id: 'far' as NodeId }, received)).say([durable('far')]);
   await drill.say(durable('one'), durable('two'));

@@ -1,5 +1,5 @@
 import { readMessage } from '@lockstep/core';
-import { hostOf, isRetainedQueue, isTopicBacklog } from '@lockstep/kernel';
+import { hostOf, isRetainedQueue, isTopicBacklog, isNamedTopic, plainName } from '@lockstep/kernel';
 import { topicMatcher } from '@lockstep/node';
 import type { BrokerQueueFacts, ExportedBinding, ExportedStream } from '@lockstep/node';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
@@ -13,6 +13,7 @@ export const reasons = {
   ended: 'the queue or subscription has ended since',
   changed: 'the subscription has changed since',
   hostRemoved: 'the virtual host has been removed since',
+  notAskedFor: 'no linked broker asks for them',
   notRetained: 'the topic does not retain messages',
   displaced: 'newer messages have taken their place',
 } as const;
@@ -42,11 +43,14 @@ export class ImportPlan {
   /** Numbers of messages by queue. */
   readonly leftOut: Map<string, Map<OmissionReason, number>> = new Map();
   readonly #broker: BrokerView;
+  readonly #isPartial: boolean;
   readonly #rooms = new Map<string, Room>();
   /** The time of the SEND that has each duplicate id in this import. */
   readonly #sendsById = new Map<string, number>();
 
-  constructor(broker: BrokerView) {
+  /** `isPartial`: the operator gives up the messages that no linked broker asks for. */
+  constructor(broker: BrokerView, isPartial: boolean) {
+    this.#isPartial = isPartial;
     this.#broker = broker;
   }
 
@@ -135,6 +139,14 @@ export class ImportPlan {
     if (!facts.hasHost) {
       const remedy = 'add it with `lockstep hosts add`, and run the command again';
       const text = `the logs have messages or subscriptions of the virtual host ${hostOf(queue)}, which the broker lacks`;
+      throw new CommandError(exitCodes.failed, `nothing was imported: ${text}; ${remedy}`);
+    }
+    if (isNamedTopic(queue) && !facts.isUsed) {
+      if (this.#isPartial) return 'notAskedFor';
+      // The broker hears of a subscription from after the shared entry only when its link is up.
+      const text = `the logs have messages of ${plainName(queue)} for linked brokers, and none asks for them`;
+      const remedy =
+        'run the command again when `lockstep links` shows the links up, or give these messages up with `--partial`';
       throw new CommandError(exitCodes.failed, `nothing was imported: ${text}; ${remedy}`);
     }
     if (isRetainedQueue(queue) && !facts.retains) return 'notRetained';

@@ -1,4 +1,4 @@
-import { hostOf } from '@lockstep/kernel';
+import { hostOf, isNamedTopic } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
 import type { Binding, Declaration } from '../model/declarations.ts';
@@ -25,7 +25,7 @@ export interface ComparisonQuery {
 export interface QueueFacts {
   readonly binding: (Binding & { readonly owner: string | null; readonly position: number }) | null;
   readonly isStream: boolean;
-  /** It has messages or consumers. */
+  /** It has messages or consumers. For a topic: a linked broker asks for its messages. */
   readonly isUsed: boolean;
   /** Its virtual host has been removed since the shared entry, and may have been added again. */
   readonly isHostRemoved: boolean;
@@ -99,7 +99,7 @@ function describeQueue({ state, options, attachments }: MasterContext, name: str
             position: bound.position,
           },
     isStream,
-    isUsed: length > 0 || attachments.isUsed(name),
+    isUsed: isNamedTopic(name) ? state.links.needsStored(name, true) : length > 0 || attachments.isUsed(name),
     isHostRemoved: (state.hostRemovals.get(hostOf(name)) ?? 0) > shared,
     retains: retainsMessages(policy),
     keepsOnlyLast: retained === 1,
