@@ -110,21 +110,16 @@ export class StreamCursor implements CopySource, Replay {
     // A message that has arrived during the search is new, and must not hide the ones before it.
     this.#from = this.#offset = this.#first = Math.min(last || first, end + 1);
     this.#noteRemoved(holesFrom, holesThrough);
+    // This client has started earlier, so it also misses what other streams have removed behind the first message.
+    if (isGap) yield* this.#noteAllRemoved();
     this.isReady = true;
   }
 
   /** Continues at `offset`, in a state that may have removed any message. */
   *resume(): Steps {
-    const { streams } = this.#context.state.messages;
     this.isReady = false;
     this.#refilling = null;
-    for (const source of this.sources) {
-      const { records } = streams;
-      this.#noteRemoved(
-        0,
-        isPattern(source) ? yield* records.removedThroughAny(source) : records.removedThrough(queueOf(source)),
-      );
-    }
+    yield* this.#noteAllRemoved();
     this.#first = Infinity;
     for (const queue of this.#filledStreams()) {
       if (queue?.list.findFrom(this.#from) === true) {
@@ -222,6 +217,16 @@ export class StreamCursor implements CopySource, Replay {
     if (records.shared.lapsed !== this.#lapsed && isTopic(this.sources[0]!))
       this.#noteRemoved(0, (this.#lapsed = records.shared.lapsed));
     return records.hasHoleBetween(this.#offset, position, this.sources);
+  }
+
+  *#noteAllRemoved(): Steps {
+    for (const source of this.sources) {
+      const records = this.#records;
+      this.#noteRemoved(
+        0,
+        isPattern(source) ? yield* records.removedThroughAny(source) : records.removedThrough(queueOf(source)),
+      );
+    }
   }
 
   /** Messages were removed between these positions. `through` 0: none was. */
