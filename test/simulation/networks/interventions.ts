@@ -63,7 +63,7 @@ function repair(stage: NetworkStage): (() => void) | null {
       world.wires.breakConnections(name, other.name);
       world.wires.heal(name, other.name);
     }
-    runCommand(broker, (process) => damageAndRepair(stage, process, isInTransfer));
+    runCommand(broker, (process) => damageAndRepair(stage, broker.id, process, isInTransfer));
   });
   return () => {};
 }
@@ -160,7 +160,12 @@ async function examineEntry(stage: NetworkStage, stored: StoredMessages, positio
 }
 
 /** Flips a bit, and runs `lockstep repair --yes`. */
-async function damageAndRepair(stage: NetworkStage, process: SimProcess, isInTransfer: boolean): Promise<void> {
+async function damageAndRepair(
+  stage: NetworkStage,
+  broker: string,
+  process: SimProcess,
+  isInTransfer: boolean,
+): Promise<void> {
   const { random, history, events, log } = stage;
   const { device, name } = process.host;
   const stored = await StoredMessages.read(device);
@@ -181,6 +186,8 @@ async function damageAndRepair(stage: NetworkStage, process: SimProcess, isInTra
   const counts = Array.from(report.matchAll(/(\d+) (?:more )?message/g), ([, count]) => Number(count));
   const reportedMax = report.includes('at least') ? Infinity : counts.reduce((sum, count) => sum + count, 0);
   events.count(`repairs that report ${reportedMax === 0 ? 'no' : 'a'} loss`);
+  // Behind other damage, nothing shows that the last write was never confirmed, so its transactions count as lost.
+  if (stored.survey.damages.some(({ kind }) => kind === 'torn')) history.torn.push(...history.unconfirmedAt(broker));
   history.repairs.push({ destroyed: excuse(), reportedMax });
   await repairDisk(process.disk, data, async () => {}, process);
   const [left] = (await survey(process)).damages.filter(({ kind }) => kind !== 'torn');

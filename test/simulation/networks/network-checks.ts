@@ -108,7 +108,8 @@ export function checkNetworkAccounts(brokers: readonly SimBroker[], history: Net
       for (const reason of destroyingReasons)
         if (left[reason] > 0 && reason !== 'lost') faults.push(`${queue}: ${left[reason]} ${reason}`);
     }
-    const lostMax = sent.flatMap(({ excuses }) => excuses).filter((excuse) => excuse === 'destroyed').length;
+    const destroyed = sent.flatMap(({ excuses }) => excuses).filter((excuse) => excuse === 'destroyed');
+    const lostMax = destroyed.length + history.torn.filter((id) => sent.some((one) => one.id === id)).length;
     if (lost > lostMax) faults.push(`${queue}: ${lost} lost, and ${lostMax} damaged`);
     const consumed = acknowledged + (history.forgottenAcks.get(queue) ?? 0);
     const least = history.hasLostCounts ? 0 : sent.filter((message) => !mayBeLost(message)).length;

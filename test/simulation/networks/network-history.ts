@@ -22,6 +22,8 @@ export class NetworkHistory extends History {
   readonly repairs: { readonly destroyed: ReadonlySet<string>; readonly reportedMax: number }[] = [];
   /** By queue, the acknowledgements that restored brokers had counted since their backups. */
   readonly forgottenAcks: Map<string, number> = new Map();
+  /** The messages that waited for their receipts when a repair took an interrupted write for a lost end. */
+  readonly torn: string[] = [];
   /** A repair has lost the entry with which a broker began to count. */
   hasLostCounts = false;
   readonly #hasSingleRoutes: boolean;
