@@ -111,7 +111,7 @@ export class Replica {
   /** For a log that has lost entries, records or its end. */
   get linkRecovery(): Pick<
     LinkRecovery,
-    'isUnfinished' | 'unforwarded' | 'topicMessages' | 'finish' | 'markAllWaiting'
+    'broker' | 'isUnfinished' | 'unforwarded' | 'topicMessages' | 'finish' | 'markAllWaiting'
   > {
     return this.#commands.linkRecovery;
   }
@@ -171,7 +171,9 @@ export class Replica {
         const state = reader.finish();
         state.links.continueHistory(this.#state.links, state.applied);
         this.#state = state;
+        const { broker } = this.linkRecovery;
         this.#commands = new StateCommands(state, this.#names);
+        this.linkRecovery.broker = broker;
       },
     };
   }

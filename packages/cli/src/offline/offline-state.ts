@@ -60,6 +60,7 @@ export async function loadOfflineState(
     await readSnapshotChunks(disk, snapshot, (chunk) => restore.write(chunk));
     restore.finish([]);
   }
+  broker.replica.linkRecovery.broker = survey.identity?.broker ?? '';
   const reader = new SurveyedRecordReader(disk, survey);
   const lacksBeginning = log.firstIndex > 1 && snapshot?.intact !== true;
   if (lacksBeginning) broker.replica.loseBeginning(log.firstIndex as LogPosition);

@@ -130,7 +130,13 @@ export async function repairDisk(
   const records = new Set(state.bodiless.map(({ position }) => position));
   // Linked brokers must not continue their series with one that has forgotten some of its numbers.
   const affectsLinks = repeatsTransfers || (state.broker.replica.hasLinked && records.size > 0);
-  const losses = { isEndLost, mayHideDeliveries, messages: new Set(messages), records };
+  const losses = {
+    isEndLost,
+    mayHideDeliveries,
+    messages: new Set(messages),
+    records,
+    broker: survey.identity?.broker ?? '',
+  };
   const { clock, random } = ports;
   if (isRecovery)
     await takeOver(

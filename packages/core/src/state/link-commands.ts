@@ -129,8 +129,8 @@ export class LinkCommands {
       this.#store(part, splitComposite(destination), null, history);
       return false;
     }
-    const { self } = this.#links;
-    const mine = routing.to.find(([broker]) => broker === self.broker);
+    const self = this.#links.self.broker || this.recovery.broker;
+    const mine = routing.to.find(([broker]) => broker === self);
     const isNew = mine !== undefined && this.#links.noteSeen(routing.origin, mine[1]);
     const to = routing.to.filter((addressee) => addressee !== mine);
     const forward = to.length === 0 ? null : { ...routing, topic: readRouteTopic(destination), position, size, to };

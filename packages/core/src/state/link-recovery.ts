@@ -43,6 +43,8 @@ export function asRedelivered(copy: BoundCopy): BoundCopy {
  * numbers, so a message must never get a lower number than it had: the answer for another one would delete it.
  */
 export class LinkRecovery {
+  /** The broker's name in its data directory. The entry from which the state has it may be the lost one. */
+  broker = '';
   readonly #state: ReplicatedState;
   readonly #apply: (entry: LinkEntry) => void;
   #isActive = false;

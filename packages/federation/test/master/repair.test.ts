@@ -2,6 +2,7 @@ import { inspectCommand } from '@lockstep/core';
 import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 
+import { Net } from './sites.ts';
 import { holdBack, passTime, play, repair, stories } from './repair-trial.ts';
 
 t.setTimeout(600_000);
@@ -129,3 +130,22 @@ for (const destination of ['/queue/q', '/topic/durable']) {
     t.end();
   });
 }
+
+t.test("a receiver that has lost the entry with its name keeps a topic's messages for its subscriptions", (t) => {
+  const net = new Net('a', 'b');
+  const receiver = net.at('b');
+  net.link('a', 'b');
+  net.run();
+  receiver.subscribeDurably('c', '/topic/t', 'd');
+  net.run();
+  receiver.end('c');
+  net.at('a').publish('/topic/t', '1');
+  net.run();
+  receiver.repair([receiver.log.commands.findIndex((command) => inspectCommand(command)?.kind === 'link') + 1], []);
+  receiver.given = [];
+  net.run();
+  receiver.subscribeDurably('c', '/topic/t', 'd');
+  net.run();
+  t.same([receiver.given, receiver.broker.replica.state.links.forwards.size], [['c 1'], 0]);
+  t.end();
+});

@@ -159,6 +159,7 @@ export class Site implements ConnectionPort {
    */
   repair(damaged: readonly number[], records: readonly number[] | null): void {
     const other = new Broker(this.options);
+    other.replica.linkRecovery.broker = this.name;
     const live: LiveRecords = { retain: (position) => this.records.add(position), release: () => {} };
     for (const position of damaged) this.log.commands[position - 1] = lostCommand;
     for (const [i, command] of this.log.commands.entries()) {

@@ -8,6 +8,8 @@ const discardBatchMax = 10_000;
 export interface RecoveryLosses extends LogLosses {
   /** True if a lost entry may have been the only trace of a delivery. A lost end implies it. */
   readonly mayHideDeliveries?: boolean;
+  /** See `LinkRecovery.broker`. */
+  readonly broker?: string;
   /** The data may be a copy from which another recovery has continued before, with the same positions. */
   readonly mayBeCopy?: boolean;
 }
@@ -25,6 +27,7 @@ export function createRecoveryMachine(
   replica: Replica = new Replica(),
 ): RecoveryMachine {
   let losses = known;
+  replica.linkRecovery.broker = known.broker ?? '';
   return {
     formats: storedFormats,
     apply: (commands, records) => {
