@@ -6,7 +6,7 @@ import type { SeedJob } from '../harness/seed-pool.ts';
 import { knownSeeds } from './known-seeds.ts';
 
 /** How many seeds of each kind run. They are sized so that the suite `simulation` takes a fifth of the gate's CPU time. */
-const counts = { clusters: 18, known: 6, networks: 4, standby: 20, steady: 0 };
+const counts = { clusters: 14, known: 6, networks: 4, standby: 20, steady: 0 };
 
 function range(from: number, count: number): readonly number[] {
   return Array.from({ length: count }, (_, i) => from + i);

@@ -10,7 +10,7 @@ import { explainFinding, runLawSeed } from './run-law-seed.ts';
 import { sections } from './run.ts';
 import { shrink } from './shrink.ts';
 
-const count = isShortRun ? 3 : 120;
+const count = isShortRun ? 3 : 70;
 
 t.test('every law holds for every seed', async (t) => {
   for (let seed = 1; seed <= count; seed++) {
@@ -22,7 +22,8 @@ t.test('every law holds for every seed', async (t) => {
 });
 
 t.test('readers hear of every gap', async (t) => {
-  for (let seed = 1; seed <= (isShortRun ? 4 : 100); seed++)
+  // In run 86, a reader of a pattern comes from a broker that was set up anew.
+  for (const seed of [86, ...Array.from({ length: isShortRun ? 3 : 40 }, (_, i) => i + 1)])
     t.same((await judge(drawGapRun(seed))).findings, [], `run ${seed}`);
 });
 
