@@ -103,7 +103,9 @@ export function compareAccess(
   if (before.isLinked && !after.isLinked && !endsLink && !says(/^full$/, null))
     report({ rule: rules.links, shape, detail: 'the link is down' });
   for (const [user, names] of before.metrics) {
-    const lost = [...names].filter((name) => !after.metrics.get(user)!.has(name));
+    // The metrics of a link end with it.
+    const isGone = (name: string): boolean => endsLink && name.startsWith('lockstep_link');
+    const lost = [...names].filter((name) => !after.metrics.get(user)!.has(name) && !isGone(name));
     if (lost.length > 0 && !says(/^monitor$/, user))
       report({ rule: rules.metrics, shape, detail: `${user} loses ${lost.length} of ${names.size} metrics` });
   }

@@ -27,7 +27,7 @@ export function checkDeclarations(scene: Scene): LawCheck {
     if (may(actor, 'admin', queue) || isGranted(scene, actor, (rights) => rights.may('admin', host, name))) return null;
     // The first use of a queue records that its policy makes it a stream. That is the operator's choice.
     const isByPolicy =
-      now?.declared['stream']?.startsWith('{ageMs:0,bytesMax:0,isByPolicy:true,') === true &&
+      now?.declared['stream']?.includes('ageMs:0,bytesMax:0,isByPolicy:true,') === true &&
       old?.declared['stream'] === undefined &&
       scene.settingsSince(actor.broker, scene.step).some((one) => policyOf(one, host, name)?.['stream'] === true);
     const kinds = changedKinds(old, now).filter((kind) => kind !== 'stream' || !isByPolicy);

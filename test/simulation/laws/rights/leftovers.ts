@@ -22,10 +22,11 @@ const ofSharedDestination: readonly RegExp[] = [
   /is full/,
 ];
 
-/** The frame would turn another user's subscription to the same topic into a stream. */
+/** The frame would turn another user's subscription to the same topic into a stream, or change its selector. */
 function changesKindOfDurable({ headers }: Message, refusal: string): boolean {
   const isOfSameTopic = refusal.endsWith(` has no admin permission for ${headers['destination']}`);
-  return headers['x-queue-type'] === 'stream' && refusal.includes('belongs to another user') && isOfSameTopic;
+  const changes = headers['x-queue-type'] === 'stream' || 'selector' in headers || 'x-stream-filter' in headers;
+  return changes && refusal.includes('belongs to another user') && isOfSameTopic;
 }
 
 /** Whether a user is refused because of other users who have long left. */
