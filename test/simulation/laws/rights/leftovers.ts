@@ -23,9 +23,12 @@ const ofSharedDestination: readonly RegExp[] = [
 ];
 
 /** The frame would turn another user's subscription to the same topic into a stream, or change its selector. */
-function changesKindOfDurable({ headers }: Message, refusal: string): boolean {
+function changesKindOfDurable(scene: Scene, { headers }: Message, refusal: string): boolean {
   const isOfSameTopic = refusal.endsWith(` has no admin permission for ${headers['destination']}`);
-  const changes = headers['x-queue-type'] === 'stream' || 'selector' in headers || 'x-stream-filter' in headers;
+  const selects = (one: Message['headers']): boolean =>
+    one['x-queue-name'] === headers['x-queue-name'] && ('selector' in one || 'x-stream-filter' in one);
+  const hasSelector = scene.peers.some(({ sent }) => sent.some((frame) => selects(frame.headers)));
+  const changes = headers['x-queue-type'] === 'stream' || hasSelector;
   return changes && refusal.includes('belongs to another user') && isOfSameTopic;
 }
 
@@ -57,7 +60,7 @@ export function checkLeftovers(scene: Scene): LawCheck {
         [ofFrameAlone, ...ofSharedDestination].some((refusal) => refusal.test(message)) ||
         // Without the others, a placeholder would stand for something else.
         /\{(?:own|seen|queue) /.test(JSON.stringify(steps[scene.step])) ||
-        changesKindOfDurable(peer.sent.at(-1)!, message) ||
+        changesKindOfDurable(scene, peer.sent.at(-1)!, message) ||
         lacksPermission(peer, peer.sent.at(-1)!);
       const ofOthers = (isExcused ? [] : steps.slice(0, scene.step)).flatMap((step, index) =>
         step.kind === 'frame' && clients[step.client]?.user !== user ? [index] : [],
