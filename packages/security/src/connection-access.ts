@@ -21,7 +21,7 @@ export interface Greeting {
 
 /** Returns the host to which a value of `host` leads; null: to none. */
 export function findHost({ hosts, virtualHosts }: HostNames, sentHost: string | null): string | null {
-  if (sentHost === null || sentHost === '' || sentHost === defaultHost || hosts?.includes(sentHost)) return defaultHost;
+  if (sentHost === null || sentHost === defaultHost || hosts?.includes(sentHost)) return defaultHost;
   if (virtualHosts.has(sentHost)) return sentHost;
   return hosts === null && virtualHosts.size === 0 ? defaultHost : null;
 }

@@ -58,7 +58,9 @@ export class SettingsPreview implements AccessPreview {
       const reason = `it enters ${describeHost(next.access.host!)} instead of ${describeHost(now.access.host!)}`;
       return { effect: { kind: 'redirected', ...about, reason }, needsAlias: false };
     }
-    const needsAlias = now.access.host === defaultHost && findHost(this.#next, about.sentHost) === null;
+    // No alias is empty.
+    const needsAlias =
+      now.access.host === defaultHost && about.sentHost !== '' && findHost(this.#next, about.sentHost) === null;
     return { effect: { kind: 'refused', ...about, reason: next.message.replace(/^CONNECT: /, '') }, needsAlias };
   }
 
