@@ -143,7 +143,7 @@ t.test('the node asks the next server if one is silent or sends something else',
     (await broker.alarms('directory-down')).map(({ about, severity }) => `${about} ${severity}`).join() ===
     `${url} warning`;
   await until('a warning', isAlone);
-  await until('its line in the log', () => broker.log.includes('no answer within'));
+  await until('its line in the log', () => broker.log.includes(`the directory server ${url} cannot check`));
   t.match(broker.log, `the directory server ${url} cannot check logins: no answer within 1000 ms`);
 });
 
