@@ -334,7 +334,10 @@ t.test('messages for a linked broker wait until it has asked the new master for 
   for (const node of ['a', 'd']) sites.world.wires.cut('far', node);
   await drill.say(...sends('/topic/news', ['n'], { persistent: 'true' }));
   const [file] = await drill.takeOver();
-  t.match((await drill.reconcile([file!])).error, /nothing was imported: .* for linked brokers, and none asks for them/);
+  t.match(
+    (await drill.reconcile([file!])).error,
+    /nothing was imported: .* for linked brokers, and none asks for them/,
+  );
   t.match((await drill.reconcile([file!], { partial: true })).text, /left out: 1 message of \/topic\/news/);
   sites.world.wires.heal('far', 'd');
   await sites.pass(20_000);

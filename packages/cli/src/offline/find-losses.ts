@@ -14,7 +14,7 @@ export function lacksEnd(damages: readonly AssessedDamage[]): boolean {
  * Determines what the log has lost. Deliveries are not logged: only marks, the entries that end them, and settlements
  * show them. A lost mark also covers later messages, so any lost entry but a message puts all messages in doubt.
  */
-export function findLosses(data: OfflineData): Required<Omit<RecoveryLosses, 'records' | 'mayBeCopy'>> {
+export function findLosses(data: OfflineData): Required<Omit<RecoveryLosses, 'broker' | 'records' | 'mayBeCopy'>> {
   const { survey, state, damages } = data;
   const { lastIndex } = survey.log;
   const isEndLost = lacksEnd(damages) || lastIndex < (survey.snapshot?.index ?? 0);
