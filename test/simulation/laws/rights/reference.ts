@@ -50,7 +50,9 @@ export class Rights {
   mayEnter(host: string): boolean {
     const { virtualHosts = [], permissions } = this.#settings;
     if (host !== '/') return virtualHosts.some((entry) => entry['name'] === host && this.#isIn(entry, 'groups'));
-    const isNamed = virtualHosts.some((entry) => listOf(entry, 'groups').some((one) => this.#groups.includes(one)));
+    const isNamed = virtualHosts.some((entry) =>
+      listOf(entry, 'groups').some((one) => one !== '*' && this.#groups.includes(one)),
+    );
     const grants = (entry: Entry): boolean => ['read', 'write', 'watch', 'admin'].some((key) => this.#isIn(entry, key));
     return !isNamed || permissions === undefined || entriesOf(permissions, '/').some(grants);
   }
