@@ -25,7 +25,7 @@ const durable = (name: string): Frame => [
   { id: name, destination: '/topic/news', 'activemq.subscriptionName': name },
 ];
 
-/** Two sites, and an operator who is never interrupted. */
+/** Two sites. The operator's commands run without interruption. */
 class Drill {
   readonly sites: TwoSites;
   readonly operator: Operator;

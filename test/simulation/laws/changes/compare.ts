@@ -93,7 +93,7 @@ export function compareAccess(
     const now = after.logins[i]!;
     if (old.host === null) continue;
     const isAnnounced = says(/^(?:refused|redirected)$/, old.user, old.sentHost);
-    // A host at its limit refuses whoever comes last, and the clients that the change moves there count.
+    // A host at its limit refuses the last client. Clients that the change redirects count towards it.
     if (now.refusal.includes('maxConnections') && (isAnnounced || says(/^full$/, null, old.host))) continue;
     if (isAnnounced === (now.host !== old.host)) continue;
     const detail = `${old.user} with host:${old.sentHost}: ${outcomeOf(old)}, and then ${outcomeOf(now)}`;

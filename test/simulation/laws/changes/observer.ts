@@ -22,7 +22,7 @@ export interface QueueContents {
   readonly entered: number;
   readonly taken: number;
   readonly consumers: number;
-  /** Its messages also depend on who is connected: it ends with a client, or gets advisories. */
+  /** Its messages also depend on the connections: it ends with a client, or gets advisories. */
   readonly followsClients: boolean;
 }
 
