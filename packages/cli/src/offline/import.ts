@@ -51,7 +51,7 @@ export async function importMessages(data: string, file: string, flags: ImportFl
         const importing = new ProgressBar('importing', quiet);
         const take = (_line: string, one: ExportedItem): Promise<void> | null => {
           if (one === null || !isWanted(one)) return null;
-          requireHost(hostOf(queue ?? one.queue), settings ?? log.settings);
+          requireHost(hostOf(queue ?? one.queue), settings ?? log.settings, log.removingHosts);
           if ('body' in one) return log.add(queue === null ? one : redirectMessage(one, queue));
           return queue === null ? log.bind(one) : null;
         };
@@ -76,7 +76,11 @@ export async function importMessages(data: string, file: string, flags: ImportFl
 }
 
 /** Settings without `virtualHosts` leave that key to the node's file, which is unknown here. @throws CommandError */
-function requireHost(host: string, settings: SettingsDocument): void {
+function requireHost(host: string, settings: SettingsDocument, removing: readonly string[]): void {
+  if (removing.includes(host)) {
+    const text = `the virtual host ${host} is being removed: start the node, which finishes that, and add the host again`;
+    throw new CommandError(exitCodes.failed, `nothing was imported: ${text}`);
+  }
   if (host === defaultHost || settings['virtualHosts'] === undefined) return;
   if (entriesOf(settings, 'virtualHosts').some(({ name }) => String(name) === host)) return;
   throw new CommandError(exitCodes.failed, `nothing was imported: ${explainMissingHost(host)}`);

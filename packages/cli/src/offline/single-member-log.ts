@@ -109,6 +109,11 @@ export class SingleMemberLog {
     return this.#messages;
   }
 
+  /** The next master deletes the contents of these virtual hosts. */
+  get removingHosts(): readonly string[] {
+    return this.#replica.removingHosts;
+  }
+
   /** The latest revision of the broker's settings. */
   get settings(): SettingsDocument {
     return JSON.parse(this.#replica.settings.at(-1)?.document ?? '{}') as SettingsDocument;
