@@ -103,7 +103,7 @@ async function importMissing(
       : await reconcileWith(
           broker,
           [file],
-          { yes: true, json, partial: partial === true, fromEntry: null, isForRelatives: true },
+          { yes: true, json, partial: partial === true, fromEntry: null, isForSuccessors: true },
           ports,
         );
   if (report === null || typeof report === 'string') {

@@ -253,6 +253,16 @@ t.test('a value or a second SEND that comes during the import wins', async (t) =
   t.same(await drill.take('/topic/last', { 'x-stream-offset': 'first' }), ['new']);
 });
 
+t.test('a producer that repeats its last values after the import leaves the last one', async (t) => {
+  const drill = await Drill.open();
+  const values = numbered('v', 3).flatMap((body) => sends('/topic/last', [body], { 'duplicate-id': body }));
+  drill.sites.cutLine();
+  await drill.say(...values);
+  t.match((await drill.reconcile(await drill.takeOver())).text, /^1 message imported/);
+  await drill.say(...values);
+  t.same(await drill.take('/topic/last', { 'x-stream-offset': 'first' }), ['v2']);
+});
+
 t.test('copies, dead letters and runs of jobs that the broker makes itself do not come back', async (t) => {
   const drill = await Drill.open();
   const { sites } = drill;
@@ -380,6 +390,21 @@ t.test('a file that cannot be compared is refused with a remedy', async (t) => {
   const copy = await stranger.operator.keep('0.jsonl', text);
   t.match((await stranger.import(copy)).text, /has not replaced its cluster.*\n1 message imported into the broker/);
   t.match((await drill.reconcile([file!])).text, /^1 message imported/);
+});
+
+t.test('the file of a node is refused by the cluster of that node, which has its messages', async (t) => {
+  const drill = await Drill.open({ sizes: [3, 0] });
+  const { sites, operator, master } = drill;
+  await drill.say(...sends('/queue/q', ['x']));
+  const slave = sites.active.find((one) => one !== master)!;
+  sites.kill(slave);
+  await operator.require('rejoin', slave.host, (ports, { disk }) =>
+    rejoinDisk(dataDirectory, `${dataDirectory}/own.jsonl`, { fromEntry: '2' }, ports, (change) => change(disk)),
+  );
+  const file = await operator.keep('own.jsonl', slave.host.device.contentOf('own.jsonl'));
+  for (const { error } of [await drill.reconcile([file]), await drill.import(file)])
+    t.match(error, /^nothing was imported: node \w belongs to this very cluster: check that --admin names the site/);
+  t.same(await drill.take('/queue/q'), ['x']);
 });
 
 t.test('a backup has a waiting message whose record is replaced while it runs', async (t) => {

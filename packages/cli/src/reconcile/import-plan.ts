@@ -1,4 +1,5 @@
 import { readMessage } from '@lockstep/core';
+import type { ReconciliationOrder } from '@lockstep/core';
 import { hostOf, isRetainedQueue, isTopicBacklog, isNamedTopic, plainName } from '@lockstep/kernel';
 import { topicMatcher } from '@lockstep/node';
 import type { BrokerQueueFacts, ExportedBinding, ExportedStream } from '@lockstep/node';
@@ -26,6 +27,11 @@ export interface PlannedMessage extends MissingMessage {
   readonly isLastValue: boolean;
 }
 
+type DisplacedId = ReconciliationOrder['displacedIds'][number];
+
+/** Keeps the first request of an import small. Only the last SENDs of a lost site can lack their RECEIPTs. */
+const displacedIdCharactersMax = 256 * 1024;
+
 /** What a stream can still take. */
 interface Room {
   messages: number;
@@ -42,6 +48,7 @@ export class ImportPlan {
   readonly newStreams: Map<string, ExportedStream> = new Map();
   /** Numbers of messages by queue. */
   readonly leftOut: Map<string, Map<OmissionReason, number>> = new Map();
+  readonly #displacedIds: DisplacedId[] = [];
   readonly #broker: BrokerView;
   readonly #isPartial: boolean;
   readonly #rooms = new Map<string, Room>();
@@ -76,6 +83,25 @@ export class ImportPlan {
       for (const message of this.#fit(queue, matching, facts[i]!, shared)) chosen.set(message.live, message);
     }
     this.messages = [...messages.flatMap(({ live }) => chosen.get(live) ?? []), ...this.messages];
+    this.#noteDisplacedIds(difference, [...chosen.values()]);
+  }
+
+  /**
+   * The import makes the duplicate id of a topic's last value known. If a producer then repeats its last SENDs, the broker
+   * drops that value, so it must drop the earlier ones too: one of them would stay as the last value.
+   */
+  get displacedIds(): readonly DisplacedId[] {
+    let characters = 0;
+    const newestFirst = this.#displacedIds.toSorted((one, other) => other.timestampMs - one.timestampMs);
+    return newestFirst.filter((id) => (characters += JSON.stringify(id).length) <= displacedIdCharactersMax);
+  }
+
+  #noteDisplacedIds({ log, unreadable }: LogDifference, chosen: readonly PlannedMessage[]): void {
+    // The broker must not confirm a message that a subscription still lacks.
+    if (unreadable > 0) return;
+    const topics = new Set(chosen.flatMap(({ isLastValue, sentTo }) => (isLastValue ? [sentTo] : [])));
+    for (const { destination, id, timestampMs } of log.replica.state.duplicateIds.all())
+      if (topics.has(destination)) this.#displacedIds.push({ destination, id, timestampMs });
   }
 
   #leaveOut(queue: string, reason: OmissionReason, count: number): void {

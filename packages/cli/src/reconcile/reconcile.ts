@@ -54,8 +54,8 @@ export async function reconcile(sources: readonly string[], flags: ReconcileFlag
 
 interface Options extends Pick<ReconcileFlags, 'yes' | 'json' | 'partial'> {
   readonly fromEntry: number | null;
-  /** The word of a file about its first entry counts only at a broker of its own cluster. */
-  readonly isForRelatives?: boolean;
+  /** What a file says about its first entry does not count: only a broker that has replaced its cluster is compared. */
+  readonly isForSuccessors?: boolean;
 }
 
 /** Returns the reason if the broker has no known part of one of the logs. @throws CommandError */
@@ -78,8 +78,12 @@ export async function reconcileWith(
         logs.filter(({ clusterId }) => clusterId === head.clusterId),
       );
       await log.loadBase();
-      const isTrusted = options.isForRelatives !== true || head.clusterId === broker.basis.clusterId;
+      // The entry that a file names is that of a takeover. Its own cluster has the later entries too.
+      const isOwn = head.clusterId === broker.basis.clusterId;
+      const isTrusted = !isOwn && options.isForSuccessors !== true;
       const lineage = missing.lineageOf(log, options.fromEntry ?? (isTrusted ? head.fromEntry : null));
+      if (lineage === null && isOwn)
+        throw new CommandError(exitCodes.failed, `nothing was imported: ${describeStranger(head, broker)}`);
       if (lineage === null) return describeStranger(head, broker);
       const difference = await missing.compare(log, lineage);
       if (difference === null) continue;
@@ -124,7 +128,7 @@ function describeStranger({ node, broker: name, clusterId }: SavedLog, { basis }
     clusterId === basis.clusterId
       ? `node ${node} belongs to this very cluster: check that --admin names the site that has taken over`
       : `the broker has not replaced the cluster of node ${node}`;
-  return `${why}; if the node has entries that the broker lacks, name the first of them with \`--from-entry\``;
+  return `${why}; if the node has entries that the broker lacks, name the first of them with \`lockstep reconcile --from-entry\``;
 }
 
 /** Returns the number of imported messages. */
@@ -176,5 +180,6 @@ function orderOf({ basis }: BrokerView, plan: ImportPlan, logs: readonly LogExte
     bound: [...plan.newBindings],
     identified: Array.from(identified, ([destination, numbers]) => [destination, toRanges(numbers)]),
     lastValues,
+    displacedIds: plan.displacedIds,
   };
 }

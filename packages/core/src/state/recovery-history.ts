@@ -76,7 +76,8 @@ export class ReconciliationEnd {
   }
 
   finish(position: number): void {
-    const { recoveries, mastershipStart } = this.#state;
+    const { recoveries, mastershipStart, duplicateIds } = this.#state;
+    for (const id of this.#order.displacedIds) duplicateIds.admit(id);
     const done = { from: mastershipStart.position, position, messages: this.#messages, logs: this.#order.logs };
     this.#state.recoveries = { ...recoveries, reconciliations: [...recoveries.reconciliations, done].slice(-keptMax) };
   }
