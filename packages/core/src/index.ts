@@ -165,7 +165,7 @@ export type { LossForecast, QueueLoss } from './loss-forecast.ts';
 export type { TopicDropCause, TopicDropListener } from './model/topic-drops.ts';
 export { parsePolicyPattern } from './model/destinations/policy-pattern.ts';
 export { isAncestor, isInRanges, isReconciliationOrder, toRanges } from './model/recovery.ts';
-export type { Ancestor, LogExtent, Ranges, ReconciliationOrder } from './model/recovery.ts';
+export type { Ancestor, FurtherSend, LogExtent, Ranges, ReconciliationOrder } from './model/recovery.ts';
 export { openParts, toLacking } from './state/recovery-history.ts';
 export { partEpochOf, sourcesOf } from './model/commands/sequenced.ts';
 export type {

@@ -115,11 +115,12 @@ export class SiteClients {
     };
     await sites.until('empty queues', () => sites.master !== null && count(false) === 0);
     await sites.pass(60);
-    const expected = ledger.counts.deliveries + count(true);
+    const { deliveries } = ledger.counts;
     const streams = this.#channels.filter(({ kind }) => kind === 'stream' || kind === 'last value');
     for (const [destination, { headers }] of new Map(streams.map((one) => [one.destination, one])))
       this.#consume(destination, { 'x-stream-offset': 'first', ...(headers && declaration) });
-    await sites.until('the streams to be read', () => ledger.counts.deliveries >= expected);
+    // A stream may still be trimmed to its limits.
+    await sites.until('the streams to be read', () => ledger.counts.deliveries >= deliveries + count(true));
     ledger.check(existing);
   }
 

@@ -263,6 +263,33 @@ t.test('a producer that repeats its last values after the import leaves the last
   t.same(await drill.take('/topic/last', { 'x-stream-offset': 'first' }), ['v2']);
 });
 
+for (const isBefore of [true, false])
+  t.test(`a delayed message that is sent again ${isBefore ? 'before' : 'after'} the import comes once`, async (t) => {
+    const drill = await Drill.open();
+    const read = { 'x-queue-type': 'stream', 'x-stream-offset': 'first', ack: 'client' };
+    const send = sends('/queue/s', ['x'], { 'duplicate-id': 'x', AMQ_SCHEDULED_DELAY: '10' });
+    await drill.take('/queue/s', read);
+    drill.sites.cutLine();
+    await drill.say(...send);
+    const files = await drill.takeOver();
+    if (isBefore) await drill.say(...send);
+    t.match((await drill.reconcile(files)).text, isBefore ? /^0 messages imported/ : /^1 message imported/);
+    await drill.say(...send);
+    t.match(await drill.take('/queue/s', read), { length: 1 });
+  });
+
+t.test('a retained message comes once from a witness alone, and then from all nodes', async (t) => {
+  const drill = await Drill.open({ sizes: [3, 1], hasWitnesses: true });
+  drill.sites.cutLine();
+  await drill.say(...sends('/topic/history', ['first']), ...sends('/queue/filler', ['x'.repeat(20_000)]));
+  await drill.say(...sends('/topic/history', ['second']));
+  const files = await drill.takeOver();
+  await drill.say(...sends('/topic/history', ['new']));
+  t.match((await drill.reconcile(files.slice(2))).text, /retained: 1 message\n.*that none of these nodes has/);
+  await drill.reconcile(files);
+  t.same(await drill.take('/topic/history', { 'x-stream-offset': 'first' }), ['new', 'second', 'first']);
+});
+
 t.test('copies, dead letters and runs of jobs that the broker makes itself do not come back', async (t) => {
   const drill = await Drill.open();
   const { sites } = drill;

@@ -13,7 +13,8 @@ export interface MissingMessage {
   /** Its destination is a topic if it was on its way to linked brokers. */
   readonly live: LiveMessage;
   readonly timestampMs: number;
-  readonly duplicateId: string;
+  /** Its SEND; null: that had no duplicate id. `isOfJob`: a job has made the message, which lacks the id. */
+  readonly send: { readonly id: string; readonly timestampMs: number; readonly isOfJob: boolean } | null;
   /** The broker may have had it, and nothing shows that any more. */
   readonly isDoubtful: boolean;
 }
@@ -144,18 +145,15 @@ export class MissingMessages {
         const record = entry?.command ?? null;
         const doubt = isExact ? false : this.#findDoubt(log, lineage, record, shared.position);
         if (mayBeOwn && doubt === false && own.hasMessage(lineage)) continue;
-        if (others.some((known) => known.hasMessage(lineage) && (isBoundHere || !known.isHole(bound)))) continue;
+        const isBoundIn = (known: KnownLog): boolean =>
+          isBoundHere || isRetainedQueue(destination) || !known.isHole(bound);
+        if (others.some((known) => known.hasMessage(lineage) && isBoundIn(known))) continue;
         if (await isImportedAt(log, lineage, imported)) continue;
         if (record === null) unreadable.push(position);
         else {
-          const { timestampMs, attributes } = readMessage(record, live);
-          messages.push({
-            log,
-            live,
-            timestampMs,
-            duplicateId: attributes?.duplicateId ?? '',
-            isDoubtful: doubt === 'maybe',
-          });
+          const { timestampMs } = readMessage(record, live);
+          const send = await readSend(log, live, record, lineage);
+          messages.push({ log, live, timestampMs, send, isDoubtful: doubt === 'maybe' });
         }
       }
     }
@@ -189,6 +187,21 @@ export class MissingMessages {
     const waiting = new Set(doubtful.filter((_, i) => answers[i]));
     return messages.filter((message) => !waiting.has(message));
   }
+}
+
+async function readSend(
+  log: OldLog,
+  live: LiveMessage,
+  own: Uint8Array,
+  lineage: readonly EntryId[],
+): Promise<MissingMessage['send']> {
+  for (const [i, { position }] of lineage.entries()) {
+    const record = i === 0 ? own : ((await log.read(position))?.command ?? null);
+    const { attributes = null, timestampMs = 0 } = record === null ? {} : readMessage(record, live);
+    if (attributes !== null && attributes.duplicateId !== '')
+      return { id: attributes.duplicateId, timestampMs, isOfJob: i > 0 };
+  }
+  return null;
 }
 
 /** Whether the message stems from one of these imports. Clients have sent other messages in between. */

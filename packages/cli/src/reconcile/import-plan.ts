@@ -1,5 +1,5 @@
 import { readMessage } from '@lockstep/core';
-import type { ReconciliationOrder } from '@lockstep/core';
+import type { FurtherSend } from '@lockstep/core';
 import { hostOf, isRetainedQueue, isTopicBacklog, isNamedTopic, plainName } from '@lockstep/kernel';
 import { topicMatcher } from '@lockstep/node';
 import type { BrokerQueueFacts, ExportedBinding, ExportedStream } from '@lockstep/node';
@@ -27,10 +27,8 @@ export interface PlannedMessage extends MissingMessage {
   readonly isLastValue: boolean;
 }
 
-type DisplacedId = ReconciliationOrder['displacedIds'][number];
-
 /** Keeps the first request of an import small. Only the last SENDs of a lost site can lack their RECEIPTs. */
-const displacedIdCharactersMax = 256 * 1024;
+const furtherSendCharactersMax = 256 * 1024;
 
 /** What a stream can still take. */
 interface Room {
@@ -48,7 +46,7 @@ export class ImportPlan {
   readonly newStreams: Map<string, ExportedStream> = new Map();
   /** Numbers of messages by queue. */
   readonly leftOut: Map<string, Map<OmissionReason, number>> = new Map();
-  readonly #displacedIds: DisplacedId[] = [];
+  readonly #displaced: FurtherSend[] = [];
   readonly #broker: BrokerView;
   readonly #isPartial: boolean;
   readonly #rooms = new Map<string, Room>();
@@ -83,25 +81,32 @@ export class ImportPlan {
       for (const message of this.#fit(queue, matching, facts[i]!, shared)) chosen.set(message.live, message);
     }
     this.messages = [...messages.flatMap(({ live }) => chosen.get(live) ?? []), ...this.messages];
-    this.#noteDisplacedIds(difference, [...chosen.values()]);
+    this.#noteDisplaced(difference, [...chosen.values()]);
+  }
+
+  /** See `ReconciliationOrder.furtherSends`. */
+  get furtherSends(): readonly FurtherSend[] {
+    const ofJobs = this.messages.flatMap(({ send, sentTo }, number) =>
+      send?.isOfJob === true && sentTo !== null
+        ? [{ destination: sentTo, id: send.id, timestampMs: send.timestampMs, messages: [number] }]
+        : [],
+    );
+    let characters = 0;
+    return [...ofJobs, ...this.#displaced]
+      .toSorted((one, other) => other.timestampMs - one.timestampMs)
+      .filter((send) => (characters += JSON.stringify(send).length) <= furtherSendCharactersMax);
   }
 
   /**
    * The import makes the duplicate id of a topic's last value known. If a producer then repeats its last SENDs, the broker
    * drops that value, so it must drop the earlier ones too: one of them would stay as the last value.
    */
-  get displacedIds(): readonly DisplacedId[] {
-    let characters = 0;
-    const newestFirst = this.#displacedIds.toSorted((one, other) => other.timestampMs - one.timestampMs);
-    return newestFirst.filter((id) => (characters += JSON.stringify(id).length) <= displacedIdCharactersMax);
-  }
-
-  #noteDisplacedIds({ log, unreadable }: LogDifference, chosen: readonly PlannedMessage[]): void {
+  #noteDisplaced({ log, unreadable }: LogDifference, chosen: readonly PlannedMessage[]): void {
     // The broker must not confirm a message that a subscription still lacks.
     if (unreadable > 0) return;
     const topics = new Set(chosen.flatMap(({ isLastValue, sentTo }) => (isLastValue ? [sentTo] : [])));
     for (const { destination, id, timestampMs } of log.replica.state.duplicateIds.all())
-      if (topics.has(destination)) this.#displacedIds.push({ destination, id, timestampMs });
+      if (topics.has(destination)) this.#displaced.push({ destination, id, timestampMs, messages: [] });
   }
 
   #leaveOut(queue: string, reason: OmissionReason, count: number): void {
@@ -117,16 +122,17 @@ export class ImportPlan {
       sends.set(`${timestampMs} ${id}`, (sends.get(`${timestampMs} ${id}`) ?? new Set<string>()).add(destination));
     const planned: PlannedMessage[] = [];
     for (const message of messages) {
-      const destinations = [...(sends.get(`${message.timestampMs} ${message.duplicateId}`) ?? [])];
+      const { send } = message;
+      const destinations = [...((send && sends.get(`${send.timestampMs} ${send.id}`)) ?? [])];
       const sentTo =
         destinations.length === 1 ? destinations[0] : destinations.find((one) => one === message.live.destination);
       planned.push({ ...message, sentTo: sentTo ?? null, isLastValue: false });
     }
     const identified = planned.filter(({ sentTo }) => sentTo !== null);
-    const ids = identified.map(({ sentTo, duplicateId: id, timestampMs }) => ({
+    const ids = identified.map(({ sentTo, send }) => ({
       destination: sentTo!,
-      id,
-      timestampMs,
+      id: send!.id,
+      timestampMs: send!.timestampMs,
     }));
     const answers = await this.#broker.ask(shared, 'ids', ids);
     const queues = [...new Set(identified.map(({ live }) => live.destination))];
@@ -143,13 +149,13 @@ export class ImportPlan {
     );
     const resent = new Set<PlannedMessage>();
     for (const [i, message] of identified.entries()) {
-      const key = `${message.sentTo}\n${message.duplicateId}`;
-      const otherMs = this.#sendsById.get(key) ?? message.timestampMs;
+      const { destination, id, timestampMs } = ids[i]!;
+      const key = `${destination}\n${id}`;
+      const otherMs = this.#sendsById.get(key) ?? timestampMs;
       const isRepeated =
-        otherMs !== message.timestampMs &&
-        Math.abs(otherMs - message.timestampMs) <= this.#broker.basis.duplicateLimits.ageMs;
+        otherMs !== timestampMs && Math.abs(otherMs - timestampMs) <= this.#broker.basis.duplicateLimits.ageMs;
       if (answers[i] || isRepeated) resent.add(message);
-      else this.#sendsById.set(key, message.timestampMs);
+      else this.#sendsById.set(key, timestampMs);
     }
     return planned.flatMap((message) => {
       if (!resent.has(message)) return [message];

@@ -1,6 +1,6 @@
 import { inspectCommand, Replica, sourcesOf } from '@lockstep/core';
-import type { Declaration, LiveRecords, LogExtent, Ranges } from '@lockstep/core';
-import { isNamedTopic, isRetainedQueue } from '@lockstep/kernel';
+import type { LiveRecords, LogExtent, Ranges } from '@lockstep/core';
+import { isNamedTopic, retainedQueueName } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
 import type { BrokerView } from './broker-view.ts';
@@ -94,16 +94,19 @@ export class OldLog {
       },
       (index, command) => {
         imports.add(index, command);
-        const topic = this.#base === null ? (inspectCommand(command)?.queue ?? '') : '';
+        const topic = inspectCommand(command)?.queue ?? '';
         if (isNamedTopic(topic)) topics.add(topic);
       },
     );
     if (this.#base === null) await this.#borrowState(broker, shared, [...topics]);
+    const isPartial = this.#base === null || this.#holes.length > 0;
+    const retaining = isPartial ? await selectRetaining(broker, shared, [...topics]) : [];
     let isPastShared = this.baseIndex > shared || this.#holes.some(([first]) => first <= shared);
     let hasLost = false;
     await this.#each(
       (first, last) => {
         hasLost = true;
+        this.#retain(retaining);
         if (imports.replacements.has(first)) return;
         replica.loseBeginning((last + 1) as LogPosition);
         this.abandoned.push(...replica.abandonParts(last as LogPosition));
@@ -124,10 +127,18 @@ export class OldLog {
     const { state } = this.replica;
     state.copies.isEnabled = true;
     state.duplicateIds.limit(broker.basis.duplicateLimits);
-    const isOld = (declaration: Declaration, position: number): boolean =>
-      position <= shared || isRetainedQueue(declaration.queue);
     for (const { declaration, position } of (await broker.ask(shared, 'topics', topics)).flat())
-      if (isOld(declaration, position)) state.declarations.set(declaration, position <= shared ? position : 0, 0);
+      if (position <= shared) state.declarations.set(declaration, position, 0);
+  }
+
+  /** A missing entry may have begun the stream of a topic. So any log with a message of the topic brings it to the stream. */
+  #retain(topics: readonly string[]): void {
+    const { declarations } = this.replica.state;
+    for (const topic of topics) {
+      const queue = retainedQueueName(topic);
+      if (declarations.bindingOf(queue) === undefined)
+        declarations.set({ kind: 'binding', queue, topic, selector: '', notFrom: '' }, 0, 0);
+    }
   }
 
   async #each(
@@ -148,4 +159,13 @@ export class OldLog {
     }
     if (next <= this.head.lastIndex) onHole(next, this.head.lastIndex);
   }
+}
+
+async function selectRetaining(
+  broker: BrokerView,
+  shared: number,
+  topics: readonly string[],
+): Promise<readonly string[]> {
+  const facts = await broker.ask(shared, 'queues', topics.map(retainedQueueName));
+  return topics.filter((_, i) => facts[i]!.retains);
 }

@@ -180,6 +180,6 @@ function orderOf({ basis }: BrokerView, plan: ImportPlan, logs: readonly LogExte
     bound: [...plan.newBindings],
     identified: Array.from(identified, ([destination, numbers]) => [destination, toRanges(numbers)]),
     lastValues,
-    displacedIds: plan.displacedIds,
+    furtherSends: plan.furtherSends,
   };
 }

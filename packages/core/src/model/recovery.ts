@@ -93,8 +93,16 @@ export interface ReconciliationOrder {
   readonly identified: readonly (readonly [destination: string, messages: Ranges])[];
   /** Messages that are dropped if their stream has got one since `comparedAt`, because it keeps only the last one. */
   readonly lastValues: readonly (readonly [stream: string, message: number])[];
-  /** The duplicate ids of the values that those have displaced. A producer may still send them again. */
-  readonly displacedIds: readonly { readonly destination: string; readonly id: string; readonly timestampMs: number }[];
+  /** SENDs whose duplicate ids count, although no message carries them: jobs that have run, and displaced values. */
+  readonly furtherSends: readonly FurtherSend[];
+}
+
+export interface FurtherSend {
+  readonly destination: string;
+  readonly id: string;
+  readonly timestampMs: number;
+  /** Those that stem from it. */
+  readonly messages: readonly number[];
 }
 
 function pairOf<First, Second>(
@@ -129,5 +137,7 @@ export const isReconciliationOrder: JsonCheck<ReconciliationOrder> = withFields<
   bound: arrayOf(isText),
   identified: arrayOf(pairOf(isText, isCountPairs)),
   lastValues: arrayOf(pairOf(isText, isCount)),
-  displacedIds: arrayOf(withFields({ destination: isText, id: isText, timestampMs: isCount })),
+  furtherSends: arrayOf(
+    withFields<FurtherSend>({ destination: isText, id: isText, timestampMs: isCount, messages: arrayOf(isCount) }),
+  ),
 });

@@ -1,5 +1,6 @@
 import { toRanges } from '../model/recovery.ts';
 import type { Ancestor, Ranges, ReconciliationOrder } from '../model/recovery.ts';
+import type { StoredDuplicateId } from './duplicate-ids.ts';
 import type { TransactionPart } from './proposal-sequence-state.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 
@@ -39,6 +40,7 @@ export class ReconciliationEnd {
   readonly #order: ReconciliationOrder;
   readonly #sentTo = new Map<number, string>();
   readonly #lastValues: ReadonlyMap<number, string>;
+  readonly #resent = new Set<number>();
   #messages = 0;
 
   constructor(state: ReplicatedState, order: ReconciliationOrder, parts: number) {
@@ -48,11 +50,14 @@ export class ReconciliationEnd {
     for (const [destination, ranges] of order.identified)
       for (const [first, last] of ranges)
         for (let number = first; number <= Math.min(last, parts); number++) this.#sentTo.set(number, destination);
+    for (const { messages, ...send } of order.furtherSends)
+      if (!this.#admitsSend(send)) for (const number of messages) this.#resent.add(number);
   }
 
   /** False: its producer has sent it again, or its stream has a newer value. */
   admits(number: number, { attributes, timestampMs }: TransactionPart): boolean {
-    const { queues, duplicateIds, copies } = this.#state;
+    const { queues, copies } = this.#state;
+    if (this.#resent.has(number)) return false;
     const stream = this.#lastValues.get(number);
     if (stream !== undefined) {
       const hasNewer = queues.get(stream)?.list.findFrom(this.#order.comparedAt + 1) === true;
@@ -60,8 +65,11 @@ export class ReconciliationEnd {
     }
     const destination = this.#sentTo.get(number);
     const id = attributes?.duplicateId ?? '';
-    if (destination === undefined || id === '') return true;
-    const sent = { destination, id, timestampMs };
+    return destination === undefined || id === '' || this.#admitsSend({ destination, id, timestampMs });
+  }
+
+  #admitsSend(sent: StoredDuplicateId): boolean {
+    const { duplicateIds } = this.#state;
     // The other messages of its SEND have made the id known, with the same time.
     return duplicateIds.admit(sent) || !duplicateIds.isResent(sent);
   }
@@ -76,8 +84,7 @@ export class ReconciliationEnd {
   }
 
   finish(position: number): void {
-    const { recoveries, mastershipStart, duplicateIds } = this.#state;
-    for (const id of this.#order.displacedIds) duplicateIds.admit(id);
+    const { recoveries, mastershipStart } = this.#state;
     const done = { from: mastershipStart.position, position, messages: this.#messages, logs: this.#order.logs };
     this.#state.recoveries = { ...recoveries, reconciliations: [...recoveries.reconciliations, done].slice(-keptMax) };
   }
