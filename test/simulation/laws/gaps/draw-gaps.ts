@@ -61,7 +61,10 @@ export function drawGapRun(seed: number): Run {
     let left = random.fraction() * total;
     return choices.find(([weight]) => (left -= weight) < 0)![1]();
   });
-  const early = readers.filter(() => random.chance(0.5)).map((reader) => ({ act: 'read', reader }) as const);
+  // Without a reader, the first messages of a queue make it a stream.
+  const early: readonly GapAction[] = random.chance(0.4)
+    ? [{ act: 'send', to: names, count: 20, style: 'plain' }]
+    : readers.filter(() => random.chance(0.7)).map((reader) => ({ act: 'read', reader }));
   // A reader that is there from the start also declares its stream, so these come last and ask for everything.
   const plain = { start: 'offset=0', colour: null, isSlow: false, knowsOrigin: true } as const;
   const late = names.map(
@@ -89,9 +92,11 @@ function drawReader(random: SimRandom, name: string, names: readonly string[]): 
 /** `chance`: that a policy makes streams. Its other keys come from the product's table, many in each seed. */
 function createPolicyDraw(swarm: Swarm, names: readonly string[]): (chance: number) => readonly Entry[] {
   const { random } = swarm;
-  const draws = Array.from({ length: random.pick([0, 4, 8]) }, () => new SettingsDraw(swarm));
+  const draws = Array.from({ length: random.pick([0, 6, 16]) }, () => new SettingsDraw(swarm));
   const own = { stream: undefined, retain: undefined, retainFor: undefined, retainBytes: undefined, ...namingKeys };
-  const others: Entry = Object.assign({}, ...draws.map((draw) => draw.entry('destinations')), own);
+  // No reader is owed a message that expires, so a run with a lifetime checks little.
+  const lifetime = random.chance(0.15) ? {} : { timeToLive: undefined };
+  const others: Entry = Object.assign({}, ...draws.map((draw) => draw.entry('destinations')), own, lifetime);
   const entry = (match: string, chance: number): Entry => {
     const isQueue = match.startsWith('/queue/');
     const ofStream = random.chance(chance) && {
@@ -99,8 +104,11 @@ function createPolicyDraw(swarm: Swarm, names: readonly string[]): (chance: numb
       ...((!isQueue || random.chance(0.5)) && random.pick(limits)),
     };
     const plain = { ...ofStream, host: '*', match };
-    const whole = JSON.parse(JSON.stringify({ ...others, ...plain })) as Entry;
-    return isValid(whole) ? whole : plain;
+    // It takes every key that fits with the ones before.
+    return Object.entries(others).reduce((fitting: Entry, [key, value]) => {
+      const larger = { [key]: value, ...fitting };
+      return value !== undefined && isValid(larger) ? larger : fitting;
+    }, plain);
   };
   const patterns = [...new Set(names.map((name) => name.replace(/.$/, '>')))];
   return (chance) => [
