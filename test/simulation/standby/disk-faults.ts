@@ -31,10 +31,18 @@ export async function damageLastDisk(run: StandbyRun): Promise<void> {
   const [first] = sites.active as [SiteNode];
   const [last = first] = sites.standby;
   const queue = new PlainQueue(sites);
+  let [written, neighbours] = [0, neighboursMax];
+  // A standby member that has lagged writes more at once.
+  last.host.device.onOperation = () => {
+    const before = written;
+    written = last === first ? 0 : queue.findIn(last.host.device).length;
+    neighbours = Math.max(neighbours, written - before);
+  };
   await queue.send(5 + random.below(55));
   await sites.pass(300);
   await sites.until('the last entries', () => last.node!.applied >= first.node!.applied);
   await sites.pass(60);
+  last.host.device.onOperation = null;
   // A bit can flip at any time. Files and blocks get lost in a crash.
   const fault = random.pick(['bit', 'bit', 'bit of a running node', 'file', 'last block'] as const);
   if (last !== first) sites.kill(first);
@@ -47,13 +55,13 @@ export async function damageLastDisk(run: StandbyRun): Promise<void> {
   const { isReported, exported } = await rescue(run, last);
   if (exported !== null) {
     // Without its snapshot, nothing tells the older records from acknowledged ones.
-    if (!path.startsWith('snapshot')) queue.requireAll(intact, queue.findInText(exported), neighboursMax);
+    if (!path.startsWith('snapshot')) queue.requireAll(intact, queue.findInText(exported), neighbours);
     return foundAnew(run, last);
   }
   const found = await queue.drain();
   // Each other member would apply entries before it has written them, so it can't notice that they are gone.
   const mayBeSilent = last !== first && fault === 'last block';
-  queue.requireAll(intact, found, path.startsWith('journal') || path.startsWith('records') ? neighboursMax : 0);
+  queue.requireAll(intact, found, path.startsWith('journal') || path.startsWith('records') ? neighbours : 0);
   if (found.length < queue.confirmed && !isReported && !mayBeSilent)
     throw new InvariantViolation(
       'a loss is reported',
