@@ -24,9 +24,12 @@ const slapd = await Slapd.start(join(folder, 'slapd'), tls, [
 t.teardown(() => slapd.kill());
 const issuer = await Issuer.start(tls);
 t.teardown(() => issuer.close());
-const broker = await GuardedNode.start(t, {
+const logins = {
   ldap: { servers: [slapd.url], ...account, userBase, groupBase, timeout: '10m' },
   oidc: { issuer: issuer.url, audience, ca: tls.ca, timeout: '10m' },
+};
+const broker = await GuardedNode.start(t, {
+  ...logins,
   virtualHosts: ['shop', 'lab'].map((name) => ({ name, groups: [name] })),
   permissions: [
     ...permissions.slice(1),
@@ -64,4 +67,28 @@ t.test('a renewed token without the group of the host ends the connection', asyn
   );
   client.say(`SEND\ndestination:/session/token\n\n${await issuer.token('shop', ['lab'])}\0`);
   t.match((await client.frame('ERROR')).headers['message'], 'No access to virtual host shop any more');
+});
+
+t.test('a preview names the users of the directory and of tokens that a change shuts out', async (t) => {
+  const everywhere = { host: '*', match: '>', read: ['*'], write: ['*'] };
+  const { node, adminUrl } = await GuardedNode.start(t, { ...logins, permissions: [...permissions, everywhere] });
+  const admit = async (groups: readonly string[], dryRun = false): Promise<{ done: boolean; effect: object }> => {
+    const response = await fetch(`${adminUrl}/api/v1/settings`, {
+      method: 'POST',
+      headers: { authorization: basic('rescue', 'rescue-secret'), 'content-type': 'application/json' },
+      body: JSON.stringify({ document: { virtualHosts: [{ name: 'shop', groups }] }, dryRun }),
+    });
+    return (await response.json()) as { done: boolean; effect: object };
+  };
+  await until('the feature level', async () => (await admit(['shop'])).done);
+  const enter = (login: string): Promise<RawClient> =>
+    RawClient.accepted(node.stompPort, `CONNECT\naccept-version:1.2\nhost:shop\n${login}\n\n\0`);
+  const clients = [await enter('login:ann\npasscode:ann-secret'), await enter(`passcode:${token}`)];
+
+  t.match((await admit(['shop', 'other'], true)).effect, { clients: 0, disconnected: 0 });
+  const { effect } = await admit(['other'], true);
+  t.match(effect, { clients: 2, disconnected: 2, access: { count: 4 } });
+  t.same((await admit(['other'])).effect, effect);
+  for (const client of clients)
+    t.equal((await client.frame('ERROR')).headers['message'], 'No access to virtual host shop any more');
 });

@@ -99,9 +99,9 @@ export async function makeMember(directory: string): Promise<string> {
 }
 
 /** Creates the data of a single node, with an import of ten messages to /queue/a, in several segments. */
-export async function makeImport(directory: string): Promise<Made> {
+export async function makeImport(directory: string, furtherCommands: readonly Uint8Array[] = []): Promise<Made> {
   const data = join(directory, 'import');
-  const { storage } = await storeTenMessages(data, ['a']);
+  const { storage } = await storeTenMessages(data, ['a'], 1, furtherCommands);
   await storage.close();
   return { data, waiting: Array.from({ length: 10 }, (_, i) => bodyOf(i)) };
 }
@@ -134,6 +134,7 @@ async function storeTenMessages(
   data: string,
   members: readonly string[],
   perWrite = 1,
+  furtherCommands: readonly Uint8Array[] = [],
 ): Promise<{ readonly storage: Awaited<ReturnType<typeof openStorage>>; readonly commands: readonly Uint8Array[] }> {
   mkdirSync(data);
   const storage = await openData(data);
@@ -148,7 +149,7 @@ async function storeTenMessages(
     const past = { topic: null, timestampMs: 1, count: 0, deadLetter: null, envelope: 6, attributes: null };
     commands.push(writer.message({ queue: '/queue/a', ...past, headerBlock: new Uint8Array(0), body }).slice());
   }
-  commands.push(writer.end().slice());
+  commands.push(writer.end().slice(), ...furtherCommands);
   const hardState = { term: 1, votedFor: node, standing: 'voter' } as const;
   const all = commands.map((command, i) => makeEntry(i + 1, 1, entryKind.command, command));
   for (let from = 0; from < all.length; from += perWrite) {

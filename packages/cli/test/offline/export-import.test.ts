@@ -4,12 +4,13 @@ import { join } from 'node:path';
 
 import t from 'tap';
 
+import { settingsCommand } from '@lockstep/core';
 import { NodeDisk } from '@lockstep/platform';
 
 import { SingleMemberLog } from '../../src/offline/single-member-log.ts';
 import { lockstep } from '../lockstep.ts';
 import { started } from '../program.ts';
-import { makeData, expectedMessages, exportedMessages } from './data.ts';
+import { makeData, makeImport, expectedMessages, exportedMessages } from './data.ts';
 
 const base64 = (bytes: readonly number[]): string => Buffer.from(bytes).toString('base64');
 
@@ -166,6 +167,19 @@ t.test('an interrupted import adds no messages and can be repeated', async (t) =
   t.same(await exportedMessages(t, data), []);
   t.equal((await lockstep(args)).code, 0);
   t.equal((await exportedMessages(t, data)).length, 4);
+});
+
+t.test('messages of a virtual host that is missing or being removed are refused', async (t) => {
+  const fileFor = (host: string): string => fileOf([lines[1]!, { host, ...lines[1] }], { ...exportHead, version: 2 });
+  const directory = t.testdir({ shop: fileFor('shop'), blog: fileFor('blog'), lab: fileFor('lab') });
+  const document = JSON.stringify({ virtualHosts: [{ name: 'lab' }] });
+  const removal = settingsCommand({ revision: 1, atMs: 0, author: '', changes: '', document }, ['shop']);
+  const { data } = await makeImport(directory, [removal]);
+  const load = (host: string) => lockstep(['import', data, join(directory, host)]);
+  t.match(await load('shop'), { code: 1, stderr: /nothing was imported: the virtual host shop is being removed/ });
+  t.match(await load('blog'), { code: 1, stderr: /nothing was imported: .*blog/ });
+  t.equal((await exportedMessages(t, data)).length, 10);
+  t.match(await load('lab'), { code: 0, stdout: /^2 messages imported/ });
 });
 
 t.test('an export that an editor has saved again can be imported', async (t) => {
