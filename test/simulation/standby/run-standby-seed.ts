@@ -116,7 +116,9 @@ async function changeSites(run: StandbyRun, rounds: number, isAtOnce = false): P
   // A witness alone cannot take over.
   for (let round = 1; round <= rounds && sites.standby.some(({ witness }) => !witness); round++) {
     if (!isAtOnce) await run.disturb();
-    if (isThorough && random.chance(0.3)) await switchPlanned(run);
+    // A planned switch makes all standby members voters, of which the witnesses must be fewer than half.
+    const maySwitch = 2 * sites.standby.filter(({ witness }) => witness).length < sites.standby.length;
+    if (isThorough && random.chance(0.3) && maySwitch) await switchPlanned(run);
     else await loseSite(run, wayBack, round === rounds && !isThorough);
     // Otherwise the files wait until the next disaster is over.
     if (round < rounds && random.chance(0.6)) await wayBack.bringBack();
