@@ -16,6 +16,7 @@ import type {
   QueueStatus,
   StreamStatus,
 } from './model/status.ts';
+import { splitDeadLetterReason } from './model/dead-letter-reason.ts';
 import type { DeadLetter } from './model/effects.ts';
 import { describeDeadLetter } from './state/dead-letter-origins.ts';
 import { describeBoundCopy } from './state/live-messages.ts';
@@ -238,11 +239,13 @@ export class StatusReader {
       messages++;
       const { deadLetter } = list;
       if (deadLetter === null) continue;
-      const key = `${deadLetter.reason} ${deadLetter.originalDestination}`;
+      const { reason } = splitDeadLetterReason(deadLetter.reason);
+      const key = `${reason} ${deadLetter.originalDestination}`;
       const known = counts.get(key);
       const afterLostConnections = (known?.afterLostConnections ?? 0) + Math.sign(list.found.lostConnections);
       counts.set(key, {
         ...this.#describeDeadLetter(deadLetter)!,
+        reason,
         messages: (known?.messages ?? 0) + 1,
         afterLostConnections,
       });

@@ -193,6 +193,8 @@ export class BrokerRunner implements BrokerPort {
 
   readonly isStream = (queue: string): boolean => this.#broker.edge.isStream(queue);
 
+  readonly hasFeature: NonNullable<BrokerPort['hasFeature']> = (feature) => this.#broker.edge.hasFeature(feature);
+
   needsLiteralName(destination: string): boolean {
     return this.#broker.edge.needsLiteralName(destination);
   }

@@ -1,4 +1,4 @@
-import type { DestinationPolicy, DestinationSendStatus, Effect, Request } from '@lockstep/core';
+import type { DestinationPolicy, DestinationSendStatus, Effect, Feature, Request } from '@lockstep/core';
 import type { SessionId } from '@lockstep/kernel';
 
 import type { Access } from './access.ts';
@@ -99,6 +99,8 @@ export interface BrokerPort {
   needsLiteralName(destination: string): boolean;
   /** Whether the queue is a stream, by its policy or by a declaration that this node has applied. Absent: none is. */
   isStream?(queue: string): boolean;
+  /** Whether all members have the feature. Absent: they have none of those that sessions ask for. */
+  hasFeature?(feature: Feature): boolean;
   /** The policy in force on this node. */
   policyOf(destination: string): DestinationPolicy;
   /** Calls the endpoint's `resume` once when the destination may have capacity again. */

@@ -65,7 +65,7 @@ export class LawPeer implements Peer {
       const message = { command: frame.command, headers, body: decodeText(frame.body) };
       this.received.push(message);
       this.#events.received(this, message);
-      if (frame.command === 'ERROR') return this.close();
+      if (frame.command === 'ERROR' && headers['refused'] === undefined) return this.close();
     }
   }
 }

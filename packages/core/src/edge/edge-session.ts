@@ -10,6 +10,7 @@ import { Fifo } from '../model/fifo.ts';
 import { predecessorRefused } from '../model/refusals.ts';
 import type { NewMessage, Refusal, Request } from '../model/requests.ts';
 import type { SessionKey } from '../protocol/messages.ts';
+import { independentKeyBase } from '../protocol/refused-sessions.ts';
 
 export type SessionSubscribeRequest = Extract<Request, { type: 'subscribe' }>;
 /** The part of that request that says what the subscription reads. */
@@ -67,6 +68,10 @@ export class EdgeSession {
   client = '';
   /** True after `endSession` or after the broker has closed the session, which then gets no more replies. */
   hasEnded = false;
+  /** A refusal has no effect on its later requests, so `isRefused` and `isRefusalPending` stay false. */
+  readonly isIndependent: boolean;
+  /** True if this node has refused a request since the last `subscribe` that it has accepted. */
+  wasRefusedInAdvance = false;
   /** True once one of the session's messages or transactions was refused in its turn. */
   isRefused = false;
   /** True if a refusal waits until all earlier requests are complete. */
@@ -107,9 +112,10 @@ export class EdgeSession {
   #waitingSteps = 0;
   #waitingBytes = 0;
 
-  constructor(id: SessionId, key: SessionKey) {
+  constructor(id: SessionId, key: SessionKey, isIndependent = false) {
     this.id = id;
-    this.key = key;
+    this.key = isIndependent ? independentKeyBase + key : key;
+    this.isIndependent = isIndependent;
   }
 
   get hasNoPendingRequests(): boolean {

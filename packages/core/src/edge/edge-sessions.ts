@@ -56,7 +56,7 @@ export class EdgeSessions {
     let session = this.#sessions.get(request.session);
     if (session === undefined) {
       if (this.#closed.has(request.session)) return;
-      session = new EdgeSession(request.session, ++this.#lastKey);
+      session = new EdgeSession(request.session, ++this.#lastKey, request.type === 'beginIndependent');
       this.#sessions.set(session.id, session);
     }
     const isPlainSend = request.type === 'send' && !request.stream && !request.message.attributes?.schedule;
@@ -115,9 +115,12 @@ export class EdgeSessions {
         return this.#parts.cancellations.start(session, request);
       case 'confirmClient':
         return this.#subscriptions.confirmClient(session);
+      case 'beginIndependent':
+        return;
       case 'subscribe':
       case 'unsubscribe':
       case 'endDurable':
+        if (request.type === 'subscribe') session.wasRefusedInAdvance = false;
         this.#runInTurn(session, request, effects);
     }
   }
@@ -223,11 +226,12 @@ export class EdgeSessions {
     for (let next = publications.take(number); next !== null; next = publications.take(number)) {
       const { session, token, isCommitted } = next.request;
       const isRefused = refusal !== null && next.number === number;
-      if (isRefused) session.hasGap = true;
-      // The rest of its transaction has taken effect, so neither a RECEIPT nor a refusal would be true.
-      if (isRefused && isCommitted)
+      // The rest of its request takes effect, so neither a RECEIPT nor a refusal would be true.
+      const isPartial = isCommitted || (token === null && session.isIndependent);
+      if (isRefused && (isPartial || !session.isIndependent)) session.hasGap = true;
+      if (isRefused && isPartial)
         this.abandon(session, `its transaction is committed without a topic message: ${refusal.message}`, effects);
-      if (isRefused && token !== null) session.isRefused = true;
+      if (isRefused && token !== null) session.isRefused = !session.isIndependent;
       session.reply(token, isRefused ? refusal : null, effects);
     }
   }
@@ -341,9 +345,10 @@ export class EdgeSessions {
     return this.#sequence.epoch === 0 ? overloaded(destination) : null;
   }
 
-  /** Refuses the request in its turn, and at once all later messages of the session. */
+  /** Refuses the request in its turn, and at once all later messages that depend on it. */
   #refuse(session: EdgeSession, token: number, refusal: Refusal, effects: BrokerEffect[]): void {
-    session.isRefusalPending = true;
+    session.isRefusalPending = !session.isIndependent;
+    session.wasRefusedInAdvance = true;
     this.#runInTurn(session, { type: 'reply', token, refusal }, effects);
   }
 
@@ -380,7 +385,7 @@ export class EdgeSessions {
     const { token } = step;
     switch (step.type) {
       case 'reply':
-        if (step.refusal !== null) session.isRefused = true;
+        if (step.refusal !== null) session.isRefused = !session.isIndependent;
         session.reply(token, step.refusal, effects);
         return;
       case 'publish':
@@ -436,7 +441,7 @@ export class EdgeSessions {
     effects: BrokerEffect[],
   ): void {
     const token = session.takeLogged();
-    if (refusal !== null) session.isRefused = true;
+    if (refusal !== null) session.isRefused = !session.isIndependent;
     // The RECEIPT of a transaction also covers its topic messages.
     if (topicSends !== null && topicSends.length > 0 && !(session.hasGap && session.hasEnded))
       this.#publish(topicSends, session, token, true);

@@ -10,12 +10,14 @@ export interface PendingSettlements extends SettlementGroup {
   readonly positions: number[];
   /** The entries that the positions had in the ledger. They return there if the settlements are refused. */
   readonly counts: number[];
+  /** For a transaction of a multi-queue subscription: the tags by position, which return with the entries. */
+  tags?: ReadonlyMap<number, number>;
   /** `open`: not proposed yet, so that more can be added. */
   state: 'open' | 'proposed' | 'in-transaction';
 }
 
 /** What becomes of settled messages. */
-export type LedgerAction = Pick<SettlementGroup, 'outcome' | 'delayMs'>;
+export type LedgerAction = Pick<SettlementGroup, 'outcome' | 'delayMs' | 'error'>;
 
 /** In the place of a delivery count: the message went back to its queue when the node's lease expired. */
 const returned = 0;
@@ -141,9 +143,9 @@ export class QueueSubscription {
   }
 
   /** Starts a group of settlements, which is outstanding until `complete`. */
-  addGroup({ outcome, delayMs }: LedgerAction, state: PendingSettlements['state']): PendingSettlements {
+  addGroup({ outcome, delayMs, error }: LedgerAction, state: PendingSettlements['state']): PendingSettlements {
     const { key: consumer, destination } = this;
-    const group = { consumer, destination, outcome, delayMs, positions: [], counts: [], state };
+    const group = { consumer, destination, outcome, delayMs, error, positions: [], counts: [], state };
     this.outstanding.push(group);
     return group;
   }
@@ -154,8 +156,10 @@ export class QueueSubscription {
     const at = this.outstanding.indexOf(group);
     if (at !== -1) this.outstanding.splice(at, 1);
     if (accepted) return;
-    for (const [i, position] of group.positions.entries())
+    for (const [i, position] of group.positions.entries()) {
       if (!this.ledger.has(position)) this.ledger.set(position, group.counts[i]!);
+      this.parent?.noteWritten(group.tags?.get(position) ?? position, this, position);
+    }
   }
 
   /**
@@ -228,6 +232,16 @@ export class MultiQueueSubscription {
   isUnsettled(tag: number): boolean {
     const delivered = this.#delivered.get(tag);
     return delivered?.consumer.isUnsettled(delivered.position) === true;
+  }
+
+  /** Returns the tags by consumer and position. */
+  indexTags(tags: readonly number[]): ReadonlyMap<QueueSubscription, ReadonlyMap<number, number>> {
+    const index = new Map<QueueSubscription, Map<number, number>>();
+    for (const tag of tags) {
+      const { consumer, position = 0 } = this.#delivered.get(tag) ?? {};
+      if (consumer) index.set(consumer, (index.get(consumer) ?? new Map<number, number>()).set(position, tag));
+    }
+    return index;
   }
 
   /** Removes the tags and returns their positions by consumer, in order. */

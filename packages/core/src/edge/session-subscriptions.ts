@@ -198,7 +198,8 @@ export class SessionSubscriptions {
   expireQueue(session: EdgeSession, { queue, unusedMs, onlyIfNew }: Extract<Request, { type: 'expireQueue' }>): void {
     const { declarations, queues } = this.#parts.state;
     const exists = queues.has(queue) || declarations.keeps(queue) || declarations.expiryOf(queue) !== undefined;
-    if ((onlyIfNew && exists) || session.isRefusalPending || declarations.isLockedFor(session.owner, queue)) return;
+    const isVoid = onlyIfNew ? exists : session.wasRefusedInAdvance;
+    if (isVoid || session.isRefusalPending || declarations.isLockedFor(session.owner, queue)) return;
     if (hasFeature(this.#parts.options, 'collectorsAndExpiry'))
       this.#store(session, { kind: 'expiry', queue, unusedMs }, onlyIfNew ? 'new' : 'any');
   }
@@ -265,11 +266,15 @@ export class SessionSubscriptions {
    */
   settleInTransaction(session: EdgeSession, settlements: readonly Settlement[]): readonly PendingSettlements[] | null {
     if (!areUnsettled(this.of(session), settlements)) return null;
-    return settlements.flatMap((settlement) =>
-      [...this.#splitSettlement(session, settlement)].flatMap(
-        ([consumer, positions]) => this.#parts.settlements.takeForTransaction(consumer, settlement, positions) ?? [],
-      ),
-    );
+    return settlements.flatMap((settlement) => {
+      const subscription = this.of(session).get(settlement.subscription);
+      const tags = subscription?.kind === 'multi-queue' ? subscription.indexTags(settlement.tags) : null;
+      return [...this.#splitSettlement(session, settlement)].flatMap(([consumer, positions]) => {
+        const group = this.#parts.settlements.takeForTransaction(consumer, settlement, positions);
+        if (group !== null && tags !== null) group.tags = tags.get(consumer)!;
+        return group ?? [];
+      });
+    });
   }
 
   /** Settles the messages that are in no queue, and returns the positions of the others by consumer. */

@@ -123,11 +123,12 @@ export class SettlementBatch {
   }
 
   #openGroup(consumer: QueueSubscription, action: LedgerAction): PendingSettlements {
-    const { outcome, delayMs } = action;
+    const { outcome, delayMs, error } = action;
     const { outstanding } = consumer;
     for (let at = outstanding.length - 1; at >= 0 && outstanding[at]!.state === 'open'; at--) {
       const group = outstanding[at]!;
-      if (group.outcome === outcome && group.delayMs === delayMs && group.positions.length < positionsMax) return group;
+      const isSame = group.outcome === outcome && group.delayMs === delayMs && group.error === error;
+      if (isSame && group.positions.length < positionsMax) return group;
     }
     const group = consumer.addGroup(action, 'open');
     if (this.#groups.push(group) === 1) this.#context.turns.add(this);

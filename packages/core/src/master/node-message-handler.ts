@@ -2,6 +2,7 @@ import { isTopic } from '@lockstep/kernel';
 import { writeOpenSequence } from '../model/commands/sequence-encoder.ts';
 import { isClientDestination } from '../model/destinations/client-id.ts';
 import type { ConsumerKey, NodeMessage } from '../protocol/messages.ts';
+import { refusalKeyOf } from '../protocol/refused-sessions.ts';
 import type { AttachedNode } from './attached-node.ts';
 import { BoundConsumers } from './bound-consumers.ts';
 import { ClientIds } from './client-ids.ts';
@@ -136,7 +137,8 @@ export class NodeMessageHandler {
     if (commands === null) return 'later';
     const routed = commands === message.commands ? message : { ...message, commands };
     const acceptance = this.#proposals.commit(attachedNode, routed);
-    if (acceptance === 'accepted' && !attachedNode.refused.has(message.session)) this.#context.router.reportMissed();
+    const key = refusalKeyOf(message.session, message.number + commands.length);
+    if (acceptance === 'accepted' && !attachedNode.refused.has(key)) this.#context.router.reportMissed();
     return acceptance;
   }
 

@@ -1,6 +1,7 @@
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { commandType } from '../model/commands/format.ts';
 import { writeRefusedNumbers, writeSequencedHead } from '../model/commands/sequence-encoder.ts';
+import { SequencedMessageReader } from '../model/commands/sequenced-message-reader.ts';
 import { sequencedType } from '../model/commands/sequenced.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
@@ -9,7 +10,7 @@ import { settlementWaitMs } from './proposer.ts';
 import type { Proposer } from './proposer.ts';
 import type { Refusal } from '../model/requests.ts';
 import type { NodeMessage, SessionKey, SettlementGroup } from '../protocol/messages.ts';
-import { removeCompletedRefusals, noteRefused } from '../protocol/refused-sessions.ts';
+import { independentKeyBase, refusalKeyOf, removeCompletedRefusals, noteRefused } from '../protocol/refused-sessions.ts';
 import type { AttachedNode } from './attached-node.ts';
 import { predecessorRefused, notUnacknowledged } from '../model/refusals.ts';
 import type { SettlementWriter } from './settlement-writer.ts';
@@ -46,9 +47,11 @@ export class SequenceProposals {
   readonly #attachments: MasterContext['attachments'];
   readonly #limits: CostAdmission;
   readonly #writer: SettlementWriter;
+  readonly #reader: SequencedMessageReader;
   readonly #scratch = new ByteWriter(scratchBytesKept);
 
-  constructor({ state, proposer, dispatcher, attachments, limits, writer }: MasterContext) {
+  constructor({ state, proposer, dispatcher, attachments, limits, writer, names }: MasterContext) {
+    this.#reader = new SequencedMessageReader(names);
     this.#state = state;
     this.#proposer = proposer;
     this.#dispatcher = dispatcher;
@@ -106,7 +109,7 @@ export class SequenceProposals {
     if (commands === null) return 'invalid';
     // The client of a refused transaction still holds its messages.
     if (attachedNode.number >= last)
-      return this.#acceptRepeat(attachedNode, attachedNode.refused.has(session) ? [] : groups);
+      return this.#acceptRepeat(attachedNode, attachedNode.refused.has(refusalKeyOf(session, last)) ? [] : groups);
     if (!areNext(attachedNode, commands, commandType.transactionPart)) return 'invalid';
     removeCompletedRefusals(attachedNode.refused, lastCompleted);
     const refusal = attachedNode.isRefused(session)
@@ -179,11 +182,11 @@ export class SequenceProposals {
         refusal = this.#limits.admitReceipted(command, decided.length);
       else if (isBehind) refusal = refusalBehind(attachedNode, session);
       else refusal = this.#limits.admit(this.#limits.costOf([command]), decided.length);
-      if (refusal === null) {
+      if (refusal === null || this.#isStoredAlready(command, refusal)) {
         decided.push(command);
         continue;
       }
-      newlyRefused.add(session);
+      if (session < independentKeyBase) newlyRefused.add(session);
       const last = decided.at(-1);
       if (last !== undefined && 'refusal' in last && extendsRun(last, session, refusal)) last.through = number;
       else decided.push({ session, number, through: number, refusal });
@@ -194,9 +197,21 @@ export class SequenceProposals {
     if (this.#proposer.propose(proposals) === null) return 'later';
     attachedNode.number += commands.length;
     for (const decision of decided) {
-      if ('refusal' in decision) noteRefused(attachedNode.refused, decision.session, decision.through);
+      if (!('refusal' in decision)) continue;
+      noteRefused(attachedNode.refused, refusalKeyOf(decision.session, decision.through), decision.through);
     }
     return 'accepted';
+  }
+
+  /**
+   * A client repeats a SEND whose RECEIPT was lost, and the original may have filled the queue. The repetition takes no
+   * room there, and a refusal would tell the client that its message is not stored.
+   */
+  #isStoredAlready(command: Uint8Array, { code }: Refusal): boolean {
+    if (code !== 'queue-full' && code !== 'host-full') return false;
+    const { destination = '', attributes, timestampMs = 0 } = this.#reader.read(command) ?? {};
+    const id = attributes?.duplicateId ?? '';
+    return id !== '' && this.#state.duplicateIds.isDuplicate({ destination, id, timestampMs });
   }
 
   #admitTransaction(commands: readonly Uint8Array[], groups: readonly SettlementGroup[]): Refusal | null {
@@ -222,7 +237,7 @@ export class SequenceProposals {
       lastCompleted,
     );
     const result = this.#proposeUpTo(attachedNode, [command], through, []);
-    if (result === 'accepted') noteRefused(attachedNode.refused, session, through);
+    if (result === 'accepted') noteRefused(attachedNode.refused, refusalKeyOf(session, through), through);
     return result;
   }
 
@@ -289,7 +304,8 @@ function refuseCommand(
   lastCompleted: number,
 ): Uint8Array {
   const out = new ByteWriter(0);
-  writeRefusedNumbers(out, { epoch, ...refused, lastCompleted }, refusal);
+  const session = refusalKeyOf(refused.session, refused.through);
+  writeRefusedNumbers(out, { epoch, ...refused, session, lastCompleted }, refusal);
   return out.view(0, out.length);
 }
 

@@ -2,6 +2,7 @@ import type { ByteWriter } from '../model/commands/byte-writer.ts';
 import { writeDeadLetters, writeDelays, writeRemovals, writeSettlementGroup } from '../model/commands/encoder.ts';
 import { outcomeCode } from '../model/commands/format.ts';
 import { noConsumerAttributes } from '../model/consumer-attributes.ts';
+import { deadLetterBytesOf, joinDeadLetterReason } from '../model/dead-letter-reason.ts';
 import type { DestinationPolicy } from '../model/destination-policy.ts';
 import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
 import type { SettlementGroup } from '../protocol/messages.ts';
@@ -9,6 +10,9 @@ import type { ConsumerAttributes } from '../model/consumer-attributes.ts';
 import type { MasterPorts } from './master-ports.ts';
 import { hasFeature } from '../model/features.ts';
 import type { LeaveReason } from '../model/queue-account.ts';
+
+/** New dead letters keep their errors while less than this part of the heap's bound is in use. */
+const errorsHeapShare = 0.25;
 
 /** The decision about each message of one group. */
 interface GroupDecisions {
@@ -33,7 +37,7 @@ export class SettlementWriter {
   /** `positions`: the settled messages of the group. `consumer`: the consumer that settles them, if it is known. */
   write(
     out: ByteWriter,
-    { destination, outcome, delayMs }: SettlementGroup,
+    { destination, outcome, delayMs, error }: SettlementGroup,
     positions: readonly number[],
     consumer: DispatchConsumer | null,
   ): void {
@@ -62,7 +66,15 @@ export class SettlementWriter {
     writeSettlementGroup(out, queue, outcomeCode.discard, discarded, 0, discarded.length);
     if (policy.deadLetterQueue === null) return;
     const to = this.#ports.names.bytesOf(policy.deadLetterQueue);
-    writeDeadLetters(out, queue, to, isRejected ? 'rejected' : 'max-deliveries', dead);
+    const kept = error !== undefined && this.#hasRoomFor(error, dead.length) ? error : undefined;
+    writeDeadLetters(out, queue, to, joinDeadLetterReason(isRejected ? 'rejected' : 'max-deliveries', kept), dead);
+  }
+
+  /** Dead letters are never refused, so they go without their errors before these could fill the heap. */
+  #hasRoomFor(error: string, messages: number): boolean {
+    const { state, options } = this.#ports;
+    const bytes = messages * deadLetterBytesOf(joinDeadLetterReason('', error));
+    return state.costs.all.heapBytes + bytes <= options.heapBytesMax * errorsHeapShare;
   }
 
   /** Writes that the messages are removed for good, with the reason if all members know reasons. */

@@ -1,6 +1,7 @@
 import { Fifo } from '../model/fifo.ts';
 import type { Refusal } from '../model/requests.ts';
 import type { MasterMessage, NodeMessage, SessionKey } from '../protocol/messages.ts';
+import { independentKeyBase } from '../protocol/refused-sessions.ts';
 import type { UnstoredMessage } from './outgoing-topic-messages.ts';
 
 type Publish = Extract<NodeMessage, { type: 'publish' }>;
@@ -58,11 +59,11 @@ export class TopicPublisher {
     this.#hasNews = true;
   }
 
-  /** Notes the decision to refuse a message. Later messages of its session are refused too. */
+  /** Notes the decision to refuse a message. Later messages of its session are refused too, unless they are independent. */
   refuse(number: number, session: SessionKey, refusal: Refusal): void {
     this.#unconfirmed = number;
     this.#request = 'none';
-    this.refuseSession(session, refusal);
+    if (session < independentKeyBase) this.refuseSession(session, refusal);
   }
 
   /** Refuses the session's later messages, also those in the node's sequence. */

@@ -5,6 +5,7 @@ import type { Refusal } from './requests.ts';
 
 /** The reason why a message is a dead letter, and the queue from which it came. */
 export interface DeadLetter {
+  /** It can end with the consumer's error: see `splitDeadLetterReason`. */
   readonly reason: string;
   readonly originalDestination: string;
 }

@@ -66,6 +66,10 @@ export const featureLevels = {
   reconciliations: 6,
   /** The master checks the limits of virtual hosts for all messages, and refuses them with the code `host-full`. */
   hostAdmission: 6,
+  /** The master judges each request of some sessions alone, also behind a refused one. */
+  independentRequests: 6,
+  /** A settlement can have the consumer's error, which a dead letter keeps. */
+  deadLetterErrors: 6,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -28,6 +28,11 @@ export function refusalCodeOf(number: number): Refusal['code'] | undefined {
   return codesByNumber.get(number);
 }
 
+/** True if the same request may pass later. */
+export function isTemporaryRefusal({ code }: Refusal): boolean {
+  return code !== 'too-large' && code !== 'bad-destination';
+}
+
 const nameLengthMax = 60;
 
 /** Shortens a destination name, which clients choose, so that the text stays below 150 bytes. */

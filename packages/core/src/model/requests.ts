@@ -76,6 +76,8 @@ export interface Settlement {
   readonly outcome: 'ack' | 'auto-ack' | NackAction;
   /** Delay in milliseconds, for `delay` only. */
   readonly delayMs?: number;
+  /** Why the consumer has failed, for messages that become dead letters. It needs the feature `deadLetterErrors`. */
+  readonly error?: string;
   /** Tags of the `deliver` effects. */
   readonly tags: readonly number[];
 }
@@ -84,7 +86,8 @@ export interface Settlement {
  * A session's request to the broker. Every request with a `token`
  * is answered by exactly one `reply` effect with that token, unless the session is closed first. Requests of one
  * session take effect in order. After a refused `send` or `commit`, all later ones of the session are refused, even
- * those in flight: so they can't overtake messages that the client sends again in another session.
+ * those in flight: so they can't overtake messages that the client sends again in another session. A session that
+ * begins with `beginIndependent` is exempt.
  */
 export type Request =
   | {
@@ -218,6 +221,11 @@ export type Request =
       /** The virtual host, here and in `endDurable`; absent: the default one. */
       readonly host?: string;
     }
+  /**
+   * As the first request of a session: a refusal has no effect on its later requests. The messages that a refused
+   * `commit` would have settled stay unacknowledged. It needs the feature `independentRequests`.
+   */
+  | { readonly type: 'beginIndependent'; readonly session: SessionId }
   /** Confirms that the session's client is still connected, in reply to `contested`. */
   | { readonly type: 'confirmClient'; readonly session: SessionId }
   /**

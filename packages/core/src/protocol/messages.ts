@@ -28,6 +28,8 @@ export interface SettlementGroup {
   readonly outcome: 'ack' | 'auto-ack' | NackAction | 'return' | 'lost' | 'cancel';
   /** The delay in milliseconds; only for `delay`. */
   readonly delayMs?: number | undefined;
+  /** See `Settlement.error`. */
+  readonly error?: string | undefined;
   readonly positions: readonly number[];
 }
 

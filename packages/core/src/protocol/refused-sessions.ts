@@ -19,3 +19,14 @@ export function removeCompletedRefusals(refused: RefusedSessions, lastCompleted:
     refused.delete(session);
   }
 }
+
+/** Added to the key of a session whose requests are independent (`beginIndependent`). No counter reaches it. */
+export const independentKeyBase: number = 2 ** 40;
+
+/**
+ * The key under which a refusal up to the number `through` is noted. For a session with independent requests it is one
+ * that no session has, so that the refusal is known and concerns no other request.
+ */
+export function refusalKeyOf(session: number, through: number): number {
+  return session < independentKeyBase ? session : 2 * independentKeyBase + through;
+}

@@ -1,4 +1,5 @@
 import { assert, hostOf } from '@lockstep/kernel';
+import { deadLetterBytesOf } from '../model/dead-letter-reason.ts';
 import { CostAccount } from './cost-account.ts';
 import { recordOverheadBytes } from './costs.ts';
 import { removedSlot, sharedFlag } from './message-chunk.ts';
@@ -163,6 +164,8 @@ function checkCosts(state: ReplicatedState, recount: Recount, parts: readonly Tr
     expected.all.addMessages(list.length, 0, overheadBytes, 1);
     expected.ofHost(host).addMessages(list.length, bytes, overheadBytes, 1);
     if (isOfJobs) for (const cost of [expected.all, expected.ofHost(host)]) cost.addJobs(list.length);
+    for (let from = 0; list.findFrom(from); from = list.position + 1)
+      expected.all.heapBytes += deadLetterBytesOf(list.deadLetter?.reason ?? '');
     if (isStream) expected.streams.addMessages(list.length, bytes, overheadBytes, 1);
   }
   for (const size of recount.sizes.values()) expected.all.bytes += size;

@@ -7,6 +7,7 @@ import {
   unqualifiedQueueOf,
 } from '@lockstep/kernel';
 import type { DeadLetters } from '../model/commands/settlements-reader.ts';
+import { deadLetterBytesOf } from '../model/dead-letter-reason.ts';
 import type { DeadLetter } from '../model/effects.ts';
 import type { LeaveReason } from '../model/queue-account.ts';
 import { returnedFlag } from './message-chunk.ts';
@@ -69,6 +70,8 @@ export class Queue {
   readonly #hostCost: Cost;
   #isStream = false;
   #bytes = 0;
+  /** Memory for the errors of its dead letters. */
+  #errorBytes = 0;
   #deadLetters: DeadLetter[] | null = null;
 
   constructor(name: string, epochs: QueueEpochs, time: TrafficTime, costs: CostAccount) {
@@ -121,6 +124,7 @@ export class Queue {
     this.list.insert(priority, position, size, counts, traits);
     this.traffic.countAdded();
     this.#count(1, size);
+    if (traits?.deadLetter) this.#countError(1, traits.deadLetter);
     this.listener?.onAdded(priority, position);
   }
 
@@ -134,7 +138,14 @@ export class Queue {
     }
     this.traffic.countRemoved(reason);
     this.#count(-1, -this.list.found.size);
+    if (this.#errorBytes > 0) this.#countError(-1, this.list.deadLetter);
     this.list.removeFound();
+  }
+
+  #countError(sign: 1 | -1, deadLetter: DeadLetter | null): void {
+    const bytes = deadLetter === null ? 0 : sign * deadLetterBytesOf(deadLetter.reason);
+    this.#errorBytes += bytes;
+    this.#costs.all.heapBytes += bytes;
   }
 
   /** Call it while the list has the message. `MessageStore` counts the bytes of the whole broker. */
@@ -150,8 +161,9 @@ export class Queue {
     this.#hostCost.addJobs(messages);
   }
 
-  /** Returns the dead-letter details for that reason, one shared object for all messages. */
+  /** Returns the dead-letter details for that reason, one shared object for all messages without an error. */
   deadLetter(reason: string): DeadLetter {
+    if (deadLetterBytesOf(reason) > 0) return { reason, originalDestination: this.name };
     const known = this.#deadLetters?.find((one) => one.reason === reason);
     if (known !== undefined) return known;
     const deadLetter = { reason, originalDestination: this.name };

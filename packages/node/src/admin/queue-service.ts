@@ -1,4 +1,4 @@
-import { countLeft, destroyingReasons, readMessage } from '@lockstep/core';
+import { countLeft, destroyingReasons, readMessage, splitDeadLetterReason } from '@lockstep/core';
 import type { BrowsedMessage, Mastership, QueueAccount, QueueStatus, Replica, StatusReader } from '@lockstep/core';
 import { isNamedQueue, plainName } from '@lockstep/kernel';
 import { messageHeaders } from '@lockstep/stomp-server';
@@ -276,7 +276,8 @@ function* namesOf(names: Iterable<string>, { prefixes = [''], hosts }: ListQuery
 /** `record` is null if it can't be read. */
 function messageView(found: BrowsedMessage, record: Uint8Array | null, bodyBytesMax: number): MessageView {
   const { position, state, deadLetter, redelivered, count, size } = found;
-  const common = { id: String(position), deadLetter };
+  const described = deadLetter && { ...deadLetter, ...splitDeadLetterReason(deadLetter.reason) };
+  const common = { id: String(position), deadLetter: described };
   if (record === null) return { ...common, state: 'set-aside', headers: {}, bodyBytes: size, truncated: true };
   const message = readMessage(record, found);
   const { length } = message.body;

@@ -66,7 +66,7 @@ export interface MessageView {
   readonly state: HolderDetails['state'];
   /** The headers with which it would be delivered. Of repeated headers only the first one counts. */
   readonly headers: Readonly<Record<string, string>>;
-  readonly deadLetter: DeadLetter | null;
+  readonly deadLetter: (DeadLetter & { readonly error?: string | undefined }) | null;
   readonly bodyBytes: number;
   /** The requested part of the body: text if it is UTF-8, otherwise base64. */
   readonly body?: string;

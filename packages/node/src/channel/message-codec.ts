@@ -54,7 +54,7 @@ const attachItemsPerTurn = 1000;
 
 const numbers = list(number);
 const commands = list(bytes);
-const outcome = oneOf<SettlementGroup['outcome']>([
+const outcomes: readonly SettlementGroup['outcome'][] = [
   'ack',
   'requeue',
   'dead-letter',
@@ -64,21 +64,30 @@ const outcome = oneOf<SettlementGroup['outcome']>([
   'auto-ack',
   'lost',
   'cancel',
-]);
+];
+const outcome = oneOf(outcomes);
+/** From feature level 6 on, `error` and a text can precede the outcome of a group. */
+const outcomeOrError = oneOf([...outcomes, 'error'] as const);
 
 /** Only a group with the outcome `delay` has a delay. */
 const groups = list<SettlementGroup>({
   write(out, group) {
     out.number(group.consumer);
     out.text(group.destination);
+    if (group.error !== undefined) {
+      outcomeOrError.write(out, 'error');
+      out.text(group.error);
+    }
     outcome.write(out, group.outcome);
     if (group.outcome === 'delay') out.number(group.delayMs ?? 0);
     out.numbers(group.positions);
   },
   read(frame) {
-    const [consumer, destination, result] = [frame.number(), frame.text(), outcome.read(frame)];
-    if (result !== 'delay') return { consumer, destination, outcome: result, positions: frame.numbers() };
-    return { consumer, destination, outcome: result, delayMs: frame.number(), positions: frame.numbers() };
+    const [consumer, destination, first] = [frame.number(), frame.text(), outcomeOrError.read(frame)];
+    const error = first === 'error' ? { error: frame.text() } : null;
+    const result = first === 'error' ? outcome.read(frame) : first;
+    if (result !== 'delay') return { consumer, destination, outcome: result, positions: frame.numbers(), ...error };
+    return { consumer, destination, outcome: result, delayMs: frame.number(), positions: frame.numbers(), ...error };
   },
 });
 

@@ -45,8 +45,8 @@ export class BufferedFrames {
   /** Returns false, without adding the frame, if the node's budget is exhausted. */
   add(frame: Frame): boolean {
     const before = this.#share.bytes;
-    if (!this.#share.resize(before + memoryOf(frame))) return false;
-    this.#producers.adjustWaitingBytes(memoryOf(frame));
+    if (!this.#share.resize(before + frameMemoryBytes(frame))) return false;
+    this.#producers.adjustWaitingBytes(frameMemoryBytes(frame));
     this.#frames.push(frame.copy());
     if (isSettlement(frame)) this.#settlements++;
     return true;
@@ -55,8 +55,8 @@ export class BufferedFrames {
   shift(): Frame | null {
     const frame = this.#frames.shift();
     if (frame === undefined) return null;
-    this.#share.resize(this.#share.bytes - memoryOf(frame));
-    this.#producers.adjustWaitingBytes(-memoryOf(frame));
+    this.#share.resize(this.#share.bytes - frameMemoryBytes(frame));
+    this.#producers.adjustWaitingBytes(-frameMemoryBytes(frame));
     if (isSettlement(frame)) this.#settlements--;
     return frame;
   }
@@ -74,7 +74,7 @@ export class BufferedFrames {
   }
 }
 
-function memoryOf({ head, bodyLength }: Frame): number {
+export function frameMemoryBytes({ head, bodyLength }: Frame): number {
   return OVERHEAD_BYTES + head.end + bodyLength;
 }
 

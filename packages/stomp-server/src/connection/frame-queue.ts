@@ -2,28 +2,23 @@ import { StompError } from '../codec/index.ts';
 import { blockedTooLong } from '../session/frame-error.ts';
 import { BlockedTimer } from './blocked-timer.ts';
 import { BufferedFrames } from './buffered-frames.ts';
+import { DeferredSends } from './deferred-sends.ts';
 import type { TurnQueue } from '@lockstep/kernel';
 import type { BlockedProducer } from '../blocked-producers.ts';
-import type { BrokerPort, SessionEndpoint } from '../broker-port.ts';
 import type { Frame, FrameParser } from '../codec/index.ts';
 import type { PendingBrokerRequests } from '../session/pending-broker-request.ts';
-import type { Session } from '../session/session.ts';
+import type { DeferringParts } from './deferred-sends.ts';
 import type { InputScheduler } from './input-scheduler.ts';
 import type { StompConnectionOptions } from './stomp-connection-options.ts';
 
-interface FrameQueueParts extends Pick<StompConnectionOptions, 'clock' | 'limits' | 'flow' | 'budget' | 'producers'> {
-  readonly session: Session;
+interface FrameQueueParts extends DeferringParts, Pick<StompConnectionOptions, 'flow'> {
   readonly parser: FrameParser;
-  readonly port: BrokerPort;
-  readonly endpoint: SessionEndpoint;
   readonly turns: InputScheduler;
   readonly isWebSocket: boolean;
   /** A new client must wait, because the broker does not accept requests. */
   readonly onConnectBlocked: () => void;
   /** The client has no pending frame, so it may be read although the broker does not accept requests. */
   readonly onIdle: () => void;
-  /** Called at intervals while the client is blocked, so that its end may wait behind frames that are not read. */
-  readonly onStillBlocked: () => void;
 }
 
 /** The result of a step: continue; more input is needed; or the next frame has to wait. */
@@ -37,12 +32,15 @@ const BLOCKED = 2;
  * While it does not, a client without unacknowledged messages is not read. Other clients are still read: their ACKs and
  * NACKs overtake the waiting frames, up to `limits.parkedBytes`, so that a blocked worker does not block others.
  * A WebSocket that consumes with `ack:auto` is read up to the same limit, so that its Close frame ends the deliveries.
+ * With `on-refusal:continue`, a frame that waits for a full queue holds up no others (`DeferredSends`).
  */
 export class FrameQueue {
   readonly #parts: FrameQueueParts;
   readonly #unanswered: PendingBrokerRequests;
   readonly #waitingFrames: BufferedFrames;
   readonly #blockedTimer: BlockedTimer;
+  /** Null until a frame is deferred. */
+  #deferred: DeferredSends | null = null;
   #isProcessing = false;
   /** The remaining frames are processed in a later turn of the event loop. */
   #awaitsTurn = false;
@@ -56,7 +54,7 @@ export class FrameQueue {
 
   /** Whether frames that have been read are waiting. */
   get hasWaitingFrames(): boolean {
-    return this.#waitingFrames.size > 0;
+    return this.#waitingFrames.size > 0 || (this.#deferred?.size ?? 0) > 0;
   }
 
   /** Whether an ACK or NACK is among the waiting frames. */
@@ -78,6 +76,7 @@ export class FrameQueue {
     }
     clients.spend();
     this.#isProcessing = true;
+    if (this.#deferred !== null) this.#deferred.mayHaveRoom = true;
     const sliceEndMs = clock.monotonicMs() + flow.sliceMs;
     let step = PROCESSED;
     while (step === PROCESSED && !session.isFinishing) {
@@ -105,8 +104,8 @@ export class FrameQueue {
    */
   processRemaining(): void {
     const { session, port } = this.#parts;
-    while (session.isConnected && (port.isAccepting || this.#waitingFrames.size > 0)) {
-      const frame = this.#waitingFrames.shift() ?? this.#parseNext();
+    while (session.isConnected && (port.isAccepting || this.hasWaitingFrames)) {
+      const frame = this.#deferred?.shift() ?? this.#waitingFrames.shift() ?? this.#parseNext();
       if (frame === null) break;
       session.handleFrame(frame);
     }
@@ -118,6 +117,7 @@ export class FrameQueue {
     this.#endWait();
     this.#blockedTimer.close();
     this.#waitingFrames.clear();
+    this.#deferred?.clear();
   }
 
   #awaitTurn(queue: TurnQueue): void {
@@ -131,15 +131,21 @@ export class FrameQueue {
   #processNext(): number {
     const { session, port } = this.#parts;
     if (this.#isAccepted()) {
+      if (this.#deferred?.processNext() === true) {
+        this.#endWait();
+        return PROCESSED;
+      }
       const { first } = this.#waitingFrames;
       const frame = first ?? this.#parseNext();
       if (frame === null) return EXHAUSTED;
-      if (!port.hasQueueLimits || this.#hasCapacity(frame)) {
+      const blocked = port.hasQueueLimits || this.#deferred !== null ? this.#findObstacle(frame) : null;
+      if (blocked === null || this.#defer(frame, blocked)) {
         if (first !== null) this.#waitingFrames.shift();
         if (this.#blockedTimer.isActive) this.#endWait();
-        session.handleFrame(frame);
+        if (blocked === null) session.handleFrame(frame);
         return PROCESSED;
       }
+      this.#blockedTimer.start();
       if (first === null) return this.#addWaiting(frame);
     }
     if (!this.#canReadOn()) return BLOCKED;
@@ -199,20 +205,19 @@ export class FrameQueue {
     return this.#parts.isWebSocket && this.#parts.session.context.deliveries.consumesWithAutoAck;
   }
 
-  /**
-   * Whether all queues to which the frame sends have capacity. If not, the connection is resumed when they may have.
-   */
-  #hasCapacity(frame: Frame): boolean {
-    const { port, endpoint } = this.#parts;
-    const full = this.#findFullQueue(frame);
-    if (full === null) return true;
-    this.#blockedTimer.start();
-    port.callWhenNotFull(endpoint, full.destination);
-    return false;
+  /** Lets the frame wait apart from the others, if its client allows that. */
+  #defer(frame: Frame, blocked: BlockedProducer): boolean {
+    const { session, port, endpoint } = this.#parts;
+    port.callWhenNotFull(endpoint, blocked.destination);
+    if (!session.context.continuesAfterRefusals) return false;
+    return (this.#deferred ??= new DeferredSends(this.#parts)).add(frame, blocked);
   }
 
-  #findFullQueue(frame: Frame): BlockedProducer | null {
+  /** The full queue for which the frame must wait; null: there is none. */
+  #findObstacle(frame: Frame): BlockedProducer | null {
     const { session, port } = this.#parts;
+    const earlier = this.#deferred?.findObstacle(frame) ?? null;
+    if (earlier !== null || !port.hasQueueLimits) return earlier;
     for (const destination of session.destinationsOf(frame)) {
       const status = port.sendStatusOf(destination);
       if (status?.isFull === true) return { destination, reason: status.reason };
@@ -261,18 +266,21 @@ export class FrameQueue {
     const destination = first === null ? '' : (session.destinationsOf(first)[0] ?? '');
     if (!port.isAccepting) return { destination, reason: port.blockedReason };
     if (this.#hasTooManyInFlight) return { destination, reason: "what it sent before waits for the members' disks" };
-    return first === null || !port.hasQueueLimits ? null : this.#findFullQueue(first);
+    return first === null ? null : this.#findObstacle(first);
   }
 
   #continueWait(first: Frame | null, blocked: BlockedProducer): void {
-    const { session, producers, limits, flow } = this.#parts;
+    const { session, port, producers, limits, flow } = this.#parts;
     if (session.isFinishing) return;
     if (this.#blockedTimer.reason === null) producers.addBlocked(blocked);
     const { reason } = blocked;
     // A client that is only read for its Close frame holds up no messages, so it may wait as long as any producer.
     const mayWait = this.#watchesForClose && !session.context.deliveries.hasUnacknowledged;
     const isFull = this.#waitingFrames.isFull && !mayWait;
-    const end = this.#blockedTimer.extend(reason, isFull, limits.sendWaitMs, flow.parkedFullMs);
+    // Deferred frames have their own time limit, and each makes room for the next when it ends.
+    const followsDeferred = (this.#deferred?.size ?? 0) > 0 && port.isAccepting && !this.#hasTooManyInFlight;
+    const waitMs = followsDeferred ? Infinity : limits.sendWaitMs;
+    const end = this.#blockedTimer.extend(reason, isFull && !followsDeferred, waitMs, flow.parkedFullMs);
     if (end === null) return this.#parts.onStillBlocked();
     producers.countRefusal(end);
     const parked = `more than ${limits.parkedBytes} bytes wait (limits.parkedBytes): ${reason}`;

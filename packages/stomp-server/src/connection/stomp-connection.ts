@@ -60,6 +60,7 @@ export class StompConnection implements SessionEndpoint {
   #hasInputEnded = false;
   #isStopping = false;
   #isFlushScheduled = false;
+  #refusals = 0;
   /** Not null after the connection has become a link. */
   #link: { readonly incoming: IncomingLink; readonly handlers: ConnectionHandlers } | null = null;
 
@@ -87,6 +88,7 @@ export class StompConnection implements SessionEndpoint {
         this.flush();
       },
       onRefused: (code) => options.producers.countRefusal(code),
+      onContinued: (refusal) => this.#logRefusal(refusal),
       onUnsubscribing: (subscription) => this.#output.withdraw(subscription),
       onUnsubscribeWaiting: () => this.#deadlines.limitUnsubscribeWait(),
       onEnding: () => {
@@ -424,6 +426,12 @@ export class StompConnection implements SessionEndpoint {
     if (error?.code === 'timeout') this.#log('warn', 'client silent: connection closed', { reason: error.message });
     this.#log('debug', 'client connection closed', { error: error?.code, reason: error?.message });
     this.#options.onClosed();
+  }
+
+  /** A client can cause refusals as fast as it sends, so only the first and each tenfold number are logged. */
+  #logRefusal(refusal: string): void {
+    if (Number.isInteger(Math.log10(++this.#refusals)))
+      this.#log('info', 'frame refused', { refusal, refusals: this.#refusals });
   }
 
   readonly #log: ClientLog = (level, message, fields) => {

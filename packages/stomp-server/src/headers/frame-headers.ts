@@ -1,5 +1,5 @@
 import { optionalHeader } from './header-rule.ts';
-import { textType } from './header-type.ts';
+import { choiceType, textType } from './header-type.ts';
 import type { HeaderRule, HeaderTable } from './header-rule.ts';
 
 /** A header that the specifications define or that is read elsewhere; the rule serves only the reference. */
@@ -38,6 +38,11 @@ export const connectFrame: readonly HeaderRule<unknown>[] = [
     'Identifies the client. Only one connection at a time can use it. Durable subscriptions belong to it.',
   ),
   documented('request-id', 'text', 'ActiveMQ and Artemis: CONNECTED has this value as `response-id`.'),
+  optionalHeader(
+    'on-refusal',
+    choiceType(['close', 'continue']),
+    'With `continue`, the ERROR for a frame with a `receipt` [leaves the connection open](../clients/errors.md#keep-the-connection-open).',
+  ),
   receipt,
 ];
 
@@ -129,6 +134,7 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
       ['priority', '0 to 9.'],
       ['expires', 'When the message expires, in milliseconds since 1970. Omitted if it does not expire.'],
       ['dead-letter-reason', 'Dead letters only: why the message became one.'],
+      ['dead-letter-error', 'Dead letters only: `error` of the last NACK, or the refusal of the reply.'],
       ['x-lockstep-route', '`withheld`: the message is in a queue `A::Q`, and its sender may not write to `Q`.'],
       ['original-destination', "Dead letters and messages in a virtual topic's queue: where the message was sent."],
       ['scheduledJobId', 'Repeated messages only: identifies the job for `AMQ_SCHEDULER_ACTION:REMOVE`.'],
@@ -149,6 +155,10 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
       ['server', '`lockstep/` and the version of the program.'],
       ['heart-beat', 'The intervals at which the broker sends heart-beats and expects them, in milliseconds.'],
       ['response-id', '`request-id` of CONNECT, if it has one.'],
+      ['on-refusal', '`continue`, if CONNECT has asked for it and all members support it.'],
+      ['max-body-bytes', 'With `on-refusal`: `limits.bodyBytes`. A larger frame closes the connection.'],
+      ['max-header-bytes', 'The same for `limits.headerBytes`.'],
+      ['max-headers', 'The same for `limits.headers`.'],
       ['failover', 'A URI with all nodes, for clients that support fail-over.'],
     ],
   ],
@@ -170,6 +180,7 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
     [
       ['message', 'The error, in one line. The body says how to correct it.'],
       ['receipt-id', '`receipt` of the frame that was refused.'],
+      ['refused', 'The connection stays open. `temporary`: the same frame may pass later. Otherwise `permanent`.'],
       ['version', 'After a CONNECT without a common version: the versions that the broker supports.'],
     ],
   ],

@@ -1,5 +1,5 @@
 import { optionalHeader, headerRule } from './header-rule.ts';
-import { booleanType, millisecondsType, choiceType } from './header-type.ts';
+import { booleanType, millisecondsType, choiceType, textType } from './header-type.ts';
 import type { NackAction } from '@lockstep/core';
 import type { HeaderTable } from './header-rule.ts';
 
@@ -7,6 +7,7 @@ export interface NackHeaders {
   readonly action: NackAction | null;
   readonly delayMs: number | null;
   readonly isRequeued: boolean;
+  readonly error: string | null;
 }
 
 /** How a NACK asks the broker to handle the message. */
@@ -26,5 +27,10 @@ export const nackHeaders: HeaderTable<NackHeaders> = {
     booleanType,
     true,
     'RabbitMQ: without `action`, `false` means `action:dead-letter`.',
+  ),
+  error: optionalHeader(
+    'error',
+    textType(),
+    'Why the consumer has failed. If this NACK makes a dead letter, the first 256 bytes become its `dead-letter-error`.',
   ),
 };

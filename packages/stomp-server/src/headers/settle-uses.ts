@@ -27,6 +27,11 @@ const nackUses: Uses<typeof nackHeaders> = {
   ],
   delayMs: { example: '1000', treatments: delay },
   isRequeued: { example: 'false', treatments: removal },
+  error: {
+    example: 'failed',
+    others: { action: 'dead-letter' },
+    treatments: { ...inQueues, ...forSubscribers(noEffect('A subscriber of a topic has no dead letters.')) },
+  },
 };
 
 const notDurable = forSubscriptions(noEffect('It has no durable subscription of its own.'));

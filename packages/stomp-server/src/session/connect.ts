@@ -3,6 +3,7 @@ import type { ConnectCredentials, Access } from '../access.ts';
 import type { Frame, StompVersion, FrameWriter } from '../codec/index.ts';
 import type { HeartBeat } from '../connection/heart-beats.ts';
 import type { FrameError } from './frame-error.ts';
+import type { StompLimits } from './limits.ts';
 
 const CLIENT_ID_BYTES_MAX = 255;
 
@@ -18,6 +19,8 @@ export interface ConnectRequest {
   readonly receipt: string | undefined;
   /** ActiveMQ and Artemis return it in CONNECTED. */
   readonly requestId: string | undefined;
+  /** The client asks that a refused frame does not close the connection. */
+  readonly continuesAfterRefusals: boolean;
 }
 
 /** STOMP 1.2, CONNECT or STOMP Frame: the first frame of a connection. */
@@ -47,6 +50,7 @@ export function readConnect(frame: Frame): ConnectRequest | FrameError {
     link,
     receipt: frame.header('receipt'),
     requestId: frame.header('request-id'),
+    continuesAfterRefusals: frame.header('on-refusal')?.trim().toLowerCase() === 'continue',
   };
 }
 
@@ -119,13 +123,15 @@ const FAILOVER_BYTES_MAX = 1000;
 
 /**
  * Switches the writer to the negotiated version, and writes CONNECTED. It has `heart-beat` in every version, including
- * 1.0: `0,0` states explicitly that there is none.
+ * 1.0: `0,0` states explicitly that there is none. `limits`: given to a client that continues after refusals, because
+ * a larger frame would end its connection.
  */
 export function writeConnected(
   writer: FrameWriter,
   request: ConnectRequest,
   session: string,
   self: BrokerIdentity,
+  limits: StompLimits | null = null,
 ): void {
   const { version, heartBeat } = request;
   writer.version = version;
@@ -135,6 +141,12 @@ export function writeConnected(
   writer.header('server', self.server);
   writer.header('heart-beat', `${heartBeat.sendMs},${heartBeat.receiveMs}`);
   if (request.requestId) writer.header('response-id', request.requestId);
+  if (limits !== null) {
+    writer.header('on-refusal', 'continue');
+    writer.number('max-body-bytes', limits.bodyBytes);
+    writer.number('max-header-bytes', limits.headerBytes);
+    writer.number('max-headers', limits.headers);
+  }
   const failover = self.failover();
   if (Buffer.byteLength(failover) <= FAILOVER_BYTES_MAX) writer.header('failover', failover);
   writer.end();

@@ -1,9 +1,10 @@
 import { isComposite } from '@lockstep/core';
 import { assert, plainName } from '@lockstep/kernel';
+import { HeaderSearch } from '../codec/index.ts';
 import { EndedSubscriptionIds, DeliveredIds, VoidDeliveries } from './delivered-ids.ts';
 import { toExchangeAddress } from './exchange-destinations.ts';
 import { missingHeader, quoteForError } from './frame-error.ts';
-import { writeBrowseEnd, writeMessageFrame } from './message-frame.ts';
+import { versionOf, writeBrowseEnd, writeMessageFrame } from './message-frame.ts';
 import { writeSharedFrame } from './shared-frame.ts';
 import type { Effect } from '@lockstep/core';
 import type { BrokerPort } from '../broker-port.ts';
@@ -16,6 +17,7 @@ type Delivery = Extract<Effect, { type: 'deliver' }>;
 
 /** The id of the MESSAGE that ends a browse. No message has this position. */
 const BROWSE_END_ID = 0;
+const REPLY_TO = new HeaderSearch('reply-to');
 const NONE: readonly WrittenMessages[] = [];
 
 function takeTags(subscription: Subscription): WrittenMessages {
@@ -164,9 +166,10 @@ export class Deliveries {
       }
       subscription.unsentMessages++;
     } else {
-      const { destination, headerBlock, body } = delivery.message;
+      const { destination, envelope, headerBlock, body } = delivery.message;
       const queue = subscription.source === 'copies' ? '' : destination;
       const held = subscription.hold(messageId, delivery.tag, ++this.#order, queue, headerBlock.length + body.length);
+      if (queue !== '' && headerBlock.length > 0) held.replyTo = REPLY_TO.valueIn(headerBlock, versionOf(envelope));
       if (held.repeated) this.#voidDeliveries.add(messageId);
       ackId = held.ackId;
     }

@@ -2,13 +2,15 @@ import { escapeControls, hostOption } from '@lockstep/kernel';
 import type { Frame, StompError, StompErrorCode } from '../codec/index.ts';
 import type { PendingBrokerRequest } from './pending-broker-request.ts';
 
-/** Why a client's frame is refused: the content of its ERROR frame, which ends the session. */
+/** Why a client's frame is refused: the content of its ERROR frame. */
 export interface FrameError {
   /** One line that names the frame, the error and its location. Truncated to 200 bytes on the wire. */
   readonly message: string;
   /** Plain text for the body: how to correct the error. */
   readonly hint?: string;
   readonly headers?: readonly (readonly [name: string, value: string])[];
+  /** The same frame may pass later. */
+  readonly isTemporary?: boolean;
 }
 
 const QUOTED_LENGTH_MAX = 60;
@@ -63,7 +65,7 @@ export function blockedTooLong(
   const destination = frame === null ? (oldest?.destination ?? '') : (frame.header('destination') ?? '');
   const where = destination === '' ? '' : ` ${quoteForError(destination)}`;
   const what = frame === null && oldest !== undefined ? 'no answer' : 'not taken';
-  return { message: `${command}${where}: ${what} within ${waitMs} ms: ${reason}` };
+  return { message: `${command}${where}: ${what} within ${waitMs} ms: ${reason}`, isTemporary: true };
 }
 
 /** The ERROR for a request that the broker has refused. `message`: the broker's reason. */

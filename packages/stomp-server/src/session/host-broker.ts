@@ -1,4 +1,4 @@
-import type { DestinationPolicy, DestinationSendStatus, Request } from '@lockstep/core';
+import type { DestinationPolicy, DestinationSendStatus, Feature, Request } from '@lockstep/core';
 import { defaultHost, hostOf, inHost, plainName } from '@lockstep/kernel';
 import type { SessionId } from '@lockstep/kernel';
 import type { BrokerPort, DurableChange, DurableRequest } from '../broker-port.ts';
@@ -11,6 +11,7 @@ export type SessionBroker = Pick<
   | 'durableChange'
   | 'needsLiteralName'
   | 'isStream'
+  | 'hasFeature'
   | 'policyOf'
   | 'sendStatusOf'
 >;
@@ -63,6 +64,10 @@ export class HostBroker implements SessionBroker {
     return this.#broker.isStream?.(this.host === defaultHost ? queue : this.toCanonical(queue)) === true;
   }
 
+  hasFeature(feature: Feature): boolean {
+    return this.#broker.hasFeature?.(feature) === true;
+  }
+
   policyOf(destination: string): DestinationPolicy {
     const policy = this.#broker.policyOf(this.toCanonical(destination));
     if (this.host === defaultHost) return policy;
@@ -101,6 +106,7 @@ export class HostBroker implements SessionBroker {
       case 'unsubscribe':
       case 'settle':
       case 'expedite':
+      case 'beginIndependent':
       case 'confirmClient':
       case 'endSession':
         return request;

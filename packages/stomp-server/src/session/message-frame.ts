@@ -1,5 +1,5 @@
 import { plainName } from '@lockstep/kernel';
-import { defaultPriority } from '@lockstep/core';
+import { defaultPriority, splitDeadLetterReason } from '@lockstep/core';
 
 import { matchesBytes } from '../codec/bytes.ts';
 import { transcodeHeaderBlock, FrameParser, FrameWriter } from '../codec/index.ts';
@@ -118,7 +118,9 @@ export function writeMessageFrame(
   const { job = 0 } = message;
   if (job !== 0) writer.number('scheduledJobId', job);
   if (message.deadLetter !== null) {
-    writer.header('dead-letter-reason', message.deadLetter.reason);
+    const { reason, error } = splitDeadLetterReason(message.deadLetter.reason);
+    writer.header('dead-letter-reason', reason);
+    if (error !== undefined) writer.header('dead-letter-error', error);
     writer.header('original-destination', plainName(message.deadLetter.originalDestination));
   } else if (message.topic) writer.header('original-destination', plainName(message.topic));
   const sentVersion = versionOf(message.envelope);

@@ -1,4 +1,4 @@
-import { defaultPriority, parseSelector, Selector } from '@lockstep/core';
+import { splitDeadLetterReason, defaultPriority, parseSelector, Selector } from '@lockstep/core';
 import { assert, plainName, toActiveMqName, routeHeader } from '@lockstep/kernel';
 import { HeaderSearch } from '../codec/index.ts';
 import { routingHeaders } from '../headers/send-headers.ts';
@@ -45,7 +45,7 @@ const BROKER_PROPERTIES = new Map<string, (delivery: Delivery) => Property>([
   ['JMSXGroupID', ({ message }) => message.attributes?.group || null],
   ['JMSXGroupSeq', ({ message }) => message.attributes?.groupSequence ?? 0],
   ['content-length', ({ message }) => message.body.length],
-  ['dead-letter-reason', ({ message }) => message.deadLetter?.reason ?? null],
+  ['dead-letter-reason', ({ message }) => message.deadLetter && splitDeadLetterReason(message.deadLetter.reason).reason],
   ['original-destination', ({ message }) => message.deadLetter && plainName(message.deadLetter.originalDestination)],
   [routeHeader, route],
 ]);

@@ -15,6 +15,8 @@ export interface PendingBrokerRequest {
    * order.
    */
   receipts: string[] | null;
+  /** The first of `receipts` is that of its own frame. */
+  readonly hasReceipt: boolean;
 }
 
 /** Answered requests are removed in batches of at least this size. */
@@ -65,7 +67,7 @@ export class PendingBrokerRequests {
     const waitReason = receipt === undefined ? null : this.waitReason;
     this.#bytes += bytes;
     this.#count++;
-    this.#requests.push({ command, destination, bytes, canWait, waitReason, receipts });
+    this.#requests.push({ command, destination, bytes, canWait, waitReason, receipts, hasReceipt: receipts !== null });
     return this.#dropped + this.#requests.length;
   }
 

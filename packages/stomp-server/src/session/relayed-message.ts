@@ -1,4 +1,4 @@
-import { defaultPriority, noAttributes, withTimestamp } from '@lockstep/core';
+import { defaultPriority, noAttributes, splitDeadLetterReason, withTimestamp } from '@lockstep/core';
 import { bareName, hasBareName, isNamedDestination, isTemporary, resemblesDeadLetterQueue } from '@lockstep/kernel';
 import { escapeText, HeaderSearch, stripHeaders } from '../codec/index.ts';
 import { readSendAttributes, NOT_RELAYED } from './attributes.ts';
@@ -190,8 +190,11 @@ export function sendRelayedMessage(connection: RelayConnection, message: Relayed
   if (priority !== defaultPriority) headers.push(['priority', String(priority)]);
   const { rabbitReplyTo } = options;
   if (deadLetter === null) headers.push(...expiryHeaders(attributes?.expiresAtMs ?? 0, options));
-  else
-    headers.push(['original-destination', deadLetter.originalDestination], ['dead-letter-reason', deadLetter.reason]);
+  else {
+    const { reason, error } = splitDeadLetterReason(deadLetter.reason);
+    headers.push(['original-destination', deadLetter.originalDestination], ['dead-letter-reason', reason]);
+    if (error !== undefined) headers.push(['dead-letter-error', error]);
+  }
   headers.push(...(options.headers as [string, string][]));
   let block = message.headerBlock;
   const written = replyTo.valueIn(block, version);

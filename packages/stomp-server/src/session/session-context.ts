@@ -53,6 +53,8 @@ export interface SessionEvents {
   onCompleted?(request: number, refusal: string | null): void;
   /** The broker has refused one of the client's requests. */
   onRefused?(code: string): void;
+  /** The client has got an ERROR with this message, and its connection stays open. */
+  onContinued?(message: string): void;
   /** The subscription ends. Its messages that have not left yet can be withdrawn during this call. */
   onUnsubscribing?(subscription: Subscription): void;
   /** An UNSUBSCRIBE waits for output. The connection limits this with `SubscribeHandler.submitUnsubscribes`. */
@@ -80,6 +82,11 @@ export class SessionContext {
   readonly unanswered: PendingBrokerRequests = new PendingBrokerRequests();
   /** Set by CONNECT and unique among the connections; null if the client requested none. */
   clientId: string | null = null;
+  /**
+   * Null unless CONNECT has `on-refusal:continue`, with which the session outlives a refusal. By token: what completes
+   * or undoes a request when its answer comes.
+   */
+  completions: Map<number, (isAccepted: boolean) => void> | null = null;
   /** Set by CONNECT. */
   access: Access = fullAccess;
 
@@ -111,6 +118,10 @@ export class SessionContext {
       },
     });
     this.transactions = new OpenTransactions(limits, budget);
+  }
+
+  get continuesAfterRefusals(): boolean {
+    return this.completions !== null;
   }
 
   /** Returns the error if the client may not carry out each line of the plan; otherwise null. */

@@ -1,7 +1,9 @@
+import { isTemporaryRefusal } from '@lockstep/core';
 import { assert, defaultHost, withPlainNames } from '@lockstep/kernel';
 
 import { writeError } from '../codec/index.ts';
 import { readConnect, refuseLink, writeConnected } from './connect.ts';
+import { findFailedDelivery, toSettlementError } from './failed-delivery.ts';
 import { hintInHost, hostIsFull, invalidFrame, refusedByBroker } from './frame-error.ts';
 import { writeStartReceipt } from './message-frame.ts';
 import { SendHandler } from './send-handler.ts';
@@ -17,6 +19,7 @@ import type { Effect, Refusal } from '@lockstep/core';
 import type { Access, Admission } from '../access.ts';
 import type { Frame, FrameWriter, StompError } from '../codec/index.ts';
 import type { ConnectRequest, BrokerIdentity } from './connect.ts';
+import type { FailedDelivery } from './failed-delivery.ts';
 import type { FrameError } from './frame-error.ts';
 import type { PendingBrokerRequest } from './pending-broker-request.ts';
 import type { SessionEvents, SessionOptions } from './session-context.ts';
@@ -36,6 +39,8 @@ interface Ending {
   readonly fault: FrameError | null;
   readonly receipt: string | undefined;
   readonly how: 'clean' | 'lost';
+  /** The delivery that counts, because it would cause the same ERROR again. */
+  readonly failed?: FailedDelivery;
 }
 
 /**
@@ -46,7 +51,7 @@ interface Ending {
  * Every frame that requests a receipt is answered by that RECEIPT or by an ERROR. After an ERROR, a DISCONNECT or the
  * end of the input the session accepts no more frames. It is over (`isOver`) when the earlier requests have been
  * answered and its messages with `ack:auto` have been sent or withdrawn; the connection must then be closed after the
- * writer's bytes have been sent.
+ * writer's bytes have been sent. With `on-refusal:continue`, the ERROR for a frame with a receipt ends nothing.
  */
 export class Session {
   readonly context: SessionContext;
@@ -114,7 +119,22 @@ export class Session {
     if (this.isFinishing || this.isAdmitting) return;
     if (frame.command !== 'ACK') this.settlements.submitAcks();
     const fault = this.#phase === CONNECTING ? this.#connect(frame) : this.#handleConnected(frame);
-    if (fault !== null) this.#finish({ fault, receipt: frame.header('receipt'), how: 'clean' });
+    if (fault !== null) this.refuse(frame, fault);
+  }
+
+  /** Answers a frame that has had no effect. The session ends, unless the client learns of the refusal otherwise. */
+  refuse(frame: Frame, fault: FrameError): void {
+    if (this.isFinishing) return;
+    const { context } = this;
+    const receipt = frame.header('receipt');
+    if (context.continuesAfterRefusals) {
+      const failsCommit = this.#transacting.noteRefusal(frame, fault);
+      if (receipt !== undefined) return this.#writeError(fault, receipt, true);
+      if (failsCommit) return;
+    }
+    const destination = frame.header('destination');
+    const failed = fault.isTemporary ? null : findFailedDelivery(context, frame.command, destination, frame);
+    this.#finish({ fault, receipt, how: 'clean', failed });
   }
 
   /** Receives the result of `SessionEvents.checkLogin`. The client is accepted now, or when it has its client-id. */
@@ -130,6 +150,10 @@ export class Session {
     if (request.link !== null) return this.#acceptLink(request, request.link);
     this.#isAttached = true;
     context.events.onAttached?.();
+    if (request.continuesAfterRefusals && context.broker.hasFeature('independentRequests')) {
+      context.completions = new Map();
+      context.broker.submit({ type: 'beginIndependent', session: context.id });
+    }
     if (request.clientId === null) return this.#accept(request);
     const token = context.unanswered.add('CONNECT', '', request.receipt, 0);
     const { user, owner } = admission.access;
@@ -144,6 +168,7 @@ export class Session {
     if (request === undefined || this.#phase === OVER) return;
     const fault = refusedByBroker(request, refusal);
     this.#statistics?.startNext();
+    if (this.#continuesAfter(request, fault)) return;
     this.#finish(this.#ending?.fault ? this.#ending : { fault, receipt: request.receipts?.[0], how: 'clean' });
   }
 
@@ -166,7 +191,9 @@ export class Session {
 
   /** The stream can't be parsed any further. */
   failParsing(error: StompError): void {
-    this.fail(invalidFrame(error), error.receipt);
+    if (this.isFinishing) return;
+    const failed = error.code !== 'input-budget' && this.context.deliveries.hasUnacknowledged ? 'oldest' : null;
+    this.#finish({ fault: invalidFrame(error), receipt: error.receipt, how: 'clean', failed });
   }
 
   /** Ends the session with an ERROR. */
@@ -236,15 +263,8 @@ export class Session {
     const ending = this.#ending;
     if (ending === null || this.#phase === OVER) return;
     this.#close(OVER);
-    if (ending.fault !== null) {
-      const { hint, headers } = ending.fault;
-      const { temporary, exchanges, deliveries, broker } = this.context;
-      const subscribed = [...deliveries.all()].flatMap((subscription) => subscription.exchanges ?? []);
-      const plain = withPlainNames(broker.host, ending.fault.message);
-      const message = exchanges.toClientText(temporary.toClientText(plain), subscribed);
-      const body = hint === undefined ? message : `${message}\n${hintInHost(broker.host, hint)}`;
-      writeError(this.context.writer, { message, body, receiptId: ending.receipt, headers: headers ?? [] });
-    } else if (ending.receipt !== undefined && this.context.unanswered.count === 0)
+    if (ending.fault !== null) this.#writeError(ending.fault, ending.receipt, false);
+    else if (ending.receipt !== undefined && this.context.unanswered.count === 0)
       this.context.writer.receipt(ending.receipt);
     this.#submitEnd(ending.how);
   }
@@ -275,7 +295,32 @@ export class Session {
   }
 
   #submitEnd(how: 'clean' | 'lost'): void {
-    if (this.#isAttached) this.context.broker.submit({ type: 'endSession', session: this.context.id, how });
+    if (!this.#isAttached) return;
+    const { broker, id: session, unanswered } = this.context;
+    const { failed = null, fault } = this.#ending ?? {};
+    if (failed !== null && failed !== 'oldest') {
+      const error = toSettlementError(this.context, this.#toClientText(fault!.message));
+      const { subscription, tag } = failed;
+      const settlement = { subscription: subscription.number, outcome: 'requeue', tags: [tag], ...error } as const;
+      broker.submit({ type: 'settle', session, token: unanswered.add('NACK', '', undefined, 0), settlement });
+    }
+    broker.submit({ type: 'endSession', session, how: failed === 'oldest' ? 'lost' : how });
+  }
+
+  /** `continues`: the connection stays open, which the header `refused` tells the client. */
+  #writeError(fault: FrameError, receiptId: string | undefined, continues: boolean): void {
+    const { hint, headers: own = [], isTemporary } = fault;
+    const message = this.#toClientText(fault.message);
+    const body = hint === undefined ? message : `${message}\n${hintInHost(this.context.broker.host, hint)}`;
+    const headers = continues ? [...own, ['refused', isTemporary ? 'temporary' : 'permanent'] as const] : own;
+    writeError(this.context.writer, { message, body, receiptId, headers });
+    if (continues) this.context.events.onContinued?.(message);
+  }
+
+  #toClientText(text: string): string {
+    const { temporary, exchanges, deliveries, broker } = this.context;
+    const subscribed = [...deliveries.all()].flatMap((subscription) => subscription.exchanges ?? []);
+    return exchanges.toClientText(temporary.toClientText(withPlainNames(broker.host, text)), subscribed);
   }
 
   #finish(ending: Ending): void {
@@ -297,24 +342,48 @@ export class Session {
     const request = this.context.unanswered.takeAnswered(reply.token);
     if (request === undefined) return;
     if (this.#connecting !== null) return this.#completeClaim(this.#connecting, reply.refusal);
-    if (reply.refusal !== null) {
-      if (this.#refusedToken === Infinity) this.context.events.onRefused?.(reply.refusal.code);
-      const message = this.context.withoutHiddenNames(reply.refusal.message, request);
-      const fault =
-        reply.refusal.code === 'host-full' ? hostIsFull(request, message) : refusedByBroker(request, message);
-      // Later settlements may have succeeded and get their receipts before this ERROR. Later messages are refused as
-      // well, and their replies can arrive first; the ERROR reports the earliest request.
-      if (reply.token > this.#refusedToken) {
-        assert(this.#ending !== null, 'the first refusal ends the session');
-        return this.#finish(this.#ending);
-      }
-      this.#refusedToken = reply.token;
-      return this.#finish({ fault, receipt: request.receipts?.[0], how: 'clean' });
-    }
+    if (reply.refusal !== null) return this.#handleRefusal(reply.token, request, reply.refusal);
+    const { completions } = this.context;
+    if (completions !== null && completions.size > 0) this.#runCompletion(reply.token, true);
     if (reply.start !== undefined && request.receipts !== null)
       writeStartReceipt(this.context.writer, request.receipts.shift()!, reply.start);
     if (request.receipts !== null) this.#writeReceipts(request, request.receipts);
     if (this.#phase === FINISHING && this.context.unanswered.count === 0) this.#finishWhenDone();
+  }
+
+  #handleRefusal(token: number, request: PendingBrokerRequest, refusal: Refusal): void {
+    const { context } = this;
+    if (this.#refusedToken === Infinity) context.events.onRefused?.(refusal.code);
+    const message = context.withoutHiddenNames(refusal.message, request);
+    const described = refusal.code === 'host-full' ? hostIsFull(request, message) : refusedByBroker(request, message);
+    const fault = { ...described, isTemporary: isTemporaryRefusal(refusal) };
+    if (this.#continuesAfter(request, fault, token)) return;
+    // Later settlements may have succeeded and get their receipts before this ERROR. Later messages are refused as
+    // well, and their replies can arrive first; the ERROR reports the earliest request.
+    if (token > this.#refusedToken) {
+      assert(this.#ending !== null, 'the first refusal ends the session');
+      return this.#finish(this.#ending);
+    }
+    this.#refusedToken = token;
+    const failed = fault.isTemporary ? null : findFailedDelivery(context, request.command, request.destination);
+    this.#finish({ fault, receipt: request.receipts?.[0], how: 'clean', failed });
+  }
+
+  /** Answers a refused request if the session can go on. The frames that have added their receipts to it succeed. */
+  #continuesAfter(request: PendingBrokerRequest, fault: FrameError, token = 0): boolean {
+    if (!this.context.continuesAfterRefusals || !request.hasReceipt) return false;
+    const [own, ...others] = request.receipts!;
+    this.#writeError(fault, own, true);
+    for (const receipt of others) this.context.writer.receipt(receipt);
+    this.#runCompletion(token, false);
+    if (this.#phase === FINISHING) this.#finishWhenDone();
+    return true;
+  }
+
+  #runCompletion(token: number, isAccepted: boolean): void {
+    const { completions } = this.context;
+    completions?.get(token)?.(isAccepted);
+    completions?.delete(token);
   }
 
   /** The RECEIPT of a request that sends messages says why its sender was or is blocked. */
@@ -351,7 +420,8 @@ export class Session {
     this.#phase = OPEN;
     this.#connecting = null;
     context.clientId = request.clientId;
-    writeConnected(context.writer, request, context.id, this.#self);
+    const limits = context.continuesAfterRefusals ? context.limits : null;
+    writeConnected(context.writer, request, context.id, this.#self, limits);
     context.events.onConnected?.(request.heartBeat);
   }
 

@@ -1,7 +1,8 @@
 import { readHeaders } from '../headers/header-rule.ts';
 import { nackHeaders } from '../headers/settle-headers.ts';
+import { toSettlementError } from './failed-delivery.ts';
 import { quoteForError } from './frame-error.ts';
-import { Transaction } from './transaction.ts';
+import { committing, Transaction } from './transaction.ts';
 import type { Frame } from '../codec/index.ts';
 import type { FrameError } from './frame-error.ts';
 import type { SessionContext } from './session-context.ts';
@@ -27,7 +28,9 @@ export class SettleHandler {
 
   nack(frame: Frame): FrameError | null {
     const action = readNackAction(frame);
-    return 'message' in action ? action : this.#settle(frame, action);
+    if ('message' in action) return action;
+    const text = frame.header('error');
+    return this.#settle(frame, text === undefined ? action : { ...action, ...toSettlementError(this.#context, text) });
   }
 
   /**
@@ -60,6 +63,8 @@ export class SettleHandler {
       return this.#context.writeReceiptInOrder(frame);
     }
     if ('message' in held) return held;
+    if (held.transaction === committing)
+      return { message: `${command}: message ${held.messageId} waits for the answer to a COMMIT`, isTemporary: true };
     if (held.transaction !== null) {
       if (held.repeated && held.transaction !== transactionId) transaction?.addVoidSettlement();
       if (held.transaction === transactionId || held.repeated) return this.#context.writeReceipt(frame);

@@ -164,6 +164,10 @@ export class SubscribeHandler {
     if (options !== null && options.durableName !== null) this.#durableNames.set(added, options.durableName);
     if (options?.declares?.isExclusive === true) this.#context.temporary.ensureRegistered('SUBSCRIBE', destination);
     const token = this.#context.unanswered.add('SUBSCRIBE', destination, receipt, 0);
+    this.#context.completions?.set(token, (isAccepted) => {
+      const isOpen = this.#context.deliveries.findByNumber(subscription) !== undefined;
+      if (!isAccepted && isOpen) this.#endSubscription(added, undefined);
+    });
     this.#context.temporary.setSubscribed(destination, true);
     this.#context.broker.submit({ ...request, token });
     return null;

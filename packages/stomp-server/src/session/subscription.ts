@@ -13,6 +13,8 @@ export interface UnacknowledgedMessage {
   /** The canonical name of the queue in which an ACK frees `size` bytes; empty: there is none. */
   readonly queue: string;
   readonly size: number;
+  /** Its header `reply-to`; null: it has none, or is in no queue. */
+  replyTo: string | null;
   /** Increases with each delivery of the session. Earlier deliveries are settled first. */
   readonly order: number;
   /**
@@ -124,6 +126,7 @@ export class Subscription {
       tag,
       queue,
       size,
+      replyTo: null,
       order,
       repeated: before !== undefined,
       transaction: null,

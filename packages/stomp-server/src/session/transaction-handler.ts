@@ -35,12 +35,14 @@ export class TransactionHandler {
   commit(frame: Frame): FrameError | null {
     const transaction = this.#findNamed(frame);
     if (!(transaction instanceof Transaction)) return transaction;
+    const { refusal } = transaction;
+    if (refusal !== null) return { ...refusal, message: `COMMIT: ${refusal.message}` };
     if (transaction.invalidatedBy !== null) {
       const where = `subscription ${quoteForError(transaction.invalidatedBy)}`;
       const message = `COMMIT: messages acknowledged in ${quoteForError(transaction.id)} went back when ${where} ended`;
-      return { message, hint: 'The transaction had no effect.' };
+      return { message, hint: 'The transaction had no effect.', isTemporary: true };
     }
-    if (transaction.wouldRepeatSends) return { message: `COMMIT: ${notUnacknowledged().message}` };
+    if (transaction.wouldRepeatSends) return { message: `COMMIT: ${notUnacknowledged().message}`, isTemporary: true };
     const denied = this.#findForbidden(transaction);
     if (denied !== null) return denied;
     if (transaction.isEmpty) {
@@ -49,10 +51,12 @@ export class TransactionHandler {
     }
     const { sends } = transaction;
     const settlements = transaction.settlements();
-    transaction.endSettlements(true);
     const where = `transaction ${transaction.id}`;
     const receipt = frame.header('receipt');
     const token = this.#context.unanswered.add('COMMIT', where, receipt, transaction.bytes, receipt === undefined);
+    const { completions } = this.#context;
+    if (completions === null) transaction.endSettlements(true);
+    else completions.set(token, transaction.awaitOutcome());
     this.#context.broker.submit({ type: 'commit', session: this.#context.id, token, sends, settlements });
     this.#context.transactions.end(transaction);
     return null;
@@ -64,6 +68,22 @@ export class TransactionHandler {
     this.#context.transactions.end(transaction);
     transaction.endSettlements(false);
     return this.#context.writeReceipt(frame);
+  }
+
+  /**
+   * For a session that outlives the refusal of the frame. A refused COMMIT aborts its transaction. Another frame makes
+   * the COMMIT of its transaction fail; true is then returned.
+   */
+  noteRefusal(frame: Frame, fault: FrameError): boolean {
+    const { transactions } = this.#context;
+    const id = frame.header('transaction');
+    const transaction = id === undefined ? null : transactions.find(frame.command, id);
+    if (!(transaction instanceof Transaction) || frame.command.endsWith('SUBSCRIBE')) return false;
+    transaction.refusal ??= fault;
+    if (frame.command !== 'COMMIT') return true;
+    transactions.end(transaction);
+    transaction.endSettlements(false);
+    return false;
   }
 
   /** Checks the plans of the transaction again if the permissions have changed since its SENDs. */

@@ -10,7 +10,10 @@ import type { StompLimits } from './limits.ts';
 import type { UnacknowledgedMessage, Subscription } from './subscription.ts';
 
 /** How an ACK or a NACK settles messages. */
-export type SettlementAction = Pick<Settlement, 'outcome' | 'delayMs'>;
+export type SettlementAction = Pick<Settlement, 'outcome' | 'delayMs' | 'error'>;
+
+/** Stands for the id of a transaction whose COMMIT has no answer yet. No header can contain it. */
+export const committing = '\0';
 
 /** An open transaction: the messages that COMMIT sends, and the acknowledgements that ABORT reverts. */
 export class Transaction {
@@ -32,6 +35,8 @@ export class Transaction {
    * The ended subscription whose messages were acknowledged here and have returned to their queue. COMMIT then fails.
    */
   invalidatedBy: string | null = null;
+  /** The first refusal of one of its frames that the session has outlived. COMMIT then fails. */
+  refusal: FrameError | null = null;
   #hasVoidSettlement = false;
   readonly #settled: { readonly action: SettlementAction; readonly held: readonly UnacknowledgedMessage[] }[] = [];
 
@@ -74,6 +79,15 @@ export class Transaction {
     for (const { held } of this.#settled) for (const one of held) one.subscription.endTransaction(one, isCommitted);
   }
 
+  /**
+   * Keeps its acknowledgements open until the returned function gets the outcome of the COMMIT. They must not pass for
+   * those of a later transaction with the same id.
+   */
+  awaitOutcome(): (isCommitted: boolean) => void {
+    for (const { held } of this.#settled) for (const one of held) one.transaction = committing;
+    return (isCommitted) => this.endSettlements(isCommitted);
+  }
+
   /** What its messages add to each of their destinations, less what it acknowledges there. */
   growthByDestination(): ReadonlyMap<string, MessageTotals> {
     const growth = new Map<string, MessageTotals>();
@@ -93,7 +107,7 @@ export class Transaction {
     const groups = new Map<string, SettlementAction & { subscription: number; tags: number[] }>();
     for (const { action, held } of this.#settled) {
       for (const one of held) {
-        const key = `${one.subscription.number} ${action.outcome} ${action.delayMs}`;
+        const key = `${one.subscription.number} ${action.outcome} ${action.delayMs} ${action.error}`;
         const group = groups.get(key);
         if (group === undefined) groups.set(key, { subscription: one.subscription.number, ...action, tags: [one.tag] });
         else group.tags.push(one.tag);
@@ -185,7 +199,8 @@ export class OpenTransactions {
   }
 
   #reserve(command: string, transaction: Transaction, bytes: number): FrameError | null {
-    if (!this.#share.resize(this.#share.bytes + bytes)) return { message: `${command}: ${this.#share.refusal}` };
+    if (!this.#share.resize(this.#share.bytes + bytes))
+      return { message: `${command}: ${this.#share.refusal}`, isTemporary: true };
     transaction.chargedBytes += bytes;
     return null;
   }

@@ -1,5 +1,6 @@
 import { assert, isTemporaryQueue, TurnBudget } from '@lockstep/kernel';
 
+import { splitDeadLetterReason } from '../../model/dead-letter-reason.ts';
 import type { MessageFilter } from '../../model/message-filter.ts';
 import type { Queue } from '../../state/queue.ts';
 import type { Advisories } from '../advisories.ts';
@@ -297,10 +298,12 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     return describeHolder(list, this.findHolder(list), groupOwner, (delivery) => this.#deliveryTimes.timeOf(delivery));
   }
 
-  reportDeadLetter({ queue }: QueueDispatch, { to, reason }: DeadLetters, deliveryCount: number): void {
+  reportDeadLetter({ queue }: QueueDispatch, dead: DeadLetters, deliveryCount: number): void {
     const { advisories } = this.#options;
     if (!advisories.hasSubscribers) return;
-    const details = { messageId: String(queue.list.position), reason, deadLetterQueue: to, deliveryCount };
+    // The error is for those who may read the message.
+    const { reason } = splitDeadLetterReason(dead.reason);
+    const details = { messageId: String(queue.list.position), reason, deadLetterQueue: dead.to, deliveryCount };
     advisories.publishEvent({ kind: 'MessageDLQd', destination: queue.name, details });
   }
 

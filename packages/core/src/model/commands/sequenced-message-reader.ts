@@ -11,6 +11,7 @@ export interface SequencedMessage {
   /** Header block and body together, bytes. */
   readonly size: number;
   readonly attributes?: MessageAttributes | null;
+  readonly timestampMs?: number;
 }
 
 export class SequencedMessageReader {
@@ -28,9 +29,9 @@ export class SequencedMessageReader {
     const type = innerType(input.byte(), input);
     if (type !== commandType.enqueue && type !== commandType.transactionPart) return null;
     input.byte();
-    input.number();
+    const timestampMs = input.number();
     const attributes = readAttributes(input);
-    return { destination: this.#names.read(input), size: readContentSize(input), attributes };
+    return { destination: this.#names.read(input), size: readContentSize(input), attributes, timestampMs };
   }
 }
 
