@@ -229,11 +229,20 @@ function settlement(command: 'ACK' | 'NACK'): Story {
 
 export const ackProbes: Probes = { transaction: story(settlement('ACK')) };
 
+/** The errors of the dead letters that a NACK makes. */
+const deadLetterErrors: Story = async (trial) => {
+  await trial.settleAll(await trial.open({ ...manual, ...trial.form.headers }, plain(1)), 'NACK', trial.probed);
+  const selector = `run = '${trial.name}'`;
+  const { messages } = await trial.subscribe({ destination: '/queue/ActiveMQ.DLQ', browser: 'true', selector }, 'dead');
+  return messages.map(({ frame }) => frame.header('dead-letter-error'));
+};
+
 export const nackProbes: Probes = {
   transaction: story(settlement('NACK')),
   action: story(rejection('NACK')),
   delay: story(rejection('NACK')),
   requeue: story(rejection('NACK')),
+  error: story(deadLetterErrors),
 };
 
 /** What a subscriber finds when it returns at once. `isLate`: the probed frame follows a plain UNSUBSCRIBE. */

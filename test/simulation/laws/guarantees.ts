@@ -21,8 +21,8 @@ export function checkGuarantees(scene: Scene): LawCheck {
   let lastError = '';
   const idOf = (peer: Peer): string => String(scene.peers.indexOf(peer));
   return {
-    sent({ client }, { command, step }) {
-      if (client !== producerName || command !== 'SEND') return;
+    sent({ client }, { command, headers, step }) {
+      if (client !== producerName || command !== 'SEND' || 'transaction' in headers) return;
       produced.add(step);
       history.sent(markOf(step));
     },
@@ -31,7 +31,7 @@ export function checkGuarantees(scene: Scene): LawCheck {
       if (peer.client === producerName && command === 'RECEIPT' && step > firstKept - 1)
         history.confirmed(markOf(step));
       if (peer.client !== consumerName) return;
-      if (command === 'ERROR') lastError = headers['message']!;
+      if (command === 'ERROR' && headers['receipt-id'] !== 'refused') lastError = headers['message']!;
       if (command === 'RECEIPT') firstKept = Math.min(firstKept, scene.step + 1);
       const [mark = -1] = marksIn(body);
       if (command !== 'MESSAGE' || !produced.has(mark)) return;

@@ -22,7 +22,16 @@ export class OrdinaryActors {
 
   async produce(step: number): Promise<void> {
     const peer = await this.#connect(producerName, this.#clientAt('paris', step));
-    peer?.send('SEND', { destination: this.#plan.sendsTo, receipt: String(step) }, markOf(step));
+    const { sendsTo: destination } = this.#plan;
+    if (peer !== null && isContinuing(peer)) {
+      // The message of a refused transaction would arrive as a duplicate.
+      const refused = { transaction: 'refused', receipt: 'refused' };
+      peer.send('BEGIN', refused);
+      peer.send('SEND', { ...refused, destination }, markOf(step));
+      peer.send('SEND', { ...refused, destination, priority: 'none' });
+      peer.send('COMMIT', refused);
+    }
+    peer?.send('SEND', { destination, receipt: String(step) }, markOf(step));
   }
 
   /** Does nothing while the consumer is subscribed. */
@@ -41,10 +50,17 @@ export class OrdinaryActors {
   received(peer: LawPeer, { command, headers }: Message): void {
     if (peer.client !== consumerName || command !== 'MESSAGE') return;
     this.#nextOffset = Number(headers['message-id']) + 1;
+    if (isContinuing(peer)) peer.send('NACK', { id: headers['ack']!, action: 'none', receipt: 'refused' });
     peer.send('ACK', { id: headers['ack']! });
   }
 
   #clientAt(broker: BrokerName, node: number): Client {
-    return { user: ordinaryUser, broker, node, headers: { host: this.#plan.hosts[broker] } };
+    const { hosts, causeRefusals } = this.#plan;
+    const headers = { host: hosts[broker], ...(causeRefusals && { 'on-refusal': 'continue' }) };
+    return { user: ordinaryUser, broker, node, headers };
   }
+}
+
+function isContinuing({ received: [connected] }: LawPeer): boolean {
+  return connected?.headers['on-refusal'] === 'continue';
 }

@@ -35,6 +35,8 @@ export interface OrdinaryClients {
   /** The ways in which the two write its name. */
   readonly sendsTo: string;
   readonly subscribesTo: string;
+  /** They connect with `on-refusal:continue`, and put a frame that is refused before each of their own. */
+  readonly causeRefusals?: boolean;
 }
 
 /** Values of headers and paths can have placeholders: see `fillPlaceholders`. */

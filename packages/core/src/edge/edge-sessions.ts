@@ -216,7 +216,7 @@ export class EdgeSessions {
     const { session, token } = consumer;
     consumer.token = null;
     if (token === null) return;
-    if (refusal !== null) this.#subscriptions.of(session).delete(consumer.subscription);
+    if (refusal !== null) this.#subscriptions.forgetRefused(consumer);
     session.reply(token, refusal, effects);
   }
 

@@ -148,6 +148,20 @@ export class SessionSubscriptions {
     multiQueue.addQueues(subscription, queues);
   }
 
+  /**
+   * The master has refused the consumer, and its session may go on. The other consumers of a multi-queue subscription
+   * stay until the session ends that.
+   */
+  forgetRefused(consumer: QueueSubscription): void {
+    const { session, destination, parent } = consumer;
+    this.#forgetBare(consumer);
+    if (parent === null) this.of(session).delete(consumer.subscription);
+    else parent.consumers.delete(destination);
+    const isOwn = this.#parts.state.declarations.exclusiveOf(destination)?.owner === session.owner;
+    if (session.declared?.get(destination)?.kind === 'exclusive' && !isOwn) session.declared.delete(destination);
+    else this.#endDeclaration(session, destination);
+  }
+
   #forgetBare(subscription: SessionSubscription | undefined): void {
     const consumer = subscription?.kind === 'multi-queue' ? namedConsumerOf(subscription) : subscription;
     if (consumer?.kind === 'queue') this.#parts.bare.delete(consumer);

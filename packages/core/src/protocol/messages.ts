@@ -174,7 +174,7 @@ export type NodeMessage =
   /** From earlier versions: replaces a `publish` to a queue that the previous master may have received. */
   | { readonly type: 'skip'; readonly number: number }
   /** Settles messages from `deliverFromMemory`. It takes effect at once and has no reply. */
-  | ({ readonly type: 'settleInMemory' } & Omit<SettlementGroup, 'destination'>)
+  | ({ readonly type: 'settleInMemory' } & Omit<SettlementGroup, 'destination' | 'error'>)
   /**
    * An event for subscribers to advisories. Sent once and only while the master asks for it (`advised`); lost if the
    * connection to the master breaks.

@@ -1,4 +1,4 @@
-import { splitDeadLetterReason, defaultPriority, parseSelector, Selector } from '@lockstep/core';
+import { defaultPriority, parseSelector, Selector, splitDeadLetterReason } from '@lockstep/core';
 import { assert, plainName, toActiveMqName, routeHeader } from '@lockstep/kernel';
 import { HeaderSearch } from '../codec/index.ts';
 import { routingHeaders } from '../headers/send-headers.ts';

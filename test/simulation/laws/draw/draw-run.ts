@@ -19,6 +19,7 @@ export function drawRun(seed: number, drawn?: Set<string>, forms?: readonly stri
 
 class RunDraw {
   readonly run: Run;
+  readonly #seed: number;
   readonly #swarm: Swarm;
   readonly #random: SimRandom;
   readonly #entries: SettingsDraw;
@@ -29,6 +30,7 @@ class RunDraw {
 
   constructor(seed: number, swarm: Swarm) {
     const { random } = swarm;
+    this.#seed = seed;
     this.#swarm = swarm;
     this.#random = random;
     this.#entries = new SettingsDraw(swarm);
@@ -76,6 +78,7 @@ class RunDraw {
       writers: wildUsers.filter(() => random.chance(0.3)).map(groupOf),
       sendsTo: random.pick(spellings),
       subscribesTo: random.pick(spellings.slice(0, 3)),
+      causeRefusals: this.#swarm.hasHeader('on-refusal') || this.#seed % 3 === 0,
     };
   }
 

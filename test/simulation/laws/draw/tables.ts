@@ -47,6 +47,7 @@ const anyValues = ['true', 'false', '0', '1', '2', '-1', '300', '1500', '1s', 'o
 const textValues: Readonly<Record<string, readonly string[]>> = {
   'accept-version': ['1.0', '1.1'],
   'client-id': ['one', 'two'],
+  'on-refusal': ['continue'],
   'reply-to': ['/temp-queue/replies', '/temp-topic/replies', 'DESTINATION'],
   'user-id': ['ann', 'bob'],
   'correlation-id': ['{mark}'],
