@@ -69,6 +69,7 @@ const nack: Samples<typeof nackHeaders> = {
   action: ['discard'],
   delayMs: ['5', { action: 'delay' }],
   isRequeued: ['false'],
+  error: ['failed'],
 };
 
 /** The requests to the broker and the frames to the client, without the sender's own header lines. */

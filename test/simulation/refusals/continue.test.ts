@@ -1,6 +1,7 @@
 import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 
+import { operator } from '../laws/run.ts';
 import { Site } from './site.ts';
 
 const [full, healthy, waiting] = ['/queue/full', '/queue/healthy', '/queue/waiting'];
@@ -36,6 +37,13 @@ t.test('a refused frame gets its ERROR, and the frames behind it take effect', a
   client.peer.send('SEND', { destination: '/queue/forbidden' });
   t.equal(await client.ask('SEND', { destination: healthy }), 'closed', 'a frame without a receipt');
   t.equal(await (await site.connect('close')).ask('SEND', { destination: full }), 'closed', 'another client');
+});
+
+t.test('the first client of a new broker waits until the feature level has risen', async (t) => {
+  const site = new Site({ seed: 1, nodes: 1, file: {}, settings: { paris: {} }, clients: {}, steps: [] });
+  await site.until(() => site.broker.nodes.length > 0);
+  const client = await site.connect('continue', 0, operator);
+  t.equal(client.peer.received[0]!.headers['on-refusal'], 'continue');
 });
 
 t.test('a refused transaction is aborted', async (t) => {

@@ -118,12 +118,16 @@ export class Site {
   }
 
   /** By default at a slave, if there is one. */
-  async connect(onRefusal: 'continue' | 'close', node: number = this.master + 1): Promise<SiteClient> {
+  async connect(
+    onRefusal: 'continue' | 'close',
+    node: number = this.master + 1,
+    login: string = user,
+  ): Promise<SiteClient> {
     const address = { host: this.broker.member(node).file.node, port: stompPort };
     const connection = await this.#world.simulation.run(() => this.#clients.network.connect(address, 1000));
     const events = { step: 0, sent() {}, received() {} };
     const peer = new LawPeer(user, { user, broker: 'paris', host: '/' }, connection, events);
-    peer.send('CONNECT', { 'accept-version': '1.2', login: user, passcode, 'on-refusal': onRefusal });
+    peer.send('CONNECT', { 'accept-version': '1.2', login, passcode, 'on-refusal': onRefusal });
     await this.until(() => peer.received.length > 0);
     return new SiteClient(peer, this);
   }

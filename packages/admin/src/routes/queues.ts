@@ -73,7 +73,9 @@ const message = z
     headers: z
       .record(z.string(), z.string())
       .meta({ description: 'Headers as delivered; of repeated headers only the first, which is the effective one' }),
-    deadLetter: z.object({ reason: z.string(), originalDestination: z.string(), error: z.string().optional() }).nullable(),
+    deadLetter: z
+      .object({ reason: z.string(), originalDestination: z.string(), error: z.string().optional() })
+      .nullable(),
     bodyBytes: countSchema('Length of the body'),
     body: z.string().exactOptional().meta({ description: 'Requested part of the body, if the body is UTF-8' }),
     bodyBase64: z

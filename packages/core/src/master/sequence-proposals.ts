@@ -10,7 +10,12 @@ import { settlementWaitMs } from './proposer.ts';
 import type { Proposer } from './proposer.ts';
 import type { Refusal } from '../model/requests.ts';
 import type { NodeMessage, SessionKey, SettlementGroup } from '../protocol/messages.ts';
-import { independentKeyBase, refusalKeyOf, removeCompletedRefusals, noteRefused } from '../protocol/refused-sessions.ts';
+import {
+  independentKeyBase,
+  refusalKeyOf,
+  removeCompletedRefusals,
+  noteRefused,
+} from '../protocol/refused-sessions.ts';
 import type { AttachedNode } from './attached-node.ts';
 import { predecessorRefused, notUnacknowledged } from '../model/refusals.ts';
 import type { SettlementWriter } from './settlement-writer.ts';

@@ -24,7 +24,8 @@ export function findFailedDelivery(
     const named = frame && deliveries.find(frame);
     return typeof named === 'object' && !('message' in named) ? named : null;
   }
-  if (command === 'COMMIT') return 'oldest';
+  // After a submitted COMMIT, only the broker knows the messages that it has acknowledged.
+  if (command === 'COMMIT') return frame === undefined || deliveries.hasUnacknowledged ? 'oldest' : null;
   if (command !== 'SEND' || !deliveries.hasUnacknowledged) return null;
   const replyTo = destination?.trim();
   for (const held of deliveries.byAckId.values()) if (held.replyTo?.trim() === (replyTo ?? null)) return held;

@@ -45,7 +45,10 @@ const BROKER_PROPERTIES = new Map<string, (delivery: Delivery) => Property>([
   ['JMSXGroupID', ({ message }) => message.attributes?.group || null],
   ['JMSXGroupSeq', ({ message }) => message.attributes?.groupSequence ?? 0],
   ['content-length', ({ message }) => message.body.length],
-  ['dead-letter-reason', ({ message }) => message.deadLetter && splitDeadLetterReason(message.deadLetter.reason).reason],
+  [
+    'dead-letter-reason',
+    ({ message }) => message.deadLetter && splitDeadLetterReason(message.deadLetter.reason).reason,
+  ],
   ['original-destination', ({ message }) => message.deadLetter && plainName(message.deadLetter.originalDestination)],
   [routeHeader, route],
 ]);

@@ -90,6 +90,11 @@ export class Session {
     return this.#phase === ADMITTING;
   }
 
+  /** Whether its CONNECT asks for something that the broker's feature level lacks. */
+  get lacksFeature(): boolean {
+    return this.#connecting?.continuesAfterRefusals === true && !this.context.broker.hasFeature('independentRequests');
+  }
+
   /** Whether the session has stopped accepting frames. */
   get isFinishing(): boolean {
     return this.#phase >= FINISHING;
@@ -150,7 +155,7 @@ export class Session {
     if (request.link !== null) return this.#acceptLink(request, request.link);
     this.#isAttached = true;
     context.events.onAttached?.();
-    if (request.continuesAfterRefusals && context.broker.hasFeature('independentRequests')) {
+    if (request.continuesAfterRefusals && !this.lacksFeature) {
       context.completions = new Map();
       context.broker.submit({ type: 'beginIndependent', session: context.id });
     }

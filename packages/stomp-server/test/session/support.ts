@@ -131,6 +131,7 @@ export class SessionBench {
   readonly policyOf = (): DestinationPolicy => ({ ...defaultPolicy, ...this.policy });
   durableChange = (): 'new' | 'none' => 'new';
   needsLiteralName = (): boolean => false;
+  hasFeature = (): boolean => true;
   readonly sendStatusOf = (): null => null;
 
   /** A session after CONNECT, without the CONNECTED frame in its output. */

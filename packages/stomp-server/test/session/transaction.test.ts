@@ -96,7 +96,7 @@ t.test('an ACK of a message that an open transaction has acknowledged is answere
     .client('ACK', { id: '11', ...inT })
     .client('ACK', { id: '11' });
   t.equal(errorOf(outside.written()), 'ACK: message 11 is already settled in transaction t, which is open');
-  t.same(outside.asked(), ['endSession clean']);
+  t.same(outside.asked(), ['settle 1 requeue 11', 'endSession clean'], 'the delivery counts');
 });
 
 t.test('a client that gets a message twice can acknowledge it once in a transaction and once outside', async () => {
@@ -171,7 +171,8 @@ t.test('an unknown, duplicate or missing transaction id is answered with an ERRO
   ] as const) {
     const bench = begun().client(command, headers);
     t.equal(errorOf(bench.written()), `${command}: unknown transaction u`);
-    t.same(bench.asked(), ['endSession clean']);
+    const counted = command.endsWith('ACK') ? ['settle 1 requeue 11', 'endSession clean'] : ['endSession lost'];
+    t.same(bench.asked(), command === 'ABORT' ? ['endSession clean'] : counted);
   }
   t.equal(errorOf(begun().client('BEGIN', inT).written()), 'BEGIN: transaction t is already open');
   t.equal(errorOf(begun().client('BEGIN', {}).written()), 'BEGIN: missing header transaction');
@@ -211,7 +212,7 @@ t.test('a client that exceeds a limit for transactions, their frames or their by
   t.notOk(big.session.isFinishing);
   big.client('BEGIN', { transaction: 'u' }).client('SEND', { destination: '/queue/b', transaction: 'u' }, '1');
   t.equal(errorOf(big.written()), 'SEND: more than 10 bytes in open transactions, with u');
-  t.same(big.asked(), ['endSession clean']);
+  t.same(big.asked(), ['endSession lost']);
   const freed = begun('client', { transactionBytes: 10 }).client(
     'SEND',
     { destination: '/queue/b', ...inT },
