@@ -9,7 +9,7 @@ import type { SimRandom } from '@lockstep/testkit';
 import type { Delivered } from './grammar.ts';
 
 type Requested<T extends Request['type']> = Extract<Request, { type: T }>;
-type Answerable = Exclude<Request, { type: 'endSession' | 'confirmClient' | 'expedite' | 'expireQueue' }>;
+type Answerable = Exclude<Request, { type: 'endSession' | 'confirmClient' | 'expedite' | 'expireQueue' | 'beginIndependent' }>;
 
 interface Consumer {
   readonly session: SessionId;
@@ -127,6 +127,7 @@ export class FuzzBroker implements BrokerPort {
       return;
     }
     if (request.type === 'confirmClient' || request.type === 'expedite' || request.type === 'expireQueue') return;
+    if (request.type === 'beginIndependent') return;
     check(request.token > client.lastToken, 'tokens ascend');
     client.lastToken = request.token;
     this.#note(client, request);

@@ -1,5 +1,3 @@
-import assert from 'node:assert/strict';
-
 import { SimWorld } from '@lockstep/testkit';
 import type { ClientCommand } from '@lockstep/stomp-server/codec';
 
@@ -101,20 +99,20 @@ export class Site {
   async askAdmin(route: string, parameters: Headers, body?: Entry): Promise<string> {
     const request = { user: operator, route, parameters, query: {}, ...(body && { body }) };
     const { status, answer } = await askAdminPort(this.#world.simulation, this.broker.member(0), request);
-    assert.equal(status, 200, answer);
+    if (status !== 200) throw new Error(answer);
     return answer;
   }
 
   async until(isDone: () => boolean): Promise<void> {
     const { simulation } = this.#world;
     const isMet = await simulation.runUntil(isDone, simulation.nowMs + waitMsMax);
-    assert.ifError(this.broker.failure);
-    assert.ok(isMet, `in time: ${String(isDone)}`);
+    if (this.broker.failure !== null) throw this.broker.failure as Error;
+    if (!isMet) throw new Error(`not in time: ${String(isDone)}`);
   }
 
   async pass(ms: number): Promise<void> {
     await this.#world.simulation.runUntil(this.#world.simulation.nowMs + ms);
-    assert.ifError(this.broker.failure);
+    await this.until(() => true);
   }
 
   /** By default at a slave, if there is one. */

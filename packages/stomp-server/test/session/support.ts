@@ -228,6 +228,7 @@ export function summary(request: Request): string {
     case 'cancelDelayed':
     case 'confirmClient':
     case 'expedite':
+    case 'beginIndependent':
       return request.type;
     case 'registerOwner':
       return `own ${request.owner}`;
