@@ -36,13 +36,15 @@ const kinds: Readonly<Record<DestinationKind | Declaration['kind'], string>> = {
 
 /** Headers, lists of the configuration and keys of policies that no thing uses, by the reason. */
 const unused: Readonly<Record<string, string>> = {
-  'every client has it, and it creates nothing': 'accept-version host login passcode request-id receipt content-length',
+  'every client has it, and it creates nothing':
+    'accept-version host login passcode request-id on-refusal receipt content-length',
   'each connection that asks for it has that work to do': 'heart-beat',
   'it is a part of the record, which is on disk':
     'user-id timestamp correlation-id persistent lockstep-copy-of JMSXGroupSeq',
   'it is another way to write what a thing uses':
     'expires expiration AMQ_SCHEDULED_TIME AMQ_SCHEDULED_CRON destination-type x-stream-filter x-stream-match-unfiltered destinations.glob destinations.host',
   'it ends or returns something': 'message-id subscription action delay requeue AMQ_SCHEDULER_ACTION scheduledJobId',
+  'the account counts it, and dead letters go without it before it fills the heap': 'error',
   'it is a field of a subscription':
     'consumer-window-size activemq.priority activemq.exclusive activemq.noLocal activemq.maximumPendingMessageLimit max-deliveries redelivery-delay redelivery-backoff transformation x-stream-origin',
   'it is refused, compared with the policy, or without effect':

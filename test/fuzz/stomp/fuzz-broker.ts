@@ -9,7 +9,10 @@ import type { SimRandom } from '@lockstep/testkit';
 import type { Delivered } from './grammar.ts';
 
 type Requested<T extends Request['type']> = Extract<Request, { type: T }>;
-type Answerable = Exclude<Request, { type: 'endSession' | 'confirmClient' | 'expedite' | 'expireQueue' | 'beginIndependent' }>;
+type Answerable = Exclude<
+  Request,
+  { type: 'endSession' | 'confirmClient' | 'expedite' | 'expireQueue' | 'beginIndependent' }
+>;
 
 interface Consumer {
   readonly session: SessionId;
