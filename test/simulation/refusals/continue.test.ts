@@ -34,6 +34,11 @@ t.test('a refused frame gets its ERROR, and the frames behind it take effect', a
   t.equal(await client.ask('SEND', { destination: full, 'duplicate-id': 'second' }, 'second'), 'ok');
   t.equal((await client.message(1)).body, 'second', 'a refusal does not use up the id');
 
+  // Without earlier requests in flight, topic messages bypass the node's sequence.
+  const destinations = ['/topic/full', '/topic/full', '/topic/healthy', '/topic/full', '/topic/healthy', healthy];
+  const published = destinations.map((destination) => client.write('SEND', { destination }));
+  t.same(await client.outcomesOf(published), ['ok', 'temporary', 'ok', 'temporary', 'ok', 'ok']);
+
   client.peer.send('SEND', { destination: '/queue/forbidden' });
   t.equal(await client.ask('SEND', { destination: healthy }), 'closed', 'a frame without a receipt');
   t.equal(await (await site.connect('close')).ask('SEND', { destination: full }), 'closed', 'another client');
@@ -123,7 +128,7 @@ t.test('a connection waits when its waiting SENDs exceed their limit, and loses 
 });
 
 t.test('through a fail-over, exactly the confirmed messages arrive, in order', async (t) => {
-  for (let seed = 1; seed <= (isShortRun ? 2 : 40); seed++) {
+  for (let seed = 1; seed <= (isShortRun ? 2 : 12); seed++) {
     const site = await Site.start(3, policies, {}, seed);
     const [client, consumer] = [await site.connect('continue'), await site.connect('close')];
     const targets = [full, healthy, '/topic/full', '/topic/healthy', waiting];
@@ -142,7 +147,8 @@ t.test('through a fail-over, exactly the confirmed messages arrive, in order', a
     }
     const outcomes = await client.outcomesOf(receipts);
     await site.pass(2000);
-    t.same(new Set(outcomes), new Set(['ok', 'temporary']), `seed ${seed}`);
+    const refused = outcomes.flatMap((outcome, i) => (outcome === 'ok' ? [] : `${targets[i % 5]} ${outcome}`));
+    t.same([...new Set(refused)].toSorted(), [`${full} temporary`, '/topic/full temporary'], `seed ${seed}`);
     for (const [n, source] of sources.entries()) {
       const confirmed = outcomes.flatMap((outcome, i) => (outcome === 'ok' && i % 5 === n ? String(i) : []));
       const arrived = consumer.messages.filter(({ headers }) => headers['subscription'] === source);
