@@ -131,6 +131,7 @@ export class SessionBench {
   readonly policyOf = (): DestinationPolicy => ({ ...defaultPolicy, ...this.policy });
   durableChange = (): 'new' | 'none' => 'new';
   needsLiteralName = (): boolean => false;
+  hasFeature = (): boolean => true;
   readonly sendStatusOf = (): null => null;
 
   /** A session after CONNECT, without the CONNECTED frame in its output. */
@@ -227,6 +228,7 @@ export function summary(request: Request): string {
     case 'cancelDelayed':
     case 'confirmClient':
     case 'expedite':
+    case 'beginIndependent':
       return request.type;
     case 'registerOwner':
       return `own ${request.owner}`;
