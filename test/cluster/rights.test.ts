@@ -19,6 +19,7 @@ ${users.map((name) => `  - { name: ${name}, password: ${password}, groups: [${na
 destinations:
   - { host: shop, match: /topic/news, maxMessages: 2 }
   - { host: shop, match: /queue/payments.log, topics: [/topic/log], maxMessages: 1, whenFull: reject-publish }
+  - { host: shop, match: /queue/payments.named, subscribeByName: true }
 permissions:
   - { host: shop, match: /queue/payments.>, read: [pay], write: [pay] }
   - { host: shop, match: '/queue/user.{user}.>', read: ['*'], write: ['*'] }
@@ -227,6 +228,26 @@ t.test('a durable subscription of one user does not keep out another, who learns
   await bob.end();
   const ann = await subscribe(await connect('ann', id), '/topic/user.ann.secret', name);
   t.same(await receivedUpTo(ann, 'for ann'), ['for ann']);
+});
+
+t.test('x-queue-name takes the messages of its queue only within the permissions for both', async (t) => {
+  const named = (name: string): Headers => ({ 'x-queue-name': name, 'auto-delete': 'false' });
+  const thief = await subscribe('web', '/topic/open', named('payments.own'));
+  const victim = await subscribe('pay', '/topic/secret', named('drop.in'));
+  const others = await subscribe('pay', '/topic/secret', named('shared.in'));
+  const allowed = await subscribe('web', '/topic/open.>', named('plain'));
+  const byPolicy = await subscribe('pay', '/topic/open', named('payments.named'));
+  await send('pay', '/amq/queue/payments.own', 'stolen');
+  for (const queue of ['drop.in', 'shared.in']) await send('web', `/amq/queue/${queue}`, 'forged');
+  await send('web', '/amq/queue/plain', 'same users');
+  await send('pay', '/queue/payments.named', 'by policy');
+  await receivedUpTo(allowed, 'same users');
+  await receivedUpTo(byPolicy, 'by policy');
+  await send('pay', '/topic/open,/topic/secret', 'last');
+  for (const client of [thief, victim, others]) t.same(await receivedUpTo(client, 'last'), ['last']);
+  const browse = { id: '1', destination: '/dsub/~.payments.named.open', browser: 'true' };
+  t.match(await ask('web', 'SUBSCRIBE', browse), 'user web has no read permission');
+  t.equal(await ask('pay', 'SUBSCRIBE', browse), 'RECEIPT');
 });
 
 t.test('a refusal names a full queue only to those who may see it', async (t) => {

@@ -69,10 +69,13 @@ export type { DestinationKind } from './names/destination-name.ts';
 export {
   activeMqDeadLetterPrefix,
   declaredQueueAddress,
+  escapeSubscriptionName,
   fromActiveMqName,
   fromRabbitAddress,
+  isDeclaredQueueAddress,
   isRabbitReplyTo,
   parseReplyQueueAddress,
+  queueOfNamedSubscription,
   replyQueueAddress,
   resemblesDeadLetterQueue,
   resolveAlias,

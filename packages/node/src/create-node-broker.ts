@@ -1,7 +1,7 @@
 import { Broker, defaultBrokerOptions, defaultPolicyOf } from '@lockstep/core';
 import type { TopicDropListener } from '@lockstep/core';
 import type { ReplicatedLog } from '@lockstep/raft-log';
-import { advisoryMessage, jobsDeletedBy, messageFilter } from '@lockstep/stomp-server';
+import { advisoryMessage, isSentToDeclaredQueue, jobsDeletedBy, messageFilter } from '@lockstep/stomp-server';
 
 import type { NodeLimits } from './node-limits.ts';
 import type { BrokerRunner } from './broker-runner.ts';
@@ -57,6 +57,8 @@ export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPo
           .then((read) => runner().recordsRead(positions, read)),
     },
     mayRead: (session, queue) => runner().sessions.mayRead(session, queue),
+    mayJoin: (queue, topics) => options.access?.mayJoin?.(queue, topics) ?? true,
+    isSentToDeclaredQueue,
     hasQueueLimits: () => destinations?.limitsQueues ?? false,
     hasStreamPolicies: () => destinations?.hasStreams ?? false,
     retainedTopics: () => destinations?.retainedTopics ?? [],

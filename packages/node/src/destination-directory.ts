@@ -16,6 +16,8 @@ export interface DestinationDirectory {
   readonly exclusiveTo: (queue: string) => string | null;
   /** Returns whether the queue's policy has `collectVirtualTopic`. */
   readonly collectsVirtualTopic: (queue: string) => boolean;
+  /** Returns whether the queue's policy has `subscribeByName`. Absent: none has. */
+  readonly isSubscribedByName?: (queue: string) => boolean;
   /** Returns whether the queue is a stream. Absent: none is. */
   readonly isStream?: (queue: string) => boolean;
 }
@@ -43,5 +45,6 @@ export function createDestinationDirectory(
     ownerOf: (queue) => replica.durableOwnerOf(queue),
     exclusiveTo: (queue) => replica.exclusiveOwnerOf(queue),
     collectsVirtualTopic: (queue) => policyOf(queue).collectsVirtualTopic,
+    isSubscribedByName: (queue) => policyOf(queue).subscribedTopics !== null,
   };
 }

@@ -114,6 +114,8 @@ export interface NodeAccess {
   }): AccessControl;
   /** Passes the node's knowledge of destinations. Called before the first client connects. */
   useDirectory(directory: DestinationDirectory): void;
+  /** See `BrokerOptions.mayJoin`. Absent: there are no permissions. */
+  mayJoin?(queue: string, topics: string): boolean;
   /** The virtual hosts besides the default one, by name. A limit of 0 is none. Absent: there are none. */
   readonly virtualHosts?: ReadonlyMap<string, { readonly maxConnections: number; readonly maxBytes: number }>;
   /** Caches the logins of a directory's users. With null, it forgets those of all users. */

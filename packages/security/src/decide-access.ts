@@ -66,6 +66,7 @@ function directoryOfHost(all: DestinationDirectory, host: string): DestinationDi
     ownerOf: (queue) => all.ownerOf(inHost(host, queue)),
     exclusiveTo: (queue) => all.exclusiveTo(inHost(host, queue)),
     isStream: (queue) => all.isStream?.(inHost(host, queue)) === true,
+    isSubscribedByName: (queue) => all.isSubscribedByName?.(inHost(host, queue)) === true,
     collectsVirtualTopic: (queue) => all.collectsVirtualTopic(inHost(host, queue)),
   };
 }

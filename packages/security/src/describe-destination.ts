@@ -6,6 +6,7 @@ import {
   isNamedDestination,
   isTemporary,
   qualifiedTopicOf,
+  queueOfNamedSubscription,
   topicOfRetained,
   virtualTopicOf,
 } from '@lockstep/kernel';
@@ -15,7 +16,7 @@ import type { DestinationDirectory } from '@lockstep/node';
 export interface DestinationDescription {
   /** `internal`: the broker's own, such as the queue of scheduled messages to any destination. */
   readonly kind: 'ordinary' | 'durable' | 'temporary' | 'internal';
-  /** The topics whose messages it holds at a client's request. A policy that fills a queue grants the messages. */
+  /** The destinations whose messages it holds at a client's request. A policy that fills a queue grants the messages. */
   readonly sources: readonly string[];
   /** The destinations with which it is seen, managed and created: itself, or the topics whose backlog it is. */
   readonly origins: readonly string[];
@@ -30,8 +31,10 @@ export function describeDestination(name: string, directory: DestinationDirector
   if (isTemporary(name)) return { ...itself, kind: 'temporary' };
   if (isDurableQueue(name)) {
     // A consumer that subscribes before the subscription exists could receive messages of any topic.
-    const topics = splitComposite(directory.topicOf(name) ?? allTopics);
-    return { kind: 'durable', sources: topics, origins: topics };
+    const bound = directory.topicOf(name) ?? allTopics;
+    const [topics, queue] = [splitComposite(bound), queueOfNamedSubscription(name, bound)];
+    const takesQueue = queue !== null && directory.isSubscribedByName?.(queue) === true;
+    return { kind: 'durable', sources: takesQueue ? [...topics, queue] : topics, origins: topics };
   }
   const retained = topicOfRetained(name);
   if (retained !== null) return { ...itself, sources: [retained], origins: [retained] };

@@ -1,4 +1,5 @@
-import { ByHost, defaultHost, everyHost } from '@lockstep/kernel';
+import { splitComposite } from '@lockstep/core';
+import { ByHost, defaultHost, everyHost, hostOf, plainName } from '@lockstep/kernel';
 import { allows, EVERY_GROUP, PermissionRules } from './permission-rules.ts';
 import type { Grantee, PermissionRule } from './permission-rules.ts';
 import type { SecuritySettings, VirtualHostSettings } from './security-settings.ts';
@@ -29,6 +30,12 @@ export class HostPermissions {
   /** Null: each user of the host may do everything in it. */
   rulesOf(host: string): PermissionRules | null {
     return this.#rules?.of(host) ?? null;
+  }
+
+  /** See `BrokerOptions.mayJoin`. The names are canonical. */
+  mayJoin(queue: string, topics: string): boolean {
+    const rules = this.rulesOf(hostOf(queue));
+    return splitComposite(plainName(topics)).every((topic) => rules?.mayJoin(plainName(queue), topic) ?? true);
   }
 
   administersBroker({ groups }: Grantee): boolean {

@@ -193,6 +193,10 @@ export class NodeSecurity implements NodeAccess {
     this.#directory = directory;
   }
 
+  mayJoin(queue: string, topics: string): boolean {
+    return this.#hosts.mayJoin(queue, topics);
+  }
+
   /** Returns the access control of a listener. */
   forListener(policy: AccessPolicy): AccessControl {
     return { admit: (claim, from, answer) => this.#admit(policy, claim, from, answer) };

@@ -158,6 +158,21 @@ export class PermissionRules {
     return this.#candidatesFor(source).every(({ write }) => write.every(isWriter));
   }
 
+  /** See `BrokerOptions.mayJoin`. `topic`: a name or a pattern. */
+  mayJoin(queue: string, topic: string): boolean {
+    const [ofQueue, ofTopic] = [this.#applyingTo(queue), this.#applyingTo(topic)];
+    const implies = (key: 'read' | 'write', given: readonly CompiledRule[], needed: readonly CompiledRule[]): boolean =>
+      given.every((rule) => rule[key].every((group) => needed.every((other) => allows(other[key], [group]))));
+    const isDecided = ofQueue.length > 0 && ofTopic.length > 0 && addressOf(topic) === null;
+    return isDecided && implies('write', ofQueue, ofTopic) && implies('read', ofTopic, ofQueue);
+  }
+
+  /** The rules that apply to a part of the destination for some user. Empty: they leave a part closed to some users. */
+  #applyingTo(destination: string): readonly CompiledRule[] {
+    const rules = this.#candidatesFor(destination).filter(({ pattern }) => pattern.overlaps(destination));
+    return rules.slice(0, 1 + rules.findIndex(({ pattern, isPerUser }) => !isPerUser && pattern.covers(destination)));
+  }
+
   /** The names whose entries decide about a destination. `A::A` is another name of `A`. */
   #namesOf(user: string | null, destination: string): readonly string[] {
     const address = addressOf(destination);

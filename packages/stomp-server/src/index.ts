@@ -43,6 +43,7 @@ export { messageHeaders } from './session/message-frame.ts';
 export { readRelayedMessage, sendRelayedMessage } from './session/relayed-message.ts';
 export type { RelayedMessage, RelayOptions } from './session/relayed-message.ts';
 export { jobsDeletedBy } from './session/job-command.ts';
+export { isSentToDeclaredQueue } from './session/message-frame.ts';
 export { messageFilter, MessageProperties } from './session/message-properties.ts';
 export { defaultStompLimits } from './session/limits.ts';
 export type { StompLimits } from './session/limits.ts';

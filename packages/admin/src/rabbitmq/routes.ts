@@ -1,6 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { QueueStatus } from '@lockstep/core';
-import { ExchangeNames, hostOf } from '@lockstep/kernel';
+import { bareName, escapeSubscriptionName, ExchangeNames, hostOf, queueOfNamedSubscription } from '@lockstep/kernel';
 import { DestinationPolicies } from '@lockstep/node';
 import type { Alarm, AlarmCode, FiguresEvent } from '@lockstep/node';
 import { NameMatcher, NodeClock, readProcessUsage } from '@lockstep/platform';
@@ -20,7 +20,7 @@ const rabbitMqVersion = '4.2.0';
 const pageSizeMax = 500;
 const patternLengthMax = 1000;
 const emptyQueue = { depth: 0, bytes: 0, consumers: 0, unsettled: 0, inPerSecond: 0, outPerSecond: 0 };
-type QueueFigures = typeof emptyQueue & Pick<QueueStatus, 'consumedPerSecond' | 'account'>;
+type QueueFigures = typeof emptyQueue & Pick<QueueStatus, 'consumedPerSecond' | 'account' | 'stream'>;
 
 /** See `AdminOptions`. */
 interface RabbitMqSources {
@@ -119,6 +119,8 @@ function queueDescriber({ node }: FastifyRequest, vhost: string): (queue: QueueF
     name: toRabbitName(queue.name),
     vhost: toVhost(hostOf(queue.name), vhost),
     ...common,
+    // Every queue is replicated with Raft.
+    type: queue.stream === undefined ? 'quorum' : 'stream',
     consumers: queue.consumers,
     message_bytes: queue.bytes,
     ...messageFields(queue),
@@ -131,8 +133,28 @@ async function showQueue(request: FastifyRequest, _reply: FastifyReply, vhost: s
   const name = parseQueueName(queue);
   if (name === null) refuseCall(404, 'this is not the name of a queue');
   if (!sees(request.access, name)) refuseCall(403, `the user has no permission for ${name}`);
-  const view = (await request.node.services.queueAdmin.queue(name)) ?? { name, ...emptyQueue };
-  return selectColumns(request, queueDescriber(request, vhost)(view));
+  const view = (await request.node.services.queueAdmin.queue(name)) ?? emptyQueue;
+  const figures = await addNamedSubscriptions(request, name, view);
+  return selectColumns(request, queueDescriber(request, vhost)({ ...figures, name }));
+}
+
+/** In RabbitMQ, the subscriptions that `x-queue-name` has made are the queue of that name. */
+async function addNamedSubscriptions(
+  { node, access }: FastifyRequest,
+  queue: string,
+  own: QueueFigures,
+): Promise<QueueFigures> {
+  let sum = own;
+  const search = `~.${escapeSubscriptionName(bareName(queue), false)}.`;
+  for await (const found of visibleQueues(node.services.queueAdmin, access, search)) {
+    for (const one of found) {
+      if (queueOfNamedSubscription(one.name, one.topic ?? '') !== queue) continue;
+      // Messages pass through the queue, so its rates and counters would count them twice.
+      const keys = ['depth', 'bytes', 'consumers', 'unsettled'] as const;
+      sum = { ...one, ...Object.fromEntries(keys.map((key) => [key, sum[key] + one[key]])) };
+    }
+  }
+  return sum;
 }
 
 /** Yields the queues that the user may see, one slice in each turn of the event loop. */

@@ -1,7 +1,9 @@
 import { aliasTargetOf, routeHeader } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
+import type { Message } from '../model/effects.ts';
 import { readMessage } from '../model/read-message.ts';
+import { isStreamByPolicy } from '../model/stream-rules.ts';
 import type { Queue } from '../state/queue.ts';
 import type { MasterContext } from './master-context.ts';
 import { MasterRecordReader } from './master-record-reader.ts';
@@ -16,22 +18,32 @@ const bytesPerTurn = 8 * 1024 * 1024;
 /** Limit of the queues that are examined again within `retryMs`. */
 const retriedMax = 1000;
 
+/** Where the messages of a queue go, and which of them. */
+interface Forwarding {
+  readonly target: string;
+  readonly selects: (message: Message) => boolean;
+}
+
 /**
- * Moves the messages of `/queue/A::A` to `/queue/A` for consumers that cannot take a second queue, as ordinary ones do
- * (`BareSubscriptions`): those behind a link, and those of an exclusive or auto-delete queue.
+ * Moves messages between two queues that are one queue at other brokers, while the first has no consumers:
+ *
+ * - from `/queue/A::A` to `/queue/A`, for consumers that cannot take a second queue, as ordinary ones do
+ *   (`BareSubscriptions`): those behind a link, and those of an exclusive or auto-delete queue;
+ * - from `/queue/NAME` to the subscription that `x-queue-name:NAME` has made. The sender's node cannot choose that
+ *   queue, because it may not know the subscription yet, or that it has ended.
  */
 export class AliasForwarder {
   readonly #context: MasterContext;
   readonly #admin: QueueAdmin;
   readonly #isWantedRemotely: (queue: string) => boolean;
   readonly #records: MasterRecordReader;
-  /** The queues to examine now, and later. Each has the position below which no message is for `A`. */
+  /** The queues to examine now, and later. Each has the position below which no message is for the other queue. */
   readonly #due = new Map<string, number>();
   readonly #waiting = new Map<string, number>();
   /** Those of the waiting queues whose records are being read. */
   readonly #reading = new Map<string, number>();
   #isTimerSet = false;
-  /** The last move. The limits of `A` count its messages once it is applied. */
+  /** The last move. The limits of its target count its messages once it is applied. */
   #proposed = 0;
 
   constructor(context: MasterContext, admin: QueueAdmin, isWantedRemotely: (queue: string) => boolean) {
@@ -39,13 +51,31 @@ export class AliasForwarder {
     this.#admin = admin;
     this.#isWantedRemotely = isWantedRemotely;
     this.#records = new MasterRecordReader(context.options.records);
-    const { qualified } = context.state.messages;
-    for (const name of qualified.aliases) this.#due.set(name, 0);
-    qualified.onAliasFilled = (name) => this.#examine(name, 0);
+    const { messages, declarations } = context.state;
+    this.#noteAll();
+    declarations.onNamed = (name) => this.#examine(name, 0);
+    messages.onPossibleAliasFilled = (name) => {
+      if (messages.qualified.aliases.has(name) || declarations.named.has(name)) this.#examine(name, 0);
+    };
+  }
+
+  /** The policies have changed, and may select messages that were passed over. */
+  examineAll(): void {
+    this.#noteAll();
+    this.#context.turns.add(this);
+  }
+
+  #noteAll(): void {
+    const { messages, declarations } = this.#context.state;
+    this.#waiting.clear();
+    this.#reading.clear();
+    for (const name of messages.qualified.aliases) this.#due.set(name, 0);
+    for (const name of declarations.named.keys()) if (messages.queues.has(name)) this.#due.set(name, 0);
   }
 
   close(): void {
-    this.#context.state.messages.qualified.onAliasFilled = null;
+    this.#context.state.messages.onPossibleAliasFilled = null;
+    this.#context.state.declarations.onNamed = null;
   }
 
   get hasWork(): boolean {
@@ -66,10 +96,12 @@ export class AliasForwarder {
     for (const [name, from] of this.#due) {
       if (examined++ === queuesPerTurn) return void timers.after(0, () => {});
       this.#due.delete(name);
-      const [queue, target] = [state.queues.get(name), aliasTargetOf(name)!];
+      const [queue, alias] = [state.queues.get(name), aliasTargetOf(name)];
       if (queue === undefined || queue.list.length === 0) continue;
-      if (this.#isForwarded(queue, target)) {
-        this.#forward(queue, target, from);
+      if (alias === null && !state.declarations.named.has(name)) continue;
+      const forwarding = this.#isUnused(queue) ? (alias === null ? this.#toNamed(name) : this.#toAlias(alias)) : null;
+      if (forwarding !== null) {
+        this.#forward(queue, forwarding, from);
         if (this.#due.size > 0) timers.after(0, () => {});
         return;
       }
@@ -77,17 +109,54 @@ export class AliasForwarder {
     }
   }
 
-  #isForwarded({ name, paused }: Queue, target: string): boolean {
+  #isUnused({ name, paused }: Queue): boolean {
     const { state, dispatcher } = this.#context;
-    const hasClients = (queue: string): boolean => dispatcher.countConsumers(queue).consumers > 0;
-    const isStream = (queue: string): boolean => state.messages.streams.isDeclared(queue);
-    if (paused || isStream(name) || isStream(target) || !dispatcher.canDispatch(name)) return false;
-    if (hasClients(name) || this.#isWantedRemotely(name) || state.declarations.isLockedFor('', name)) return false;
-    return hasClients(target) ? state.declarations.get(target) !== undefined : this.#isWantedRemotely(target);
+    if (paused || this.#isStream(name) || !dispatcher.canDispatch(name)) return false;
+    return !this.#hasClients(name) && !this.#isWantedRemotely(name) && !state.declarations.isLockedFor('', name);
   }
 
-  #forward({ name, list }: Queue, target: string, from: number): void {
-    const { limits, options, dispatcher } = this.#context;
+  #hasClients(queue: string): boolean {
+    return this.#context.dispatcher.countConsumers(queue).consumers > 0;
+  }
+
+  #isStream(queue: string): boolean {
+    return this.#context.state.messages.streams.isDeclared(queue);
+  }
+
+  #toAlias(target: string): Forwarding | null {
+    const { state, options } = this.#context;
+    const isWanted = this.#hasClients(target)
+      ? state.declarations.get(target) !== undefined
+      : this.#isWantedRemotely(target);
+    if (!isWanted || this.#isStream(target)) return null;
+    const filter = options.filterOf(`"${routeHeader}" IS NULL`);
+    return { target, selects: (message) => filter.matches(message, false, 0) };
+  }
+
+  /**
+   * Chooses the oldest subscription that is a stream or has consumers. Without `subscribeByName`, the name may be that of an
+   * unrelated queue, so only messages for RabbitMQ's address move, and only between the same users.
+   */
+  #toNamed(name: string): Forwarding | null {
+    const { state, options, changes } = this.#context;
+    // It has copies of topic messages, which the subscription may have too.
+    if (state.declarations.topicOf(name) !== null || isStreamByPolicy(options, name)) return null;
+    const isSameQueue = options.policyOf(name).subscribedTopics !== null;
+    let oldest: { readonly queue: string; readonly position: number } | undefined;
+    for (const binding of state.declarations.named.get(name) ?? []) {
+      const { queue, topic, position } = binding;
+      if (position > (oldest?.position ?? Infinity) || changes.isInFlight(queue)) continue;
+      if (!this.#isStream(queue) && !this.#hasClients(queue)) continue;
+      if (isSameQueue || options.mayJoin(name, topic)) oldest = binding;
+    }
+    // A dead letter could circle between the two queues.
+    const selects = (message: Message): boolean =>
+      message.deadLetter === null && (isSameQueue || options.isSentToDeclaredQueue(message));
+    return oldest === undefined ? null : { target: oldest.queue, selects };
+  }
+
+  #forward({ name, list }: Queue, { target, selects }: Forwarding, from: number): void {
+    const { limits, dispatcher } = this.#context;
     const room = limits.queues.countFree(target);
     const search = { queue: name, from, through: Infinity, of: 'all', seenMax: messagesPerTurn } as const;
     const found = this.#admin.find({ ...search, foundMax: Math.min(room, messagesPerTurn) });
@@ -98,7 +167,6 @@ export class AliasForwarder {
       bytes += list.size;
       return i === 0 || bytes <= bytesPerTurn;
     });
-    const filter = options.filterOf(`"${routeHeader}" IS NULL`);
     const chosen: number[] = [];
     let next = from;
     for (const [i, position] of positions.entries()) {
@@ -113,7 +181,7 @@ export class AliasForwarder {
       const { state } = dispatcher.findHolder(list);
       if (state === 'held' || state === 'settling') break;
       const reference = { position, destination: name, deadLetter: list.deadLetter };
-      if (record !== undefined && filter.matches(readMessage(record, reference), false, 0)) chosen.push(position);
+      if (record !== undefined && selects(readMessage(record, reference))) chosen.push(position);
       next = position + 1;
     }
     const moved = this.#admin.move(name, chosen, target);

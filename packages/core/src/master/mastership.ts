@@ -208,6 +208,7 @@ export class Mastership {
     this.idleQueues.checkAll();
     this.#context.streams.invalidate();
     this.#trimmer.examineAll();
+    this.#aliases.examineAll();
     this.#links?.handlePolicyChange();
   }
 

@@ -46,6 +46,13 @@ export interface BrokerOptions {
    * receives messages, and after `Edge.recheckAccess`.
    */
   readonly mayRead: (session: SessionId, queue: string) => boolean;
+  /**
+   * True if the permissions show that each writer of the queue may write to the topics, and each reader of the topics may
+   * read the queue. A subscription to the topics can then take the queue's messages.
+   */
+  readonly mayJoin: (queue: string, topics: string) => boolean;
+  /** True if the sender has written `/amq/queue/NAME`, which also means the subscription with `x-queue-name:NAME`. */
+  readonly isSentToDeclaredQueue: (message: Pick<NewMessage, 'envelope'>) => boolean;
   /** True if any queue may have a limit (`messagesMax`, `bytesMax`); otherwise limits are not checked. */
   readonly hasQueueLimits: () => boolean;
   /** Returns `maxBytes` of a virtual host; Infinity: it has no limit. */
@@ -130,6 +137,8 @@ export const defaultBrokerOptions: BrokerOptions = {
   policyOf: defaultPolicyOf,
   collectors: () => [],
   mayRead: () => true,
+  mayJoin: () => true,
+  isSentToDeclaredQueue: () => false,
   hasQueueLimits: () => false,
   hostBytesMax: () => Infinity,
   limitedHostCount: () => 0,

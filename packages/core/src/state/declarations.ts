@@ -1,4 +1,4 @@
-import { assert } from '@lockstep/kernel';
+import { assert, queueOfNamedSubscription } from '@lockstep/kernel';
 
 import { declarationKey, endedTopicOf, expiryKey, streamKey } from '../model/declaration-encoding.ts';
 import { isTopicSource } from '../model/declarations.ts';
@@ -31,6 +31,10 @@ export class Declarations {
   /** The results of `collectedTimeToLiveMs`. */
   readonly #timesToLive = new Map<string, number>();
   readonly #durableOwners = new Map<string, Set<Stored<'durable-owner'>>>();
+  /** The bindings that `x-queue-name` has made, by `queueOfNamedSubscription`. */
+  readonly #named = new Map<string, Set<Stored<'binding'>>>();
+  /** Tells the master that the subscriptions with the name of this queue have changed. */
+  onNamed: ((queue: string) => void) | null = null;
   #exclusiveCount = 0;
   #setCount = 0;
   /** The position of the last entry of `#byKey`; Infinity: the entries are not in the order of their positions. */
@@ -97,6 +101,11 @@ export class Declarations {
   /** By the queue that they fill. */
   get collectors(): ReadonlyMap<string, ReadonlySet<Stored<'collector'>>> {
     return this.#collectors;
+  }
+
+  /** The subscriptions that `x-queue-name` has made, by the queue whose name they have. In no particular order. */
+  get named(): ReadonlyMap<string, ReadonlySet<Stored<'binding'>>> {
+    return this.#named;
   }
 
   /** How long the queue keeps a message that it collects from a topic; Infinity: no limit. */
@@ -180,6 +189,7 @@ export class Declarations {
       this.#exclusive.add(stored);
       this.#exclusiveCount++;
     }
+    if (stored.kind === 'binding') this.#indexNamed(stored, addTo);
     this.#setCount++;
     this.#onChange(stored.queue);
   }
@@ -201,6 +211,14 @@ export class Declarations {
     if (stored.kind === 'durable-owner') deleteFrom(this.#durableOwners, stored.queue, stored);
     if (stored.kind === 'stream') this.#streams.delete(stored.queue);
     if (stored.kind === 'exclusive') this.#exclusive.delete(stored);
+    if (stored.kind === 'binding') this.#indexNamed(stored, deleteFrom);
+  }
+
+  #indexNamed(binding: Stored<'binding'>, change: typeof addTo): void {
+    const queue = queueOfNamedSubscription(binding.queue, binding.topic);
+    if (queue === null) return;
+    change(this.#named, queue, binding);
+    this.onNamed?.(queue);
   }
 
   /** For `checkState`: each index has the current declarations of its kinds, and no others. */

@@ -102,6 +102,8 @@ export class MessageStore {
   onVirtualQueueFilled: ((queue: Queue) => void) | null = null;
   /** Tells the master that an empty queue, which its policy may make a stream, gets a message. */
   onQueueFilled: ((queue: Queue) => void) | null = null;
+  /** Tells the master that an empty queue, whose messages may be meant for another one, gets a message. */
+  onPossibleAliasFilled: ((queue: string) => void) | null = null;
 
   /** See `ReplicatedState.onRareChange`. */
   constructor(accounts: QueueAccounts, onRareChange: () => void) {
@@ -148,6 +150,7 @@ export class MessageStore {
       this.#counts.queues++;
       this.newlyNonEmpty?.add(queue.name);
       this.qualified.add(queue);
+      this.onPossibleAliasFilled?.(queue.name);
       if (queue.isOfVirtualTopic) this.onVirtualQueueFilled?.(queue);
       if (!queue.isStream) this.onQueueFilled?.(queue);
     }

@@ -7,8 +7,6 @@ export class QualifiedQueues {
   readonly added: Set<string> = new Set();
   /** Those with the name `/queue/A::A`. */
   readonly aliases: Set<string> = new Set();
-  /** Tells the master that such a queue gets a message while it is empty. */
-  onAliasFilled: ((queue: string) => void) | null = null;
   readonly #names = new Map<string, Set<string>>();
 
   get isEmpty(): boolean {
@@ -23,9 +21,7 @@ export class QualifiedQueues {
     if (unqualifiedName === null) return;
     this.#names.set(unqualifiedName, (this.#names.get(unqualifiedName) ?? new Set<string>()).add(name));
     this.added.add(unqualifiedName);
-    if (aliasTargetOf(name) === null) return;
-    this.aliases.add(name);
-    this.onAliasFilled?.(name);
+    if (aliasTargetOf(name) !== null) this.aliases.add(name);
   }
 
   delete({ name, unqualifiedName }: Queue): void {

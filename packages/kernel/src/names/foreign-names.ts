@@ -1,7 +1,9 @@
 // How RabbitMQ and ActiveMQ write the names of destinations.
-import { bareName, destinationName, isNamedDestination, kindOf, prefixOf, topicNamed } from './destination-name.ts';
+import { encodeText } from '../text.ts';
+import { bareName, destinationName, isNamedDestination, isNamedTopic, kindOf, prefixOf, queueNamed, topicNamed } from './destination-name.ts';
 import type { DestinationKind } from './destination-name.ts';
 import { escapeWildcards } from './exchange-names.ts';
+import { inHostOf, plainName } from './virtual-hosts.ts';
 
 const declaredQueuePrefix = '/amq/queue/';
 const replyQueuePrefix = '/reply-queue/';
@@ -34,14 +36,16 @@ export function resolveAlias(text: string): string {
  */
 export function routingKeyOf(destination: string): string {
   const [, key = ''] = /^\/(?:exchange\/[^/]*|topic|queue)\/(.*)$/s.exec(destination) ?? [];
-  return key.replace(/(?:%[\dA-F]{2})+/g, (escaped) => {
-    try {
-      return decodeURIComponent(escaped);
-    } catch {
-      // The bytes are not UTF-8.
-      return escaped;
-    }
-  });
+  return key.replace(/(?:%[\dA-F]{2})+/g, decodeEscapes);
+}
+
+/** Returns the text unchanged if its escaped bytes are not UTF-8. */
+function decodeEscapes(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
 }
 
 /** RabbitMQ's address of a named queue or topic. A slash ends a name there, and `%2F` stands for one within it. */
@@ -57,6 +61,35 @@ export function fromRabbitAddress(address: string): string {
 /** The address under which RabbitMQ uses a queue as it was declared, and does not create it. */
 export function declaredQueueAddress(queue: string): string {
   return declaredQueuePrefix + bareName(toRabbitAddress(queue));
+}
+
+/** True if a client's destination is a single `declaredQueueAddress`. */
+export function isDeclaredQueueAddress(written: string): boolean {
+  return written.startsWith(declaredQueuePrefix) && !written.includes(',');
+}
+
+/**
+ * Escapes a part of a durable subscription's name. Each byte of a special character becomes `_` and two hexadecimal
+ * digits, and so does a `_` before two such digits.
+ */
+export function escapeSubscriptionName(text: string, dotsToo: boolean): string {
+  return text.replace(dotsToo ? /_(?=[0-9a-f]{2})|[^\w-]/gu : /_(?=[0-9a-f]{2})|[^\w.-]/gu, (special) =>
+    Array.from(encodeText(special), (byte) => `_${byte.toString(16).padStart(2, '0')}`).join(''),
+  );
+}
+
+/**
+ * Returns `/queue/NAME` for the queue of the subscription that `x-queue-name:NAME` has made to these topics. In RabbitMQ,
+ * both are one queue. Null: it is another queue, or NAME is a qualified name, whose queue has rules of its own.
+ */
+export function queueOfNamedSubscription(subscription: string, topics: string): string | null {
+  // A private name ends with `~` and its user.
+  const [, escaped = ''] = /^\/dsub\/~~?\.([^~]+)/.exec(plainName(subscription)) ?? [];
+  if (escaped === '' || !topics.split(',').every(isNamedTopic)) return null;
+  const end = `.${escapeSubscriptionName(bareName(plainName(topics)), false)}`;
+  if (!escaped.endsWith(end)) return null;
+  const name = decodeEscapes(escaped.slice(0, -end.length).replace(/_(?=[0-9a-f]{2})/g, '%'));
+  return name.includes('::') ? null : inHostOf(subscription, queueNamed(name));
 }
 
 export function replyQueueAddress(name: string): string {

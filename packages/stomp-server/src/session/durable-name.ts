@@ -1,4 +1,4 @@
-import { bareName } from '@lockstep/kernel';
+import { bareName, escapeSubscriptionName } from '@lockstep/kernel';
 
 import { declaresStream } from '../headers/stream-headers.ts';
 import { missingHeader, quoteForError } from './frame-error.ts';
@@ -8,9 +8,10 @@ import type { FrameError } from './frame-error.ts';
 
 /** Replaces the client-id if there is none. No escaped client-id equals it. */
 const NO_CLIENT = '_';
+const ESCAPED_NO_CLIENT = '_5f';
 /**
  * Replace the client-id for named queues. A queue with the second prefix is deleted with its last consumer. See kernel's
- * `isSharedSubscription`.
+ * `isSharedSubscription` and `queueOfNamedSubscription`.
  */
 const NAMED_QUEUE = '~';
 const AUTO_DELETE_QUEUE = '~~';
@@ -57,32 +58,20 @@ export function toDurableName(
   return durableName(clientId, `${id}.${bareName(topic)}`);
 }
 
-/** The name of a user's subscription if another user has taken the usual name. `escapeName` writes no `~`. */
+/** The name of a user's subscription if another user has taken the usual name. Escaped names have no `~`. */
 export function privateDurableName(name: string, user: string): string {
-  return `${name}~${escapeName(user, true).slice(0, NAME_LENGTH_MAX)}`;
+  return `${name}~${escapeSubscriptionName(user, true).slice(0, NAME_LENGTH_MAX)}`;
 }
 
 /** Unique for each pair. Reads `CLIENT.NAME` if no character needs escaping. */
 function durableName(clientId: string | null, name: string): string | FrameError {
-  const client = clientId === null ? NO_CLIENT : clientId === NO_CLIENT ? hexOf(NO_CLIENT) : escapeName(clientId, true);
+  const client = clientId === null ? NO_CLIENT : clientId === NO_CLIENT ? ESCAPED_NO_CLIENT : escapeSubscriptionName(clientId, true);
   return joinName(client, name);
 }
 
 /** `owner`: already escaped. */
 function joinName(owner: string, name: string): string | FrameError {
-  const whole = `${owner}.${escapeName(name, false)}`;
+  const whole = `${owner}.${escapeSubscriptionName(name, false)}`;
   if (whole.length <= NAME_LENGTH_MAX) return whole;
   return { message: `The name of a durable subscription is too long, with its client-id: ${quoteForError(name)}` };
-}
-
-/**
- * Writes each byte of a special character as `_` and two hexadecimal digits. A `_` before two such digits is escaped
- * too.
- */
-function escapeName(text: string, dotsToo: boolean): string {
-  return text.replace(dotsToo ? /_(?=[0-9a-f]{2})|[^\w-]/gu : /_(?=[0-9a-f]{2})|[^\w.-]/gu, hexOf);
-}
-
-function hexOf(text: string): string {
-  return Buffer.from(text).toString('hex').replace(/../g, '_$&');
 }

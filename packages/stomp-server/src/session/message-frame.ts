@@ -16,14 +16,22 @@ const VERSIONS: readonly StompVersion[] = ['1.0', '1.1', '1.2'];
 const VERSION_BITS = 3;
 const HAS_CONTENT_LENGTH = 4;
 const HAS_TIMESTAMP = 8;
+/** Versions up to 0.4.0 store this bit and pass it on without reading it. */
+const HAS_DECLARED_ADDRESS = 16;
 
 export function envelopeOf(frame: Frame): number {
   return envelopeOfVersion(frame.version, frame.hasContentLength);
 }
 
-/** The envelope of a SEND, whose own `timestamp` is forwarded. */
-export function envelopeOfSend(frame: Frame): number {
-  return envelopeOf(frame) | (frame.header('timestamp') === undefined ? 0 : HAS_TIMESTAMP);
+/** The envelope of a SEND, whose own `timestamp` is forwarded. `hasDeclaredAddress`: see `isSentToDeclaredQueue`. */
+export function envelopeOfSend(frame: Frame, hasDeclaredAddress: boolean = false): number {
+  const address = hasDeclaredAddress ? HAS_DECLARED_ADDRESS : 0;
+  return envelopeOf(frame) | address | (frame.header('timestamp') === undefined ? 0 : HAS_TIMESTAMP);
+}
+
+/** Whether the SEND had the destination `/amq/queue/NAME`. */
+export function isSentToDeclaredQueue({ envelope }: Pick<Message, 'envelope'>): boolean {
+  return (envelope & HAS_DECLARED_ADDRESS) !== 0;
 }
 
 /** The envelope of a header block in the escaping of that version. */

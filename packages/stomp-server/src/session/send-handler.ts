@@ -2,6 +2,7 @@ import { splitComposite } from '@lockstep/core';
 import {
   artemisManagementQueue,
   hasPrefix,
+  isDeclaredQueueAddress,
   isOwnTemporary,
   jobCommandTopic,
   mayBeQualified,
@@ -57,6 +58,7 @@ export class SendHandler {
   /** The exchanges with which the cached destination was resolved; null: it does not depend on them. */
   #lastExchanges: ExchangeNames | null = null;
   #isJobCommand = false;
+  #hasDeclaredAddress = false;
   /** What the current frame declares; null: nothing. */
   #declared: DeclarationPlan | null = null;
 
@@ -99,6 +101,7 @@ export class SendHandler {
       this.#lastGeneration = asked !== null || isManagement || mayBeQualified(written) ? NOT_CACHED : access.generation;
       this.#lastExchanges = mentionsExchange(written) ? this.#context.exchanges.declared : null;
       this.#isJobCommand = parts.includes(jobCommandTopic);
+      this.#hasDeclaredAddress = isDeclaredQueueAddress(written);
     }
     const { destination } = this.#plan;
     const refused = this.#isJobCommand ? refuseJobCommand(frame, destination) : null;
@@ -185,7 +188,7 @@ export class SendHandler {
       headerBlock = REPLY_TO.replaceIn(headerBlock, frame.version, name);
     }
     if (this.#plan.isWithheld) headerBlock = markWithheld(headerBlock);
-    return { envelope: envelopeOfSend(frame), headerBlock, body: frame.body, attributes };
+    return { envelope: envelopeOfSend(frame, this.#hasDeclaredAddress), headerBlock, body: frame.body, attributes };
   }
 
   /**

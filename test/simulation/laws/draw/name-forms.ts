@@ -57,10 +57,12 @@ const kinds: Readonly<Record<DestinationKind, NameForm>> = {
   scheduled: { send: [jobQueue, jobCommandTopic], headers: ['AMQ_SCHEDULER_ACTION', 'AMQ_SCHEDULED_REPEAT'] },
 };
 
+const named = { send: [topicNamed('$A'), declaredQueueAddress(queueNamed('$A'))], subscribe: [topicNamed('$A')] };
+
 export const nameForms: Readonly<Record<string, NameForm>> = {
   ...kinds,
-  'named subscription': { send: [topicNamed('$A')], headers: ['x-queue-name'] },
-  'named stream': { send: [topicNamed('$A')], headers: ['x-queue-name', 'x-queue-type:stream'] },
+  'named subscription': { ...named, headers: ['x-queue-name'] },
+  'named stream': { ...named, headers: ['x-queue-name', 'x-queue-type:stream'] },
   bare: { send: ['$A'], headers: ['destination-type'] },
   qualified: { send: ['$A::$B', '$A', queueNamed('$A::$B')], headers: ['destination-type'] },
   'qualified topic': {

@@ -89,6 +89,9 @@ export class Routes {
     for (const move of this.#moves) if (isSameSite(move, place) && move.from === name) yield* chosen(move.to);
     if (name.startsWith('/topic/')) yield { name: `/retained/${bare}`, topic: name };
     for (const { queue, topic, ...site } of this.#bindings.values()) {
+      // `x-queue-name` takes messages from the queue of that name. Its readers need the permission for that queue.
+      const isNamed = name.startsWith('/queue/') && queue.replace(/^\/dsub\/~+\./, '/queue/').startsWith(`${name}.`);
+      if (isSameSite(site, place) && isNamed && queue.startsWith('/dsub/')) yield { name: queue, topic: name };
       if (!isSameSite(site, place) || !matches(topic, name)) continue;
       const collects = ({ match, glob, collectVirtualTopic }: Entry): boolean =>
         collectVirtualTopic === true && (glob === true || matches(match as string, queue));
