@@ -7,6 +7,7 @@ import { printText } from '@lockstep/platform/program';
 
 import { convertActiveMq } from './activemq/convert-activemq.ts';
 import { convertArtemis, isArtemisFile } from './artemis/convert-artemis.ts';
+import { hasBrokerProperties } from './artemis/property-files.ts';
 import { ADMIN_USER, freeName, hasTls, movesOf } from './converted-broker.ts';
 import type { ConvertedBroker } from './converted-broker.ts';
 import { InputFiles, refuse } from './input-files.ts';
@@ -37,6 +38,7 @@ async function readBrokers(
   const isXml = ({ name, text }: InputFile): boolean => /^\s*</.test(text) && !name.endsWith('.json');
   const hasBroker = ({ text }: InputFile): boolean => /<(?:[\w-]+:)?broker[\s>/]|BrokerService"/.test(text);
   const artemis = files.take((file) => isXml(file) && isArtemisFile(file));
+  const properties = files.take((file) => artemis.length > 0 && hasBrokerProperties(file));
   const xml = files.take((file) => isXml(file) && (hasBroker(file) || files.given.length === 1));
   const json = files.take(({ name, text }) => /^\s*\{/.test(text) || /\.json$/i.test(name));
   const confs = files.take(
@@ -56,7 +58,7 @@ async function readBrokers(
   if (second !== undefined)
     refuse(`${first.path}, ${second.path}`, 'the files belong to different brokers: convert one at a time');
   let brokers: readonly ConvertedBroker[];
-  if (artemis.length > 0) brokers = [convertArtemis(artemis, files, report)];
+  if (artemis.length > 0) brokers = [convertArtemis(artemis, properties, files, report)];
   else if (xml.length > 0) brokers = convertActiveMq({ xml: first, files, report }, old.login);
   else brokers = await convertRabbitMq({ json, confs, files, report }, { isOneBroker, login: old.login });
   if (isOneBroker && brokers.length > 1)
@@ -66,8 +68,8 @@ async function readBrokers(
     );
   for (const { name } of files.unused)
     report.add(name, '', [
-      'unneeded',
-      'The configuration of the broker does not use this file, so it is not converted.',
+      'todo',
+      'This file is not understood, and nothing of it is converted. Check whether the old broker loads it, and whether it restricts access.',
     ]);
   return brokers;
 }

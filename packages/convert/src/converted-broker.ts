@@ -5,7 +5,7 @@ import type { ExchangeEntry } from '@lockstep/kernel';
 
 import { isPattern } from './patterns.ts';
 import { formatKeys } from './report.ts';
-import type { Verdict } from './report.ts';
+import type { Report, Verdict } from './report.ts';
 
 /** The group that administers the whole broker. */
 export const ADMIN_GROUP = 'lockstep-admins';
@@ -149,6 +149,14 @@ export function allowBodies(broker: ConvertedBroker, bytes: number, largest: num
   return bytes > allowed
     ? ['todo', `${text} That is the maximum: send larger messages in parts.`]
     : ['converted', text];
+}
+
+/** Sets `limits.bodyBytes` to what the old broker accepts by default, unless a setting has limited it. */
+export function allowDefaultBodies(broker: ConvertedBroker, bytes: number, place: string, report: Report): void {
+  if (broker.limits['bodyBytes'] !== undefined) return;
+  const [outcome, text] = allowBodies(broker, bytes);
+  const old = bytes === Infinity ? 'of any size' : `up to ${bytes / MIB} MiB`;
+  report.add(place, '', [outcome, `The old broker accepts messages ${old}: ${text}`]);
 }
 
 /** Returns the size in the notation of the configuration. */

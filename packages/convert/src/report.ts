@@ -34,11 +34,18 @@ export class Report {
   }
 }
 
+/** A difference from every other broker. */
+const QUEUE_ARGUMENTS =
+  "A frame with a queue argument, such as `x-message-ttl` on SUBSCRIBE or `x-max-length`, gets an ERROR unless the queue's policy has the same value. Add entries to `destinations` for the queues that clients declare so, and that these files do not name.";
+
 /** Returns a verdict on the ways in which the old broker behaves differently, whatever its settings are. */
 export function listDifferences(differences: readonly string[]): Verdict {
   return [
     'todo',
-    ['Check whether your clients rely on one of these:', ...differences.map((one) => `- ${one}`)].join('\n'),
+    [
+      'Check whether your clients rely on one of these:',
+      ...[...differences, QUEUE_ARGUMENTS].map((one) => `- ${one}`),
+    ].join('\n'),
   ];
 }
 

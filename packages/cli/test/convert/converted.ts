@@ -26,12 +26,13 @@ export async function convertTexts(
   files: Record<string, string | Buffer>,
   folder = '',
   flags: readonly string[] = [],
+  given: readonly string[] = Object.keys(files),
 ): Promise<Converted> {
   const directory = t.testdir(files);
   const to = join(directory, 'out');
   const { code, stderr } = await lockstep([
     'convert',
-    ...Object.keys(files).map((name) => join(directory, name)),
+    ...given.map((name) => join(directory, name)),
     '--to',
     to,
     ...flags,

@@ -31,6 +31,8 @@ const OPAQUE_ELEMENTS = /^(?:entry|props|constructor-arg)$/;
 export interface BeanContext {
   readonly report: Report;
   readonly placeholders: Map<string, string>;
+  /** Finds the file of an XInclude. Absent: they are not followed. */
+  readonly include?: (reference: string) => InputFile | undefined;
 }
 
 /**
@@ -54,6 +56,15 @@ export class Bean {
     this.parent = parent;
     this.#context = context;
     parent?.children.push(this);
+  }
+
+  /** Adds an element that another file contributes. */
+  add(name: string, place: string): Bean {
+    return new Bean(name, place, this, this.#context);
+  }
+
+  remove(): void {
+    this.parent?.children.splice(this.parent.children.indexOf(this), 1);
   }
 
   /** Returns the value with the placeholders filled in, as far as their values or defaults are known. */
@@ -203,7 +214,20 @@ export function readBeans(file: InputFile, context: BeanContext): Bean {
   );
   const referenced = new Set<Element>();
   const topLevel = new Map<Bean, Element>();
+  const included = new Map<string, Element | undefined>();
+  const fileNames = new Map([[document.ownerDocument, file.name]]);
   let count = 0;
+
+  const resolveInclude = (element: Element): Element | undefined => {
+    const reference = element.getAttribute('href') ?? '';
+    if (element.hasAttribute('xpointer') || element.getAttribute('parse') === 'text') return undefined;
+    if (included.has(reference)) return included.get(reference);
+    const found = context.include?.(reference);
+    const top = found && parseXml(found);
+    if (found !== undefined) fileNames.set(top!.ownerDocument, found.name);
+    included.set(reference, top);
+    return top;
+  };
 
   const addReferenced = (id: string, parent: Bean, above: readonly Element[]): void => {
     const target = byId.get(id);
@@ -217,13 +241,17 @@ export function readBeans(file: InputFile, context: BeanContext): Bean {
   };
 
   const add = (element: Element, parent: Bean, above: readonly Element[]): void => {
-    const place = `${file.name}:${element.lineNumber}`;
+    const place = `${fileNames.get(element.ownerDocument)}:${element.lineNumber}`;
     if (++count > BEANS_MAX || above.length > DEPTH_MAX)
       refuse(place, 'the elements are too many or nested too deeply');
     const [name, path] = [nameOf(element), [...above, element]];
+    const top = name === 'include' ? resolveInclude(element) : undefined;
+    if (top !== undefined) return add(top, parent, path);
     const value = valueOf(element, 0);
     if (value !== null) {
-      const key = element.getAttribute('key') ?? name;
+      // Artemis' properties refer to its acceptors by their names.
+      const key =
+        element.getAttribute('key') ?? (name === 'acceptor' ? `${name} ${element.getAttribute('name')}` : name);
       const earlier = parent.attributes.get(key);
       parent.attributes.set(key, earlier === undefined ? value : `${earlier},${value}`);
       return;

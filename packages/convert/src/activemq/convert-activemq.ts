@@ -1,7 +1,7 @@
 import { hasWildcard } from '@lockstep/core';
 import { isNamedQueue } from '@lockstep/kernel';
 
-import { formatSize, MIB, newBroker, toId } from '../converted-broker.ts';
+import { allowDefaultBodies, formatSize, MIB, newBroker, toId } from '../converted-broker.ts';
 import type { ConvertedBroker } from '../converted-broker.ts';
 import { isPlaceholder, lastPartOf, refuse } from '../input-files.ts';
 import type { InputFile } from '../input-files.ts';
@@ -14,7 +14,7 @@ import { convertDestinations, destinationsIn } from './destinations.ts';
 import { readProperties, splitList } from './logins.ts';
 import type { Sources } from './logins.ts';
 import { convertMove } from './move.ts';
-import { convertNetwork, convertTransports } from './transports.ts';
+import { convertNetwork, convertTransports, DEFAULT_BODY_BYTES } from './transports.ts';
 
 /** Eight segments of the journal. */
 const STORE_BYTES_MIN = 512 * MIB;
@@ -27,6 +27,7 @@ const DIFFERENCES = [
   'A topic subscriber whose backlog exceeds `limits.topicBacklogBytes` never slows down producers: `slowSubscriber` applies.',
   'A durable subscription belongs to the user who created it. Only this user can change or delete it.',
   'The advisories include an audit trail. `permissions` opens it only to administrators, so other users cannot subscribe to all of ActiveMQ.Advisory.> at once.',
+  'A message with a higher `priority` overtakes others in every queue. At ActiveMQ, it does so only with `prioritizedMessages`.',
   'Users with `admin` for any destination can log in at the admin port, and see the names of all queues and users there.',
 ];
 
@@ -198,6 +199,7 @@ function convertBroker(source: Bean, sources: Sources, login: string | undefined
   const access = convertActiveMqAccess(source, declared, sources);
   broker.access = access && { ...access, hasAdvisories: true };
   const uri = convertTransports(source, broker);
+  allowDefaultBodies(broker, DEFAULT_BODY_BYTES, source.place, sources.report);
   convertDestinations(source, declared, broker);
   reportVirtualQueues(source, broker, sources.report);
   convertUsage(source, broker);

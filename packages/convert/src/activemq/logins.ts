@@ -24,7 +24,7 @@ export interface Sources {
   readonly report: Report;
 }
 
-interface Property {
+export interface Property {
   readonly place: string;
   readonly key: string;
   readonly value: string;

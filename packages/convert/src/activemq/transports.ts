@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { allQueues, allTopics, isNamedQueue } from '@lockstep/kernel';
 
-import { addListener, allowBodies, freeName, hasTls, toId } from '../converted-broker.ts';
+import { addListener, allowBodies, freeName, hasTls, MIB, toId } from '../converted-broker.ts';
 import type { ConvertedBroker, ConvertedListener } from '../converted-broker.ts';
 import { isPlaceholder, lastPartOf } from '../input-files.ts';
 import type { Verdict } from '../report.ts';
@@ -21,6 +21,9 @@ interface Connector {
   /** By the last part of their names. */
   readonly options: ReadonlyMap<string, string>;
 }
+
+/** The default `maxDataLength` of STOMP. */
+export const DEFAULT_BODY_BYTES: number = 100 * MIB;
 
 export function isHost(text: string): boolean {
   return isIP(text) !== 0 || /^[A-Za-z0-9](?:[A-Za-z0-9.-]{0,250}[A-Za-z0-9])?$/.test(text);
@@ -58,6 +61,7 @@ function convertLimits(
     Number(/^\d{1,19}$/.exec(options.get(name) ?? '')?.[0] ?? 0);
   const sizeOf = (connector: Connector): number =>
     numberOf(connector, 'maxFrameSize') || numberOf(connector, 'maxDataLength');
+  const largest = Math.max(...connectors.map((one) => sizeOf(one) || (one.kind === null ? 0 : DEFAULT_BODY_BYTES)));
   const counts = connectors.map((connector) => numberOf(connector, 'maximumConnections'));
   const connections = Math.min(
     1_000_000,
@@ -66,8 +70,7 @@ function convertLimits(
   if (counts.length > 0 && !counts.includes(0)) broker.limits['connections'] = connections;
   return (connector) => {
     const verdicts: Verdict[] = [];
-    if (sizeOf(connector) > 0)
-      verdicts.push(allowBodies(broker, sizeOf(connector), Math.max(...connectors.map(sizeOf))));
+    if (sizeOf(connector) > 0) verdicts.push(allowBodies(broker, sizeOf(connector), largest));
     if (connector.options.has('maximumConnections')) {
       const limit = counts.includes(0)
         ? '`limits.connections` keeps its default'

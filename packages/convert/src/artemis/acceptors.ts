@@ -4,15 +4,29 @@ import type { Bean } from '../activemq/beans.ts';
 import { isHost } from '../activemq/transports.ts';
 import { addListener, hasTls } from '../converted-broker.ts';
 import type { ConvertedBroker } from '../converted-broker.ts';
+import { HIDDEN, SECRET_NAME } from '../report.ts';
 import type { Report, Verdict } from '../report.ts';
 
 const STOMP_PORT = 61_613;
 const TUNING =
   /^(?:protocols|tcp\w+|use(?:Epoll|KQueue)|amqp\w+|supportAdvisory|suppressInternal\w+|\w+Prefix|sslEnabled|\w+ClientAuth|\w+Store\w+|directDeliver|\w+Threads|batchDelay)$/;
 
+const URI = /^(\w+):\/\/\[?([^?]*?)\]?(?::([^:?\]]*))?(?:\?(.*))?$/s;
+
+/** Followed by its name, the attribute of `acceptors` that has the URI of an acceptor. */
+export const ACCEPTOR = 'acceptor ';
+
+export function withAcceptorParameter(uri: string, name: string, value: string): string {
+  const [, scheme = 'tcp', host = '', port = '', query = ''] = URI.exec(uri) ?? [];
+  const [newHost, newPort] = [name === 'host' ? value : host, name === 'port' ? value : port];
+  const options = query.split(/[;&]/).filter((option) => option !== '' && !option.trim().startsWith(`${name}=`));
+  // The report hides a password only up to a separator.
+  if (name !== 'host' && name !== 'port') options.push(`${name}=${SECRET_NAME.test(name) ? HIDDEN : value}`);
+  return `${scheme}://${newHost.includes(':') ? `[${newHost}]` : newHost}:${newPort}?${options.join(';')}`;
+}
+
 function convertAcceptor(uri: string, broker: ConvertedBroker): readonly Verdict[] {
-  const [, scheme, written = '', port = '', query = ''] =
-    /^(\w+):\/\/\[?([^?]*?)\]?(?::([^:?\]]*))?(?:\?(.*))?$/s.exec(uri) ?? [];
+  const [, scheme, written = '', port = '', query = ''] = URI.exec(uri) ?? [];
   if (scheme === 'vm') return [['unneeded', 'It serves only code in the same process.']];
   const options = new Map(query.split(/[;&]/).map((option) => option.trim().split('=') as [string, string]));
   const protocols = options.get('protocols')?.toUpperCase().split(',');
@@ -52,13 +66,14 @@ function convertAcceptor(uri: string, broker: ConvertedBroker): readonly Verdict
 /** Converts the acceptors. Returns the URI of the old broker's STOMP acceptor, at an example host. */
 export function convertAcceptors(core: Bean, broker: ConvertedBroker, report: Report): string {
   for (const list of core.find('acceptors')) {
-    // The texts of the elements are joined with commas.
-    for (const uri of list.get('acceptor')?.split(/,(?=\w+:\/\/)/) ?? []) {
+    const names = [...list.attributes.keys()].filter((name) => name.startsWith(ACCEPTOR));
+    // The texts of elements with the same name are joined with commas.
+    for (const uri of names.flatMap((name) => list.get(name)!.split(/,(?=\w+:\/\/)/))) {
       const verdicts = convertAcceptor(uri, broker);
       const outcome = verdicts.some(([one]) => one === 'todo') ? 'todo' : verdicts[0]![0];
       report.add(list.place, `acceptor ${uri}`, [outcome, verdicts.map(([, text]) => text).join(' ')]);
     }
-    list.attributes.delete('acceptor');
+    for (const name of names) list.attributes.delete(name);
     list.report(['converted', '`listeners`.']);
   }
   const secure = broker.listeners.filter(hasTls);

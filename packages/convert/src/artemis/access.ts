@@ -11,7 +11,12 @@ import { toFirstMatch } from '../patterns.ts';
 import type { Verdict } from '../report.ts';
 import type { Addresses, MatchedSetting } from './addresses.ts';
 
-const CLOSED = 'Until then, nobody may read or write.';
+export const CLOSED = 'Until then, nobody may read or write.';
+
+export const PERMISSION_TYPES: readonly string[] = [
+  ...['send', 'consume', 'browse', 'manage', 'view', 'edit'],
+  ...['Address', 'DurableQueue', 'NonDurableQueue'].flatMap((what) => [`create${what}`, `delete${what}`]),
+];
 
 function convertLogins(core: Bean, bootstrap: Bean | null, sources: Sources): Logins {
   const none = { users: [], anonymousGroup: null };
@@ -46,10 +51,18 @@ function groupLister(
     role,
     ...mappings.filter((bean) => splitList(bean.get('to')).includes(role)).map((bean) => bean.get('from') ?? ''),
   ];
+  const rolesWith = (setting: Bean, type: string): readonly string[] => {
+    const permissions = setting.find('permission').filter((bean) => bean.get('type') === type);
+    const roles = new Set(permissions.flatMap((bean) => splitList(bean.certain('roles')).flatMap(withMapped)));
+    // These come from broker properties, which Artemis applies after the mappings.
+    for (const role of setting.find('role')) {
+      if (role.flag(type) === true) roles.add(role.get('name') ?? '');
+      else if (role.flag(type) === false) roles.delete(role.get('name') ?? '');
+    }
+    return [...roles];
+  };
   return (setting, type) =>
-    (setting?.bean.find('permission') ?? [])
-      .filter((bean) => bean.get('type') === type)
-      .flatMap((bean) => splitList(bean.certain('roles')).flatMap(withMapped))
+    (setting === undefined ? [] : rolesWith(setting.bean, type))
       // It is a plain name at Artemis.
       .filter((role) => role !== '*')
       .flatMap((role) => [renameGroup(role, logins), ...(role === logins.anonymousGroup ? [ANONYMOUS_GROUP] : [])])
@@ -77,15 +90,26 @@ function describeSetting({ patterns }: MatchedSetting, groups: (type: string) =>
 
 /**
  * Converts users and security settings; null if the broker admits everybody. `createsQueues`: whether the address
- * settings let clients create the queues of a pattern. They change at the borders of `creation.patterns`.
+ * settings let clients create the queues of a pattern. They change at the borders of `creation.patterns`. `isComplete`
+ * false: a part of the configuration is unknown, which may restrict access, or enable security.
  */
 export function convertArtemisAccess(
-  { core, bootstrap }: { readonly core: Bean; readonly bootstrap: Bean | null },
+  {
+    core,
+    bootstrap,
+    isComplete,
+  }: { readonly core: Bean; readonly bootstrap: Bean | null; readonly isComplete: boolean },
   addresses: Addresses,
   creation: { readonly patterns: readonly string[]; readonly createsQueues: (pattern: string) => boolean },
   sources: Sources,
 ): ConvertedAccess | null {
-  if (core.flag('security-enabled') === false) {
+  const includes = core.find('include');
+  // An included file cannot override this element.
+  const isOpen = core.flag('security-enabled') === false && isComplete;
+  const risk = isOpen ? '' : ` It may restrict access. ${CLOSED}`;
+  for (const bean of includes)
+    bean.reportAll(['todo', `Convert again with this file, or copy its elements here.${risk}`]);
+  if (isOpen) {
     for (const bean of [...core.find('security-settings'), ...(bootstrap?.find('jaas-security') ?? [])])
       bean.reportAll(['unneeded', 'Security is not enabled.']);
     return null;
@@ -96,7 +120,7 @@ export function convertArtemisAccess(
   // The most specific setting applies alone, so one that is unknown may deny what the others allow.
   const unknown = [
     ...settings.filter(({ patterns }) => patterns.length === 0).map(({ bean }) => bean),
-    ...core.find('security-settings').flatMap((list) => list.find(/^(?:include|security-setting-plugin)$/)),
+    ...core.find('security-settings').flatMap((list) => list.find('security-setting-plugin')),
   ];
   for (const bean of unknown)
     bean.reportAll([
@@ -120,7 +144,7 @@ export function convertArtemisAccess(
     users: logins.users.map((user) => {
       return { ...user, groups: user.groups.map((group) => renameGroup(group, logins)).filter(isConvertibleName) };
     }),
-    permissions: unknown.length > 0 ? [] : toFirstMatch(patterns, decide),
+    permissions: unknown.length + includes.length > 0 || !isComplete ? [] : toFirstMatch(patterns, decide),
     anonymous: logins.anonymousGroup !== null,
   };
 }

@@ -59,7 +59,7 @@ export class Addresses {
     this.#queues = core.find('queue').flatMap((bean) => {
       const [name, address] = [bean.get('name'), bean.get('address') ?? bean.parent?.parent?.get('name')];
       if (name === undefined || address === undefined) return [];
-      const isAnycast = bean.parent?.name !== 'multicast';
+      const isAnycast = (bean.get('routing-type')?.toLowerCase() ?? bean.parent?.name) !== 'multicast';
       const qualified = isAnycast && name === address ? [] : [queueNamed(`${address}::${name}`)];
       const names = [queueOf(name), ...qualified].filter((one) => isPattern(one) && !hasWildcard(one));
       return [{ names, address, isAnycast, bean }];
@@ -115,7 +115,8 @@ export class Addresses {
 
   /** Lets the queues of multicast addresses collect their topics, and reports all queues. */
   convert(broker: ConvertedBroker): void {
-    for (const queue of this.#queues) queue.bean.report(convertQueue(queue, broker), 'name', 'address', 'durable');
+    for (const queue of this.#queues)
+      queue.bean.report(convertQueue(queue, broker), 'name', 'address', 'durable', 'routing-type');
   }
 }
 

@@ -1,7 +1,7 @@
 import { defaultHost, isLoopback, queueNamed } from '@lockstep/kernel';
 import { parsePasswordHash, ScryptHasher } from '@lockstep/security';
 
-import { freeName, MOVE_LINK, newBroker, toId } from '../converted-broker.ts';
+import { allowDefaultBodies, freeName, MIB, MOVE_LINK, newBroker, toId } from '../converted-broker.ts';
 import type { ConvertedBroker, User } from '../converted-broker.ts';
 import { isPlaceholder, lastPartOf } from '../input-files.ts';
 import type { InputFile, InputFiles } from '../input-files.ts';
@@ -25,7 +25,9 @@ const DIFFERENCES = [
   'Lockstep speaks only STOMP. The definitions do not tell which clients use AMQP.',
   'A topic subscriber whose backlog exceeds `limits.topicBacklogBytes` is disconnected. At RabbitMQ, its queue grows.',
   'The keys of amq.topic and of all other exchanges are topics alike: /topic/NAME.KEY is /exchange/NAME/KEY, and /topic/# has the messages of all exchanges.',
-  '`x-queue-name` adds no binding to a queue: a queue with `topics` refuses other ones, and any other queue stays apart from the subscription.',
+  '`x-queue-name` adds no binding to a queue: a queue with `topics` refuses other ones, and any other queue only passes its messages to the subscription. Consumers of /queue/NAME or /amq/queue/NAME do not get those of the topic.',
+  'A second connection with the same `client-id` gets an ERROR. RabbitMQ ignores this header.',
+  'A message with a higher `priority` overtakes others in every queue. In a classic queue of RabbitMQ, it does so only with `x-max-priority`.',
   'Dead letters go to a queue, and not to the subscribers of the dead letter exchange. Lost connections never make a queue drop a message.',
   'A frame for /amq/queue/NAME creates a missing queue, and a queue accepts frames that omit its arguments. `x-queue-type:stream` turns an empty queue without consumers into a stream.',
   'Every user may use temporary queues. Users with a tag, or with `admin` for any destination, can log in at the admin port, which shows the names of all queues and users.',
@@ -336,6 +338,8 @@ export async function convertRabbitMq(
   const users = convertUsers(definitions, conf, node, sharesBroker);
   const anonymous = await findAnonymousUser(conf, users, report);
   const place = files.given[0]!.name;
+  // From version 4 on, its default is that of Lockstep.
+  if ((version ?? 3) < 4) allowDefaultBodies(node, 128 * MIB, place, report);
   if (definitions.users.length === 0)
     report.add(place, '', [
       'todo',
