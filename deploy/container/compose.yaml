@@ -8,7 +8,7 @@ x-node: &node
   read_only: true
   cap_drop: [ALL]
   security_opt: ['no-new-privileges:true']
-  # A node needs up to 10 seconds to transfer mastership and to stop.
+  # More than the longest time that a node takes to stop.
   stop_grace_period: 30s
   healthcheck:
     test:

@@ -72,8 +72,8 @@ spec:
     metadata:
       labels: { app.kubernetes.io/name: lockstep }
     spec:
-      # preStop, and up to 10 seconds to transfer mastership and to stop.
-      terminationGracePeriodSeconds: 30
+      # preStop, and the longest time that a node takes to stop.
+      terminationGracePeriodSeconds: 35
       automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true

@@ -7,8 +7,11 @@ import { Service } from 'kubernetes-models/v1';
 import t from 'tap';
 import { parse } from 'yaml';
 
+import { stopMsMax } from '@lockstep/platform/program';
+
 import { compileAsTypes, validate as validateObject } from './kubernetes-schemas.ts';
 import { readManifests, readPodSettings, root } from './manifests.ts';
+import { filesWithStopTime } from './stop-times.ts';
 
 const manifests = [...readManifests('lockstep.yaml'), ...readManifests('service-monitor.yaml')];
 
@@ -25,6 +28,12 @@ t.test('systemd never stops restarting a node', async (t) => {
   t.match(unit, /^Restart=always$/m);
   // The key has no effect outside the section [Unit].
   t.match(/^\[Unit\]$.*?^\[Service\]$/ms.exec(unit)?.[0], /^StartLimitIntervalSec=0$/m);
+});
+
+t.test('nothing kills a node before its own limit for a stop: run `pnpm run manifests`', async (t) => {
+  for (const [path, text] of filesWithStopTime()) t.equal(readFileSync(path, 'utf8'), text, path);
+  const { gracePeriodSeconds, preStop } = readPodSettings();
+  t.ok(gracePeriodSeconds > Number(preStop[1]) + stopMsMax / 1000, 'the grace period includes preStop');
 });
 
 t.test('names and ports match between the manifests', async (t) => {

@@ -1,6 +1,6 @@
 # See docs/start/containers.md. The objects have the name of the release, and so do the secrets unless they are named here.
 
-# There is no published image: build one, and push it to a registry that your cluster can reach.
+# A released chart names the image of its version. In a clone, build one, and push it to a registry that your cluster can reach.
 image: lockstep
 imagePullSecrets: []
 
@@ -40,7 +40,7 @@ restartOnChange: true
 env: []
 
 # The broker's settings: users, permissions, destinations, links and so on. If there are any, a job applies them after each
-# installation and upgrade, and so replaces the changes that were made in another way.
+# installation, upgrade and rollback, and so replaces the changes that were made in another way.
 settings: {}
 settingsJob:
   # An existing secret with the keys `login` and `passcode` of an administrator. Default: that of `secretName`.
@@ -51,6 +51,10 @@ resources:
   limits: { memory: 1Gi }
 nodeSelector: {}
 tolerations: []
+# Nodes prefer different machines. With `prefer` they also prefer different zones, and with `require` a pod waits until it can
+# be spread evenly. A broker survives the loss of a zone only if it spans three. A volume keeps its pod in its zone, so set this
+# before the installation.
+spreadOverZones: none
 
 service:
   type: ClusterIP

@@ -1,12 +1,7 @@
-import { exitCodes } from '@lockstep/platform/program';
+import { exitCodes, stopMsMax } from '@lockstep/platform/program';
 import { adviceFor } from '@lockstep/server';
 import type { NodeInstance } from '@lockstep/server';
 
-/**
- * Maximum duration of a clean stop: more than the wait for slow consumers, and less than the 30 s that Kubernetes allows.
- * Ending earlier is safe: acknowledged messages are on disk.
- */
-const STOP_MS = 28_000;
 /**
  * Signals within this time count as one request: on Ctrl-C, a terminal signals both pnpm and the node, and pnpm
  * forwards its own signal.
@@ -55,9 +50,9 @@ export class Shutdown {
     this.#stopRequestedAtMs = performance.now();
     log.info('stopping', { why });
     setTimeout(() => {
-      log.warn('did not stop in time: stopping at once', { afterMs: STOP_MS });
+      log.warn('did not stop in time: stopping at once', { afterMs: stopMsMax });
       this.#exit(exitCodes.failed);
-    }, STOP_MS).unref();
+    }, stopMsMax).unref();
     const stopping = async (): Promise<void> => {
       for (const step of closingSteps) await step();
       log.info('stopped');

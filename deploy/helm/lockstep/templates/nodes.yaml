@@ -1,4 +1,7 @@
 {{- $scheme := ternary ", scheme: HTTPS" "" .Values.tls.enabled -}}
+{{- /* `pnpm run manifests` takes the time for a stop from the program. */ -}}
+{{- $stopSeconds := 30 -}}
+{{- $preStopSeconds := 5 -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -18,14 +21,20 @@ spec:
       annotations: { checksum/config: {{ include "lockstep.config" . | sha256sum | quote }} }
       {{- end }}
     spec:
-      # preStop, and up to 10 seconds to transfer mastership and to stop.
-      terminationGracePeriodSeconds: 30
+      # preStop, and the longest time that a node takes to stop.
+      terminationGracePeriodSeconds: {{ add $preStopSeconds $stopSeconds }}
       {{- include "lockstep.podSecurity" . | nindent 6 }}
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
           labelSelector: { matchLabels: { {{ include "lockstep.label" . }} } }
+        {{- with get (dict "prefer" "ScheduleAnyway" "require" "DoNotSchedule") (toString .Values.spreadOverZones) }}
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: {{ . }}
+          labelSelector: { matchLabels: { {{ include "lockstep.label" $ }} } }
+        {{- end }}
       containers:
         - name: lockstep
           image: {{ .Values.image }}
@@ -42,7 +51,7 @@ spec:
             - { name: peers, containerPort: 61619 }
             - { name: admin, containerPort: 8161 }
           # The node serves clients until the service sends no new ones.
-          lifecycle: { preStop: { exec: { command: [sleep, '5'] } } }
+          lifecycle: { preStop: { exec: { command: [sleep, '{{ $preStopSeconds }}'] } } }
           livenessProbe:
             httpGet: { path: /healthz, port: admin{{ $scheme }} }
             periodSeconds: 10

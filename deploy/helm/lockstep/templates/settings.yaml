@@ -17,7 +17,7 @@ metadata:
   name: {{ $name }}
   labels: { {{ include "lockstep.label" . }} }
   annotations:
-    helm.sh/hook: post-install,post-upgrade
+    helm.sh/hook: post-install,post-upgrade,post-rollback
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
   # It fails until the broker has a master. Applying the same settings again changes nothing.

@@ -1,6 +1,12 @@
 /** Exit codes of all commands. Scripts rely on them. */
 export const exitCodes = { fine: 0, failed: 1, usage: 2, unreachable: 3 } as const;
 
+/**
+ * A node exits this long after the request to stop: more than the wait for slow consumers. Ending earlier is safe, because
+ * confirmed messages are on disk. `pnpm run manifests` takes the time that the files in `deploy` allow from here.
+ */
+export const stopMsMax = 28_000;
+
 /** Ends the command with a message for the user and an exit code. Any other exception is a bug. */
 export class CommandError extends Error {
   override readonly name = 'CommandError';
