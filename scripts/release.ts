@@ -34,5 +34,7 @@ if (obstacles.length > 0) {
   for (const suite of ['package', 'embedded']) run(process.execPath, 'scripts/build/testing/run-suite.js', suite);
   run('npx', '--yes', 'pnpm@12', 'pack', '--pack-destination', 'build');
   run('git', 'tag', '--annotate', `v${version}`, '--message', `Lockstep ${version}`);
-  console.log(`build/lockstep-${version}.tgz is packed and v${version} is tagged. Neither has left this machine.`);
+  console.log(
+    `build/lockstep-${version}.tgz is packed and v${version} is tagged. To publish the version, push the tag.`,
+  );
 }

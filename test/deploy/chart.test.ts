@@ -1,6 +1,7 @@
 /** Renders the Helm chart, and runs its pods as processes on hosts of their own. No cluster is involved. */
+import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 
 import type { IStatefulSet } from 'kubernetes-models/apps/v1';
 import type { IJob } from 'kubernetes-models/batch/v1';
@@ -13,7 +14,7 @@ import { isShortRun } from '@lockstep/testkit';
 import { Authority } from '../harness/certificates.ts';
 import { PrivateHosts } from '../harness/private-hosts.ts';
 import { until } from '../harness/until.ts';
-import { lintChart, plainManifests, renderChart } from './helm.ts';
+import { helmProgram, lintChart, plainManifests, renderChart } from './helm.ts';
 import { ImitatedPod } from './imitated-pod.ts';
 import type { Ended, Stores } from './imitated-pod.ts';
 import { compileAsTypes, validate } from './kubernetes-schemas.ts';
@@ -37,6 +38,7 @@ const everything = {
   settings,
   nodeSelector: { disk: 'ssd' },
   tolerations: [{ key: 'brokers', operator: 'Exists' }],
+  spreadOverZones: 'require',
   service: { type: 'LoadBalancer' },
   serviceMonitor: { enabled: true, labels: { release: 'monitoring' } },
 };
@@ -66,6 +68,47 @@ t.test('Helm and the schemas of Kubernetes accept the chart with all its options
     { spec: { replicas: 5, volumeClaimTemplates: [{ spec: { storageClassName: 'fast' } }] } },
   );
   t.throws(() => renderChart('shop', { replica: 3 }), /replica/, 'a misspelt value is refused');
+});
+
+function renderOne<T>(values: object, file: string, kind: string): T {
+  return parseManifests(renderChart('shop', values, file)).find((manifest) => manifest.kind === kind) as T;
+}
+
+t.test('a rollback applies the settings of its revision', async (t) => {
+  const { metadata } = renderOne<IJob>({ settings }, 'settings.yaml', 'Job');
+  t.same(metadata?.annotations?.['helm.sh/hook']?.split(','), ['post-install', 'post-upgrade', 'post-rollback']);
+  const secret = renderOne<ISecret>({ settings }, 'settings.yaml', 'Secret');
+  t.equal(secret.metadata?.annotations, undefined, 'the secret is no hook, so the rollback restores it before the job');
+});
+
+t.test('the nodes can be spread over zones', async (t) => {
+  const ofZones = (values: object): unknown =>
+    renderOne<IStatefulSet>(values, 'nodes.yaml', 'StatefulSet').spec?.template.spec?.topologySpreadConstraints?.[1];
+  const labelSelector = { matchLabels: { 'app.kubernetes.io/name': 'shop' } };
+  const spread = { maxSkew: 1, topologyKey: 'topology.kubernetes.io/zone', labelSelector };
+  t.equal(ofZones({}), undefined);
+  t.same(ofZones({ spreadOverZones: 'prefer' }), { ...spread, whenUnsatisfiable: 'ScheduleAnyway' });
+  t.same(ofZones({ spreadOverZones: 'require' }), { ...spread, whenUnsatisfiable: 'DoNotSchedule' });
+});
+
+t.test('the chart of a release has its version, and names the image after the repository', async (t) => {
+  const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { readonly version: string };
+  const directory = t.testdir({});
+  const env = {
+    PATH: `${dirname(helmProgram)}:${process.env['PATH']}`,
+    KUBECONFIG: '/dev/null',
+    HOME: directory,
+    RELEASE_DIRECTORY: directory,
+    GITHUB_SERVER_URL: 'https://git.example',
+    GITHUB_REPOSITORY: 'Owner/Name',
+    REGISTRY: 'registry.example',
+  };
+  const run = (tag: string, program: string, ...args: readonly string[]): string =>
+    execFileSync(program, args, { cwd: root, env: { ...env, GITHUB_REF_NAME: tag }, encoding: 'utf8', stdio: 'pipe' });
+  t.throws(() => run('v0.0.1', 'bash', '.ci/release', 'pack-chart'), /the tag is v0\.0\.1, but package\.json has/);
+  run(`v${version}`, 'bash', '.ci/release', 'pack-chart');
+  const rendered = run('', helmProgram, 'template', 'shop', join(directory, `lockstep-${version}.tgz`));
+  t.match(rendered, `image: registry.example/owner/name:${version}\n`);
 });
 
 const nodes = ['shop-0', 'shop-1', 'shop-2'];

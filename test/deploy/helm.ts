@@ -5,14 +5,17 @@ import { join } from 'node:path';
 import { root } from './manifests.ts';
 
 /** `.ci/run` installs Helm there. */
-const program = join(process.env['HELM_PREFIX'] ?? join(homedir(), '.cache/lockstep/helm'), 'bin/helm');
+export const helmProgram: string = join(
+  process.env['HELM_PREFIX'] ?? join(homedir(), '.cache/lockstep/helm'),
+  'bin/helm',
+);
 const chart = join(root, 'deploy/helm/lockstep');
 
 /** Neither command contacts a cluster or a repository. @throws Error with Helm's message */
 function helm(args: readonly ['lint' | 'template', ...string[]], values: object): string {
   const env = { ...process.env, KUBECONFIG: '/dev/null' };
   const options = { input: JSON.stringify(values), encoding: 'utf8', stdio: 'pipe', env } as const;
-  return execFileSync(program, [...args, chart, '--values', '-'], options);
+  return execFileSync(helmProgram, [...args, chart, '--values', '-'], options);
 }
 
 export function lintChart(values: object): string {
