@@ -109,19 +109,17 @@ const behaviours: readonly Behaviour[] = [
     stream: { ...stream, ...window, 'x-max-age': '10h', 'x-stream-max-segment-size-bytes': 1_048_576 },
     quorum: { 'x-queue-type': 'quorum', durable: 'true', 'auto-delete': 'false' },
     classic: {},
-  }).map(
-    ([type, headers]): Behaviour => ({
-      id: `send-to-named-${type}`,
-      description: `Messages for a subscriber of a topic with \`x-queue-name:N\` and the queue type \`${type}\`, after a SEND to \`/amq/queue/N\``,
-      observe: async (context) => {
-        const client = await context.client();
-        await client.subscribe(context.topic(), { ...headers, 'x-queue-name': context.name('n') });
-        await (await context.client()).send(`/amq/queue/${context.name('n')}`, '1');
-        return listBodies(await client.messages(1));
-      },
-      note: 'ActiveMQ does not know the headers.',
-    }),
-  ),
+  }).map(([type, headers]): Behaviour => ({
+    id: `send-to-named-${type}`,
+    description: `Messages for a subscriber of a topic with \`x-queue-name:N\` and the queue type \`${type}\`, after a SEND to \`/amq/queue/N\``,
+    observe: async (context) => {
+      const client = await context.client();
+      await client.subscribe(context.topic(), { ...headers, 'x-queue-name': context.name('n') });
+      await (await context.client()).send(`/amq/queue/${context.name('n')}`, '1');
+      return listBodies(await client.messages(1));
+    },
+    note: 'ActiveMQ does not know the headers.',
+  })),
   reaction('other-age', 'another `x-max-age`', { ...window, 'x-max-age': '2h' }, 'RabbitMQ 4.2 refuses it, too.'),
   reaction(
     'auto',

@@ -1,6 +1,15 @@
 // How RabbitMQ and ActiveMQ write the names of destinations.
 import { encodeText } from '../text.ts';
-import { bareName, destinationName, isNamedDestination, isNamedTopic, kindOf, prefixOf, queueNamed, topicNamed } from './destination-name.ts';
+import {
+  bareName,
+  destinationName,
+  isNamedDestination,
+  isNamedTopic,
+  kindOf,
+  prefixOf,
+  queueNamed,
+  topicNamed,
+} from './destination-name.ts';
 import type { DestinationKind } from './destination-name.ts';
 import { escapeWildcards } from './exchange-names.ts';
 import { inHostOf, plainName } from './virtual-hosts.ts';

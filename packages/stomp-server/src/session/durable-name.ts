@@ -65,7 +65,8 @@ export function privateDurableName(name: string, user: string): string {
 
 /** Unique for each pair. Reads `CLIENT.NAME` if no character needs escaping. */
 function durableName(clientId: string | null, name: string): string | FrameError {
-  const client = clientId === null ? NO_CLIENT : clientId === NO_CLIENT ? ESCAPED_NO_CLIENT : escapeSubscriptionName(clientId, true);
+  const client =
+    clientId === null ? NO_CLIENT : clientId === NO_CLIENT ? ESCAPED_NO_CLIENT : escapeSubscriptionName(clientId, true);
   return joinName(client, name);
 }
 
