@@ -197,6 +197,11 @@ t.test('the differences that depend on clients are converted, or listed once', a
   }
 });
 
+t.test('properties in invalid JSON are refused', async (t) => {
+  const files = { 'broker.xml': open, 'roles.json': '{ "securityEnabled": true, }' };
+  await t.rejects(convertTexts(t, files), { message: /^exit 2: .*roles\.json: not valid JSON/ });
+});
+
 t.test('bootstrap.xml alone is refused', async (t) => {
   await t.rejects(convertTexts(t, { 'bootstrap.xml': bootstrap }), { message: /^exit 2: .*name its broker\.xml/ });
 });

@@ -7,7 +7,7 @@ import type { InputFile } from '../input-files.ts';
 /** Keys that show that a file of any name has broker properties. */
 const TYPICAL_KEY =
   /^(?:securityEnabled|globalMaxSize|maxDiskUsage|securityRoles|address(?:es)?Settings)$|^(?:security\w+|address(?:es)?Settings|[a-z]\w*Config(?:uration)?s?|AMQPConnections)\./;
-const PROFILE = /^artemis\.profile(?:\.cmd)?$/;
+const PROFILE = /^artemis\.profile(?:\.cmd)?$/i;
 const DEPTH_MAX = 32;
 
 export interface BrokerProperties {
@@ -20,7 +20,7 @@ export interface BrokerProperties {
 /** Artemis joins the keys of nested objects with dots, and quotes those that have one. */
 function flatten(value: unknown, key: string, file: InputFile, depth: number): readonly Property[] {
   if (typeof value !== 'object' || value === null || Array.isArray(value) || depth === DEPTH_MAX)
-    return [{ place: file.name, key, value: typeof value === 'object' ? '…' : String(value) }];
+    return [{ place: file.name, key, value: typeof value === 'string' ? value : typeof value === 'object' ? '…' : JSON.stringify(value) }];
   return Object.entries(value).flatMap(([name, inner]) => {
     const isQuoted = name.includes('.') && !/^".*"$|^(?:key\.surround|remove\.value)$/.test(name);
     const part = isQuoted ? `"${name}"` : name;
@@ -38,10 +38,10 @@ function parse(file: InputFile): readonly Property[] | null {
   }
 }
 
-/** Whether a given file has broker properties, and not users, roles or the settings of logging. */
+/** Whether a given file has broker properties, and not users, roles or the settings of logging. Invalid JSON may have some. */
 export function hasBrokerProperties(file: InputFile): boolean {
   if (/^\s*</.test(file.text) || PROFILE.test(file.name)) return false;
-  return file.name === 'broker.properties' || parse(file)?.some(({ key }) => TYPICAL_KEY.test(key)) === true;
+  return file.name === 'broker.properties' || parse(file)?.some(({ key }) => TYPICAL_KEY.test(key)) !== false;
 }
 
 /** Returns the system properties that a start script sets: `-DKEY=VALUE` outside comments. */
