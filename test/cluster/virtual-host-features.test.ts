@@ -29,19 +29,6 @@ const depths = async (host: string): Promise<Record<string, number>> => {
 const stream = { 'x-queue-type': 'stream' };
 const fromFirst = { 'x-stream-offset': 'first' };
 
-t.test("RabbitMQ's API shows a named subscription under its name, with its type", async (t) => {
-  const client = await open('ann', 'shop');
-  await client.subscribe('/topic/api.a', { ...stream, 'x-queue-name': 'api log' });
-  await client.subscribe('/topic/api.b', { 'x-queue-name': 'api' });
-  await client.send('/amq/queue/api log', 'direct');
-  await until('the message', () => client.bodies.length > 0);
-  const show = (name: string) => get(node, 'root', `/api/queues/${name}`);
-  t.match(await show('shop/api%20log'), { name: 'api log', type: 'stream', messages: 1 });
-  t.match(await show('shop/api'), { name: 'api', type: 'quorum', messages: 0, consumers: 1 });
-  t.match(await show('lab/api%20log'), { type: 'quorum', messages: 0 });
-  t.equal((await ask(node, 'root', 'GET', '/api/v1/backup')).status, 200);
-});
-
 t.test('a stream that x-queue-name names belongs to its host', async (t) => {
   const named = { ...stream, ...fromFirst, 'x-queue-name': 'log', durable: 'true', 'auto-delete': 'false' };
   const clients = { '/': await open('dee', '/'), shop: await open('ann', 'shop'), lab: await open('bob', 'lab') };
@@ -148,4 +135,17 @@ t.test('a host that is removed and added again is empty', async (t) => {
   for (const client of [next, bob]) await client.send('/queue/once', 'x', { 'duplicate-id': '1' });
   t.same(await depths('old'), { '/queue/once': 1 });
   t.equal((await depths('lab'))['/queue/once'], 1, 'other hosts keep their ids');
+});
+
+t.test("RabbitMQ's API shows a named subscription under its name, with its type", async (t) => {
+  const client = await open('ann', 'shop');
+  await client.subscribe('/topic/api.a', { ...stream, 'x-queue-name': 'api log' });
+  await client.subscribe('/topic/api.b', { 'x-queue-name': 'api' });
+  await client.send('/amq/queue/api log', 'direct');
+  await until('the message', () => client.bodies.length > 0);
+  const show = (name: string) => get(node, 'root', `/api/queues/${name}`);
+  t.match(await show('shop/api%20log'), { name: 'api log', type: 'stream', messages: 1 });
+  t.match(await show('shop/api'), { name: 'api', type: 'quorum', messages: 0, consumers: 1 });
+  t.match(await show('lab/api%20log'), { type: 'quorum', messages: 0 });
+  t.match((await ask(node, 'root', 'GET', '/api/v1/backup')).text, /api\.a"[^\n]*"direct"/, 'a backup has it');
 });
