@@ -139,6 +139,8 @@ export class AliasForwarder {
    */
   #toNamed(name: string): Forwarding | null {
     const { state, options, changes } = this.#context;
+    // Before that, the node does not know the permissions either.
+    if (!options.arePoliciesInForce()) return null;
     // It has copies of topic messages, which the subscription may have too.
     if (state.declarations.topicOf(name) !== null || isStreamByPolicy(options, name)) return null;
     const isSameQueue = options.policyOf(name).subscribedTopics !== null;
