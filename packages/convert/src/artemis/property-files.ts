@@ -20,7 +20,13 @@ export interface BrokerProperties {
 /** Artemis joins the keys of nested objects with dots, and quotes those that have one. */
 function flatten(value: unknown, key: string, file: InputFile, depth: number): readonly Property[] {
   if (typeof value !== 'object' || value === null || Array.isArray(value) || depth === DEPTH_MAX)
-    return [{ place: file.name, key, value: typeof value === 'string' ? value : typeof value === 'object' ? '…' : JSON.stringify(value) }];
+    return [
+      {
+        place: file.name,
+        key,
+        value: typeof value === 'string' ? value : typeof value === 'object' ? '…' : JSON.stringify(value),
+      },
+    ];
   return Object.entries(value).flatMap(([name, inner]) => {
     const isQuoted = name.includes('.') && !/^".*"$|^(?:key\.surround|remove\.value)$/.test(name);
     const part = isQuoted ? `"${name}"` : name;
