@@ -117,7 +117,8 @@ export class ClientServer {
       const sending = [...reading].filter((connection) => connection.keepsSending);
       const awaited = new Set(afterMs < sendingReadersWaitMs ? sending : []);
       if (sending.length > awaited.size) {
-        const fields = { connections: sending.length, firstClient: sending[0]!.client };
+        const messages = sending.reduce((sum, { messagesAtStake }) => sum + messagesAtStake, 0);
+        const fields = { connections: sending.length, firstClient: sending[0]!.client, messages };
         log.warn(
           'the stop cannot wait longer for slow consumers, which may lose messages: let them use ack:client',
           fields,

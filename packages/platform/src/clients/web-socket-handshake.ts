@@ -4,15 +4,11 @@ import type { Socket } from 'node:net';
 import { WebSocketServer } from 'ws';
 import type { ServerOptions } from 'ws';
 
+import { LONGEST_DELAY_MS } from '../node-clock.ts';
 import { ExplainingWebSocket } from './web-socket-connection.ts';
 
 /** Maximum size of the request line and headers. */
 const HEAD_BYTES_MAX = 16 * 1024;
-/**
- * Maximum time for the peer to answer a Close frame, which may follow much unread output. The owner of the connection
- * decides when to give up, so this is longer than its limits.
- */
-const CLOSE_MS = 600_000;
 /** Maximum message size that `ws` supports. */
 const MESSAGE_BYTES_MAX = 0x7fffffff;
 /** In descending order, so that a client that offers several versions gets the highest. */
@@ -42,7 +38,8 @@ export class WebSocketHandshake {
       clientTracking: false,
       perMessageDeflate: false,
       maxPayload: Math.min(options.messageBytesMax, MESSAGE_BYTES_MAX),
-      closeTimeout: CLOSE_MS,
+      // The answer to a Close frame can follow much unread output. The owner of the connection decides when to give up.
+      closeTimeout: LONGEST_DELAY_MS,
       handleProtocols: (offered) => SUBPROTOCOLS.find((name) => offered.has(name)) ?? false,
     };
     const upgrade = new WebSocketServer(settings);

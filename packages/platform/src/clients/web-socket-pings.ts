@@ -52,8 +52,8 @@ export class WebSocketPings {
 
   /**
    * Sends a ping after each interval in which either side was silent: nginx waits for bytes from the node. Closes the
-   * connection if the peer stays silent. A paused socket is not read, and a closing one gets no ping, so their
-   * silence proves nothing.
+   * connection if the peer stays silent. A paused socket is not read, and a ping does not leave one that is closing
+   * or full, so their silence proves nothing.
    */
   #check(): void {
     const { bytesRead, bytesWritten } = this.#socket;
@@ -62,7 +62,8 @@ export class WebSocketPings {
     this.#bytesRead = bytesRead;
     this.#bytesWritten = bytesWritten;
     if (this.#webSocket.readyState !== this.#webSocket.OPEN) return;
-    this.#silentChecks = isSilent && !this.#webSocket.isPaused ? this.#silentChecks + 1 : 0;
+    const couldAnswer = !this.#webSocket.isPaused && this.#socket.writableLength === 0;
+    this.#silentChecks = isSilent && couldAnswer ? this.#silentChecks + 1 : 0;
     if (this.#silentChecks > this.#checksToAnswer) return this.#onSilent();
     if (isSilent || isIdle) this.#webSocket.ping();
   }

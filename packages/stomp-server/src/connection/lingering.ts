@@ -1,27 +1,27 @@
 import type { Clock, Connection, Timer } from '@lockstep/kernel';
+import type { ReadingWatch } from './reading-watch.ts';
 import type { FlowOptions } from './stomp-connection-options.ts';
-
-/** The slowest reader that gets all of its output, within `FlowOptions.readingMsMax`. */
-const READ_BYTES_PER_MS = 1;
 
 /**
  * Closes a connection after its last frame (STOMP 1.2, Connection Lingering), unless the client does so first. A closed
  * socket answers any input, even a heart-beat, with a reset, which discards the output in the operating system. So the
- * connection stays open while the client is still sending or may still be reading, up to a limit.
+ * connection stays open while the client is still sending, up to a limit, or may still be reading.
  */
 export class Lingering {
   readonly #connection: Connection;
   readonly #clock: Clock;
   readonly #flow: FlowOptions;
+  readonly #reading: ReadingWatch;
   #discardedBytes = 0;
   #discardedAtMs = -Infinity;
-  #readingUntilMs = 0;
+  #awaitsReading = true;
   #timer: Timer | null = null;
 
-  constructor(connection: Connection, clock: Clock, flow: FlowOptions) {
+  constructor(connection: Connection, clock: Clock, flow: FlowOptions, reading: ReadingWatch) {
     this.#connection = connection;
     this.#clock = clock;
     this.#flow = flow;
+    this.#reading = reading;
   }
 
   get hasRecentInput(): boolean {
@@ -35,16 +35,14 @@ export class Lingering {
     if (this.#discardedBytes > this.#flow.lingerBytes) this.#connection.pause();
   }
 
-  /** `outputBytes`: the most output that the client may have yet to read. */
-  begin(outputBytes: number): void {
-    const nowMs = this.#clock.monotonicMs();
-    this.#readingUntilMs = nowMs + Math.min(outputBytes / READ_BYTES_PER_MS, this.#flow.readingMsMax);
-    this.#wait(nowMs + this.#flow.lingerMsMax);
+  begin(): void {
+    this.#reading.restart();
+    this.#wait(this.#clock.monotonicMs() + this.#flow.lingerMsMax);
   }
 
   /** Gives the client no extra time for reading. */
   shorten(): void {
-    this.#readingUntilMs = 0;
+    this.#awaitsReading = false;
   }
 
   cancel(): void {
@@ -53,11 +51,13 @@ export class Lingering {
 
   #wait(untilMs: number): void {
     const discarded = this.#discardedBytes;
-    const leftMs = Math.max(untilMs, this.#readingUntilMs) - this.#clock.monotonicMs();
-    this.#timer = this.#clock.setTimer(Math.min(this.#flow.lingerMs, leftMs), () => {
-      const nowMs = this.#clock.monotonicMs();
-      if ((this.#discardedBytes > discarded && nowMs < untilMs) || nowMs < this.#readingUntilMs) this.#wait(untilMs);
-      else this.#connection.destroy();
+    const { lingerMs } = this.#flow;
+    const leftMs = untilMs - this.#clock.monotonicMs();
+    this.#timer = this.#clock.setTimer(leftMs > 0 ? Math.min(lingerMs, leftMs) : lingerMs, () => {
+      const isSending = this.#discardedBytes > discarded && this.#clock.monotonicMs() < untilMs;
+      if (isSending || (this.#awaitsReading && this.#reading.mayBeReading())) return this.#wait(untilMs);
+      this.#reading.logClose();
+      this.#connection.destroy();
     });
   }
 }

@@ -1,26 +1,29 @@
 import { idleTransaction } from '../session/frame-error.ts';
 import type { Clock, Timer } from '@lockstep/kernel';
 import type { Session } from '../session/session.ts';
+import type { ReadingWatch } from './reading-watch.ts';
 import type { FlowOptions } from './stomp-connection-options.ts';
 
 /** Checks per maximum idle time of a transaction, which therefore ends late by at most this fraction. */
 const CHECKS_PER_AGE = 4;
 
-/** Limits how long a session waits: for the end of a transaction, for output before an UNSUBSCRIBE, and for its end. */
+/** Limits how long a session waits: for the end of a transaction, for a slow consumer's output, and for its end. */
 export class SessionDeadlines {
   readonly #session: Session;
   readonly #clock: Clock;
   readonly #flow: FlowOptions;
+  readonly #reading: ReadingWatch;
   /** Runs only while transactions are open. */
   #transactionTimer: Timer | null = null;
-  /** Runs only while an UNSUBSCRIBE waits for output. */
-  #unsubscribeTimer: Timer | null = null;
+  /** Runs only while an UNSUBSCRIBE or the session's end waits for output. */
+  #outputTimer: Timer | null = null;
   #finishTimer: Timer | null = null;
 
-  constructor(session: Session, clock: Clock, flow: FlowOptions) {
+  constructor(session: Session, clock: Clock, flow: FlowOptions, reading: ReadingWatch) {
     this.#session = session;
     this.#clock = clock;
     this.#flow = flow;
+    this.#reading = reading;
   }
 
   /**
@@ -39,32 +42,42 @@ export class SessionDeadlines {
     });
   }
 
-  limitUnsubscribeWait(): void {
-    this.#unsubscribeTimer?.cancel();
-    this.#unsubscribeTimer = this.#clock.setTimer(this.#flow.finishOutputMs, () => {
-      this.#unsubscribeTimer = null;
-      // A session that ends has a limit of its own.
-      if (this.#session.isConnected) this.#session.subscribing.submitUnsubscribes('all');
-    });
-  }
-
-  /** The client has taken some output, so an UNSUBSCRIBE that still waits gets the whole time again. */
-  renewUnsubscribeWait(): void {
-    if (this.#unsubscribeTimer !== null && this.#session.subscribing.hasWaitingUnsubscribes)
-      this.limitUnsubscribeWait();
+  /** Lets an UNSUBSCRIBE or the session's end wait for messages with `ack:auto`, as long as the client may be reading. */
+  limitOutputWait(): void {
+    this.#reading.restart();
+    this.#outputTimer?.cancel();
+    this.#checkOutputLater();
   }
 
   /** Starts the time in which a finishing session must be over, or starts it again. */
   limitFinishing(): void {
-    const { finishMs, finishOutputMs } = this.#flow;
-    const delayMs = this.#session.subscribing.awaitsOutput ? finishOutputMs : finishMs;
     this.#finishTimer?.cancel();
-    this.#finishTimer = this.#clock.setTimer(delayMs, () => this.#session.finishNow());
+    if (this.#session.subscribing.awaitsOutput) this.limitOutputWait();
+    else this.#finishTimer = this.#clock.setTimer(this.#flow.finishMs, () => this.#session.finishNow());
   }
 
   cancel(): void {
     this.#transactionTimer?.cancel();
-    this.#unsubscribeTimer?.cancel();
+    this.#outputTimer?.cancel();
     this.#finishTimer?.cancel();
+  }
+
+  #checkOutputLater(): void {
+    this.#outputTimer = this.#clock.setTimer(this.#flow.outputCheckMs, () => this.#checkOutput());
+  }
+
+  #checkOutput(): void {
+    const { subscribing, isFinishing } = this.#session;
+    if (!(isFinishing ? subscribing.awaitsOutput : subscribing.hasWaitingUnsubscribes)) {
+      if (isFinishing) this.limitFinishing();
+    } else if (this.#reading.mayBeReading()) {
+      this.#checkOutputLater();
+      // The wait can be long, and the messages of the other subscriptions need not share it.
+      if (isFinishing) subscribing.unsubscribeAll((subscription) => !subscription.awaitsOutput);
+    } else {
+      this.#reading.logReturn();
+      if (isFinishing) this.#session.finishNow();
+      else subscribing.submitUnsubscribes('all');
+    }
   }
 }

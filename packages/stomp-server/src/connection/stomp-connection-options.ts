@@ -74,11 +74,8 @@ export interface FlowOptions {
   readonly parkedFullMs: number;
   /** How long a session that ends waits for replies to earlier requests, milliseconds. */
   readonly finishMs: number;
-  /**
-   * How long a session or subscription that ends waits for the client to accept more of its messages with `ack:auto`,
-   * milliseconds. Then they return to their queues.
-   */
-  readonly finishOutputMs: number;
+  /** How often a session or subscription that ends checks whether the client may still be reading, milliseconds. */
+  readonly outputCheckMs: number;
   /** How long the client has to read the last frames and to close, milliseconds, counted from its last input. */
   readonly lingerMs: number;
   /**
@@ -88,7 +85,7 @@ export interface FlowOptions {
   readonly lingerMsMax: number;
   /** Bytes of input that are discarded during this time before reading stops. */
   readonly lingerBytes: number;
-  /** The longest time that a client gets to read much output and to close, milliseconds. */
+  /** The longest time that a client without a sign of life gets to read its output, milliseconds. */
   readonly readingMsMax: number;
 }
 
@@ -102,9 +99,9 @@ export const defaultFlowOptions: FlowOptions = {
   connectWaitMsMax: 5_000,
   parkedFullMs: 5_000,
   finishMs: 5_000,
-  finishOutputMs: 30_000,
+  outputCheckMs: 5_000,
   lingerMs: 3_000,
   lingerMsMax: 30_000,
   lingerBytes: 64 * 1024 * 1024,
-  readingMsMax: 300_000,
+  readingMsMax: 3_600_000,
 };

@@ -9,6 +9,7 @@ import { HeartBeats } from './heart-beats.ts';
 import { InputScheduler } from './input-scheduler.ts';
 import { Lingering } from './lingering.ts';
 import { OutputQueue } from './output-queue.ts';
+import { ReadingWatch } from './reading-watch.ts';
 import { SessionDeadlines } from './session-deadlines.ts';
 import { TakeoverProbe } from './takeover-probe.ts';
 import type { Effect } from '@lockstep/core';
@@ -45,6 +46,7 @@ export class StompConnection implements SessionEndpoint {
   readonly #admission: ClientAdmission;
   readonly #deadlines: SessionDeadlines;
   readonly #lingering: Lingering;
+  readonly #reading: ReadingWatch;
   /** `finishing`: the session waits for replies or output before its last frame, which is written in `lingering`. */
   #state: 'serving' | 'finishing' | 'lingering' | 'closed' = 'serving';
   /** Null until the client is connected, and if it uses none. */
@@ -88,7 +90,7 @@ export class StompConnection implements SessionEndpoint {
       },
       onRefused: (code) => options.producers.countRefusal(code),
       onUnsubscribing: (subscription) => this.#output.withdraw(subscription),
-      onUnsubscribeWaiting: () => this.#deadlines.limitUnsubscribeWait(),
+      onUnsubscribeWaiting: () => this.#deadlines.limitOutputWait(),
       onEnding: () => {
         this.#output.withdraw(null);
         this.#flushAtTurnEnd();
@@ -96,8 +98,11 @@ export class StompConnection implements SessionEndpoint {
     });
     this.#output = new OutputQueue(connection, this.#writer, this.#session);
     this.#admission = new ClientAdmission(this.#session, port, options, this.#log);
-    this.#deadlines = new SessionDeadlines(this.#session, options.clock, options.flow);
-    this.#lingering = new Lingering(connection, options.clock, options.flow);
+    const { clock, flow } = options;
+    const client = { connection, output: this.#output, session: this.#session, clock, flow, log: this.#log };
+    this.#reading = new ReadingWatch({ ...client, expectsHeartBeats: () => this.#heartBeats?.isExpected === true });
+    this.#deadlines = new SessionDeadlines(this.#session, clock, flow, this.#reading);
+    this.#lingering = new Lingering(connection, clock, flow, this.#reading);
     this.#frameQueue = new FrameQueue({
       ...options,
       session: this.#session,
@@ -147,7 +152,12 @@ export class StompConnection implements SessionEndpoint {
 
   /** Whether the client could lose messages if the connection closed before the client has closed it. */
   get hasUnrepeatableOutput(): boolean {
-    return this.#session.context.deliveries.hasUnrepeatable && this.#state !== 'closed';
+    return this.#session.context.deliveries.unrepeatable > 0 && this.#state !== 'closed';
+  }
+
+  /** See `ReadingWatch.messagesAtStake`. */
+  get messagesAtStake(): number {
+    return this.#reading.messagesAtStake;
   }
 
   /** Whether the client is likely to send more after its session's end. A closed socket would answer with a reset. */
@@ -307,6 +317,7 @@ export class StompConnection implements SessionEndpoint {
 
   #handleData(chunk: Uint8Array): void {
     this.#heartBeats?.noteReceived();
+    this.#reading.inputs++;
     const session = this.#session;
     if (session.isFinishing) this.#lingering.discard(chunk);
     else if (this.#parser.feed(chunk) || !session.isConnected || session.context.unanswered.count > 0) this.resume();
@@ -362,7 +373,6 @@ export class StompConnection implements SessionEndpoint {
     const wasWaiting = this.#state === 'finishing' && this.#session.subscribing.awaitsOutput;
     this.#flushOutput();
     if (wasWaiting) this.#deadlines.limitFinishing();
-    this.#deadlines.renewUnsubscribeWait();
     this.#handleLessOutput();
   }
 
@@ -392,8 +402,8 @@ export class StompConnection implements SessionEndpoint {
     this.#stopServing();
     this.#output.end(silence);
     this.#setReading(true);
-    const isHurried = this.#isStopping || silence !== undefined;
-    this.#lingering.begin(isHurried && !this.hasUnrepeatableOutput ? 0 : this.#output.totalBytes);
+    if ((this.#isStopping || silence !== undefined) && !this.hasUnrepeatableOutput) this.#lingering.shorten();
+    this.#lingering.begin();
   }
 
   /** Cancels all timers and stops processing frames. */

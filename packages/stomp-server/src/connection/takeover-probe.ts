@@ -34,7 +34,7 @@ export class TakeoverProbe {
 
   start(): void {
     const { connection, session, flushOutput } = this.#client;
-    if (!session.isConnected || this.#isRunning) return;
+    if (!this.#keepsClientId || this.#isRunning) return;
     const { writer } = session.context;
     if (writer.version !== '1.0') {
       writer.heartBeat();
@@ -50,10 +50,16 @@ export class TakeoverProbe {
     this.#timer?.cancel();
   }
 
+  /** A session that ends gives its id up at once, unless it waits for a slow consumer. */
+  get #keepsClientId(): boolean {
+    const { isConnected, isOver, subscribing } = this.#client.session;
+    return isConnected || (!isOver && subscribing.awaitsOutput);
+  }
+
   #conclude(isAnswering: boolean): void {
     const { session, hasOverdueHeartBeats, onSilent } = this.#client;
     this.#isRunning = false;
-    if (!session.isConnected) return;
+    if (!this.#keepsClientId) return;
     if (!isAnswering) onSilent();
     else if (!hasOverdueHeartBeats())
       session.context.broker.submit({ type: 'confirmClient', session: session.context.id });

@@ -45,8 +45,8 @@ export class Deliveries {
   readonly #endedIds = new EndedSubscriptionIds();
   /** Subscriptions with `ack:auto` that have messages in the writer. */
   readonly #withWritten: Subscription[] = [];
-  /** Whether the client has got a message that no queue keeps for it. */
-  hasUnrepeatable = false;
+  /** How many messages the client has got that no queue keeps for it. */
+  unrepeatable = 0;
   #order = 0;
   /** The subscription of the last ACK or NACK. The next one usually names its oldest message. */
   #lastSettled: Subscription | null = null;
@@ -170,7 +170,7 @@ export class Deliveries {
       if (held.repeated) this.#voidDeliveries.add(messageId);
       ackId = held.ackId;
     }
-    if (ackId === null || subscription.source !== 'queues') this.hasUnrepeatable = true;
+    if (ackId === null || subscription.source !== 'queues') this.unrepeatable++;
     const shownAckId = this.#writer.version === '1.2' ? ackId : null;
     const { exchanges } = subscription;
     const address = exchanges && toExchangeAddress(exchanges, delivery.message, !isComposite(subscription.destination));

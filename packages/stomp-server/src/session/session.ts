@@ -9,7 +9,6 @@ import { SessionContext } from './session-context.ts';
 import { SettleHandler } from './settle-handler.ts';
 import { StatisticsHandler } from './statistics-handler.ts';
 import { SubscribeHandler } from './subscribe-handler.ts';
-import { planContinuation } from './subscribe-plan.ts';
 import { TransactionHandler } from './transaction-handler.ts';
 
 import type { Effect, Refusal } from '@lockstep/core';
@@ -158,10 +157,7 @@ export class Session {
 
   /** Returns why the session cannot go on with these permissions; null: it can. */
   findObjection(access: Access): FrameError | null {
-    if (this.#phase !== OPEN) return null;
-    const { revoked } = access;
-    if (revoked !== null) return { message: revoked };
-    return this.context.check('SUBSCRIBE', [...this.context.deliveries.all()].flatMap(planContinuation), access);
+    return this.#phase === OPEN ? this.context.findObjection(access) : null;
   }
 
   /** The stream can't be parsed any further. */

@@ -68,6 +68,12 @@ export class SubscribeHandler {
     return false;
   }
 
+  /** The messages with `ack:auto` that the client is about to get, and that an end without a wait would also return. */
+  get unsentMessages(): number {
+    const all = [...this.#unsubscribing.keys(), ...this.#context.deliveries.all()];
+    return all.reduce((sum, one) => sum + (one.awaitsOutput ? one.unsentMessages : 0), 0);
+  }
+
   subscribe(frame: Frame): FrameError | null {
     const context = this.#context;
     const parsed = readSubscribe(frame, context);
@@ -202,9 +208,10 @@ export class SubscribeHandler {
     return null;
   }
 
-  /** Ends all subscriptions, so that their messages return. */
-  unsubscribeAll(): void {
-    for (const subscription of [...this.#context.deliveries.all()]) this.#endSubscription(subscription, undefined);
+  /** Ends all subscriptions, or those that `isEnded` selects, so that their messages return. */
+  unsubscribeAll(isEnded: (subscription: Subscription) => boolean = () => true): void {
+    for (const subscription of [...this.#context.deliveries.all()].filter(isEnded))
+      this.#endSubscription(subscription, undefined);
   }
 
   /** Submits the waiting UNSUBSCRIBE requests: `all`, or those whose messages have been `sent`. */

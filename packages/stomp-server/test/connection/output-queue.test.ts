@@ -1,8 +1,10 @@
 /** A message with `ack:auto` is either received by a client that reads to the end, or returns to its queue. */
+import { silentLogger } from '@lockstep/kernel';
 import t from 'tap';
+import { fullAccess } from '../../src/access.ts';
 import { delivery } from '../session/support.ts';
 import { ConnectionBench } from './support.ts';
-import type { ConnectionHandlers } from '@lockstep/kernel';
+import type { ConnectionHandlers, LogFields } from '@lockstep/kernel';
 import type { StompConnection } from '../../src/connection/stomp-connection.ts';
 import type { RawClient } from './support.ts';
 
@@ -17,6 +19,7 @@ class Consumer {
   readonly endpoint: StompConnection;
   /** The handlers that the transport calls. */
   readonly handlers: ConnectionHandlers;
+  readonly warnings: (LogFields & { readonly message: string })[] = [];
 
   private constructor(bench: ConnectionBench, client: RawClient, handlers: ConnectionHandlers) {
     this.bench = bench;
@@ -27,7 +30,10 @@ class Consumer {
 
   static async start(subscribe = 'destination:/queue/a', connect = '', count = COUNT): Promise<Consumer> {
     let handlers: ConnectionHandlers | undefined;
-    const bench = await ConnectionBench.start({
+    const access = { ...fullAccess };
+    const bench: ConnectionBench = await ConnectionBench.start({
+      access: { admit: (_claim, _from, done) => (done({ outcome: 'admitted', access }), () => {}) },
+      log: { ...silentLogger, warn: (message, fields) => void consumer.warnings.push({ ...fields, message }) },
       wrap(connection) {
         const start = connection.start.bind(connection);
         connection.start = (given) => start((handlers = given));
@@ -40,13 +46,14 @@ class Consumer {
     if (count > 1) client.connection.pause();
     bench.broker.give(...upTo(count).map((position) => delivery(bench.broker.session, { position, body })));
     await bench.pass(100);
-    return new Consumer(bench, client, handlers!);
+    const consumer = new Consumer(bench, client, handlers!);
+    return consumer;
   }
 
   /** The messages that were settled before the subscription ended. */
   get settled(): number[] {
-    const { requests } = this.bench.broker;
-    const end = requests.findIndex(({ type }) => type === 'unsubscribe' || type === 'endSession');
+    const { requests, asked } = this.bench.broker;
+    const end = asked.findIndex((request) => /^(?:unsubscribe 1|endSession)/.test(request));
     return requests
       .slice(0, end === -1 ? undefined : end)
       .flatMap((request) => (request.type === 'settle' ? request.settlement.tags : []));
@@ -60,16 +67,24 @@ class Consumer {
     return this.bench.broker.asked.includes(request);
   }
 
-  /** Reads 64 KiB in each second and sends heart-beats, until the node ends the connection. */
-  async readSlowly(): Promise<void> {
+  /** Reads nothing, but sends a heart-beat each minute. */
+  async beat(minutes: number): Promise<void> {
+    for (let minute = 0; minute < minutes; minute++) {
+      this.client.send('\n');
+      await this.bench.pass(60_000);
+    }
+  }
+
+  /** Reads 64 KiB in each period and sends `sign`, until the node ends the connection. */
+  async readSlowly(periodMs = 1000, sign = '\n'): Promise<void> {
     const { bench, client } = this;
     while (!client.ended && !client.closed) {
       const { length } = client.chunks;
-      client.send('\n');
+      if (sign !== '') client.send(sign);
       client.connection.resume();
       await bench.until(() => client.chunks.length > length || client.ended || client.closed);
       client.connection.pause();
-      await bench.pass(1000);
+      await bench.pass(periodMs);
     }
   }
 }
@@ -143,12 +158,66 @@ t.test('a client that never reads again keeps its messages for a limited time af
   ] as const) {
     const consumer = await Consumer.start();
     consumer.client.send(frame);
-    t.ok(await consumer.bench.until(() => consumer.has(request)));
+    // A second for each kilobyte in transit.
+    await consumer.bench.pass(700_000);
+    t.ok(consumer.has(request));
     t.same(consumer.settled, []);
     consumer.client.send('DISCONNECT\n\n\0');
-    await consumer.bench.pass(310_000);
+    await consumer.bench.pass(700_000);
     t.equal(consumer.bench.count.open, 0);
+    t.match(consumer.warnings, [
+      { message: /may come twice/, client: /^client:/, messages: 65 },
+      { message: /may lose messages/, client: /^client:/, messages: 65 },
+    ]);
   }
+});
+
+const goodbyes = ['DISCONNECT\nreceipt:bye\n\n\0', 'UNSUBSCRIBE\nid:s\nreceipt:bye\n\n\0DISCONNECT\n\n\0'];
+
+t.test('a worker that reads 2 kB a second after it has left, and sends nothing, gets each message once', async (t) => {
+  for (const goodbye of goodbyes) {
+    const consumer = await Consumer.start();
+    consumer.client.send(goodbye);
+    await consumer.readSlowly(32_000, '');
+    t.same(consumer.received, consumer.settled);
+    t.equal(consumer.client.frames.at(-1), 'RECEIPT\nreceipt-id:bye');
+    t.same(consumer.warnings, []);
+  }
+});
+
+t.test('a worker that sends heart-beats after it has left has all the time that it needs', async (t) => {
+  for (const goodbye of goodbyes) {
+    const consumer = await Consumer.start('destination:/queue/a', 'heart-beat:60000,0\n');
+    consumer.client.send(goodbye);
+    await consumer.beat(100);
+    await consumer.readSlowly();
+    t.same(consumer.received, consumer.settled);
+    // The rest could still be in the buffers of the sockets.
+    await consumer.beat(100);
+    t.equal(consumer.bench.count.open, 1);
+    t.same(consumer.warnings, []);
+  }
+});
+
+t.test('the heart-beats of a user who may no longer connect keep neither messages nor the connection', async (t) => {
+  const consumer = await Consumer.start();
+  Object.assign(consumer.endpoint.access, { revoked: 'the user is removed' });
+  consumer.endpoint.recheckAccess();
+  await consumer.beat(25);
+  t.ok(consumer.has('endSession clean'));
+  t.equal(consumer.bench.count.open, 0);
+});
+
+t.test('while a slow worker leaves, its other subscriptions end, and it keeps its client-id', async (t) => {
+  const consumer = await Consumer.start('destination:/queue/a', 'client-id:c\n');
+  const { client, bench } = consumer;
+  client.send('SUBSCRIBE\nid:t\ndestination:/queue/b\nack:client\n\n\0DISCONNECT\n\n\0');
+  await bench.pass(6000);
+  t.same([consumer.has('unsubscribe 1'), consumer.has('unsubscribe 2')], [false, true]);
+  bench.broker.give({ type: 'contested', session: bench.broker.session });
+  t.ok(await bench.until(() => bench.broker.requests.at(-1)?.type === 'confirmClient'));
+  await consumer.readSlowly();
+  t.same(consumer.received, consumer.settled);
 });
 
 t.test('a consumer that misses its heart-beats, or is closed by an operator, can read what has left', async (t) => {

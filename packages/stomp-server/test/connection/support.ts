@@ -10,7 +10,7 @@ import { InputBudget } from '../../src/input-budget.ts';
 import { defaultStompLimits } from '../../src/session/limits.ts';
 import { readFrames, summary } from '../session/support.ts';
 import type { DestinationSendStatus, Effect, Request } from '@lockstep/core';
-import type { Address, Connection, NetworkError, NodeId, SessionId } from '@lockstep/kernel';
+import type { Address, Connection, Logger, NetworkError, NodeId, SessionId } from '@lockstep/kernel';
 import type { AccessControl } from '../../src/access.ts';
 import type { BrokerPort, DurableChange, DurableRequest, SessionEndpoint } from '../../src/broker-port.ts';
 import type { FlowOptions } from '../../src/connection/stomp-connection-options.ts';
@@ -169,6 +169,7 @@ export interface ServerSettings {
   /** In bytes; unlimited by default. */
   readonly budgetMax?: number;
   readonly access?: AccessControl;
+  readonly log?: Logger;
   /** Wraps each accepted connection. */
   readonly wrap?: (connection: Connection) => Connection;
 }
@@ -223,7 +224,7 @@ export class ConnectionBench {
           flow: { ...defaultFlowOptions, ...this.#settings.flow },
           producers: this.producers,
           clock,
-          log: silentLogger,
+          log: this.#settings.log ?? silentLogger,
           ...(this.#settings.access === undefined ? {} : { access: this.#settings.access }),
           onClosed: release,
         });

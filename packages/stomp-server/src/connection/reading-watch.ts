@@ -1,0 +1,81 @@
+import type { Clock, Connection } from '@lockstep/kernel';
+import type { Session } from '../session/session.ts';
+import type { OutputQueue } from './output-queue.ts';
+import type { ClientLog, FlowOptions } from './stomp-connection-options.ts';
+
+/** The slowest reader that gets all of its output without sending anything, within `FlowOptions.readingMsMax`. */
+const READ_BYTES_PER_MS = 1;
+/** The client's machine takes this much output even if the client does not read. */
+const RECEIVE_WINDOW_BYTES = 64 * 1024;
+/** The buffers of the two sockets together, with the defaults of Linux. */
+const SOCKET_BUFFERS_BYTES = 10 * 1024 * 1024;
+
+interface WatchedClient {
+  readonly connection: Connection;
+  readonly output: OutputQueue;
+  readonly session: Session;
+  readonly clock: Clock;
+  readonly flow: FlowOptions;
+  readonly log: ClientLog;
+  readonly expectsHeartBeats: () => boolean;
+}
+
+/**
+ * Tells whether a client may still be reading what was in transit when its subscription or session ended. The node sees
+ * a slow reader's progress only after megabytes, because the sockets have large buffers. So each sign of life gives the
+ * client the time in which the slowest reader would read all of its output.
+ */
+export class ReadingWatch {
+  /** The connection counts the chunks of input here. */
+  inputs = 0;
+  readonly #client: WatchedClient;
+  /** Grows with each sign of life. */
+  #signs = 0;
+  #lastSignMs = 0;
+
+  constructor(client: WatchedClient) {
+    this.#client = client;
+  }
+
+  /** Gives the client the whole time from now on. */
+  restart(): void {
+    this.#signs = this.inputs + this.#client.connection.sentBytes;
+    this.#lastSignMs = this.#client.clock.monotonicMs();
+  }
+
+  /** Must be called at intervals. Signs of life count only if messages are at stake, which the user may still read. */
+  mayBeReading(): boolean {
+    const { connection, output, session, clock, flow, expectsHeartBeats } = this.#client;
+    const { context } = session;
+    if (output.isClosed) return false;
+    if (context.deliveries.unrepeatable > 0 && context.findObjection(context.access) === null) {
+      if (this.inputs + connection.sentBytes > this.#signs) this.restart();
+      if (expectsHeartBeats()) return true;
+    }
+    return clock.monotonicMs() - this.#lastSignMs < Math.min(output.totalBytes / READ_BYTES_PER_MS, flow.readingMsMax);
+  }
+
+  /** An estimate of the most messages that the client can have yet to read, and that no queue keeps. */
+  get messagesAtStake(): number {
+    const { output, session } = this.#client;
+    const share = Math.min(1, (SOCKET_BUFFERS_BYTES + output.unsentBytes) / output.totalBytes);
+    return Math.ceil(share * session.context.deliveries.unrepeatable);
+  }
+
+  /** The messages that the operating system has not accepted are about to return to their queues. */
+  logReturn(): void {
+    const { session, log } = this.#client;
+    const messages = session.subscribing.unsentMessages;
+    log('warn', 'gave up waiting for a slow consumer, whose messages may come twice: let it use ack:client', {
+      messages,
+    });
+  }
+
+  /** The connection is about to be closed, although the client has not closed it. */
+  logClose(): void {
+    const { output, log } = this.#client;
+    const messages = this.messagesAtStake;
+    if (messages === 0 || output.isClosed || output.totalBytes <= RECEIVE_WINDOW_BYTES) return;
+    log('warn', 'gave up waiting for a slow consumer, which may lose messages: let it use ack:client', { messages });
+  }
+}
