@@ -4,6 +4,7 @@ import t from 'tap';
 import type { Test } from 'tap';
 
 import { ProcessCluster } from '../harness/process-cluster.ts';
+import { testEndings } from './library-endings.ts';
 
 async function open(port: number): Promise<Client> {
   const connectHeaders = { host: 'test', login: 'test', passcode: 'test', 'heart-beat': '5000,5000' };
@@ -93,4 +94,5 @@ t.test('stompit works with every node of a cluster', async (t) => {
       testStompit(t, node.stompPort, `/queue/stompit-${node.id}`),
     );
   }
+  await t.test('the ways to stop consuming with ack:auto', async (t) => testEndings(t, cluster));
 });

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import t from 'tap';
+import type { Test } from 'tap';
 
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import { RawClient } from '../harness/raw-client.ts';
@@ -51,12 +52,6 @@ class SyslogNg {
     );
   }
 
-  /** Keeps it from connecting meanwhile. Version 3.38 aborts if a node without a master closes its connection during CONNECT. */
-  async suspendDuring(work: () => Promise<unknown>): Promise<void> {
-    this.#child.kill('SIGSTOP');
-    await work().finally(() => this.#child.kill('SIGCONT'));
-  }
-
   async stop(): Promise<void> {
     if (this.#child.exitCode !== null || this.#child.signalCode !== null) return;
     const gone = new Promise((resolve) => this.#child.once('exit', resolve));
@@ -65,7 +60,17 @@ class SyslogNg {
   }
 }
 
-t.test('syslog-ng loses no message after SIGKILL of its node, and cannot send with a wrong passcode', async (t) => {
+/** Starts a listener of stomp.py, and returns a function that returns its output. */
+function startListener(t: Test, port: number): () => string {
+  const program = new URL('../../clients/programs/reconnecting_listener.py', import.meta.url).pathname;
+  const child = spawn('/usr/bin/python3', [program, String(port)], { stdio: ['ignore', 'pipe', 'ignore'] });
+  t.teardown(() => void child.kill('SIGKILL'));
+  let output = '';
+  child.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()));
+  return () => output;
+}
+
+t.test('syslog-ng and stomp.py outlast a node that starts before its master, and no message is lost', async (t) => {
   const cluster = await ProcessCluster.start({ config: users, login: 'test:test' });
   const directory = await mkdtemp(join(tmpdir(), 'lockstep-syslog-ng-'));
   t.teardown(async () => cluster.stop(!t.passing()));
@@ -97,16 +102,23 @@ t.test('syslog-ng loses no message after SIGKILL of its node, and cannot send wi
   await line('two');
   await message('two');
 
+  const listener = startListener(t, master.stompPort);
+  await until('stomp.py to subscribe', () => listener() === 'subscribed\n');
+
   await cluster.kill(master);
   const { length } = syslog.output;
   await line('three');
   await until('syslog-ng to miss its node', () => syslog.output.includes('Stomp connection failed', length));
-  await syslog.suspendDuring(async () => {
-    await cluster.master(master);
-    cluster.revive(master);
-    await cluster.settled();
-  });
+  // syslog-ng 3.38 and the listener die if a node accepts their connection, and closes it during CONNECT.
+  for (const node of cluster.nodes) if (node !== master) cluster.signal(node, 'SIGSTOP');
+  cluster.revive(master);
+  await until('the node to start', () => cluster.status(master));
+  const refusals = (): number => syslog.output.split('Stomp connection failed').length;
+  const before = refusals();
+  await until('syslog-ng to be refused for longer than a CONNECT would wait', () => refusals() >= before + 3);
+  for (const node of cluster.nodes) if (node !== master) cluster.signal(node, 'SIGCONT');
   await message('three');
+  await until('stomp.py to subscribe again', () => listener() === 'subscribed\n'.repeat(2));
   await line('four');
   await message('four');
   const bodies = consumer.frames.filter(({ command }) => command === 'MESSAGE').map(({ body }) => body.toString());

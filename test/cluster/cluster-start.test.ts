@@ -1,4 +1,6 @@
+import { once } from 'node:events';
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 
@@ -10,9 +12,10 @@ import { isShortRun } from '@lockstep/testkit';
 import { lockstep } from '../harness/commands.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
+import { RawClient } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
 
-// The first three tests share it, and each leaves all its nodes running.
+// The first four tests share it, and each but the last leaves all its nodes running.
 const cluster = await ProcessCluster.start();
 t.teardown(async () => cluster.stop(!t.passing()));
 t.comment(`logs in ${cluster.directory} if this fails`);
@@ -49,6 +52,8 @@ t.test('nodes can be started in any order without losing data', async (t) => {
     await Promise.all(cluster.nodes.map(async (node) => cluster.kill(node)));
     cluster.revive(order[0]!);
     await waitUntilUnready(order[0]!, /no master is known/);
+    for (const port of [order[0]!.stompPort, order[0]!.wsPort])
+      await t.rejects(RawClient.open(port), { code: 'ECONNREFUSED' }, 'a node without a master refuses clients');
     cluster.revive(order[1]!);
     await cluster.settled();
     cluster.revive(order[2]!);
@@ -134,6 +139,21 @@ t.test('a foreign node at the address of a member is refused, and both nodes log
   renameSync(aside, foreignNode.data);
   cluster.revive(foreignNode);
   await cluster.settled();
+});
+
+t.test('a node does not start if a port is taken while it waits for a master', async (t) => {
+  const [master, node, third] = await masterOf();
+  await cluster.kill(node);
+  for (const other of [master, third]) cluster.signal(other, 'SIGSTOP');
+  cluster.revive(node);
+  await waitUntilUnready(node, /no master is known/);
+  const squatter = createServer().listen(node.wsPort, '127.0.0.1');
+  t.teardown(() => void squatter.close());
+  await once(squatter, 'listening');
+  const exit = once(node.process!, 'exit');
+  for (const other of [master, third]) cluster.signal(other, 'SIGCONT');
+  t.same(await exit, [1, null]);
+  await waitForLog(node, /another program has taken the port.*this node stops: listen 127/);
 });
 
 t.test('`collect` works at a node that waits for the other founders', async (t) => {

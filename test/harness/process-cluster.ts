@@ -109,12 +109,13 @@ export class ProcessCluster {
     this.secured = secured;
   }
 
-  /** Resolves when a master serves clients. */
+  /** Resolves when a master serves clients, and the slaves have opened their ports. */
   static async start(options: ProcessClusterOptions = {}): Promise<ProcessCluster> {
     const cluster = await ProcessCluster.prepare(options);
     for (const node of cluster.nodes) cluster.revive(node);
     try {
       await cluster.master();
+      for (const node of cluster.nodes) await until(`node ${node.id} to follow`, () => cluster.#hasFollowed(node));
     } catch (error) {
       // The logs may say why.
       await cluster.stop(true);
@@ -285,6 +286,14 @@ export class ProcessCluster {
   async #ready(node: ProcessNode): Promise<boolean> {
     if (node.process === null) return false;
     return (await this.ask(node, '/readyz', { waitMs: attemptMs }).catch(() => null))?.ok ?? false;
+  }
+
+  /** Whether the node has ended, or is ready, or will not become so by itself, as a witness. */
+  async #hasFollowed(node: ProcessNode): Promise<boolean> {
+    if (node.process === null) return true;
+    const answer = await this.ask(node, '/readyz', { waitMs: attemptMs }).catch(() => null);
+    const waiting = /starting|not a member of a cluster yet|no master is known|not attached|not caught up/;
+    return answer !== null && !waiting.test(await answer.text().catch(() => 'starting'));
   }
 
   /** Resolves with the master as soon as one serves clients; `except` is ignored. */

@@ -55,14 +55,18 @@ export class RawClient {
   }
 
   /**
-   * Sends this CONNECT frame, and resolves when CONNECTED has arrived. A node that has waited for a master in vain closes the
-   * connection without a frame, which tells a client to connect again. Any other end is a failure, and so is one before that wait
+   * Sends this CONNECT frame, and resolves when CONNECTED has arrived. A node without a master refuses the connection, or waits
+   * in vain and closes it without a frame. Both tell a client to connect again. Any other end is a failure, and so is one before that wait
    * is over. A busy machine only makes the wait longer.
    */
   static async accepted(port: number, connectFrame: string, ca?: string): Promise<RawClient> {
     return until('a node to accept a client', async () => {
       const beganMs = performance.now();
-      const client = await RawClient.open(port, ca);
+      const client = await RawClient.open(port, ca).catch((error: NodeJS.ErrnoException) => {
+        if (error.code === 'ECONNREFUSED') return null;
+        throw error;
+      });
+      if (client === null) return null;
       client.say(connectFrame);
       await until('an answer to CONNECT', () => client.frames.length > 0 || client.ended);
       if (client.frames.length > 0) return client.frame('CONNECTED').then(() => client);

@@ -151,6 +151,14 @@ t.test('a WebSocket message above the limit gets an ERROR that names the limit',
   t.equal(code, 1009);
   t.match(frames[1], /^RECEIPT\nreceipt-id:before\n/, 'the frame before it is answered first');
   t.match(frames[2], /^ERROR\n.*a body may have 16777216 bytes[^]*limits\.bodyBytes/);
+
+  const splitter = new WebSocket(bench.uri('ws'));
+  t.teardown(() => splitter.terminate());
+  await once(splitter, 'open');
+  const [error, end] = [once(splitter, 'message'), once(splitter, 'close')];
+  for (let n = 0; n <= 16_384; n++) splitter.send('\n', { fin: false });
+  t.match(String(await error), /^ERROR\n.*more than 16384 fragments/);
+  t.match(String(await end), /^1008,a message has more than 16384 fragments/);
 });
 
 t.test('refused logins, permissions and certificates are explained', async (t) => {

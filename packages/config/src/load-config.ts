@@ -279,6 +279,7 @@ function settle(
       heartbeatMs: cluster.heartbeatMs,
       leaseMs: cluster.lease,
       masterWaitMs: cluster.masterWait,
+      portsWithoutMaster: cluster.portsWithoutMaster,
       standbyLagMs: cluster.standbyLag,
     },
     slaveClients: values.slaveClients,

@@ -94,6 +94,7 @@ export interface ClusterValues {
   readonly heartbeatMs: number;
   readonly lease: number;
   readonly masterWait: number;
+  readonly portsWithoutMaster: 'closed' | 'open';
   readonly standbyLag: number;
 }
 
@@ -208,6 +209,10 @@ const cluster = sectionKey('The nodes of this logical broker. Without `members`,
     '1s',
     'How long clients stay connected while there is no master. The node sends them heart-beats but reads no frames, and then closes their connections without an ERROR. It also closes them if it has a master but makes no progress for this time. If `limits.sendWait` is shorter, clients with a waiting frame get its ERROR first.',
   ).prefault('20s'),
+  portsWithoutMaster: choiceKey(
+    ['closed', 'open'],
+    'With `closed`, the node refuses new clients until it has its first master, and after half of `masterWait` without one, so that they try another node. Use `open` if a TCP probe of a client port would restart the node. A listener with port 0 stays open.',
+  ).prefault('closed'),
   standbyLag: durationKey(
     '1s',
     'How far a standby member may be behind before the alarm `standby-behind` is raised.',

@@ -157,7 +157,7 @@ export {
   splitQualifiedName,
   unqualifiedQueueOf,
 } from './names/qualified-names.ts';
-export { formatAddress, isLoopback, NetworkError } from './network.ts';
+export { formatAddress, isLoopback, messageFragmentsMax, NetworkError } from './network.ts';
 export type {
   Address,
   Connection,

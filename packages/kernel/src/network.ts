@@ -42,6 +42,9 @@ export interface Listener {
   close(): Promise<void>;
 }
 
+/** The most fragments of one message, on a transport that has messages. Each costs memory besides its bytes. */
+export const messageFragmentsMax = 16_384;
+
 export interface ConnectionHandlers {
   /** The receiver owns the bytes. Not called while paused. */
   data(chunk: Uint8Array): void;
@@ -57,10 +60,10 @@ export interface ConnectionHandlers {
   /** The peer has finished sending. Pending output can still be written. */
   end(): void;
   /**
-   * The peer's next message exceeds the size limit, and no more data follows. The handler reports it to the peer and
-   * ends the connection. Without this handler the connection closes itself.
+   * The peer's next message has too many bytes or fragments, and no more data follows. The handler reports it to the
+   * peer and ends the connection. Without this handler the connection closes itself.
    */
-  tooLong?(): void;
+  tooLong?(unit: 'bytes' | 'fragments'): void;
   /** The last call, made exactly once, whichever side closed. `error` is null after an orderly close. */
   close(error: NetworkError | null): void;
 }

@@ -105,6 +105,7 @@ export class BrokerNode implements RunningNode {
       leaseMs: options.cluster.leaseMs,
       masterWaitMs: options.cluster.masterWaitMs,
       log,
+      onServing: (isServing) => this.#clients.handleServing(isServing),
       avoidBlocking: () => options.disk.avoidBlocking?.(),
       checksInvariants: options.checksInvariants ?? false,
     });
@@ -131,8 +132,8 @@ export class BrokerNode implements RunningNode {
   }
 
   /**
-   * Resolves when the data on disk has been recovered and all listeners are open. A master may still have to be
-   * elected.
+   * Resolves when the data on disk has been recovered. A master may still have to be elected, and the listeners of a
+   * node with other members wait for it.
    */
   static async start(options: BrokerNodeOptions): Promise<BrokerNode> {
     const node = new BrokerNode(options);
@@ -147,7 +148,11 @@ export class BrokerNode implements RunningNode {
       await node.#clients.close();
       throw error;
     }
-    return node;
+    const isAlone = options.cluster.members.length <= 1 && node.log.status.members.length <= 1;
+    const failure = isAlone ? await node.#clients.openAsOnlyMember() : null;
+    if (failure === null) return node;
+    await node.stop();
+    throw failure;
   }
 
   get listeners(): readonly BoundListener[] {
@@ -233,11 +238,14 @@ export class BrokerNode implements RunningNode {
     if (this.#stopping) return { ready: false, reason: 'this node is stopping' };
     if (this.#runner.isStalled) return { ready: false, reason: this.#runner.blockedReason };
     const knowsSettings = this.appliedSettings.isKnown;
-    return readiness(this.log.status, this.#leadership, { ...this.#options, knowsSettings, waiting: this.#waiting });
+    const state = readiness(this.log.status, this.#leadership, { ...this.#options, knowsSettings, waiting: this.#waiting });
+    const { whyClosed } = this.#clients;
+    return state.ready && whyClosed !== null ? { ready: false, reason: whyClosed } : state;
   }
 
   onFailure(listener: (error: Error) => void): void {
     this.log.onFailure(listener);
+    void this.#clients.startFailure.then(listener);
   }
 
   onRoleChange(listener: (role: NodeRole, master: NodeId | null) => void): void {

@@ -42,6 +42,8 @@ export interface BrokerRunnerOptions extends RunnerOptions {
    */
   readonly turns: Pick<InputScheduler, 'runClose'>;
   readonly deliveries?: StoredDeliveriesOptions;
+  /** The node has begun or ceased to be able to serve clients: a master has accepted it, and it is not stalled. */
+  readonly onServing?: (isServing: boolean) => void;
   /** See `BrokerOptions.checksInvariants`. */
   readonly checksInvariants?: boolean;
 }
@@ -67,6 +69,7 @@ export class BrokerRunner implements BrokerPort {
   #effects: BrokerEffect[] = [];
   #spareEffects: BrokerEffect[] = [];
   #isStopping = false;
+  #isServing = false;
   #isTurnRequested = false;
   #isNextTurnRequested = false;
   readonly #wakeTimer: WakeTimer;
@@ -320,6 +323,7 @@ export class BrokerRunner implements BrokerPort {
   }
 
   #disconnectClients(reason: string): void {
+    this.#reportServing();
     const { masterWaitMs, logger } = this.#options;
     const clients = this.sessions.outboxes.size;
     if (clients === 0) return;
@@ -327,6 +331,13 @@ export class BrokerRunner implements BrokerPort {
     this.#broker.edge.closeTopicSubscribers(reason, this.#effects);
     this.#runTurn();
     this.sessions.closeAll();
+  }
+
+  #reportServing(): void {
+    const isServing = this.#broker.edge.isAccepted && !this.isStalled;
+    if (isServing === this.#isServing) return;
+    this.#isServing = isServing;
+    this.#options.onServing?.(isServing);
   }
 
   /** Publishes an advisory to its subscribers. */
@@ -396,6 +407,7 @@ export class BrokerRunner implements BrokerPort {
     else this.masterService.flush();
     this.#turnEnd.run();
     this.#stallDetector.startChecks();
+    this.#reportServing();
     if (broker.needsTurn) this.#requestNextTurn();
     this.#wakeTimer.schedule(needsRecheck ? Math.min(recheckMs, broker.nextTimerMs) : broker.nextTimerMs);
   }

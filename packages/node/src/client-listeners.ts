@@ -1,4 +1,4 @@
-import type { Address, Clock, Connection, Logger, Network } from '@lockstep/kernel';
+import type { Address, Clock, Connection, Network } from '@lockstep/kernel';
 import { formatAddress } from '@lockstep/kernel';
 import { StompListener } from '@lockstep/stomp-server';
 import type { ConnectionCount, InputBudget } from '@lockstep/stomp-server';
@@ -11,99 +11,118 @@ const retryMs = 1000;
 export interface ClientListenersOptions {
   readonly network: Network;
   readonly clock: Clock;
-  readonly log: Logger;
   readonly listeners: readonly ListenerOptions[];
   readonly count: ConnectionCount;
   readonly budget: InputBudget;
   readonly excessWaitMs: number;
   /** See `StompListenerOptions.accept`. `by` is the listener that accepted the connection. */
   readonly accept: (connection: Connection, release: () => void, by: ListenerOptions) => void;
+  /** A listener that should be open could not be bound. It is tried again each second. */
+  readonly onBindFailed: (error: Error) => void;
 }
+
+/** `unnamed`: only those with port 0. No client knows their ports in advance, and another program could get them. */
+export type OpenListeners = 'all' | 'unnamed' | 'none';
 
 /** The listeners for this node's clients. They are closed while the node does not serve clients. */
 export class ClientListeners {
   readonly #options: ClientListenersOptions;
   /** The addresses that were bound first, in the order of the options. */
-  #addresses: readonly Address[];
-  #open: StompListener[] = [];
-  #isWanted = true;
-  #adjustment: Promise<void> | null = null;
+  readonly #addresses: Address[];
+  /** By their index in the options. */
+  readonly #open = new Map<number, StompListener>();
+  #wanted: OpenListeners = 'none';
+  #isAdjusting = false;
+  #adjusted: Promise<void> = Promise.resolve();
   #closed = false;
+  /** Why the last attempt to open a listener has failed; null: it has not. */
+  #obstacle: string | null = null;
 
   constructor(options: ClientListenersOptions) {
     this.#options = options;
     this.#addresses = options.listeners.map(({ listen }) => listen);
   }
 
-  /** @throws NetworkError (as rejection) if an address can't be bound. */
-  async open(): Promise<void> {
-    await this.#openAll();
-    this.#addresses = this.#open.map(({ address }) => address);
+  /**
+   * Binds each address, to find a port that is taken, and keeps the wanted listeners open.
+   * @throws NetworkError (as rejection) if an address can't be bound.
+   */
+  async open(wanted: OpenListeners): Promise<void> {
+    this.#wanted = wanted;
+    for (const index of this.#addresses.keys()) {
+      await this.#openOne(index);
+      if (!this.#isWanted(index)) await this.#closeUnwanted();
+    }
   }
 
   get addresses(): readonly Address[] {
     return this.#addresses;
   }
 
-  /** Opens or closes the listeners. Existing connections stay open. */
-  allow(isWanted: boolean): void {
-    this.#isWanted = isWanted;
-    this.#startAdjusting();
+  get areAllOpen(): boolean {
+    return this.#open.size === this.#addresses.length;
+  }
+
+  get obstacle(): string | null {
+    return this.#obstacle;
+  }
+
+  /** Opens or closes the listeners, and resolves after the attempt. Existing connections stay open. */
+  allow(wanted: OpenListeners): Promise<void> {
+    this.#wanted = wanted;
+    if (!this.#isAdjusting) this.#adjusted = this.#adjust();
+    return this.#adjusted;
   }
 
   async close(): Promise<void> {
     this.#closed = true;
-    await this.#adjustment;
-    await this.#closeAll();
+    await this.#adjusted;
+    await this.#closeUnwanted();
   }
 
-  #startAdjusting(): void {
-    this.#adjustment ??= this.#adjust().finally(() => (this.#adjustment = null));
+  #isWanted(index: number): boolean {
+    if (this.#closed || this.#wanted === 'none') return false;
+    return this.#wanted === 'all' || this.#options.listeners[index]!.listen.port === 0;
   }
 
   async #adjust(): Promise<void> {
-    if (this.#options.listeners.length === 0) return;
-    while (!this.#closed && this.#isWanted !== this.#open.length > 0) {
-      if (!this.#isWanted) {
-        await this.#closeAll();
-        continue;
-      }
-      try {
-        await this.#openAll();
-      } catch (error) {
-        const { clock, log } = this.#options;
-        log.error(`clients can't connect to this node: ${(error as Error).message}`);
-        clock.setTimer(retryMs, () => this.#startAdjusting());
-        return;
-      }
-    }
-  }
-
-  async #openAll(): Promise<void> {
-    const { network, clock, count, budget, excessWaitMs, listeners } = this.#options;
+    const findWrong = (): number => this.#addresses.findIndex((_, i) => this.#isWanted(i) !== this.#open.has(i));
+    this.#isAdjusting = true;
     try {
-      for (const [index, listener] of listeners.entries()) {
-        const { transport } = listener;
-        const address = this.#addresses[index] ?? listener.listen;
-        const listenerNetwork: Pick<Network, 'listen'> =
-          transport === undefined
-            ? network
-            : { listen: (where, onConnection) => transport.listen(where, onConnection, budget) };
-        const accept = (connection: Connection, release: () => void): void => {
-          this.#options.accept(connection, release, listener);
-        };
-        this.#open.push(
-          await StompListener.open({ network: listenerNetwork, clock, address, count, excessWaitMs, accept }),
-        );
-      }
+      for (let index = findWrong(); index !== -1; index = findWrong())
+        await (this.#open.has(index) ? this.#closeUnwanted() : this.#openOne(index));
+      this.#obstacle = null;
     } catch (error) {
-      await this.#closeAll();
-      throw error;
+      this.#obstacle = (error as Error).message;
+      this.#options.clock.setTimer(retryMs, () => void this.allow(this.#wanted));
+      this.#options.onBindFailed(error as Error);
+    } finally {
+      this.#isAdjusting = false;
     }
   }
 
-  async #closeAll(): Promise<void> {
-    for (const listener of this.#open.splice(0)) await listener.close();
+  async #openOne(index: number): Promise<void> {
+    const { clock, count, budget, excessWaitMs, listeners } = this.#options;
+    const listener = listeners[index]!;
+    const { transport } = listener;
+    const network: Pick<Network, 'listen'> =
+      transport === undefined
+        ? this.#options.network
+        : { listen: (where, onConnection) => transport.listen(where, onConnection, budget) };
+    const accept = (connection: Connection, release: () => void): void => {
+      this.#options.accept(connection, release, listener);
+    };
+    const address = this.#addresses[index]!;
+    const opened = await StompListener.open({ network, clock, address, count, excessWaitMs, accept });
+    this.#open.set(index, opened);
+    this.#addresses[index] = opened.address;
+  }
+
+  /** Closes them together, so that a client that is turned away does not find the next one still open. */
+  async #closeUnwanted(): Promise<void> {
+    const unwanted = [...this.#open].filter(([index]) => !this.#isWanted(index));
+    for (const [index] of unwanted) this.#open.delete(index);
+    await Promise.all(unwanted.map(([, listener]) => listener.close()));
   }
 }
 

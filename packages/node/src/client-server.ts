@@ -1,4 +1,4 @@
-import type { Connection, Random } from '@lockstep/kernel';
+import type { Connection, Random, Timer } from '@lockstep/kernel';
 import type { ReplicatedLogStatus } from '@lockstep/raft-log';
 import {
   BlockedProducers,
@@ -13,6 +13,7 @@ import type { AccessControl, IncomingLink, InputScheduler, SessionIds, Statistic
 import { ClientListeners, formatAddresses } from './client-listeners.ts';
 import { advertisedAddress, failoverUri, listenerUris } from './failover-uri.ts';
 import { unfitFor } from './node-status.ts';
+import type { OpenListeners } from './client-listeners.ts';
 import type { BrokerRunner } from './broker-runner.ts';
 import type { BrokerNodeOptions, ListenerKind, ListenerOptions } from './node-options.ts';
 import type { BoundListener } from './running-node.ts';
@@ -57,10 +58,21 @@ export class ClientServer {
   /** Set while `finishConnections` waits. */
   #onClosed: ((connection: StompConnection) => void) | null = null;
   #reportedUnfitReason: string | null = null;
+  /** Whether the node's role lets it serve clients. */
+  #takesClients = true;
+  /** Whether the node has been able to serve clients recently. Some libraries die if a CONNECT gets no answer. */
+  #hasMaster: boolean;
+  #outageTimer: Timer | null = null;
+  #isClosed = false;
+  /** Until its listeners open for the first time, the node is starting. Null afterwards. */
+  #failStart: ((error: Error) => void) | null = null;
+  /** Resolves if a port has been taken since the node has checked it. */
+  readonly startFailure: Promise<Error> = new Promise((resolve) => (this.#failStart = resolve));
 
   constructor(options: BrokerNodeOptions, parts: ClientServerParts) {
     this.#options = options;
     this.#parts = parts;
+    this.#hasMaster = !this.#closesPorts;
     const { network, clock, log, listeners, limits, access } = options;
     this.connections = new ConnectionCount(limits.connections);
     this.budget = new InputBudget(limits.halfSentBytes);
@@ -70,11 +82,12 @@ export class ClientServer {
     this.#listeners = new ClientListeners({
       network,
       clock,
-      log,
       listeners,
       excessWaitMs,
       count: this.connections,
       budget: this.budget,
+      onBindFailed: (error) =>
+        this.#failStart === null ? log.error(`clients can't connect to this node: ${error.message}`) : this.#failStart(error),
       accept: (connection, release, by) => {
         const control = this.#accessControls.get(by);
         const guarded = control && parts.hostLimits.guard(control);
@@ -95,10 +108,56 @@ export class ClientServer {
 
   /** @throws NetworkError (as rejection) if an address can't be bound. */
   open(): Promise<void> {
-    return this.#listeners.open();
+    return this.#listeners.open(this.#wantedListeners);
+  }
+
+  /** Opens the listeners of a node that is about to elect itself, so that they are open when it has started. */
+  async openAsOnlyMember(): Promise<Error | null> {
+    if (!this.#closesPorts) return null;
+    this.#hasMaster = true;
+    return Promise.race([this.startFailure, this.#updateListeners().then(() => null)]);
+  }
+
+  /** Why a client cannot connect although the node has a master; null: all listeners are open. */
+  get whyClosed(): string | null {
+    const { areAllOpen, obstacle } = this.#listeners;
+    if (areAllOpen) return null;
+    return `the ports for clients are closed: ${obstacle ?? 'this node has not caught up with the master yet'}`;
+  }
+
+  /** The node has begun or ceased to be able to serve clients. */
+  handleServing(isServing: boolean): void {
+    if (!this.#closesPorts || this.#isClosed) return;
+    const { clock, cluster, log } = this.#options;
+    const setHasMaster = (hasMaster: boolean): void => {
+      if (!hasMaster && this.#hasMaster && this.#takesClients)
+        log.warn('this node refuses new clients until it follows a master again');
+      this.#hasMaster = hasMaster;
+      void this.#updateListeners();
+    };
+    this.#outageTimer?.cancel();
+    if (isServing || this.#parts.runner.isStalled) return setHasMaster(isServing);
+    // Well before the node closes the connections, whose clients come back at once.
+    this.#outageTimer = clock.setTimer(cluster.masterWaitMs / 2, () => setHasMaster(false));
+  }
+
+  get #closesPorts(): boolean {
+    return this.#options.cluster.portsWithoutMaster === 'closed';
+  }
+
+  get #wantedListeners(): OpenListeners {
+    if (!this.#takesClients) return 'none';
+    return this.#hasMaster ? 'all' : 'unnamed';
+  }
+
+  async #updateListeners(): Promise<void> {
+    await this.#listeners.allow(this.#wantedListeners);
+    if (!this.#takesClients || this.#listeners.areAllOpen) this.#failStart = null;
   }
 
   close(): Promise<void> {
+    this.#isClosed = true;
+    this.#outageTimer?.cancel();
     return this.#listeners.close();
   }
 
@@ -174,9 +233,9 @@ export class ClientServer {
     if (unfit !== null && unfit !== this.#reportedUnfitReason)
       log.info(`this node is ${unfit} and serves no clients on ${formatAddresses(this.#listeners.addresses)}`);
     this.#reportedUnfitReason = unfit;
-    const takesClients = unfit === null && (slaveClients === 'serve' || isLeading);
-    this.#listeners.allow(takesClients);
-    if (!takesClients && !isLeaving) this.#parts.runner.sessions.closeAll();
+    this.#takesClients = unfit === null && (slaveClients === 'serve' || isLeading);
+    void this.#updateListeners();
+    if (!this.#takesClients && !isLeaving) this.#parts.runner.sessions.closeAll();
   }
 
   /** Serves one client. `kind`: the listener whose failover URI it gets. `access`: absent if it may do everything. */

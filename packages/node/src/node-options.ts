@@ -176,6 +176,8 @@ export interface ClusterOptions {
   readonly leaseMs: number;
   /** How long clients stay connected while there is no master. */
   readonly masterWaitMs: number;
+  /** `closed`: the listeners refuse clients until the first master, and in a long outage. Absent: `open`. */
+  readonly portsWithoutMaster?: 'closed' | 'open';
   /** A standby member that is further behind raises an alarm. Absent: 30 s. */
   readonly standbyLagMs?: number;
 }

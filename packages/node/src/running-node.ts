@@ -60,7 +60,7 @@ export interface RunningNode {
   explain(subject: string, isVisible?: (queue: string) => boolean): Promise<Explanation | null>;
   /** Whether the node can serve clients: as the master with a majority, or as a slave of a master that it hears. */
   readiness(): Readiness;
-  /** The listener is called when the process must end, because the disk failed or an invariant did not hold. */
+  /** The listener is called when the process must end, because its disk failed, a port is taken or an invariant broke. */
   onFailure(listener: (error: Error) => void): void;
   onRoleChange(listener: (role: NodeRole, master: NodeId | null) => void): void;
   /** Publishes an advisory to its subscribers. */

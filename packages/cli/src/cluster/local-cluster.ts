@@ -1,5 +1,6 @@
 import { get } from 'node:http';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 import { clusterUri, nodeArguments } from './cluster-layout.ts';
 import type { NodeLayout } from './cluster-layout.ts';
@@ -8,6 +9,9 @@ import { hasSignals, NodeProcess } from './node-process.ts';
 
 /** Interval at which each node is asked for its role, in addition to the changes in its log. */
 const POLL_MS = 500;
+/** The longest wait for the ports of all nodes, after which the addresses are shown anyway. */
+const PORTS_WAIT_MS = 30_000;
+const PORTS_CHECK_MS = 20;
 const STOP_TIMEOUT_MS = 8_000;
 const SHOWN_LEVELS = new Set(['warn', 'error', 'fatal']);
 
@@ -157,7 +161,15 @@ export class LocalCluster {
     this.#say(this.#view.recordRole(id, role, typeof master === 'string' ? master : null));
     if (this.#isReady || this.#view.master === null) return;
     this.#isReady = true;
-    this.#options.onReady();
+    void this.#announceWhenOpen();
+  }
+
+  /** The slaves open their ports a moment after the election. */
+  async #announceWhenOpen(): Promise<void> {
+    const untilMs = performance.now() + PORTS_WAIT_MS;
+    for (const { layout } of this.#members.values())
+      while (!this.#isStopping && performance.now() < untilMs && !(await isReady(layout))) await sleep(PORTS_CHECK_MS);
+    if (!this.#isStopping) this.#options.onReady();
   }
 
   #handleExit(id: string, how: string): void {
@@ -191,6 +203,15 @@ export class LocalCluster {
     // A missing answer is ignored: the process, its log and the other nodes report problems.
     request.on('timeout', () => request.destroy()).on('error', () => {});
   }
+}
+
+function isReady({ admin }: NodeLayout): Promise<boolean> {
+  return new Promise((resolve) => {
+    const request = get(`http://${admin}/readyz`, { timeout: POLL_MS, agent: false }, (response) => {
+      resolve(response.on('error', () => {}).resume().statusCode === 200);
+    });
+    request.on('timeout', () => request.destroy()).on('error', () => resolve(false));
+  });
 }
 
 /** A line of a node's log, with the parts that the cluster runner uses. */

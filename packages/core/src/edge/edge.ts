@@ -143,6 +143,11 @@ export class Edge {
     return this.#attachment.isOpen;
   }
 
+  /** True once the master has accepted the attachment, and this node has caught up with it. */
+  get isAccepted(): boolean {
+    return this.#attachment.isAccepted;
+  }
+
   /**
    * A connection to the master is open. `takeMessages` returns what to send first: `open`, or `attach` and the requests
    * in flight.

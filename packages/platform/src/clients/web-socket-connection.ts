@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { WebSocket } from 'ws';
 import { addressesOf } from '@lockstep/client/sockets';
 import { Fifo } from '@lockstep/core';
-import { assert, NetworkError } from '@lockstep/kernel';
+import { assert, messageFragmentsMax, NetworkError } from '@lockstep/kernel';
 import type { Address, Connection, ConnectionHandlers } from '@lockstep/kernel';
 import { BudgetShare } from '@lockstep/stomp-server';
 import type { InputBudget } from '@lockstep/stomp-server';
@@ -14,22 +14,34 @@ import { toNetworkError } from '../network-errors.ts';
 import { toServerFrame } from './web-socket-frames.ts';
 import { WebSocketPings } from './web-socket-pings.ts';
 
-/** Close code for a message that is too long (RFC 6455, §7.4.1). */
-const TOO_LONG = 1009;
+/** Close codes for a message that is too long (RFC 6455, §7.4.1). `ws` uses the second one for its limit of fragments. */
+const TOO_LONG = { bytes: 1009, fragments: 1008 } as const;
+type TooLongIn = keyof typeof TOO_LONG;
+
+/** The reasons for the codes with which `ws` refuses input. */
+const REFUSALS: Readonly<Record<number, string>> = {
+  1002: 'a frame breaks the rules of RFC 6455',
+  1007: 'a text message is not valid UTF-8: send a binary message',
+  [TOO_LONG.fragments]: `a message has more than ${messageFragmentsMax} fragments: send larger ones`,
+  [TOO_LONG.bytes]: 'a message is too long',
+};
 
 /**
- * A WebSocket whose owner can send an error before the Close frame when a message is too long. `ws` knows the length
- * before it reads the message, and reads nothing further.
+ * A WebSocket that says why it refuses input. Its owner can send an error before the Close frame when a message is too
+ * long. `ws` reads nothing further then.
  */
 export class ExplainingWebSocket extends WebSocket {
   /** Called once instead of sending the Close frame, which the callee must then send. */
-  onTooLong: (() => void) | null = null;
+  onTooLong: ((unit: TooLongIn) => void) | null = null;
 
+  /** `ws` gives no reason when it refuses input, and the peer's when it answers a Close frame. */
   override close(code?: number, reason?: string | Buffer): void {
     const { onTooLong } = this;
     this.onTooLong = null;
-    if (code === TOO_LONG && onTooLong !== null) onTooLong();
-    else super.close(code, reason);
+    if (reason !== undefined || code === undefined) super.close(code, reason);
+    else if (onTooLong !== null && code === TOO_LONG.bytes) onTooLong('bytes');
+    else if (onTooLong !== null && code === TOO_LONG.fragments) onTooLong('fragments');
+    else super.close(code, REFUSALS[code]);
   }
 }
 
@@ -87,8 +99,8 @@ export class WebSocketConnection implements Connection {
   /** Messages that arrived before `start`, or together with a message after which reading was paused. */
   readonly #heldMessages: Uint8Array[] = [];
   #error: NetworkError | null = null;
-  /** A message exceeded the maximum size. `#isTooLongPending`: the handler must be told after the earlier messages. */
-  #isTooLong = false;
+  /** A message exceeded a maximum. `#isTooLongPending`: the handler must be told after the earlier messages. */
+  #tooLongIn: TooLongIn | null = null;
   #isTooLongPending = false;
   #isClosed = false;
   #hasReportedEnd = false;
@@ -111,7 +123,7 @@ export class WebSocketConnection implements Connection {
       webSocket.close(GOING_AWAY, 'no answer to pings');
       this.#checkClosing();
     });
-    if (webSocket instanceof ExplainingWebSocket) webSocket.onTooLong = () => this.#onTooLong();
+    if (webSocket instanceof ExplainingWebSocket) webSocket.onTooLong = (unit) => this.#onTooLong(unit);
     webSocket.on('message', (data, isBinary) => this.#onMessage(data as Buffer, isBinary));
     webSocket.on('error', (error) => {
       this.#error ??= toNetworkError(error, 'connection');
@@ -214,7 +226,7 @@ export class WebSocketConnection implements Connection {
     this.#isEnding = true;
     // Some clients do not reconnect after a normal closure.
     const code = reason === undefined ? NORMAL : GOING_AWAY;
-    this.#webSocket.close(this.#isTooLong ? TOO_LONG : code, reason);
+    this.#webSocket.close(this.#tooLongIn === null ? code : TOO_LONG[this.#tooLongIn], reason);
     if (this.#isClosed) setImmediate(() => this.#reportClose());
   }
 
@@ -276,8 +288,8 @@ export class WebSocketConnection implements Connection {
     if (!this.#isPaused && this.#isOutputClosed) this.#reportEnd();
   }
 
-  #onTooLong(): void {
-    this.#isTooLong = true;
+  #onTooLong(unit: TooLongIn): void {
+    this.#tooLongIn = unit;
     this.#share?.release();
     if (this.#handlers === null || this.#isPaused || this.#heldMessages.length > 0) this.#isTooLongPending = true;
     else this.#reportTooLong(this.#handlers);
@@ -285,14 +297,14 @@ export class WebSocketConnection implements Connection {
 
   #reportTooLong(handlers: ConnectionHandlers): void {
     this.#isTooLongPending = false;
-    if (handlers.tooLong === undefined) this.#webSocket.close(TOO_LONG);
-    else handlers.tooLong();
+    if (handlers.tooLong === undefined) this.#webSocket.close(TOO_LONG[this.#tooLongIn!]);
+    else handlers.tooLong(this.#tooLongIn!);
   }
 
   #countPending(bytes: number): void {
     this.#pendingBytes += bytes;
     if (this.#share === null || this.#pendingBytes <= UNCOUNTED_BYTES) return;
-    if (this.#error !== null || this.#isTooLong) return;
+    if (this.#error !== null || this.#tooLongIn !== null) return;
     if (this.#share.resize(this.#pendingBytes)) return;
     this.#error = new NetworkError('other', this.#share.refusal);
     this.#webSocket.close(TRY_AGAIN_LATER, 'the node has no memory for more unfinished messages');

@@ -3,6 +3,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { WebSocketServer } from 'ws';
 import type { ServerOptions } from 'ws';
+import { messageFragmentsMax } from '@lockstep/kernel';
 
 import { LONGEST_DELAY_MS } from '../node-clock.ts';
 import { ExplainingWebSocket } from './web-socket-connection.ts';
@@ -32,12 +33,13 @@ export class WebSocketHandshake {
   readonly #http: Server;
 
   constructor(options: WebSocketHandshakeOptions) {
-    const settings: ServerOptions<typeof ExplainingWebSocket> & { readonly closeTimeout: number } = {
+    const settings: ServerOptions<typeof ExplainingWebSocket> & Record<'closeTimeout' | 'maxFragments', number> = {
       WebSocket: ExplainingWebSocket,
       noServer: true,
       clientTracking: false,
       perMessageDeflate: false,
       maxPayload: Math.min(options.messageBytesMax, MESSAGE_BYTES_MAX),
+      maxFragments: messageFragmentsMax,
       // The answer to a Close frame can follow much unread output. The owner of the connection decides when to give up.
       closeTimeout: LONGEST_DELAY_MS,
       handleProtocols: (offered) => SUBPROTOCOLS.find((name) => offered.has(name)) ?? false,

@@ -40,10 +40,20 @@ t.test('a peer that is too slow to reach the ping ends, but can still read its o
   let received = 0;
   slow.on('message', ({ length }: Buffer) => (received += length));
   const accepted = await made.next();
-  accepted.connection.write(Buffer.alloc(16 << 20));
+  accepted.connection.write(Buffer.alloc(256 << 10));
   await accepted.until(() => accepted.ended);
   slow.resume();
-  t.same([(await once(slow, 'close'))[0], received], [1001, 16 << 20]);
+  t.same([(await once(slow, 'close'))[0], received], [1001, 256 << 10]);
+});
+
+t.test('a peer is not given up while the ping waits in the node, behind its output', async (t) => {
+  const made = await openListener(t, { webSocket: anyOrigin(), keepAlive: keepAlive(100) });
+  const slow = webSocket(t, made.address);
+  slow.once('open', () => slow.pause());
+  const accepted = await made.next();
+  accepted.connection.write(Buffer.alloc(16 << 20));
+  await once(webSocket(t, made.address, { autoPong: false }), 'close');
+  t.notOk(accepted.ended, 'a later peer that is silent has been given up');
 });
 
 testInBothPlaces(t, 'isAnswering is false for a client that does not answer pings', async (t, openListener) => {
@@ -60,7 +70,7 @@ t.test('by default, a WebSocket gets pings well within the 60 s of proxies, also
   mock.timers.enable({ apis: ['setInterval'] });
   t.teardown(() => mock.timers.reset());
   for (const isSending of [false, true]) {
-    const socket = { bytesRead: 100, bytesWritten: 100 };
+    const socket = { bytesRead: 100, bytesWritten: 100, writableLength: 0 };
     const events: string[] = [];
     let seconds = 0;
     const peer = {

@@ -275,6 +275,7 @@ testInBothPlaces(t, 'an invalid message closes the connection with the code for 
   const made = await openListener(t, { webSocket: anyOrigin(10_000) });
   const cases: readonly (readonly [string, number, (client: WebSocket) => void])[] = [
     ['too long', 1009, (client) => client.send(Buffer.alloc(10_001))],
+    ['too many fragments', 1008, (client) => Array.from({ length: 16_385 }, () => client.send('', { fin: false }))],
     ['not UTF-8', 1007, (client) => client.send(Buffer.from([0xff, 0xfe]), { binary: false })],
     ['not masked', 1002, (client) => rawSocket(client).write(Buffer.from([0x82, 1, 0x78]))],
     ['a reserved opcode', 1002, (client) => rawSocket(client).write(Buffer.from([0x83, 0x80, 0, 0, 0, 0]))],
@@ -285,8 +286,9 @@ testInBothPlaces(t, 'an invalid message closes the connection with the code for 
     const accepted = await made.next();
     client.send('before');
     send(client);
-    const [code] = (await once(client, 'close')) as [number];
+    const [code, reason] = (await once(client, 'close')) as [number, Buffer];
     t.equal(code, expected, name);
+    t.ok(reason.length > 0, 'the Close frame has a reason');
     await accepted.until(() => accepted.closed);
     t.equal(accepted.received, 'before');
     t.not(accepted.error, null);

@@ -19,6 +19,8 @@ export function adviceFor(error: unknown, data: string): string {
     }
     return 'check the disk (see the kernel log), then restart the node; a failed write is never retried';
   }
+  if (error instanceof NetworkError && error.code === 'in-use')
+    return 'another program has taken the port while the node was starting: end it or select another port, then restart the node';
   if (error instanceof LogDamageError) return error.advice;
   if (error instanceof DivergenceError) return error.advice(data);
   if (error instanceof NewerFormatError) return 'start the newer version of Lockstep with this data directory';

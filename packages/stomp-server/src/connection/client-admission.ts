@@ -65,7 +65,7 @@ export class ClientAdmission {
       this.#log('info', 'CONNECT not accepted in time: connection closed', { reason });
       this.#session.leave();
     };
-    // A node opens its listeners first, so its own start would use up the usual time.
+    // A node can open its listeners first, so its own start would use up the usual time.
     const waitMs = this.#port.isStarting === true ? flow.connectWaitMsMax : flow.connectWaitMs;
     this.#waitTimer ??= clock.setTimer(waitMs, () => {
       if (contested === undefined || !this.#port.isAccepting) return leave(this.#port.blockedReason);

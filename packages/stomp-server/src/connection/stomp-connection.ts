@@ -1,7 +1,7 @@
 import { formatAddress, ResumedConnection } from '@lockstep/kernel';
 import { mayRead } from '../plan.ts';
-import { FrameParser, FrameWriter, StompError } from '../codec/index.ts';
-import { missedHeartBeats } from '../session/frame-error.ts';
+import { FrameParser, FrameWriter } from '../codec/index.ts';
+import { messageTooLong, missedHeartBeats } from '../session/frame-error.ts';
 import { Session } from '../session/session.ts';
 import { ClientAdmission } from './client-admission.ts';
 import { FrameQueue } from './frame-queue.ts';
@@ -125,7 +125,7 @@ export class StompConnection implements SessionEndpoint {
       drain: () => this.#link?.handlers.drain(),
       sent: () => (this.#link === null ? this.#handleSent() : this.#link.handlers.sent?.()),
       outputClosed: () => (this.#link === null ? this.#handleOutputClosed() : this.#link.handlers.outputClosed?.()),
-      tooLong: () => (this.#link === null ? this.#handleTooLong() : this.#connection.destroy()),
+      tooLong: (unit) => (this.#link === null ? this.#handleTooLong(unit) : this.#connection.destroy()),
       end: () => {
         this.#isLeaving = true;
         turns.runClose(() => (this.#link === null ? this.#handleInputEnd() : this.#link.handlers.end()));
@@ -341,10 +341,8 @@ export class StompConnection implements SessionEndpoint {
   }
 
   /** Called after all earlier input has been read. */
-  #handleTooLong(): void {
-    const { bodyBytes } = this.#options.limits;
-    const message = `The message is too long: a body may have ${bodyBytes} bytes`;
-    this.#session.failParsing(new StompError('body-too-large', message));
+  #handleTooLong(unit: 'bytes' | 'fragments'): void {
+    this.#session.fail(messageTooLong(unit, this.#options.limits.bodyBytes));
     // The transport may close before the end of the turn.
     this.#advanceClose();
   }

@@ -1,4 +1,4 @@
-import { escapeControls, hostOption } from '@lockstep/kernel';
+import { escapeControls, hostOption, messageFragmentsMax } from '@lockstep/kernel';
 import type { Frame, StompError, StompErrorCode } from '../codec/index.ts';
 import type { PendingBrokerRequest } from './pending-broker-request.ts';
 
@@ -88,11 +88,21 @@ const limitConfigKeys: Readonly<Partial<Record<StompErrorCode, string>>> = {
 };
 
 /** The ERROR for input that is not a valid frame, or exceeds a limit. */
-export function invalidFrame({ code, message }: StompError): FrameError {
+export function invalidFrame({ code, message }: Pick<StompError, 'code' | 'message'>): FrameError {
   const limit = limitConfigKeys[code];
   return limit === undefined
     ? { message }
     : { message, hint: `The limit is ${limit} in the configuration of this node.` };
+}
+
+/** The ERROR for a WebSocket message with too many bytes or fragments. */
+export function messageTooLong(unit: 'bytes' | 'fragments', bodyBytes: number): FrameError {
+  if (unit === 'bytes')
+    return invalidFrame({ code: 'body-too-large', message: `The message is too long: a body may have ${bodyBytes} bytes` });
+  return {
+    message: `The WebSocket message has more than ${messageFragmentsMax} fragments`,
+    hint: 'Send larger fragments, or split the frame into several WebSocket messages.',
+  };
 }
 
 /** The ERROR for a client whose heart-beats have stopped. Its message also fits into a WebSocket's Close frame. */

@@ -35,6 +35,7 @@ export const ToThread = {
 export const ToMain = {
   data: 0,
   end: 1,
+  /** With 1 for too many fragments, or 0 for too many bytes. */
   tooLong: 2,
   /** With an `ErrorData` or null. */
   close: 3,

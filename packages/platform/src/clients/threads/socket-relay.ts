@@ -51,7 +51,7 @@ export class SocketRelay {
         channel.add(ToMain.outputClosed, id);
       },
       end: () => channel.add(ToMain.end, id),
-      tooLong: () => channel.add(ToMain.tooLong, id),
+      tooLong: (unit) => channel.add(ToMain.tooLong, id, Number(unit === 'fragments')),
       close: (error) => this.#handleClose(error),
     });
   }

@@ -5,6 +5,9 @@ import type { BatchChannel } from './batch-channel.ts';
 import { READ_AHEAD_BYTES, ToMain, ToThread } from './records.ts';
 import type { Accepted, ErrorData } from './records.ts';
 
+/** Data, its end, or the unit in which a message is too long. */
+type Input = Uint8Array | 'end' | 'bytes' | 'fragments';
+
 /** A paused socket of Node.js reads about this much, and notices a reset only if no more input comes before it. */
 const PAUSED_READ_BYTES = 16 * 1024;
 /** Unsent output from which `write` reports back pressure. It covers the round trip to the thread. */
@@ -23,7 +26,7 @@ export class ThreadConnection implements Connection {
   readonly #channel: BatchChannel;
   #handlers: ConnectionHandlers | null = null;
   /** Input that has arrived before `start` or during a pause. */
-  #held: (Uint8Array | 'end' | 'tooLong')[] = [];
+  #held: Input[] = [];
   #heldBytes = 0;
   /** Input that the handlers have got, and of which the thread has not been told. */
   #consumedBytes = 0;
@@ -117,7 +120,7 @@ export class ThreadConnection implements Connection {
   handle(type: number, value: number, content: unknown): void {
     if (type === ToMain.data) this.#receive(content as Uint8Array);
     else if (type === ToMain.end) this.#receive('end');
-    else if (type === ToMain.tooLong) this.#receive('tooLong');
+    else if (type === ToMain.tooLong) this.#receive(value === 1 ? 'fragments' : 'bytes');
     else if (type === ToMain.sent) this.#handleSent(value);
     else if (type === ToMain.outputClosed) this.#closeOutput();
     else if (type === ToMain.answering) this.#probes.shift()?.(value === 1);
@@ -177,7 +180,7 @@ export class ThreadConnection implements Connection {
     this.#handlers?.outputClosed?.();
   }
 
-  #receive(input: Uint8Array | 'end' | 'tooLong'): void {
+  #receive(input: Input): void {
     if (this.#isDestroyed) return;
     this.#held.push(input);
     if (typeof input !== 'string') this.#heldBytes += input.length;
@@ -203,9 +206,9 @@ export class ThreadConnection implements Connection {
     while (handlers !== null && !this.#isPaused && this.#held.length > 0) {
       const input = this.#held.shift()!;
       if (input === 'end') handlers.end();
-      else if (input !== 'tooLong') this.#deliverData(handlers, input);
+      else if (typeof input !== 'string') this.#deliverData(handlers, input);
       else if (handlers.tooLong === undefined) this.end();
-      else handlers.tooLong();
+      else handlers.tooLong(input);
     }
     this.#isDelivering = false;
     if (handlers === null || this.#hasReportedClose) return;
