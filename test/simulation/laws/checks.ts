@@ -4,6 +4,7 @@ import { checkGaps } from './gaps/check-gaps.ts';
 import { checkGuarantees } from './guarantees.ts';
 import type { Backstage } from './backstage.ts';
 import type { LawCheck, Scene } from './law-check.ts';
+import { checkOrder } from './order/check-order.ts';
 import { checkAdminRights } from './rights/admin-rights.ts';
 import { checkDeclarations } from './rights/declarations.ts';
 import { checkDisclosures } from './rights/disclosures.ts';
@@ -28,5 +29,6 @@ const lawChecks: readonly ((scene: Scene, stage: Backstage) => LawCheck)[] = [
 
 export function checksOf({ law }: Run): typeof lawChecks {
   if (law === 'changes') return [checkChanges, checkGuarantees];
+  if (law === 'order') return [checkOrder];
   return law === 'gaps' ? [checkGaps] : lawChecks;
 }

@@ -24,9 +24,9 @@ function readFile(run: Run, broker: BrokerName, node: string): NodeSettings {
     broker,
     node,
     data: 'data',
-    listeners: [{ stomp: `${node}:${stompPort}` }],
+    listeners: [{ stomp: `${node}:${stompPort}`, anonymous: run.isOpen === true }],
     ...(members.length > 1 && { cluster: { members: Object.fromEntries(members), secret: 'shared by the members' } }),
-    users: [userEntry(operator)],
+    users: run.isOpen === true ? [] : [userEntry(operator)],
     secrets: { link: passcode },
     ...run.file,
   };

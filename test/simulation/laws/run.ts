@@ -107,9 +107,11 @@ export interface Repetition {
 export interface Run {
   readonly seed: number;
   /** The run is made for this law, and has no checks of the others. */
-  readonly law?: 'gaps' | 'changes';
+  readonly law?: 'gaps' | 'changes' | 'order';
   /** The size of `paris`. `rome` has one node. */
   readonly nodes: number;
+  /** The brokers have no users and no settings. */
+  readonly isOpen?: boolean;
   /** Keys of each node's file. */
   readonly file: Entry;
   readonly settings: { readonly paris: Settings; readonly rome?: Settings };
@@ -142,7 +144,8 @@ export function destinationOf({ kind, name }: Pick<OrdinaryClients, 'kind' | 'na
 }
 
 /** The first settings of a broker: the drawn ones, and the entries that the operator and the ordinary clients need. */
-export function firstSettings({ settings, ordinary }: Run, broker: BrokerName): Settings {
+export function firstSettings({ settings, ordinary, isOpen }: Run, broker: BrokerName): Settings {
+  if (isOpen === true) return {};
   const drawn = settings[broker] ?? {};
   const users = [...(drawn.users ?? []), userEntry(operator)];
   const last = { host: '*', match: '>', admin: [groupOf(operator)] };

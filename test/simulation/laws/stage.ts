@@ -138,7 +138,8 @@ export class Stage implements Scene {
     await this.#untilReady();
     // The broker that opens the link comes last, so that its first attempt succeeds.
     const linksOf = (name: BrokerName): number => this.run.settings[name]?.links?.length ?? 0;
-    for (const name of this.brokers.toSorted((one, other) => linksOf(one) - linksOf(other))) {
+    const withSettings = this.run.isOpen === true ? [] : this.brokers;
+    for (const name of withSettings.toSorted((one, other) => linksOf(one) - linksOf(other))) {
       const body = { document: firstSettings(this.run, name) };
       const request = { user: operator, route: 'POST /api/v1/settings', parameters: {}, query: {}, body };
       const { status, answer } = await askAdminPort(this.world.simulation, this.#brokers.get(name)!.member(0), request);

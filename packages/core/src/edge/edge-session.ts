@@ -96,7 +96,7 @@ export class EdgeSession {
   unloggedSince = 0;
   /** Requests that are handled only when all earlier ones are complete, in order. Usually null: there are none. */
   held: Request[] | null = null;
-  /** True while the `StreamGate` holds its requests. */
+  /** True while the `RequestGate` holds its requests. */
   isGated = false;
   /** Sees each reply first; false: it is not for the session. */
   onReply: ((token: number, refusal: Refusal | null) => boolean) | null = null;

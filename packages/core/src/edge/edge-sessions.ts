@@ -14,12 +14,12 @@ import type { Proposal, ProposalSequence } from './proposal-sequence.ts';
 import type { PendingSettlements, QueueSubscription } from './queue-subscription.ts';
 import { EdgeSession, withPositions } from './edge-session.ts';
 import type { PendingTopicSend, UnloggedStep } from './edge-session.ts';
+import { RequestGate } from './request-gate.ts';
 import { RequestLimits } from './request-limits.ts';
 import { isStoredTopic, splitSends, storedTopicsVersion } from './send-routing.ts';
 import type { Sent, TopicPublication } from './send-routing.ts';
 import { SessionSubscriptions } from './session-subscriptions.ts';
 import type { SessionSubscription } from './session-subscriptions.ts';
-import { StreamGate } from './stream-gate.ts';
 import type { TopicSubscription } from './topic-subscription.ts';
 import { hasFeature } from '../model/features.ts';
 
@@ -37,7 +37,7 @@ export class EdgeSessions {
   readonly #sequence: ProposalSequence;
   readonly #subscriptions: SessionSubscriptions;
   readonly #limits: RequestLimits;
-  readonly gate: StreamGate;
+  readonly gate: RequestGate;
   readonly #sessions = new Map<SessionId, EdgeSession>();
   #lastKey = 0;
   /** The last sessions that this node closed. Requests that were already in flight are ignored. */
@@ -48,7 +48,7 @@ export class EdgeSessions {
     this.#sequence = parts.sequence;
     this.#subscriptions = new SessionSubscriptions(parts);
     this.#limits = new RequestLimits(parts);
-    this.gate = new StreamGate(parts, { handle: this.#handle.bind(this), refuse: this.#refuse.bind(this) });
+    this.gate = new RequestGate(parts, { handle: this.#handle.bind(this), refuse: this.#refuse.bind(this) });
     parts.readers.onBroken = (id, message, effects) => this.#close(id, 'missed-messages', message, effects);
   }
 

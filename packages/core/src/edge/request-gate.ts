@@ -4,8 +4,10 @@ import { requestDeclaration, scopeAttributes } from '../model/declaration-encodi
 import type { Declaration } from '../model/declarations.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import type { BrokerEffect } from '../model/effects.ts';
+import { Fifo } from '../model/fifo.ts';
 import type { Refusal, Request } from '../model/requests.ts';
 import { findConflict, isStreamByPolicy, policyStream } from '../model/stream-rules.ts';
+import { boundQueueOf } from './bound-queue.ts';
 import type { EdgeParts } from './edge-parts.ts';
 import { copyRequest } from './edge-session.ts';
 import type { EdgeSession } from './edge-session.ts';
@@ -22,21 +24,25 @@ export interface GatedSessions {
 }
 
 interface Gate {
-  /** The request at whose reply the gate opens. */
-  readonly token: number;
-  readonly held: Request[];
+  /** The requests at whose replies the gate opens. */
+  readonly tokens: Set<number>;
+  /** The kind of these requests if they only change declarations. The master keeps the order within one kind. */
+  changing: Request['type'] | null;
+  /** The request that has closed the gate without being passed on. */
+  first: Request | null;
+  readonly held: Fifo<Request>;
 }
 
 /**
- * Holds back the later requests of a session while it declares a stream or starts to read one. So a SEND does not enter
- * a queue that cannot become a stream, and a reader gets the messages that its own session sends after the SUBSCRIBE.
- * A request with a `recheck` waits here until the node has caught up.
+ * Makes a session's requests take effect in their order where the master needs several steps for one of them: it holds
+ * back the later ones while the session creates or deletes a durable subscription, declares a queue or a stream,
+ * or starts to read or browse. A request with a `recheck` waits here until the node has caught up.
  */
-export class StreamGate {
+export class RequestGate {
   readonly #parts: EdgeParts;
   readonly #sessions: GatedSessions;
   readonly #gates = new WeakMap<EdgeSession, Gate>();
-  /** With the refusal of the first held request. */
+  /** With the refusal of the gate's `first` request. */
   #opened: (readonly [EdgeSession, Refusal | null])[] = [];
 
   constructor(parts: EdgeParts, sessions: GatedSessions) {
@@ -46,26 +52,10 @@ export class StreamGate {
 
   /** Passes the request on, now or when the gate opens. */
   pass(session: EdgeSession, request: Request, effects: BrokerEffect[]): void {
-    const gate = session.isGated ? this.#gates.get(session) : undefined;
-    if (gate !== undefined && request.type !== 'confirmClient') return void gate.held.push(copyRequest(request));
-    if (request.type === 'subscribe' || request.type === 'endDurable') {
-      const { recheck, ...checked } = request;
-      if (recheck !== undefined) return this.#recheck(session, checked, recheck);
-    }
-    if (!isStreamRequest(request)) return this.#sessions.handle(session, request, effects);
-    const needed = this.#findNeeded(request);
-    if (needed === null) {
-      if (request.type === 'subscribe' && this.#parts.readers.sourcesOf(request) !== null)
-        this.#close(session, { token: request.token, held: [] });
-      this.#sessions.handle(session, request, effects);
-    } else if ('code' in needed) this.#sessions.refuse(session, request.token, needed, effects);
-    else {
-      this.#close(session, { token: declaringToken, held: [copyRequest(request)] });
-      const window = { prefetchMessages: 1, prefetchBytes: 1, window: 0 };
-      const scope = (request.type === 'commit' ? undefined : request.stream?.scope) ?? 'any';
-      const declaring = { ...requestDeclaration(needed), ...window, attributes: scopeAttributes(scope) };
-      this.#parts.consumers.add(session, declaring, declaringSubscription).token = declaringToken;
-    }
+    const gate = session.isGated ? this.#gateOf(session) : null;
+    if (gate === null || request.type === 'confirmClient' || (gate.held.size === 0 && this.#mayJoin(gate, request)))
+      this.#run(session, request, effects);
+    else gate.held.push(copyRequest(request));
   }
 
   get hasWork(): boolean {
@@ -74,19 +64,55 @@ export class StreamGate {
 
   flush(effects: BrokerEffect[]): void {
     for (const [session, refusal] of this.#opened.splice(0)) {
-      const { held } = this.#gates.get(session)!;
-      session.isGated = false;
-      for (const [i, request] of held.entries()) {
-        if (session.hasEnded) break;
-        if (i === 0 && refusal !== null && 'token' in request)
-          this.#sessions.refuse(session, request.token, refusal, effects);
-        else this.pass(session, request, effects);
-      }
+      const gate = this.#gateOf(session);
+      const { first, held } = gate;
+      [session.isGated, gate.first] = [false, null];
+      if (session.hasEnded) continue;
+      if (first !== null && refusal !== null && 'token' in first) this.#sessions.refuse(session, first.token, refusal, effects);
+      else if (first !== null) this.#run(session, first, effects);
+      while (held.size > 0 && !session.hasEnded && (!session.isGated || this.#mayJoin(gate, held.peek()!)))
+        this.#run(session, held.shift()!, effects);
     }
   }
 
+  #run(session: EdgeSession, request: Request, effects: BrokerEffect[]): void {
+    if (request.type === 'subscribe' || request.type === 'endDurable') {
+      const { recheck, ...checked } = request;
+      if (recheck !== undefined) return this.#recheck(session, checked, recheck);
+    }
+    const needed = isStreamRequest(request) ? this.#findNeeded(request) : null;
+    if (needed === null) {
+      if (request.type === 'subscribe' && this.#readsLocally(request)) this.#close(session, request.token, null);
+      else if ('token' in request && changesDeclarations(session, request))
+        this.#close(session, request.token, request.type);
+      this.#sessions.handle(session, request, effects);
+    } else if ('code' in needed) this.#sessions.refuse(session, (request as StreamRequest).token, needed, effects);
+    else this.#declare(session, request as StreamRequest, needed);
+  }
+
+  /** Whether the request need not wait for those that keep the gate closed. */
+  #mayJoin({ changing, tokens }: Gate, request: Request): boolean {
+    if (changing === null || tokens.size === 0) return false;
+    const { type } = request;
+    if (type === 'settle' || type === 'expedite' || type === 'endSession') return true;
+    if (type !== changing || ('recheck' in request && request.recheck !== undefined)) return false;
+    return type !== 'subscribe' || (this.#findNeeded(request) === null && !this.#readsLocally(request));
+  }
+
+  #readsLocally(request: Extract<Request, { type: 'subscribe' }>): boolean {
+    return request.options?.browser === true || this.#parts.readers.sourcesOf(request) !== null;
+  }
+
+  #declare(session: EdgeSession, request: StreamRequest, stream: Declaration<'stream'>): void {
+    this.#close(session, declaringToken, null).first = copyRequest(request);
+    const window = { prefetchMessages: 1, prefetchBytes: 1, window: 0 };
+    const scope = (request.type === 'commit' ? undefined : request.stream?.scope) ?? 'any';
+    const declaring = { ...requestDeclaration(stream), ...window, attributes: scopeAttributes(scope) };
+    this.#parts.consumers.add(session, declaring, declaringSubscription).token = declaringToken;
+  }
+
   #recheck(session: EdgeSession, request: Request, recheck: () => string | null): void {
-    this.#gates.set(session, { token: declaringToken, held: [request] });
+    this.#gateOf(session).first = request;
     session.isGated = true;
     this.#parts.localCopies.whenSynced(() => {
       const message = recheck();
@@ -94,17 +120,26 @@ export class StreamGate {
     });
   }
 
+  #gateOf(session: EdgeSession): Gate {
+    let gate = this.#gates.get(session);
+    if (gate === undefined)
+      this.#gates.set(session, (gate = { tokens: new Set(), changing: null, first: null, held: new Fifo() }));
+    return gate;
+  }
+
   #open(session: EdgeSession, refusal: Refusal | null): void {
     this.#opened.push([session, refusal]);
     this.#parts.turns.add(this);
   }
 
-  #close(session: EdgeSession, gate: Gate): void {
-    this.#gates.set(session, gate);
+  #close(session: EdgeSession, awaited: number, changing: Gate['changing']): Gate {
+    const gate = this.#gateOf(session);
+    gate.tokens.add(awaited);
+    gate.changing = changing;
     session.isGated = true;
     const open = (refusal: Refusal | null): void => this.#open(session, refusal);
     session.onReply = (token, refusal) => {
-      if (token !== gate.token) return true;
+      if (!gate.tokens.delete(token) || gate.tokens.size > 0) return true;
       session.onReply = null;
       if (token !== declaringToken) open(null);
       else if (refusal !== null) open(refusal);
@@ -112,6 +147,7 @@ export class StreamGate {
       else this.#parts.localCopies.whenSynced(() => open(null));
       return token !== declaringToken;
     };
+    return gate;
   }
 
   /** Returns a declaration that the request needs and the state lacks, or why it conflicts with the state. */
@@ -152,6 +188,11 @@ export class StreamGate {
     const queue = queues.find((one) => isStreamByPolicy(options, one) && !state.messages.streams.isDeclared(one));
     return queue === undefined ? null : policyStream(queue);
   }
+}
+
+function changesDeclarations(session: EdgeSession, request: Request): boolean {
+  if (request.type !== 'subscribe') return request.type === 'endDurable';
+  return request.options?.declares !== undefined || boundQueueOf(request, session) !== null;
 }
 
 type StreamRequest = Extract<Request, { type: 'send' | 'commit' | 'subscribe' | 'declareStream' }>;
