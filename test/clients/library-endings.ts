@@ -68,6 +68,9 @@ export async function testEndings(t: Test, cluster: ProcessCluster): Promise<voi
     const [, shown] = /## Stop consuming\n[^]*?```js\n([^]*?)```/.exec(page)!;
     t.equal(await countAfter(consume, shown + disconnect), count, `${name}: the code of the page loses nothing`);
     t.equal(await countAfter(consume, disconnect), count, `${name}: a disconnect loses nothing`);
-    t.ok((await countAfter(consume, `subscription.unsubscribe(); ${disconnect}`)) < count, `${name}: the warning holds`);
+    t.ok(
+      (await countAfter(consume, `subscription.unsubscribe(); ${disconnect}`)) < count,
+      `${name}: the warning holds`,
+    );
   }
 }

@@ -87,7 +87,9 @@ export class ClientServer {
       count: this.connections,
       budget: this.budget,
       onBindFailed: (error) =>
-        this.#failStart === null ? log.error(`clients can't connect to this node: ${error.message}`) : this.#failStart(error),
+        this.#failStart === null
+          ? log.error(`clients can't connect to this node: ${error.message}`)
+          : this.#failStart(error),
       accept: (connection, release, by) => {
         const control = this.#accessControls.get(by);
         const guarded = control && parts.hostLimits.guard(control);

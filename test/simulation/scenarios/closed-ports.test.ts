@@ -6,7 +6,10 @@ import type { SimNode } from '../sim-cluster.ts';
 import { ScriptedCluster } from './scripted-cluster.ts';
 
 async function start(portsWithoutMaster: 'closed' | 'open') {
-  const scripted = await ScriptedCluster.start((plain) => ({ ...plain, cluster: { ...plain.cluster, portsWithoutMaster } }));
+  const scripted = await ScriptedCluster.start((plain) => ({
+    ...plain,
+    cluster: { ...plain.cluster, portsWithoutMaster },
+  }));
   const { world, cluster } = scripted;
   const { network } = world.host('prober').start();
   const addressOf = ({ name }: SimNode) => cluster.addresses.find(({ host }) => host === name)!;

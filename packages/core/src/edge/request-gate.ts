@@ -68,7 +68,8 @@ export class RequestGate {
       const { first, held } = gate;
       [session.isGated, gate.first] = [false, null];
       if (session.hasEnded) continue;
-      if (first !== null && refusal !== null && 'token' in first) this.#sessions.refuse(session, first.token, refusal, effects);
+      if (first !== null && refusal !== null && 'token' in first)
+        this.#sessions.refuse(session, first.token, refusal, effects);
       else if (first !== null) this.#run(session, first, effects);
       while (held.size > 0 && !session.hasEnded && (!session.isGated || this.#mayJoin(gate, held.peek()!)))
         this.#run(session, held.shift()!, effects);

@@ -98,7 +98,10 @@ export function invalidFrame({ code, message }: Pick<StompError, 'code' | 'messa
 /** The ERROR for a WebSocket message with too many bytes or fragments. */
 export function messageTooLong(unit: 'bytes' | 'fragments', bodyBytes: number): FrameError {
   if (unit === 'bytes')
-    return invalidFrame({ code: 'body-too-large', message: `The message is too long: a body may have ${bodyBytes} bytes` });
+    return invalidFrame({
+      code: 'body-too-large',
+      message: `The message is too long: a body may have ${bodyBytes} bytes`,
+    });
   return {
     message: `The WebSocket message has more than ${messageFragmentsMax} fragments`,
     hint: 'Send larger fragments, or split the frame into several WebSocket messages.',

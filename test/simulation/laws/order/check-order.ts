@@ -91,7 +91,9 @@ function compare({ frames, expected }: Burst, actual: readonly string[]): string
 
 function describeQueues(scene: Scene, broker: BrokerName): readonly string[] {
   return [...(scene.queues(broker).after?.values() ?? [])].flatMap(({ name, declared, depth, consumers }) => {
-    const statements = Object.entries(declared).map(([kind, text]) => kind + text.replace(/,?(?:owner|position):[^,}]*/g, ''));
+    const statements = Object.entries(declared).map(
+      ([kind, text]) => kind + text.replace(/,?(?:owner|position):[^,}]*/g, ''),
+    );
     if (depth + consumers + statements.length === 0) return [];
     return `${name} has ${depth} messages, ${consumers} consumers and [${statements.toSorted().join()}]`;
   });

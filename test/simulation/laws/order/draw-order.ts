@@ -18,8 +18,18 @@ const kinds: readonly Headers[] = [
 ];
 
 /** A burst takes less time than single frames, so no header may start a timer, as for the end of an auto-delete queue. */
-const timed = /expir|ttl|delay|deliver[y-]|schedul|timeout|max-age|timestamp|reply-to|^ack$|prefetch|window|auto-delete|x-queue-name|max-length/i;
-const forms = ['queue', 'qualified', 'qualified topic', 'bare', 'built-in exchange', 'pattern', 'composite', 'virtual topic'];
+const timed =
+  /expir|ttl|delay|deliver[y-]|schedul|timeout|max-age|timestamp|reply-to|^ack$|prefetch|window|auto-delete|x-queue-name|max-length/i;
+const forms = [
+  'queue',
+  'qualified',
+  'qualified topic',
+  'bare',
+  'built-in exchange',
+  'pattern',
+  'composite',
+  'virtual topic',
+];
 
 /** One client at `rome`, whose frames concern the same few subscriptions. `checkOrder` repeats them at `paris`. */
 export function drawOrderRun(seed: number): Run {
@@ -69,7 +79,14 @@ export function drawOrderRun(seed: number): Run {
     ...(!hasUsers && { isOpen: true }),
     file: {},
     settings: { paris: settings, rome: settings },
-    clients: { ann1: { user: 'ann', broker: 'rome', node: random.below(3), headers: random.chance(0.6) ? { 'client-id': 'one' } : {} } },
+    clients: {
+      ann1: {
+        user: 'ann',
+        broker: 'rome',
+        node: random.below(3),
+        headers: random.chance(0.6) ? { 'client-id': 'one' } : {},
+      },
+    },
     steps,
   };
 }
