@@ -252,7 +252,6 @@ function settle(
   const exchangeNames = exchangesByHost(exchanges);
   const { sendWait, transactionAge, ...otherLimits } = limits;
   const node = values.node as NodeId;
-  const named = listeners !== undefined;
   const members = Object.entries(cluster.members ?? { [node]: DEFAULT_PEERS }).map(([id, address]) => ({
     id: id as NodeId,
     address,
@@ -263,7 +262,7 @@ function settle(
     node,
     data: absolute(['data'], values.data),
     listeners: listeners?.map(listenerSettings) ?? defaultListeners(),
-    admin: values.admin?.listen ?? (named ? null : DEFAULT_ADMIN),
+    admin: values.admin?.listen ?? (listeners === undefined ? DEFAULT_ADMIN : null),
     adminIsForOperators: values.admin?.operatorsOnly ?? false,
     adminIsOpen: values.admin?.anonymous ?? false,
     adminIsSecure: values.admin?.tls ?? false,

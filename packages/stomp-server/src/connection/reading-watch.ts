@@ -1,3 +1,4 @@
+import { findSessionObjection } from '../session/subscribe-plan.ts';
 import type { Clock, Connection } from '@lockstep/kernel';
 import type { Session } from '../session/session.ts';
 import type { OutputQueue } from './output-queue.ts';
@@ -48,7 +49,7 @@ export class ReadingWatch {
     const { connection, output, session, clock, flow, expectsHeartBeats } = this.#client;
     const { context } = session;
     if (output.isClosed) return false;
-    if (context.deliveries.unrepeatable > 0 && context.findObjection(context.access) === null) {
+    if (context.deliveries.unrepeatable > 0 && findSessionObjection(context, context.access) === null) {
       if (this.inputs + connection.sentBytes > this.#signs) this.restart();
       if (expectsHeartBeats()) return true;
     }

@@ -5,7 +5,6 @@ import { Deliveries } from './deliveries.ts';
 import { ExchangeDestinations } from './exchange-destinations.ts';
 import { PendingBrokerRequests } from './pending-broker-request.ts';
 import type { PendingBrokerRequest } from './pending-broker-request.ts';
-import { planContinuation } from './subscribe-plan.ts';
 import { TemporaryDestinations } from './temporary-destinations.ts';
 import { OpenTransactions } from './transaction.ts';
 import type { ExchangeNames, Random, SessionId } from '@lockstep/kernel';
@@ -123,13 +122,6 @@ export class SessionContext {
       message: `${command}${role === undefined ? '' : `: ${role}`} ${denied.reason}`,
       hint: 'An administrator grants permissions with `lockstep permissions set`, or with `permissions` in the configuration.',
     };
-  }
-
-  /** Returns why a client with these permissions may not be connected, or have the subscriptions; null: it may. */
-  findObjection(access: Access): FrameError | null {
-    const { revoked } = access;
-    if (revoked !== null) return { message: revoked };
-    return this.check('SUBSCRIBE', [...this.deliveries.all()].flatMap(planContinuation), access);
   }
 
   /** For the part of a frame that is left out, and not refused, if the client lacks the permission. */

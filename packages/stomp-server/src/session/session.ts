@@ -9,6 +9,7 @@ import { SessionContext } from './session-context.ts';
 import { SettleHandler } from './settle-handler.ts';
 import { StatisticsHandler } from './statistics-handler.ts';
 import { SubscribeHandler } from './subscribe-handler.ts';
+import { findSessionObjection } from './subscribe-plan.ts';
 import { TransactionHandler } from './transaction-handler.ts';
 
 import type { Effect, Refusal } from '@lockstep/core';
@@ -157,7 +158,7 @@ export class Session {
 
   /** Returns why the session cannot go on with these permissions; null: it can. */
   findObjection(access: Access): FrameError | null {
-    return this.#phase === OPEN ? this.context.findObjection(access) : null;
+    return this.#phase === OPEN ? findSessionObjection(this.context, access) : null;
   }
 
   /** The stream can't be parsed any further. */

@@ -1,8 +1,10 @@
 import { allTopics, durableQueueName } from '@lockstep/kernel';
 
 import { privateDurableName } from './durable-name.ts';
+import type { Access } from '../access.ts';
 import type { DurableChange, DurableRequest } from '../broker-port.ts';
 import type { Plan } from '../plan.ts';
+import type { FrameError } from './frame-error.ts';
 import type { SessionContext } from './session-context.ts';
 import type { ParsedSubscribe } from './subscribe.ts';
 
@@ -20,8 +22,15 @@ export function planSubscribe(request: ParsedSubscribe, context: SessionContext)
   ];
 }
 
+/** Returns why a client with these permissions may not be connected, or have its subscriptions; null: it may. */
+export function findSessionObjection(context: SessionContext, access: Access): FrameError | null {
+  const { revoked } = access;
+  if (revoked !== null) return { message: revoked };
+  return context.check('SUBSCRIBE', [...context.deliveries.all()].flatMap(planContinuation), access);
+}
+
 /** What must hold as long as a subscription lasts. */
-export function planContinuation({ destination, lines = [] }: Pick<ParsedSubscribe, 'destination' | 'lines'>): Plan {
+function planContinuation({ destination, lines = [] }: Pick<ParsedSubscribe, 'destination' | 'lines'>): Plan {
   return [...lines, { action: 'read', destination } as const].map((line) => ({ ...line, createsNothing: true }));
 }
 

@@ -102,9 +102,14 @@ function describeQueues(scene: Scene, broker: BrokerName): readonly string[] {
 /** What the open subscriptions of one topic, and browsers, have got. Others share or return their messages. */
 function describeCopies({ sent }: Peer, received: readonly Message[]): readonly string[] {
   return sent.flatMap((frame, index) => {
-    const { id, destination = '', browser, ack: _ack, receipt: _receipt, ...others } = frame.headers;
+    const { id, destination = '', browser, ...others } = frame.headers;
     const isCopying = browser === 'true' || /^\/topic\/[\w.*#>]+$/.test(destination);
-    if (frame.command !== 'SUBSCRIBE' || !isCopying || Object.keys(others).length > 0) return [];
+    if (
+      frame.command !== 'SUBSCRIBE' ||
+      !isCopying ||
+      Object.keys(others).some((name) => !/^(?:ack|receipt)$/.test(name))
+    )
+      return [];
     const isLast = sent.every(({ headers }, later) => later <= index || headers['id'] !== id);
     // An id that is used again does not tell to which subscription a message belongs.
     const isFirst = sent.findIndex(({ headers }) => headers['id'] === id) === index;
