@@ -3,6 +3,7 @@ import t from 'tap';
 import { untilLevelRaised } from '../harness/feature-level.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import { lockstep } from '../harness/program-runs.ts';
+import { RawClient } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
 
 t.test('a node that joins without users gives no access to protected queues', async (t) => {
@@ -37,6 +38,7 @@ t.test('a node that joins without users gives no access to protected queues', as
     t.equal(answer.status, 403, `${method} ${path}`);
     t.match(await answer.json(), { reason });
   }
+  (await until('node d to open its port', () => RawClient.open(d.stompPort).catch(() => null))).drop();
   for (const login of ['', 'ann:secret@']) {
     const received = await lockstep('receive', `tcp://${login}127.0.0.1:${d.stompPort}`, '/queue/orders');
     t.equal(received.code, 1);

@@ -234,7 +234,13 @@ export class ClientServer {
     const unfit = unfitFor(status);
     if (unfit !== null && unfit !== this.#reportedUnfitReason)
       log.info(`this node is ${unfit} and serves no clients on ${formatAddresses(this.#listeners.addresses)}`);
+    const isPromoted = unfit === null && this.#reportedUnfitReason !== null;
     this.#reportedUnfitReason = unfit;
+    // As in a fail-over, a CONNECT can wait for the moment in which this node attaches.
+    if (!this.#hasMaster && (isLeading || isPromoted)) {
+      this.#hasMaster = true;
+      this.handleServing(false);
+    }
     this.#takesClients = unfit === null && (slaveClients === 'serve' || isLeading);
     void this.#updateListeners();
     if (!this.#takesClients && !isLeaving) this.#parts.runner.sessions.closeAll();
