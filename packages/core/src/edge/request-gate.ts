@@ -26,7 +26,7 @@ export interface GatedSessions {
 interface Gate {
   /** The requests at whose replies the gate opens. */
   readonly tokens: Set<number>;
-  /** The kind of these requests if they only change declarations. The master keeps the order within one kind. */
+  /** The kind of these requests if `isOvertakable` has closed the gate. The master keeps the order within one kind. */
   changing: Request['type'] | null;
   /** The request that has closed the gate without being passed on. */
   first: Request | null;
@@ -83,8 +83,8 @@ export class RequestGate {
     }
     const needed = isStreamRequest(request) ? this.#findNeeded(request) : null;
     if (needed === null) {
-      if (request.type === 'subscribe' && this.#readsLocally(request)) this.#close(session, request.token, null);
-      else if ('token' in request && changesDeclarations(session, request))
+      if (request.type === 'subscribe' && this.#readsStream(request)) this.#close(session, request.token, null);
+      else if ('token' in request && isOvertakable(session, request))
         this.#close(session, request.token, request.type);
       this.#sessions.handle(session, request, effects);
     } else if ('code' in needed) this.#sessions.refuse(session, (request as StreamRequest).token, needed, effects);
@@ -97,11 +97,11 @@ export class RequestGate {
     const { type } = request;
     if (type === 'settle' || type === 'expedite' || type === 'endSession') return true;
     if (type !== changing || ('recheck' in request && request.recheck !== undefined)) return false;
-    return type !== 'subscribe' || (this.#findNeeded(request) === null && !this.#readsLocally(request));
+    return type !== 'subscribe' || (this.#findNeeded(request) === null && !this.#readsStream(request));
   }
 
-  #readsLocally(request: Extract<Request, { type: 'subscribe' }>): boolean {
-    return request.options?.browser === true || this.#parts.readers.sourcesOf(request) !== null;
+  #readsStream(request: Extract<Request, { type: 'subscribe' }>): boolean {
+    return this.#parts.readers.sourcesOf(request) !== null;
   }
 
   #declare(session: EdgeSession, request: StreamRequest, stream: Declaration<'stream'>): void {
@@ -191,9 +191,11 @@ export class RequestGate {
   }
 }
 
-function changesDeclarations(session: EdgeSession, request: Request): boolean {
+/** Whether the request changes a declaration or starts a browser, which the session's later messages must not overtake. */
+function isOvertakable(session: EdgeSession, request: Request): boolean {
   if (request.type !== 'subscribe') return request.type === 'endDurable';
-  return request.options?.declares !== undefined || boundQueueOf(request, session) !== null;
+  const { declares, browser = false } = request.options ?? {};
+  return browser || declares !== undefined || boundQueueOf(request, session) !== null;
 }
 
 type StreamRequest = Extract<Request, { type: 'send' | 'commit' | 'subscribe' | 'declareStream' }>;
