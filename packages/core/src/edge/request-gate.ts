@@ -84,8 +84,7 @@ export class RequestGate {
     const needed = isStreamRequest(request) ? this.#findNeeded(request) : null;
     if (needed === null) {
       if (request.type === 'subscribe' && this.#readsStream(request)) this.#close(session, request.token, null);
-      else if ('token' in request && isOvertakable(session, request))
-        this.#close(session, request.token, request.type);
+      else if ('token' in request && isOvertakable(session, request)) this.#close(session, request.token, request.type);
       this.#sessions.handle(session, request, effects);
     } else if ('code' in needed) this.#sessions.refuse(session, (request as StreamRequest).token, needed, effects);
     else this.#declare(session, request as StreamRequest, needed);
