@@ -3,16 +3,13 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { WebSocketServer } from 'ws';
 import type { ServerOptions } from 'ws';
+import { messageFragmentsMax } from '@lockstep/kernel';
 
+import { LONGEST_DELAY_MS } from '../node-clock.ts';
 import { ExplainingWebSocket } from './web-socket-connection.ts';
 
 /** Maximum size of the request line and headers. */
 const HEAD_BYTES_MAX = 16 * 1024;
-/**
- * Maximum time for the peer to answer a Close frame, which may follow much unread output. The owner of the connection
- * decides when to give up, so this is longer than its limits.
- */
-const CLOSE_MS = 600_000;
 /** Maximum message size that `ws` supports. */
 const MESSAGE_BYTES_MAX = 0x7fffffff;
 /** In descending order, so that a client that offers several versions gets the highest. */
@@ -36,13 +33,15 @@ export class WebSocketHandshake {
   readonly #http: Server;
 
   constructor(options: WebSocketHandshakeOptions) {
-    const settings: ServerOptions<typeof ExplainingWebSocket> & { readonly closeTimeout: number } = {
+    const settings: ServerOptions<typeof ExplainingWebSocket> & Record<'closeTimeout' | 'maxFragments', number> = {
       WebSocket: ExplainingWebSocket,
       noServer: true,
       clientTracking: false,
       perMessageDeflate: false,
       maxPayload: Math.min(options.messageBytesMax, MESSAGE_BYTES_MAX),
-      closeTimeout: CLOSE_MS,
+      maxFragments: messageFragmentsMax,
+      // The answer to a Close frame can follow much unread output. The owner of the connection decides when to give up.
+      closeTimeout: LONGEST_DELAY_MS,
       handleProtocols: (offered) => SUBPROTOCOLS.find((name) => offered.has(name)) ?? false,
     };
     const upgrade = new WebSocketServer(settings);
