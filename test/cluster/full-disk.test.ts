@@ -66,11 +66,11 @@ t.test('a master that cannot write stops with a remedy, and a slave takes over w
   });
 });
 
-/** Sends messages of 1,000 bytes until one is refused. Resolves with the number of receipts and the ERROR. */
-async function sendUntilRefused(node: ProcessNode, from: number): Promise<{ receipts: number; error: RawFrame }> {
+/** Sends messages until one is refused. Resolves with the number of receipts and the ERROR. */
+async function sendUntilRefused(node: ProcessNode, from: number, destination = '/queue/kept', bytes = 1000): Promise<{ receipts: number; error: RawFrame }> {
   const client = await RawClient.connected(node.stompPort);
   for (let i = from; ; i++) {
-    client.say(`SEND\ndestination:/queue/kept\nreceipt:${i}\n\n${String(i).padEnd(1000, '.')}\0`);
+    client.say(`SEND\ndestination:${destination}\nreceipt:${i}\n\n${String(i).padEnd(bytes, '.')}\0`);
     const isAnswered = (): boolean => client.count('RECEIPT') > i - from || client.count('ERROR') > 0;
     await until('an answer', isAnswered);
     if (client.count('ERROR') > 0) return { receipts: i - from, error: await client.frame('ERROR') };
@@ -130,6 +130,21 @@ if (mayMount()) {
       producer.drop();
     },
   );
+
+  t.test('a disk of 100 MiB works with the default limits, and a stream leaves half of it to queues', async (t) => {
+    const config = 'destinations: [{ match: /topic/events, retainFor: 7d }]';
+    const cluster = await ProcessCluster.start({ config, dataBytes: 100 * mebibyte, nodes: 1 });
+    t.teardown(async () => cluster.stop(!t.passing()));
+    const node = await cluster.settled();
+    await until('the disk space reserve', () => logOf(node).includes('allocated the disk space reserve'));
+    const { receipts, error } = await sendUntilRefused(node, 0, '/topic/events', mebibyte);
+    t.match(error.headers, { message: /streams take 50% of the disk/ });
+    t.ok(receipts >= 30, `${receipts} MiB`);
+    const producer = await RawClient.connected(node.stompPort);
+    producer.say('SEND\ndestination:/queue/kept\nreceipt:after\n\nafter\0');
+    t.ok(await producer.receipt('after'));
+    producer.drop();
+  });
 
   t.test('a master with a full disk hands over to a slave with space, and producers continue there', async (t) => {
     const config = 'journal: { segmentBytes: 1MiB, cacheBytes: 1MiB }';

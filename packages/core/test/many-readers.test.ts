@@ -50,3 +50,18 @@ t.test('a reader with room for a part of its topics gets every message once and 
     { numRuns: 6 },
   );
 });
+
+t.test('readers of a pattern share the work of counting their lags', async (t) => {
+  const [rooms, readers] = [400, 128];
+  const bench = new Bench({ ...topics({ retainedMs: hour }), checksInvariants: false });
+  const settleDown = (...requests: UnsentRequest[]): void => {
+    for (bench.do(...requests); bench.broker.needsTurn;) bench.do();
+  };
+  settleDown(...numbers(2 * rooms).map((i) => send('p', `/topic/room.${i % rooms}`, 'x')));
+  settleDown(...numbers(readers).map((i) => read('/topic/room.*', 'first', readers - i)));
+  const steps = [...bench.broker.edge.eachSubscription(null)];
+  const lags = steps.flatMap((one) => (typeof one === 'number' ? [] : [one.waitingMessages + one.unsettled]));
+  t.same(lags, numbers(readers).fill(2 * rooms));
+  const cost = steps.reduce<number>((sum, one) => sum + (typeof one === 'number' ? one : 0), 0);
+  t.ok(cost < rooms * readers, `it has cost ${cost}`);
+});

@@ -48,7 +48,11 @@ export class EdgeSessions {
     this.#sequence = parts.sequence;
     this.#subscriptions = new SessionSubscriptions(parts);
     this.#limits = new RequestLimits(parts);
-    this.gate = new StreamGate(parts, { handle: this.#handle.bind(this), refuse: this.#refuse.bind(this) });
+    this.gate = new StreamGate(parts, {
+      handle: this.#handle.bind(this),
+      refuse: this.#refuse.bind(this),
+      close: ({ id }, { message }, effects) => this.#close(id, 'refused', message, effects),
+    });
     parts.readers.onBroken = (id, message, effects) => this.#close(id, 'missed-messages', message, effects);
   }
 

@@ -1,6 +1,6 @@
 import { qualifiedTopicOf } from '@lockstep/kernel';
 import { isClientDestination } from '../model/destinations/client-id.ts';
-import { isAuxiliaryKey } from '../model/declaration-encoding.ts';
+import { isAuxiliaryKey, requestedDeclaration } from '../model/declaration-encoding.ts';
 import { withCopiedBytes } from '../model/copy-bytes.ts';
 import type { BrokerEffect } from '../model/effects.ts';
 import { Fifo } from '../model/fifo.ts';
@@ -286,8 +286,10 @@ export class MasterAttachment {
       if (consumer.outstanding.length === 0) this.#sessions.answer(consumer, null, effects);
       consumers.confirmEnd(consumer);
     } else if (consumer.isOpen) {
+      if (message.refusal !== null && requestedDeclaration(consumer)?.kind === 'expiry')
+        this.#sessions.gate.refuseExpiry(consumer.session, message.refusal, effects);
       // Another session was granted the client-id while this node was detached.
-      if (message.refusal !== null && consumer.token === null)
+      else if (message.refusal !== null && consumer.token === null)
         this.#sessions.abandon(consumer.session, message.refusal.message, effects);
       // Answer after this node has applied all durable subscriptions that earlier connections made with the client-id.
       const { session, token } = consumer;

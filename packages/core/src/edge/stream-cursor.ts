@@ -10,6 +10,7 @@ import type { EdgeContext } from './edge-context.ts';
 import type { CopiedMessage, CopyOutcome, CopySource } from './local-copy-subscription.ts';
 import { freeMessages } from './replay-pace.ts';
 import type { Replay, ReplayPace } from './replay-pace.ts';
+import type { LaggingReader } from './stream-lags.ts';
 import { StreamMerge } from './stream-merge.ts';
 
 /** A reader this far behind replays old messages, mostly from the disk. */
@@ -21,7 +22,7 @@ const replayCost = 80;
  * The place of a reader in one stream, or in the streams of several topics, which it merges by position. It reads the
  * node's own state, and waits at the end.
  */
-export class StreamCursor implements CopySource, Replay {
+export class StreamCursor implements CopySource, Replay, LaggingReader {
   readonly #context: EdgeContext;
   /** One queue, or names and patterns of topics. */
   readonly sources: readonly string[];
@@ -70,16 +71,13 @@ export class StreamCursor implements CopySource, Replay {
     return this.#hasHoleBefore(this.#first) || (this.#gapThrough !== -1 && this.#gapFrom <= this.#first);
   }
 
-  /** Counts the stored messages that the client has not got. */
-  *countLag(): Steps<number> {
-    const { queues } = this.#context.state;
-    let messages = 0;
+  get position(): number {
+    return this.#offset;
+  }
+
+  unreadStreams(): readonly (Queue | undefined)[] | null {
     const names = this.#refilling === null ? this.#merge.queues : null;
-    for (const queue of names === null ? this.#filledStreams() : Array.from(names, (name) => queues.get(name))) {
-      messages += queue?.list.countFrom(this.#offset) ?? 0;
-      yield 5;
-    }
-    return messages;
+    return names && Array.from(names, (name) => this.#context.state.queues.get(name));
   }
 
   /** Finds the streams and the first offset. `isGap`: the client's own offset may be that of another broker. */
@@ -96,7 +94,7 @@ export class StreamCursor implements CopySource, Replay {
     let [first, last] = [this.#from, 0];
     let [holesFrom, holesThrough] = [Infinity, -1];
     const end = streams.end;
-    for (const queue of start === 'next' ? [] : this.#filledStreams()) {
+    for (const queue of start === 'next' ? [] : this.filledStreams()) {
       yield 2;
       if (queue === null || !queue.list.findFrom(0)) continue;
       const [oldest, removed] = [queue.list.position, streams.records.knownRemovedThrough(queue.name)];
@@ -121,7 +119,7 @@ export class StreamCursor implements CopySource, Replay {
     this.#refilling = null;
     yield* this.#noteAllRemoved();
     this.#first = Infinity;
-    for (const queue of this.#filledStreams()) {
+    for (const queue of this.filledStreams()) {
       if (queue?.list.findFrom(this.#from) === true) {
         this.#merge.add(queue.name, queue.list.position);
         this.#first = Math.min(this.#first, queue.list.position);
@@ -181,7 +179,7 @@ export class StreamCursor implements CopySource, Replay {
   }
 
   *#refill(): Steps {
-    for (const queue of this.#filledStreams()) {
+    for (const queue of this.filledStreams()) {
       if (queue?.list.findFrom(this.#from) === true) this.#merge.add(queue.name, queue.list.position);
       yield 4;
     }
@@ -239,8 +237,7 @@ export class StreamCursor implements CopySource, Replay {
     this.#gapThrough = Math.max(this.#gapThrough, through);
   }
 
-  /** Yields null for each stream that it has examined in vain. */
-  *#filledStreams(): Generator<Queue | null, void> {
+  *filledStreams(): Generator<Queue | null, void> {
     const { queues, messages } = this.#context.state;
     for (const source of this.sources) if (!isPattern(source)) yield queues.get(queueOf(source)) ?? null;
     for (const [i, { text }] of this.#patterns.entries()) {

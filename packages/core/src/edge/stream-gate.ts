@@ -14,23 +14,29 @@ import type { EdgeSession } from './edge-session.ts';
 const declaringSubscription = -1;
 /** Token of their request. Sessions number theirs from 1. */
 const declaringToken = -2;
+/** Marks a gate that waits for an expiry. No request has it. */
+const expiringToken = -3;
 
 export interface GatedSessions {
   handle(session: EdgeSession, request: Request, effects: BrokerEffect[]): void;
   /** Refuses the request, and all later messages of the session. */
   refuse(session: EdgeSession, token: number, refusal: Refusal, effects: BrokerEffect[]): void;
+  /** Ends the session with an ERROR. */
+  close(session: EdgeSession, refusal: Refusal, effects: BrokerEffect[]): void;
 }
 
 interface Gate {
   /** The request at whose reply the gate opens. */
   readonly token: number;
   readonly held: Request[];
+  /** Of the expiry for which it waits. */
+  refusal?: Refusal;
 }
 
 /**
  * Holds back the later requests of a session while it declares a stream or starts to read one. So a SEND does not enter
  * a queue that cannot become a stream, and a reader gets the messages that its own session sends after the SUBSCRIBE.
- * A request with a `recheck` waits here until the node has caught up.
+ * A request with a `recheck` waits here until the node has caught up, and a SEND while its `x-expires` could be refused.
  */
 export class StreamGate {
   readonly #parts: EdgeParts;
@@ -52,6 +58,7 @@ export class StreamGate {
       const { recheck, ...checked } = request;
       if (recheck !== undefined) return this.#recheck(session, checked, recheck);
     }
+    if (request.type === 'expireQueue' && this.#mayBeRefused(request)) return this.#awaitExpiry(session, request, effects);
     if (!isStreamRequest(request)) return this.#sessions.handle(session, request, effects);
     const needed = this.#findNeeded(request);
     if (needed === null) {
@@ -68,6 +75,14 @@ export class StreamGate {
     }
   }
 
+  /** The master has no room for an expiry of the session. */
+  refuseExpiry(session: EdgeSession, { code, message }: Refusal, effects: BrokerEffect[]): void {
+    const gate = session.isGated ? this.#gates.get(session) : undefined;
+    const refusal = { code, message: `x-expires: ${message}` };
+    if (gate?.token === expiringToken) gate.refusal = refusal;
+    else this.#sessions.close(session, refusal, effects);
+  }
+
   get hasWork(): boolean {
     return this.#opened.length > 0;
   }
@@ -76,13 +91,30 @@ export class StreamGate {
     for (const [session, refusal] of this.#opened.splice(0)) {
       const { held } = this.#gates.get(session)!;
       session.isGated = false;
+      const refused = refusal === null ? -1 : held.findIndex((request) => 'token' in request);
+      // A SEND in a transaction has no request that could get the refusal.
+      if (refusal !== null && refused === -1) this.#sessions.close(session, refusal, effects);
       for (const [i, request] of held.entries()) {
         if (session.hasEnded) break;
-        if (i === 0 && refusal !== null && 'token' in request)
-          this.#sessions.refuse(session, request.token, refusal, effects);
-        else this.pass(session, request, effects);
+        if (i === refused && 'token' in request) this.#sessions.refuse(session, request.token, refusal!, effects);
+        else if (i > refused) this.pass(session, request, effects);
       }
     }
+  }
+
+  /** Far from every bound, a SEND need not wait for its expiry. Each new queue would cost it a round through the log. */
+  #mayBeRefused({ queue, onlyIfNew }: ExpiryRequest): boolean {
+    const { state, options } = this.#parts;
+    const isScarce = state.costs.all.heapBytes * 4 * Math.max(1, options.limitedHostCount()) > options.heapBytesMax;
+    return isScarce && onlyIfNew && !state.queues.has(queue) && state.declarations.expiryOf(queue) === undefined;
+  }
+
+  #awaitExpiry(session: EdgeSession, request: ExpiryRequest, effects: BrokerEffect[]): void {
+    const gate: Gate = { token: expiringToken, held: [] };
+    this.#sessions.handle(session, request, effects);
+    this.#gates.set(session, gate);
+    session.isGated = true;
+    this.#parts.localCopies.whenSynced(() => this.#open(session, gate.refusal ?? null));
   }
 
   #recheck(session: EdgeSession, request: Request, recheck: () => string | null): void {
@@ -154,6 +186,7 @@ export class StreamGate {
   }
 }
 
+type ExpiryRequest = Extract<Request, { type: 'expireQueue' }>;
 type StreamRequest = Extract<Request, { type: 'send' | 'commit' | 'subscribe' | 'declareStream' }>;
 
 function isStreamRequest(request: Request): request is StreamRequest {

@@ -30,6 +30,7 @@ import type { ProposalSequence } from './proposal-sequence.ts';
 import type { QueueSubscriptions } from './queue-subscriptions.ts';
 import { ReplayPace } from './replay-pace.ts';
 import { StreamCursor } from './stream-cursor.ts';
+import { countLags } from './stream-lags.ts';
 
 /** A cursor that follows the changes of its streams, and the subscription that it feeds. */
 interface Reader {
@@ -186,14 +187,15 @@ export class StreamReaders implements StreamWatcher {
     const readers = new Set(named);
     for (const reader of this.#readers.values())
       if (destination === null || reader.request?.destination === destination) readers.add(reader);
-    for (const { cursor, subscription: one, request, isStarted } of readers) {
-      if (request === null || !isStarted) continue;
+    const started = [...readers].filter(({ request, isStarted }) => request !== null && isStarted);
+    const lags = yield* countLags(started.map(({ cursor }) => cursor));
+    for (const { cursor, subscription: one, request } of started) {
       const about = {
         session: one.session.id,
-        destination: isTopic(cursor.sources[0]!) ? request.destination : cursor.sources[0]!,
+        destination: isTopic(cursor.sources[0]!) ? request!.destination : cursor.sources[0]!,
         subscription: one.subscription,
       };
-      const waiting = { waitingMessages: yield* cursor.countLag(), waitingBytes: 0, droppedMessages: 0 };
+      const waiting = { waitingMessages: lags.get(cursor)!, waitingBytes: 0, droppedMessages: 0 };
       yield { ...about, consumer: null, unsettled: one.unsettled, offset: cursor.offset, ...waiting };
     }
   }

@@ -255,9 +255,8 @@ export class BoundConsumers {
       return false;
     }
     if (wanted.kind === 'durable-owner') this.#unclaimed.set(wanted.queue, refusal);
-    // No client waits for these answers. A queue without its expiry still works, so its consumers can drain it.
-    const isAuxiliary = wanted.kind === 'durable-owner' || wanted.kind === 'expiry';
-    this.#answer(pending, consumerRequest, isAuxiliary ? null : refusal);
+    // The binding that follows an owner gets its refusal.
+    this.#answer(pending, consumerRequest, wanted.kind === 'durable-owner' ? null : refusal);
     return true;
   }
 
@@ -268,6 +267,7 @@ export class BoundConsumers {
     const unclaimed = kind === 'binding' ? this.#unclaimed.get(queue) : undefined;
     if (unclaimed !== undefined && this.#unclaimed.delete(queue)) return unclaimed;
     if (isReattached || (kind === 'durable-owner' && state.declarations.get(queue) !== undefined)) return null;
+    if (limits.isPaidFor(wanted)) return null;
     const cost = limits.newCost().addDeclaration(wanted, state.declarations.get(declarationKey(wanted)));
     return limits.admit(kind === 'durable-owner' ? cost.addDeclared(queue, bindingReserveBytes) : cost);
   }

@@ -39,8 +39,9 @@ export interface HeldMessage {
 /** `later`: it can't continue at present. */
 export type CorrectionSteps = Generator<'on' | 'later', void, undefined>;
 
-/** Jobs whose records are read together. */
+/** Jobs whose records are read together, and the size from which no further one joins them. */
 const jobsPerRead = 256;
+const bytesPerRead = 8 * 1024 * 1024;
 
 /**
  * Corrects jobs after the broker's time was set, as if it had always been right. A job with a crontab is due at its
@@ -78,9 +79,12 @@ export class JobCorrection {
   #find(queue: string, from: number, step: TimeStep): readonly LogPosition[] {
     const list = this.#context.state.queues.get(queue)?.list;
     const jobs: LogPosition[] = [];
+    let bytes = 0;
     for (let next = from; jobs.length < jobsPerRead && list?.findFrom(next) === true; next = list.position + 1) {
-      if (list.position > step.through) break;
-      if (waitsByOldTime(step, list.position, list.notBeforeMs)) jobs.push(list.position);
+      if (list.position > step.through || bytes >= bytesPerRead) break;
+      if (!waitsByOldTime(step, list.position, list.notBeforeMs)) continue;
+      jobs.push(list.position);
+      bytes += list.size;
     }
     return jobs;
   }

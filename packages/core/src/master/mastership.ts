@@ -73,7 +73,8 @@ export class Mastership {
   #linksRestartPosition = 0;
 
   constructor({ state, options, names, timers, log, gap, expired }: MastershipOptions) {
-    const limits = new CostAdmission(state, options, names, () => this.dispatcher);
+    const isDeclaring = (key: string): boolean => changes.proposedFor(key) === 'declaration';
+    const limits = new CostAdmission(state, options, names, () => this.dispatcher, isDeclaring);
     const proposer = new Proposer(log, state.applied, limits.reservations);
     this.admission = limits;
     const turns = new TurnList<boolean>(options.checksInvariants);

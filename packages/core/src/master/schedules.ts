@@ -129,7 +129,7 @@ export class Schedules implements ConsumerNode {
 
   /** False: the job must be tried again. `isWaiting`: it is the first of its line in `WaitingJobs`. */
   #runJob(position: LogPosition, isWaiting: boolean): boolean {
-    const { state, options } = this.#context;
+    const { state, options, limits } = this.#context;
     const { records } = options;
     const queue = state.messages.directory.findJob(position);
     if (queue === undefined) {
@@ -149,20 +149,14 @@ export class Schedules implements ConsumerNode {
     const run = this.#runOf(position, record, dueMs);
     if (run === null) return false;
     const { command, line, isLast } = run;
-    if ((isWaiting || !this.#waiting.has(line)) && this.#admits(command, queue.name, isLast ? [position] : [])) {
+    const isNext = isWaiting || !this.#waiting.has(line);
+    if (isNext && limits.admitRun(command, queue.name, isLast ? [position] : []) === null) {
       if (!this.#propose(queue.name, position, command)) return false;
       if (isTopic(line)) this.#context.router.reportMissed();
     } else if (isWaiting) return false;
     else this.#waiting.add(line, { position, size, consumer: this.#consumers.get(queue.name)! });
     this.#cache.delete(position);
     return true;
-  }
-
-  /** `ended`: the job, if the command removes it. */
-  #admits(command: Uint8Array, queue: string, ended: readonly number[]): boolean {
-    const { limits } = this.#context;
-    const cost = limits.costOf([command]);
-    return limits.admit('code' in cost ? cost : cost.addRemovals(queue, ended)) === null;
   }
 
   /** Null: the queues of its topic are not known in this turn. */

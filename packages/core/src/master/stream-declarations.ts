@@ -5,7 +5,7 @@ import { streamKey } from '../model/declaration-encoding.ts';
 import { retainsMessages } from '../model/destination-policy.ts';
 import { hasFeature } from '../model/features.ts';
 import { decodeRetention, encodeRetention, findLostRetention } from '../model/retention-rules.ts';
-import { isStreamByPolicy, policyStream } from '../model/stream-rules.ts';
+import { isStreamByPolicy, policyStream, retainedBinding } from '../model/stream-rules.ts';
 import type { StreamRecord } from '../state/stream-records.ts';
 import type { DeclarationChanges } from './declaration-changes.ts';
 import type { MasterPorts } from './master-ports.ts';
@@ -50,6 +50,8 @@ export class StreamDeclarations {
   /**
    * Gives the topic its stream, or deletes it, as its policy says. Call it when a message arrives. False: the message must
    * wait. A first message does not, since it follows the declaration in the log.
+   *
+   * A topic gets no stream for which the limits have no room. They then refuse its message, whose price includes the stream.
    */
   prepareTopic(topic: string): boolean {
     const { options, state } = this.#ports;
@@ -61,15 +63,23 @@ export class StreamDeclarations {
     const proposed = this.#changes.proposedFor(queue);
     if (proposed !== null) return retains && proposed === 'declaration';
     if (retains === (bound !== undefined) || this.#changes.isInFlight(queue)) return true;
-    if (bound === undefined) return this.#changes.declare({ kind: 'binding', queue, topic, selector: '', notFrom: '' });
+    if (bound === undefined) return this.#declareIfRoom(topic);
     return bound.topic !== topic || (this.#changes.remove(bound) && this.#changes.proposedFor(queue) === null);
   }
 
-  /** Returns the stream that the topic has in the log but not yet in the state; null: there is none. */
-  proposedStreamOf(topic: string): string | null {
-    const queue = this.#changes.hasAny && isNamedTopic(topic) ? retainedQueueName(topic) : null;
-    if (queue === null || this.#changes.proposedFor(queue) !== 'declaration') return null;
-    return this.#ports.state.declarations.get(queue) === undefined ? queue : null;
+  /** Returns the stream that the topic needs and does not have in the state yet; null: there is none. */
+  missingStreamOf(topic: string): string | null {
+    const { options, state } = this.#ports;
+    if (!retainsMessages(options.policyOf(topic)) || !isNamedTopic(topic)) return null;
+    const queue = retainedQueueName(topic);
+    return state.declarations.get(queue) === undefined ? queue : null;
+  }
+
+  /** False: the log does not accept commands at present. */
+  #declareIfRoom(topic: string): boolean {
+    const { limits } = this.#ports;
+    const binding = retainedBinding(topic);
+    return limits.admit(limits.newCost().addDeclaration(binding)) !== null || this.#changes.declare(binding);
   }
 
   /** Makes a queue a stream, or ends a stream, as its policy says. False: call it again in a later turn. */

@@ -82,7 +82,7 @@ export class TopicRouter {
 
   #route(topic: string, message: Message, sender: string, mayRefuse: boolean = true): string | null {
     const bound = this.#ports.state.declarations.matching(topic);
-    const stream = this.#streams.proposedStreamOf(topic);
+    const stream = this.#streams.missingStreamOf(topic);
     if (bound.size === 0 && stream === null) return null;
     this.turnBudget.spend(bound.size);
     const size = message.headerBlock.length + message.body.length;

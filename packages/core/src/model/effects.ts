@@ -94,7 +94,7 @@ export type Effect =
   | {
       readonly type: 'closeSession';
       readonly session: SessionId;
-      readonly code: 'slow-consumer' | 'missed-messages';
+      readonly code: 'slow-consumer' | 'missed-messages' | 'refused';
       readonly message: string;
     };
 

@@ -1,4 +1,4 @@
-import { isNamedQueue, virtualTopicOf } from '@lockstep/kernel';
+import { isNamedQueue, retainedQueueName, virtualTopicOf } from '@lockstep/kernel';
 
 import type { Declaration, StreamLimits } from './declarations.ts';
 import type { BrokerOptions } from './options.ts';
@@ -42,4 +42,9 @@ export function findConflict(
   if (!isSameAge && (existing.ageMs > 0 || retainedMs === 0)) return differs('x-max-age', existing.ageMs / 1000, 's');
   const isSizeFixed = existing.bytesMax > 0 || retainedBytes === 0;
   return !isSameSize && isSizeFixed ? differs('x-max-length-bytes', existing.bytesMax, '') : null;
+}
+
+/** Returns the binding of the stream in which a topic retains its messages. */
+export function retainedBinding(topic: string): Declaration<'binding'> {
+  return { kind: 'binding', queue: retainedQueueName(topic), topic, selector: '', notFrom: '' };
 }

@@ -122,6 +122,7 @@ function createImportServices(
       commandBytesMax: nodeLimits(options.limits).broker.commandBytesMax,
       storeBytesMax: options.journal.hardLimitBytes ?? Infinity,
       indexBytesMax: options.limits.indexBytes,
+      heapBytesMax: nodeLimits(options.limits).broker.heapBytesMax,
     },
     level: () => log.level,
     hasHost,

@@ -29,6 +29,7 @@ export interface ImportServicePorts {
     readonly commandBytesMax: number;
     readonly storeBytesMax: number;
     readonly indexBytesMax: number;
+    readonly heapBytesMax: number;
   };
   /** Why the disk accepts no messages; null if it does. */
   readonly sendsRefused: () => string | null;
@@ -251,6 +252,8 @@ export class ImportService {
       return refusal('waiting messages have reached journal.hardLimitBytes');
     if (broker.replica.indexBytes > limits.indexBytesMax)
       return refusal('the index of waiting messages has reached limits.indexBytes');
+    if (broker.replica.state.costs.all.heapBytes > limits.heapBytesMax)
+      return refusal('queues and subscriptions take all of their share of the heap');
     let added = running.messages.add(message);
     const failure = await this.#until(running, () => {
       if (added === 'later') added = running.messages.add(message);

@@ -2,7 +2,9 @@ import { readFileSync } from 'node:fs';
 import { mkdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
+import type { NodeSettings } from '@lockstep/config';
 import { DiskError, isOutOfSpace } from '@lockstep/kernel';
+import type { Disk, Logger } from '@lockstep/kernel';
 import { DataLockedError, lockDataDirectory, NodeDisk } from '@lockstep/platform';
 import type { DataLock, OnLockWait } from '@lockstep/platform';
 import { CommandError, exitCodes, printError } from '@lockstep/platform/program';
@@ -10,6 +12,10 @@ import { CommandError, exitCodes, printError } from '@lockstep/platform/program'
 import type { SettingNames } from './failures.ts';
 
 export const ownerName = 'owner.json';
+
+/** The reserve takes two segments of a disk, and a journal without messages up to four. */
+const segmentsPerDiskMin = 16;
+const segmentStepBytes = 64 * 1024;
 
 const USE_OTHER_DIRECTORY: Readonly<Record<SettingNames, string>> = {
   flags: 'name another directory with --data (or `data:`)',
@@ -109,4 +115,17 @@ export async function claimDataDirectory(
     throw error;
   }
   return lock;
+}
+
+/** Makes the segments smaller if they would leave the disk no room for messages. */
+export async function fitJournal(
+  journal: NodeSettings['journal'],
+  disk: Pick<Disk, 'space'>,
+  log: Pick<Logger, 'info'>,
+): Promise<NodeSettings['journal']> {
+  const { totalBytes } = await disk.space();
+  const segmentBytes = Math.max(1, Math.floor(totalBytes / segmentsPerDiskMin / segmentStepBytes)) * segmentStepBytes;
+  if (segmentBytes >= journal.segmentBytes) return journal;
+  log.info('the disk is small: using smaller journal files than journal.segmentBytes', { segmentBytes, totalBytes });
+  return { ...journal, segmentBytes, snapshotBytes: Math.min(journal.snapshotBytes, segmentBytes) };
 }

@@ -26,7 +26,7 @@ import type { AuditEvent, NodeProgress, RefusedLogin } from '@lockstep/security'
 
 import { programLog } from '../logging/program-log.ts';
 import type { ProgramLog } from '../logging/program-log.ts';
-import { claimDataDirectory } from './data-directory.ts';
+import { claimDataDirectory, fitJournal } from './data-directory.ts';
 import { createProcessReader } from './describe-process.ts';
 import { findDamage, findWrongDate } from './certificate-alarms.ts';
 import { readCertificates } from './certificates.ts';
@@ -186,6 +186,7 @@ export class NodeInstance {
     ];
     const node = await startNode({
       ...settings,
+      journal: await fitJournal(settings.journal, disk, log),
       destinations,
       exchangeNames: (host) => (reloader.exchangeNames ?? exchangeNames).of(host),
       alarms: { finders: [...finders, () => security.external.findAlarms()], lookups: () => lookupAlarms(lookups) },

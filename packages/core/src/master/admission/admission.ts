@@ -3,15 +3,18 @@ import { hostOf, isReadableLength } from '@lockstep/kernel';
 import type { DestinationNames } from '../../model/commands/destination-names.ts';
 import { SequencedMessageReader } from '../../model/commands/sequenced-message-reader.ts';
 import type { SequencedMessage } from '../../model/commands/sequenced-message-reader.ts';
+import type { Declaration } from '../../model/declarations.ts';
 import { readRouteTopic } from '../../model/destinations/topic-route.ts';
 import { hasFeature } from '../../model/features.ts';
 import type { BrokerOptions, DiskRoom } from '../../model/options.ts';
 import { badDestination, hostFull, storeFull, tooLarge } from '../../model/refusals.ts';
 import type { Refusal } from '../../model/requests.ts';
+import { isStreamByPolicy } from '../../model/stream-rules.ts';
 import type { Cost, CostAccount } from '../../state/cost-account.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
 import { boundedResources, boundOf, limitNameOf, streamShare } from './bounds.ts';
 import type { Owner, Resource } from './bounds.ts';
+import { Credit } from './credit.ts';
 import { NetCost } from './net-cost.ts';
 import type { PricingPorts } from './net-cost.ts';
 import { QueueLimits } from './queue-limits.ts';
@@ -49,8 +52,8 @@ export class CostAdmission {
   readonly #options: BrokerOptions;
   readonly #pricing: PricingPorts;
   readonly #reader: SequencedMessageReader;
-  /** By virtual host. */
-  readonly #openedOnCredit = new Map<string, readonly string[]>();
+  readonly #ofExchanges: Credit;
+  readonly #ofJobs: Credit;
   /** What exchanges have written to a full disk since that measurement. */
   #spent: { readonly room: DiskRoom | null; readonly bytes: number } = { room: null, bytes: 0 };
 
@@ -59,10 +62,13 @@ export class CostAdmission {
     options: BrokerOptions,
     names: DestinationNames,
     consumers: () => QueueConsumers,
+    isDeclaring: PricingPorts['isDeclaring'],
   ) {
     this.#state = state;
     this.#options = options;
-    this.#pricing = { state, options, opening: this.reservations.opening };
+    this.#pricing = { state, options, opening: this.reservations.opening, isDeclaring };
+    this.#ofExchanges = new Credit(this.#pricing);
+    this.#ofJobs = new Credit(this.#pricing);
     this.#reader = new SequencedMessageReader(names);
     this.queues = new QueueLimits(state, options, consumers, this.reservations.queues);
   }
@@ -101,17 +107,49 @@ export class CostAdmission {
   admit(cost: NetCost | Refusal, index: number = Infinity): Refusal | null {
     if (!(cost instanceof NetCost)) return cost;
     const refusal = this.#refusalOf(cost, 'request');
-    if (refusal !== null && !(cost.isExchange && this.#passesOnCredit(cost))) return refusal;
-    if (cost.isExchange && this.#options.sendsRefused() !== null)
-      this.#spent = { room: this.#options.diskRoom(), bytes: this.#spentBytes + cost.writtenBytes };
-    this.reservations.add(cost, index);
-    return null;
+    if (refusal === null) this.#noteRoom(cost);
+    else if (!cost.isExchange || !this.#passesOnCredit(cost)) return refusal;
+    return this.#accept(cost, index);
+  }
+
+  /**
+   * Like `admit`, for the run of a job. `ended`: the job, if the run removes it from `jobs`, its queue.
+   *
+   * The job has its RECEIPT, and the room that it needs may never come: its topic can have gained any number of queues,
+   * and jobs that repeat free nothing. So one run in each host at a time may fill empty queues beyond the limits.
+   */
+  admitRun(command: Uint8Array, jobs: string, ended: readonly number[]): Refusal | null {
+    const cost = this.costOf([command]);
+    if (!(cost instanceof NetCost)) return cost;
+    const refusal = this.#refusalOf(cost.addRemovals(jobs, ended), 'request');
+    const host = hostOf(jobs);
+    if (refusal === null) {
+      this.#noteRoom(cost);
+      return this.#accept(cost, Infinity);
+    }
+    if (this.#ofJobs.exceeds(host, 0))
+      return cost.isExchange && this.#passesOnCredit(cost) ? this.#accept(cost, Infinity) : refusal;
+    const [opened, { size = 0 }] = [this.#openedQueuesOf(cost), this.#reader.read(command) ?? {}];
+    for (const queue of opened) cost.waiveOpening(queue, size);
+    if (this.#refusalOf(cost, 'request') !== null) return refusal;
+    this.#ofJobs.add(host, opened);
+    return this.#accept(cost, Infinity);
+  }
+
+  /**
+   * Whether the declaration passes beyond the limits. A worker that sends `x-expires` must be able to drain its queue.
+   * That costs less than the queue itself, for which the limits had room.
+   */
+  isPaidFor({ kind, queue }: Declaration): boolean {
+    if (kind !== 'expiry' || (this.#state.queues.get(queue)?.list.length ?? 0) === 0) return false;
+    return !this.#ofExchanges.has(queue) && !this.#ofJobs.has(queue);
   }
 
   /** Like `admit`, for the commands of several requests. False: each must be checked by itself. */
   admitAll(commands: readonly Uint8Array[]): boolean {
     const cost = this.costOf(commands);
     if (!(cost instanceof NetCost) || this.#refusalOf(cost, 'batch') !== null) return false;
+    this.#noteRoom(cost);
     this.reservations.add(cost, Infinity);
     return true;
   }
@@ -247,18 +285,34 @@ export class CostAdmission {
    * may fill a few such queues beyond the limits.
    */
   #passesOnCredit(cost: NetCost): boolean {
-    const { queues, messages } = this.#state;
-    const opened = [...(cost.opened ?? [])].filter((queue) => !messages.streams.isStream(queue));
-    if (opened.length === 0) return false;
+    const opened = this.#openedQueuesOf(cost);
+    if (opened.length === 0 || opened.length > openedOnCreditMax) return false;
     const host = hostOf(opened[0]!);
-    const isFilled = (queue: string): boolean =>
-      this.reservations.opening.has(queue) || (queues.get(queue)?.list.length ?? 0) > 0;
-    const onCredit = [...(this.#openedOnCredit.get(host) ?? []).filter(isFilled), ...opened];
-    if (onCredit.length > openedOnCreditMax) return false;
-    for (const queue of opened) cost.waiveOpening(queue);
+    if (this.#ofExchanges.exceeds(host, openedOnCreditMax - opened.length)) return false;
+    for (const queue of opened) cost.waiveOpening(queue, 0);
     if (this.#refusalOf(cost, 'request') !== null) return false;
-    this.#openedOnCredit.set(host, onCredit);
+    this.#ofExchanges.add(host, opened);
     return true;
+  }
+
+  /** Consumers can free nothing in a stream, so it gets no credit. */
+  #openedQueuesOf({ opened }: NetCost): readonly string[] {
+    const isStream = (queue: string): boolean =>
+      this.#state.messages.streams.isStream(queue) || isStreamByPolicy(this.#options, queue);
+    return [...(opened ?? [])].filter((queue) => !isStream(queue));
+  }
+
+  #accept(cost: NetCost, index: number): null {
+    if (cost.isExchange && this.#options.sendsRefused() !== null)
+      this.#spent = { room: this.#options.diskRoom(), bytes: this.#spentBytes + cost.writtenBytes };
+    this.reservations.add(cost, index);
+    return null;
+  }
+
+  /** A cost that has passed without credit or removals, and fills a queue with bytes, shows that its host has room. */
+  #noteRoom({ all, opened, isExchange }: NetCost): void {
+    if (opened === null || isExchange || all.bytes === 0) return;
+    for (const queue of opened) for (const credit of [this.#ofExchanges, this.#ofJobs]) credit.forget(hostOf(queue));
   }
 }
 

@@ -1,4 +1,4 @@
-import { hasHostMark, hostOf, inHostOf, isRetainedQueue, isTopic, jobQueue, virtualTopicOf } from '@lockstep/kernel';
+import { hasHostMark, hostOf, inHostOf, isRetainedQueue, isTopic, jobQueue, topicOfRetained, virtualTopicOf } from '@lockstep/kernel';
 
 import type { SequencedMessage } from '../../model/commands/sequenced-message-reader.ts';
 import type { Declaration } from '../../model/declarations.ts';
@@ -6,7 +6,7 @@ import { addAmount } from '../../model/destinations/queue-amounts.ts';
 import type { QueueAmounts } from '../../model/destinations/queue-amounts.ts';
 import { readRouteTopic } from '../../model/destinations/topic-route.ts';
 import type { BrokerOptions } from '../../model/options.ts';
-import { isStreamByPolicy, policyStream } from '../../model/stream-rules.ts';
+import { isStreamByPolicy, policyStream, retainedBinding } from '../../model/stream-rules.ts';
 import { isJob } from '../../schedule/job.ts';
 import { Cost } from '../../state/cost-account.ts';
 import { declarationBytesOf, overheadBytesOf, recordOverheadBytes } from '../../state/costs.ts';
@@ -20,6 +20,8 @@ export interface PricingPorts {
   readonly options: BrokerOptions;
   /** The empty queues that messages in flight will fill. */
   readonly opening: ReadonlySet<string>;
+  /** Whether a declaration with that key is in flight. */
+  readonly isDeclaring: (key: string) => boolean;
 }
 
 /** The part of a `NetCost` for a virtual host with `maxBytes`. */
@@ -123,13 +125,17 @@ export class NetCost {
     this.destination ||= queue;
     this.all.heapBytes += bytes;
     if (host !== null) host.heapBytes += bytes;
-    (this.declarations ??= new Cost()).heapBytes += bytes;
+    if (isRetainedQueue(queue)) {
+      (this.streams ??= new Cost()).heapBytes += bytes;
+      this.streamShare = Math.min(this.streamShare, this.#shareOf(queue));
+    } else (this.declarations ??= new Cost()).heapBytes += bytes;
     return this;
   }
 
-  /** Leaves out what an opened queue and its first message cost besides the message's bytes. */
-  waiveOpening(queue: string): void {
-    for (const cost of [this.all, this.#hostOf(queue)]) cost?.addMessages(-1, 0, overheadBytesOf(queue), -1);
+  /** Leaves out what an opened queue and its first message cost besides the record, and `bytes` of its host's. */
+  waiveOpening(queue: string, bytes: number): void {
+    this.all.addMessages(-1, 0, overheadBytesOf(queue), -1);
+    this.#hostOf(queue)?.addMessages(-1, -bytes, overheadBytesOf(queue), -1);
   }
 
   /** Returns the bytes by which the queue grows. `all` null: the message is a job, and does not enter it yet. */
@@ -158,8 +164,17 @@ export class NetCost {
     }
     // Jobs must leave room for one run. Otherwise they could take all of it, and no consumer could free any.
     if (opens && all === null) for (const cost of [this.all, host]) cost?.addMessages(1, 0, overheadBytes, 1);
+    if (isEmpty) this.#addOwnBinding(name);
     if (opens) this.#open(name, isStream);
     return bytes;
+  }
+
+  /** See `StreamDeclarations.prepareTopic`, which relies on this price. */
+  #addOwnBinding(queue: string): void {
+    const { state, isDeclaring } = this.#ports;
+    const topic = topicOfRetained(queue);
+    if (topic === null || this.opened?.has(queue) === true) return;
+    if (state.declarations.get(queue) === undefined && !isDeclaring(queue)) this.addDeclaration(retainedBinding(topic));
   }
 
   /** The master declares some queues when they get their first message. */

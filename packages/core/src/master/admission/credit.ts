@@ -1,0 +1,65 @@
+import { hostOf } from '@lockstep/kernel';
+
+import { countLeft } from '../../model/queue-account.ts';
+import type { PricingPorts } from './net-cost.ts';
+
+interface Loan {
+  readonly queue: string;
+  /** The count in the queue's account when it was filled. */
+  readonly deadLettered: number;
+}
+
+/**
+ * The empty queues that were filled beyond the limits, by virtual host. Each counts until consumers have freed its room.
+ * A dead letter frees none, so it counts until its new queue is empty, too.
+ */
+export class Credit {
+  readonly #ports: PricingPorts;
+  readonly #loans = new Map<string, Loan[]>();
+
+  constructor(ports: PricingPorts) {
+    this.#ports = ports;
+  }
+
+  /** Whether more than `max` queues of the host still take room. */
+  exceeds(host: string, max: number): boolean {
+    const loans = this.#loans.get(host) ?? [];
+    // A job can fill thousands of queues, so this looks at no more than it must.
+    for (let i = loans.length - 1, open = 0; i >= 0 && open <= max; i--) {
+      if (this.#isOpen(loans[i]!)) open++;
+      else loans.splice(i, 1);
+    }
+    return loans.length > max;
+  }
+
+  has(queue: string): boolean {
+    return this.#loans.get(hostOf(queue))?.some((loan) => loan.queue === queue) === true;
+  }
+
+  add(host: string, queues: readonly string[]): void {
+    const added = queues.map((queue) => ({ queue, deadLettered: this.#deadLetteredOf(queue) }));
+    this.#loans.set(host, [...(this.#loans.get(host) ?? []), ...added]);
+  }
+
+  /** The host is within its limits again, with all that it has borrowed. */
+  forget(host: string): void {
+    this.#loans.delete(host);
+  }
+
+  #isOpen({ queue, deadLettered }: Loan): boolean {
+    if (this.#ports.opening.has(queue) || this.#isFilled(queue)) return true;
+    const { deadLetterQueue } = this.#ports.options.policyOf(queue);
+    return deadLetterQueue !== null && this.#deadLetteredOf(queue) !== deadLettered && this.#isFilled(deadLetterQueue);
+  }
+
+  /** The account also has the messages that wait for a copy of their record. */
+  #isFilled(queue: string): boolean {
+    const { queues, accounts } = this.#ports.state;
+    const account = accounts.all.get(queue);
+    return (queues.get(queue)?.list.length ?? 0) > 0 || (account !== undefined && account.entered > countLeft(account));
+  }
+
+  #deadLetteredOf(queue: string): number {
+    return this.#ports.state.accounts.all.get(queue)?.left.deadLettered ?? 0;
+  }
+}
