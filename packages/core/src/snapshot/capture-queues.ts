@@ -1,5 +1,5 @@
 import { defaultPriority, priorityMax } from '../model/attributes.ts';
-import type { MessageChunk } from '../state/message-chunk.ts';
+import { MessageChunk } from '../state/message-chunk.ts';
 import type { MessageStore } from '../state/message-store.ts';
 import type { QueueMessages } from '../state/queue-messages.ts';
 import type { Queue } from '../state/queue.ts';
@@ -19,6 +19,12 @@ export interface CapturedQueue {
   readonly lists: readonly CapturedList[];
 }
 
+/**
+ * The messages of a queue; null: it has none. The usual queue has a single chunk, and keeps no new object alive. Objects
+ * for each of 200,000 queues would make each minor collection take 50 ms.
+ */
+type Content = MessageChunk | readonly CapturedList[] | null;
+
 type QueueFlags = Pick<Queue, 'suspectBelow' | 'paused'>;
 
 const usualFlags: QueueFlags = { suspectBelow: 0, paused: false };
@@ -32,43 +38,43 @@ const queuesPerBin = 32;
  */
 export class QueueCapture {
   readonly #store: MessageStore;
-  /** The queues that are not in a bin yet. */
-  readonly #waiting: Queue[];
+  readonly #queues: readonly Queue[];
+  /** Of the first queues, which are captured. */
+  readonly #contents: Content[] = [];
   readonly #flags = new Map<Queue, QueueFlags>();
-  /** Null: there were no messages. */
-  readonly #saved = new Map<QueueMessages, readonly CapturedList[] | null>();
-  /** All hashes of a bin are below those of the next one. */
-  readonly #bins: CapturedQueue[][];
+  readonly #saved = new Map<QueueMessages, Content>();
+  /** Indexes of queues. All hashes of a bin are below those of the next one. */
+  readonly #bins: number[][];
   #isDone = false;
 
   constructor(store: MessageStore) {
     this.#store = store;
-    this.#waiting = [...store.queues.values()];
-    this.#waiting.forEach((queue) => {
+    this.#queues = [...store.queues.values()];
+    this.#queues.forEach((queue) => {
       const { suspectBelow, paused } = queue;
       if (suspectBelow !== 0 || paused) this.#flags.set(queue, { suspectBelow, paused });
     });
-    this.#bins = Array.from({ length: Math.ceil(this.#waiting.length / queuesPerBin) }, () => []);
+    this.#bins = Array.from({ length: Math.ceil(this.#queues.length / queuesPerBin) }, () => []);
     store.beginSnapshotEpoch(this);
   }
 
   save(messages: QueueMessages): void {
-    this.#saved.set(messages, messages.length === 0 ? null : listsOf(messages));
+    this.#saved.set(messages, contentOf(messages));
   }
 
   /** Captures up to that many further queues. */
   advance(count: number): void {
     if (this.#isDone) return;
-    for (const queue of this.#waiting.splice(Math.max(0, this.#waiting.length - count))) {
-      const { name, hash, list } = queue;
-      const { suspectBelow, paused } = this.#flags.get(queue) ?? usualFlags;
-      const saved = this.#saved.get(list);
-      const lists = saved === undefined && list.length > 0 ? listsOf(list) : saved;
-      if (!lists && !paused) continue;
-      const bin = this.#bins[Math.floor((hash / 2 ** 32) * this.#bins.length)]!;
-      bin.push({ name, hash, suspectBelow, paused, lists: lists ?? noMessages });
+    const contents = this.#contents;
+    for (const end = Math.min(this.#queues.length, contents.length + count); contents.length < end;) {
+      const queue = this.#queues[contents.length]!;
+      const saved = this.#saved.get(queue.list);
+      const content = saved === undefined ? contentOf(queue.list) : saved;
+      if (content !== null || this.#flags.get(queue)?.paused === true)
+        this.#bins[Math.floor((queue.hash / 2 ** 32) * this.#bins.length)]!.push(contents.length);
+      contents.push(content);
     }
-    if (this.#waiting.length > 0) return;
+    if (contents.length < this.#queues.length) return;
     this.#isDone = true;
     this.#saved.clear();
     this.#store.endCapture();
@@ -81,8 +87,22 @@ export class QueueCapture {
   /** The queues that had messages or were paused: by hash, which avoids sorting all names at once, and then by name. */
   *sorted(): Generator<CapturedQueue, void> {
     this.finish();
-    for (const bin of this.#bins) yield* bin.sort((a, b) => a.hash - b.hash || (a.name < b.name ? -1 : 1));
+    for (const bin of this.#bins)
+      yield* bin.map((index) => this.#captured(index)).sort((a, b) => a.hash - b.hash || (a.name < b.name ? -1 : 1));
   }
+
+  #captured(index: number): CapturedQueue {
+    const [queue, content = null] = [this.#queues[index]!, this.#contents[index]];
+    const { suspectBelow, paused } = this.#flags.get(queue) ?? usualFlags;
+    const lists = content instanceof MessageChunk ? [{ priority: defaultPriority, chunks: [content] }] : content;
+    return { name: queue.name, hash: queue.hash, suspectBelow, paused, lists: lists ?? noMessages };
+  }
+}
+
+function contentOf(messages: QueueMessages): Content {
+  if (messages.length === 0) return null;
+  const lists = listsOf(messages);
+  return lists.length === 1 && lists[0]!.chunks.length === 1 ? lists[0]!.chunks[0]! : lists;
 }
 
 /** The default priority comes first, so that it need not be written. */
