@@ -41,7 +41,10 @@ export function readSecretFile(path: string, source: string): Buffer {
   throw new CommandError(exitCodes.usage, `${source}: the file that it names does not exist`);
 }
 
-/** Returns the memory of the machine or container, and the limit of this process's heap. */
+/** The heap of a node without clients and messages. */
+const programHeapBytes = 32 * 2 ** 20;
+
+/** Returns the memory of the machine or container, and the heap that the program itself leaves. */
 export function measureMemory(): { readonly memoryBytes: number; readonly heapBytes: number } {
   // Zero, or a value above the machine's memory, means that the process has no limit.
   const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity);
@@ -49,7 +52,7 @@ export function measureMemory(): { readonly memoryBytes: number; readonly heapBy
   const options = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
   const [, mebibytes] = [...options.matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1) ?? [];
   const heapBytes = Math.min(Number(mebibytes ?? Infinity) * 2 ** 20, getHeapStatistics().heap_size_limit);
-  return { memoryBytes, heapBytes };
+  return { memoryBytes, heapBytes: Math.max(heapBytes / 4, heapBytes - programHeapBytes) };
 }
 
 /** Returns the broker's settings that the node of this data directory has applied last; null if that is unknown. */

@@ -43,7 +43,7 @@ const windowBytes = 32 * mebibyte;
 const uncommittedBytesMax = 256 * mebibyte;
 /** A node that receives the master's messages too slowly loses its channel. */
 const unsentBytesMax = 64 * mebibyte;
-/** The rest of the heap is for the program, its connections and garbage. */
+/** The rest of the heap is for connections, caches and garbage. */
 const stateHeapShare = 0.6;
 
 export interface NodeLimits {

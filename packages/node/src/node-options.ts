@@ -203,7 +203,7 @@ export interface LimitOptions extends StompLimits {
   readonly halfSentBytes: number;
   /** Memory for the index of waiting messages before SENDs are refused. */
   readonly indexBytes: number;
-  /** The size of the heap for lasting objects at which the process ends. Absent: unknown. */
+  /** The heap for lasting objects, less that of the program itself. Beyond it, the process ends. Absent: unknown. */
   readonly heapBytes?: number;
   readonly connections: number;
   /** Messages that may wait for a topic subscription before its client is disconnected as too slow. */

@@ -26,8 +26,10 @@ export function memoryBytesOf(message: { readonly headerBlock: Uint8Array; reado
 
 /** 16 bytes in its chunk and 8 for the dispatcher's notes, if any; chunks are seldom full. */
 const messageIndexBytes = 32;
-/** A queue with messages. */
-export const queueHeapBytes = 1536;
+/** What a queue with messages counts towards `limits.indexBytes`. */
+const queueIndexBytes = 1536;
+/** A queue with messages, with its account and the master's entries. A lower price would let queues end a node. */
+export const queueHeapBytes = 2560;
 /** A message that waits for another broker, or for a copy of its record. */
 export const unqueuedHeapBytes = 256;
 /** A job, besides its place in the index: the master keeps its due time in a heap and in a map (`DelayedMessages`). */
@@ -35,12 +37,12 @@ export const jobHeapBytes = 128;
 
 /** Approximate memory in bytes for the state of that many messages and queues. */
 export function indexBytesOf(messages: number, queues: number): number {
-  return messages * messageIndexBytes + queues * queueHeapBytes;
+  return messages * messageIndexBytes + queues * queueIndexBytes;
 }
 
 /** Approximate memory in bytes for a declaration with its entries in indexes, and for its compiled selector. */
 export function declarationBytesOf(declaration: Declaration): number {
-  const bytes = 512 + 2 * declaration.queue.length;
+  const bytes = 768 + 2 * declaration.queue.length;
   if (!isTopicSource(declaration)) return bytes;
   const { topic, selector } = declaration;
   return bytes + 256 * splitComposite(topic).length + 2 * topic.length + 16 * selector.length;
