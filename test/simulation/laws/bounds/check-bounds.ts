@@ -22,6 +22,8 @@ const habitsMs = 24_000;
 /** A wild client that a full queue blocks gives up soon. */
 const wildPatienceMs = 200;
 const workCount = 4;
+/** The drawn delays are shorter. */
+const dueMs = 1600;
 
 /** The law of bounds. It acts after the steps of a run that has a `repetition`. */
 export function checkBounds(scene: Scene, stage: Backstage): LawCheck {
@@ -66,6 +68,8 @@ class BoundsTrial {
       this.#checkMemory();
       await this.#probe(quietHost, this.#mustLeaveRoom());
     }
+    // The delayed messages of the wild clients come first.
+    await this.#stage.pass(dueMs);
     await this.#probe(this.#plan.host, false);
     await this.#work();
     await this.#drain();
