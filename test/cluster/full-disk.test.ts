@@ -67,7 +67,12 @@ t.test('a master that cannot write stops with a remedy, and a slave takes over w
 });
 
 /** Sends messages until one is refused. Resolves with the number of receipts and the ERROR. */
-async function sendUntilRefused(node: ProcessNode, from: number, destination = '/queue/kept', bytes = 1000): Promise<{ receipts: number; error: RawFrame }> {
+async function sendUntilRefused(
+  node: ProcessNode,
+  from: number,
+  destination = '/queue/kept',
+  bytes = 1000,
+): Promise<{ receipts: number; error: RawFrame }> {
   const client = await RawClient.connected(node.stompPort);
   for (let i = from; ; i++) {
     client.say(`SEND\ndestination:${destination}\nreceipt:${i}\n\n${String(i).padEnd(bytes, '.')}\0`);

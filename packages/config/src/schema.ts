@@ -219,7 +219,10 @@ const journal = sectionKey('The replicated journal on disk.', {
     ['always', 'interval', 'never'],
     'When writes are synced to disk: before they are confirmed (`always`), every second (`interval`), or when the operating system decides (`never`). With `always`, a receipt means that a majority of the nodes has the message on disk. With the others, a power failure can lose acknowledged messages.',
   ).prefault('always'),
-  segmentBytes: bytesKey('64KiB', 'Size of one journal file (segment), at most 2 GiB. A node uses at most a sixteenth of its file system.').prefault('64MiB'),
+  segmentBytes: bytesKey(
+    '64KiB',
+    'Size of one journal file (segment), at most 2 GiB. A node uses at most a sixteenth of its file system.',
+  ).prefault('64MiB'),
   snapshotBytes: bytesKey(
     '64KiB',
     'How much the journal grows, or how much of it becomes obsolete, before the node takes a snapshot and can delete older files. Default: `segmentBytes`.',

@@ -13,7 +13,10 @@ const after = (delayMs: number, repeat = 0) => ({ schedule: { delayMs, periodMs:
 const heapOf = (bench: Bench): number => bench.broker.replica.state.costs.all.heapBytes;
 const errors = (effects: readonly Effect[]): string[] =>
   effects.flatMap((one) => (one.type === 'closeSession' ? [one.message] : []));
-const shop = { hostBytesMax: (host: string) => (host === 'shop' ? 10 * kibibyte : Infinity), limitedHostCount: () => 1 };
+const shop = {
+  hostBytesMax: (host: string) => (host === 'shop' ? 10 * kibibyte : Infinity),
+  limitedHostCount: () => 1,
+};
 
 function commit(of: string, acked: readonly number[], destinations: readonly string[]): UnsentRequest {
   return {
@@ -42,7 +45,8 @@ t.test('refused messages leave streams of their topics only within the share of 
 
 t.test('a job runs although its topic has gained more queues than the limits allow, one run at a time', async (t) => {
   const bench = new Bench({ indexBytesMax: indexBytesOf(50, 50) });
-  const durable = (i: number): UnsentRequest => withOptions(subscribe(`c${i}`, 1, '/topic/t'), { durableName: `s${i}` });
+  const durable = (i: number): UnsentRequest =>
+    withOptions(subscribe(`c${i}`, 1, '/topic/t'), { durableName: `s${i}` });
   bench.do(send('p', '/topic/t', 'first', after(100)), send('p', '/topic/t', 'second', after(200)));
   bench.do(...times(100, durable));
   const first = bench.pass(1000);
@@ -76,7 +80,10 @@ t.test('dead letters do not renew the credit of transactions', async (t) => {
     bench.do(end(name, 'clean'));
     return !isRefused;
   };
-  t.same(times(5, (i) => round(`w${i}`)), [true, true, true, false, false]);
+  t.same(
+    times(5, (i) => round(`w${i}`)),
+    [true, true, true, false, false],
+  );
   const dead = defaultPolicy.deadLetterQueue!;
   t.equal(depthOf(bench, dead), 60);
   bench.do(settle('d', 1, 'ack', tags(bench.do(subscribe('d', 1, dead)))));
@@ -91,7 +98,11 @@ t.test('x-expires gets an ERROR if there is no room for it, except from the work
   t.match(closed[0], /^x-expires: .*take their share of the heap/);
   t.equal(declarations.size, 20 - closed.length);
 
-  const effects = bench.do(send('q', '/queue/work', 'y'), expire('q', '/queue/new', true), send('q', '/queue/new', 'x'));
+  const effects = bench.do(
+    send('q', '/queue/work', 'y'),
+    expire('q', '/queue/new', true),
+    send('q', '/queue/new', 'x'),
+  );
   t.same([replies(effects), depthOf(bench, '/queue/new')], [['q', 'q store-full'], 0], 'the SEND has no effect');
   t.equal(errors(bench.do(expire('tx', '/queue/new', true))).length, 1, 'a SEND in a transaction');
 

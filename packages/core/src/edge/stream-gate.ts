@@ -58,7 +58,8 @@ export class StreamGate {
       const { recheck, ...checked } = request;
       if (recheck !== undefined) return this.#recheck(session, checked, recheck);
     }
-    if (request.type === 'expireQueue' && this.#mayBeRefused(request)) return this.#awaitExpiry(session, request, effects);
+    if (request.type === 'expireQueue' && this.#mayBeRefused(request))
+      return this.#awaitExpiry(session, request, effects);
     if (!isStreamRequest(request)) return this.#sessions.handle(session, request, effects);
     const needed = this.#findNeeded(request);
     if (needed === null) {

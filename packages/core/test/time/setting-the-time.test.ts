@@ -2,7 +2,19 @@ import t from 'tap';
 import { endlessRepeat } from '../../src/index.ts';
 import type { MessageSchedule } from '../../src/index.ts';
 import { ClockBench, day, hour } from '../support/clock-bench.ts';
-import { delay, deliveries, end, everywhere, newMessage, replies, send, session, settle, subscribe, tags } from '../support/test-bench.ts';
+import {
+  delay,
+  deliveries,
+  end,
+  everywhere,
+  newMessage,
+  replies,
+  send,
+  session,
+  settle,
+  subscribe,
+  tags,
+} from '../support/test-bench.ts';
 
 const q = '/queue/q';
 function schedule(options: Partial<MessageSchedule>): { readonly schedule: MessageSchedule } {
@@ -152,7 +164,8 @@ t.test('large jobs are read a few at a time when the time is set', async (t) => 
   const records = { payload: () => null, read: (positions: readonly number[]) => void reads.push(positions.length) };
   const clocks = new ClockBench(30 * day, { records });
   const message = { ...newMessage('', schedule({ delayMs: hour })), body: new Uint8Array(4 * 1024 * 1024) };
-  for (let i = 0; i < 5; i++) clocks.bench.do({ type: 'send', session: session('p'), destination: '/topic/t', message });
+  for (let i = 0; i < 5; i++)
+    clocks.bench.do({ type: 'send', session: session('p'), destination: '/topic/t', message });
   clocks.offMs = 0;
   clocks.bench.broker.setTime();
   clocks.bench.pass(1000);

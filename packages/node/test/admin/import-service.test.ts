@@ -36,7 +36,7 @@ class Bench {
         },
       } as unknown as Clock,
       broker: this.broker,
-      limits: { commandBytesMax: 10_000, storeBytesMax: Infinity, indexBytesMax: Infinity },
+      limits: { commandBytesMax: 10_000, storeBytesMax: Infinity, indexBytesMax: Infinity, heapBytesMax: Infinity },
       sendsRefused: () => this.refused,
       requests: this.network.join('a'),
     });

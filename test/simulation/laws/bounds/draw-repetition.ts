@@ -7,6 +7,8 @@ import type { BrokerName, Entry, Habit, Headers, Run, Settings } from '../run.ts
 import { ownNames, quietHost, smallMachine } from './repetition.ts';
 
 const habitCount = 16;
+/** Such SENDs take most of their room after their RECEIPT. The swarm alone draws this in one of thousands of runs. */
+const repeatedLater: Headers = { AMQ_SCHEDULED_DELAY: '1000', AMQ_SCHEDULED_PERIOD: '1', AMQ_SCHEDULED_REPEAT: '3' };
 
 /** Such a seed takes about four times as long as another one. */
 export const isRepeating = (seed: number): boolean => seed % 20 === 7;
@@ -23,7 +25,8 @@ export function drawRepeatingRun(seed: number, swarm: Swarm): Run {
   const brokers: readonly BrokerName[] = isLinked ? ['paris', 'rome'] : ['paris'];
   const machine = random.chance(0.7) ? smallMachine : { ...smallMachine, diskBytes: 1024 ** 3 };
   const hasOwnLimit = machine === smallMachine && random.chance(0.3);
-  const habits = Array.from({ length: habitCount }, () => drawHabit(swarm, random.pick(brokers)));
+  const always = seed % 80 === 47 ? repeatedLater : {};
+  const habits = Array.from({ length: habitCount }, () => drawHabit(swarm, random.pick(brokers), always));
   // Large messages would fill a host at once, and leave the other habits nothing to do.
   if (random.chance(0.8)) habits.sort((one, other) => paddingOf(one) - paddingOf(other));
   return {
@@ -77,7 +80,8 @@ function widen(random: SimRandom, policy: Entry): Entry {
   return { ...Object.fromEntries(values), host: '*', match };
 }
 
-function drawHabit(swarm: Swarm, broker: BrokerName): Habit {
+/** `always`: headers of each SEND. */
+function drawHabit(swarm: Swarm, broker: BrokerName, always: Headers): Habit {
   const { random } = swarm;
   const command = random.pick(['SEND', 'SEND', 'SUBSCRIBE'] as const);
   const names = new RegExp(`(?:${swarm.names.join('|')})(?![\\w.])`, 'g');
@@ -88,7 +92,7 @@ function drawHabit(swarm: Swarm, broker: BrokerName): Habit {
   const headers: Headers = {
     ...Object.fromEntries(drawn.map(([name, value]) => [name, vary(value, 0.6)])),
     destination: vary(swarm.destination(command), 0.35),
-    ...(command === 'SUBSCRIBE' && { id: '{n}' }),
+    ...(command === 'SUBSCRIBE' ? { id: '{n}' } : always),
   };
   const frame = { command, headers, ...(command === 'SEND' && { padding: random.pick([0, 0, 900, 8000]) }) };
   const inTransaction = { transaction: 't' };

@@ -1,4 +1,13 @@
-import { hasHostMark, hostOf, inHostOf, isRetainedQueue, isTopic, jobQueue, topicOfRetained, virtualTopicOf } from '@lockstep/kernel';
+import {
+  hasHostMark,
+  hostOf,
+  inHostOf,
+  isRetainedQueue,
+  isTopic,
+  jobQueue,
+  topicOfRetained,
+  virtualTopicOf,
+} from '@lockstep/kernel';
 
 import type { SequencedMessage } from '../../model/commands/sequenced-message-reader.ts';
 import type { Declaration } from '../../model/declarations.ts';
