@@ -10,6 +10,7 @@ import {
 } from '../model/declaration-encoding.ts';
 import type { AttachedConsumer, ConsumerRequest, NodeMessage } from '../protocol/messages.ts';
 import type { Cancel } from '../time/timers.ts';
+import type { NetCost } from './admission/net-cost.ts';
 import type { AttachedNode } from './attached-node.ts';
 import type { DeclaredQueues } from './declared-queues.ts';
 import type { EdgeConnection } from './edge-connection.ts';
@@ -268,8 +269,11 @@ export class BoundConsumers {
     if (unclaimed !== undefined && this.#unclaimed.delete(queue)) return unclaimed;
     if (isReattached || (kind === 'durable-owner' && state.declarations.get(queue) !== undefined)) return null;
     if (limits.isPaidFor(wanted)) return null;
-    const cost = limits.newCost().addDeclaration(wanted, state.declarations.get(declarationKey(wanted)));
-    return limits.admit(kind === 'durable-owner' ? cost.addDeclared(queue, bindingReserveBytes) : cost);
+    const price = (): NetCost =>
+      limits.newCost().addDeclaration(wanted, state.declarations.get(declarationKey(wanted)));
+    // That room is not reserved, or the binding itself could not use it.
+    const refusal = kind === 'durable-owner' ? limits.check(price().addDeclared(queue, bindingReserveBytes)) : null;
+    return refusal ?? limits.admit(price());
   }
 
   #answer({ connection, attachedNode }: Pending, consumerRequest: ConsumerRequest, refusal: Refusal | null): void {

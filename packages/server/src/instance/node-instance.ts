@@ -146,8 +146,7 @@ export class NodeInstance {
     const { secret, certificates } = this.#resources;
     const [clock, random, version] = [this.#clock, new NodeRandom(), programVersion()];
     logStart(log, settings, version);
-    const keepAlive = new KeepAlive(settings.keepAliveMs);
-    const lookups = createHostLookups();
+    const [keepAlive, lookups] = [new KeepAlive(settings.keepAliveMs), createHostLookups()];
     const links = new LinkDialler(certificates.links, keepAlive, lookups);
     const destinations = new DestinationPolicies(settings.destinations, settings.security.virtualHosts);
     const slots = ConnectionSlots.ofProcess(settings, log);

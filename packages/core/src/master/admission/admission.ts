@@ -145,6 +145,11 @@ export class CostAdmission {
     return !this.#ofExchanges.has(queue) && !this.#ofJobs.has(queue);
   }
 
+  /** Like `admit`, but without credit, and it reserves nothing. */
+  check(cost: NetCost): Refusal | null {
+    return this.#refusalOf(cost, 'request');
+  }
+
   /** Like `admit`, for the commands of several requests. False: each must be checked by itself. */
   admitAll(commands: readonly Uint8Array[]): boolean {
     const cost = this.costOf(commands);
