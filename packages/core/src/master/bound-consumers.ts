@@ -10,6 +10,7 @@ import {
 } from '../model/declaration-encoding.ts';
 import type { AttachedConsumer, ConsumerRequest, NodeMessage } from '../protocol/messages.ts';
 import type { Cancel } from '../time/timers.ts';
+import type { NetCost } from './admission/net-cost.ts';
 import type { AttachedNode } from './attached-node.ts';
 import type { DeclaredQueues } from './declared-queues.ts';
 import type { EdgeConnection } from './edge-connection.ts';
@@ -255,9 +256,8 @@ export class BoundConsumers {
       return false;
     }
     if (wanted.kind === 'durable-owner') this.#unclaimed.set(wanted.queue, refusal);
-    // No client waits for these answers. A queue without its expiry still works, so its consumers can drain it.
-    const isAuxiliary = wanted.kind === 'durable-owner' || wanted.kind === 'expiry';
-    this.#answer(pending, consumerRequest, isAuxiliary ? null : refusal);
+    // The binding that follows an owner gets its refusal.
+    this.#answer(pending, consumerRequest, wanted.kind === 'durable-owner' ? null : refusal);
     return true;
   }
 
@@ -268,8 +268,12 @@ export class BoundConsumers {
     const unclaimed = kind === 'binding' ? this.#unclaimed.get(queue) : undefined;
     if (unclaimed !== undefined && this.#unclaimed.delete(queue)) return unclaimed;
     if (isReattached || (kind === 'durable-owner' && state.declarations.get(queue) !== undefined)) return null;
-    const cost = limits.newCost().addDeclaration(wanted, state.declarations.get(declarationKey(wanted)));
-    return limits.admit(kind === 'durable-owner' ? cost.addDeclared(queue, bindingReserveBytes) : cost);
+    if (limits.isPaidFor(wanted)) return null;
+    const price = (): NetCost =>
+      limits.newCost().addDeclaration(wanted, state.declarations.get(declarationKey(wanted)));
+    // That room is not reserved, or the binding itself could not use it.
+    const refusal = kind === 'durable-owner' ? limits.check(price().addDeclared(queue, bindingReserveBytes)) : null;
+    return refusal ?? limits.admit(price());
   }
 
   #answer({ connection, attachedNode }: Pending, consumerRequest: ConsumerRequest, refusal: Refusal | null): void {
