@@ -161,6 +161,7 @@ t.test('a login opens a session, which is used by cookie or token until the logo
     user: 'root',
     groups: ['root'],
     administers: true,
+    watches: true,
     tokens: false,
   });
   const { token } = (await (await logIn({ login: 'reader', passcode: 'secret', bearer: true })).json()) as {

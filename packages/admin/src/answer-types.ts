@@ -1,4 +1,7 @@
 /** The types of the API's answers, for the console. They do not need the types of Node.js. */
+import type { QueueStatus } from '@lockstep/core';
+import type { ExchangeType } from '@lockstep/kernel';
+
 export type { ChangeResult, PolicyInForce, SettingsHistoryItem, SettingsView } from '@lockstep/config';
 export type { QueueStatus } from '@lockstep/core';
 export type {
@@ -35,4 +38,37 @@ export interface ListedHost {
   readonly maxConnections: number;
   readonly maxBytes: number;
   readonly administers: boolean;
+}
+
+/** An item of `GET /api/v1/hosts/queues`. Its names are those that the clients of its host use. */
+export interface HostQueue extends QueueStatus {
+  readonly host: string;
+}
+
+/** An item of `GET /api/v1/hosts/connections`. */
+export interface HostConnections {
+  readonly host: string;
+  readonly node: string;
+  readonly connections: number;
+}
+
+/** A way by which messages leave an exchange. */
+export interface ExchangeBinding {
+  /** `/exchange/NAME/KEY`. */
+  readonly address: string;
+  readonly topic: string;
+  /** Null: connected clients subscribe to the topic. */
+  readonly queue: string | null;
+  readonly consumers: number;
+  readonly messages: number;
+}
+
+/** An item of `GET /api/v1/exchanges`. */
+export interface ListedExchange {
+  readonly name: string;
+  readonly type: ExchangeType;
+  /** The pattern of its topics; null: each exchange that the name covers has a topic of its own. */
+  readonly topics: string | null;
+  readonly isBuiltIn: boolean;
+  readonly bindings: { readonly items: readonly ExchangeBinding[]; readonly count: number };
 }

@@ -147,7 +147,7 @@ function withPlainTexts<Value>(host: string, value: Value): Value {
   return JSON.parse(withPlainNames(host, JSON.stringify(value))) as Value;
 }
 
-function plainQueue<Queue extends Pick<QueueStatus, 'name' | 'topic'>>(queue: Queue): Queue {
+export function plainQueue<Queue extends Pick<QueueStatus, 'name' | 'topic'>>(queue: Queue): Queue {
   return { ...queue, name: plainName(queue.name), topic: queue.topic && plainName(queue.topic) };
 }
 

@@ -14,12 +14,12 @@ import { isRabbitMqRoute } from '../login/rights.ts';
 export type Scope = 'host' | 'hosts' | 'broker';
 
 const ofOneHost: readonly RegExp[] = [
-  /^\/api\/v1\/(?:status|session\/actions|policy|topic-drops|subscriptions|alarms|events|explain|retry)$/,
+  /^\/api\/v1\/(?:status|session\/actions|policy|topic-drops|subscriptions|exchanges|alarms|events|explain|retry)$/,
   /^\/api\/v1\/(?:queues|topics|connections|jobs)(?:\/|$)/,
   /^\/api\/(?!v1\/).*\/:vhost(?:\/|$)/,
 ];
 const ofAllHosts: readonly RegExp[] = [
-  /^\/(?:metrics|api\/v1\/hosts)$/,
+  /^\/(?:metrics|api\/v1\/hosts(?:\/queues|\/connections)?)$/,
   /^\/api\/(?:queues|exchanges|bindings|connections|channels|consumers|shovels|federation-links|vhosts|overview)$/,
 ];
 

@@ -35,6 +35,7 @@ const sessionSchema = {
       user,
       groups: z.array(z.string()).meta({ description: 'Groups of the user' }),
       administers: z.boolean().meta({ description: 'Whether the user has all rights' }),
+      watches: z.boolean().meta({ description: 'Whether the user may see the whole broker, with all virtual hosts' }),
     }),
   },
 };
@@ -134,18 +135,19 @@ function addSessionRoutes(server: TypedServer, gate: AdminAuthenticator | null):
   server.get('/api/v1/session', { schema: sessionSchema }, async (request, reply) => {
     await gate?.findRefusal('status');
     if (gate === null || gate.isOpen)
-      return reply.send({ needed: false, tokens: false, user: null, groups: [], administers: true });
+      return reply.send({ needed: false, tokens: false, user: null, groups: [], administers: true, watches: true });
     const access = await gate.accessOf(credentialsOf(request), clientOf(request));
     if (typeof access === 'string' && isUnchecked(access)) return reply.code(503).send({ reason: access });
     const tokens = gate.security.acceptsTokens;
     if (typeof access === 'string')
-      return reply.send({ needed: true, tokens, user: null, groups: [], administers: false });
+      return reply.send({ needed: true, tokens, user: null, groups: [], administers: false, watches: false });
     return reply.send({
       needed: true,
       tokens,
       user: access.user,
       groups: access.groups ?? [],
       administers: gate.explainMissingRight(access, 'administer', null) === null,
+      watches: access.denies('see', null) === null,
     });
   });
 

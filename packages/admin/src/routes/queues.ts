@@ -9,6 +9,7 @@ import type { DestinationPolicies, MessagesPage, QueueAdminView } from '@lockste
 import { isHiddenTopic } from '@lockstep/stomp-server';
 
 import { accountSchema } from '../account-schema.ts';
+import type { HostQueue } from '../answer-types.ts';
 import { countSchema, nodeIdSchema, listAnswer, streamList } from '../answers.ts';
 import { refuseCrossOriginRequests } from '../guards.ts';
 import { numberFrom, queueName, textWhere, listQuery, inputOf } from '../inputs.ts';
@@ -49,6 +50,10 @@ const status = {
 };
 
 const queueStatus: z.ZodType<QueueStatus> = z.object(status).meta({ id: 'Queue', description: 'Summary of a queue' });
+
+export const hostQueueSchema: z.ZodType<HostQueue> = z
+  .object({ ...status, host: z.string().meta({ description: 'Its virtual host; `/`: the default one' }) })
+  .meta({ id: 'HostQueue' });
 
 const queueView: z.ZodType<QueueAdminView & { readonly policy: PolicyInForce }> = z
   .object({

@@ -1,0 +1,146 @@
+import type { FastifyRequest } from 'fastify';
+import { z } from 'zod';
+import { splitComposite } from '@lockstep/core';
+import {
+  addressOfTopic,
+  allTopics,
+  bareName,
+  builtInExchanges,
+  exchangeAddress,
+  ExchangeNames,
+  exchangeTypes,
+  hostOf,
+  isNamedTopic,
+  plainName,
+  rootOfEntry,
+  topicExchange,
+  topicNamed,
+} from '@lockstep/kernel';
+import type { DestinationPolicies } from '@lockstep/node';
+
+import type { ExchangeBinding, ListedExchange } from '../answer-types.ts';
+import { countSchema, missingMembersHeader } from '../answers.ts';
+import { hostOfRequest } from '../hosts/scopes.ts';
+import { listExchanges } from '../rabbitmq/exchanges.ts';
+import type { TypedServer } from '../typed-server.ts';
+import { sees, visibleQueues } from '../visible.ts';
+
+const bindingsMax = 200;
+
+const binding: z.ZodType<ExchangeBinding> = z.object({
+  address: z
+    .string()
+    .meta({ description: 'The exchange with the binding key', example: exchangeAddress('chat', 'room.#') }),
+  topic: z.string().meta({ description: 'The topic or pattern that this stands for' }),
+  queue: z.string().nullable().meta({ description: 'The queue that collects it; null: clients subscribe to it' }),
+  consumers: countSchema('Consumers of the queue, or subscribers of the topic'),
+  messages: countSchema('Messages that wait for them'),
+});
+
+const exchange: z.ZodType<ListedExchange> = z
+  .object({
+    name: z.string().meta({ description: 'With a `*` at its end: all exchanges that begin with the rest' }),
+    type: z.enum(exchangeTypes),
+    topics: z.string().nullable().meta({ description: 'Pattern of its topics; null: each exchange has its own' }),
+    isBuiltIn: z.boolean().meta({ description: 'Whether it works without an entry in the settings, and has none' }),
+    bindings: z
+      .object({ items: z.array(binding), count: countSchema('Number of bindings, listed or not') })
+      .meta({ description: `The first ${bindingsMax} of those that the user may see` }),
+  })
+  .meta({ id: 'Exchange' });
+
+const schema = {
+  summary: 'The exchanges, with the queues and subscribers that get their messages',
+  description: `The header \`${missingMembersHeader}\` names nodes that did not answer.`,
+  answers: { 200: z.array(exchange) },
+};
+
+type Receiver = Omit<ExchangeBinding, 'address'>;
+
+/** The queues that collect topics, by a policy or by a subscription. Empty, unused queues are in no list of queues. */
+async function findBoundQueues(request: FastifyRequest, policies: DestinationPolicies): Promise<readonly Receiver[]> {
+  const { node, access } = request;
+  const host = hostOfRequest(request);
+  const declared = new Map<string, string[]>();
+  for (const { queue, topic } of policies.collectors) {
+    const name = plainName(queue);
+    if (hostOf(queue) === host && sees(access, name))
+      declared.set(name, [...(declared.get(name) ?? []), plainName(topic)]);
+  }
+  const found: Receiver[] = [];
+  const search = declared.size > 0 ? '' : topicNamed('');
+  for await (const queues of visibleQueues(node.services.queueAdmin, access, search)) {
+    for (const { name: queue, topic: bound, consumers, depth: messages, stream } of queues) {
+      const topics = new Set([...(declared.get(queue) ?? []), ...(bound === null ? [] : splitComposite(bound))]);
+      for (const topic of topics)
+        found.push({ topic, queue, consumers, messages: stream === undefined ? messages : 0 });
+      declared.delete(queue);
+    }
+  }
+  for (const [queue, topics] of declared)
+    for (const topic of new Set(topics)) found.push({ topic, queue, consumers: 0, messages: 0 });
+  return found;
+}
+
+/** The exchanges whose topics need no entry in the settings. */
+const unlisted = new ExchangeNames(
+  ['amq.direct', 'amq.fanout'].map((name) => ({ name, type: builtInExchanges.get(name)! })),
+);
+
+/** Returns the name of the entry to which a topic or pattern belongs, and the address that subscribes to it. */
+function locate(pattern: string, declared: ExchangeNames): { readonly entry: string; readonly address: string } {
+  const keys = pattern.replace(/(?<=[./])>(?=\.|$)/g, '#');
+  for (const names of [declared, unlisted]) {
+    const found = names.ofTopic(pattern);
+    if (found === undefined) continue;
+    const hasKeys = found.type === 'topic' || found.type === 'direct';
+    const address = (hasKeys ? addressOfTopic(found, keys) : null) ?? exchangeAddress(found.name, '');
+    return { entry: names.entryOf(found.name)!.name, address };
+  }
+  return { entry: topicExchange, address: exchangeAddress(topicExchange, bareName(keys)) };
+}
+
+export function addExchangeRoute(
+  server: TypedServer,
+  exchanges: (host: string) => ExchangeNames,
+  policies: DestinationPolicies,
+): void {
+  server.get('/api/v1/exchanges', { schema }, async (request, reply) => {
+    const declared = exchanges(hostOfRequest(request));
+    const { items: topics, missing } = await request.node.services.clients.all('topics');
+    if (missing.length > 0) reply.header(missingMembersHeader, missing.join(','));
+    const subscribed = topics
+      .filter(({ name }) => sees(request.access, name))
+      .map(({ name, consumers, waitingMessages }) => ({
+        topic: name,
+        queue: null,
+        consumers,
+        messages: waitingMessages,
+      }));
+    const bindings = new Map<string, ExchangeBinding[]>();
+    for (const receiver of [...(await findBoundQueues(request, policies)), ...subscribed]) {
+      if (!isNamedTopic(receiver.topic)) continue;
+      const { entry, address } = locate(receiver.topic, declared);
+      const one = { address, ...receiver };
+      if (bindings.get(entry)?.push(one) === undefined) bindings.set(entry, [one]);
+    }
+    // The exchange without a name is RabbitMQ's way to write a queue, which Lockstep refuses.
+    const visible = listExchanges(request, exchanges).filter(({ name }) => name !== '');
+    const listed = visible.map((shown): ListedExchange => {
+      const { name, type } = shown;
+      const entry = declared.entries.find((one) => one.name === name);
+      const root = rootOfEntry(entry ?? shown);
+      const all = bindings.get(name) ?? [];
+      const pattern = name === topicExchange ? allTopics : root && `${root}.>`;
+      return {
+        name,
+        type,
+        // An entry can give a built-in exchange a topic that the user may not see.
+        topics: entry === undefined || sees(request.access, pattern ?? allTopics) ? pattern : null,
+        isBuiltIn: entry === undefined,
+        bindings: { items: all.slice(0, bindingsMax), count: all.length },
+      };
+    });
+    return reply.send(listed);
+  });
+}
