@@ -7,6 +7,8 @@ import { DocumentationLink } from './documentation.tsx';
 import { Navigation } from './navigation.tsx';
 import { ApiPage } from './pages/api/api-page.tsx';
 import { Connections } from './pages/connections.tsx';
+import { ExchangePage, Exchanges } from './pages/exchanges.tsx';
+import { Hosts } from './pages/hosts.tsx';
 import { LinksPage } from './pages/links/links-page.tsx';
 import { Nodes } from './pages/nodes.tsx';
 import { Overview } from './pages/overview.tsx';
@@ -29,7 +31,9 @@ import { brokerStatus } from './standing.ts';
 const pages: Readonly<Record<string, () => JSX.Element>> = {
   '': Overview,
   nodes: Nodes,
+  hosts: Hosts,
   queues: Queues,
+  exchanges: Exchanges,
   topics: Topics,
   subscriptions: Subscriptions,
   connections: Connections,
@@ -42,6 +46,7 @@ const pages: Readonly<Record<string, () => JSX.Element>> = {
 };
 
 function Page({ page, name }: Route): JSX.Element {
+  if (page === 'exchange') return <ExchangePage key={name} name={name} />;
   const destination = `/${page}/${name}`;
   const kind = name === '' ? null : kindOf(destination);
   if (kind?.endsWith('topic') === true) return <TopicPage key={destination} topic={destination} />;

@@ -1,11 +1,10 @@
 import type { ListedHost } from '@lockstep/admin/types';
-import { defaultHost } from '@lockstep/kernel';
 import { signal } from '@preact/signals';
 import type { ReadonlySignal } from '@preact/signals';
 
 import { ask, whenLoggedOut } from './api/ask.ts';
 import { useResource } from './api/polled-resource.ts';
-import { currentHost, hostHref, knownHosts } from './virtual-host.ts';
+import { currentHost, hasHosts, hostHref, knownHosts } from './virtual-host.ts';
 
 /** The response to `GET /api/v1/session`. */
 export interface ConsoleSession {
@@ -17,6 +16,8 @@ export interface ConsoleSession {
   readonly user: string | null;
   /** Whether the user may change members, links and connections. */
   readonly administers: boolean;
+  /** Whether the user may see the whole broker. */
+  readonly watches: boolean;
 }
 
 const known = signal<ConsoleSession | null>(null);
@@ -65,9 +66,9 @@ export function administersHost(): boolean {
   return administers() || knownHosts.value.some((host) => host.name === currentHost && host.administers);
 }
 
-/** Whether the pages about the whole broker are open to the user. With virtual hosts, they are for its administrators. */
+/** Whether the pages about the whole broker are open to the user. With virtual hosts, they are for its administrators and watchers. */
 export function seesBroker(): boolean {
-  return administers() || knownHosts.value.every(({ name }) => name === defaultHost);
+  return known.value?.watches === true || !hasHosts();
 }
 
 export type DestinationAction = 'read' | 'write' | 'manage' | 'end';

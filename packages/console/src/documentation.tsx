@@ -14,11 +14,18 @@ const topics: DocumentationPage = {
   title: 'Topics and durable subscriptions',
   path: 'docs/clients/topics.md',
 };
+const exchanges: DocumentationPage = {
+  title: 'Exchanges',
+  path: 'docs/clients/topics.md#rabbitmqs-exchanges',
+};
 
 /** Documentation by page name, as in the URL. */
 const documentation: Readonly<Record<string, DocumentationPage>> = {
   '': { title: 'Web console', path: 'docs/operate/console.md' },
   nodes: { title: 'Membership', path: 'docs/operate/membership.md' },
+  hosts: { title: 'Virtual hosts', path: 'docs/operate/virtual-hosts.md' },
+  exchanges,
+  exchange: exchanges,
   queues,
   queue: queues,
   'temp-queue': queues,

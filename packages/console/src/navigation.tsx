@@ -1,4 +1,3 @@
-import { defaultHost } from '@lockstep/kernel';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 
@@ -10,7 +9,7 @@ import { brokerStatus, connectionProblem } from './standing.ts';
 import type { ConnectionProblem } from './standing.ts';
 import { setTheme, theme } from './theme.ts';
 import type { Theme } from './theme.ts';
-import { currentHost, hostHref, knownHosts } from './virtual-host.ts';
+import { currentHost, hasHosts, hostHref, knownHosts } from './virtual-host.ts';
 
 interface ShownEntry {
   readonly page: string;
@@ -20,13 +19,17 @@ interface ShownEntry {
   readonly single?: string;
   readonly isForAdministrators?: boolean;
   readonly isOfBroker?: boolean;
+  /** For the users of virtual hosts, and for administrators, who add the first one. */
+  readonly isAboutHosts?: boolean;
 }
 
 const entries: readonly ShownEntry[] = [
   { page: '', title: 'Overview', icon: 'overview', isOfBroker: true },
   { page: 'nodes', title: 'Nodes', icon: 'nodes', isOfBroker: true },
+  { page: 'hosts', title: 'Virtual hosts', icon: 'hosts', isAboutHosts: true },
   { page: 'queues', title: 'Queues', icon: 'queues', single: 'queue' },
   { page: 'topics', title: 'Topics', icon: 'topics', single: 'topic' },
+  { page: 'exchanges', title: 'Exchanges', icon: 'exchanges', single: 'exchange' },
   { page: 'subscriptions', title: 'Durable subscriptions', icon: 'subscriptions', single: 'dsub' },
   { page: 'connections', title: 'Connections', icon: 'connections' },
   { page: 'links', title: 'Network', icon: 'links', isOfBroker: true },
@@ -42,8 +45,10 @@ export function Navigation(): JSX.Element {
   const [isOpen, setOpen] = useState(false);
   const { page: now } = route.value;
   const permitted = entries.filter(
-    ({ isForAdministrators, isOfBroker }) =>
-      (isForAdministrators !== true || administers()) && (isOfBroker !== true || seesBroker()),
+    ({ isForAdministrators, isOfBroker, isAboutHosts }) =>
+      (isForAdministrators !== true || administers()) &&
+      (isOfBroker !== true || seesBroker()) &&
+      (isAboutHosts !== true || hasHosts() || administers()),
   );
   return (
     <header class={isOpen ? 'side open' : 'side'}>
@@ -121,8 +126,7 @@ function User(): JSX.Element | null {
 
 /** Shows nothing if there is only the default host. */
 function HostSwitch(): JSX.Element | null {
-  const hosts = knownHosts.value;
-  if (hosts.every(({ name }) => name === defaultHost)) return null;
+  if (!hasHosts()) return null;
   const { page, name: item } = route.value;
   // The other host need not have the queue or topic that is open.
   const hash = item === '' ? `#/${page}` : '#/queues';
@@ -130,7 +134,7 @@ function HostSwitch(): JSX.Element | null {
     <label class="theme host">
       Virtual host
       <select value={currentHost} onChange={(event) => location.assign(hostHref(event.currentTarget.value, hash))}>
-        {hosts.map(({ name }) => (
+        {knownHosts.value.map(({ name }) => (
           <option key={name} value={name}>
             {name}
           </option>

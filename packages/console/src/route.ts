@@ -60,3 +60,7 @@ export function setQuery(changes: Readonly<Record<string, string>>): void {
 export function destinationHref(destination: string): string {
   return `#${prefixOf(destination)}${encodeURIComponent(bareName(destination))}`;
 }
+
+export function connectionHref(id: string): string {
+  return `#/connections?search=${encodeURIComponent(id)}`;
+}

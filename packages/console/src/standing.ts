@@ -2,10 +2,13 @@ import { computed, effect, signal } from '@preact/signals';
 import type { ReadonlySignal } from '@preact/signals';
 
 import type { Alarm, NodeStatus } from '@lockstep/admin/types';
+import { defaultHost } from '@lockstep/kernel';
 
 import { subscribeToEvents } from './api/events.ts';
 import { PolledResource } from './api/polled-resource.ts';
+import { seesBroker } from './console-session.ts';
 import { learnConsoleUrls } from './other-consoles.ts';
+import { currentHost } from './virtual-host.ts';
 
 /** A node answers about itself at once, unless it hangs or the network is down. */
 const statusMsMax = 5000;
@@ -17,8 +20,20 @@ export const statusFeed: PolledResource<NodeStatus> = new PolledResource<NodeSta
 
 export const brokerStatus: ReadonlySignal<NodeStatus | null> = computed(() => statusFeed.known.value.value);
 
+/**
+ * The virtual host in which the plain names of the alarms are. A user who sees the broker gets the alarms of all nodes
+ * and hosts, whichever host is selected.
+ */
+export function hostOfAlarms(): string {
+  return seesBroker() ? defaultHost : currentHost;
+}
+
 /** Events announce changes. Polling finds nodes that don't answer. */
-export const alarmsFeed: PolledResource<readonly Alarm[]> = new PolledResource('api/v1/alarms', 5000);
+export const alarmsFeed: ReadonlySignal<PolledResource<readonly Alarm[]>> = computed(() =>
+  seesBroker() ? brokerAlarms : hostAlarms,
+);
+const brokerAlarms = new PolledResource<readonly Alarm[]>('api/v1/alarms', 5000);
+const hostAlarms = new PolledResource<readonly Alarm[]>(`api/v1/alarms?host=${encodeURIComponent(currentHost)}`, 5000);
 
 /** Why this node can't report the state of the broker. */
 export interface ConnectionProblem {
@@ -53,10 +68,10 @@ function startOf(kind: ConnectionProblem['kind']): number {
 /** Watches the broker, for as long as the page is open. */
 export function watchBroker(): void {
   statusFeed.watch();
-  alarmsFeed.watch();
+  effect(() => alarmsFeed.value.watch());
   void learnConsoleUrls();
   subscribeToEvents(() => {
-    for (const feed of [statusFeed, alarmsFeed]) void feed.refresh();
+    for (const feed of [statusFeed, alarmsFeed.value]) void feed.refresh();
     void learnConsoleUrls();
   });
   effect(() => {

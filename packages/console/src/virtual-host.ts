@@ -11,13 +11,26 @@ export const currentHost: string = new URLSearchParams(query).get('host') ?? def
 /** The virtual hosts that the user may use. */
 export const knownHosts: Signal<readonly ListedHost[]> = signal([]);
 
-/** Adds the current host to a path of the API. Settings belong to the broker, and their entries name their own host. */
+/** Whether the user may use another host than the default one. */
+export function hasHosts(): boolean {
+  return knownHosts.value.some(({ name }) => name !== defaultHost);
+}
+
+/** Settings belong to the broker, and their entries name their own host. The alarms have `alarmsFeed`. */
+const withoutHost = /^api\/(?:openapi|v1\/(?:settings|hosts|alarms))/;
+
+/** Adds the current host to a path of the API. */
 export function withHost(path: string): string {
-  if (currentHost === defaultHost || /^api\/(?:openapi|v1\/(?:settings|hosts))/.test(path)) return path;
+  if (currentHost === defaultHost || withoutHost.test(path)) return path;
   return `${path}${path.includes('?') ? '&' : '?'}host=${encodeURIComponent(currentHost)}`;
 }
 
 /** The address of a page of that host. `hash`: the page. */
 export function hostHref(host: string, hash: string): string {
   return `${location.pathname}${host === defaultHost ? '' : `?host=${encodeURIComponent(host)}`}${hash}`;
+}
+
+/** The name of a host for people. */
+export function hostText(host: string): string {
+  return host === defaultHost ? `${defaultHost} (default)` : host;
 }

@@ -41,7 +41,7 @@ t.test('the overview lists the fastest growing queue first, and can reverse the 
   const rows = page.getByRole('table', { name: 'Fastest growing and deepest queues' }).locator('tbody tr');
   await until('the growing queue to come first', async () => {
     client.say(send('/queue/grows', 'x').repeat(20));
-    return /^grows\s+[\d,]+\s+\+[\d,.]+\s+none$/.test((await rows.first().innerText()).trim());
+    return /^grows\s+[\d,]+\s+\d+ (s|min)\s+\+[\d,.]+\s+none$/.test((await rows.first().innerText()).trim());
   });
   await page.getByRole('button', { name: 'Growth/s' }).click();
   await until('the growing queue to come last', async () => {

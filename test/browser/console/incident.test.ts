@@ -70,7 +70,10 @@ const rowsOf = (name: string): Locator => page.getByRole('table', { name, exact:
 
 t.test('who floods this queue?', async (t) => {
   await opened.go('queue/orders');
-  await shows(rowsOf('Producers of /queue/orders'), new RegExp(`^${addressOf(flooder)}\t.*\n${addressOf(other)}\t.*$`));
+  await shows(
+    rowsOf('Producers of /queue/orders'),
+    new RegExp(`^${addressOf(flooder)}\\s.*\n${addressOf(other)}\\s.*$`),
+  );
   await look(t, 'queue');
   await opened.go('connections');
   await opened.press('In/s');
@@ -93,14 +96,14 @@ t.test('who floods this queue?', async (t) => {
 t.test('is a node short of something, and how busy is a topic?', async (t) => {
   await opened.go('nodes');
   const [size, count] = ['[\\d.,]+ [KMGT]iB', '[\\d,]+'];
-  const row = `\t\\d+ \\w+(\t${size} of ${size}){3}\t${size}\t${count} of ${count}`;
+  const row = `\t\\d+ \\w+(\t${size} of ${size}){3}\t${size}( of ${size})?\t${count} of ${count}`;
   await shows(rowsOf('Resources'), new RegExp(`^a${row}\nb${row}\nc${row}$`));
   await look(t, 'nodes');
   await opened.go('topics');
   await shows(rowsOf('Topics'), /^prices\.>\t1\t[1-9][\d.]*\t[1-9][\d.]*\t/);
   await look(t, 'topics');
   await page.getByRole('link', { name: 'prices.>' }).click();
-  await shows(rowsOf('Producers of /topic/prices.>'), new RegExp(`^${addressOf(other)}\t`));
+  await shows(rowsOf('Producers of /topic/prices.>'), new RegExp(`^${addressOf(other)}\\s`));
 });
 
 t.test('what was it at 14:05?', async (t) => {

@@ -5,7 +5,8 @@ import { isShortRun } from '@lockstep/testkit';
 
 import { ProcessCluster } from '../../harness/process-cluster.ts';
 import { RawClient } from '../../harness/raw-client.ts';
-import { OpenConsole, startBrowser } from './open-console.ts';
+import { until } from '../../harness/until.ts';
+import { looks, OpenConsole, startBrowser } from './open-console.ts';
 import { send } from './sample-data.ts';
 
 const queues = 10_000;
@@ -78,6 +79,20 @@ t.test('sorting, searching, scrolling and updating a long list never render 100 
   await useList(async () => counts.push(await countRenderedRows()));
   t.ok(Math.max(...counts) < 100, counts.join());
   t.same(opened.browserErrors, []);
+});
+
+t.test('on a phone, where rows differ in height, scrolling reaches the last row of a page', async (t) => {
+  const phone = await OpenConsole.at(browser, node, looks['phone, dark']);
+  await phone.go('queues');
+  const rows = phone.page.locator('tbody tr');
+  await rows.first().waitFor();
+  t.ok((await rows.count()) < 100);
+  await until('all rows', async () => {
+    await phone.page.evaluate('scrollTo(0, document.body.scrollHeight)');
+    return (await rows.count()) === 200;
+  });
+  t.match(await rows.last().innerText(), 'shop.00198');
+  await phone.close();
 });
 
 // The result depends on the speed of the processor.

@@ -96,6 +96,13 @@ export class OpenConsole {
     return Math.max(0, Number(await this.page.evaluate('document.documentElement.scrollWidth - innerWidth')));
   }
 
+  /** Returns the texts of table cells that are cut off. The list of messages shows only the beginning of each body. */
+  async cutTexts(): Promise<readonly string[]> {
+    return this.page.evaluate(`[...document.querySelectorAll('td')]
+      .filter((cell) => cell.scrollWidth > cell.clientWidth + 1 && !cell.matches('.messages .wide'))
+      .map((cell) => cell.textContent)`);
+  }
+
   async close(): Promise<void> {
     await this.page.context().close();
   }

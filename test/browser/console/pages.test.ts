@@ -4,7 +4,7 @@ import t from 'tap';
 
 import { ProcessCluster } from '../../harness/process-cluster.ts';
 import { looks, OpenConsole, startBrowser } from './open-console.ts';
-import { longLogin, createSampleData } from './sample-data.ts';
+import { longLogin, longName, createSampleData } from './sample-data.ts';
 
 const cluster = await ProcessCluster.start();
 const browser = await startBrowser();
@@ -19,10 +19,13 @@ await createSampleData(cluster.nodes[0]!.stompPort);
 const pages: Readonly<Record<string, string>> = {
   '': 'Messages in queues',
   nodes: 'Make master…',
-  queues: 'orders',
+  hosts: 'All clients use the default host',
+  queues: longName,
   'queue/orders': 'It must acknowledge its messages',
   topics: 'prices.>',
   'topic/news': 'Subscribers',
+  exchanges: 'amq.fanout',
+  'exchange/amq.topic': '/exchange/amq.topic/prices.#',
   subscriptions: 'desk.reader',
   connections: 'Close…',
   links: 'This broker has no links to other brokers',
@@ -43,6 +46,7 @@ for (const [look, options] of Object.entries(looks).slice(isShortRun ? -1 : 0)) 
       await opened.page.getByText(text).first().waitFor();
       t.same(await opened.accessibilityProblems(), [], `${place || 'overview'}: no accessibility problems`);
       t.equal(await opened.overflow(), 0, `${place || 'overview'}: the page fits the window`);
+      if ('viewport' in options) t.same(await opened.cutTexts(), [], `${place || 'overview'}: names are whole`);
     }
     t.same(opened.browserErrors, []);
     await opened.close();
@@ -106,6 +110,29 @@ t.test('a long login is truncated, its tooltip shows all of it, and its control 
   await cell.waitFor();
   t.equal(await cell.getAttribute('title'), shown);
   t.ok(((await cell.boundingBox())?.width ?? Infinity) < 300);
+  await opened.close();
+});
+
+t.test('the first screen of a queue has its state, its oldest message and its consumer', async (t) => {
+  const opened = await OpenConsole.at(browser, cluster.nodes[1]!);
+  const { page } = opened;
+  await opened.go('queue/orders');
+  for (const part of [
+    page.locator('.explain'),
+    page.locator('.figures div', { hasText: /^Oldest\d+ (s|min)$/ }),
+    page.getByRole('table', { name: 'Consumers of /queue/orders' }).getByRole('cell', { name: /^127.* · desk$/ }),
+  ]) {
+    const { y, height } = (await part.boundingBox())!;
+    t.ok(y + height < 800);
+  }
+  const rowsOf = (name: string) => page.getByRole('table', { name, exact: true }).locator('tbody tr');
+  await rowsOf('Messages in /queue/orders').nth(9).waitFor();
+  await page.getByText('All keys have their defaults.').waitFor();
+  t.ok(Number(await page.evaluate('document.documentElement.scrollHeight')) < 1600, 'it has less than two screens');
+  await page.getByLabel('Messages on a page').selectOption('50');
+  await rowsOf('Messages in /queue/orders').nth(49).waitFor();
+  await opened.press('Show the defaults');
+  await rowsOf('Policy').filter({ hasText: 'maxDeliveries' }).waitFor();
   await opened.close();
 });
 

@@ -3,6 +3,9 @@ import { RawClient } from '../../harness/raw-client.ts';
 /** A login as wide as a window. Its first character would reverse the text after it. */
 export const longLogin: string = `\u202Eevil${'x'.repeat(235)}`;
 
+/** Wider than a phone. */
+export const longName = 'notifications.email.transactional.password_reset.eu_west';
+
 export function send(destination: string, body: string, headers: readonly string[] = []): string {
   return `SEND\n${[`destination:${destination}`, ...headers].join('\n')}\n\n${body}\0`;
 }
@@ -15,6 +18,7 @@ export async function createSampleData(port: number): Promise<readonly RawClient
   );
   producer.say(orders.join(''));
   producer.say(send('/queue/bytes', 'a\u0001b', ['content-length:3']));
+  producer.say(send(`/queue/${longName}`, 'x'));
   producer.say(send('/queue/idle', 'x', ['receipt:sent']));
   await producer.receipt('sent');
   const worker = await RawClient.open(port);

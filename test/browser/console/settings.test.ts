@@ -162,6 +162,19 @@ t.test('the review names the messages that a limit destroys, and the page of the
   t.match(await page.getByRole('row', { name: /^Displaced/ }).innerText(), /Displaced\s+2\s/);
 });
 
+t.test('the review of the first virtual host names the clients that it would refuse, and can keep them', async (t) => {
+  const login = { login: 'rescue', passcode: 'secret', host: 'broker.example', connectTimeoutMs: Infinity };
+  await using _client = await connect(cluster.failoverUri, login);
+  await opened.go('hosts');
+  await opened.press('Add a virtual host…');
+  t.match(await review(page, { name: 'shop', groups: 'ops' }), /Clients and links.*host:broker\.example is refused/s);
+  await opened.press(/^Keep .*host:broker\.example/);
+  await page.locator('.review', { hasNotText: 'is refused' }).waitFor();
+  await opened.confirm('Save');
+  t.ok(((await sectionOf('hosts')) as readonly string[]).includes('broker.example'));
+  await page.getByRole('combobox', { name: 'Virtual host' }).waitFor();
+});
+
 t.test('the pages and the review are accessible, and fit a phone', async (t) => {
   const phone = await logIn(looks['phone, dark']);
   for (const place of ['users', 'permissions', 'revisions', 'policies']) {

@@ -7,6 +7,7 @@ import { useResource } from '../api/polled-resource.ts';
 import { bytesText, countText, durationText } from '../format.ts';
 import { Count } from '../parts/count.tsx';
 import { openDialog } from '../parts/dialog.tsx';
+import { HostTag } from '../parts/host-tag.tsx';
 import { Loaded } from '../parts/loaded.tsx';
 import { isFound, Search } from '../parts/search.tsx';
 import { Table } from '../parts/table.tsx';
@@ -120,6 +121,7 @@ export function Connections(): JSX.Element {
     <>
       <div class="head">
         <h1>Connections</h1>
+        <HostTag />
         <Search label="Search connections" />
         {value !== null && <span class="quiet">{countText(value.length, 'client')}</span>}
       </div>

@@ -7,14 +7,12 @@ import { bytesText, durationText, numberText } from '../format.ts';
 import { Count } from '../parts/count.tsx';
 import { Table } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
+import { Usage } from '../parts/usage.tsx';
 
 interface Use {
   readonly used: number;
   readonly max: number;
 }
-
-/** From this share of its limit on, an amount is marked. */
-const shortShare = 0.8;
 
 /** `useOf` returns nothing if the node has not reported the amount. */
 function columnOf(
@@ -25,12 +23,7 @@ function columnOf(
   const cell = (member: MemberWithRole): JSX.Element => {
     const use = useOf(member);
     if (use === null || use === undefined) return <Count value={null} />;
-    const { used, max } = use;
-    return (
-      <>
-        {used >= shortShare * max ? <b class="warn">{format(used)}</b> : format(used)} <small>of {format(max)}</small>
-      </>
-    );
+    return <Usage {...use} format={format} />;
   };
   return { key: title, title, isNumber: true, value: (member) => useOf(member)?.used ?? null, cell };
 }
@@ -71,7 +64,7 @@ const columns: readonly Column<MemberWithRole>[] = [
 /** Shows what each node uses, beside its limits. */
 export function NodeResources({ members }: { readonly members: readonly MemberWithRole[] }): JSX.Element {
   return (
-    <section class="resources dense">
+    <section class="dense">
       <h2>Resources</h2>
       <Table
         label="Resources"

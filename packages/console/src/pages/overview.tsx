@@ -1,21 +1,22 @@
 import type { JSX } from 'preact';
 import { useRef } from 'preact/hooks';
 
-import type { FiguresEvent, FiguresSample, QueueStatus } from '@lockstep/admin/types';
+import type { FiguresEvent, FiguresSample } from '@lockstep/admin/types';
 
 import { figures } from '../api/events.ts';
 import { useResource } from '../api/polled-resource.ts';
 import { bytesText, changeText, numberText, rateText } from '../format.ts';
 import { Alarms } from '../parts/alarms.tsx';
-import { Count } from '../parts/count.tsx';
 import { Figures } from '../parts/facts.tsx';
 import { HistoryCharts } from '../parts/history-charts.tsx';
 import { Loaded } from '../parts/loaded.tsx';
 import { Table } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
+import { hasHosts } from '../virtual-host.ts';
 import { NodesAtAGlance } from './nodes-at-a-glance.tsx';
 import { busiest } from './busiest.ts';
-import { ConsumerCount, growthColumn, QueueName } from './queue-cells.tsx';
+import { depthColumn, growthColumn, idOfQueue, nameColumn, oldestColumn, Takers } from './queue-cells.tsx';
+import type { ListedQueue } from './queue-cells.tsx';
 
 /** The state of the broker at a glance. */
 export function Overview(): JSX.Element {
@@ -27,7 +28,7 @@ export function Overview(): JSX.Element {
         {(now) => <BrokerFigures now={now} />}
       </Loaded>
       <HistoryCharts path="api/v1/history" now={figures.value.value} charts={charts} />
-      <div class="columns">
+      <div class="columns glance">
         <NodesAtAGlance />
         <BusyQueues />
       </div>
@@ -70,17 +71,19 @@ function BrokerFigures({ now }: { readonly now: FiguresEvent }): JSX.Element {
   );
 }
 
-type QueueList = { readonly items: readonly QueueStatus[] };
+type QueueList = { readonly items: readonly ListedQueue[] };
 
 /** The fastest growing and the deepest queues, because a deep queue that does not grow can be a problem, too. */
 function BusyQueues(): JSX.Element {
-  const { value, error } = useResource<QueueList>('api/v1/queues?limit=10&sort=-growth');
+  const path = `api/v1/${hasHosts() ? 'hosts/' : ''}queues`;
+  const { value, error } = useResource<QueueList>(`${path}?limit=10&sort=-growth`);
   const growing = error === null ? (value?.items ?? []) : [];
-  const deepest = useResource<QueueList>('api/v1/queues?limit=10&sort=-depth');
+  // Streams are often the deepest, and `busiest` leaves them out.
+  const deepest = useResource<QueueList>(`${path}?limit=100&sort=-depth`);
   return (
     <section>
       <h2>
-        <a href="#/queues">Fastest growing and deepest queues</a>
+        <a href={hasHosts() ? '#/queues?hosts=all' : '#/queues'}>Fastest growing and deepest queues</a>
       </h2>
       <Loaded resource={deepest} what="the queues">
         {({ items }) => (
@@ -88,9 +91,9 @@ function BusyQueues(): JSX.Element {
             label="Fastest growing and deepest queues"
             columns={busyColumns}
             items={busiest(growing, items)}
-            idOf={({ name }) => name}
+            idOf={idOfQueue}
             sort={{ key: 'growth', isDescending: true }}
-            none="All queues are empty."
+            none="No messages wait in queues."
           />
         )}
       </Loaded>
@@ -98,20 +101,10 @@ function BusyQueues(): JSX.Element {
   );
 }
 
-const busyColumns: readonly Column<QueueStatus>[] = [
-  { key: 'name', title: 'Queue', isWide: true, cell: (queue) => <QueueName queue={queue} /> },
-  {
-    key: 'depth',
-    title: 'Messages',
-    isNumber: true,
-    value: ({ depth }) => depth,
-    cell: ({ depth }) => <Count value={depth} />,
-  },
+const busyColumns: readonly Column<ListedQueue>[] = [
+  nameColumn,
+  depthColumn,
+  oldestColumn,
   growthColumn,
-  {
-    key: 'consumers',
-    title: 'Consumers',
-    isNumber: true,
-    cell: ({ consumers }) => <ConsumerCount value={consumers} none="none" />,
-  },
+  { key: 'consumers', title: 'Consumers', isNumber: true, cell: (queue) => <Takers queue={queue} none="none" /> },
 ];

@@ -6,7 +6,7 @@ import { useResource } from '../api/polled-resource.ts';
 import { Loaded } from '../parts/loaded.tsx';
 import { Table } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
-import { clientColumn, connectionHref, rateColumn } from './client-columns.tsx';
+import { clientsShown, identityColumn, rateColumn } from './client-columns.tsx';
 import { reaches } from './reaches.ts';
 
 interface Producer extends ConnectionView {
@@ -14,8 +14,7 @@ interface Producer extends ConnectionView {
 }
 
 const columns: readonly Column<Producer>[] = [
-  { ...clientColumn, cell: ({ id, client }) => <a href={connectionHref(id)}>{client}</a> },
-  { key: 'user', title: 'User', isWide: true, value: ({ user }) => user, cell: ({ user }) => user ?? '–' },
+  identityColumn,
   { key: 'node', title: 'Node', value: ({ node }) => node, cell: ({ node }) => node },
   rateColumn('In/s', ({ perSecond }) => perSecond),
 ];
@@ -45,6 +44,7 @@ export function Producers({ destination, topics = null }: ProducersProps): JSX.E
             items={connections.flatMap(asProducer)}
             idOf={({ id }) => id}
             sort={{ key: 'In/s', isDescending: true }}
+            foldsAfter={clientsShown}
             none={
               connections.some(({ sendsTo }) => sendsTo === undefined)
                 ? 'No producer is known: nodes of an earlier version do not report theirs.'

@@ -3,19 +3,27 @@ import type { JSX } from 'preact';
 import type { QueueStatus } from '@lockstep/admin/types';
 import { bareName, isDurableQueue, isNamedDestination } from '@lockstep/kernel';
 
-import { changeText } from '../format.ts';
+import { bytesText, changeText, countText, durationText } from '../format.ts';
 import { Count } from '../parts/count.tsx';
 import type { Column } from '../parts/table.tsx';
 import { destinationHref } from '../route.ts';
 import { knowsConsumers } from '../standing.ts';
+import { currentHost, hostHref } from '../virtual-host.ts';
 
-interface CellProps {
-  readonly queue: QueueStatus;
+/** In a list of all virtual hosts, a queue has its host. */
+export type ListedQueue = QueueStatus & { readonly host?: string };
+
+export function idOfQueue({ host, name }: ListedQueue): string {
+  return `${host} ${name}`;
 }
 
-/** Returns incoming minus outgoing messages per second. */
-export function growthOf({ inPerSecond, outPerSecond }: QueueStatus): number {
-  return inPerSecond - outPerSecond;
+interface CellProps {
+  readonly queue: ListedQueue;
+}
+
+/** Returns incoming minus outgoing messages per second. A stream keeps what has been read, so it has no backlog. */
+function growthOf({ inPerSecond, outPerSecond, stream }: QueueStatus): number {
+  return stream === undefined ? inPerSecond - outPerSecond : 0;
 }
 
 export const growthColumn: Column<QueueStatus> = {
@@ -24,6 +32,7 @@ export const growthColumn: Column<QueueStatus> = {
   isNumber: true,
   value: growthOf,
   cell: (queue) => {
+    if (queue.stream !== undefined) return <Count value={null} />;
     const growth = growthOf(queue);
     const text = changeText(growth);
     if (text === '0') return <span class="quiet">0</span>;
@@ -36,10 +45,11 @@ export function shortName(destination: string): string {
   return isNamedDestination(destination) || isDurableQueue(destination) ? bareName(destination) : destination;
 }
 
-export function QueueName({ queue: { name, paused, stream } }: CellProps): JSX.Element {
+function QueueName({ queue: { name, host, paused, stream } }: CellProps): JSX.Element {
   return (
     <>
-      <a href={destinationHref(name)} title={name}>
+      {host !== undefined && <span class="host-name">{host}</span>}
+      <a href={hostHref(host ?? currentHost, destinationHref(name))} title={name}>
         {shortName(name)}
       </a>
       {stream !== undefined && <span class="tag">stream</span>}
@@ -52,4 +62,50 @@ export function QueueName({ queue: { name, paused, stream } }: CellProps): JSX.E
 export function ConsumerCount({ value, none }: { readonly value: number; readonly none?: string }): JSX.Element {
   if (!knowsConsumers.value) return <Count value={null} />;
   return value === 0 && none !== undefined ? <span class="warn">{none}</span> : <Count value={value} />;
+}
+
+// The key of each column is the name of its field in the API.
+export const nameColumn: Column<ListedQueue> = {
+  key: 'name',
+  title: 'Queue',
+  isWide: true,
+  value: ({ name }) => name,
+  cell: (queue) => <QueueName queue={queue} />,
+};
+
+export const depthColumn: Column<QueueStatus> = {
+  key: 'depth',
+  title: 'Messages',
+  isNumber: true,
+  value: ({ depth }) => depth,
+  cell: ({ depth }) => <Count value={depth} />,
+};
+
+export const sizeColumn: Column<QueueStatus> = {
+  key: 'bytes',
+  title: 'Size',
+  isNumber: true,
+  value: ({ bytes }) => bytes,
+  cell: ({ bytes }) => <Count value={bytes} text={bytesText(bytes)} />,
+};
+
+/** The oldest message of a stream waits for nobody, so its age is dimmed. */
+export const oldestColumn: Column<QueueStatus> = {
+  key: 'oldestAgeMs',
+  title: 'Oldest',
+  isNumber: true,
+  value: ({ oldestAgeMs = null }) => oldestAgeMs,
+  cell: ({ oldestAgeMs = null, stream }) =>
+    oldestAgeMs === null ? (
+      <Count value={null} />
+    ) : (
+      <span class={stream === undefined ? undefined : 'quiet'}>{durationText(oldestAgeMs)}</span>
+    ),
+};
+
+/** The consumers of a queue, or the readers of a stream. `none`: a warning for a queue without consumers. */
+export function Takers({ queue, none }: CellProps & { readonly none?: string }): JSX.Element {
+  if (queue.stream === undefined) return <ConsumerCount value={queue.consumers} {...(none && { none })} />;
+  const { readers = null } = queue.stream;
+  return readers === null ? <Count value={null} /> : <>{countText(readers, 'reader')}</>;
 }

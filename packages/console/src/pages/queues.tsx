@@ -1,31 +1,30 @@
 import type { JSX } from 'preact';
 
-import type { QueueStatus } from '@lockstep/admin/types';
 import { queueNamed } from '@lockstep/kernel';
 
-import { administersHost } from '../console-session.ts';
-import { bytesText, rateText } from '../format.ts';
+import { administersHost, seesBroker } from '../console-session.ts';
+import { numberText, rateText } from '../format.ts';
+import { AlarmList, alarmsOfHost } from '../parts/alarms.tsx';
 import { Count } from '../parts/count.tsx';
 import type { Column } from '../parts/table.tsx';
-import { ConsumerCount, growthColumn, QueueName } from './queue-cells.tsx';
-import { QueuePages } from './queue-pages.tsx';
+import { currentHost } from '../virtual-host.ts';
+import {
+  ConsumerCount,
+  depthColumn,
+  growthColumn,
+  nameColumn,
+  oldestColumn,
+  sizeColumn,
+  Takers,
+} from './queue-cells.tsx';
+import type { ListedQueue } from './queue-cells.tsx';
+import { QueuePages, showsAllHosts } from './queue-pages.tsx';
 import { confirmRetryAll } from './queue/actions.tsx';
 
-const columns: readonly Column<QueueStatus>[] = [
-  {
-    key: 'name',
-    title: 'Queue',
-    isWide: true,
-    value: ({ name }) => name,
-    cell: (queue) => <QueueName queue={queue} />,
-  },
-  {
-    key: 'depth',
-    title: 'Messages',
-    isNumber: true,
-    value: ({ depth }) => depth,
-    cell: ({ depth }) => <Count value={depth} />,
-  },
+const columns: readonly Column<ListedQueue>[] = [
+  nameColumn,
+  depthColumn,
+  oldestColumn,
   {
     key: 'inPerSecond',
     title: 'In/s',
@@ -48,46 +47,45 @@ const columns: readonly Column<QueueStatus>[] = [
     cell: ({ destroyedPerSecond = 0 }) => <Count value={destroyedPerSecond} text={rateText(destroyedPerSecond)} />,
   },
   { ...growthColumn, isMinor: true },
-  {
-    key: 'bytes',
-    title: 'Size',
-    isNumber: true,
-    isMinor: true,
-    value: ({ bytes }) => bytes,
-    cell: ({ bytes }) => <Count value={bytes} text={bytesText(bytes)} />,
-  },
+  { ...sizeColumn, isMinor: true },
   {
     key: 'unsettled',
     title: 'Unacked',
     isNumber: true,
     value: ({ unsettled }) => unsettled,
-    cell: ({ unsettled }) => <ConsumerCount value={unsettled} />,
+    cell: ({ unsettled, stream }) => {
+      if (stream === undefined) return <ConsumerCount value={unsettled} />;
+      return stream.readers && stream.lag !== undefined ? `lag ${numberText(stream.lag)}` : <Count value={null} />;
+    },
   },
   {
     key: 'consumers',
     title: 'Consumers',
     isNumber: true,
-    isMinor: true,
     value: ({ consumers }) => consumers,
-    cell: ({ consumers }) => <ConsumerCount value={consumers} />,
+    cell: (queue) => <Takers queue={queue} />,
   },
 ];
 
 export function Queues(): JSX.Element {
   return (
-    <QueuePages
-      title="Queues"
-      one="queue"
-      // Without its first slash, the prefix is also the end of that of temporary queues.
-      kind={queueNamed('').slice(1)}
-      columns={columns}
-      none="There are no queues yet. The first message or subscription creates one."
-    >
-      {administersHost() && (
-        <button type="button" class="last" onClick={confirmRetryAll}>
-          Retry all dead letters…
-        </button>
-      )}
-    </QueuePages>
+    <>
+      {/* These users have no overview. */}
+      {!seesBroker() && <AlarmList alarms={alarmsOfHost(currentHost)} />}
+      <QueuePages
+        title="Queues"
+        one="queue"
+        // Without its first slash, the prefix is also the end of that of temporary queues.
+        kind={queueNamed('').slice(1)}
+        columns={columns}
+        none="There are no queues yet. The first message or subscription creates one."
+      >
+        {administersHost() && !showsAllHosts() && (
+          <button type="button" class="last" onClick={confirmRetryAll}>
+            Retry all dead letters…
+          </button>
+        )}
+      </QueuePages>
+    </>
   );
 }

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 
-import type { SubscriptionView } from '@lockstep/admin/types';
+import type { ConnectionView, SubscriptionView } from '@lockstep/admin/types';
 import { isNamedTopic } from '@lockstep/kernel';
 
 import { useResource } from '../api/polled-resource.ts';
@@ -9,17 +9,12 @@ import { Count } from '../parts/count.tsx';
 import { Loaded } from '../parts/loaded.tsx';
 import { Table } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
-import { clientColumn, connectionHref } from './client-columns.tsx';
+import { clientsShown, identityColumn } from './client-columns.tsx';
 
-const columns: readonly Column<SubscriptionView>[] = [
-  clientColumn,
-  {
-    key: 'connection',
-    title: 'Connection',
-    isWide: true,
-    isMinor: true,
-    cell: ({ connection }) => <a href={connectionHref(connection)}>{connection}</a>,
-  },
+type Subscriber = SubscriptionView & Pick<ConnectionView, 'id' | 'user' | 'clientId'>;
+
+const columns: readonly Column<Subscriber>[] = [
+  identityColumn,
   { key: 'node', title: 'Node', value: ({ node }) => node, cell: ({ node }) => node },
   {
     key: 'unsettled',
@@ -31,7 +26,7 @@ const columns: readonly Column<SubscriptionView>[] = [
 ];
 
 /** Columns for the backlog of topic subscribers. Consumers of queues have none. */
-const topicColumns: readonly Column<SubscriptionView>[] = [
+const topicColumns: readonly Column<Subscriber>[] = [
   ...columns,
   {
     key: 'waiting',
@@ -54,7 +49,7 @@ const topicColumns: readonly Column<SubscriptionView>[] = [
   },
 ];
 
-const readerColumns: readonly Column<SubscriptionView>[] = [
+const readerColumns: readonly Column<Subscriber>[] = [
   ...columns,
   {
     key: 'offset',
@@ -82,39 +77,50 @@ export function Subscribers({
 }): JSX.Element {
   const resource = useResource<readonly SubscriptionView[]>('api/v1/subscriptions');
   const isTopic = isNamedTopic(destination);
-  const readers = resource.value?.filter((one) => one.destination === destination && one.offset !== undefined) ?? [];
+  const connections = useResource<readonly ConnectionView[]>('api/v1/connections').value ?? [];
+  const byId = new Map(connections.map((one) => [one.id, one]));
+  const all = (resource.value ?? [])
+    .filter((one) => one.destination === destination)
+    .map((one): Subscriber => ({ id: one.connection, user: null, ...byId.get(one.connection), ...one }));
+  const readers = all.filter(({ offset }) => offset !== undefined);
   const readerSection = (isStream || readers.length > 0) && (
     <section>
       <h2>Readers</h2>
-      <Table
-        label={`Readers of ${destination}`}
-        columns={readerColumns}
-        items={readers}
-        idOf={({ connection }, i) => `${connection} ${i}`}
-        sort={{ key: 'lag', isDescending: true }}
-        none="There are no readers."
-      />
+      <Loaded resource={resource} what="the subscriptions">
+        {() => (
+          <Table
+            label={`Readers of ${destination}`}
+            columns={readerColumns}
+            items={readers}
+            idOf={({ connection }, i) => `${connection} ${i}`}
+            sort={{ key: 'lag', isDescending: true }}
+            foldsAfter={clientsShown}
+            none="There are no readers."
+          />
+        )}
+      </Loaded>
     </section>
   );
   if (isStream) return <>{readerSection}</>;
   return (
-    <>
+    <div>
       <section>
         <h2>{isTopic ? 'Subscribers' : 'Consumers'}</h2>
         <Loaded resource={resource} what="the subscriptions">
-          {(subscriptions) => (
+          {() => (
             <Table
               label={`${isTopic ? 'Subscribers' : 'Consumers'} of ${destination}`}
               columns={isTopic ? topicColumns : columns}
-              items={subscriptions.filter((one) => one.destination === destination && one.offset === undefined)}
+              items={all.filter(({ offset }) => offset === undefined)}
               idOf={({ connection }, i) => `${connection} ${i}`}
               sort={{ key: 'unsettled', isDescending: true }}
+              foldsAfter={clientsShown}
               none={isTopic ? 'There are no subscribers.' : 'There are no consumers.'}
             />
           )}
         </Loaded>
       </section>
       {readerSection}
-    </>
+    </div>
   );
 }

@@ -8,6 +8,7 @@ import { useActions } from '../console-session.ts';
 import { numberText, rateText } from '../format.ts';
 import { Explain } from '../parts/explain.tsx';
 import { Figures } from '../parts/facts.tsx';
+import { HostTag } from '../parts/host-tag.tsx';
 import { Policy } from '../parts/policy.tsx';
 import { publish } from '../parts/publish.tsx';
 import { Producers } from './producers.tsx';
@@ -23,13 +24,16 @@ export function TopicPage({ topic }: { readonly topic: string }): JSX.Element {
     <>
       <div class="head">
         <h1>{shortName(topic)}</h1>
-        <span class="quiet">topic</span>
+        <span class="tag">topic</span>
+        <HostTag />
         {isOneTopic && <SendButton topic={topic} />}
       </div>
       <Explain subject={topic} />
       <TopicFigures topic={topic} />
-      <Producers destination={topic} />
-      <Subscribers destination={topic} />
+      <div class="columns clients">
+        <Subscribers destination={topic} />
+        <Producers destination={topic} />
+      </div>
       {isOneTopic && isNamedTopic(topic) && <RetainedMessages topic={topic} />}
       <MissedMessages isShown={(name) => name === topic} />
       <Policy destination={topic} />

@@ -5,6 +5,7 @@ import type { TopicView } from '@lockstep/admin/types';
 import { useResource } from '../api/polled-resource.ts';
 import { bytesText } from '../format.ts';
 import { Count } from '../parts/count.tsx';
+import { HostTag } from '../parts/host-tag.tsx';
 import { Loaded } from '../parts/loaded.tsx';
 import { isFound, Search } from '../parts/search.tsx';
 import { Table } from '../parts/table.tsx';
@@ -64,6 +65,7 @@ export function Topics(): JSX.Element {
     <>
       <div class="head">
         <h1>Topics</h1>
+        <HostTag />
         <Search label="Search topics" />
       </div>
       <Loaded resource={resource} what="the topics">

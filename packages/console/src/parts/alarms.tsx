@@ -1,61 +1,76 @@
 import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
 
 import type { Alarm } from '@lockstep/admin/types';
-import { hasHostMark, hostOf, kindOf, plainName } from '@lockstep/kernel';
 
-import { timeText } from '../format.ts';
-import { destinationHref } from '../route.ts';
-import { alarmsFeed } from '../standing.ts';
+import { hostOfAlarm, subjectsOf } from '../alarm-subjects.ts';
+import { numberText, timeText } from '../format.ts';
+import { alarmsFeed, hostOfAlarms } from '../standing.ts';
+import { currentHost, hasHosts, hostHref } from '../virtual-host.ts';
 import { Loaded } from './loaded.tsx';
 import { Sentence } from './sentence.tsx';
-import { hostHref } from '../virtual-host.ts';
 
-/** Shows the alarms of all nodes with their remedies, the most severe first. */
+/** Returns the alarms that concern a virtual host. */
+export function alarmsOfHost(host: string): readonly Alarm[] {
+  const all = alarmsFeed.value.known.value.value ?? [];
+  return all.filter((alarm) => hostOfAlarm(alarm, hostOfAlarms()) === host);
+}
+
+/** Shows the alarms of all nodes. */
 export function Alarms(): JSX.Element {
-  const resource = alarmsFeed.known.value;
+  const resource = alarmsFeed.value.known.value;
   const isCertain = resource.error === null && !resource.isLate && resource.missing.length === 0;
   return (
     <Loaded resource={resource} what="the alarms">
-      {(alarms) =>
-        alarms.length === 0 ? (
-          isCertain && <p class="quiet">No alarms.</p>
-        ) : (
-          <ul class="alarms" aria-label="Alarms">
-            {alarms
-              .toSorted((a, b) => severityRank(b) - severityRank(a) || b.sinceMs - a.sinceMs)
-              .map((alarm) => (
-                <AlarmItem key={`${alarm.node} ${alarm.code} ${alarm.about}`} alarm={alarm} />
-              ))}
-          </ul>
-        )
-      }
+      {(alarms) => (alarms.length === 0 ? isCertain && <p class="quiet">No alarms.</p> : <AlarmList alarms={alarms} />)}
     </Loaded>
   );
 }
 
+/** One cause can raise an alarm for each of many queues. */
+const shownMax = 4;
+
+/** Shows alarms with their remedies, the most severe first. */
+export function AlarmList({ alarms }: { readonly alarms: readonly Alarm[] }): JSX.Element | null {
+  const [showsAll, setShowsAll] = useState(false);
+  if (alarms.length === 0) return null;
+  return (
+    <div class="alarms">
+      <ul aria-label="Alarms">
+        {alarms
+          .toSorted((a, b) => severityRank(b) - severityRank(a) || b.sinceMs - a.sinceMs)
+          .slice(0, showsAll ? undefined : shownMax)
+          .map((alarm) => (
+            <AlarmItem key={`${alarm.node} ${alarm.code} ${alarm.about}`} alarm={alarm} />
+          ))}
+      </ul>
+      {alarms.length > shownMax && (
+        <button type="button" class="link" aria-expanded={showsAll} onClick={() => setShowsAll(!showsAll)}>
+          {showsAll ? `Show only ${shownMax} alarms` : `Show all ${numberText(alarms.length)} alarms`}
+        </button>
+      )}
+    </div>
+  );
+}
+
 function AlarmItem({ alarm }: { readonly alarm: Alarm }): JSX.Element {
-  const { severity, about, reason, remedy, node, sinceMs } = alarm;
+  const { severity, reason, remedy, node, sinceMs } = alarm;
   return (
     <li class={severity}>
       <b>
         <Sentence text={reason} />
       </b>{' '}
-      <Sentence text={remedy} />{' '}
-      <small>
-        node {node}, since {timeText(sinceMs)}
-        {about !== null && kindOf(about) !== null && (
-          <>
-            {' · '}
-            <a
-              href={
-                hasHostMark(about) ? hostHref(hostOf(about), destinationHref(plainName(about))) : destinationHref(about)
-              }
-            >
-              {about}
-            </a>
-          </>
-        )}
-      </small>
+      <Sentence text={remedy} />
+      <div class="subjects">
+        {subjectsOf(alarm, hostOfAlarms()).map(({ text, host, hash }) => (
+          <a key={`${host} ${hash}`} href={hostHref(host ?? currentHost, hash)}>
+            {host !== null && hasHosts() ? `${text} in ${host}` : text}
+          </a>
+        ))}
+        <small>
+          node {node}, since {timeText(sinceMs)}
+        </small>
+      </div>
     </li>
   );
 }

@@ -4,6 +4,8 @@ import type { JSX } from 'preact';
 const drawings = {
   overview: 'M2 13V8M6 13V3M10 13V6M14 13V9',
   nodes: 'M2.5 3.5h11v3h-11zM2.5 9.5h11v3h-11zM5 5h.01M5 11h.01',
+  hosts: 'M2.5 2.5h4.5v4.5h-4.5zM9 2.5h4.5v4.5H9zM2.5 9H7v4.5H2.5zM9 9h4.5v4.5H9z',
+  exchanges: 'M2 8h4l4-4.5h4M6 8h8M6 8l4 4.5h4',
   queues: 'M2 4h12M2 8h12M2 12h8',
   topics: 'M8 8h.01M5 5a4.2 4.2 0 0 0 0 6M11 5a4.2 4.2 0 0 1 0 6M3 3a7 7 0 0 0 0 10M13 3a7 7 0 0 1 0 10',
   subscriptions: 'M4 2.5h8v11l-4-3-4 3z',

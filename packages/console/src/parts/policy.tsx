@@ -1,4 +1,5 @@
 import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
 
 import type { PolicyInForce } from '@lockstep/admin/types';
 
@@ -18,9 +19,10 @@ const columns: readonly Column<PolicyInForce['keys'][number]>[] = [
   },
 ];
 
-/** The policy in force for a queue or topic, key by key. */
+/** The policy in force for a queue or topic, key by key. The defaults are shown on request. */
 export function Policy({ destination }: { readonly destination: string }): JSX.Element {
   const resource = useResource<PolicyInForce>(`api/v1/policy?destination=${encodeURIComponent(destination)}`, 5000);
+  const [showsDefaults, setShowsDefaults] = useState(false);
   return (
     <section class="lines">
       <h2>Policy</h2>
@@ -29,13 +31,21 @@ export function Policy({ destination }: { readonly destination: string }): JSX.E
           <Table
             label="Policy"
             columns={columns}
-            items={keys}
+            items={keys.filter(({ entry }) => showsDefaults || entry !== null)}
             idOf={(_, index) => String(index)}
             sort={{ key: '', isDescending: false }}
-            none=""
+            none="All keys have their defaults."
           />
         )}
       </Loaded>
+      <button
+        type="button"
+        class="link more"
+        aria-expanded={showsDefaults}
+        onClick={() => setShowsDefaults(!showsDefaults)}
+      >
+        {showsDefaults ? 'Hide the defaults' : 'Show the defaults'}
+      </button>
     </section>
   );
 }

@@ -2,10 +2,12 @@ import type { JSX } from 'preact';
 
 /** Text in backticks, or a page of the manual. */
 const marked = /(`[^`]+`|\bdocs\/[a-z]+\/[a-z-]+\.md(?:#[a-z-]+)?)/;
+/** A path or a key, such as `permissions.2.match` or `maxBytes`, keeps its spelling. */
+const beginsWithName = /^[a-z]+(?:[./]\w|[A-Z])/;
 
 /** Shows a message of the node as a sentence, with code as code, and links to the pages that it names. */
 export function Sentence({ text }: { readonly text: string }): JSX.Element {
-  const sentence = text.startsWith('docs/') ? text : text.charAt(0).toUpperCase() + text.slice(1);
+  const sentence = beginsWithName.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1);
   const parts = (/[.!?]$/.test(sentence) ? sentence : `${sentence}.`).split(marked);
   return (
     <>

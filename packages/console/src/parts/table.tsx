@@ -1,10 +1,11 @@
 import type { ComponentChildren, JSX } from 'preact';
-import { useMemo, useRef } from 'preact/hooks';
+import { useMemo, useRef, useState } from 'preact/hooks';
 
 import { administers } from '../console-session.ts';
+import { numberText } from '../format.ts';
 import { sortBy, sorted, sortOf } from './sorting.ts';
 import type { Sort } from './sorting.ts';
-import { rowPixels, useVisibleRows } from './visible-rows.ts';
+import { rowPixels, useVisibleRows, wholeMax } from './visible-rows.ts';
 
 export interface Column<Item> {
   readonly key: string;
@@ -15,7 +16,7 @@ export interface Column<Item> {
   readonly isNumber?: boolean;
   /** Hidden on a phone. */
   readonly isMinor?: boolean;
-  /** Whether the column takes the remaining width. */
+  /** Whether the column takes the remaining width. If it is the first one, it has the names of the rows. */
   readonly isWide?: boolean;
   /** Whether the column has addresses, whose ends tell them apart. They are never truncated on a phone. */
   readonly isAddress?: boolean;
@@ -33,10 +34,14 @@ interface TableProps<Item> {
   readonly sort: Sort;
   /** Shown if there are no rows. */
   readonly none: ComponentChildren;
+  /** Further rows are shown on request, so that they don't push the rest of the page away. */
+  readonly foldsAfter?: number;
 }
 
 /** A sortable table that draws only the visible rows. */
-export function Table<Item>({ label, columns: all, items, idOf, sort: usual, none }: TableProps<Item>): JSX.Element {
+export function Table<Item>(props: TableProps<Item>): JSX.Element {
+  const { label, columns: all, items, idOf, sort: usual, none, foldsAfter = Infinity } = props;
+  const [isFolded, setFolded] = useState(true);
   const columns = all.filter(({ isForAdministrators }) => isForAdministrators !== true || administers());
   const sort = sortOf(label, usual);
   const rows = useMemo(() => {
@@ -44,32 +49,55 @@ export function Table<Item>({ label, columns: all, items, idOf, sort: usual, non
     return valueOf === undefined ? items : sorted(items, valueOf, sort.isDescending);
   }, [items, all, sort]);
   const body = useRef<HTMLTableSectionElement>(null);
-  const { from, to } = useVisibleRows(body, rows.length);
+  const count = isFolded ? Math.min(foldsAfter, rows.length) : rows.length;
+  const { from, to, hasGaps } = useVisibleRows(body, count);
   if (rows.length === 0) return <p class="none">{none}</p>;
   return (
-    <table aria-label={label} aria-rowcount={rows.length + 1}>
-      <thead>
-        <tr aria-rowindex={1}>
-          {columns.map((column) => (
-            <HeadCell key={column.key} column={column} table={label} sort={sort} />
-          ))}
-        </tr>
-      </thead>
-      <tbody ref={body}>
-        <Gap rows={from} columns={columns.length} />
-        {rows.slice(from, to).map((item, i) => (
-          <tr key={idOf(item, from + i)} aria-rowindex={from + i + 2}>
+    <>
+      <table class={layoutOf(columns, count)} aria-label={label} aria-rowcount={rows.length + 1}>
+        <thead>
+          <tr aria-rowindex={1}>
             {columns.map((column) => (
-              <td key={column.key} class={classOf(column)} title={tooltipOf(column, item)}>
-                {column.cell(item)}
-              </td>
+              <HeadCell key={column.key} column={column} table={label} sort={sort} />
             ))}
           </tr>
-        ))}
-        <Gap rows={rows.length - to} columns={columns.length} />
-      </tbody>
-    </table>
+        </thead>
+        <tbody ref={body}>
+          <Gap rows={from} columns={columns.length} />
+          {rows.slice(from, to).map((item, i) => (
+            <tr key={idOf(item, from + i)} aria-rowindex={from + i + 2}>
+              {columns.map((column) => (
+                <td key={column.key} class={classOf(column)} style={shareOf(column)} title={tooltipOf(column, item)}>
+                  {column.cell(item)}
+                </td>
+              ))}
+            </tr>
+          ))}
+          <Gap rows={hasGaps ? count - to : 0} columns={columns.length} />
+        </tbody>
+      </table>
+      {rows.length > foldsAfter && (
+        <button type="button" class="link more" aria-expanded={!isFolded} onClick={() => setFolded(!isFolded)}>
+          {isFolded ? `Show all ${numberText(rows.length)}` : `Show only ${foldsAfter}`}
+        </button>
+      )}
+    </>
   );
+}
+
+/** A phone has room for this many columns beside a name. */
+const besideMax = 2;
+
+/** `stacked`: a phone shows each row in two lines. `short`: all rows are drawn, so they can differ in height. */
+function layoutOf<Item>([first, ...others]: readonly Column<Item>[], rows: number): string {
+  if (first?.isWide !== true) return '';
+  const isStacked = others.filter(({ isMinor }) => isMinor !== true).length > besideMax;
+  return [isStacked && 'stacked', rows <= wholeMax && 'short'].filter(Boolean).join(' ');
+}
+
+/** In a stacked row, each cell has the same share of the width as its title. */
+function shareOf<Item>({ title }: Column<Item>): { readonly flexGrow: number } {
+  return { flexGrow: Math.max(5, title.length) };
 }
 
 /** Fills the height of the rows that are not drawn. */
@@ -92,14 +120,14 @@ function HeadCell<Item>({ column, table, sort }: HeadCellProps<Item>): JSX.Eleme
   const { key, title, value, isNumber = false } = column;
   if (value === undefined) {
     return (
-      <th scope="col" class={classOf(column)}>
+      <th scope="col" class={classOf(column)} style={shareOf(column)}>
         {title}
       </th>
     );
   }
   const order = sort.key !== key ? 'none' : sort.isDescending ? 'descending' : 'ascending';
   return (
-    <th scope="col" class={classOf(column)} aria-sort={order}>
+    <th scope="col" class={classOf(column)} style={shareOf(column)} aria-sort={order}>
       <button type="button" onClick={() => sortBy(table, sort, key, isNumber)}>
         {title}
       </button>
@@ -116,12 +144,13 @@ function tooltipOf<Item>({ value }: Column<Item>, item: Item): string | undefine
   return typeof text === 'string' && text.length > wholeLettersMax ? text : undefined;
 }
 
-function classOf<Item>({ isNumber, isMinor, isWide, isAddress }: Column<Item>): string {
+function classOf<Item>({ key, isNumber, isMinor, isWide, isAddress }: Column<Item>): string {
   if (isAddress === true) return 'address';
   return [
     isNumber === true ? 'number' : isWide !== true && 'text',
     isMinor === true && 'minor',
     isWide === true && 'wide',
+    key === 'actions' && 'buttons-cell',
   ]
     .filter(Boolean)
     .join(' ');

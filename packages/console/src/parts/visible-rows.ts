@@ -6,7 +6,7 @@ export const rowPixels = 32;
 /** Additional rows above and below the window, for keyboard navigation and fast scrolling. */
 const spare = 12;
 /** Tables up to this length are drawn completely. */
-const wholeMax = 60;
+export const wholeMax = 60;
 
 export interface Range {
   readonly from: number;
@@ -26,11 +26,22 @@ export function rangeOf(count: number, topPixels: number, windowPixels: number):
   return { from, to: Math.min(count, from + Math.ceil(windowPixels / rowPixels) + 3 * spare) };
 }
 
-/** Returns the rows of the table body to draw at the current scroll position. */
-export function useVisibleRows(body: RefObject<HTMLElement | null>, count: number): Range {
+/** The same condition as in `table.css`. */
+const phone = '(width < 52rem)';
+
+/**
+ * Returns the rows of the table body to draw at the current scroll position. On a phone, names wrap, so no gap can
+ * stand for rows: the list grows while the user scrolls.
+ */
+export function useVisibleRows(
+  body: RefObject<HTMLElement | null>,
+  count: number,
+): Range & { readonly hasGaps: boolean } {
+  const [hasGaps, setGaps] = useState(() => !matchMedia(phone).matches);
   const [range, setRange] = useState<Range>(() => rangeOf(count, 0, innerHeight));
   useLayoutEffect(() => {
     const look = (): void => {
+      setGaps(!matchMedia(phone).matches);
       const top = body.current?.getBoundingClientRect().top ?? 0;
       const next = rangeOf(count, top, innerHeight);
       setRange((now) => (now.from === next.from && now.to === next.to ? now : next));
@@ -43,5 +54,5 @@ export function useVisibleRows(body: RefObject<HTMLElement | null>, count: numbe
       removeEventListener('resize', look);
     };
   }, [body, count]);
-  return { from: Math.min(range.from, count), to: Math.min(range.to, count) };
+  return { from: hasGaps ? Math.min(range.from, count) : 0, to: Math.min(range.to, count), hasGaps };
 }

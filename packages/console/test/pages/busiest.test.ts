@@ -22,3 +22,14 @@ t.test('queues that grow and the deepest ones are listed together, each once', (
   );
   t.end();
 });
+
+t.test('streams are left out, and queues of two hosts can have the same name', (t) => {
+  const stream = { firstOffset: 1, lastOffset: 9, oldestMs: 0, retain: 0, retainForMs: 0, retainBytes: 0 };
+  const all = [
+    { ...queue('log', 900, 50, 0), stream, host: 'shop' },
+    { ...queue('orders', 7, 0, 0), host: 'shop' },
+    { ...queue('orders', 5, 0, 0), host: 'lab' },
+  ];
+  t.same(busiest(all, all), all.slice(1));
+  t.end();
+});

@@ -52,6 +52,14 @@ export function MessageDialog({ queue, message: listed, mayManage, onClose }: Me
         </button>
       </div>
       <Explain subject={message.id} />
+      {message.deadLetter?.error !== undefined && (
+        <>
+          <h3>Error that the consumer reported</h3>
+          <pre class="error" tabIndex={0}>
+            {message.deadLetter.error}
+          </pre>
+        </>
+      )}
       <div class="head">
         <a href={`#/links?message=${message.id}`}>Trace it between brokers</a>
         {mayManage && (

@@ -11,7 +11,7 @@ import type { Column } from '../../parts/table.tsx';
 import { queuePath } from './actions.tsx';
 import { MessageDialog } from './message-dialog.tsx';
 
-const pageSize = 50;
+const pageSizes = [10, 50] as const;
 const previewBytes = 160;
 const everyMs = 5000;
 
@@ -37,12 +37,13 @@ export function Messages({
   const [since, setSince] = useState(0);
   /** Start positions of the pages up to the current one. */
   const [pages, setPages] = useState<readonly number[]>([0]);
+  const [pageSize, setPageSize] = useState<number>(pageSizes[0]);
   const [opened, setOpened] = useState<MessageView | null>(null);
   const path = `${queuePath(queue)}/messages?from=${pages.at(-1)}&limit=${pageSize}&bytes=${previewBytes}${since > 0 ? `&since=${since}` : ''}`;
   const resource = useResource<MessagesPage>(path, everyMs);
   const next = resource.value?.next ?? null;
   return (
-    <section>
+    <section class="messages">
       <div class="head">
         <h2>Messages</h2>
         <div class="actions">
@@ -57,6 +58,17 @@ export function Messages({
               }}
             />
           )}
+          <select
+            aria-label="Messages on a page"
+            value={pageSize}
+            onChange={({ currentTarget }) => setPageSize(Number(currentTarget.value))}
+          >
+            {pageSizes.map((size) => (
+              <option key={size} value={size}>
+                {size} on a page
+              </option>
+            ))}
+          </select>
           <button type="button" disabled={pages.length === 1} onClick={() => setPages(pages.slice(0, -1))}>
             Older
           </button>
@@ -100,15 +112,15 @@ function columnsOf(open: (message: MessageView) => void): readonly Column<Messag
     },
     { key: 'sent', title: 'Sent', isMinor: true, cell: ({ headers }) => sentText(headers) },
     { key: 'state', title: 'State', cell: ({ state }) => states[state] },
-    { key: 'size', title: 'Body', isNumber: true, cell: ({ bodyBytes }) => bytesText(bodyBytes) },
+    { key: 'size', title: 'Body', isNumber: true, isMinor: true, cell: ({ bodyBytes }) => bytesText(bodyBytes) },
     {
       key: 'start',
       title: 'Begins with',
       isWide: true,
-      isMinor: true,
       cell: ({ body, deadLetter }) => (
         <>
           {deadLetter !== null && <span class="tag">{deadLetter.reason}</span>}
+          {deadLetter?.error !== undefined && <span class="bad">{firstLineOf(deadLetter.error)} </span>}
           <code>{body ?? 'binary'}</code>
         </>
       ),
@@ -119,4 +131,8 @@ function columnsOf(open: (message: MessageView) => void): readonly Column<Messag
 function sentText(headers: MessageView['headers']): string {
   const ms = Number(headers['timestamp']);
   return ms > 0 ? timeText(ms) : '–';
+}
+
+function firstLineOf(text: string): string {
+  return text.trim().split('\n', 1)[0]!;
 }

@@ -5,10 +5,11 @@ import type { QueueAdminView, QueueSample } from '@lockstep/admin/types';
 import { useResource } from '../../api/polled-resource.ts';
 import { useActions } from '../../console-session.ts';
 import type { DestinationAction } from '../../console-session.ts';
-import { bytesText, changeText, numberText, rateText } from '../../format.ts';
+import { bytesText, changeText, durationText, numberText, rateText } from '../../format.ts';
 import { Explain } from '../../parts/explain.tsx';
 import { Figures } from '../../parts/facts.tsx';
 import { HistoryCharts } from '../../parts/history-charts.tsx';
+import { HostTag } from '../../parts/host-tag.tsx';
 import { Loaded } from '../../parts/loaded.tsx';
 import { Policy } from '../../parts/policy.tsx';
 import { publish } from '../../parts/publish.tsx';
@@ -45,39 +46,52 @@ const charts = [
   { title: 'Number of consumers', lines: { consumers: (past: Past) => past.consumers } },
 ];
 
-/** The page of a queue or durable subscription: the reasons for its state, its messages and the available actions. */
+const streamCharts = [
+  { title: 'Messages in the stream', lines: { messages: (past: Past) => past.depth } },
+  { title: 'Messages per second', lines: { in: (past: Past) => past.inPerSecond } },
+];
+
+/**
+ * The page of a queue or durable subscription. It begins with what an incident needs: the reasons for its state, its
+ * figures, and its clients.
+ */
 export function QueuePage({ queue }: { readonly queue: string }): JSX.Element {
   const known = useResource<QueueAdminView>(queuePath(queue), 1000);
   const { value, atMs } = known;
   const may = useActions(queue);
+  const isStream = value?.stream !== undefined;
   return (
     <>
       <div class="head">
         <h1>{shortName(queue)}</h1>
-        {value?.stream !== undefined && <span class="tag">stream</span>}
+        {isStream && <span class="tag">stream</span>}
         {value?.paused === true && <span class="tag warn">paused</span>}
+        <HostTag />
         {value !== null && <Actions queue={value} may={may} />}
       </div>
       <Explain subject={queue} isConsumed={(value?.consumedPerSecond ?? 0) > 0} />
       <Loaded resource={known} what="the queue">
-        {(now) => (now.stream === undefined ? <QueueFigures queue={now} /> : <StreamFigures queue={now} />)}
+        {(now) => (isStream ? <StreamFigures queue={now} /> : <QueueFigures queue={now} />)}
       </Loaded>
       {value !== null && (
         <>
+          <div class="columns clients">
+            <Subscribers destination={queue} isStream={isStream} />
+            <Producers destination={queue} topics={value.topic} />
+          </div>
           <HistoryCharts
+            key={isStream}
             path={`${queuePath(queue)}/history`}
             now={value.confirmed ? { ...value, atMs } : null}
-            charts={charts}
+            charts={isStream ? streamCharts : charts}
           />
-          <Account queue={value} />
-          <Producers destination={queue} topics={value.topic} />
-          <Subscribers destination={queue} isStream={value.stream !== undefined} />
-          {may.includes('read') && (
-            <Messages queue={queue} mayManage={may.includes('manage')} isStream={value.stream !== undefined} />
-          )}
+          {may.includes('read') && <Messages queue={queue} mayManage={may.includes('manage')} isStream={isStream} />}
         </>
       )}
-      <Policy destination={queue} />
+      <div class="columns">
+        {value !== null && <Account queue={value} />}
+        <Policy destination={queue} />
+      </div>
     </>
   );
 }
@@ -124,6 +138,7 @@ function Actions({
 
 function QueueFigures({ queue }: { readonly queue: QueueAdminView }): JSX.Element {
   const { depth, bytes, ready, unsettled, consumers, topic, inPerSecond, outPerSecond, destroyedPerSecond = 0 } = queue;
+  const { oldestAgeMs = null } = queue;
   const growth = inPerSecond - outPerSecond;
   // Only the master knows the consumers.
   const ofMaster = (count: number): string => (queue.confirmed ? numberText(count) : '–');
@@ -136,6 +151,7 @@ function QueueFigures({ queue }: { readonly queue: QueueAdminView }): JSX.Elemen
             value: numberText(depth),
             ...(growth === 0 ? {} : { note: `${changeText(growth)}/s` }),
           },
+          { name: 'Oldest', value: oldestAgeMs === null ? '–' : durationText(oldestAgeMs) },
           { name: 'In', value: rateText(inPerSecond), note: '/s' },
           {
             name: 'Out',
@@ -143,7 +159,7 @@ function QueueFigures({ queue }: { readonly queue: QueueAdminView }): JSX.Elemen
             note: destroyedPerSecond === 0 ? '/s' : `/s, ${rateText(destroyedPerSecond)} destroyed`,
           },
           { name: 'Ready', value: ofMaster(ready) },
-          { name: 'With consumers', value: ofMaster(unsettled) },
+          { name: 'Unacked', value: ofMaster(unsettled) },
           { name: 'Consumers', value: ofMaster(consumers) },
           { name: 'Size', value: bytesText(bytes) },
         ]}

@@ -5,7 +5,7 @@ import { retainedQueueName } from '@lockstep/kernel';
 
 import { useResource } from '../../api/polled-resource.ts';
 import { useActions } from '../../console-session.ts';
-import { bytesText, countText, listText, numberText, rateText, timeText } from '../../format.ts';
+import { bytesText, countText, durationText, listText, numberText, rateText, timeText } from '../../format.ts';
 import { Figures } from '../../parts/facts.tsx';
 import { Messages } from './messages.tsx';
 
@@ -15,18 +15,18 @@ const timeUnits = [
   ['minute', 60_000],
 ] as const;
 
-function durationText(ms: number): string {
+function limitText(ms: number): string {
   const [unit, length] = timeUnits.find(([, one]) => ms % one === 0) ?? ['second', 1000];
   return countText(ms / length, unit);
 }
 
 /** The size, the age and the limits of a stream. */
 export function StreamFigures({ queue }: { readonly queue: QueueAdminView }): JSX.Element {
-  const { depth, bytes, inPerSecond } = queue;
-  const { oldestMs, firstOffset, lastOffset, retain, retainForMs, retainBytes } = queue.stream!;
+  const { depth, bytes, inPerSecond, oldestAgeMs = null } = queue;
+  const { oldestMs, firstOffset, lastOffset, retain, retainForMs, retainBytes, readers, lag } = queue.stream!;
   const limits = [
     ...(retain > 0 ? [countText(retain, 'message')] : []),
-    ...(retainForMs > 0 ? [durationText(retainForMs)] : []),
+    ...(retainForMs > 0 ? [limitText(retainForMs)] : []),
     ...(retainBytes > 0 ? [bytesText(retainBytes)] : []),
   ];
   return (
@@ -34,14 +34,19 @@ export function StreamFigures({ queue }: { readonly queue: QueueAdminView }): JS
       <Figures
         figures={[
           { name: 'Messages', value: numberText(depth) },
+          { name: 'Readers', value: readers === undefined ? '–' : numberText(readers) },
+          { name: 'Largest lag', value: lag === undefined || readers === 0 ? '–' : numberText(lag) },
           { name: 'Size', value: bytesText(bytes) },
           { name: 'In', value: rateText(inPerSecond), note: '/s' },
-          { name: 'Oldest', value: oldestMs === null ? '–' : timeText(oldestMs) },
+          { name: 'Oldest', value: oldestAgeMs === null ? '–' : durationText(oldestAgeMs) },
           { name: 'First offset', value: String(firstOffset ?? '–') },
           { name: 'Last offset', value: String(lastOffset ?? '–') },
         ]}
       />
-      <p>{limits.length === 0 ? 'This stream has no limit.' : `This stream keeps at most ${listText(limits)}.`}</p>
+      <p>
+        {limits.length === 0 ? 'This stream has no limit.' : `This stream keeps at most ${listText(limits)}.`}
+        {oldestMs !== null && ` It begins at ${timeText(oldestMs)}.`}
+      </p>
     </>
   );
 }

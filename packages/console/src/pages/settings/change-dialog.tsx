@@ -5,11 +5,11 @@ import type { ChangeResult } from '@lockstep/admin/types';
 
 import { ApiError, ask } from '../../api/ask.ts';
 import { refreshAll } from '../../api/polled-resource.ts';
-import { refreshSession } from '../../console-session.ts';
+import { refreshHosts, refreshSession } from '../../console-session.ts';
 import { listText } from '../../format.ts';
 import { ActionDialog, showDialog } from '../../parts/dialog.tsx';
 import { Sentence } from '../../parts/sentence.tsx';
-import { EffectDetails } from './effect-details.tsx';
+import { Harm, PolicyChanges, ReviewGroup } from './effect-details.tsx';
 
 export interface ChangeOptions {
   readonly title: string;
@@ -25,6 +25,8 @@ export interface ChangeOptions {
   readonly bodyOf: (fields: FormData) => object | Promise<object>;
 }
 
+const entriesPath = 'api/v1/settings/entries';
+
 /** The answer to a change that is based on an old revision. */
 interface Conflict {
   readonly revision: number;
@@ -37,15 +39,17 @@ export function openChange(options: ChangeOptions): void {
 }
 
 function ChangeDialog(options: ChangeOptions): JSX.Element {
-  const { title, action, isDangerous = false, fields, path = 'api/v1/settings/entries', bodyOf } = options;
+  const { title, action, isDangerous = false, fields, path = entriesPath, bodyOf } = options;
   const [review, setReview] = useState<{ readonly body: string; readonly result: ChangeResult } | null>(null);
   const [conflict, setConflict] = useState<Conflict | null>(null);
   const baseRevision = useRef(options.revision);
+  /** The aliases of the default host that the user has chosen to add. */
+  const aliases = useRef<readonly string[]>([]);
   const inside = useRef<HTMLDivElement>(null);
   useEffect(() => void (fields === undefined && inside.current?.closest('form')?.requestSubmit()), [fields]);
   useEffect(() => {
-    // The buttons are below the review.
-    if (review !== null) inside.current?.closest('form')?.scrollIntoView({ block: 'end' });
+    // A long review must be read from its beginning.
+    if (review !== null) inside.current?.querySelector('[aria-live]')?.scrollIntoView({ block: 'start' });
   }, [review]);
 
   /** Returns null after a conflict. The user's change is then based on the newer revision, and needs a new review. */
@@ -63,11 +67,12 @@ function ChangeDialog(options: ChangeOptions): JSX.Element {
     }
   };
   const carryOut = async (form: FormData): Promise<string | null> => {
-    const body = await bodyOf(form);
-    const made =
-      review?.body === JSON.stringify(body) ? await send({ ...body, allowOpen: form.has('allowOpen') }, false) : null;
+    const body = { ...(await bodyOf(form)), ...(aliases.current.length > 0 && { aliases: aliases.current }) };
+    const consent = { allowOpen: form.has('allowOpen'), force: form.has('force') };
+    const made = review?.body === JSON.stringify(body) ? await send({ ...body, ...consent }, false) : null;
     if (made !== null) {
       void refreshSession();
+      void refreshHosts();
       return describeResult(made);
     }
     setReview(null);
@@ -76,24 +81,24 @@ function ChangeDialog(options: ChangeOptions): JSX.Element {
     setReview({ body: JSON.stringify(body), result });
     return null;
   };
+  const keepAliases = (sent: readonly string[]): void => {
+    aliases.current = [...aliases.current, ...sent];
+    inside.current?.closest('form')?.requestSubmit();
+  };
   return (
     <ActionDialog
       title={title}
       action={review === null ? 'Show the effect' : action}
-      isDangerous={review !== null && (isDangerous || review.result.effect.destroyed > 0)}
+      isDangerous={review !== null && (isDangerous || isHarmful(review.result.effect))}
       carryOut={carryOut}
       fields={
         <div ref={inside} onInput={() => setReview(null)}>
           {fields}
           <div aria-live="polite">
             {conflict !== null && <ConflictNote {...conflict} />}
-            {review !== null && <Review {...review.result} />}
+            {review !== null && <Review {...review.result} onKeep={path === entriesPath ? keepAliases : null} />}
           </div>
-          {review?.result.needsAllowOpen === true && (
-            <label class="check" onInput={(event) => event.stopPropagation()}>
-              <input name="allowOpen" type="checkbox" required /> I know that this can open the broker
-            </label>
-          )}
+          {review !== null && <Consents {...review.result} />}
         </div>
       }
     />
@@ -120,19 +125,57 @@ function ConflictNote({ revision, differences }: Conflict): JSX.Element {
   );
 }
 
-function Review({ differences, effect, warnings }: ChangeResult): JSX.Element {
+/** What the user must tick before the broker makes the change. */
+function Consents({ needsAllowOpen, differences }: ChangeResult): JSX.Element {
+  const removesHost = differences.some(({ section, change }) => section === 'virtualHosts' && change === 'removed');
   return (
-    <div class="review">
-      <p class={effect.clients + effect.access.count + effect.destroyed + effect.deadLettered > 0 ? 'warn' : undefined}>
+    <div onInput={(event) => event.stopPropagation()}>
+      {needsAllowOpen && (
+        <label class="check">
+          <input name="allowOpen" type="checkbox" required /> I know that this can open the broker
+        </label>
+      )}
+      {removesHost && (
+        <label class="check">
+          <input name="force" type="checkbox" required /> Delete the virtual host with all its messages
+        </label>
+      )}
+    </div>
+  );
+}
+
+interface ReviewProps extends ChangeResult {
+  /** Adds these aliases of the default host to the change; null: this change cannot. */
+  readonly onKeep: ((aliases: readonly string[]) => void) | null;
+}
+
+function isHarmful({ clients, access, destroyed, deadLettered }: ChangeResult['effect']): boolean {
+  return clients + access.count + destroyed + deadLettered > 0;
+}
+
+/** Begins with what cannot be undone. */
+function Review({ differences, effect, warnings, onKeep }: ReviewProps): JSX.Element {
+  return (
+    <div class="review effect">
+      <p class={effect.destroyed > 0 ? 'bad' : isHarmful(effect) ? 'warn' : undefined}>
         <b>{differences.length === 0 ? 'This changes nothing.' : `${effect.text}.`}</b>
       </p>
-      <Differences differences={differences} />
-      <EffectDetails {...effect} />
-      {warnings.map((warning) => (
-        <p key={warning} class="warn">
-          <Sentence text={warning} />
+      <Harm {...effect} />
+      {onKeep !== null && effect.aliases.length > 0 && (
+        <p>
+          <button type="button" class="wraps" onClick={() => onKeep(effect.aliases)}>
+            Keep {listText(effect.aliases.map((alias) => `host:${alias}`))} for the default host
+          </button>
         </p>
-      ))}
+      )}
+      <ReviewGroup title="Warnings" tone="warn" count={warnings.length}>
+        {warnings.map((warning) => (
+          <Sentence key={warning} text={warning} />
+        ))}
+      </ReviewGroup>
+      {differences.length > 0 && <h3>Settings</h3>}
+      <Differences differences={differences} />
+      <PolicyChanges {...effect} />
     </div>
   );
 }

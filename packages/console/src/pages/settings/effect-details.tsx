@@ -1,29 +1,57 @@
-import type { JSX } from 'preact';
+import type { ComponentChildren, JSX } from 'preact';
 
 import type { ChangeResult } from '@lockstep/admin/types';
 
 import { numberText } from '../../format.ts';
 import { Sentence } from '../../parts/sentence.tsx';
 
-/** The messages that a change removes, the clients that it concerns, and the queues with their old and new values. */
-export function EffectDetails({ losses, access, policies }: ChangeResult['effect']): JSX.Element {
+interface GroupProps {
+  readonly title: string;
+  readonly tone?: 'bad' | 'warn';
+  /** The number of lines, listed or not. */
+  readonly count: number;
+  readonly children: readonly ComponentChildren[];
+}
+
+/** One kind of lines of a review, under its heading; nothing if there are none. */
+export function ReviewGroup({ title, tone, count, children }: GroupProps): JSX.Element | null {
+  if (count === 0) return null;
   return (
-    <ul class="differences effect">
-      {losses.items.map(({ queue, key, text }) => (
-        <li key={`${key} ${queue}`} class="warn">
-          {text}.
-        </li>
-      ))}
-      <Unlisted list={losses} what="losses" />
-      {access.items.map(({ text }) => (
-        <li key={text} class="warn">
-          <Sentence text={text} />
-        </li>
-      ))}
-      <Unlisted list={access} what="effects on clients" />
+    <>
+      <h3 class={tone}>{title}</h3>
+      <ul>
+        {children.map((line, i) => (
+          <li key={i}>{line}</li>
+        ))}
+        {count > children.length && <li>And {numberText(count - children.length)} more.</li>}
+      </ul>
+    </>
+  );
+}
+
+/** The messages that a change removes, and the clients that it concerns. */
+export function Harm({ losses, access }: ChangeResult['effect']): JSX.Element {
+  return (
+    <>
+      <ReviewGroup title="Queues that lose messages" tone="bad" count={losses.count}>
+        {losses.items.map(({ text }) => `${text}.`)}
+      </ReviewGroup>
+      <ReviewGroup title="Clients and links" tone="warn" count={access.count}>
+        {access.items.map(({ text }) => (
+          <Sentence key={text} text={text} />
+        ))}
+      </ReviewGroup>
+    </>
+  );
+}
+
+/** The queues whose policy changes, with the old and new values. */
+export function PolicyChanges({ policies }: ChangeResult['effect']): JSX.Element {
+  return (
+    <ReviewGroup title="Policies in force" count={policies.count}>
       {policies.items.map(({ text, keys }) => (
-        <li key={text}>
-          Policy of {text}
+        <div key={text}>
+          {text}
           <ul>
             {keys.map((one) => (
               <li key={one.key} class={one.isNotInherited ? 'warn' : undefined}>
@@ -31,17 +59,8 @@ export function EffectDetails({ losses, access, policies }: ChangeResult['effect
               </li>
             ))}
           </ul>
-        </li>
+        </div>
       ))}
-      <Unlisted list={policies} what="changes of policies" />
-    </ul>
+    </ReviewGroup>
   );
-}
-
-function Unlisted(props: {
-  readonly list: { readonly items: readonly unknown[]; readonly count: number };
-  readonly what: string;
-}): JSX.Element | null {
-  const more = props.list.count - props.list.items.length;
-  return more === 0 ? null : <li>{`And ${numberText(more)} more ${props.what}.`}</li>;
 }

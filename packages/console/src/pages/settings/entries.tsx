@@ -5,18 +5,43 @@ import type { SettingsView } from '@lockstep/admin/types';
 import { useResource } from '../../api/polled-resource.ts';
 import type { ResourceState } from '../../api/polled-resource.ts';
 import { Field, fieldText } from '../../parts/field.tsx';
+import { Sentence } from '../../parts/sentence.tsx';
 
 /** A user, a permission or a policy, with the values as they are written in a file. */
 export type ShownEntry = Readonly<Record<string, unknown>>;
 
 /** The part of the configuration's JSON Schema that describes a key. */
-export interface KeySchema {
+interface KeySchema {
   readonly description?: string;
   readonly allowed?: string;
   readonly default?: unknown;
   readonly type?: unknown;
   readonly enum?: readonly string[];
   readonly anyOf?: readonly KeySchema[];
+}
+
+export type Keys = Readonly<Record<string, KeySchema>>;
+
+interface SettingsSchema {
+  readonly properties: Readonly<Record<string, { readonly items: { readonly properties: Keys } }>>;
+}
+
+/** Returns the keys of the entries of a section, but not those in `without`; null until the node has answered. */
+export function useKeys(section: string, without: readonly string[]): Keys | null {
+  const schema = useResource<SettingsSchema>('api/v1/settings/schema', 600_000).value;
+  if (schema === null) return null;
+  const all = Object.entries(schema.properties[section]?.items.properties ?? {});
+  return Object.fromEntries(all.filter(([key]) => !without.includes(key)));
+}
+
+/** Says that the file of the node sets the section. */
+export function InFile({ section }: { readonly section: string }): JSX.Element {
+  const text = `The file of this node sets \`${section}\`, so they cannot be changed here. \`lockstep settings adopt\` copies them into the broker; then delete them from the files.`;
+  return (
+    <p class="warn">
+      <Sentence text={text} />
+    </p>
+  );
 }
 
 export function useSettings(): ResourceState<SettingsView> {
@@ -52,11 +77,7 @@ function parseValue(text: string, schema: KeySchema): unknown {
  * Returns the keys whose fields the user has changed; null for an emptied one. The others are left out, so that they
  * keep what somebody else has set in the meantime.
  */
-export function changedValues(
-  fields: FormData,
-  keys: Readonly<Record<string, KeySchema>>,
-  entry: ShownEntry,
-): ShownEntry {
+export function changedValues(fields: FormData, keys: Keys, entry: ShownEntry): ShownEntry {
   const changed = Object.entries(keys).filter(([key]) => fieldText(fields, key) !== valueText(entry[key]).trim());
   return Object.fromEntries(changed.map(([key, schema]) => [key, parseValue(fieldText(fields, key), schema)]));
 }
@@ -84,7 +105,7 @@ export function KeyField({ name, schema, value }: KeyFieldProps): JSX.Element {
         />
       ) : (
         <select name={name}>
-          <option value="">default: {usual}</option>
+          <option value="">{usual === '' ? '' : `default: ${usual}`}</option>
           {choices.map((choice) => (
             <option key={choice} selected={choice === valueText(value)}>
               {choice}

@@ -2,7 +2,6 @@ import type { JSX } from 'preact';
 
 import type { SettingsView } from '@lockstep/admin/types';
 
-import { useResource } from '../../api/polled-resource.ts';
 import { Field, fieldText } from '../../parts/field.tsx';
 import { Loaded } from '../../parts/loaded.tsx';
 import { isFound, Search } from '../../parts/search.tsx';
@@ -10,8 +9,17 @@ import { Sentence } from '../../parts/sentence.tsx';
 import { Table } from '../../parts/table.tsx';
 import type { Column } from '../../parts/table.tsx';
 import { openChange } from './change-dialog.tsx';
-import { changedValues, entriesOfDocument, KeyField, Unconfirmed, useSettings, valueText } from './entries.tsx';
-import type { ShownEntry, KeySchema } from './entries.tsx';
+import {
+  changedValues,
+  entriesOfDocument,
+  InFile,
+  KeyField,
+  Unconfirmed,
+  useKeys,
+  useSettings,
+  valueText,
+} from './entries.tsx';
+import type { Keys, ShownEntry } from './entries.tsx';
 
 /** A list of the settings in which the first entry that matches a destination applies. */
 interface PatternList {
@@ -47,12 +55,6 @@ const policies: PatternList = {
   commonKeys: ['maxMessages', 'whenFull', 'timeToLive', 'maxDeliveries'],
 };
 
-type Keys = Readonly<Record<string, KeySchema>>;
-
-interface SettingsSchema {
-  readonly properties: Readonly<Record<string, { readonly items: { readonly properties: Keys } }>>;
-}
-
 /** What the dialogs of a list need. */
 interface Editable {
   readonly list: PatternList;
@@ -76,12 +78,9 @@ function PatternPage({ list }: { readonly list: PatternList }): JSX.Element {
   const { section, title, noun } = list;
   const resource = useSettings();
   const settings = resource.value;
-  const schema = useResource<SettingsSchema>('api/v1/settings/schema', 600_000).value;
-  const allKeys = Object.entries(schema?.properties[section]?.items.properties ?? {});
-  const keys = Object.fromEntries(allKeys.filter(([key]) => key !== 'match'));
+  const keys = useKeys(section, ['match']);
   const isInFile = settings?.localKeys.includes(section) === true;
-  const editable = settings === null || schema === null || isInFile ? null : { list, settings, keys };
-  const inFile = `The file of this node sets \`${section}\`, so they cannot be changed here. \`lockstep settings adopt\` copies them into the broker; then delete them from the files.`;
+  const editable = settings === null || keys === null || isInFile ? null : { list, settings, keys };
   return (
     <>
       <div class="head">
@@ -94,11 +93,7 @@ function PatternPage({ list }: { readonly list: PatternList }): JSX.Element {
         )}
       </div>
       <Unconfirmed settings={settings} />
-      {isInFile && (
-        <p class="warn">
-          <Sentence text={inFile} />
-        </p>
-      )}
+      {isInFile && <InFile section={section} />}
       <div class="lines">
         <Loaded resource={resource} what={`the ${title.toLowerCase()}`}>
           {(now) =>

@@ -1,0 +1,8 @@
+import type { JSX } from 'preact';
+
+import { currentHost, hasHosts, hostText } from '../virtual-host.ts';
+
+/** Names the virtual host beside the title of a page that shows only that host. A phone hides the selector. */
+export function HostTag(): JSX.Element | null {
+  return hasHosts() ? <span class="quiet">in {hostText(currentHost)}</span> : null;
+}
