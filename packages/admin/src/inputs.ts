@@ -72,7 +72,18 @@ export function textWhere(
 
 /** Sort fields of each list; the first is the default. */
 const sortFields: Readonly<Record<'queues' | 'topics' | 'subscriptions' | 'connections', readonly string[]>> = {
-  queues: ['name', 'depth', 'bytes', 'consumers', 'unsettled', 'topic', 'inPerSecond', 'outPerSecond', 'growth'],
+  queues: [
+    'name',
+    'depth',
+    'bytes',
+    'consumers',
+    'unsettled',
+    'topic',
+    'inPerSecond',
+    'outPerSecond',
+    'growth',
+    'oldestAgeMs',
+  ],
   topics: ['name', 'consumers', 'waitingMessages', 'waitingBytes', 'droppedMessages', 'inPerSecond', 'outPerSecond'],
   subscriptions: [
     'destination',

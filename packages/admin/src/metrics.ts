@@ -1,10 +1,11 @@
-import { hasHostMark, hostOf, plainName, withoutTemporarySecrets } from '@lockstep/kernel';
+import { hasHostMark, hasPrefix, hostOf, plainName, withoutTemporarySecrets } from '@lockstep/kernel';
 import { Counter, Gauge, Registry } from 'prom-client';
 import { z } from 'zod';
 import { leaveReasons } from '@lockstep/core';
 import type { QueueAccount, QueueStatus } from '@lockstep/core';
 import type { LinkDetails } from '@lockstep/federation';
 import type {
+  Alarm,
   ConnectionView,
   DurationCounts,
   HostView,
@@ -120,6 +121,8 @@ export function addMetricsRoute(server: TypedServer, measured: MeasuredProcess):
       'severity',
     );
     for (const { code, severity } of node.services.alarms.local) alarms.inc({ code, severity });
+    if (node.appliedSettings.isKnown) addDestinationAlarms(metrics, node.services.alarms.local);
+    addDisk(metrics, node.status());
     addTraffic(metrics, counts, expired);
     addMembers(metrics, node.status());
     addRefused(metrics, measured, refused);
@@ -136,6 +139,26 @@ async function addMetricsOfHosts(metrics: Metrics, { services, appliedSettings }
   const accounts = appliedSettings.isCaughtUp ? await services.queueAdmin.localAccounts(seriesMax) : null;
   if (accounts !== null) addQueueAccounts(metrics, accounts.queues);
   addTopics(metrics, (await services.clients.local(largestFirst('waitingMessages'))).topics);
+  addDestinationAlarms(metrics, services.alarms.local);
+}
+
+function addDestinationAlarms(metrics: Metrics, alarms: readonly Alarm[]): void {
+  const help = '1 for each alarm of this node about a queue or topic.';
+  const gauge = metrics.gauge('destination_alarms', help, 'destination', 'host', 'code');
+  for (const { code, about } of alarms)
+    if (about !== null && hasPrefix(about)) gauge.set({ ...labelsOf('destination', about), code }, 1);
+}
+
+function addDisk(metrics: Metrics, { disk }: NodeStatus): void {
+  if (disk === null) return;
+  const { ownBytes, storeBytes = 0, softLimitBytes = null, hardLimitBytes = null, freeBytes, totalBytes } = disk;
+  metrics.gauge('journal_bytes', 'Size of the files of this node.').set(ownBytes);
+  metrics.gauge('journal_live_bytes', 'What the waiting messages take in these files.').set(storeBytes);
+  const limits = metrics.gauge('journal_limit_bytes', 'The configured limits of the journal.', 'limit');
+  if (softLimitBytes !== null) limits.set({ limit: 'soft' }, softLimitBytes);
+  if (hardLimitBytes !== null) limits.set({ limit: 'hard' }, hardLimitBytes);
+  metrics.gauge('disk_free_bytes', 'Free space of the file system with these files.').set(freeBytes);
+  metrics.gauge('disk_size_bytes', 'Size of that file system.').set(totalBytes);
 }
 
 function addHosts(metrics: Metrics, hosts: readonly HostView[]): void {
@@ -247,6 +270,11 @@ function addQueues(metrics: Metrics, { items, matched }: Page<QueueStatus>): voi
   add('oldest_timestamp_seconds', 'Approximate time of the oldest message of a stream.', ({ stream }) =>
     stream?.oldestMs ? stream.oldestMs / 1000 : null,
   );
+  add('oldest_age_seconds', 'Approximate age of the oldest message; streams are omitted.', ({ stream, oldestAgeMs }) =>
+    stream === undefined && oldestAgeMs !== undefined ? oldestAgeMs / 1000 : null,
+  );
+  add('readers', 'Readers of a stream at this node.', ({ stream }) => stream?.readers ?? null);
+  add('lag_messages', 'Messages that the slowest of them has not received.', ({ stream }) => stream?.lag ?? null);
 }
 
 /** All nodes have the same counts. A queue has series only for the reasons that it has used. */

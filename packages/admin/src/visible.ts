@@ -1,7 +1,7 @@
 import { queuePages } from '@lockstep/node';
 import type { QueueStatus } from '@lockstep/core';
 import { hasPrefix, withoutTemporarySecrets } from '@lockstep/kernel';
-import { PageMaker, sortQueueBy } from '@lockstep/node';
+import { PageMaker, sortQueueBy, withoutLargestQueues } from '@lockstep/node';
 import type { Alarm, Explanation, LinkView, ListQuery, Page, RowDescription } from '@lockstep/node';
 import type { Access } from '@lockstep/stomp-server';
 
@@ -53,11 +53,12 @@ export async function visibleQueuesPage(
   return page.page();
 }
 
-/** Removes alarms about queues that the user may not see. */
+/** Removes the destinations that the user may not see, with the alarms about them. */
 export function visibleAlarms(access: Access, alarms: readonly Alarm[]): readonly Alarm[] {
   if (seesAll(access)) return alarms;
   return alarms
     .filter(({ code, about }) => about === null || !hasPrefix(about) || code.startsWith('host-') || sees(access, about))
+    .map(withoutLargestQueues)
     .map((alarm) => ({
       ...alarm,
       reason: withoutTemporarySecrets(alarm.reason),

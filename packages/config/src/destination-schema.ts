@@ -116,6 +116,14 @@ export const destinationKey: z.ZodObject = sectionKey('', {
   countLostConnections: flagKey(
     'Whether a lost connection counts a delivery, so that a message that crashes its consumers becomes a dead letter. Lost connections never destroy a message: one that cannot become a dead letter stays in its queue.',
   ).prefault(defaultPolicy.countsLostConnections),
+  ackTimeout: timeKey(
+    'no limit',
+    'After this time an unacknowledged message is delivered to another consumer. It applies to later SUBSCRIBE frames without `ack:auto`, which can set a shorter time with `ack-timeout`.',
+  ).prefault(0),
+  alarmAfter: timeKey(
+    'never',
+    'How long messages can wait before an alarm names the reason. Raise it for long jobs, and for queues that are filled for later.',
+  ).prefault(defaultPolicy.alarmAfterMs),
   deadLetter: choiceKey(
     ['shared', 'individual', 'none'],
     'What happens to dead letters. `shared`: all go to `deadLetterQueue`. `individual`: those of the queue NAME go to `/queue/DLQ.NAME`. `none`: they are dropped. A dead letter is never moved again automatically.',

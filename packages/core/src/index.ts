@@ -87,7 +87,7 @@ export { defaultBrokerOptions } from './model/options.ts';
 export type { BrokerOptions } from './model/options.ts';
 export { localAttachment } from './edge/local-copy-subscription.ts';
 export { Fifo } from './model/fifo.ts';
-export { defaultPolicy, defaultPolicyOf, retainsMessages } from './model/destination-policy.ts';
+export { defaultPolicy, defaultPolicyOf, policyDestinationOf, retainsMessages } from './model/destination-policy.ts';
 export type { DestinationPolicy } from './model/destination-policy.ts';
 export {
   DestinationPattern,
@@ -121,9 +121,12 @@ export type {
   DescribedDeadLetter,
   QueueDetails,
   QueueStatus,
+  OldestMessage,
   QueueCounters,
   QueueFeed,
   StreamStatus,
+  StreamReading,
+  SubscriberDetails,
   SubscriptionDetails,
   TopicStatus,
 } from './model/status.ts';
@@ -160,7 +163,8 @@ export type { PropertySource } from './model/selector/values.ts';
 export { countLeft, destroyingReasons, leaveReasons } from './model/queue-account.ts';
 export { emptyAccount } from './state/queue-accounts.ts';
 export type { Imbalance, LeaveReason, QueueAccount } from './model/queue-account.ts';
-export { forecastLosses, policyDestinationOf } from './loss-forecast.ts';
+export type { ReachedBound } from './master/admission/reached-bounds.ts';
+export { forecastLosses } from './loss-forecast.ts';
 export type { LossForecast, QueueLoss } from './loss-forecast.ts';
 export type { TopicDropCause, TopicDropListener } from './model/topic-drops.ts';
 export { parsePolicyPattern } from './model/destinations/policy-pattern.ts';

@@ -1,4 +1,4 @@
-import { endsWithConsumers, hostOf, isRetainedQueue, isTopicBacklog } from '@lockstep/kernel';
+import { endsWithConsumers, hostOf, isRetainedQueue } from '@lockstep/kernel';
 import type { Steps } from '@lockstep/kernel';
 
 import type { Broker } from './broker.ts';
@@ -6,7 +6,6 @@ import { findFirstNewer, findOverflow, findStreamExcess, measureOverflow } from 
 import { idleLimitMs } from './master/idle-queues.ts';
 import { retainsMessages } from './model/destination-policy.ts';
 import type { DestinationPolicy } from './model/destination-policy.ts';
-import { splitComposite } from './model/destinations/composite.ts';
 import type { MessageAmount } from './model/destinations/queue-amounts.ts';
 import type { Queue } from './state/queue.ts';
 import type { QueueMessages } from './state/queue-messages.ts';
@@ -60,11 +59,6 @@ const examinedMax = 1_000_000;
 const sampleSize = 20;
 /** The cost of a queue in the units of `Steps`; that of a message is 1. */
 const queueCost = 20;
-
-/** Returns the destination whose policy applies to a queue: for a durable subscription, its `topic`. */
-export function policyDestinationOf(queue: string, topic: string | null): string {
-  return isTopicBacklog(queue) ? splitComposite(topic ?? queue)[0]! : queue;
-}
 
 /**
  * Predicts what the master removes from the present messages if the policies change, and these virtual hosts are removed.

@@ -11,6 +11,7 @@ import type {
   DeadLetterCounts,
   MessageDetails,
   MessageTotals,
+  OldestMessage,
   QueueDetails,
   QueueFeed,
   QueueStatus,
@@ -31,6 +32,7 @@ export interface StatusReaderPorts {
   readonly master: () => Mastership | null;
   readonly records: RecordPort;
   readonly monotonicMs: () => number;
+  readonly wallMs: () => number;
   readonly policyOf: (destination: string) => DestinationPolicy;
   /** Whether this node has applied the log up to the present. */
   readonly isUpToDate: () => boolean;
@@ -98,7 +100,8 @@ export class StatusReader {
       const inTransfer = bound.get(name)?.reduce((sum, { messages }) => sum + messages, 0) ?? 0;
       const { consumers } = this.#consumersOf(name);
       const depth = (queue?.list.length ?? 0) + inTransfer;
-      yield [name, queue && { depth, consumers, isStream: queue.isStream, ...queue.traffic.totals }];
+      const paused = queue?.paused === true && ({ isPaused: true } as const);
+      yield [name, queue && { depth, consumers, isStream: queue.isStream, ...paused, ...queue.traffic.totals }];
     }
   }
 
@@ -129,7 +132,7 @@ export class StatusReader {
     return (name) => {
       const queue = this.#ports.state().queues.get(name);
       const { consumers, inFlight } = this.#consumersOf(name);
-      const { depth, bytes, paused, topic, account = null, stream } = this.#describe(name, bound);
+      const { depth, bytes, paused, topic, account = null, stream, oldestAgeMs } = this.#describe(name, bound);
       const unsettled = depth - (queue?.list.length ?? 0) + inFlight;
       return {
         name,
@@ -141,6 +144,7 @@ export class StatusReader {
         topic,
         account,
         ...(stream && { stream }),
+        ...(oldestAgeMs !== undefined && { oldestAgeMs }),
         ...(queue?.traffic.rates ?? noTraffic),
       };
     };
@@ -190,6 +194,22 @@ export class StatusReader {
       return { ...describeBoundCopy(copy), deadLetter, lostConnections, group: null, holder, bound: { link, broker } };
     }
     return null;
+  }
+
+  /** Null: the queue has no messages, apart from those that are bound to links. */
+  oldestOf(queue: string): OldestMessage | null {
+    const { queues, messages } = this.#ports.state();
+    const list = queues.get(queue)?.list;
+    if (list?.findFrom(0) !== true) return null;
+    const { position } = list;
+    const sentMs = messages.streams.messageTimes.timeOf(position);
+    return { position, ageMs: sentMs === null ? null : Math.max(0, Math.round(this.#ports.wallMs() - sentMs)) };
+  }
+
+  /** Yields the size of each queue that this node has in memory. The caller can pause between them. */
+  *eachSize(): Generator<MessageTotals & { readonly name: string; readonly isStream: boolean }, void> {
+    for (const { name, list, bytes, isStream } of this.#ports.state().queues.values())
+      yield { name, messages: list.length, bytes, isStream };
   }
 
   /** The messages that have entered and left the queue; null below feature level 5. */
@@ -276,6 +296,7 @@ export class StatusReader {
     const known = queue !== undefined || declarations.keeps(name) || accounts.all.has(name);
     const { bytes, paused } = queue ?? { bytes: 0, paused: false };
     const rates = queue?.traffic.rates ?? noTraffic;
+    const oldestAgeMs = this.oldestOf(name)?.ageMs ?? null;
     return {
       name,
       depth: (queue?.list.length ?? 0) + boundMessages + copies.countFor(name),
@@ -286,6 +307,7 @@ export class StatusReader {
       topic,
       account: this.accountOf(name),
       ...(this.#ports.state().messages.streams.isStream(name) && { stream: this.#describeStream(name) }),
+      ...(oldestAgeMs !== null && { oldestAgeMs }),
       ...rates,
     };
   }

@@ -164,6 +164,8 @@ export class BrokerNode implements RunningNode {
   }
 
   status(): NodeStatus {
+    const { usage } = this.log.disk;
+    const { softLimitBytes, hardLimitBytes } = this.#options.journal;
     return nodeStatus({
       options: this.#options,
       log: this.log.status,
@@ -173,7 +175,7 @@ export class BrokerNode implements RunningNode {
       droppedReplies: this.#broker.replica.droppedReplies,
       failover: this.#clients.failover(),
       waiting: this.#waiting,
-      disk: this.log.disk.usage,
+      disk: usage && { ...usage, storeBytes: this.#broker.replica.storeBytes, softLimitBytes, hardLimitBytes },
       leaders: this.log.leaders.terms,
     });
   }

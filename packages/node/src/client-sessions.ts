@@ -7,6 +7,15 @@ import { SessionOutbox } from './session-outbox.ts';
 import type { LocalConnection } from './admin/client-service.ts';
 import type { Traffic } from './watch/traffic.ts';
 
+/** The client of a session. */
+export interface ClientFacts {
+  readonly address: string;
+  /** Bytes that it has not received yet. */
+  readonly unsentBytes: number;
+  readonly user?: string;
+  readonly clientId?: string;
+}
+
 export interface ClientSessionsOptions {
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly traffic: Pick<Traffic, 'readRateTime'>;
@@ -75,17 +84,19 @@ export class ClientSessions {
   *connections(): Generator<LocalConnection, void> {
     const time = this.#options.traffic.readRateTime();
     for (const { session, endpoint, traffic, sinceMs } of this.#outboxes.values()) {
-      const { client, user, groups = [], unsentBytes, protocol, host = defaultHost } = endpoint;
+      const { client, user, groups = [], unsentBytes, protocol, clientId, host = defaultHost } = endpoint;
       const ageMs = Math.round(this.#options.clock.monotonicMs() - sinceMs);
-      const activity = { ...protocol, ageMs, ...traffic.rates(time) };
+      const activity = { ...protocol, ...(clientId ? { clientId } : {}), ageMs, ...traffic.rates(time) };
       yield { session, host, client, user, groups, unsentBytes, activity };
     }
   }
 
-  /** Address of the session's client and the bytes that it has not received yet; null if there is no such session. */
-  client(session: SessionId): { readonly address: string; readonly unsentBytes: number } | null {
+  /** Null if there is no such session. */
+  client(session: SessionId): ClientFacts | null {
     const endpoint = this.#outboxes.get(session)?.endpoint;
-    return endpoint === undefined ? null : { address: endpoint.client, unsentBytes: endpoint.unsentBytes };
+    if (endpoint === undefined) return null;
+    const { client: address, unsentBytes, user, clientId } = endpoint;
+    return { address, unsentBytes, ...(user ? { user } : {}), ...(clientId ? { clientId } : {}) };
   }
 
   /** Whether the session's client may read the queue. */

@@ -1,4 +1,4 @@
-import { defaultPolicyOf, hasWildcard, parsePolicyPattern } from '@lockstep/core';
+import { defaultPolicy, defaultPolicyOf, hasWildcard, parsePolicyPattern } from '@lockstep/core';
 import type { Collector, DestinationPattern, DestinationPolicy, RetentionRule } from '@lockstep/core';
 import {
   allTopics,
@@ -25,6 +25,9 @@ export interface DestinationRule {
   /** 0 means no limit, here and below. */
   readonly maxDeliveries: number;
   readonly countLostConnections: boolean;
+  /** Milliseconds. */
+  readonly ackTimeout?: number;
+  readonly alarmAfter?: number;
   readonly deadLetter: 'shared' | 'individual' | 'none';
   /** Used when `deadLetter` is `shared`: `/queue/…`. */
   readonly deadLetterQueue: string;
@@ -206,6 +209,8 @@ function createPolicy(
   return {
     maxDeliveries: orUnlimited(rule.maxDeliveries),
     countsLostConnections: rule.countLostConnections,
+    ackTimeoutMs: orUnlimited(rule.ackTimeout ?? 0),
+    alarmAfterMs: orUnlimited(rule.alarmAfter ?? defaultPolicy.alarmAfterMs),
     deadLetterQueue: deadLetterQueues[rule.deadLetter],
     redeliveryDelayMs: rule.redeliveryDelay,
     redeliveryBackoff: rule.redeliveryBackoff,

@@ -4,6 +4,7 @@ import { defaultHost } from '@lockstep/kernel';
 import type { Clock, Timer } from '@lockstep/kernel';
 import type { AccessControl, Admission } from '@lockstep/stomp-server';
 import type { AlarmCondition } from './alarms/types.ts';
+import { formatByteCount } from './explain/wording.ts';
 import type { NodeAccess } from './node-options.ts';
 
 /** A virtual host with its stored messages, as this node knows them. A limit of 0 is none. */
@@ -83,14 +84,16 @@ export class HostLimits {
 
   /** All nodes know the same bytes, so only the master reports them. `admission` null: this node is a slave. */
   findAlarms(admission: Mastership['admission'] | null): readonly AlarmCondition[] {
+    const reached = new Map(admission?.reachedBounds.map((bound) => [bound.host, bound]));
     return this.list().flatMap(({ name, bytes, maxBytes, connections, maxConnections }) => {
       const found: AlarmCondition[] = [];
       const other = maxBytes === 0 ? undefined : admission?.fullnessOf(name);
-      if (other !== undefined && bytes >= nearlyFull * maxBytes) {
-        const reason = `virtual host ${name} stores ${bytes} of ${maxBytes} bytes; SENDs beyond that are refused`;
+      const bound = reached.get(name);
+      if (other !== undefined && (bytes >= nearlyFull * maxBytes || bound?.resource === 'bytes')) {
+        const reason = `virtual host ${name} stores ${formatByteCount(bytes)} of ${formatByteCount(maxBytes)}; SENDs beyond that are refused`;
         const remedy = 'consume or purge its messages, or raise `maxBytes` in `virtualHosts`';
         found.push({ code: 'host-full', severity: 'warning', about: name, reason, remedy });
-      } else if (other !== undefined && other.ratio >= nearlyFull) {
+      } else if (other !== undefined && (other.ratio >= nearlyFull || bound !== undefined)) {
         const reason = `virtual host ${name} takes ${Math.floor(other.ratio * 100)}% of its share of ${other.limit}; SENDs beyond that are refused`;
         const remedy = `consume or purge its messages, delete its unused subscriptions, or enlarge ${other.limit}`;
         found.push({ code: 'host-full', severity: 'warning', about: name, reason, remedy });

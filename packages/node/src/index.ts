@@ -95,4 +95,5 @@ export { Traffic } from './watch/traffic.ts';
 export type { TrafficCounts, TrafficTimes } from './watch/traffic.ts';
 export type { TopicDropView } from './watch/topic-drops.ts';
 export type { HostView } from './host-limits.ts';
-export { hostOfAlarm } from './alarms/types.ts';
+export { reasonAlarms } from './alarms/reason-alarms.ts';
+export { hostOfAlarm, withoutLargestQueues } from './alarms/types.ts';

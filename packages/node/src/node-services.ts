@@ -40,7 +40,8 @@ export function createNodeServices(node: Omit<NodeParts, 'requests'>): NodeServi
   });
   const parts = { ...node, requests };
   const linking = createNodeLinking(parts);
-  const watch = createMonitoring(parts, linking);
+  const explainer = createExplainer(parts, linking.nodeLinks);
+  const watch = createMonitoring(parts, linking, explainer);
   const users = memberUsersOf(parts);
   const handover = new DiskHandover({
     node: options.node,
@@ -60,7 +61,7 @@ export function createNodeServices(node: Omit<NodeParts, 'requests'>): NodeServi
     hosts: node.hostLimits,
     handover,
     memberUsers: users,
-    explainer: createExplainer(parts, linking.nodeLinks),
+    explainer,
     stop() {
       watch.alarms.stop();
       watch.history.stop();

@@ -1,7 +1,6 @@
 import { formatAddress } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import type {
-  DiskUsage,
   LeadershipState,
   LeaderTerm,
   LogMemberStatus,
@@ -20,6 +19,7 @@ import type { BrokerNodeOptions, ListenerOptions, NodeAccess } from './node-opti
 import type {
   MembersAnswer,
   ClusterMemberStatus,
+  NodeDisk,
   NodeRole,
   NodeStatus,
   MemberWithRole,
@@ -36,7 +36,7 @@ export interface StatusInputs {
   readonly droppedReplies: number;
   readonly failover: string;
   readonly waiting: MasterWait | null;
-  readonly disk: DiskUsage | null;
+  readonly disk: NodeDisk | null;
   readonly leaders: readonly LeaderTerm[];
 }
 

@@ -24,13 +24,22 @@ export interface NodeStatus {
   /** The logical broker's `failover:(…)` URI, with all addresses that this node knows. */
   readonly failover: string;
   /** The file system with this node's data; null before the first check. */
-  readonly disk: DiskUsage | null;
+  readonly disk: NodeDisk | null;
   /** The masters since this process started, as this node saw them, newest first. */
   readonly masters: readonly MasterTerm[];
   /** The takeover that has made or replaced this node's site, and the last entry that it has kept. Absent: none. */
   readonly takeover?: { readonly number: number; readonly position: number };
   /** Absent while this node is connected to a master. */
   readonly waiting?: MasterWait;
+}
+
+/** The disk of a node, with the limits of its journal. Nodes of earlier versions report only the disk. */
+export interface NodeDisk extends DiskUsage {
+  /** What the waiting messages take in the journal. The master refuses SENDs when this reaches the hard limit. */
+  readonly storeBytes?: number;
+  /** The limits for `ownBytes`; null: a share of the file system. */
+  readonly softLimitBytes?: number | null;
+  readonly hardLimitBytes?: number | null;
 }
 
 export interface ClusterMemberStatus {

@@ -22,6 +22,8 @@ export interface SessionEndpoint {
   readonly protocol?: ClientProtocol;
   /** The login name; null for an anonymous client. */
   readonly user: string | null;
+  /** The `client-id` of its CONNECT; null or absent: none. */
+  readonly clientId?: string | null;
   /** See `Access.host`. */
   readonly host?: string;
   /** See `Access.groups`. */

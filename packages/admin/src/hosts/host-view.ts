@@ -108,7 +108,11 @@ function listsOfHosts(services: OperatorServices, scope: HostScope): ServicesVie
     topicDrops: null,
     jobs: null,
     publisher: null,
-    alarms: null,
+    alarms: {
+      get local() {
+        return services.alarms.local.filter((alarm) => hosts.some((host) => host === hostOfAlarm(alarm)));
+      },
+    },
     history: null,
     backups: null,
     imports: null,

@@ -4,7 +4,7 @@ import type { Alarm, AlarmCode, Explanation, ReasonCode, LinkView } from '@locks
 import type { Access } from '@lockstep/stomp-server';
 
 import { accountSchema } from '../account-schema.ts';
-import { timestampSchema, nodeIdSchema, textSchema, missingMembersHeader } from '../answers.ts';
+import { countSchema, timestampSchema, nodeIdSchema, textSchema, missingMembersHeader } from '../answers.ts';
 import { refuseCrossOriginRequests } from '../guards.ts';
 import { textWhere, inputOf } from '../inputs.ts';
 import type { TypedServer } from '../typed-server.ts';
@@ -17,9 +17,14 @@ export const alarm: z.ZodType<Alarm> = z
     about: z
       .string()
       .nullable()
-      .meta({ description: 'Affected member, queue, link or virtual host; null: the node itself' }),
+      .meta({ description: 'Affected member, destination, link or virtual host; null: the node itself' }),
     reason: z.string().meta({ description: 'Explanation of the problem' }),
     remedy: z.string().meta({ description: 'Recommended action' }),
+    connection: z.string().exactOptional().meta({ description: 'Id of the client connection that causes it' }),
+    queues: z
+      .array(z.object({ name: z.string(), messages: countSchema('Its messages'), bytes: countSchema('Their size') }))
+      .exactOptional()
+      .meta({ description: 'The largest queues, for an alarm about space and a user who may see all queues' }),
     node: nodeIdSchema('Node that raised the alarm'),
     sinceMs: timestampSchema('Start of the alarm, by the clock of that node'),
   })

@@ -38,6 +38,7 @@ const activity = {
   transport: z.enum(['tcp', 'websocket']).exactOptional(),
   tls: z.boolean().exactOptional(),
   stompVersion: z.string().exactOptional().meta({ example: '1.2' }),
+  clientId: z.string().exactOptional().meta({ description: 'The `client-id` of its CONNECT; absent: none' }),
   ageMs: countSchema('Time since the client connected').exactOptional(),
   ...rates,
   sendsTo: z

@@ -114,6 +114,13 @@ export const nodeStatusSchema: z.ZodType<NodeStatus> = z
         ownBytes: countSchema('Size of this node’s data'),
         freeBytes: countSchema('Free space on the file system of the data'),
         totalBytes: countSchema('Size of that file system'),
+        storeBytes: countSchema('Size of the waiting messages in the journal').exactOptional(),
+        softLimitBytes: countSchema('`journal.softLimitBytes`; null: 80 % of the file system')
+          .nullable()
+          .exactOptional(),
+        hardLimitBytes: countSchema('`journal.hardLimitBytes`; null: 90 % of the file system')
+          .nullable()
+          .exactOptional(),
       })
       .nullable(),
     masters: z

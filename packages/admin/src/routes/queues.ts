@@ -27,6 +27,8 @@ const streamSchema = z
     retain: countSchema('Limit of its messages; 0: none'),
     retainForMs: countSchema('Limit of their age, in milliseconds; 0: none'),
     retainBytes: countSchema('Limit of their size; 0: none'),
+    readers: countSchema('Number of its readers on all nodes').exactOptional(),
+    lag: countSchema('Messages that its slowest reader has not received').exactOptional(),
   })
   .meta({ id: 'Stream', description: 'Present for a stream, and for the retained messages of a topic' });
 
@@ -40,6 +42,9 @@ const status = {
   topic: z.string().nullable().meta({ description: 'Topic or topic pattern that the queue is bound to' }),
   account: accountSchema.nullable().exactOptional().meta({ description: 'Null or absent below feature level 5' }),
   stream: streamSchema.exactOptional(),
+  oldestAgeMs: countSchema(
+    'Approximate time since the oldest message was sent; absent: there is none, or the feature level is below 6',
+  ).exactOptional(),
   inPerSecond: z.number().meta({ description: 'Messages added per second, over the last five seconds' }),
   outPerSecond: z
     .number()

@@ -1,7 +1,7 @@
 import type { PolicyInForce } from '@lockstep/config';
 import { destroyingReasons, explainSelectorError, leaveReasons, parseSelector, Selector } from '@lockstep/core';
 import type { QueueAccount, QueueStatus } from '@lockstep/core';
-import { formatByteCount, leaveTexts, parseDestination } from '@lockstep/node';
+import { formatByteCount, formatDuration, leaveTexts, parseDestination } from '@lockstep/node';
 import type { NodeStatus, Page, QueueAdminResult, QueueAdminView } from '@lockstep/node';
 import {
   CommandError,
@@ -31,6 +31,11 @@ export interface DeleteFlags extends AdminFlags {
 /** Timeout of an operation. It can affect millions of messages. */
 const operationMs = 280_000;
 
+function describeStream(stream: QueueStatus['stream']): readonly string[] {
+  if (stream === undefined) return [];
+  return [stream.readers ? `stream, lag ${stream.lag}` : 'stream'];
+}
+
 /** Formats queues as a table, the deepest first. */
 function showQueues(queues: readonly QueueStatus[], { node, master }: NodeStatus): string {
   // A node that has restarted applies the rest of its log only when a master confirms it.
@@ -38,15 +43,18 @@ function showQueues(queues: readonly QueueStatus[], { node, master }: NodeStatus
   if (queues.length === 0) return master === null ? doubt : 'there are no queues with messages or consumers';
   const rows = queues
     .toSorted((a, b) => b.depth - a.depth || (a.name < b.name ? -1 : 1))
-    .map(({ name, depth, bytes, consumers, unsettled, paused, topic }) => [
+    .map(({ name, depth, bytes, consumers, unsettled, paused, topic, oldestAgeMs, stream }) => [
       name,
       String(depth),
       formatByteCount(bytes),
+      oldestAgeMs === undefined ? '-' : formatDuration(oldestAgeMs),
       String(unsettled),
-      String(consumers),
-      [...(paused ? ['PAUSED'] : []), ...(topic === null ? [] : [`gets ${topic}`])].join(', '),
+      String(stream?.readers ?? consumers),
+      [...(paused ? ['PAUSED'] : []), ...describeStream(stream), ...(topic === null ? [] : [`gets ${topic}`])].join(
+        ', ',
+      ),
     ]);
-  const table = textTable(['queue', 'messages', 'size', 'unsettled', 'consumers', ''], rows);
+  const table = textTable(['queue', 'messages', 'size', 'oldest', 'unsettled', 'consumers', ''], rows);
   return master === null ? `${table}\n\n${doubt}` : table;
 }
 

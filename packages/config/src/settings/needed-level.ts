@@ -38,6 +38,7 @@ const newerValues: readonly NewerValue[] = [
     '`whenFull: reject-publish`',
     (document) => entriesOf(document, 'destinations').some(({ whenFull }) => whenFull === 'reject-publish'),
   ],
+  ...['ackTimeout', 'alarmAfter'].map((key) => policyKey('stallAlarms', key)),
   ['exchanges', '`exchanges`', ({ exchanges }) => exchanges !== undefined],
   ['virtualHosts', '`virtualHosts`', ({ virtualHosts }) => virtualHosts !== undefined],
   [

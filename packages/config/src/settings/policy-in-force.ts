@@ -58,6 +58,8 @@ const queueKeys: ReadonlySet<Key> = new Set([
   'stream',
 ] as const);
 const timeKeys: ReadonlySet<Key> = new Set([
+  'ackTimeout',
+  'alarmAfter',
   'redeliveryDelay',
   'redeliveryDelayMax',
   'timeToLive',
@@ -74,8 +76,8 @@ const timeUnits = [
 
 function formatValue(key: Key, value: string | number | boolean): string {
   if (typeof value !== 'number') return String(value);
-  if (value === 0)
-    return key === 'deleteIdle' ? 'never' : key === 'redeliveryDelay' || streamKeys.has(key) ? 'none' : 'no limit';
+  if (value === 0 && (key === 'deleteIdle' || key === 'alarmAfter')) return 'never';
+  if (value === 0) return key === 'redeliveryDelay' || streamKeys.has(key) ? 'none' : 'no limit';
   if (!timeKeys.has(key)) return key === 'maxBytes' || key === 'retainBytes' ? formatByteCount(value) : String(value);
   const [unit, ms] = timeUnits.find(([, length]) => value % length === 0)!;
   return `${value / ms}${unit}`;

@@ -4,7 +4,7 @@ import { noConsumerAttributes } from '../model/consumer-attributes.ts';
 import type { ConsumerRequest } from '../protocol/messages.ts';
 import type { EdgeSession, SubscribedSource } from './edge-session.ts';
 
-type BoundQueue = Pick<ConsumerRequest, 'destination' | 'attributes' | 'binding'>;
+type BoundQueue = Pick<ConsumerRequest, 'destination' | 'attributes' | 'binding'> & { readonly topic?: string };
 
 /** Returns the queue behind a subscription that is bound to a topic or declared by the session; null: there is none. */
 export function boundQueueOf(
@@ -18,7 +18,7 @@ export function boundQueueOf(
     const { selector, ...otherAttributes } = attributes ?? noConsumerAttributes;
     const queue = durableQueueOf(destination, name);
     const request = requestDeclaration({ kind: 'binding', queue, topic: destination, selector, notFrom });
-    return { ...request, attributes: { ...otherAttributes, selector: '' } };
+    return { ...request, topic: destination, attributes: { ...otherAttributes, selector: '' } };
   }
   const declared = session.declared?.get(destination);
   if (declared !== undefined) return { ...requestDeclaration(declared), attributes };

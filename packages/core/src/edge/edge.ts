@@ -1,6 +1,6 @@
 import type { DestinationPolicy } from '../model/destination-policy.ts';
 import { bareName, inHostOf, isDurableQueue, queueNamed } from '@lockstep/kernel';
-import type { LogPosition, SessionId } from '@lockstep/kernel';
+import type { LogPosition, SessionId, Steps } from '@lockstep/kernel';
 import type { AdvisoryEvent } from '../model/advisories.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
@@ -9,7 +9,13 @@ import { hasFeature } from '../model/features.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import { notUnacknowledged, overloaded } from '../model/refusals.ts';
 import type { Refusal, Request } from '../model/requests.ts';
-import type { DestinationSendStatus, SubscriptionDetails, TopicStatus } from '../model/status.ts';
+import type {
+  DestinationSendStatus,
+  StreamReading,
+  SubscriberDetails,
+  SubscriptionDetails,
+  TopicStatus,
+} from '../model/status.ts';
 import { isSameDeclaration, requestedDeclaration } from '../model/declaration-encoding.ts';
 import type { TransactionPart } from '../state/proposal-sequence-state.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
@@ -344,6 +350,17 @@ export class Edge {
     yield* this.#parts.consumers.describe(destination);
     yield* this.#parts.topics.describe(destination);
     yield* this.#parts.readers.describe(destination);
+  }
+
+  /** Like `eachSubscription`, for the subscribers of topics that hold messages, and the readers whose windows are full. */
+  *eachBusySubscriber(): Generator<SubscriberDetails | number, void> {
+    yield* this.#parts.topics.describeBusy();
+    yield* this.#parts.readers.describeBusy();
+  }
+
+  /** Counts this node's readers of the stream. */
+  countReaders(queue: string): Steps<StreamReading> {
+    return this.#parts.readers.countReaders(queue);
   }
 
   /** See `StreamReaders.endedBy`. */

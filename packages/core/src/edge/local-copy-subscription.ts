@@ -139,6 +139,15 @@ export class LocalCopySubscription {
     return this.#window.messages;
   }
 
+  /** The queue of the message that waits for room in the window; null: none waits. */
+  get waitingIn(): string | null {
+    return this.#next?.destination ?? null;
+  }
+
+  get deliveries(): number {
+    return this.#lastTag;
+  }
+
   /** The record of that delivery cannot be read. */
   handleUnreadable(delivery: StoredDelivery): void {
     this.#request.source.pass?.(delivery, 'unreadable');

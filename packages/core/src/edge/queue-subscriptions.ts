@@ -11,8 +11,15 @@ import { QueueSubscription } from './queue-subscription.ts';
 import type { PendingSettlements } from './queue-subscription.ts';
 import { toTopicDelivery } from '../protocol/to-topic-delivery.ts';
 import type { SettlementBatch } from './settlement-batch.ts';
-import type { EdgeSession } from './edge-session.ts';
+import type { EdgeSession, SessionSubscribeRequest } from './edge-session.ts';
+import { noConsumerAttributes } from '../model/consumer-attributes.ts';
+import { policyDestinationOf } from '../model/destination-policy.ts';
 import { hasFeature } from '../model/features.ts';
+
+interface NewConsumer extends Omit<ConsumerRequest, 'consumer'>, Pick<SessionSubscribeRequest, 'acknowledges'> {
+  /** The topics of a durable subscription. */
+  readonly topic?: string;
+}
 
 /**
  * Queue subscriptions of this node's sessions with their unacknowledged messages. An ended subscription stays until its
@@ -37,7 +44,8 @@ export class QueueSubscriptions {
     this.#context = context;
   }
 
-  add(session: EdgeSession, request: Omit<ConsumerRequest, 'consumer'>, subscription: number): QueueSubscription {
+  add(session: EdgeSession, asked: NewConsumer, subscription: number): QueueSubscription {
+    const request = asked.acknowledges === true ? this.#withAckTimeout(asked) : asked;
     const { destination, prefetchMessages, prefetchBytes, window, attributes, binding } = request;
     const key = ++this.#lastKey;
     const consumer = new QueueSubscription(key, session, subscription, request);
@@ -45,6 +53,15 @@ export class QueueSubscriptions {
     const windows = { prefetchMessages, prefetchBytes, window };
     this.#context.outbox.send({ type: 'subscribe', consumer: key, destination, ...windows, attributes, binding });
     return consumer;
+  }
+
+  /** The node applies the policy, because it must know of the timeout as well as the master: see `holds`. */
+  #withAckTimeout(request: NewConsumer): NewConsumer {
+    const { destination, attributes, topic } = request;
+    // The binding of a new durable subscription is not in the state yet.
+    const { ackTimeoutMs } = this.#context.options.policyOf(policyDestinationOf(destination, topic ?? null));
+    if (ackTimeoutMs >= (attributes?.ackTimeoutMs || Infinity)) return request;
+    return { ...request, attributes: { ...(attributes ?? noConsumerAttributes), ackTimeoutMs } };
   }
 
   confirmClient({ key: consumer }: QueueSubscription): void {

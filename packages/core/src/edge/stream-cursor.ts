@@ -131,6 +131,11 @@ export class StreamCursor implements CopySource, Replay {
     this.isReady = true;
   }
 
+  /** Counts the messages of one of its streams that the client has not got. */
+  countLagIn(queue: string): number {
+    return this.#context.state.queues.get(queue)?.list.countFrom(this.#offset) ?? 0;
+  }
+
   /** One of its streams has new messages. */
   handleGrown(queue: string): void {
     const list = this.#context.state.queues.get(queue)?.list;

@@ -7,7 +7,7 @@ import {
   isVirtualTopicQueue,
   topicOfRetained,
 } from '@lockstep/kernel';
-import type { SessionId } from '@lockstep/kernel';
+import type { SessionId, Steps } from '@lockstep/kernel';
 
 import { retainsMessages } from '../model/destination-policy.ts';
 import { isComposite, splitComposite } from '../model/destinations/composite.ts';
@@ -17,7 +17,7 @@ import type { BrokerEffect } from '../model/effects.ts';
 import { hasFeature } from '../model/features.ts';
 import { streamRefusal, streamsUnavailable } from '../model/refusals.ts';
 import type { Refusal } from '../model/requests.ts';
-import type { SubscriptionDetails } from '../model/status.ts';
+import type { StreamReading, SubscriberDetails, SubscriptionDetails } from '../model/status.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import { isStreamByPolicy, staysStream } from '../model/stream-rules.ts';
 import type { ResumePoint } from '../state/stream-offsets.ts';
@@ -178,6 +178,30 @@ export class StreamReaders implements StreamWatcher {
       this.#tasks.delete(reader);
       localCopies.wake(reader.subscription);
     }
+  }
+
+  /** See `Edge.eachBusySubscriber`. The lag of a reader of several streams is that in the one for which it waits. */
+  *describeBusy(): Generator<SubscriberDetails | number, void> {
+    for (const { cursor, subscription, request } of this.#readers.values()) {
+      yield 2;
+      const { session, waitingIn, unsettled, deliveries: progress } = subscription;
+      if (request === null || waitingIn === null) continue;
+      const destination = isTopic(cursor.sources[0]!) ? request.destination : waitingIn;
+      const about = { session: session.id, destination, subscription: subscription.subscription, consumer: null };
+      const waiting = { waitingMessages: cursor.countLagIn(waitingIn), waitingBytes: 0, droppedMessages: 0 };
+      yield { ...about, unsettled, offset: cursor.offset, ...waiting, progress };
+    }
+  }
+
+  *countReaders(queue: string): Steps<StreamReading> {
+    let [readers, lag] = [0, 0];
+    for (const { cursor, request, isStarted } of new Set(this.#readersOf(queue))) {
+      if (request === null || !isStarted) continue;
+      readers++;
+      lag = Math.max(lag, cursor.countLagIn(queue));
+      yield 5;
+    }
+    return { readers, lag };
   }
 
   /** Describes the readers of that stream or pattern; null: all. A topic's stream has the readers of the topic. */

@@ -1,6 +1,6 @@
 import { isAdvisoryTopic, matchesAdvisories } from '@lockstep/kernel';
 import type { BrokerEffect, Message } from '../model/effects.ts';
-import type { SubscriptionDetails, TopicStatus } from '../model/status.ts';
+import type { SubscriberDetails, SubscriptionDetails, TopicStatus } from '../model/status.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import { DestinationIndex } from '../model/destinations/destination-index.ts';
 import { hasWildcard } from '../model/destinations/destination-pattern.ts';
@@ -158,11 +158,14 @@ export class TopicFanOut {
 
   /** Describes the subscriptions that receive the topic's messages; for a pattern, those to exactly that pattern. */
   *describe(topic: string | null): Generator<SubscriptionDetails, void> {
-    for (const consumer of this.#consumersOf(topic)) {
-      const { session, destination, subscription, unsettled, backlogMessages, backlogBytes, droppedMessages } =
-        consumer;
-      const waiting = { waitingMessages: backlogMessages, waitingBytes: backlogBytes, droppedMessages };
-      yield { session, destination, subscription, consumer: null, unsettled, ...waiting };
+    for (const consumer of this.#consumersOf(topic)) yield detailsOf(consumer);
+  }
+
+  /** See `Edge.eachBusySubscriber`. */
+  *describeBusy(): Generator<SubscriberDetails | number, void> {
+    for (const consumer of this.#consumersOf(null)) {
+      const isBusy = consumer.unsettled > 0 || consumer.hasWaiting;
+      yield isBusy ? { ...detailsOf(consumer), progress: consumer.progress } : 2;
     }
   }
 
@@ -185,4 +188,10 @@ export class TopicFanOut {
       return { name, consumers: consumers.size, waitingMessages, waitingBytes, droppedMessages };
     });
   }
+}
+
+function detailsOf(consumer: TopicSubscription): SubscriptionDetails {
+  const { session, destination, subscription, unsettled, backlogMessages, backlogBytes, droppedMessages } = consumer;
+  const waiting = { waitingMessages: backlogMessages, waitingBytes: backlogBytes, droppedMessages };
+  return { session, destination, subscription, consumer: null, unsettled, ...waiting };
 }

@@ -24,9 +24,13 @@ class DeliveredMessages {
     this.#firstTag = firstTag;
   }
 
+  get nextTag(): number {
+    return this.#firstTag + this.#messages.length;
+  }
+
   /** `count`: deliveries of the message, including this one. Returns its tag. */
   add(message: Message, count: number): number {
-    const tag = this.#firstTag + this.#messages.length;
+    const tag = this.nextTag;
     this.#messages.push(message);
     if (count > 1) this.#counts.set(tag, count);
     return tag;
@@ -135,6 +139,11 @@ export class TopicSubscription {
   /** Delivered, unsettled messages. */
   get unsettled(): number {
     return this.#window.messages;
+  }
+
+  /** Rises with each delivery, also with those of a replay. */
+  get progress(): number {
+    return this.#delivered.nextTag + (this.replay?.deliveries ?? 0);
   }
 
   /** Whether messages wait for their delivery. */

@@ -1,4 +1,6 @@
-import { hasHostMark, inHostOf, sharedDeadLetterQueue } from '@lockstep/kernel';
+import { hasHostMark, inHostOf, isTopicBacklog, sharedDeadLetterQueue } from '@lockstep/kernel';
+
+import { splitComposite } from './destinations/composite.ts';
 
 /**
  * The configured policy of a destination. Decisions for all replicas use the master's policy, and the log stores their
@@ -9,6 +11,10 @@ export interface DestinationPolicy {
   readonly maxDeliveries: number;
   /** Whether a lost connection counts a delivery of the message that its client has held longest. */
   readonly countsLostConnections: boolean;
+  /** The longest `ack-timeout` of new consumers that acknowledge messages, in milliseconds; Infinity: no limit. */
+  readonly ackTimeoutMs: number;
+  /** How long messages may wait before an alarm names the reason, in milliseconds; Infinity: for ever. */
+  readonly alarmAfterMs: number;
   /** Destination of dead letters, `/queue/…`; null: they are dropped. */
   readonly deadLetterQueue: string | null;
   /**
@@ -63,6 +69,8 @@ export interface DestinationPolicy {
 export const defaultPolicy: DestinationPolicy = {
   maxDeliveries: 6,
   countsLostConnections: true,
+  ackTimeoutMs: Infinity,
+  alarmAfterMs: 60_000,
   deadLetterQueue: sharedDeadLetterQueue,
   redeliveryDelayMs: 0,
   redeliveryBackoff: 1,
@@ -90,6 +98,11 @@ export const defaultPolicy: DestinationPolicy = {
 export function defaultPolicyOf(destination: string): DestinationPolicy {
   if (!hasHostMark(destination)) return defaultPolicy;
   return { ...defaultPolicy, deadLetterQueue: inHostOf(destination, sharedDeadLetterQueue) };
+}
+
+/** Returns the destination whose policy applies to a queue: for a durable subscription, its `topic`. */
+export function policyDestinationOf(queue: string, topic: string | null): string {
+  return isTopicBacklog(queue) ? splitComposite(topic ?? queue)[0]! : queue;
 }
 
 /** True if a topic with this policy retains messages. */

@@ -66,6 +66,8 @@ export const featureLevels = {
   reconciliations: 6,
   /** The master checks the limits of virtual hosts for all messages, and refuses them with the code `host-full`. */
   hostAdmission: 6,
+  /** Policies have `ackTimeout` and `alarmAfter`, and nodes hide the queues in an alarm from users who may not see them. */
+  stallAlarms: 6,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

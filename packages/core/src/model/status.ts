@@ -21,9 +21,11 @@ export interface QueueStatus extends TrafficRates {
   readonly account?: QueueAccount | null;
   /** Present if the queue is a stream. */
   readonly stream?: StreamStatus;
+  /** Approximate time since its oldest message was sent. Absent: it has none, or the feature level is below 6. */
+  readonly oldestAgeMs?: number;
 }
 
-export interface StreamStatus {
+export interface StreamStatus extends Partial<StreamReading> {
   /** The offsets of the oldest and the newest message; null: it has none. */
   readonly firstOffset: number | null;
   readonly lastOffset: number | null;
@@ -33,6 +35,20 @@ export interface StreamStatus {
   readonly retain: number;
   readonly retainForMs: number;
   readonly retainBytes: number;
+}
+
+/** The readers of a stream. Each node knows only its own. */
+export interface StreamReading {
+  readonly readers: number;
+  /** Messages of the stream that the slowest reader has not got. */
+  readonly lag: number;
+}
+
+/** The oldest message of a queue. */
+export interface OldestMessage {
+  readonly position: number;
+  /** See `QueueStatus.oldestAgeMs`; null: unknown. */
+  readonly ageMs: number | null;
 }
 
 /** Number and total size of messages, in bytes. */
@@ -92,6 +108,8 @@ export interface QueueDetails extends TrafficRates {
   readonly account?: QueueAccount | null;
   /** Present if the queue is a stream. */
   readonly stream?: StreamStatus;
+  /** Approximate time since its oldest message was sent. Absent: it has none, or the feature level is below 6. */
+  readonly oldestAgeMs?: number;
   /** Null on a replica that is not the master. */
   readonly dispatch: DispatchDetails | null;
 }
@@ -162,6 +180,8 @@ export interface ConsumerDetails {
    * none.
    */
   readonly longestSinceMs: number | null;
+  /** The number of that delivery in this mastership; 0: it holds none. */
+  readonly oldestDelivery?: number;
   /** Empty: it has none. */
   readonly selector: string;
   /** True if it has examined all waiting messages and its selector matches none. */
@@ -226,9 +246,16 @@ export interface SubscriptionDetails {
   readonly droppedMessages: number;
 }
 
+/** A subscriber of topics or a reader of streams. */
+export interface SubscriberDetails extends SubscriptionDetails {
+  /** Rises with each message that it gets. */
+  readonly progress: number;
+}
+
 /** A queue with the numbers of messages that this process has added to it and removed from it. */
 export interface QueueCounters extends Pick<QueueStatus, 'depth' | 'consumers'> {
   readonly isStream: boolean;
+  readonly isPaused?: true;
   readonly added: number;
   readonly removed: number;
   /** The parts of `removed` that went to another queue, and that were destroyed. */

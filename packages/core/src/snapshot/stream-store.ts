@@ -18,6 +18,7 @@ const itemType = {
   origin: 7,
   jump: 8,
   retention: 9,
+  messageTime: 10,
 } as const;
 
 /** Its type, the name of a stream or another text, and numbers. */
@@ -30,6 +31,7 @@ export function captureStreams(streams: StreamStore): Iterable<StreamItem> {
   const { forgotten, lost, lapsed } = records.shared;
   const { removed, ended, holes } = records.capture();
   const [positions, seconds] = streams.times.capture();
+  const [messagePositions, messageSeconds] = streams.messageTimes.capture();
   const [adopted, ordered, retention] = [[...streams.adopted], [...streams.ordered], [...streams.retention]];
   const [origin, jumps] = [offsets.origin, [...offsets.jumps]];
   return (function* (): Generator<StreamItem, void> {
@@ -43,6 +45,8 @@ export function captureStreams(streams: StreamStore): Iterable<StreamItem> {
     if (origin !== '' || lapsed > 0) yield [itemType.origin, origin, lapsed];
     for (const { from, position, base } of jumps) yield [itemType.jump, from, position, base];
     for (const [host, rules] of retention) yield [itemType.retention, `${host}\n${rules}`, 0];
+    for (const [i, position] of messagePositions.entries())
+      yield [itemType.messageTime, '', position, messageSeconds[i]!];
   })();
 }
 
@@ -72,5 +76,6 @@ export function readStreamItem(input: ByteReader, names: DestinationNames, strea
   else if (type === itemType.origin) [offsets.origin, records.shared.lapsed] = [text, position];
   else if (type === itemType.jump) offsets.jumps.push({ from: text, position, base: input.number() });
   else if (type === itemType.retention) streams.retention.set(...(text.split('\n') as [string, string]));
+  else if (type === itemType.messageTime) streams.messageTimes.restore(position, input.number());
   else assert(false, `the snapshot has the unknown item ${type} about streams`);
 }

@@ -46,6 +46,7 @@ export class MessageCommands {
     const state = this.#state;
     input.byte();
     const timestampMs = (state.loggedMs = input.number());
+    state.messages.streams.noteMessageTime(position, timestampMs);
     const attributes = readAttributes(input);
     const destination = this.#names.read(input);
     if (attributes !== null && !this.#isFirst(destination, timestampMs, attributes)) return;
@@ -79,6 +80,7 @@ export class MessageCommands {
   readPart(position: LogPosition, input: ByteReader): TransactionPart {
     input.byte();
     const timestampMs = input.number();
+    this.#state.messages.streams.noteMessageTime(position, timestampMs);
     const attributes = readAttributes(input);
     return { position, destination: this.#names.read(input), size: readContentSize(input), timestampMs, attributes };
   }

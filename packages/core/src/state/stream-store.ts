@@ -33,6 +33,8 @@ export class StreamStore {
   /** The log has lost its end, and continues with the next mastership. */
   isEndLost = false;
   readonly times: StreamTimes = new StreamTimes();
+  /** Coarser times of all messages, also of those in queues. Only operators read them. */
+  readonly messageTimes: StreamTimes = new StreamTimes(2048, 1 / 64);
   readonly records: StreamRecords = new StreamRecords((queue) => this.watcher?.onShrunk(queue));
   readonly offsets: StreamOffsets = new StreamOffsets();
   /** The rules by which the master lets topics retain messages, by virtual host: see `encodeRetention`. */
@@ -72,6 +74,11 @@ export class StreamStore {
     if (!this.isEnabled) return;
     this.end = position;
     if (timestampMs !== null) this.times.note(position, timestampMs);
+  }
+
+  /** The log has a message at this position. */
+  noteMessageTime(position: number, timestampMs: number): void {
+    if (this.hasOrigin) this.messageTimes.note(position, timestampMs);
   }
 
   /** Counts messages that a stream has gained, or (negative) lost. */

@@ -1,7 +1,3 @@
-/** The table is thinned when it has this many ranges. */
-const rangesMax = 32_768;
-/** Thinning leaves ranges of at most this fraction of their age. */
-const precision = 1 / 1024;
 /** A message that is older than its predecessors by more than this begins a range: it is imported, or a clock was set. */
 const lagSecondsMax = 60;
 
@@ -14,6 +10,14 @@ export class StreamTimes {
   #positions: number[] = [];
   /** The latest timestamp of each range, in whole seconds since the epoch. */
   #seconds: number[] = [];
+  readonly #rangesMax: number;
+  readonly #precision: number;
+
+  /** The table is thinned when it has `rangesMax` ranges. That leaves ranges of at most `precision` times their age. */
+  constructor(rangesMax: number = 32_768, precision: number = 1 / 1024) {
+    this.#rangesMax = rangesMax;
+    this.#precision = precision;
+  }
 
   /** Notes a message. Its position is above all earlier ones. */
   note(position: number, timestampMs: number): void {
@@ -21,7 +25,7 @@ export class StreamTimes {
     const last = this.#seconds[this.#seconds.length - 1];
     if (last !== undefined && second <= last && second >= last - lagSecondsMax) return;
     this.restore(last === undefined ? 0 : position, second);
-    if (this.#seconds.length >= rangesMax) this.#thin(second);
+    if (this.#seconds.length >= this.#rangesMax) this.#thin(second);
   }
 
   /** Adds a range of a snapshot. */
@@ -78,7 +82,7 @@ export class StreamTimes {
 
   /** Joins ranges. If times go back and forth, it takes less precision to make room. */
   #thin(nowSecond: number): void {
-    for (let fraction = precision; this.#seconds.length > rangesMax * 0.75; fraction *= 2) {
+    for (let fraction = this.#precision; this.#seconds.length > this.#rangesMax * 0.75; fraction *= 2) {
       const [positions, seconds] = [this.#positions, this.#seconds];
       [this.#positions, this.#seconds] = [[], []];
       let earliest = -Infinity;

@@ -86,7 +86,7 @@ export class ClientService {
         merge: joinPages,
         keyOf: ({ id }) => id,
         hostOf: ({ host = defaultHost }) => host,
-        textsOf: ({ id, client, user }) => [id, client, user],
+        textsOf: ({ id, client, user, clientId = null }) => [id, client, user, clientId],
       }),
       subscriptions: this.#serveList({
         request: requests.listSubscriptions,

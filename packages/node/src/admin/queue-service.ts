@@ -1,5 +1,13 @@
 import { countLeft, destroyingReasons, readMessage } from '@lockstep/core';
-import type { BrowsedMessage, Mastership, QueueAccount, QueueStatus, Replica, StatusReader } from '@lockstep/core';
+import type {
+  BrowsedMessage,
+  Edge,
+  Mastership,
+  QueueAccount,
+  QueueStatus,
+  Replica,
+  StatusReader,
+} from '@lockstep/core';
 import { isNamedQueue, plainName } from '@lockstep/kernel';
 import { messageHeaders } from '@lockstep/stomp-server';
 import type { Clock, NodeId } from '@lockstep/kernel';
@@ -13,6 +21,7 @@ import { withCost } from './paging.ts';
 import type { ListQuery, Page, Pager, RowSource } from './paging.ts';
 import type { QueueWork } from './queue-work.ts';
 import type { QueueWorkPorts } from './queue-work.ts';
+import { StreamReadings } from './stream-readings.ts';
 import type {
   QueueAdminCursor,
   QueueAdminRequest,
@@ -29,6 +38,7 @@ export interface QueueServicePorts extends Pick<QueueWorkPorts, 'records'> {
   readonly clock: Clock;
   readonly broker: {
     readonly master: Pick<Mastership, 'queueAdmin'> | null;
+    readonly edge: Pick<Edge, 'countReaders'>;
     readonly replica: Pick<Replica, 'topicOf' | 'isStream'>;
     readonly status: Pick<
       StatusReader,
@@ -66,14 +76,16 @@ type QueueRow = Pick<QueueStatus, 'name'> & Partial<QueueStatus>;
 /** Shows and changes queues for operators, on whichever node they ask. The master answers. */
 export class QueueService {
   readonly #ports: QueueServicePorts;
+  readonly #readings: StreamReadings;
 
   constructor(ports: QueueServicePorts) {
     this.#ports = ports;
+    this.#readings = new StreamReadings(ports);
     const { requests } = ports;
     requests.changeQueue.serve(this.#afterAnswered(({ order, cursor }) => ports.work.carryOut(order, cursor)));
     requests.browseQueue.serve(this.#afterAnswered((query) => this.#page(query)));
     requests.describeQueue.serve(this.#afterAnswered(async (queue) => this.#view(queue, true) ?? 'none'));
-    requests.listQueues.serve(this.#afterAnswered((query) => this.listLocal(query)));
+    requests.listQueues.serve(this.#afterAnswered((query) => this.#listHere(query)));
   }
 
   /**
@@ -163,13 +175,15 @@ export class QueueService {
    * may know no consumers.
    */
   async list(query: ListQuery): Promise<Page<QueueStatus>> {
-    return (await this.#ports.requests.listQueues.ask(query)).reply ?? this.listLocal(query);
+    const page = (await this.#ports.requests.listQueues.ask(query)).reply ?? (await this.#listHere(query));
+    return { ...page, items: await this.#readings.addTo(page.items, 'broker') };
   }
 
   /** Returns null if the queue is unknown. */
   async queue(name: string): Promise<QueueAdminView | null> {
-    const { reply: view } = await this.#ports.requests.describeQueue.ask(name);
-    return view === 'none' ? null : (view ?? this.#view(name, false));
+    const { reply } = await this.#ports.requests.describeQueue.ask(name);
+    const view = reply === 'none' ? null : (reply ?? this.#view(name, false));
+    return view && (await this.#readings.addTo([view], 'broker'))[0]!;
   }
 
   /** Returns null if no master has answered. */
@@ -187,6 +201,11 @@ export class QueueService {
 
   /** Returns the queues as this node sees them, without asking others. */
   async listLocal(query: ListQuery): Promise<Page<QueueStatus>> {
+    const page = await this.#listHere(query);
+    return { ...page, items: await this.#readings.addTo(page.items, 'node') };
+  }
+
+  async #listHere(query: ListQuery): Promise<Page<QueueStatus>> {
     const { broker, pager } = this.#ports;
     const textsOf = ({ name }: QueueRow): readonly (string | null)[] => [name, broker.replica.topicOf(name)];
     const kind = { keyOf: ({ name }: QueueRow) => name, textsOf, sortedBy: sortQueueBy };
@@ -246,9 +265,12 @@ export class QueueService {
   }
 }
 
-/** The growth of the queue: incoming minus outgoing messages per second. */
-export function sortQueueBy({ inPerSecond = 0, outPerSecond = 0 }: QueueRow, sort: string): number | undefined {
-  return sort === 'growth' ? inPerSecond - outPerSecond : undefined;
+/** `growth`: incoming minus outgoing messages per second. A stream is meant to grow, and to have old messages. */
+export function sortQueueBy(queue: QueueRow, sort: string): number | undefined {
+  const { inPerSecond = 0, outPerSecond = 0, oldestAgeMs = -1, stream } = queue;
+  if (sort === 'oldestAgeMs') return stream === undefined ? oldestAgeMs : -1;
+  if (sort !== 'growth') return undefined;
+  return stream === undefined ? inPerSecond - outPerSecond : 0;
 }
 
 function rankAccount(account: QueueAccount): number {

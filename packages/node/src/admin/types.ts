@@ -122,6 +122,8 @@ export interface UnknownQueue {
 
 /** What a connection does. A node of an earlier version reports none of this. */
 export interface ConnectionActivity extends Partial<ClientProtocol>, Partial<ConnectionRates> {
+  /** The `client-id` of its CONNECT; absent: none. */
+  readonly clientId?: string;
   /** Time since the client connected. */
   readonly ageMs?: number;
 }

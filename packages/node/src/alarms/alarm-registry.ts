@@ -3,7 +3,7 @@ import type { AdvisoryEvent } from '@lockstep/core';
 import type { Clock, Logger, NodeId } from '@lockstep/kernel';
 
 import type { Alarm, AlarmCondition } from './types.ts';
-import { hostOfAlarm } from './types.ts';
+import { formatLargestQueues, hostOfAlarm } from './types.ts';
 
 interface ActiveCondition {
   finding: AlarmCondition;
@@ -34,8 +34,11 @@ export class AlarmRegistry {
 
   get alarms(): readonly Alarm[] {
     const raised = [...this.#conditions.values()].filter((condition) => condition.raised);
-    return raised.map(({ finding: { code, severity, about, reason, remedy }, sinceMs }) => {
-      return { code, severity, about, reason, remedy, node: this.#ports.node, sinceMs };
+    return raised.map(({ finding, sinceMs }) => {
+      const { code, severity, about, remedy, connection, queues } = finding;
+      const reason = finding.reason + formatLargestQueues(finding);
+      const causes = { ...(connection !== undefined && { connection }), ...(queues && { queues }) };
+      return { code, severity, about, reason, remedy, ...causes, node: this.#ports.node, sinceMs };
     });
   }
 
@@ -62,7 +65,7 @@ export class AlarmRegistry {
     const { code, severity, about, reason, remedy, isLogged } = condition.finding;
     if (isLogged === true) return;
     const fields = { alarm: code, ...(about === null ? {} : { about }) };
-    const text = `${reason}: ${remedy}`;
+    const text = `${reason}${formatLargestQueues(condition.finding)}: ${remedy}`;
     if (severity === 'critical') this.#ports.log.error(text, fields);
     else this.#ports.log.warn(text, fields);
   }

@@ -1,9 +1,11 @@
 import { indexBytesOf, recordOverheadBytes, retainShare, streamShare } from '@lockstep/core';
-import type { Replica } from '@lockstep/core';
+import type { ReachedBound, Replica } from '@lockstep/core';
 import type { Clock } from '@lockstep/kernel';
 import type { DiskState } from '@lockstep/raft-log';
 import type { ConnectionCount, InputBudget } from '@lockstep/stomp-server';
 
+import { boundCodeOf } from '../explain/intake-reasons.ts';
+import { formatByteCount } from '../explain/wording.ts';
 import type { LimitOptions } from '../node-options.ts';
 import type { AlarmCheck, AlarmCondition } from './types.ts';
 
@@ -21,6 +23,10 @@ export interface StoreUsage {
   readonly diskBytesMax?: number;
   /** See `Admission.heapRatio`. */
   readonly heapRatio?: number;
+  /** See `CostAdmission.reachedBounds`. */
+  readonly reached?: readonly ReachedBound[];
+  /** The average size of the waiting messages. */
+  readonly messageBytes?: number;
   readonly disk: Pick<DiskState, 'pressure'>;
 }
 
@@ -29,54 +35,66 @@ export interface StoreUsage {
  * files on the disk.
  */
 export function storeAlarms(usage: StoreUsage): readonly AlarmCondition[] {
-  const { broker, indexBytesMax, storeBytesMax, disk, diskBytesMax = Infinity, heapRatio = 0 } = usage;
+  const { broker, indexBytesMax, storeBytesMax, disk, heapRatio = 0 } = usage;
   if (!broker.isMaster) return [];
+  const refusing = new Set(usage.reached?.map(boundCodeOf));
   const findings: AlarmCondition[] = [];
   const common = { about: null, remedy: indexRemedy } as const;
   const { indexBytes, storeBytes } = broker.replica;
-  if (indexBytes + indexBytesOf(1, 0) > indexBytesMax) {
+  if (refusing.has('index-full') || indexBytes + indexBytesOf(1, 0) > indexBytesMax) {
     const reason = `SENDs are refused: the index of waiting messages has reached limits.indexBytes (${indexBytesMax})`;
     findings.push({ code: 'index-full', severity: 'critical', reason, ...common });
   } else if (indexBytes > warningShare * indexBytesMax) {
     const reason = `the index of waiting messages takes ${indexBytes} bytes; SENDs are refused at limits.indexBytes (${indexBytesMax})`;
     findings.push({ code: 'index-filling', severity: 'warning', reason, ...common });
   }
-  if (storeBytes + recordOverheadBytes > storeBytesMax && disk.pressure !== 'hard') {
-    const reason = `SENDs are refused: waiting messages have reached journal.hardLimitBytes (${storeBytesMax})`;
+  // Refused producers may have given up. A few very large messages say nothing about the next one.
+  const nextBytes = recordOverheadBytes + Math.min(usage.messageBytes ?? 0, storeBytesMax / 10);
+  if ((refusing.has('store-full') || storeBytes + nextBytes > storeBytesMax) && disk.pressure !== 'hard') {
+    const reason = `SENDs are refused: waiting messages have reached journal.hardLimitBytes (${formatByteCount(storeBytes)} of ${formatByteCount(storeBytesMax)})`;
     const remedy = 'let consumers catch up, purge messages that are not needed, or raise journal.hardLimitBytes';
     findings.push({ code: 'store-full', severity: 'critical', about: null, reason, remedy });
   }
-  if (heapRatio > warningShare) {
+  if (refusing.has('heap-full') || heapRatio > warningShare) {
     const reason = `queues, streams or subscriptions take ${Math.floor(heapRatio * 100)}% of their share of the heap; new ones are refused at 100%`;
     const remedy =
       'delete those that are not needed, or give all nodes a larger heap (NODE_OPTIONS=--max-old-space-size=MIB)';
     findings.push({
       code: 'heap-full',
-      severity: heapRatio > 0.99 ? 'critical' : 'warning',
+      severity: refusing.has('heap-full') || heapRatio > 0.99 ? 'critical' : 'warning',
       about: null,
       reason,
       remedy,
     });
   }
+  return [...findings, ...streamAlarms(usage)];
+}
+
+function streamAlarms(usage: StoreUsage): readonly AlarmCondition[] {
+  const { broker, indexBytesMax, storeBytesMax, diskBytesMax = Infinity } = usage;
+  const reached = usage.reached?.find((bound) => boundCodeOf(bound) === 'streams-full');
   const streams = broker.replica.streamUsage ?? { indexBytes: 0, storeBytes: 0 };
   const [ofIndex, ofStore] = [
     (streams.indexBytes + indexBytesOf(1, 0)) / indexBytesMax,
     streams.storeBytes / Math.max(1, Math.min(storeBytesMax, diskBytesMax)),
   ];
   const share = Math.max(ofIndex, ofStore);
-  if (share > warningShare * streamShare) {
-    const store = storeBytesMax <= diskBytesMax ? 'journal.hardLimitBytes' : 'the disk';
-    const limit = ofIndex > ofStore ? 'limits.indexBytes' : store;
-    const refused = `SENDs to streams are refused from ${streamShare * 100}%, and to topics with retain alone from ${retainShare * 100}%`;
-    findings.push({
+  if (reached === undefined && share <= warningShare * streamShare) return [];
+  const store = storeBytesMax <= diskBytesMax ? 'journal.hardLimitBytes' : 'the disk';
+  const limit = reached?.limit ?? (ofIndex > ofStore ? 'limits.indexBytes' : store);
+  const refused = `SENDs to streams are refused from ${streamShare * 100}%, and to topics with retain alone from ${retainShare * 100}%`;
+  return [
+    {
       code: 'streams-full',
-      severity: share > streamShare * 0.99 ? 'critical' : 'warning',
+      severity: reached !== undefined || share > streamShare * 0.99 ? 'critical' : 'warning',
       about: null,
-      reason: `streams and retained messages take ${Math.floor(share * 100)}% of ${limit}; ${refused}`,
-      remedy: `lower retain, retainFor or retainBytes in the policies, delete streams that are not needed, or ${limit === 'the disk' ? 'enlarge' : 'raise'} ${limit}`,
-    });
-  }
-  return findings;
+      reason:
+        reached === undefined
+          ? `streams and retained messages take ${Math.floor(share * 100)}% of ${limit}; ${refused}`
+          : `SENDs to streams are refused: streams and retained messages have reached their share of ${limit}`,
+      remedy: `lower retain, retainFor or retainBytes in the policies, delete streams that are not needed, or ${limit.startsWith('the ') ? 'enlarge' : 'raise'} ${limit}`,
+    },
+  ];
 }
 
 const indexRemedy =

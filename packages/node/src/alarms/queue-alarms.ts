@@ -1,8 +1,12 @@
+import { defaultPolicy } from '@lockstep/core';
 import type { QueueCounters, QueueFeed } from '@lockstep/core';
-import { hostOf, runInTurns } from '@lockstep/kernel';
-import type { Clock, Steps } from '@lockstep/kernel';
+import { runInTurns } from '@lockstep/kernel';
+import type { Steps } from '@lockstep/kernel';
 
 import { formatCommand, formatQuantity } from '../explain/wording.ts';
+import { keepLargest } from './keep-largest.ts';
+import { StalledQueues } from './stalled-queues.ts';
+import type { StalledQueuesPorts } from './stalled-queues.ts';
 import type { AlarmCondition } from './types.ts';
 
 const checkIntervalMs = 10_000;
@@ -12,15 +16,11 @@ const queueCost = 5;
 const depthMin = 1000;
 /** How long the alarm lasts after the latest dead letter. */
 const deadLetterMs = 600_000;
-/** Maximum for each kind of alarm; the deepest queues are reported. */
-const alarmsMax = 20;
 
-export interface QueueAlarmsPorts {
-  readonly clock: Clock;
+export interface QueueAlarmsPorts extends StalledQueuesPorts {
   /** Whether this node is the master. Other nodes know no consumers. */
   readonly isMaster: () => boolean;
   readonly followQueues: () => QueueFeed;
-  readonly isForDeadLetters: (queue: string) => boolean;
 }
 
 /** A queue that has grown since it was first observed. */
@@ -31,8 +31,8 @@ interface GrownQueue extends QueueCounters {
 }
 
 /**
- * Detects queues that grow without a consumer, and growing dead letter queues. Every ten seconds, it checks the queues that
- * have changed.
+ * Detects queues that grow without a consumer, growing dead letter queues, and `StalledQueues`. Every ten seconds, it reads
+ * the queues that have changed.
  */
 export class QueueAlarms {
   readonly #ports: QueueAlarmsPorts;
@@ -40,12 +40,14 @@ export class QueueAlarms {
   /** The depths of the queues that may cause an alarm. */
   readonly #depths = new Map<string, number>();
   readonly #grown = new Map<string, GrownQueue>();
+  #stalled: StalledQueues;
   #findings: readonly AlarmCondition[] = [];
   #checkedAtMs = -Infinity;
   #isChecking = false;
 
   constructor(ports: QueueAlarmsPorts) {
     this.#ports = ports;
+    this.#stalled = new StalledQueues(ports);
   }
 
   /** Returns the result of the latest check, and starts the next one when it is due. */
@@ -53,6 +55,7 @@ export class QueueAlarms {
     const { clock, isMaster } = this.#ports;
     if (this.#isChecking) return this.#findings;
     if (!isMaster() || this.#feed?.isOpen() === false) {
+      if (this.#feed !== null) this.#stalled = new StalledQueues(this.#ports);
       this.#feed = null;
       this.#depths.clear();
       this.#grown.clear();
@@ -60,31 +63,39 @@ export class QueueAlarms {
     } else if (clock.monotonicMs() - this.#checkedAtMs >= checkIntervalMs) {
       this.#checkedAtMs = clock.monotonicMs();
       this.#isChecking = true;
-      void runInTurns(clock, this.#check());
+      void this.#update();
     }
     return this.#findings;
   }
 
-  *#check(): Steps {
-    const { clock, followQueues, isForDeadLetters } = this.#ports;
+  async #update(): Promise<void> {
+    const grown = await runInTurns(this.#ports.clock, this.#check());
+    await this.#stalled.nameConsumers();
+    this.#findings = [...this.#stalled.findings, ...grown];
+    this.#isChecking = false;
+  }
+
+  /** Returns the alarms for growth. */
+  *#check(): Steps<readonly AlarmCondition[]> {
+    const { clock, followQueues, isForDeadLetters, alarmAfterMs } = this.#ports;
     const now = clock.monotonicMs();
     const isFirst = this.#feed === null;
     for (const [name, queue] of (this.#feed ??= followQueues()).read()) {
       this.#observe(name, queue, isFirst, now);
+      this.#stalled.observe(name, queue);
       yield queueCost;
     }
     const [withoutConsumer, withDeadLetters]: [GrownQueue[], GrownQueue[]] = [[], []];
     for (const queue of this.#grown.values()) {
       const holdsDeadLetters = isForDeadLetters(queue.name);
       if (holdsDeadLetters ? now - queue.grewAtMs >= deadLetterMs : !isAbandoned(queue)) this.#grown.delete(queue.name);
-      else (holdsDeadLetters ? withDeadLetters : withoutConsumer).push(queue);
+      else if (holdsDeadLetters) withDeadLetters.push(queue);
+      // A longer time says that the queue is filled for later.
+      else if (alarmAfterMs(queue.name) <= defaultPolicy.alarmAfterMs) withoutConsumer.push(queue);
       yield queueCost;
     }
-    this.#findings = [
-      ...deepest(withoutConsumer).map(noConsumerAlarm),
-      ...deepest(withDeadLetters).map(deadLetterAlarm),
-    ];
-    this.#isChecking = false;
+    yield* this.#stalled.check();
+    return [...keepLargest(withoutConsumer).map(noConsumerAlarm), ...keepLargest(withDeadLetters).map(deadLetterAlarm)];
   }
 
   #observe(name: string, queue: QueueCounters | undefined, isFirst: boolean, now: number): void {
@@ -103,17 +114,6 @@ export class QueueAlarms {
 
 function isAbandoned({ depth, consumers, isStream }: QueueCounters): boolean {
   return consumers === 0 && depth >= depthMin && !isStream;
-}
-
-/** The limit applies to each virtual host, so that none displaces the alarms of another. */
-function deepest(queues: readonly GrownQueue[]): readonly GrownQueue[] {
-  const counts = new Map<string, number>();
-  return queues
-    .toSorted((a, b) => b.depth - a.depth)
-    .filter(({ name }) => {
-      const host = hostOf(name);
-      return counts.set(host, (counts.get(host) ?? 0) + 1).get(host)! <= alarmsMax;
-    });
 }
 
 function noConsumerAlarm({ name, depth }: GrownQueue): AlarmCondition {

@@ -1,5 +1,7 @@
-import { hasPrefix, hostOf } from '@lockstep/kernel';
+import { defaultHost, hasPrefix, hostOf, plainName, withoutTemporarySecrets } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
+
+import { formatByteCount, formatList, formatQuantity } from '../explain/wording.ts';
 
 /** Codes are stable. Programs must accept unknown ones. */
 export type AlarmCode =
@@ -31,7 +33,15 @@ export type AlarmCode =
   | 'broker-away'
   | 'link-refused'
   | 'link-cannot-fetch'
+  | 'link-stuck'
   | 'no-consumer'
+  | 'consumer-stuck'
+  | 'consumers-slow'
+  | 'subscriber-slow'
+  | 'queue-paused'
+  | 'queue-full'
+  | 'queue-blocked'
+  | 'clients-wait'
   | 'dead-letters'
   | 'counts-differ'
   | 'clock-jump'
@@ -48,6 +58,13 @@ export type AlarmCode =
   | 'users-missing'
   | 'users-differ';
 
+/** A queue by its canonical name. */
+export interface QueueSize {
+  readonly name: string;
+  readonly messages: number;
+  readonly bytes: number;
+}
+
 /** A problem found by one check. */
 export interface AlarmCondition {
   readonly code: AlarmCode;
@@ -58,6 +75,10 @@ export interface AlarmCondition {
   /** The problem and the remedy, for operators. */
   readonly reason: string;
   readonly remedy: string;
+  /** The id of the client connection that causes it. */
+  readonly connection?: string;
+  /** The largest queues of all virtual hosts, for an alarm about space. The `reason` of an `Alarm` ends with them. */
+  readonly queues?: readonly QueueSize[];
   /** The alarm is raised only after the problem has lasted this long. */
   readonly afterMs?: number;
   /** The problem has already been logged by the component that detected it. */
@@ -79,4 +100,20 @@ export type AlarmCheck = () => readonly AlarmCondition[];
 export function hostOfAlarm({ code, about }: Pick<AlarmCondition, 'code' | 'about'>): string | null {
   if (code === 'host-full' || code === 'host-connections-full') return about;
   return about !== null && hasPrefix(about) ? hostOf(about) : null;
+}
+
+/** The sentence about `queues`, to be appended to a reason. */
+export function formatLargestQueues({ queues = [] }: Pick<AlarmCondition, 'queues'>): string {
+  const named = queues.map(({ name, messages, bytes }) => {
+    const host = hostOf(name) === defaultHost ? '' : ` of virtual host ${hostOf(name)}`;
+    return `${plainName(withoutTemporarySecrets(name))}${host} (${formatQuantity(messages, 'message')}, ${formatByteCount(bytes)})`;
+  });
+  return named.length === 0
+    ? ''
+    : `. The largest ${named.length === 1 ? 'queue is' : 'queues are'} ${formatList(named)}`;
+}
+
+/** For users who may not see all queues. */
+export function withoutLargestQueues({ queues, ...alarm }: Alarm): Alarm {
+  return queues === undefined ? alarm : { ...alarm, reason: alarm.reason.replace(/\. The largest queue[^]*/, '') };
 }

@@ -1,4 +1,5 @@
 import type { ConsumerDetails, DispatchDetails } from '@lockstep/core';
+import { escapeControls } from '@lockstep/kernel';
 
 import { findSubscription } from './explain-input.ts';
 import type { ExplainInput } from './explain-input.ts';
@@ -21,6 +22,8 @@ export interface ConsumerDescription {
   readonly session: string | null;
   /** `host:port`. */
   readonly client: string | null;
+  readonly user: string | null;
+  readonly clientId: string | null;
   readonly messages: number;
   readonly bytes: number;
   readonly messagesMax: number;
@@ -43,6 +46,8 @@ export function describeConsumer(
     node,
     session: found?.session ?? null,
     client: found?.client ?? null,
+    user: found?.user ?? null,
+    clientId: found?.clientId ?? null,
     messages,
     bytes,
     messagesMax,
@@ -64,14 +69,18 @@ export function describeConsumers(
   return sorted.slice(0, consumersMax).map((one) => describeConsumer(input, dispatch, one));
 }
 
-/** For example `session x on node b (127.0.0.1:5000)`. */
+/** For example `session x on node b (127.0.0.1:5000, user ann, client-id billing-1)`. */
 export function formatClient({
   node,
   session,
   client,
-}: Pick<ConsumerDescription, 'node' | 'session' | 'client'>): string {
+  user,
+  clientId,
+}: Pick<ConsumerDescription, 'node' | 'session' | 'client'> &
+  Partial<Pick<ConsumerDescription, 'user' | 'clientId'>>): string {
+  const details = [client, user && `user ${user}`, clientId && `client-id ${clientId}`].filter(Boolean).join(', ');
   const name = session === null ? 'a consumer' : `session ${session}`;
-  return `${name} on node ${node}${client === null ? '' : ` (${client})`}`;
+  return `${name} on node ${node}${details === '' ? '' : ` (${escapeControls(details)})`}`;
 }
 
 /** For example `2 messages, of at most 2, for 12 s`. */

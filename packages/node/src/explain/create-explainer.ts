@@ -1,4 +1,6 @@
 import { defaultPolicyOf } from '@lockstep/core';
+import type { Broker, ReachedBound } from '@lockstep/core';
+import { hostOf, isTopic, retainedQueueName } from '@lockstep/kernel';
 
 import type { NodeParts } from '../node-parts.ts';
 import { reachableVoters } from '../node-status.ts';
@@ -25,7 +27,7 @@ export function createExplainer(parts: NodeParts, links: AskableLinks): Explaine
       const { reason: text, waiting } = readiness();
       return { text, details: { reached, missing, needed, ...waiting } };
     },
-    clients: () => status().connections,
+    clients: () => parts.clientLimits.connections.open,
     waiting: () => status().waiting ?? null,
     isStalled: () => runner.isStalled,
     client: (session) => runner.sessions.client(session),
@@ -36,6 +38,19 @@ export function createExplainer(parts: NodeParts, links: AskableLinks): Explaine
       indexBytes: broker.replica.indexBytes,
       indexBytesMax: limits.indexBytes,
       disk: log.disk.state,
+      boundsFor: (destination, size) => boundsFor(broker, destination, size),
     }),
   });
+}
+
+function boundsFor({ master, replica }: Broker, destination: string, size: number): readonly ReachedBound[] {
+  if (master === null) return [];
+  const isStream = isTopic(destination)
+    ? replica.hasQueue(retainedQueueName(destination))
+    : replica.isStream(destination);
+  const recent = master.admission.reachedBounds.filter(({ owner, host }) =>
+    owner === 'host' ? host === hostOf(destination) : owner !== 'streams' || isStream,
+  );
+  const next = master.admission.boundFor({ destination, size });
+  return next === null ? recent : [next, ...recent];
 }

@@ -1,5 +1,5 @@
 import type { RemoteCapacity, LinkDetails, LostDemand } from '@lockstep/federation';
-import type { SeriesId } from '@lockstep/core';
+import type { ReachedBound, SeriesId } from '@lockstep/core';
 import type { DiskState } from '@lockstep/raft-log';
 
 import type { LinkObstacle } from '../links/link-obstacle.ts';
@@ -59,6 +59,8 @@ export interface IntakeUsage {
   readonly indexBytes: number;
   readonly indexBytesMax: number;
   readonly disk: DiskState;
+  /** Asks the master's admission: the bounds that keep a message of this size out, or have just kept others out. */
+  readonly boundsFor: (destination: string, size: number) => readonly ReachedBound[];
 }
 
 /** Returns what the node reports about its consumer; undefined if it has not answered or does not know the consumer. */

@@ -1,8 +1,17 @@
-import { DestinationPattern, hasWildcard, policyDestinationOf, retainsMessages } from '@lockstep/core';
-import type { DestinationPolicy, Edge, MessageDetails, Replica, StatusReader } from '@lockstep/core';
+import { DestinationPattern, hasWildcard, policyDestinationOf, retainsMessages, splitComposite } from '@lockstep/core';
+import type {
+  DestinationPolicy,
+  Edge,
+  MessageDetails,
+  QueueDetails,
+  Replica,
+  StatusReader,
+  SubscriptionDetails,
+} from '@lockstep/core';
 import { isJobQueue, isNamedTopic, retainedQueueName } from '@lockstep/kernel';
 import type { Clock, NodeId, SessionId } from '@lockstep/kernel';
 
+import type { ClientFacts } from '../client-sessions.ts';
 import type { NodeRequests } from '../requests/node-requests.ts';
 import { declined } from '../requests/request-router.ts';
 import type { TopicDropView } from '../watch/topic-drops.ts';
@@ -33,7 +42,14 @@ import type { JobPorts } from './delay-reasons.ts';
 import { readerReasons, streamReasons, summarizeStream } from './stream-reasons.ts';
 import { parseSubject } from './subject.ts';
 import type { Subject } from './subject.ts';
-import { collectorReasons, nodeReasons, storedReasons, topicReasons, summarizeTopic } from './topic-reasons.ts';
+import {
+  collectorReasons,
+  nodeReasons,
+  storedReasons,
+  subscriberReasons,
+  topicReasons,
+  summarizeTopic,
+} from './topic-reasons.ts';
 import type { Explanation, MasterWait, NodeSubscription, NodeClientsView, Reason } from './types.ts';
 import { formatCommand } from './wording.ts';
 
@@ -57,7 +73,7 @@ export interface ExplainerPorts {
   readonly clients: () => number;
   readonly waiting: () => MasterWait | null;
   readonly isStalled: () => boolean;
-  readonly client: (session: SessionId) => { readonly address: string; readonly unsentBytes: number } | null;
+  readonly client: (session: SessionId) => ClientFacts | null;
   readonly leaseLeftMs: (node: string) => number | null;
   readonly intake: () => IntakeUsage;
   readonly links: AskableLinks;
@@ -65,6 +81,12 @@ export interface ExplainerPorts {
   readonly topicBacklogBytes: number;
   readonly topicDrops: () => readonly TopicDropView[];
   readonly policyOf: (destination: string) => DestinationPolicy;
+}
+
+interface ExaminedQueue {
+  readonly queue: QueueDetails;
+  readonly summary: string;
+  readonly reasons: readonly Reason[];
 }
 
 /** Maximum number of subscriptions in a node's view. Those with the largest backlog come first. */
@@ -75,6 +97,7 @@ const expectedMessageBytes = 1024;
 const boundQueuesMax = 1000;
 /** Reasons that name another destination than the subject, in `queue`. */
 const namingCodes: ReadonlySet<string> = new Set(['collects', 'stored']);
+const noDeadLetters = { looked: { messages: 0, isAll: true }, counts: [] };
 const anyQueue = (_name: string): boolean => true;
 
 /**
@@ -108,6 +131,34 @@ export class Explainer {
       return unknownDestinationReason(subject.name, this.#findSimilarName(subject.name, isVisible));
     });
     return { ...explanation, reasons };
+  }
+
+  /**
+   * For alarms, on the master: the reasons of a queue, without those about dead letters, which take long to count. It asks
+   * no node: `nodes` are earlier results of `viewClients`, or none.
+   */
+  examineQueue(name: string, nodes: readonly NodeClientsView[]): ExaminedQueue & { readonly nowMs: number } {
+    const input = this.#inputWith(nodes, this.#ports.broker.replica.applied);
+    return { ...this.#describeQueue(name, input, false), nowMs: input.nowMs };
+  }
+
+  /** For alarms: why one of this node's subscribers of topics, or readers of streams, is behind. */
+  examineSubscriber(subscriber: SubscriptionDetails): readonly Reason[] {
+    const { topicBacklogBytes, policyOf } = this.#ports;
+    const input = { nodes: [{ ...this.#nodeView(), subscriptions: [this.#withClient(subscriber)] }] };
+    const { whenSlow } = policyOf(splitComposite(subscriber.destination)[0]!);
+    return [...subscriberReasons(input, topicBacklogBytes, whenSlow), ...readerReasons(input)];
+  }
+
+  /** For alarms: why this node's clients wait. `committed`: the position up to which it should have applied the log. */
+  examineNode(committed: number): readonly Reason[] {
+    return nodeReasons({ nodes: [this.#nodeView()], applied: committed });
+  }
+
+  /** Asks all nodes about their clients of the destination. */
+  async viewClients(destination: string): Promise<readonly NodeClientsView[]> {
+    const { items: views } = await this.#ports.requests.clientsView.askOthers(destination);
+    return [this.#localView(destination), ...views];
   }
 
   async #explainAsMaster(subject: Subject): Promise<Explanation> {
@@ -161,8 +212,7 @@ export class Explainer {
     const nodeProblems = nodeReasons(input);
     const collected = collectorReasons(broker.replica.collectorsOf(name));
     if (subject.kind === 'queue') {
-      const { summary, reasons } = this.#describeQueue(name, input);
-      const queue = broker.status.describeQueue(name);
+      const { queue, summary, reasons } = this.#describeQueue(name, input);
       const all = [...nodeProblems, ...reasons, ...collected, ...destroyedReasons(queue)];
       const counts = queue.known && queue.account ? { account: queue.account } : {};
       return { subject: name, kind: 'queue', summary, ...counts, reasons: all };
@@ -170,11 +220,14 @@ export class Explainer {
     if (subject.kind === 'topic') {
       const queues = broker.status.queueStatuses(broker.replica.queuesOf(name, boundQueuesMax));
       const isRetained = retainsMessages(policyOf(name)) && !hasWildcard(name);
+      const isStored = isRetained || (queues.length > 0 && !hasWildcard(name));
+      const retained = isRetained ? broker.status.describeQueue(retainedQueueName(name)) : null;
       const reasons = [
         ...nodeProblems,
+        ...(isStored ? intakeReasons(input.intake, name, expectedMessageBytes) : []),
         ...topicReasons(name, input, topicBacklogBytes, policyOf(name).whenSlow, { isRetained, queues }),
-        ...(isRetained ? streamReasons(name, broker.status.describeQueue(retainedQueueName(name)), input) : []),
-        ...readerReasons(input),
+        ...(retained === null ? [] : streamReasons(name, retained, input)),
+        ...readerReasons(input, retained?.inPerSecond),
         ...this.#refusingQueueReasons(name),
         ...storedReasons(queues),
         ...collected,
@@ -216,26 +269,26 @@ export class Explainer {
     return [];
   }
 
-  #describeQueue(name: string, input: ExplainInput): { readonly summary: string; readonly reasons: readonly Reason[] } {
+  #describeQueue(name: string, input: ExplainInput, countsDeadLetters = true): ExaminedQueue {
     const queue = this.#ports.broker.status.describeQueue(name);
     if (queue.stream !== undefined) {
       const reasons = [
-        ...intakeReasons(input.intake, expectedMessageBytes),
+        ...intakeReasons(input.intake, name, expectedMessageBytes),
         ...pausedReason(queue),
         ...streamReasons(name, queue, input),
-        ...readerReasons(input),
+        ...readerReasons(input, queue.inPerSecond),
       ];
-      return { summary: summarizeStream(queue, input), reasons };
+      return { queue, summary: summarizeStream(queue, input), reasons };
     }
     const similarName = queue.known ? null : this.#findSimilarName(name);
     const bytes = queue.depth === 0 ? expectedMessageBytes : Math.ceil(queue.bytes / queue.depth);
     const policy = this.#ports.policyOf(policyDestinationOf(name, queue.topic));
     const limitReasons = queueLimitReasons(queue, policy);
-    const deadLetters = this.#ports.broker.status.deadLetters(name);
+    const deadLetters = countsDeadLetters ? this.#ports.broker.status.deadLetters(name) : noDeadLetters;
     const deadLetterProblems = deadLetterReasons(queue, deadLetters);
     const { deadLetterQueue } = policy;
     const diedProblems =
-      deadLetterQueue === null || deadLetterQueue === name
+      !countsDeadLetters || deadLetterQueue === null || deadLetterQueue === name
         ? []
         : diedReasons(name, deadLetterQueue, this.#ports.broker.status.deadLetters(deadLetterQueue));
     const movementReasons = queueReasons(queue, input, similarName);
@@ -243,13 +296,13 @@ export class Explainer {
     const hasOnlyDeadLetters = deadLetterProblems[0]?.['messages'] === deadLetters.looked.messages;
     const others = hasOnlyDeadLetters ? movementReasons.filter(({ code }) => code !== 'no-consumer') : movementReasons;
     const reasons = [
-      ...intakeReasons(input.intake, bytes),
+      ...intakeReasons(input.intake, name, bytes),
       ...limitReasons,
       ...deadLetterProblems,
       ...diedProblems,
       ...others,
     ];
-    return { summary: summarizeQueue(queue), reasons };
+    return { queue, summary: summarizeQueue(queue), reasons };
   }
 
   #findSimilarName(name: string, isVisible = anyQueue): string | null {
@@ -261,44 +314,41 @@ export class Explainer {
    * destination.
    */
   async #gatherInput(destination: string | null): Promise<ExplainInput> {
-    const { broker, leaseLeftMs, intake, clock } = this.#ports;
     // Read before the other nodes are asked, because they continue to apply entries meanwhile.
-    const { applied } = broker.replica;
-    const view = destination ?? '';
-    const { items: views } = await this.#ports.requests.clientsView.askOthers(view);
-    const nodes = [this.#localView(view), ...views];
-    const { links } = this.#ports;
+    const { applied } = this.#ports.broker.replica;
+    return this.#inputWith(await this.viewClients(destination ?? ''), applied);
+  }
+
+  #inputWith(nodes: readonly NodeClientsView[], applied: number): ExplainInput {
+    const { leaseLeftMs, intake, clock, links } = this.#ports;
     return { nowMs: clock.wallMs(), applied, nodes, leaseLeftMs, intake: intake(), links, left: notLeft };
   }
 
   #localView(destination: string): NodeClientsView {
-    const { node, broker, waiting, isStalled, clients, client } = this.#ports;
-    const all = broker.edge.subscriptions(destination);
+    const all = this.#ports.broker.edge.subscriptions(destination);
     const subscriptions = all
-      .map(({ session, consumer, unsettled, ...waiting }): NodeSubscription => {
-        const found = client(session);
-        const unsentBytes = found?.unsentBytes ?? 0;
-        return {
-          session,
-          client: found?.address ?? null,
-          consumer,
-          ...(waiting.offset !== undefined && { offset: waiting.offset }),
-          unsettled,
-          waitingMessages: waiting.waitingMessages,
-          waitingBytes: waiting.waitingBytes,
-          unsentBytes,
-          droppedMessages: waiting.droppedMessages,
-        };
-      })
+      .map((one) => this.#withClient(one))
       .toSorted((one, other) => backlogOf(other) - backlogOf(one))
       .slice(0, subscriptionsMax);
+    const pattern = isNamedTopic(destination) ? DestinationPattern.parse(destination) : undefined;
+    const drops = this.#ports.topicDrops().filter(({ topic }) => topic === destination || pattern?.covers(topic));
+    return { ...this.#nodeView(), total: all.length, subscriptions, drops };
+  }
+
+  /** This node's view without subscriptions. */
+  #nodeView(): NodeClientsView {
+    const { node, broker, waiting, isStalled, clients } = this.#ports;
     const heldUpBy = broker.edge.isAccepting ? null : broker.edge.blockedReason;
     const { waitsForApply } = broker.edge;
     const progress = { applied: broker.replica.applied, waitsForApply, standsStill: isStalled() };
-    const pattern = isNamedTopic(destination) ? DestinationPattern.parse(destination) : undefined;
-    const drops = this.#ports.topicDrops().filter(({ topic }) => topic === destination || pattern?.covers(topic));
-    const ofClients = { clients: clients(), total: all.length, subscriptions, drops };
-    return { node, ...progress, waiting: waiting(), heldUpBy, ...ofClients };
+    return { node, ...progress, waiting: waiting(), heldUpBy, clients: clients(), total: 0, subscriptions: [] };
+  }
+
+  #withClient(subscription: SubscriptionDetails): NodeSubscription {
+    const { session, consumer, offset, unsettled, waitingMessages, waitingBytes, droppedMessages } = subscription;
+    const { address = null, unsentBytes = 0, ...identity } = this.#ports.client(session) ?? {};
+    const backlog = { unsettled, waitingMessages, waitingBytes, unsentBytes, droppedMessages };
+    return { session, client: address, ...identity, consumer, ...(offset !== undefined && { offset }), ...backlog };
   }
 }
 

@@ -1,29 +1,61 @@
-import type { DestinationPolicy, QueueDetails } from '@lockstep/core';
+import type { DestinationPolicy, QueueDetails, ReachedBound } from '@lockstep/core';
 
 import type { IntakeUsage } from './explain-input.ts';
 import type { Reason } from './types.ts';
 import { formatByteCount } from './wording.ts';
 
-/** Approximate overhead of one message in the store and in the index. */
-const storeOverheadBytes = 64;
-const indexEntryBytes = 32;
+/** The code of the reason, and of the alarm, for a bound of the admission. */
+export function boundCodeOf({
+  owner,
+  resource,
+}: ReachedBound): `${'host' | 'streams' | 'disk' | 'heap' | 'index' | 'store'}-full` {
+  if (owner === 'host' || owner === 'streams') return `${owner}-full`;
+  if (resource === 'disk') return 'disk-full';
+  return resource === 'heapBytes' ? 'heap-full' : resource === 'indexBytes' ? 'index-full' : 'store-full';
+}
 
-/** Why SENDs are refused or slowed. `messageBytes` is the expected size of the next message. */
-export function intakeReasons(intake: IntakeUsage, messageBytes: number): readonly Reason[] {
-  const { storeBytes, storeBytesMax, indexBytes: indexBytesUsed, indexBytesMax, disk } = intake;
-  const reasons: Reason[] = [];
-  if (storeBytes + messageBytes + storeOverheadBytes > storeBytesMax) {
-    const text = `SENDs are refused: waiting messages take ${formatByteCount(storeBytes)}, and journal.hardLimitBytes is ${formatByteCount(storeBytesMax)}. Consume or purge messages of any queue, or raise the limit`;
-    reasons.push({ code: 'store-full', text, storeBytes, storeBytesMax });
+/** Null: the state of the disk gives the reason. */
+function boundReason(bound: ReachedBound, intake: IntakeUsage): Reason | null {
+  const { storeBytes, storeBytesMax, indexBytes, indexBytesMax } = intake;
+  const { limit, host } = bound;
+  const code = boundCodeOf(bound);
+  switch (code) {
+    case 'store-full': {
+      const text = `SENDs are refused: waiting messages take ${formatByteCount(storeBytes)}, and journal.hardLimitBytes is ${formatByteCount(storeBytesMax)}. Consume or purge messages of any queue, or raise the limit`;
+      return { code, text, storeBytes, storeBytesMax };
+    }
+    case 'index-full': {
+      const text = `SENDs are refused: the index of waiting messages takes ${formatByteCount(indexBytes)}, and limits.indexBytes is ${formatByteCount(indexBytesMax)}. Consume or purge messages of any queue, or raise the limit`;
+      return { code, text, indexBytes, indexBytesMax };
+    }
+    case 'heap-full': {
+      const text =
+        'new queues, subscriptions and jobs are refused: the existing ones take their share of the heap. Delete those that are not needed, or give all nodes a larger heap';
+      return { code, text };
+    }
+    case 'streams-full': {
+      const text = `SENDs to streams are refused: streams and retained messages take their share of ${limit}. Lower retain, retainFor or retainBytes in the policies, or delete streams`;
+      return { code, text, limit };
+    }
+    case 'host-full': {
+      const which = bound.resource === 'bytes' ? 'its maxBytes' : `its share of ${limit}`;
+      const text = `SENDs are refused: virtual host ${host} has reached ${which}. Consume or purge messages of any of its queues, or raise the limit`;
+      return { code, text, limit };
+    }
+    case 'disk-full':
+      return null;
   }
-  if (indexBytesUsed + indexEntryBytes > indexBytesMax) {
-    const text = `SENDs are refused: the index of waiting messages takes ${formatByteCount(indexBytesUsed)}, and limits.indexBytes is ${formatByteCount(indexBytesMax)}. Consume or purge messages of any queue, or raise the limit`;
-    reasons.push({ code: 'index-full', text, indexBytes: indexBytesUsed, indexBytesMax });
-  }
+}
+
+/** Why SENDs to the destination are refused or slowed. `messageBytes` is the expected size of the next message. */
+export function intakeReasons(intake: IntakeUsage, destination: string, messageBytes: number): readonly Reason[] {
+  const { disk } = intake;
+  const bounds = new Map(intake.boundsFor(destination, messageBytes).map((bound) => [boundCodeOf(bound), bound]));
+  const reasons = [...bounds.values()].flatMap((bound) => boundReason(bound, intake) ?? []);
   if (disk.pressure === 'hard') {
     const text = `SENDs are refused: ${disk.reason} on the master. Free disk space there, or consume messages`;
     reasons.push({ code: 'disk-full', text, why: disk.reason });
-  } else if (disk.pressure === 'soft') {
+  } else if (disk.pressure === 'soft' && !bounds.has('store-full')) {
     const text = `producers are slowed: ${disk.reason} on the master. Free disk space there, or consume messages, before SENDs are refused`;
     reasons.push({ code: 'disk-filling', text, why: disk.reason });
   }

@@ -54,9 +54,31 @@ export function queueReasons(queue: QueueDetails, input: ExplainInput, nearest: 
     ...unreadableReason(dispatch),
   ];
   const all = reasons.length > 0 ? reasons : [idleReason(queue, dispatch)];
-  if (!keepsUp(queue, dispatch, input)) return all;
-  return all.map((reason) => (workingCodes.has(reason.code) ? { ...reason, isNormal: true } : reason));
+  if (!keepsUp(queue, dispatch, input)) {
+    const namesHolder = all.some(({ code }) => code === 'windows-full' || code === 'all-held' || code === 'group-held');
+    if (!namesHolder) all.unshift(...hangingReason(dispatch, input));
+  } else markNormal(all, workingCodes);
+  if (dispatch.delayed > 0 && dispatch.delayed >= Math.min(dispatch.ready, delayedCountMax))
+    markNormal(all, demandCodes);
+  return all;
 }
+
+function markNormal(reasons: Reason[], codes: ReadonlySet<Reason['code']>): void {
+  for (const [i, reason] of reasons.entries()) if (codes.has(reason.code)) reasons[i] = { ...reason, isNormal: true };
+}
+
+/** A consumer with room for more messages can hang too. */
+function hangingReason(dispatch: DispatchDetails, input: ExplainInput): readonly Reason[] {
+  const [consumer] = describeConsumers(input, dispatch, dispatch.consumers);
+  if (consumer === undefined || (consumer.longestMs ?? 0) < hangMs) return [];
+  const text = `${formatClient(consumer)} holds ${formatHeldMessages(consumer)}. If it hangs, stop it: its messages are then redelivered to others`;
+  return [{ code: 'held', text, forMs: consumer.longestMs, consumer }];
+}
+
+/** Reasons that do not matter while no message is due. */
+const demandCodes: ReadonlySet<Reason['code']> = new Set(['no-consumer', 'far-consumers', 'far-consumers-lost']);
+/** The master counts the delayed messages among this many. */
+const delayedCountMax = 10_000;
 
 /** Reasons that also apply for moments while consumers work as they should. */
 const workingCodes: ReadonlySet<Reason['code']> = new Set(['windows-full', 'all-held', 'group-held', 'outpaced']);
@@ -176,9 +198,10 @@ function exclusiveReason(dispatch: DispatchDetails, input: ExplainInput): readon
   const exclusive = dispatch.consumers.find((one) => one.exclusive);
   const standby = consumersInState(dispatch, 'standby').length;
   if (exclusive === undefined || standby === 0 || dispatch.ready === 0) return [];
-  const { node, session, client } = describeConsumer(input, dispatch, exclusive);
+  const named = describeConsumer(input, dispatch, exclusive);
+  const { node, session, client } = named;
   const others = `${formatQuantity(standby, 'other consumer')} ${standby === 1 ? 'is' : 'are'} on standby`;
-  const text = `${formatClient({ node, session, client })} uses the queue exclusively (activemq.exclusive): ${others} and would get messages if it left`;
+  const text = `${formatClient(named)} uses the queue exclusively (activemq.exclusive): ${others} and would get messages if it left`;
   return [{ code: 'exclusive', text, node, session, client, standby }];
 }
 
@@ -245,8 +268,9 @@ function slowReasons({ consumers }: DispatchDetails, input: ExplainInput): reado
   return input.nodes.flatMap(({ node, subscriptions }) =>
     subscriptions
       .filter(({ consumer, unsentBytes }) => unsentBytes >= slowBytes && keys.has(`${node} ${consumer}`))
-      .map(({ session, client, unsentBytes }) => {
-        const text = `${formatClient({ node, session, client })} does not read its messages: ${formatByteCount(unsentBytes)} wait to be sent to it. Check that client and the network to it`;
+      .map((subscription) => {
+        const { session, client, unsentBytes } = subscription;
+        const text = `${formatClient({ ...subscription, node })} does not read its messages: ${formatByteCount(unsentBytes)} wait to be sent to it. Check that client and the network to it`;
         return { code: 'slow-socket', text, node, session, client, unsentBytes } as const;
       }),
   );

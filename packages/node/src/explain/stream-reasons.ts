@@ -8,7 +8,7 @@ import { formatByteCount, formatDuration, formatList, formatQuantity } from './w
 /** Maximum number of readers in the reasons. */
 const readersMax = 20;
 
-function readersOf({ nodes }: ExplainInput): readonly (NodeSubscription & { readonly node: string })[] {
+function readersOf({ nodes }: Pick<ExplainInput, 'nodes'>): readonly (NodeSubscription & { readonly node: string })[] {
   return nodes.flatMap(({ node, subscriptions }) =>
     subscriptions.filter(({ offset }) => offset !== undefined).map((one) => ({ ...one, node })),
   );
@@ -39,14 +39,16 @@ export function streamReasons(
   return [{ code: 'stream', text, messages: depth, firstOffset, oldestMs }];
 }
 
-/** Names the readers that have not got all messages. */
-export function readerReasons(input: ExplainInput): readonly Reason[] {
+/** Names the readers that have not got all messages. `inPerSecond`: the new messages of the stream. */
+export function readerReasons(input: Pick<ExplainInput, 'nodes'>, inPerSecond: number = 0): readonly Reason[] {
   return readersOf(input)
     .filter(({ waitingMessages }) => waitingMessages > 0)
     .toSorted((one, other) => other.waitingMessages - one.waitingMessages)
     .slice(0, readersMax)
-    .map(({ node, session, client, offset, waitingMessages: lag, unsettled }) => {
-      const text = `${formatClient({ node, session, client })} is ${formatQuantity(lag, 'message')} behind, at offset ${offset}, and holds ${unsettled} unacknowledged. It stays connected, and gets gap:true if the stream removes them first`;
-      return { code: 'reader-behind', text, node, session, client, offset, lag, unsettled };
+    .map((reader) => {
+      const { node, session, client, offset, waitingMessages: lag, unsettled } = reader;
+      const text = `${formatClient(reader)} is ${formatQuantity(lag, 'message')} behind, at offset ${offset}, and holds ${unsettled} unacknowledged. It stays connected, and gets gap:true if the stream removes them first`;
+      const normal = lag <= inPerSecond && { isNormal: true };
+      return { code: 'reader-behind', text, node, session, client, offset, lag, unsettled, ...normal };
     });
 }

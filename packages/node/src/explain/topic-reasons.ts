@@ -16,7 +16,7 @@ interface Subscriber extends NodeSubscription {
   readonly node: string;
 }
 
-function subscribersOf({ nodes }: ExplainInput): readonly Subscriber[] {
+function subscribersOf({ nodes }: Pick<ExplainInput, 'nodes'>): readonly Subscriber[] {
   return nodes.flatMap(({ node, subscriptions }) => subscriptions.map((one) => ({ ...one, node })));
 }
 
@@ -61,11 +61,8 @@ export function topicReasons(
     const text = `${name} has no connected subscriber: messages sent to it are stored for durable subscriptions, bound queues and linked brokers alone, and otherwise discarded`;
     return [{ code: 'no-subscriber', text }, ...missed];
   }
-  const behind = subscribers
-    .filter(({ waitingMessages, unsentBytes }) => waitingMessages > 0 || unsentBytes >= slowBytes)
-    .toSorted((one, other) => other.waitingBytes + other.unsentBytes - one.waitingBytes - one.unsentBytes);
-  if (behind.length > 0)
-    return [...behind.slice(0, subscribersMax).map((one) => behindReason(one, backlogBytesMax, whenSlow)), ...missed];
+  const behind = subscriberReasons(input, backlogBytesMax, whenSlow);
+  if (behind.length > 0) return [...behind, ...missed];
   const who = formatQuantity(subscribers.length, 'subscriber');
   const state =
     missed.length > 0
@@ -73,6 +70,20 @@ export function topicReasons(
       : `${who} ${subscribers.length === 1 ? 'has' : 'have'} received all messages since subscribing`;
   const text = `nothing blocks the topic: ${state}`;
   return [{ code: 'moving', text, subscribers: subscribers.length }, ...missed];
+}
+
+/** Names the subscribers that are behind. See `topicReasons`. */
+export function subscriberReasons(
+  input: Pick<ExplainInput, 'nodes'>,
+  backlogBytesMax: number,
+  whenSlow: WhenSlow,
+): readonly Reason[] {
+  return subscribersOf(input)
+    .filter(({ offset }) => offset === undefined)
+    .filter(({ waitingMessages, unsentBytes }) => waitingMessages > 0 || unsentBytes >= slowBytes)
+    .toSorted((one, other) => other.waitingBytes + other.unsentBytes - one.waitingBytes - one.unsentBytes)
+    .slice(0, subscribersMax)
+    .map((one) => behindReason(one, backlogBytesMax, whenSlow));
 }
 
 /** One reason for each cause. The topics of a pattern are added up. */
@@ -133,7 +144,7 @@ function nodeBehindReason({ node, standsStill, clients }: NodeClientsView, behin
 }
 
 /** Nodes whose clients wait for a connection to the master, and nodes that do not read from their producers. */
-export function nodeReasons({ nodes, applied }: ExplainInput): readonly Reason[] {
+export function nodeReasons({ nodes, applied }: Pick<ExplainInput, 'nodes' | 'applied'>): readonly Reason[] {
   return nodes.flatMap((view): readonly Reason[] => {
     const { node, waiting, heldUpBy: blockedReason, clients } = view;
     const behind = applied - view.applied;

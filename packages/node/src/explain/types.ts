@@ -54,6 +54,9 @@ export const reasonCodes = [
   'queue-full',
   'store-full',
   'index-full',
+  'heap-full',
+  'streams-full',
+  'host-full',
   'disk-full',
   'disk-filling',
   'producers-held',
@@ -113,6 +116,9 @@ export interface NodeSubscription {
   readonly session: string;
   /** Address of the client, `host:port`. */
   readonly client: string | null;
+  /** Absent if the client has none, and in the answers of older nodes. */
+  readonly user?: string;
+  readonly clientId?: string;
   /** The node's number of the consumer; null for a topic subscription. */
   readonly consumer: number | null;
   /** Present for the reader of a stream. */

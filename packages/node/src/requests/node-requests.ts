@@ -1,4 +1,4 @@
-import type { ComparisonQuery, LossForecast, QueueStatus, SettingsRevision } from '@lockstep/core';
+import type { ComparisonQuery, LossForecast, QueueStatus, SettingsRevision, StreamReading } from '@lockstep/core';
 import { arrayOf, either, exactly, isCount, isFlag, isNumber, isText, orNull } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import type { LogMemberStatus } from '@lockstep/raft-log';
@@ -66,6 +66,11 @@ export class NodeRequests extends RequestRouter {
   readonly listQueues: MasterRequest<[ListQuery], Page<QueueStatus>> = this.toMaster(
     valueAt('care.list', check.isListQuery),
     check.pageOf(check.isQueueStatus),
+  );
+  /** The reply has an item for each of the streams, in their order. */
+  readonly countReaders: NodeRequest<[streams: readonly string[]], readonly StreamReading[]> = this.toNode(
+    valueAt('readers', arrayOf(isText)),
+    arrayOf(check.isStreamReading),
   );
   readonly removeJob: MasterRequest<[id: string], admin.JobOutcome> = this.toMaster(
     valueAt('removeJob', isText),

@@ -3,7 +3,15 @@
  * with, and only require those that all released versions send.
  */
 import { parseSelector, Selector } from '@lockstep/core';
-import type { ComparisonQuery, LossForecast, QueueLoss, QueueStatus, SettingsRevision, Transfer } from '@lockstep/core';
+import type {
+  ComparisonQuery,
+  LossForecast,
+  QueueLoss,
+  QueueStatus,
+  SettingsRevision,
+  StreamReading,
+  Transfer,
+} from '@lockstep/core';
 import {
   arrayOf,
   either,
@@ -156,6 +164,7 @@ export const isQueueView: JsonCheck<admin.QueueAdminView> = withSomeFields<admin
   depth: isNumber,
   topic: orNull(isText),
 });
+export const isStreamReading: JsonCheck<StreamReading> = withFields({ readers: isCount, lag: isCount });
 export const isJobOutcome: JsonCheck<admin.JobOutcome> = outcomeWith();
 
 // Clients

@@ -1,14 +1,19 @@
+import { featureLevels } from '@lockstep/core';
 import { isDefaultDeadLetterQueue } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
 
 import { AlarmRegistry } from '../alarms/alarm-registry.ts';
 import { AlarmService } from '../alarms/alarm-service.ts';
 import { ClockAlarms, clockDifferenceAlarms } from '../alarms/clock-alarms.ts';
+import { createWaitingClientsCheck, SubscriberAlarms } from '../alarms/client-alarms.ts';
+import { LargestQueues } from '../alarms/largest-queues.ts';
 import { diskAlarms, createClientLimitChecks, storeAlarms } from '../alarms/limit-alarms.ts';
 import { backlogAlarms, linkAlarms, obstacleAlarms, refusalAlarms } from '../alarms/link-alarms.ts';
 import { memberAlarms } from '../alarms/member-alarms.ts';
 import { QueueAlarms } from '../alarms/queue-alarms.ts';
 import { UserAlarms } from '../alarms/user-alarms.ts';
+import type { AlarmCheck } from '../alarms/types.ts';
+import type { Explainer } from '../explain/explainer.ts';
 import { BrokerHistory } from '../history/broker-history.ts';
 import type { NodeLinking } from '../links/links-of.ts';
 import type { NodeParts } from '../node-parts.ts';
@@ -32,18 +37,21 @@ export interface Monitoring {
 }
 
 /** Creates the monitoring of a node. */
-export function createMonitoring(parts: NodeParts, linking: NodeLinking): Monitoring {
-  const { options, log, broker, requests, runner, status } = parts;
+export function createMonitoring(parts: NodeParts, linking: NodeLinking, explainer: Explainer): Monitoring {
+  const { options, broker, requests, runner, status } = parts;
   const { node, clock } = options;
   const isMaster = (): boolean => broker.isMaster;
   const overview = new BrokerOverview({
     requests,
     version: options.version,
-    own: () => ({ node, connections: status().connections, disk: log.disk.usage, ...runner.traffic.counts }),
+    own: () => {
+      const { connections, disk } = status();
+      return { node, connections, disk, ...runner.traffic.counts };
+    },
     amounts: () => broker.status.messageTotals,
     isMaster,
   });
-  const alarms = createAlarms(parts, linking);
+  const alarms = createAlarms(parts, linking, explainer);
   const events = new EventFeed(clock, [
     { event: 'nodes', always: false, read: async () => nodesEvent(status()) },
     { event: 'figures', always: true, read: withoutFirstReading(createFiguresReader(overview, clock), clock) },
@@ -64,17 +72,10 @@ export function createMonitoring(parts: NodeParts, linking: NodeLinking): Monito
   return { alarms, events, history, overview, nodeDetails };
 }
 
-function createAlarms(parts: NodeParts, { links, backlogs }: NodeLinking): AlarmService {
+function createAlarms(parts: NodeParts, { links, backlogs }: NodeLinking, explainer: Explainer): AlarmService {
   const { options, log, broker, requests, runner, clientLimits, status } = parts;
-  const { node, clock, limits, journal, access, cluster } = options;
+  const { node, clock, limits, access, cluster } = options;
   const isMaster = (): boolean => broker.isMaster;
-  const queues = new QueueAlarms({
-    clock,
-    isMaster,
-    followQueues: () => broker.status.followQueues(),
-    isForDeadLetters: (queue) =>
-      isDefaultDeadLetterQueue(queue) || options.destinations?.isForDeadLetters(queue) === true,
-  });
   const accounts = new AccountAlarms(clock, () => broker.status.checkAccounts());
   const clocks = new ClockAlarms(clock);
   const asking = { node, requests, members: () => log.status.members };
@@ -105,16 +106,7 @@ function createAlarms(parts: NodeParts, { links, backlogs }: NodeLinking): Alarm
       () => standbyAlarms(log.status, broker.isMaster, cluster.standbyLagMs),
       () => lostEndAlarms(log.status),
       lookups,
-      () => diskAlarms(log.disk.state, broker.isMaster),
-      () =>
-        storeAlarms({
-          broker,
-          disk: log.disk.state,
-          indexBytesMax: limits.indexBytes,
-          storeBytesMax: journal.hardLimitBytes ?? Infinity,
-          diskBytesMax: log.disk.room.capacityBytes,
-          heapRatio: broker.master?.admission.heapRatio ?? 0,
-        }),
+      createSpaceCheck(parts),
       ...createClientLimitChecks(clock, clientLimits, limits),
       () => parts.hostLimits.findAlarms(broker.master?.admission ?? null),
       () => accounts.check(),
@@ -122,13 +114,57 @@ function createAlarms(parts: NodeParts, { links, backlogs }: NodeLinking): Alarm
       () => backlogAlarms(backlogs.local),
       () => refusalAlarms(links.refusals),
       () => obstacleAlarms(links.obstacles),
-      () => queues.check(),
+      ...createStallChecks(parts, explainer),
       () => clocks.check(),
       () => users?.check() ?? [],
       () => clockDifferenceAlarms(broker.time.aheadMs),
       ...(options.alarms?.finders ?? []),
     ],
   });
+}
+
+function createSpaceCheck({ options, log, broker }: NodeParts): AlarmCheck {
+  const largest = new LargestQueues(options.clock, broker.status);
+  return () => {
+    const { messages, bytes } = broker.status.messageTotals;
+    const ofStore = storeAlarms({
+      broker,
+      disk: log.disk.state,
+      indexBytesMax: options.limits.indexBytes,
+      storeBytesMax: options.journal.hardLimitBytes ?? Infinity,
+      diskBytesMax: log.disk.room.capacityBytes,
+      heapRatio: broker.master?.admission.heapRatio ?? 0,
+      reached: broker.master?.admission.reachedBounds ?? [],
+      messageBytes: bytes / Math.max(1, messages),
+    });
+    // SENDs that are refused are not also slowed.
+    const isRefusing = ofStore.some(({ code }) => code === 'store-full');
+    const findings = [...(isRefusing ? [] : diskAlarms(log.disk.state, broker.isMaster)), ...ofStore];
+    return log.level >= featureLevels.stallAlarms ? largest.addTo(findings) : findings;
+  };
+}
+
+/** The checks that ask `explain` why messages do not move. */
+function createStallChecks({ options, log, broker }: NodeParts, explainer: Explainer): readonly AlarmCheck[] {
+  const { node, clock } = options;
+  const alarmAfterMs = (destination: string): number => broker.edge.policyOf(destination).alarmAfterMs;
+  const common = { clock, explainer, alarmAfterMs };
+  const queues = new QueueAlarms({
+    ...common,
+    isMaster: () => broker.isMaster,
+    followQueues: () => broker.status.followQueues(),
+    oldestOf: (queue) => broker.status.oldestOf(queue),
+    isForDeadLetters: (queue) =>
+      isDefaultDeadLetterQueue(queue) || options.destinations?.isForDeadLetters(queue) === true,
+  });
+  const subscribers = new SubscriberAlarms({ ...common, subscribers: () => broker.edge.eachBusySubscriber() });
+  return [
+    () => queues.check(),
+    () => subscribers.check(),
+    createWaitingClientsCheck(node, clock, explainer, () => {
+      return { committed: log.status.raft?.commitIndex ?? 0, applied: broker.replica.applied };
+    }),
+  ];
 }
 
 /** Each reader computes its rates since its own previous sample. */

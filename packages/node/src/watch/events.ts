@@ -1,8 +1,7 @@
 import type { MessageTotals } from '@lockstep/core';
 import type { NodeId } from '@lockstep/kernel';
-import type { DiskUsage } from '@lockstep/raft-log';
 
-import type { ClusterMemberStatus, NodeStatus } from '../status-types.ts';
+import type { ClusterMemberStatus, NodeDisk, NodeStatus } from '../status-types.ts';
 import type { TrafficCounts } from './traffic.ts';
 
 /** Counters of a node's own clients. */
@@ -11,7 +10,7 @@ export interface NodeFigures extends TrafficCounts {
   /** Current client connections. */
   readonly connections: number;
   /** Null before the first check. */
-  readonly disk: DiskUsage | null;
+  readonly disk: NodeDisk | null;
 }
 
 /** All nodes of the broker at one time. */

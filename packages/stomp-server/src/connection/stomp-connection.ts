@@ -181,6 +181,10 @@ export class StompConnection implements SessionEndpoint {
     return this.#session.context.access.user;
   }
 
+  get clientId(): string | null {
+    return this.#session.context.clientId;
+  }
+
   get host(): string {
     return this.#session.context.broker.host;
   }

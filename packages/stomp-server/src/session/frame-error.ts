@@ -80,6 +80,13 @@ export function hostIsFull({ command }: PendingBrokerRequest, message: string): 
   return { message: `${command}: ${message}`, hint };
 }
 
+/** Like `refusedByBroker`, for a limit of the whole broker. */
+export function storeIsFull(request: PendingBrokerRequest, message: string): FrameError {
+  const hint =
+    'The broker accepts it when consumers or an operator have made room. `lockstep alarms` names what takes the room.';
+  return { ...refusedByBroker(request, message), hint };
+}
+
 /** The configuration key of each limit that a frame can exceed. */
 const limitConfigKeys: Readonly<Partial<Record<StompErrorCode, string>>> = {
   'headers-too-large': 'limits.headerBytes',

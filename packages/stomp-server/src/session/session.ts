@@ -2,7 +2,7 @@ import { assert, defaultHost, withPlainNames } from '@lockstep/kernel';
 
 import { writeError } from '../codec/index.ts';
 import { readConnect, refuseLink, writeConnected } from './connect.ts';
-import { hintInHost, hostIsFull, invalidFrame, refusedByBroker } from './frame-error.ts';
+import { hintInHost, hostIsFull, invalidFrame, refusedByBroker, storeIsFull } from './frame-error.ts';
 import { writeStartReceipt } from './message-frame.ts';
 import { SendHandler } from './send-handler.ts';
 import { SessionContext } from './session-context.ts';
@@ -300,8 +300,9 @@ export class Session {
     if (reply.refusal !== null) {
       if (this.#refusedToken === Infinity) this.context.events.onRefused?.(reply.refusal.code);
       const message = this.context.withoutHiddenNames(reply.refusal.message, request);
-      const fault =
-        reply.refusal.code === 'host-full' ? hostIsFull(request, message) : refusedByBroker(request, message);
+      const { code } = reply.refusal;
+      const toFault = code === 'host-full' ? hostIsFull : code === 'store-full' ? storeIsFull : refusedByBroker;
+      const fault = toFault(request, message);
       // Later settlements may have succeeded and get their receipts before this ERROR. Later messages are refused as
       // well, and their replies can arrive first; the ERROR reports the earliest request.
       if (reply.token > this.#refusedToken) {

@@ -150,6 +150,7 @@ export class SubscribeHandler {
       options,
       ...more,
       ...(parsed.stream && { stream: parsed.stream }),
+      ...(mode !== 'auto' && { acknowledges: true }),
     };
     const subscription = ++this.#lastNumber;
     const { byAckId } = this.#context.deliveries;

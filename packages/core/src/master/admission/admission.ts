@@ -16,6 +16,8 @@ import { NetCost } from './net-cost.ts';
 import type { PricingPorts } from './net-cost.ts';
 import { QueueLimits } from './queue-limits.ts';
 import type { QueueConsumers } from './queue-limits.ts';
+import { RefusedCosts } from './reached-bounds.ts';
+import type { ReachedBound } from './reached-bounds.ts';
 import { Reservations } from './reservations.ts';
 
 /** The empty queues that exchanges may fill in each virtual host beyond the limits. */
@@ -49,6 +51,7 @@ export class CostAdmission {
   readonly #options: BrokerOptions;
   readonly #pricing: PricingPorts;
   readonly #reader: SequencedMessageReader;
+  readonly #refused: RefusedCosts;
   /** By virtual host. */
   readonly #openedOnCredit = new Map<string, readonly string[]>();
   /** What exchanges have written to a full disk since that measurement. */
@@ -63,6 +66,7 @@ export class CostAdmission {
     this.#state = state;
     this.#options = options;
     this.#pricing = { state, options, opening: this.reservations.opening };
+    this.#refused = new RefusedCosts(options.monotonicMs);
     this.#reader = new SequencedMessageReader(names);
     this.queues = new QueueLimits(state, options, consumers, this.reservations.queues);
   }
@@ -139,6 +143,16 @@ export class CostAdmission {
     this.reservations.add(this.newCost().addMessages(message), Infinity);
   }
 
+  /** Returns the bound for which a message would be refused now; null: none. It reserves nothing. */
+  boundFor(message: SequencedMessage): ReachedBound | null {
+    return this.#findBound(this.newCost().addMessages(message), true);
+  }
+
+  /** The bounds for which requests were refused within the last minute, and would be refused again. */
+  get reachedBounds(): readonly ReachedBound[] {
+    return this.#refused.listRecent().flatMap((cost) => this.#findBound(cost, true) ?? []);
+  }
+
   /** True if the store accepts no message that makes it grow. */
   get isStoreFull(): boolean {
     return this.#state.costs.all.storeBytes >= this.#options.storeBytesMax || this.#options.sendsRefused() !== null;
@@ -177,28 +191,46 @@ export class CostAdmission {
 
   /** `received`: the other broker keeps a refused message, so queues that make clients wait refuse it too. */
   #refusalOf(cost: NetCost, kind: 'request' | 'batch' | 'received'): Refusal | null {
+    const bound = this.#findBound(cost, kind !== 'batch');
+    if (bound === null) return cost.queues === null ? null : this.queues.refusalOf(cost.queues, kind === 'received');
+    if (kind !== 'batch') this.#refused.note(bound, cost);
+    return bound.refusal;
+  }
+
+  /** `isOne`: see `#findBoundOfHosts`. */
+  #findBound(cost: NetCost, isOne: boolean): ReachedBound | null {
     const { destination } = cost;
     const options = this.#options;
-    const ofHost = cost.hosts === null ? null : this.#refusalOfHosts(cost, kind !== 'batch');
+    const ofHost = cost.hosts === null ? null : this.#findBoundOfHosts(cost, isOne);
     if (ofHost !== null) return ofHost;
     const ofBroker = this.#findExceeded(broker, cost.all, ofAll);
-    if (ofBroker !== null) return storeFull(destination, brokerLimits[ofBroker]!);
+    if (ofBroker !== null) return this.#reached(broker, ofBroker, storeFull(destination, brokerLimits[ofBroker]!));
     const ofDisk = cost.writtenBytes === 0 ? null : options.sendsRefused();
-    if (ofDisk !== null && !this.#fitsOnFullDisk(cost)) return storeFull(destination, ofDisk);
+    if (ofDisk !== null && !this.#fitsOnFullDisk(cost))
+      return this.#reached(broker, 'disk', storeFull(destination, ofDisk));
     const { streams, streamShare: share } = cost;
     const resource = streams && this.#findExceeded({ kind: 'streams', share }, streams, ofStreams);
-    if (resource !== null)
-      return storeFull(cost.streamDestination, `streams take ${share * 100}% of ${limitNameOf(options, resource)}`);
-    if (cost.declarations !== null && this.#findExceeded(declarations, cost.declarations, ofDeclarations) !== null)
-      return storeFull(destination, 'subscriptions and declared queues take their share of the heap');
-    return cost.queues === null ? null : this.queues.refusalOf(cost.queues, kind === 'received');
+    if (resource !== null) {
+      const limit = `streams take ${share * 100}% of ${limitNameOf(options, resource)}`;
+      return this.#reached({ kind: 'streams', share }, resource, storeFull(cost.streamDestination, limit));
+    }
+    if (cost.declarations === null || this.#findExceeded(declarations, cost.declarations, ofDeclarations) === null)
+      return null;
+    const limit = 'subscriptions and declared queues take their share of the heap';
+    return this.#reached(declarations, 'heapBytes', storeFull(destination, limit));
+  }
+
+  #reached(owner: Owner, resource: ReachedBound['resource'], refusal: Refusal): ReachedBound {
+    const limit =
+      resource === 'disk' ? 'the disk' : resource === 'bytes' ? 'maxBytes' : limitNameOf(this.#options, resource);
+    return { owner: owner.kind, resource, host: owner.kind === 'host' ? owner.name : null, limit, refusal };
   }
 
   /**
    * `isOne`: the cost is that of one request. A host within `maxBytes` accepts it if it has room for each message once.
    * Otherwise a topic with many subscriptions could be refused in an empty host.
    */
-  #refusalOfHosts({ hosts }: NetCost, isOne: boolean): Refusal | null {
+  #findBoundOfHosts({ hosts }: NetCost, isOne: boolean): ReachedBound | null {
     for (const [name, cost] of hosts!) {
       const owner = this.#hostOwner(name);
       const ofHost = (account: CostAccount): Cost => account.ofHost(name);
@@ -212,7 +244,8 @@ export class CostAdmission {
         resource === 'bytes' ? 'maxBytes' : `its share of ${limitNameOf(this.#options, resource)}`,
       );
       // A node of an earlier version closes its channel for an unknown code.
-      return hasFeature(this.#options, 'hostAdmission') ? refusal : { ...refusal, code: 'queue-full' };
+      const isKnown = hasFeature(this.#options, 'hostAdmission');
+      return this.#reached(owner, resource, isKnown ? refusal : { ...refusal, code: 'queue-full' });
     }
     return null;
   }

@@ -36,6 +36,7 @@ function consumerDetails(consumer: DispatchConsumer, timeOf: TimeOf): ConsumerDe
     bytesMax: window.bytesMax,
     isFull: !window.hasCapacity,
     longestSinceMs: oldestDelivery === 0 ? null : timeOf(oldestDelivery),
+    oldestDelivery,
     selector: consumer.attributes.selector,
     // Delayed messages have not been matched against the selector yet.
     selectsNone: consumer.view.filter !== null && consumer.view.isDry && queue.delayed.count === 0,

@@ -1,0 +1,139 @@
+import type { Reason, ReasonCode } from '../explain/types.ts';
+import type { AlarmCode } from './types.ts';
+
+/** Why a reason needs no alarm. */
+type Harmless =
+  | 'nothing blocks the messages'
+  | 'the sender or the policy has asked for it'
+  | 'it tells what has happened'
+  | 'the queue that it names has its own reasons';
+
+const ofConsumers = ['consumer-stuck', 'consumers-slow'] as const;
+
+/**
+ * The alarms that each reason of `explain` raises when it lasts. A new reason does not compile without a line here, and
+ * `test/alarms` fails until an incident raises its alarm.
+ */
+export const reasonAlarms: Readonly<Record<ReasonCode, readonly AlarmCode[] | Harmless>> = {
+  'no-master': ['no-majority'],
+  'master-silent': ['no-majority'],
+  'node-waits': ['no-majority'],
+  'node-behind': ['clients-wait'],
+  'producers-held': ['clients-wait'],
+
+  'queue-waits': ['queue-blocked'],
+  'node-away': ['queue-blocked'],
+  'consumer-joining': ['queue-blocked'],
+  settling: ['queue-blocked'],
+  unreadable: ['queue-blocked'],
+  paused: ['queue-paused'],
+  'no-consumer': ['no-consumer'],
+  'not-selected': ['no-consumer'],
+  'windows-full': ofConsumers,
+  'all-held': ofConsumers,
+  'group-held': ofConsumers,
+  exclusive: ofConsumers,
+  held: ['consumer-stuck'],
+  outpaced: ['consumers-slow'],
+  'slow-socket': ['consumer-stuck', 'subscriber-slow'],
+  'subscriber-behind': ['subscriber-slow'],
+  'reader-behind': ['subscriber-slow'],
+  'dead-letter': ['dead-letters'],
+  'dead-letters': ['dead-letters'],
+  died: ['dead-letters'],
+
+  'far-consumers': ['link-stuck'],
+  bound: ['link-stuck'],
+  'far-consumers-lost': ['no-consumer'],
+  'link-refused': ['link-refused'],
+  'link-down': ['link-down'],
+
+  'queue-full': ['queue-full'],
+  'store-full': ['store-full'],
+  'index-full': ['index-full'],
+  'heap-full': ['heap-full'],
+  'streams-full': ['streams-full'],
+  'host-full': ['host-full'],
+  'disk-full': ['disk-full'],
+  'disk-filling': ['disk-filling'],
+
+  moving: 'nothing blocks the messages',
+  empty: 'nothing blocks the messages',
+  stream: 'nothing blocks the messages',
+  'no-subscriber': 'nothing blocks the messages',
+  'unknown-destination': 'nothing blocks the messages',
+  'unknown-message': 'nothing blocks the messages',
+  'not-stored': 'nothing blocks the messages',
+  delayed: 'the sender or the policy has asked for it',
+  scheduled: 'the sender or the policy has asked for it',
+  collects: 'the sender or the policy has asked for it',
+  left: 'it tells what has happened',
+  destroyed: 'it tells what has happened',
+  missed: 'it tells what has happened',
+  'lost-connections': 'it tells what has happened',
+  stored: 'the queue that it names has its own reasons',
+};
+
+/** A reason with the alarm that it raises. */
+export interface AlarmingReason {
+  readonly alarm: AlarmCode;
+  readonly reason: Reason;
+}
+
+/** Tells a jam from work in progress. */
+export interface Backlog {
+  /** It falls when there is progress. A count of finished work is therefore negated. */
+  readonly level: number;
+  /** The alarm needs a higher level than at the start. */
+  readonly mustRise?: true;
+}
+
+interface Wait {
+  readonly sinceMs: number;
+  readonly firstLevel: number;
+  readonly lastLevel: number;
+  readonly hasLasted: boolean;
+}
+
+/** Follows the reasons of one queue, subscriber or node over time. */
+export class LastingReasons {
+  #waits: ReadonlyMap<AlarmCode, Wait> = new Map();
+
+  /** True if no reason is on its way to an alarm. */
+  get isEmpty(): boolean {
+    return this.#waits.size === 0;
+  }
+
+  /**
+   * Takes the present reasons, and returns the first one of each alarm that has had a reason, and no progress, for
+   * `waitMs`. `measure` returns null for alarms that the caller does not raise.
+   */
+  update(
+    reasons: readonly Reason[],
+    measure: (found: AlarmingReason) => Backlog | null,
+    nowMs: number,
+    waitMs: number,
+  ): readonly AlarmingReason[] {
+    const waits = new Map<AlarmCode, Wait>();
+    const lasting: AlarmingReason[] = [];
+    for (const found of reasons.flatMap(alarmsOf)) {
+      const backlog = waits.has(found.alarm) ? null : measure(found);
+      if (backlog === null) continue;
+      const { level, mustRise = false } = backlog;
+      const before = this.#waits.get(found.alarm);
+      // A small dip does not end an alarm, which would then come and go.
+      const goesOn = before !== undefined && level >= (before.hasLasted ? before.firstLevel : before.lastLevel);
+      const { sinceMs, firstLevel } = goesOn ? before : { sinceMs: nowMs, firstLevel: level };
+      const hasLasted = goesOn && nowMs - sinceMs >= waitMs && (!mustRise || level > firstLevel);
+      waits.set(found.alarm, { sinceMs, firstLevel, lastLevel: level, hasLasted });
+      if (hasLasted) lasting.push(found);
+    }
+    this.#waits = waits;
+    return lasting;
+  }
+}
+
+function alarmsOf(reason: Reason): readonly AlarmingReason[] {
+  const alarms = reasonAlarms[reason.code];
+  return typeof alarms === 'string' || reason['isNormal'] === true ? [] : alarms.map((alarm) => ({ alarm, reason }));
+}

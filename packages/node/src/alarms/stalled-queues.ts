@@ -1,0 +1,217 @@
+import type { OldestMessage, QueueCounters, QueueDetails } from '@lockstep/core';
+import type { Clock, Steps } from '@lockstep/kernel';
+
+import type { Explainer } from '../explain/explainer.ts';
+import type { NodeClientsView, Reason } from '../explain/types.ts';
+import { formatCommand, formatDuration } from '../explain/wording.ts';
+import { keepLargest } from './keep-largest.ts';
+import { LastingReasons } from './reason-alarms.ts';
+import type { AlarmingReason, Backlog } from './reason-alarms.ts';
+import type { AlarmCode, AlarmCondition } from './types.ts';
+
+/** A reason must last this long, or half of `alarmAfter`. The oldest message must have waited the rest before. */
+const lastingMsMax = 30_000;
+/** In the units of `Steps`: the work for each of the two lists in one check, and its prices. */
+const checkCost = 20_000;
+const ageCost = 5;
+const reasonsCost = 100;
+/** A queue with this many messages is checked as often as one with consumers. */
+const deepMin = 1000;
+/** The nodes are asked for the names of this many consumers in one check. */
+const namedMax = 20;
+
+export interface StalledQueuesPorts {
+  readonly clock: Clock;
+  readonly explainer: Pick<Explainer, 'examineQueue' | 'viewClients'>;
+  readonly oldestOf: (queue: string) => OldestMessage | null;
+  /** See `DestinationPolicy.alarmAfterMs`. */
+  readonly alarmAfterMs: (queue: string) => number;
+  readonly isForDeadLetters: (queue: string) => boolean;
+}
+
+/** A queue with old messages and a reason for that. */
+interface Suspect {
+  readonly name: string;
+  readonly reasons: LastingReasons;
+  depth: number;
+  /** The alarms to which its reasons lead. */
+  kind: string;
+  findings: readonly AlarmCondition[];
+  /** What the nodes have said about its stuck consumer; null: they have not been asked. */
+  clients: readonly NodeClientsView[] | null;
+}
+
+/** Names that take turns. */
+class Rotation {
+  readonly names = new Set<string>();
+  #rest: Iterator<string> = this.names.values();
+
+  /** Yields each name at most once, beginning where the last call stopped. */
+  *next(): Generator<string, void> {
+    for (let left = this.names.size; left > 0; left--) {
+      let step = this.#rest.next();
+      if (step.done === true) step = (this.#rest = this.names.values()).next();
+      if (step.done !== true) yield step.value;
+    }
+  }
+}
+
+/**
+ * Asks `explain` about the queues whose oldest message has waited too long, and turns lasting reasons into alarms. Empty
+ * queues cost nothing, and a check does a fixed amount of work on the others. Only the master uses it.
+ */
+export class StalledQueues {
+  readonly #ports: StalledQueuesPorts;
+  /** Very many absent subscribers must not delay the alarm for a queue that is in use. */
+  readonly #inUse = new Rotation();
+  readonly #unused = new Rotation();
+  #suspects: ReadonlyMap<string, Suspect> = new Map();
+
+  constructor(ports: StalledQueuesPorts) {
+    this.#ports = ports;
+  }
+
+  get findings(): readonly AlarmCondition[] {
+    return [...this.#suspects.values()].flatMap(({ findings }) => findings);
+  }
+
+  /** Takes a change from a `QueueFeed`. */
+  observe(name: string, queue: QueueCounters | undefined): void {
+    const waits = queue !== undefined && queue.depth > 0 && (!queue.isStream || queue.isPaused === true);
+    const own = !waits ? null : queue.consumers > 0 || queue.depth >= deepMin ? this.#inUse : this.#unused;
+    for (const rotation of [this.#inUse, this.#unused]) {
+      if (rotation === own) rotation.names.add(name);
+      else rotation.names.delete(name);
+    }
+  }
+
+  *check(): Steps {
+    const nowMs = this.#ports.clock.monotonicMs();
+    const suspects = new Map(this.#suspects);
+    for (const suspect of suspects.values()) yield this.#examine(suspect, nowMs);
+    for (const rotation of [this.#inUse, this.#unused]) {
+      let spent = 0;
+      for (const name of rotation.next()) {
+        let cost = ageCost;
+        if (!suspects.has(name) && this.#timesOf(name) !== null) {
+          const suspect = { name, reasons: new LastingReasons(), depth: 0, kind: '', findings: [], clients: null };
+          suspects.set(name, suspect);
+          cost += this.#examine(suspect, nowMs);
+        }
+        yield cost;
+        if ((spent += cost) >= checkCost) break;
+      }
+    }
+    const kept = keepLargest([...suspects.values()].filter(({ reasons }) => !reasons.isEmpty));
+    this.#suspects = new Map(kept.map((suspect) => [suspect.name, suspect]));
+  }
+
+  /** Only the node of a consumer knows its user and its `client-id`. */
+  async nameConsumers(): Promise<void> {
+    const { clock, explainer } = this.#ports;
+    const unnamed = [...this.#suspects.values()].filter((one) => one.clients === null && hasStuckConsumer(one));
+    for (const suspect of unnamed.slice(0, namedMax)) {
+      const views = (suspect.clients = await explainer.viewClients(suspect.name));
+      this.#examine(suspect, clock.monotonicMs());
+      const session = suspect.findings.find(({ connection }) => connection !== undefined)?.connection;
+      const ofCulprit = views.map((view) => {
+        return { ...view, subscriptions: view.subscriptions.filter((one) => one.session === session) };
+      });
+      suspect.clients = session === undefined ? null : ofCulprit;
+      await new Promise<void>((resolve) => clock.atNextTurn(resolve));
+    }
+  }
+
+  /** Null: its messages may still wait. */
+  #timesOf(name: string): Times | null {
+    const oldest = this.#ports.oldestOf(name);
+    const afterMs = this.#ports.alarmAfterMs(name);
+    const ageMs = oldest?.ageMs ?? null;
+    const waitMs = ageMs === null ? afterMs : Math.min(afterMs / 2, lastingMsMax);
+    return afterMs === Infinity || (ageMs ?? 0) < afterMs - waitMs
+      ? null
+      : { oldest, waitMs, ageMinMs: afterMs - waitMs };
+  }
+
+  /** Returns its cost. */
+  #examine(suspect: Suspect, nowMs: number): number {
+    const { explainer, isForDeadLetters } = this.#ports;
+    const { name } = suspect;
+    const times = this.#timesOf(name);
+    if (times === null || !(this.#inUse.names.has(name) || this.#unused.names.has(name))) {
+      suspect.reasons.update([], () => null, nowMs, 0);
+      suspect.findings = [];
+      return ageCost;
+    }
+    const { queue, reasons, nowMs: wallMs } = explainer.examineQueue(name, suspect.clients ?? []);
+    const kinds: AlarmCode[] = [];
+    const measure = ({ alarm }: AlarmingReason): Backlog | null => {
+      // Dead letters wait for an operator, and have an alarm of their own.
+      const backlog = alarm === 'no-consumer' && isForDeadLetters(name) ? null : backlogOf(alarm, queue, times, wallMs);
+      if (backlog !== null) kinds.push(alarm);
+      return backlog;
+    };
+    const lasting = suspect.reasons.update(reasons, measure, nowMs, times.waitMs);
+    const isStuck = lasting.some(({ alarm }) => alarm === 'consumer-stuck');
+    suspect.depth = queue.depth;
+    suspect.kind = kinds[0] ?? '';
+    suspect.findings = lasting
+      .filter(({ alarm }) => !isStuck || alarm !== 'consumers-slow')
+      .map((found) => queueAlarm(queue, found));
+    if (!isStuck) suspect.clients = null;
+    // The delayed messages of a queue without consumers are counted one by one.
+    return reasonsCost + Math.min(queue.depth, 10_000) / 10 + 10 * (queue.dispatch?.consumers.length ?? 0);
+  }
+}
+
+interface Times {
+  readonly oldest: OldestMessage | null;
+  readonly ageMinMs: number;
+  readonly waitMs: number;
+}
+
+function hasStuckConsumer({ findings }: Suspect): boolean {
+  return findings.some(({ code }) => code === 'consumer-stuck');
+}
+
+/** Says for each alarm about a queue what counts as progress. */
+function backlogOf(alarm: AlarmCode, queue: QueueDetails, times: Times, wallMs: number): Backlog | null {
+  const consumers = queue.dispatch?.consumers ?? [];
+  const { acknowledged = 0, autoAcknowledged = 0, forwarded = 0 } = queue.account?.left ?? {};
+  const taken = acknowledged + autoAcknowledged + forwarded;
+  if (alarm === 'consumer-stuck') {
+    const holders = consumers.filter(({ longestSinceMs }) => wallMs - (longestSinceMs ?? Infinity) >= times.ageMinMs);
+    const oldest = holders.reduce((lowest, { oldestDelivery = 0 }) => Math.min(lowest, oldestDelivery), Infinity);
+    return holders.length === 0 ? null : { level: -oldest };
+  }
+  if (alarm === 'consumers-slow') return { level: queue.depth, mustRise: true };
+  // Some programs connect for each message.
+  if (alarm === 'no-consumer') return { level: consumers.length === 0 ? -taken : 0 };
+  if (alarm === 'link-stuck') return queue.account ? { level: -taken } : null;
+  if (alarm === 'queue-blocked') return { level: -(times.oldest?.position ?? 0) };
+  return alarm === 'queue-paused' || alarm === 'queue-full' ? { level: 0 } : null;
+}
+
+function queueAlarm({ name, oldestAgeMs }: QueueDetails, { alarm, reason }: AlarmingReason): AlarmCondition {
+  const age = oldestAgeMs === undefined ? '' : ` has messages from ${formatDuration(oldestAgeMs)} ago`;
+  const connection = alarm === 'consumer-stuck' ? sessionOf(reason) : null;
+  const first =
+    alarm === 'consumer-stuck'
+      ? 'restart that client or close its connection, and set `ackTimeout` in the policy'
+      : `see ${formatCommand('explain', name)}`;
+  return {
+    code: alarm,
+    // A critical alarm fails the health checks of the whole node.
+    severity: 'warning',
+    about: name,
+    reason: `${name}${age}: ${reason.text}`,
+    remedy: `${first}; if the messages may wait this long, raise \`alarmAfter\` in the policy`,
+    ...(connection !== null && { connection }),
+  };
+}
+
+/** The session of the first consumer that the reason names. */
+function sessionOf(reason: Reason): string | null {
+  const [first] = (reason['consumers'] ?? [reason['consumer'] ?? reason]) as readonly { readonly session?: unknown }[];
+  return typeof first?.session === 'string' ? first.session : null;
+}
