@@ -68,6 +68,10 @@ export const featureLevels = {
   hostAdmission: 6,
   /** Policies have `ackTimeout` and `alarmAfter`, and nodes hide the queues in an alarm from users who may not see them. */
   stallAlarms: 6,
+  /** The master judges each request of some sessions alone, also behind a refused one. */
+  independentRequests: 6,
+  /** A settlement can have the consumer's error, which a dead letter keeps. */
+  deadLetterErrors: 6,
 } as const;
 
 export type Feature = keyof typeof featureLevels;
