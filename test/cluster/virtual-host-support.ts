@@ -87,8 +87,9 @@ export async function startWithHosts(
   nodes: number,
   more: object = {},
   flags: readonly string[] = [],
+  moreConfig: string = '',
 ): Promise<ProcessCluster> {
-  const config = `users: ${JSON.stringify(hostSettings.users.slice(0, 1))}\nduplicates: { ids: 3 }\nsecrets: { guest: guest }\n`;
+  const config = `users: ${JSON.stringify(hostSettings.users.slice(0, 1))}\nduplicates: { ids: 3 }\nsecrets: { guest: guest }\n${moreConfig}`;
   const cluster = await ProcessCluster.start({ nodes, config, flags, login: 'root:guest' });
   const master = await cluster.settled();
   const document = { ...hostSettings, ...more };

@@ -1,6 +1,6 @@
 /** The types of the API's answers, for the console. They do not need the types of Node.js. */
 import type { QueueStatus } from '@lockstep/core';
-import type { ExchangeType } from '@lockstep/kernel';
+import type { Exchange } from '@lockstep/kernel';
 
 export type { ChangeResult, PolicyInForce, SettingsHistoryItem, SettingsView } from '@lockstep/config';
 export type { QueueStatus } from '@lockstep/core';
@@ -66,7 +66,7 @@ export interface ExchangeBinding {
 /** An item of `GET /api/v1/exchanges`. */
 export interface ListedExchange {
   readonly name: string;
-  readonly type: ExchangeType;
+  readonly type: Exchange['type'];
   /** The pattern of its topics; null: each exchange that the name covers has a topic of its own. */
   readonly topics: string | null;
   readonly isBuiltIn: boolean;

@@ -11,25 +11,33 @@ export interface AlarmSubject {
   readonly hash: string;
 }
 
-type Named = Pick<Alarm, 'code' | 'about'>;
+type Named = Pick<Alarm, 'code' | 'about' | 'connection' | 'queues'>;
 
 /** Returns the virtual host that an alarm concerns; null: the broker. `plainHost`: the host of plain names. */
 export function hostOfAlarm({ code, about }: Named, plainHost: string): string | null {
   if (about === null) return null;
   if (code.startsWith('host-')) return about;
-  if (kindOf(about) === null) return null;
-  return hasHostMark(about) ? hostOf(about) : plainHost;
+  return kindOf(about) === null ? null : hostOfName(about, plainHost);
+}
+
+function hostOfName(name: string, plainHost: string): string {
+  return hasHostMark(name) ? hostOf(name) : plainHost;
+}
+
+function destinationOf(name: string, plainHost: string): AlarmSubject {
+  return { text: plainName(name), host: hostOfName(name, plainHost), hash: destinationHref(plainName(name)) };
 }
 
 /** Returns the pages on which an operator continues. `plainHost`: the host of plain names. */
 export function subjectsOf(alarm: Named, plainHost: string): readonly AlarmSubject[] {
-  const { code, about } = alarm;
+  const { code, about, connection, queues = [] } = alarm;
   const host = hostOfAlarm(alarm, plainHost);
-  if (about === null) return [];
-  if (code.startsWith('host-')) {
-    const page = code === 'host-connections-full' ? 'connections' : 'queues';
-    return [{ text: page, host, hash: `#/${page}` }];
-  }
-  if (host === null) return [];
-  return [{ text: plainName(about), host, hash: destinationHref(plainName(about)) }];
+  if (code === 'host-full') return [{ text: 'largest queues', host, hash: '#/queues?largest=bytes' }];
+  if (code === 'host-connections-full') return [{ text: 'connections', host, hash: '#/connections' }];
+  const names = [...(about !== null && kindOf(about) !== null ? [about] : []), ...queues.map(({ name }) => name)];
+  const subjects = names.map((name) => destinationOf(name, plainHost));
+  if (connection !== undefined) subjects.push({ text: 'its consumer', host, hash: connectionHref(connection) });
+  if (/^(?:link|broker)-/.test(code)) subjects.push({ text: 'Network', host: null, hash: '#/links' });
+  if (/^(?:member|standby|disk|store)-/.test(code)) subjects.push({ text: 'Nodes', host: null, hash: '#/nodes' });
+  return subjects;
 }

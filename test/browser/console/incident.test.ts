@@ -96,7 +96,7 @@ t.test('who floods this queue?', async (t) => {
 t.test('is a node short of something, and how busy is a topic?', async (t) => {
   await opened.go('nodes');
   const [size, count] = ['[\\d.,]+ [KMGT]iB', '[\\d,]+'];
-  const row = `\t\\d+ \\w+(\t${size} of ${size}){3}\t${size}( of ${size})?\t${count} of ${count}`;
+  const row = `\t\\d+ \\w+(\t${size} of ${size}){4}\t${count} of ${count}`;
   await shows(rowsOf('Resources'), new RegExp(`^a${row}\nb${row}\nc${row}$`));
   await look(t, 'nodes');
   await opened.go('topics');

@@ -21,12 +21,17 @@ async function showsRow(opened: OpenConsole, table: string, pattern: RegExp): Pr
 }
 
 t.test('the selector offers the hosts of the user, and the pages show only the selected one', async (t) => {
-  const cluster = await startWithHosts(1, {
-    users: [...hostSettings.users, { ...hostSettings.users[0], name: 'eve', groups: ['watchers'] }],
-    permissions: [...hostSettings.permissions.slice(0, -1), { match: '>', admin: ['ops'], watch: ['watchers'] }],
-    virtualHosts: [hostSettings.virtualHosts[0], { name: 'lab', groups: ['lab'], maxBytes: 8 }],
-    destinations: [{ host: 'shop', match: '/queue/jobs', alarmAfter: '1s' }],
-  });
+  const cluster = await startWithHosts(
+    1,
+    {
+      users: [...hostSettings.users, { ...hostSettings.users[0], name: 'eve', groups: ['watchers'] }],
+      permissions: [...hostSettings.permissions.slice(0, -1), { match: '>', admin: ['ops'], watch: ['watchers'] }],
+      virtualHosts: [hostSettings.virtualHosts[0], { name: 'lab', groups: ['lab'], maxBytes: 8 }],
+      destinations: [{ host: 'shop', match: '/queue/jobs', alarmAfter: '1s' }],
+    },
+    [],
+    'journal: { hardLimitBytes: 1GiB }\n',
+  );
   const browser = await startBrowser();
   t.teardown(async () => {
     await browser.close();
@@ -125,6 +130,8 @@ t.test('the selector offers the hosts of the user, and the pages show only the s
     t.notMatch(await ann.page.locator('main').innerText(), /lab|samples|Remove/);
     const eve = await logIn('eve');
     await eve.page.getByRole('heading', { name: 'Overview' }).waitFor();
+    await eve.go('nodes');
+    await showsRow(eve, 'Resources', /B of 1 GiB\t/);
     await eve.close();
   });
 
@@ -140,7 +147,7 @@ t.test('the selector offers the hosts of the user, and the pages show only the s
     await showsRow(root, 'Consumers of /queue/jobs', /ann · <b>picker<\/b>/);
     await follow('queues in lab');
     await showsRow(root, 'Queues', /^samples/);
-    await follow(/^consumer /);
+    await follow('its consumer in shop');
     await showsRow(root, 'Connections', /<b>picker<\/b>/);
     t.equal(await rowsOf(root, 'Connections').count(), 1);
     await ann.page.getByRole('link', { name: 'Queues', exact: true }).click();
@@ -153,7 +160,7 @@ t.test('the selector offers the hosts of the user, and the pages show only the s
     await worker.subscribe('/queue/mail', { ack: 'client-individual' });
     await worker.send('/queue/mail', 'a mail');
     const { headers } = await worker.message('a mail');
-    await worker.ask('NACK', { id: headers['ack']!, requeue: 'false', 'dead-letter-error': error });
+    await worker.ask('NACK', { id: headers['ack']!, requeue: 'false', error });
     await ann.page.getByRole('link', { name: 'ActiveMQ.DLQ', exact: true }).click();
     await rowsOf(ann, 'Messages in /queue/ActiveMQ.DLQ').filter({ hasText: error }).getByRole('button').click();
     t.equal(await ann.page.locator('dialog .error').innerText(), error);

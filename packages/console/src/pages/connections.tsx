@@ -12,6 +12,7 @@ import { Loaded } from '../parts/loaded.tsx';
 import { isFound, Search } from '../parts/search.tsx';
 import { Table } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
+import { route } from '../route.ts';
 import { clientColumn, rateColumn } from './client-columns.tsx';
 
 function close({ id, client, unsettled }: ConnectionView): void {
@@ -37,13 +38,26 @@ function transportText({ transport, tls }: ConnectionView): string | null {
   return tls === true ? 'TLS' : 'TCP';
 }
 
-function isShown({ id, client, user, node, sendsTo = [] }: ConnectionView): boolean {
-  return isFound(id, client, user, node, ...sendsTo.map(({ destination }) => destination));
+/** Other pages link to a connection by its id, which can be the beginning of other ids. */
+function findShown(connections: readonly ConnectionView[]): readonly ConnectionView[] {
+  const named = connections.find(({ id }) => id === route.value.query['search']);
+  return named === undefined ? connections.filter(isShown) : [named];
+}
+
+function isShown({ id, client, user, clientId = '', node, sendsTo = [] }: ConnectionView): boolean {
+  return isFound(id, client, user, clientId, node, ...sendsTo.map(({ destination }) => destination));
 }
 
 const columns: readonly Column<ConnectionView>[] = [
   clientColumn,
-  { key: 'id', title: 'Connection', isWide: true, isMinor: true, value: ({ id }) => id, cell: ({ id }) => id },
+  {
+    key: 'id',
+    title: 'Name',
+    isWide: true,
+    isMinor: true,
+    value: ({ id, clientId }) => (clientId === undefined ? id : `${clientId} (${id})`),
+    cell: ({ id, clientId }) => clientId ?? <span class="quiet">{id}</span>,
+  },
   {
     key: 'user',
     title: 'User',
@@ -131,7 +145,7 @@ export function Connections(): JSX.Element {
             <Table
               label="Connections"
               columns={columns}
-              items={connections.filter(isShown)}
+              items={findShown(connections)}
               idOf={({ id }) => id}
               sort={{ key: 'client', isDescending: false }}
               none={connections.length > 0 ? 'No client matches.' : 'No clients are connected.'}

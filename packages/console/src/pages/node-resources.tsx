@@ -34,8 +34,17 @@ function diskUseOf({ id }: MemberWithRole): Use | null {
   return disk && { used: disk.totalBytes - disk.freeBytes, max: disk.totalBytes };
 }
 
-function dataOf({ id }: MemberWithRole): number | null {
-  return figuresOf(id)?.disk?.ownBytes ?? null;
+/** Without `journal.hardLimitBytes`, SENDs are refused when this share of the disk is left. */
+const unusedShare = 0.1;
+
+/** The journal beside the size at which SENDs are refused. Nodes of earlier versions report no limits. */
+function journalUseOf({ id }: MemberWithRole): Use | null {
+  const disk = figuresOf(id)?.disk ?? null;
+  if (disk === null) return null;
+  const { ownBytes, storeBytes = 0, freeBytes, totalBytes, hardLimitBytes } = disk;
+  const used = Math.max(ownBytes, storeBytes);
+  if (hardLimitBytes === undefined) return { used, max: 0 };
+  return { used, max: hardLimitBytes ?? ownBytes + Math.max(0, freeBytes - unusedShare * totalBytes) };
 }
 
 const columns: readonly Column<MemberWithRole>[] = [
@@ -50,14 +59,7 @@ const columns: readonly Column<MemberWithRole>[] = [
   columnOf('Memory', bytesText, ({ usage }) => usage?.memory),
   { ...columnOf('Heap', bytesText, ({ usage }) => usage?.heap), isMinor: true },
   columnOf('Disk', bytesText, diskUseOf),
-  {
-    key: 'data',
-    title: 'Own data',
-    isNumber: true,
-    isMinor: true,
-    value: dataOf,
-    cell: (member) => <Count value={dataOf(member)} text={bytesText(dataOf(member) ?? 0)} />,
-  },
+  columnOf('Journal', bytesText, journalUseOf),
   columnOf('Files', numberText, ({ usage }) => usage?.files),
 ];
 

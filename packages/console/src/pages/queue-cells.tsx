@@ -94,7 +94,7 @@ export const oldestColumn: Column<QueueStatus> = {
   key: 'oldestAgeMs',
   title: 'Oldest',
   isNumber: true,
-  value: ({ oldestAgeMs = null }) => oldestAgeMs,
+  value: ({ oldestAgeMs = null, stream }) => (stream === undefined ? oldestAgeMs : null),
   cell: ({ oldestAgeMs = null, stream }) =>
     oldestAgeMs === null ? (
       <Count value={null} />

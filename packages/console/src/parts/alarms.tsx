@@ -4,6 +4,7 @@ import { useState } from 'preact/hooks';
 import type { Alarm } from '@lockstep/admin/types';
 
 import { hostOfAlarm, subjectsOf } from '../alarm-subjects.ts';
+import { seesBroker } from '../console-session.ts';
 import { numberText, timeText } from '../format.ts';
 import { alarmsFeed, hostOfAlarms } from '../standing.ts';
 import { currentHost, hasHosts, hostHref } from '../virtual-host.ts';
@@ -62,11 +63,13 @@ function AlarmItem({ alarm }: { readonly alarm: Alarm }): JSX.Element {
       </b>{' '}
       <Sentence text={remedy} />
       <div class="subjects">
-        {subjectsOf(alarm, hostOfAlarms()).map(({ text, host, hash }) => (
-          <a key={`${host} ${hash}`} href={hostHref(host ?? currentHost, hash)}>
-            {host !== null && hasHosts() ? `${text} in ${host}` : text}
-          </a>
-        ))}
+        {subjectsOf(alarm, hostOfAlarms())
+          .filter(({ host }) => host !== null || seesBroker())
+          .map(({ text, host, hash }) => (
+            <a key={`${host} ${hash}`} href={hostHref(host ?? currentHost, hash)}>
+              {host !== null && hasHosts() ? `${text} in ${host}` : text}
+            </a>
+          ))}
         <small>
           node {node}, since {timeText(sinceMs)}
         </small>

@@ -75,7 +75,7 @@ function Starting({ problem: { sinceMs } }: ProblemProps): JSX.Element {
 
 function NoMaster({ problem: { sinceMs } }: ProblemProps): JSX.Element {
   const waiting = brokerStatus.value?.waiting;
-  const remedy = alarmsFeed.known.value.value?.find(({ code }) => code === 'no-majority')?.remedy;
+  const remedy = alarmsFeed.value.known.value.value?.find(({ code }) => code === 'no-majority')?.remedy;
   const clients =
     waiting === undefined || waiting.clients === 0
       ? ''

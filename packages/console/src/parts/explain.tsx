@@ -23,7 +23,7 @@ export function Explain({ subject, isConsumed = false }: ExplainProps): JSX.Elem
         <section class="explain" aria-label="Why messages move or wait">
           <ul>
             {(isConsumed ? steadied(value.reasons) : value.reasons).map((reason, i) => (
-              <li key={`${reason.code} ${i}`} class={isMomentary(reason) || calm.has(reason.code) ? 'calm' : ''}>
+              <li key={`${reason.code} ${i}`} class={isCalm(reason, value.kind) ? 'calm' : ''}>
                 <Sentence text={reason.text} />
               </li>
             ))}
@@ -37,10 +37,15 @@ export function Explain({ subject, isConsumed = false }: ExplainProps): JSX.Elem
 
 /** Codes of reasons that require no action. A queue that works goes through the first ones many times a second. */
 const momentary: ReadonlySet<string> = new Set(['moving', 'empty', 'settling']);
-const calm: ReadonlySet<string> = new Set(['held', 'collects', 'stored', 'consumer-joining']);
+const calm: ReadonlySet<string> = new Set(['collects', 'stored', 'stream', 'consumer-joining', 'delayed', 'scheduled']);
 
 function isMomentary({ code, isNormal }: Reason): boolean {
   return momentary.has(code) || isNormal === true;
+}
+
+/** It is normal that a consumer holds a message. For a queue, that is named only if the consumer may hang. */
+function isCalm(reason: Reason, kind: Explanation['kind']): boolean {
+  return isMomentary(reason) || calm.has(reason.code) || (reason.code === 'held' && kind === 'message');
 }
 
 /** Replaces the changing reasons of a queue that works by one that stays. */
