@@ -164,6 +164,11 @@ t.test('the selector offers the hosts of the user, and the pages show only the s
     await ann.page.getByRole('link', { name: 'ActiveMQ.DLQ', exact: true }).click();
     await rowsOf(ann, 'Messages in /queue/ActiveMQ.DLQ').filter({ hasText: error }).getByRole('button').click();
     t.equal(await ann.page.locator('dialog .error').innerText(), error);
+    t.notMatch(
+      await ann.page.locator('dialog .explain').innerText(),
+      'failed',
+      'no sentence makes code or links of it',
+    );
     await ann.press('Close');
   });
 

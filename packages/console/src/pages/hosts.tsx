@@ -53,6 +53,7 @@ const columns: readonly Column<Row>[] = [
   {
     key: 'bytes',
     title: 'Size',
+    letters: 8,
     isNumber: true,
     value: ({ bytes }) => bytes,
     cell: ({ bytes, maxBytes }) => <Usage used={bytes} max={maxBytes} format={bytesText} />,

@@ -50,7 +50,10 @@ function QueueName({ queue: { name, host, paused, stream } }: CellProps): JSX.El
     <>
       {host !== undefined && <span class="host-name">{host}</span>}
       <a href={hostHref(host ?? currentHost, destinationHref(name))} title={name}>
-        {shortName(name)}
+        {/* A name that wraps does so between its levels. */}
+        {shortName(name)
+          .split(/(?<=\.)/)
+          .flatMap((level, i) => (i === 0 ? [level] : [<wbr key={i} />, level]))}
       </a>
       {stream !== undefined && <span class="tag">stream</span>}
       {paused && <span class="tag warn">paused</span>}
@@ -84,6 +87,7 @@ export const depthColumn: Column<QueueStatus> = {
 export const sizeColumn: Column<QueueStatus> = {
   key: 'bytes',
   title: 'Size',
+  letters: 8,
   isNumber: true,
   value: ({ bytes }) => bytes,
   cell: ({ bytes }) => <Count value={bytes} text={bytesText(bytes)} />,

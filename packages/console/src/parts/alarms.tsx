@@ -3,9 +3,11 @@ import { useState } from 'preact/hooks';
 
 import type { Alarm } from '@lockstep/admin/types';
 
+import { groupAlarms } from '../alarm-groups.ts';
+import type { AlarmGroup } from '../alarm-groups.ts';
 import { hostOfAlarm, subjectsOf } from '../alarm-subjects.ts';
 import { seesBroker } from '../console-session.ts';
-import { numberText, timeText } from '../format.ts';
+import { listText, numberText, timeText } from '../format.ts';
 import { alarmsFeed, hostOfAlarms } from '../standing.ts';
 import { currentHost, hasHosts, hostHref } from '../virtual-host.ts';
 import { Loaded } from './loaded.tsx';
@@ -34,34 +36,29 @@ const shownMax = 4;
 /** Shows alarms with their remedies, the most severe first. */
 export function AlarmList({ alarms }: { readonly alarms: readonly Alarm[] }): JSX.Element | null {
   const [showsAll, setShowsAll] = useState(false);
-  if (alarms.length === 0) return null;
+  const groups = groupAlarms(alarms);
+  if (groups.length === 0) return null;
   return (
     <div class="alarms">
       <ul aria-label="Alarms">
-        {alarms
-          .toSorted((a, b) => severityRank(b) - severityRank(a) || b.sinceMs - a.sinceMs)
-          .slice(0, showsAll ? undefined : shownMax)
-          .map((alarm) => (
-            <AlarmItem key={`${alarm.node} ${alarm.code} ${alarm.about}`} alarm={alarm} />
-          ))}
+        {groups.slice(0, showsAll ? undefined : shownMax).map((alarm) => (
+          <AlarmItem key={`${alarm.node} ${alarm.code} ${alarm.about}`} alarm={alarm} />
+        ))}
       </ul>
-      {alarms.length > shownMax && (
+      {groups.length > shownMax && (
         <button type="button" class="link" aria-expanded={showsAll} onClick={() => setShowsAll(!showsAll)}>
-          {showsAll ? `Show only ${shownMax} alarms` : `Show all ${numberText(alarms.length)} alarms`}
+          {showsAll ? `Show only ${shownMax} alarms` : `Show all ${numberText(groups.length)} alarms`}
         </button>
       )}
     </div>
   );
 }
 
-function AlarmItem({ alarm }: { readonly alarm: Alarm }): JSX.Element {
-  const { severity, reason, remedy, node, sinceMs } = alarm;
+function AlarmItem({ alarm }: { readonly alarm: AlarmGroup }): JSX.Element {
+  const { severity, reason, remedy, nodes, sinceMs } = alarm;
   return (
     <li class={severity}>
-      <b>
-        <Sentence text={reason} />
-      </b>{' '}
-      <Sentence text={remedy} />
+      <Sentence text={reason} hasLead /> <Sentence text={remedy} />
       <div class="subjects">
         {subjectsOf(alarm, hostOfAlarms())
           .filter(({ host }) => host !== null || seesBroker())
@@ -71,13 +68,9 @@ function AlarmItem({ alarm }: { readonly alarm: Alarm }): JSX.Element {
             </a>
           ))}
         <small>
-          node {node}, since {timeText(sinceMs)}
+          {nodes.length === 1 ? 'node' : 'nodes'} {listText(nodes)}, since {timeText(sinceMs)}
         </small>
       </div>
     </li>
   );
-}
-
-function severityRank({ severity }: Alarm): number {
-  return severity === 'critical' ? 1 : 0;
 }

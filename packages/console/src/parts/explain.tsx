@@ -24,7 +24,7 @@ export function Explain({ subject, isConsumed = false }: ExplainProps): JSX.Elem
           <ul>
             {(isConsumed ? steadied(value.reasons) : value.reasons).map((reason, i) => (
               <li key={`${reason.code} ${i}`} class={isCalm(reason, value.kind) ? 'calm' : ''}>
-                <Sentence text={reason.text} />
+                <Sentence text={withoutError(reason)} />
               </li>
             ))}
           </ul>
@@ -46,6 +46,11 @@ function isMomentary({ code, isNormal }: Reason): boolean {
 /** It is normal that a consumer holds a message. For a queue, that is named only if the consumer may hang. */
 function isCalm(reason: Reason, kind: Explanation['kind']): boolean {
   return isMomentary(reason) || calm.has(reason.code) || (reason.code === 'held' && kind === 'message');
+}
+
+/** The last sentence about a dead letter can quote a consumer. The message's dialog shows that as plain text. */
+function withoutError({ text, error }: Reason): string {
+  return typeof error === 'string' ? text.slice(0, text.lastIndexOf('. ', text.length - error.length - 1)) : text;
 }
 
 /** Replaces the changing reasons of a queue that works by one that stays. */

@@ -5,13 +5,30 @@ const marked = /(`[^`]+`|\bdocs\/[a-z]+\/[a-z-]+\.md(?:#[a-z-]+)?)/;
 /** A path or a key, such as `permissions.2.match` or `maxBytes`, keeps its spelling. */
 const beginsWithName = /^[a-z]+(?:[./]\w|[A-Z])/;
 
+interface SentenceProps {
+  readonly text: string;
+  /** Whether the first clause is bold. */
+  readonly hasLead?: boolean;
+}
+
+function Lead({ text }: { readonly text: string }): JSX.Element {
+  const [lead = text] = /^.*?[.:;](?= )/.exec(text) ?? [];
+  return (
+    <>
+      <b>{lead}</b>
+      {text.slice(lead.length)}
+    </>
+  );
+}
+
 /** Shows a message of the node as a sentence, with code as code, and links to the pages that it names. */
-export function Sentence({ text }: { readonly text: string }): JSX.Element {
+export function Sentence({ text, hasLead = false }: SentenceProps): JSX.Element {
   const sentence = beginsWithName.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1);
   const parts = (/[.!?]$/.test(sentence) ? sentence : `${sentence}.`).split(marked);
   return (
     <>
       {parts.map((part, i) => {
+        if (i === 0 && hasLead) return <Lead key={i} text={part} />;
         if (i % 2 === 0) return <span key={i}>{part}</span>;
         if (part.startsWith('`')) return <code key={i}>{part.slice(1, -1)}</code>;
         return (

@@ -14,6 +14,8 @@ export interface Column<Item> {
   /** Value to sort by; absent: the column can't be sorted. */
   readonly value?: (item: Item) => string | number | null;
   readonly isNumber?: boolean;
+  /** Width of its usual values, if they are longer than the title. */
+  readonly letters?: number;
   /** Hidden on a phone. */
   readonly isMinor?: boolean;
   /** Whether the column takes the remaining width. If it is the first one, it has the names of the rows. */
@@ -96,8 +98,8 @@ function layoutOf<Item>([first, ...others]: readonly Column<Item>[], rows: numbe
 }
 
 /** In a stacked row, each cell has the same share of the width as its title. */
-function shareOf<Item>({ title }: Column<Item>): { readonly flexGrow: number } {
-  return { flexGrow: Math.max(5, title.length) };
+function shareOf<Item>({ title, letters = 5 }: Column<Item>): { readonly flexGrow: number } {
+  return { flexGrow: Math.max(letters, title.length) };
 }
 
 /** Fills the height of the rows that are not drawn. */

@@ -15,7 +15,7 @@ export function Usage({ used, max, format }: UsageProps): JSX.Element {
   if (max === 0) return <span class={used === 0 ? 'quiet' : undefined}>{format(used)}</span>;
   return (
     <>
-      {used >= shortShare * max ? <b class="warn">{format(used)}</b> : format(used)}{' '}
+      {used >= shortShare * max ? <b class={used >= max ? 'bad' : 'warn'}>{format(used)}</b> : format(used)}{' '}
       <small class="limit">of {format(max)}</small>
     </>
   );

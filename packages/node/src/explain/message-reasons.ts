@@ -6,7 +6,7 @@ import type { DepartedMessage, ExplainInput } from './explain-input.ts';
 import { retryObstacleText } from './retry-obstacles.ts';
 import type { Reason, MessageTrace } from './types.ts';
 import { formatByteCount, formatCommand, formatDuration, formatQuantity } from './wording.ts';
-import { readMessage, readMessageOrigin } from '@lockstep/core';
+import { readMessage, readMessageOrigin, splitDeadLetterReason } from '@lockstep/core';
 import type { JobPorts } from './delay-reasons.ts';
 
 const deadLetterCauses: Readonly<Record<string, string>> = {
@@ -78,14 +78,18 @@ export function messageReasons(
   const reasons: Reason[] = [];
   const { deadLetter, destination, count, holder } = message;
   if (deadLetter !== null) {
-    const { reason, originalDestination } = deadLetter;
+    const { originalDestination } = deadLetter;
+    const cause = splitDeadLetterReason(deadLetter.reason);
+    const { reason, error } = cause;
     const obstacle = retryObstacleText(deadLetter);
     const remedy =
       obstacle === null
         ? `when the cause is fixed, ${formatCommand('retry', destination)} returns all dead letters of that queue; or consume ${destination}`
         : `Retry leaves it here, because ${obstacle}`;
     const text = `it is a dead letter, from ${originalDestination}: ${deadLetterCauses[reason] ?? reason}. Dead letters stay until they are moved or consumed: ${remedy}`;
-    reasons.push({ code: 'dead-letter', text, reason, originalDestination, deliveries: count });
+    // The consumer's own words come last, so that nobody takes them for the broker's.
+    const reported = error === undefined ? '' : `. The consumer reported: ${error}`;
+    reasons.push({ code: 'dead-letter', text: text + reported, ...cause, originalDestination, deliveries: count });
   }
   reasons.push(...messageDelay(message, input));
   if (message.bound !== null) reasons.push(boundReason(message.bound, 1));

@@ -49,7 +49,7 @@ export function Account({ queue: { account, depth } }: { readonly queue: QueueAd
     { title: 'Present', messages: depth, meaning: 'in the queue now' },
   ];
   return (
-    <section>
+    <section class="lines">
       <h2>Where messages went</h2>
       <Table
         label="Where messages went"

@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 
 import type { QueueAdminView, QueueSample } from '@lockstep/admin/types';
+import { isDefaultDeadLetterQueue, resemblesDeadLetterQueue } from '@lockstep/kernel';
 
 import { useResource } from '../../api/polled-resource.ts';
 import { useActions } from '../../console-session.ts';
@@ -60,6 +61,11 @@ export function QueuePage({ queue }: { readonly queue: string }): JSX.Element {
   const { value, atMs } = known;
   const may = useActions(queue);
   const isStream = value?.stream !== undefined;
+  // Their errors are the reason to open the page.
+  const hasDeadLetters = isDefaultDeadLetterQueue(queue) || resemblesDeadLetterQueue(queue);
+  const messages = may.includes('read') && (
+    <Messages queue={queue} mayManage={may.includes('manage')} isStream={isStream} />
+  );
   return (
     <>
       <div class="head">
@@ -75,6 +81,7 @@ export function QueuePage({ queue }: { readonly queue: string }): JSX.Element {
       </Loaded>
       {value !== null && (
         <>
+          {hasDeadLetters && messages}
           <div class="columns clients">
             <Subscribers destination={queue} isStream={isStream} />
             <Producers destination={queue} topics={value.topic} />
@@ -85,7 +92,7 @@ export function QueuePage({ queue }: { readonly queue: string }): JSX.Element {
             now={value.confirmed ? { ...value, atMs } : null}
             charts={isStream ? streamCharts : charts}
           />
-          {may.includes('read') && <Messages queue={queue} mayManage={may.includes('manage')} isStream={isStream} />}
+          {!hasDeadLetters && messages}
         </>
       )}
       <div class="columns">
