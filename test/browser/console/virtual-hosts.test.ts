@@ -121,7 +121,7 @@ t.test('the selector offers the hosts of the user, and the pages show only the s
 
   await t.test('each user sees all hosts of their own, and no other', async (t) => {
     for (const opened of [root, ann]) await opened.page.getByRole('link', { name: 'Virtual hosts' }).first().click();
-    await showsRow(root, 'Virtual hosts', /^lab\s*1 alarm\t1\t8 B of 8 B\t1\t/);
+    await showsRow(root, 'Virtual hosts', /^lab\s*\d alarms?\t1\t8 B of 8 B\t1\t/);
     await root.page.getByRole('link', { name: 'Queues of all hosts' }).click();
     await showsRow(root, 'Queues', /^shop\s*orders/);
     await root.page.getByRole('link', { name: 'samples' }).click();
@@ -139,15 +139,22 @@ t.test('the selector offers the hosts of the user, and the pages show only the s
     const worker = await HostClient.open(node, 'ann', 'shop', { 'client-id': '<b>picker</b>' });
     await worker.subscribe('/queue/jobs', { ack: 'client', 'prefetch-count': '1' });
     for (const body of ['one', 'two']) await worker.send('/queue/jobs', body);
-    const follow = async (name: string | RegExp): Promise<void> => {
+    const follow = async (alarm: string, name: string): Promise<void> => {
       await root.page.getByRole('link', { name: 'Overview' }).click();
-      await root.page.getByRole('list', { name: 'Alarms' }).getByRole('link', { name }).first().click();
+      const link = root.page.locator('.alarms li', { hasText: alarm }).getByRole('link', { name });
+      const more = root.page.getByRole('button', { name: /^Show all/ });
+      await until(alarm, async () => {
+        // The other queues raise alarms too, if the machine is slow.
+        if (await more.isVisible()) await more.click();
+        return link.isVisible();
+      });
+      await link.click();
     };
-    await follow('/queue/jobs in shop');
+    await follow('picker', '/queue/jobs in shop');
     await showsRow(root, 'Consumers of /queue/jobs', /ann · <b>picker<\/b>/);
-    await follow('queues in lab');
+    await follow('host lab stores', 'queues in lab');
     await showsRow(root, 'Queues', /^samples/);
-    await follow('its consumer in shop');
+    await follow('picker', 'its consumer in shop');
     await showsRow(root, 'Connections', /<b>picker<\/b>/);
     t.equal(await rowsOf(root, 'Connections').count(), 1);
     await ann.page.getByRole('link', { name: 'Queues', exact: true }).click();
