@@ -210,3 +210,31 @@ tests:
               description: '`lockstep topics --missed` names the topics and the causes.'
       - { eval_time: 30m, alertname: LockstepMessagesDestroyed }
       - { eval_time: 30m, alertname: LockstepTopicMessagesMissed }
+
+  - name: a stuck consumer, and a journal that fills
+    interval: 15s
+    input_series:
+      - { series: 'lockstep_alarms{job="lockstep-paris",code="consumer-stuck",severity="warning"}', values: '1x28' }
+      - {
+          series: 'lockstep_destination_alarms{job="lockstep-paris",destination="/queue/a",code="consumer-stuck"}',
+          values: '1x28',
+        }
+      - { series: 'lockstep_journal_live_bytes{job="lockstep-paris"}', values: '90x28' }
+      - { series: 'lockstep_journal_limit_bytes{job="lockstep-paris",limit="soft"}', values: '50x28' }
+      - { series: 'lockstep_journal_limit_bytes{job="lockstep-paris",limit="hard"}', values: '100x28' }
+    alert_rule_test:
+      - { eval_time: 6m, alertname: LockstepAlarm }
+      - eval_time: 2m
+        alertname: LockstepMessagesStuck
+        exp_alerts:
+          - exp_labels: { severity: warning, job: lockstep-paris, destination: /queue/a, code: consumer-stuck }
+            exp_annotations:
+              summary: 'messages of /queue/a in lockstep-paris do not move: consumer-stuck'
+              description: '`lockstep alarms` names the client or the limit, and the remedy.'
+      - eval_time: 6m
+        alertname: LockstepJournalFilling
+        exp_alerts:
+          - exp_labels: { severity: warning, job: lockstep-paris }
+            exp_annotations:
+              summary: 'waiting messages take 90% of the journal of lockstep-paris'
+              description: 'SENDs are refused at journal.hardLimitBytes. `lockstep queues` shows the size of each queue.'

@@ -41,12 +41,28 @@ groups:
           summary: '{{ $labels.instance }}: {{ $labels.code }}'
           description: '`lockstep alarms` shows the reason and the remedy.'
       - alert: LockstepAlarm
-        expr: sum by (job, instance, code) (lockstep_alarms{severity="warning"}) > 0
+        # The next rule has the codes that are left out here.
+        expr: sum by (job, instance, code) (lockstep_alarms{severity="warning",code!~"consumer-stuck|consumers-slow|subscriber-slow|queue-.*|link-stuck"}) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }}: {{ $labels.code }}'
           description: '`lockstep alarms` shows the reason and the remedy.'
+      - alert: LockstepMessagesStuck
+        # The node has already waited for `alarmAfter`, which the policy of a destination can raise.
+        expr: max by (namespace, job, host, destination, code) (lockstep_destination_alarms{code!="dead-letters"}) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'messages of {{ $labels.destination }} in {{ $labels.job }} do not move: {{ $labels.code }}'
+          description: '`lockstep alarms` names the client or the limit, and the remedy.'
+      - alert: LockstepJournalFilling
+        expr: max by (namespace, job) (lockstep_journal_live_bytes / ignoring (limit) lockstep_journal_limit_bytes{limit="hard"}) > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'waiting messages take {{ $value | humanizePercentage }} of the journal of {{ $labels.job }}'
+          description: 'SENDs are refused at journal.hardLimitBytes. `lockstep queues` shows the size of each queue.'
       - alert: LockstepSendsRefused
         expr: sum by (job, instance, reason) (rate(lockstep_sends_refused_total[5m])) > 0
         for: 5m

@@ -122,7 +122,12 @@ export const suites: readonly [Suite, ...Suite[]] = [
     env: {},
   },
   // To add a suite of processes: a line here, and its name in `.ci/run`.
-  processSuite('clients', ['test/build/clients', 'test/build/compatibility'], { slowest: slowClients }),
+  processSuite('clients', ['test/build/clients', 'test/build/compatibility'], {
+    slowest: slowClients,
+    // It waits for rules of Prometheus. The gate plays the same incidents in the simulation.
+    nightly: named('clients', 'incidents'),
+    fileSecondsMax: 1800,
+  }),
   // Chromium takes both cores at times. So its files take turns, and begin early.
   processSuite('browser', ['test/build/browser'], {
     needs: ['console'],
@@ -170,7 +175,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
   processSuite('upgrade', ['test/build/upgrade'], { needs: ['releases'], slowest: ['test/build/upgrade'] }),
   // On two cores, `clientThreads: auto` is 0, so most suites do not run what servers run. Chaos has threads on one node.
   processSuite('threads', ['test/build/clients'], {
-    without: named('clients', 'clock-jump', 'prometheus', 'quickstart'),
+    without: named('clients', 'clock-jump', 'incidents', 'prometheus', 'quickstart'),
     slowest: slowClients,
     // The gate keeps the tours, in which every library passes all steps of the protocol and a fail-over.
     nightly: named(

@@ -73,7 +73,7 @@ t.test('queues are printed as a table or as JSON', async (t) => {
   const table = await lockstep(['queues'], environment);
   t.equal(
     table.stdout,
-    'queue     messages  size      unsettled  consumers\n/queue/a  2         10 bytes  1          1\n',
+    'queue     messages  size      oldest  unsettled  consumers\n/queue/a  2         10 bytes  -       1          1\n',
   );
   const json = await lockstep(['queues', '--json'], environment);
   t.same(JSON.parse(json.stdout), node.queues());

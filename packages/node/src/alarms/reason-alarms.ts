@@ -12,7 +12,7 @@ const ofConsumers = ['consumer-stuck', 'consumers-slow'] as const;
 
 /**
  * The alarms that each reason of `explain` raises when it lasts. A new reason does not compile without a line here, and
- * `test/alarms` fails until an incident raises its alarm.
+ * `test/simulation/alarms` fails until an incident raises its alarm.
  */
 export const reasonAlarms: Readonly<Record<ReasonCode, readonly AlarmCode[] | Harmless>> = {
   'no-master': ['no-majority'],

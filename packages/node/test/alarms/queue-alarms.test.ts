@@ -1,3 +1,5 @@
+import assert from 'node:assert';
+
 import { SimWorld } from '@lockstep/testkit';
 import t from 'tap';
 
@@ -14,6 +16,9 @@ t.test('new dead letters raise an alarm, but those from before this mastership d
     isMaster: () => isMaster,
     followQueues: () =>
       feedOf(() => [...depths].map(([name, depth]) => ({ name, depth, consumers: 0 }) as NamedCounters)),
+    explainer: { examineQueue: () => assert.fail(), viewClients: () => assert.fail() },
+    oldestOf: () => ({ position: 1, ageMs: 0 }),
+    alarmAfterMs: () => 60_000,
     isForDeadLetters: (queue) => queue.startsWith('/queue/DLQ'),
   });
   /** Returns the queues that have an alarm ten seconds later. */

@@ -58,6 +58,7 @@ async function start(more: Partial<ExplainerPorts> = {}): Promise<Set> {
       indexBytes: 0,
       indexBytesMax: Infinity,
       disk: { pressure: 'none', reason: null },
+      boundsFor: () => [],
     }),
     ...more,
   });

@@ -1,6 +1,7 @@
 import { defaultPolicy } from '@lockstep/core';
 import type { MessageDetails } from '@lockstep/core';
 import type { LogPosition, NodeId } from '@lockstep/kernel';
+import type { ReachedBound } from '@lockstep/core';
 import t from 'tap';
 
 import { delayedReason } from '../../src/explain/delay-reasons.ts';
@@ -187,13 +188,13 @@ t.test('a node is reported as behind if its clients wait for entries that it has
 
 t.test('slowed and refused SENDs are reported with the limit that causes them', async (t) => {
   const { intake } = facts();
-  t.same(intakeReasons(intake, 1000), []);
-  const store = { ...intake, storeBytes: 9_000, storeBytesMax: 10_000 };
-  t.same(intakeReasons(store, 936), [], 'one more message fits');
-  t.match(intakeReasons(store, 937), [{ code: 'store-full', storeBytes: 9_000, storeBytesMax: 10_000 }]);
-  const index = { ...intake, indexBytes: 9_970, indexBytesMax: 10_000 };
-  t.match(intakeReasons(index, 1), [{ code: 'index-full', text: /limits\.indexBytes/, indexBytes: 9_970 }]);
-  const disk = (pressure: 'soft' | 'hard') => intakeReasons({ ...intake, disk: { pressure, reason: 'it is full' } }, 1);
+  const reached = (resource: ReachedBound['resource']) => () => [{ owner: 'broker', resource } as ReachedBound];
+  t.same(intakeReasons(intake, '/queue/q', 1000), []);
+  const store = { ...intake, storeBytes: 9_000, storeBytesMax: 10_000, boundsFor: reached('storeBytes') };
+  t.match(intakeReasons(store, '/queue/q', 937), [{ code: 'store-full', storeBytes: 9_000, storeBytesMax: 10_000 }]);
+  const index = { ...intake, indexBytes: 9_970, indexBytesMax: 10_000, boundsFor: reached('indexBytes') };
+  t.match(intakeReasons(index, '/queue/q', 1), [{ code: 'index-full', text: /limits\.indexBytes/, indexBytes: 9_970 }]);
+  const disk = (pressure: 'soft' | 'hard') => intakeReasons({ ...intake, disk: { pressure, reason: 'it is full' } }, '/queue/q', 1);
   t.match(disk('soft'), [{ code: 'disk-filling', text: /^producers are slowed: it is full on the master/ }]);
   t.match(disk('hard'), [{ code: 'disk-full', text: /^SENDs are refused: it is full on the master/ }]);
   t.same(codes(disk('hard')).length, 1);

@@ -152,7 +152,7 @@ export const subscribeHeaders: HeaderTable<SubscribeHeaders> = {
     'ack-timeout',
     millisecondsType,
     0,
-    'After this time an unacknowledged message is delivered to another consumer; 0: never.',
+    'After this time an unacknowledged message is delivered to another consumer; 0: never. The policy `ackTimeout` can shorten it.',
   ),
   maxDeliveries: optionalHeader(
     'max-deliveries',

@@ -16,7 +16,7 @@ import { NetCost } from './net-cost.ts';
 import type { PricingPorts } from './net-cost.ts';
 import { QueueLimits } from './queue-limits.ts';
 import type { QueueConsumers } from './queue-limits.ts';
-import { RefusedCosts } from './reached-bounds.ts';
+import { ReachedBounds } from './reached-bounds.ts';
 import type { ReachedBound } from './reached-bounds.ts';
 import { Reservations } from './reservations.ts';
 
@@ -51,7 +51,7 @@ export class CostAdmission {
   readonly #options: BrokerOptions;
   readonly #pricing: PricingPorts;
   readonly #reader: SequencedMessageReader;
-  readonly #refused: RefusedCosts;
+  readonly #refused: ReachedBounds;
   /** By virtual host. */
   readonly #openedOnCredit = new Map<string, readonly string[]>();
   /** What exchanges have written to a full disk since that measurement. */
@@ -66,7 +66,7 @@ export class CostAdmission {
     this.#state = state;
     this.#options = options;
     this.#pricing = { state, options, opening: this.reservations.opening };
-    this.#refused = new RefusedCosts(options.monotonicMs);
+    this.#refused = new ReachedBounds(options.monotonicMs);
     this.#reader = new SequencedMessageReader(names);
     this.queues = new QueueLimits(state, options, consumers, this.reservations.queues);
   }
@@ -148,9 +148,9 @@ export class CostAdmission {
     return this.#findBound(this.newCost().addMessages(message), true);
   }
 
-  /** The bounds for which requests were refused within the last minute, and would be refused again. */
+  /** See `ReachedBounds.list`. */
   get reachedBounds(): readonly ReachedBound[] {
-    return this.#refused.listRecent().flatMap((cost) => this.#findBound(cost, true) ?? []);
+    return this.#refused.list();
   }
 
   /** True if the store accepts no message that makes it grow. */
@@ -193,7 +193,7 @@ export class CostAdmission {
   #refusalOf(cost: NetCost, kind: 'request' | 'batch' | 'received'): Refusal | null {
     const bound = this.#findBound(cost, kind !== 'batch');
     if (bound === null) return cost.queues === null ? null : this.queues.refusalOf(cost.queues, kind === 'received');
-    if (kind !== 'batch') this.#refused.note(bound, cost);
+    if (kind !== 'batch') this.#refused.note(bound);
     return bound.refusal;
   }
 
@@ -223,7 +223,14 @@ export class CostAdmission {
   #reached(owner: Owner, resource: ReachedBound['resource'], refusal: Refusal): ReachedBound {
     const limit =
       resource === 'disk' ? 'the disk' : resource === 'bytes' ? 'maxBytes' : limitNameOf(this.#options, resource);
-    return { owner: owner.kind, resource, host: owner.kind === 'host' ? owner.name : null, limit, refusal };
+    const host = owner.kind === 'host' ? owner.name : null;
+    const measure = (): number => {
+      const { costs } = this.#state;
+      if (resource === 'disk') return this.#options.sendsRefused() === null ? 0 : 1;
+      if (owner.kind === 'host') return this.#ratioOf(this.#hostOwner(owner.name), resource, costs.ofHost(owner.name));
+      return this.#ratioOf(owner, resource, costs[owner.kind === 'broker' ? 'all' : owner.kind]);
+    };
+    return { owner: owner.kind, resource, host, limit, refusal, measure };
   }
 
   /**

@@ -1,6 +1,5 @@
 import type { Refusal } from '../../model/requests.ts';
 import type { Owner, Resource } from './bounds.ts';
-import type { NetCost } from './net-cost.ts';
 
 /** A bound for which the admission refuses a request. */
 export interface ReachedBound {
@@ -12,27 +11,36 @@ export interface ReachedBound {
   /** The limit from which the bound is derived, for people. */
   readonly limit: string;
   readonly refusal: Refusal;
+  /** Returns the part of the bound that its owner uses at that time. */
+  readonly measure: () => number;
 }
 
 /** Refused clients usually try again within this time. */
 const keptMs = 60_000;
+/** A bound is no longer in the way when its use has fallen to this part of that at the refusal. */
+const releaseShare = 0.9;
+/** Below this use, the size of the request was the problem. */
+const useMin = 0.5;
 
-/** Remembers the latest refused request for each bound, because only its size tells whether the bound is in the way. */
-export class RefusedCosts {
+/** Remembers the bounds for which requests were refused. The use alone does not tell: a large request is refused earlier. */
+export class ReachedBounds {
   readonly #monotonicMs: () => number;
-  readonly #latest = new Map<string, { readonly cost: NetCost; readonly atMs: number }>();
+  readonly #latest = new Map<string, { readonly bound: ReachedBound; readonly use: number; readonly atMs: number }>();
 
   constructor(monotonicMs: () => number) {
     this.#monotonicMs = monotonicMs;
   }
 
-  note({ owner, resource, host }: ReachedBound, cost: NetCost): void {
-    this.#latest.set(`${owner} ${resource} ${host}`, { cost, atMs: this.#monotonicMs() });
+  note(bound: ReachedBound): void {
+    const { owner, resource, host, measure } = bound;
+    this.#latest.set(`${owner} ${resource} ${host}`, { bound, use: measure(), atMs: this.#monotonicMs() });
   }
 
-  /** Returns those of the last minute, and forgets the others. */
-  listRecent(): readonly NetCost[] {
+  /** Returns those of the last minute that have not been relieved since. */
+  list(): readonly ReachedBound[] {
     for (const [key, { atMs }] of this.#latest) if (this.#monotonicMs() - atMs >= keptMs) this.#latest.delete(key);
-    return Array.from(this.#latest.values(), ({ cost }) => cost);
+    return [...this.#latest.values()].flatMap(({ bound, use }) =>
+      bound.measure() >= Math.max(useMin, releaseShare * use) ? [bound] : [],
+    );
   }
 }

@@ -1,0 +1,85 @@
+import type { QueueCounters } from '@lockstep/core';
+import type { Clock, NodeId } from '@lockstep/kernel';
+import t from 'tap';
+
+import { createWaitingClientsCheck } from '../../src/alarms/client-alarms.ts';
+import { StalledQueues } from '../../src/alarms/stalled-queues.ts';
+import { queueReasons } from '../../src/explain/queue-reasons.ts';
+import { nodeReasons } from '../../src/explain/topic-reasons.ts';
+import { consumer, facts, nowMs, queue, view } from '../explain/bench.ts';
+
+type Details = ReturnType<typeof queue>;
+
+class Bench {
+  examined = 0;
+  readonly stalled: StalledQueues;
+  #monotonicMs = 0;
+
+  constructor(detailsOf: (name: string) => Details) {
+    this.stalled = new StalledQueues({
+      clock: { monotonicMs: () => this.#monotonicMs } as Clock,
+      explainer: {
+        examineQueue: (name) => {
+          this.examined++;
+          const details = { ...detailsOf(name), name };
+          return { queue: details, summary: '', reasons: queueReasons(details, facts(), null), nowMs };
+        },
+        viewClients: async () => [],
+      },
+      oldestOf: () => ({ position: 1, ageMs: 600_000 }),
+      alarmAfterMs: () => 60_000,
+      isForDeadLetters: () => false,
+    });
+  }
+
+  add(name: string, depth: number, consumers: number): void {
+    this.stalled.observe(name, { depth, consumers, isStream: false } as QueueCounters);
+  }
+
+  /** Returns the alarms after that many checks. */
+  check(times: number): readonly string[] {
+    for (let i = 0; i < times; i++, this.#monotonicMs += 10_000) Array.from(this.stalled.check());
+    return this.stalled.findings.map(({ code, about }) => `${code} ${about}`);
+  }
+}
+
+t.test('unreadable messages, and consumers that are outpaced, raise alarms when they last', async (t) => {
+  let depth = 100;
+  const bench = new Bench((name) =>
+    name === '/queue/damaged'
+      ? queue(1, { setAside: 1 })
+      : { ...queue(++depth, { ready: depth, consumers: [consumer({ messages: 5 })] }), inPerSecond: 20, outPerSecond: 10 },
+  );
+  bench.add('/queue/damaged', 1, 0);
+  bench.add('/queue/outpaced', 100, 1);
+  t.same(bench.check(3), []);
+  t.same(bench.check(1), ['consumers-slow /queue/outpaced', 'queue-blocked /queue/damaged']);
+  bench.add('/queue/damaged', 0, 0);
+  t.same(bench.check(1), ['consumers-slow /queue/outpaced']);
+});
+
+t.test('with very many queues, work and alarms are bounded, and a stuck consumer is still found', async (t) => {
+  const stuck = queue(2, { ready: 1, consumers: [consumer({ messages: 10, isFull: true, longestSinceMs: 0 })] });
+  const bench = new Bench((name) => (name === '/queue/stuck' ? stuck : queue(5, { ready: 5 })));
+  for (let i = 0; i < 20_000; i++) bench.add(`/queue/empty.${i}`, 0, 1);
+  bench.check(1);
+  t.equal(bench.examined, 0, 'empty queues cost nothing');
+  for (let i = 0; i < 20_000; i++) bench.add(`/queue/absent.${i}`, 5, 0);
+  bench.add('/queue/stuck', 2, 1);
+  const alarms = bench.check(4);
+  t.equal(alarms.length, 21);
+  t.ok(alarms.includes('consumer-stuck /queue/stuck'));
+  t.ok(bench.examined < 1000, `${bench.examined} queues were examined`);
+});
+
+t.test('a node that is behind raises an alarm unless it catches up', async (t) => {
+  let [timeMs, applied] = [0, 0];
+  const explainer = {
+    examineNode: (committed: number) => nodeReasons({ nodes: [view({ applied, waitsForApply: true })], applied: committed }),
+  };
+  const clock = { monotonicMs: () => (timeMs += 20_000) } as Clock;
+  const check = createWaitingClientsCheck('b' as NodeId, clock, explainer, () => ({ committed: 9000, applied }));
+  for (; applied < 4000; applied += 1000) t.same(check(), []);
+  t.same([check(), check()], [[], []]);
+  t.match(check(), [{ code: 'clients-wait', about: 'b', reason: /^node b is 5000 entries behind/ }]);
+});
