@@ -4,7 +4,7 @@ import { RawClient } from '../../harness/raw-client.ts';
 export const longLogin: string = `\u202Eevil${'x'.repeat(235)}`;
 
 /** Wider than a phone. */
-export const longName = 'notifications.email.transactional.password_reset.eu_west';
+export const longName = 'notifications.email.transactional.account_recovery.eu_west';
 
 export function send(destination: string, body: string, headers: readonly string[] = []): string {
   return `SEND\n${[`destination:${destination}`, ...headers].join('\n')}\n\n${body}\0`;

@@ -164,7 +164,8 @@ t.test('the review names the messages that a limit destroys, and the page of the
 
 t.test('the review of the first virtual host names the clients that it would refuse, and can keep them', async (t) => {
   const login = { login: 'rescue', passcode: 'secret', host: 'broker.example', connectTimeoutMs: Infinity };
-  await using _client = await connect(cluster.failoverUri, login);
+  await using client = await connect(cluster.failoverUri, login);
+  await client.send('/queue/orders.new', '');
   await opened.go('hosts');
   await opened.press('Add a virtual host…');
   t.match(await review(page, { name: 'shop', groups: 'ops' }), /Clients and links.*host:broker\.example is refused/s);

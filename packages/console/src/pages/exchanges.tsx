@@ -34,7 +34,7 @@ const columns: readonly Column<ListedExchange>[] = [
     value: ({ name }) => name,
     cell: ({ name, isBuiltIn }) => (
       <>
-        <a href={`#/exchange/${encodeURIComponent(name)}`}>{name}</a>
+        <a href={`#${exchangeAddress(encodeURIComponent(name), '')}`}>{name}</a>
         {isBuiltIn && <span class="tag quiet">built in</span>}
       </>
     ),

@@ -58,17 +58,7 @@ export function Messages({
               }}
             />
           )}
-          <select
-            aria-label="Messages on a page"
-            value={pageSize}
-            onChange={({ currentTarget }) => setPageSize(Number(currentTarget.value))}
-          >
-            {pageSizes.map((size) => (
-              <option key={size} value={size}>
-                {size} on a page
-              </option>
-            ))}
-          </select>
+          <PageSize size={pageSize} onChange={setPageSize} />
           <button type="button" disabled={pages.length === 1} onClick={() => setPages(pages.slice(0, -1))}>
             Older
           </button>
@@ -96,6 +86,28 @@ export function Messages({
         <MessageDialog queue={queue} message={opened} mayManage={mayManage} onClose={() => setOpened(null)} />
       )}
     </section>
+  );
+}
+
+function PageSize({
+  size,
+  onChange,
+}: {
+  readonly size: number;
+  readonly onChange: (size: number) => void;
+}): JSX.Element {
+  return (
+    <select
+      aria-label="Messages on a page"
+      value={size}
+      onChange={({ currentTarget }) => onChange(Number(currentTarget.value))}
+    >
+      {pageSizes.map((one) => (
+        <option key={one} value={one}>
+          {one} on a page
+        </option>
+      ))}
+    </select>
   );
 }
 
