@@ -54,7 +54,7 @@ t.test('the console says since when there has been no master, also if it was ope
 
 /** Sentences that are only true with an answer of the node. */
 const claims =
-  /No alarms|All queues are empty|There (?:are|is) no (?!history)|No (?:topic has|clients are)|has no (?:links|users)/;
+  /No alarms|No messages wait|All keys have|There (?:are|is) no (?!history)|No (?:topic has|clients are)|has no (?:links|users)/;
 const lists = /\/api\/v1\/(?!session|status|events)/;
 
 t.test('no page states anything while its requests wait or fail', async (t) => {

@@ -16,7 +16,7 @@ const browser = await startBrowser();
 const stops: (() => void)[] = [];
 try {
   const master = await cluster.settled();
-  const { page } = await OpenConsole.at(browser, master, { viewport: { width: 1240, height: 590 } });
+  const { page } = await OpenConsole.at(browser, master, { viewport: { width: 1240, height: 680 } });
   for (const [i, [name, count]] of Object.entries(bursts).entries()) {
     const queue = `/queue/${name}`;
     const connect = async (node: number): Promise<RawClient> => RawClient.connected(cluster.nodes[node % 3]!.stompPort);
