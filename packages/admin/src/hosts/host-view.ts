@@ -108,7 +108,11 @@ function listsOfHosts(services: OperatorServices, scope: HostScope): ServicesVie
     topicDrops: null,
     jobs: null,
     publisher: null,
-    alarms: null,
+    alarms: {
+      get local() {
+        return services.alarms.local.filter((alarm) => hosts.some((host) => host === hostOfAlarm(alarm)));
+      },
+    },
     history: null,
     backups: null,
     imports: null,
@@ -147,7 +151,7 @@ function withPlainTexts<Value>(host: string, value: Value): Value {
   return JSON.parse(withPlainNames(host, JSON.stringify(value))) as Value;
 }
 
-function plainQueue<Queue extends Pick<QueueStatus, 'name' | 'topic'>>(queue: Queue): Queue {
+export function plainQueue<Queue extends Pick<QueueStatus, 'name' | 'topic'>>(queue: Queue): Queue {
   return { ...queue, name: plainName(queue.name), topic: queue.topic && plainName(queue.topic) };
 }
 

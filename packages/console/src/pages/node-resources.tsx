@@ -7,14 +7,12 @@ import { bytesText, durationText, numberText } from '../format.ts';
 import { Count } from '../parts/count.tsx';
 import { Table } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
+import { Usage } from '../parts/usage.tsx';
 
 interface Use {
   readonly used: number;
   readonly max: number;
 }
-
-/** From this share of its limit on, an amount is marked. */
-const shortShare = 0.8;
 
 /** `useOf` returns nothing if the node has not reported the amount. */
 function columnOf(
@@ -25,12 +23,7 @@ function columnOf(
   const cell = (member: MemberWithRole): JSX.Element => {
     const use = useOf(member);
     if (use === null || use === undefined) return <Count value={null} />;
-    const { used, max } = use;
-    return (
-      <>
-        {used >= shortShare * max ? <b class="warn">{format(used)}</b> : format(used)} <small>of {format(max)}</small>
-      </>
-    );
+    return <Usage {...use} format={format} />;
   };
   return { key: title, title, isNumber: true, value: (member) => useOf(member)?.used ?? null, cell };
 }
@@ -41,8 +34,17 @@ function diskUseOf({ id }: MemberWithRole): Use | null {
   return disk && { used: disk.totalBytes - disk.freeBytes, max: disk.totalBytes };
 }
 
-function dataOf({ id }: MemberWithRole): number | null {
-  return figuresOf(id)?.disk?.ownBytes ?? null;
+/** Without `journal.hardLimitBytes`, SENDs are refused when this share of the disk is left. */
+const unusedShare = 0.1;
+
+/** The journal beside the size at which SENDs are refused. Nodes of earlier versions report no limits. */
+function journalUseOf({ id }: MemberWithRole): Use | null {
+  const disk = figuresOf(id)?.disk ?? null;
+  if (disk === null) return null;
+  const { ownBytes, storeBytes = 0, freeBytes, totalBytes, hardLimitBytes } = disk;
+  const used = Math.max(ownBytes, storeBytes);
+  if (hardLimitBytes === undefined) return { used, max: 0 };
+  return { used, max: hardLimitBytes ?? ownBytes + Math.max(0, freeBytes - unusedShare * totalBytes) };
 }
 
 const columns: readonly Column<MemberWithRole>[] = [
@@ -57,21 +59,14 @@ const columns: readonly Column<MemberWithRole>[] = [
   columnOf('Memory', bytesText, ({ usage }) => usage?.memory),
   { ...columnOf('Heap', bytesText, ({ usage }) => usage?.heap), isMinor: true },
   columnOf('Disk', bytesText, diskUseOf),
-  {
-    key: 'data',
-    title: 'Own data',
-    isNumber: true,
-    isMinor: true,
-    value: dataOf,
-    cell: (member) => <Count value={dataOf(member)} text={bytesText(dataOf(member) ?? 0)} />,
-  },
+  columnOf('Journal', bytesText, journalUseOf),
   columnOf('Files', numberText, ({ usage }) => usage?.files),
 ];
 
 /** Shows what each node uses, beside its limits. */
 export function NodeResources({ members }: { readonly members: readonly MemberWithRole[] }): JSX.Element {
   return (
-    <section class="resources dense">
+    <section class="dense">
       <h2>Resources</h2>
       <Table
         label="Resources"
