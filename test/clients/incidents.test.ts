@@ -62,7 +62,9 @@ async function startSite({ nodes, file, hasSmallHeap, diskBytes }: Omit<Scene, '
 }
 
 /** Returns a function that lists the alerts of the shipped rules. */
-async function startPrometheus(sites: readonly (readonly [string, RealSite])[]): Promise<() => Promise<readonly Alert[]>> {
+async function startPrometheus(
+  sites: readonly (readonly [string, RealSite])[],
+): Promise<() => Promise<readonly Alert[]>> {
   const directory = t.testdir();
   const jobs = sites.map(([name, { cluster }]) => ({
     job_name: `lockstep-${name}`,
@@ -70,7 +72,10 @@ async function startPrometheus(sites: readonly (readonly [string, RealSite])[]):
     static_configs: [{ targets: cluster.nodes.map(({ adminPort }) => `127.0.0.1:${adminPort}`) }],
   }));
   const global = { scrape_interval: '15s', evaluation_interval: '5s' };
-  await writeFile(join(directory, 'prometheus.yml'), JSON.stringify({ global, rule_files: [rules], scrape_configs: jobs }));
+  await writeFile(
+    join(directory, 'prometheus.yml'),
+    JSON.stringify({ global, rule_files: [rules], scrape_configs: jobs }),
+  );
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
   const args = ['--config.file=prometheus.yml', '--storage.tsdb.path=data', `--web.listen-address=${address}`];
   const prometheus = spawn('prometheus', args, { cwd: directory, stdio: 'ignore' });
@@ -88,11 +93,15 @@ function isFiring(alerts: readonly Alert[], scene: string, { subject, alarm, abo
   const destination = about?.startsWith('/') === true && alarm !== 'dead-letters' ? about : undefined;
   return alerts.some(
     ({ state, labels }) =>
-      state === 'firing' && labels['job'] === `lockstep-${scene}` && labels['code'] === alarm && labels['destination'] === destination,
+      state === 'firing' &&
+      labels['job'] === `lockstep-${scene}` &&
+      labels['code'] === alarm &&
+      labels['destination'] === destination,
   );
 }
 
-const played: { readonly name: string; readonly site: RealSite; readonly other: RealSite; readonly scene: Scene }[] = [];
+const played: { readonly name: string; readonly site: RealSite; readonly other: RealSite; readonly scene: Scene }[] =
+  [];
 for (const scene of scenes.filter(({ diskBytes }) => diskBytes === undefined || mayMount())) {
   const site = await startSite(scene);
   const other = scene.other === undefined ? site : await startSite({ nodes: 1 });
@@ -113,7 +122,9 @@ t.test('the shipped rules fire for each reason that lasts, and for no healthy de
     const alerts = await listAlerts();
     for (const { labels } of alerts) named.add(labels['destination']);
     missing = running.flatMap(({ name, incidents }) =>
-      incidents.filter((one) => !isFiring(alerts, name, one)).map(({ alarm, subject }) => `${name}: ${alarm} for ${subject}`),
+      incidents
+        .filter((one) => !isFiring(alerts, name, one))
+        .map(({ alarm, subject }) => `${name}: ${alarm} for ${subject}`),
     );
     return missing.length === 0;
   };

@@ -46,7 +46,12 @@ t.test('every node reports the age of the oldest message, and the readers of a s
 });
 
 t.test('`ackTimeout` of a policy takes messages from consumers that hang', async (t) => {
-  const settings = () => ({ destinations: [{ match: '/queue/>', ackTimeout: '5s' }, { match: '/topic/t', ackTimeout: '5s' }] });
+  const settings = () => ({
+    destinations: [
+      { match: '/queue/>', ackTimeout: '5s' },
+      { match: '/topic/t', ackTimeout: '5s' },
+    ],
+  });
   const [site] = await SimulatedSite.start({ name: 'timeout', nodes: 1, settings });
   const [client, deaf] = [await connectTo(site, 0, 'client-id:c\n'), await connectTo(site, 0)];
   await complete(site, deaf, subscribeFrame('/queue/auto', ''));
@@ -61,7 +66,11 @@ t.test('`ackTimeout` of a policy takes messages from consumers that hang', async
   };
   const names = Object.keys(subscriptions);
   await complete(site, client, Object.values(subscriptions).join(''));
-  await complete(site, client, names.map((name) => sendFrames(name)).join('') + sendFrames('/queue/auto', 8, '', 500_000));
+  await complete(
+    site,
+    client,
+    names.map((name) => sendFrames(name)).join('') + sendFrames('/queue/auto', 8, '', 500_000),
+  );
   await complete(site, client, subscribeFrame('/queue/auto', ''));
   await site.pass(7000);
   t.same(
@@ -73,43 +82,62 @@ t.test('`ackTimeout` of a policy takes messages from consumers that hang', async
 });
 
 for (const hasHosts of [true, false]) {
-  t.test(`alarms and metrics name only what their reader may see, ${hasHosts ? 'with' : 'without'} virtual hosts`, async (t) => {
-    const [host, anns] = [hasHosts ? 'shop' : '/', [groupOf('ann')]];
-    const settings = () => ({
-      ...(hasHosts && { virtualHosts: [{ name: 'shop', groups: [groupOf(operator)] }] }),
-      permissions: [
-        { match: '/queue/mine', read: anns, write: anns },
-        { host: '*', match: '>', read: [groupOf(operator)], write: [groupOf(operator)], admin: [groupOf(operator)] },
-      ],
-      destinations: [{ host: '*', match: '>', alarmAfter: '1s' }],
-    });
-    const file = { journal: { segmentBytes: '64KiB', softLimitBytes: '1MiB', hardLimitBytes: '2MiB' } };
-    const [site] = await SimulatedSite.start({ name: 'rights', nodes: 1, file, settings });
-    await complete(site, await connectTo(site, 0, '', 'ann'), sendFrames('/queue/mine'));
-    const producer = await connectTo(site, 0, `host:${host}\n`);
-    await complete(site, producer, sendFrames('/queue/secret', 2, '', 800_000));
-    t.match(await complete(site, producer, sendFrames('/queue/secret', 1, '', 800_000)), /try again later$/);
-    t.match(producer.frames.at(-1)!.headers['body'], /\nThe broker accepts it when .* made room/);
-    await site.pass(25_000);
+  t.test(
+    `alarms and metrics name only what their reader may see, ${hasHosts ? 'with' : 'without'} virtual hosts`,
+    async (t) => {
+      const [host, anns] = [hasHosts ? 'shop' : '/', [groupOf('ann')]];
+      const settings = () => ({
+        ...(hasHosts && { virtualHosts: [{ name: 'shop', groups: [groupOf(operator)] }] }),
+        permissions: [
+          { match: '/queue/mine', read: anns, write: anns },
+          { host: '*', match: '>', read: [groupOf(operator)], write: [groupOf(operator)], admin: [groupOf(operator)] },
+        ],
+        destinations: [{ host: '*', match: '>', alarmAfter: '1s' }],
+      });
+      const file = { journal: { segmentBytes: '64KiB', softLimitBytes: '1MiB', hardLimitBytes: '2MiB' } };
+      const [site] = await SimulatedSite.start({ name: 'rights', nodes: 1, file, settings });
+      await complete(site, await connectTo(site, 0, '', 'ann'), sendFrames('/queue/mine'));
+      const producer = await connectTo(site, 0, `host:${host}\n`);
+      await complete(site, producer, sendFrames('/queue/secret', 2, '', 800_000));
+      t.match(await complete(site, producer, sendFrames('/queue/secret', 1, '', 800_000)), /try again later$/);
+      t.match(producer.frames.at(-1)!.headers['body'], /\nThe broker accepts it when .* made room/);
+      await site.pass(25_000);
 
-    const all = await listAlarms(site, 0);
-    t.same(all.map(({ code }) => code).sort(), ['no-consumer', 'no-consumer', 'store-full'], 'none says "slowed"');
-    t.match(all.find(({ code }) => code === 'store-full')?.queues, [{ name: /secret$/, messages: 2 }, { name: '/queue/mine' }]);
-    const metrics = String(await site.ask(0, 'GET /metrics'));
-    t.match(metrics, /^lockstep_journal_live_bytes 1600\d{3}\n[^]*^lockstep_journal_limit_bytes\{limit="hard"\} 2097152$/m);
-    t.match(metrics, /^lockstep_destination_alarms\{destination="\/queue\/secret",(host="shop",)?code="no-consumer"\} 1$/m);
+      const all = await listAlarms(site, 0);
+      t.same(all.map(({ code }) => code).sort(), ['no-consumer', 'no-consumer', 'store-full'], 'none says "slowed"');
+      t.match(all.find(({ code }) => code === 'store-full')?.queues, [
+        { name: /secret$/, messages: 2 },
+        { name: '/queue/mine' },
+      ]);
+      const metrics = String(await site.ask(0, 'GET /metrics'));
+      t.match(
+        metrics,
+        /^lockstep_journal_live_bytes 1600\d{3}\n[^]*^lockstep_journal_limit_bytes\{limit="hard"\} 2097152$/m,
+      );
+      t.match(
+        metrics,
+        /^lockstep_destination_alarms\{destination="\/queue\/secret",(host="shop",)?code="no-consumer"\} 1$/m,
+      );
 
-    const visible = await listAlarms(site, 0, 'ann');
-    t.same(visible.map(({ about }) => about), hasHosts ? ['/queue/mine'] : [null, '/queue/mine']);
-    t.notMatch(JSON.stringify(visible), /secret|shop/);
-    if (hasHosts) {
-      const own = String(await site.ask(0, 'GET /metrics', 'ann'));
-      t.match(own, 'lockstep_destination_alarms{destination="/queue/mine",code="no-consumer"} 1');
-      t.notMatch(own, /secret|shop|journal/);
-    }
+      const visible = await listAlarms(site, 0, 'ann');
+      t.same(
+        visible.map(({ about }) => about),
+        hasHosts ? ['/queue/mine'] : [null, '/queue/mine'],
+      );
+      t.notMatch(JSON.stringify(visible), /secret|shop/);
+      if (hasHosts) {
+        const own = String(await site.ask(0, 'GET /metrics', 'ann'));
+        t.match(own, 'lockstep_destination_alarms{destination="/queue/mine",code="no-consumer"} 1');
+        t.notMatch(own, /secret|shop|journal/);
+      }
 
-    await site.ask(0, `DELETE /api/v1/queues/secret/messages?host=${host}`);
-    await site.pass(12_000);
-    t.same((await listAlarms(site, 0)).map(({ about }) => about), ['/queue/mine'], 'the alarms end with their cause');
-  });
+      await site.ask(0, `DELETE /api/v1/queues/secret/messages?host=${host}`);
+      await site.pass(12_000);
+      t.same(
+        (await listAlarms(site, 0)).map(({ about }) => about),
+        ['/queue/mine'],
+        'the alarms end with their cause',
+      );
+    },
+  );
 }

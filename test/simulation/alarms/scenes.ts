@@ -25,7 +25,17 @@ async function stageConsumers(site: Site, slave: number, producer: SiteClient): 
     subscribeFrame('/queue/stream.behind', oneAtATime),
   ];
   await complete(site, worker, subscriptions.join(''));
-  const filled = ['stuck', 'held', 'held-and-delayed', 'exclusive', 'picky', 'lonely', 'paused', 'full', 'stream.behind'];
+  const filled = [
+    'stuck',
+    'held',
+    'held-and-delayed',
+    'exclusive',
+    'picky',
+    'lonely',
+    'paused',
+    'full',
+    'stream.behind',
+  ];
   const frames = [
     ...filled.map((name) => sendFrames(`/queue/${name}`, 3)),
     sendFrames('/queue/held-and-delayed', 1, later),
@@ -75,7 +85,9 @@ const clients: Scene = {
     const incidents = await stageConsumers(site, node, producer);
     const worker = await connectTo(site, node);
     const busy = ['/queue/busy', '/queue/stream.busy', '/topic/busy'];
-    const subscriptions = [...busy, '/queue/outpaced', '/queue/long-job', '/queue/dying'].map((name) => subscribeFrame(name, oneAtATime));
+    const subscriptions = [...busy, '/queue/outpaced', '/queue/long-job', '/queue/dying'].map((name) =>
+      subscribeFrame(name, oneAtATime),
+    );
     await complete(site, worker, subscriptions.join('') + subscribeFrame('/queue/draining'));
     const backlogs = [
       sendFrames('/queue/draining', 3000),
@@ -87,7 +99,9 @@ const clients: Scene = {
     ];
     await complete(site, producer, backlogs.join(''));
     await site.until('the message that dies', () => messagesOf(worker, '/queue/dying').length > 0);
-    const acknowledgers = [...busy, '/queue/outpaced', '/queue/draining'].map((name) => createAcknowledger(worker, name));
+    const acknowledgers = [...busy, '/queue/outpaced', '/queue/draining'].map((name) =>
+      createAcknowledger(worker, name),
+    );
     const [dying] = messagesOf(worker, '/queue/dying');
     await complete(site, worker, `NACK\nid:${dying!['ack']}\naction:dead-letter\n\n\0`);
     const dead = { alarm: 'dead-letters', about: '/queue/ActiveMQ.DLQ' } as const;
@@ -103,7 +117,9 @@ const clients: Scene = {
       quiet: [...busy, '/queue/draining', '/queue/long-job', '/queue/delayed', '/queue/later'],
       tick() {
         // The busy consumers always have full windows, and messages that wait for them.
-        producer.say([...busy, '/queue/later'].map((name) => sendFrames(name)).join('') + sendFrames('/queue/outpaced', 3));
+        producer.say(
+          [...busy, '/queue/later'].map((name) => sendFrames(name)).join('') + sendFrames('/queue/outpaced', 3),
+        );
         for (const acknowledge of acknowledgers) acknowledge();
       },
     };
@@ -111,7 +127,12 @@ const clients: Scene = {
 };
 
 /** A client sends `framesOf`, first with many small things and then with single ones, until it is refused, and tries again now and then. */
-function filling(scene: Omit<Scene, 'nodes' | 'stage'>, host: string, framesOf: (round: number, count: number) => string, incident: Incident): Scene {
+function filling(
+  scene: Omit<Scene, 'nodes' | 'stage'>,
+  host: string,
+  framesOf: (round: number, count: number) => string,
+  incident: Incident,
+): Scene {
   return {
     ...scene,
     nodes: 1,
@@ -124,12 +145,18 @@ function filling(scene: Omit<Scene, 'nodes' | 'stage'>, host: string, framesOf: 
         return refusal !== null;
       };
       for (const count of [50, 1]) while (!(await isRefused(count)));
-      return { node: 0, incidents: [incident], tick: async (number) => void (number % 40 === 0 && (await isRefused())) };
+      return {
+        node: 0,
+        incidents: [incident],
+        tick: async (number) => void (number % 40 === 0 && (await isRefused())),
+      };
     },
   };
 }
 
-const shop = (more = {}) => () => ({ virtualHosts: [{ name: 'shop', groups: ['*'], ...more }] });
+const shop =
+  (more = {}) =>
+  () => ({ virtualHosts: [{ name: 'shop', groups: ['*'], ...more }] });
 const journal = (limits: object): Scene['file'] & object => ({ journal: { segmentBytes: '1MiB', ...limits } });
 const large = (destination: string) => () => sendFrames(destination, 1, '', 900_000);
 const ofBroker = { subject: '/queue/orders', about: null } as const;
@@ -156,14 +183,27 @@ const space: readonly Scene[] = [
   filling(
     { name: 'heap', hasSmallHeap: true },
     '/',
-    (_round, length) => Array.from({ length }, (_, i) => subscribeFrame('/topic/t', `${selector}activemq.subscriptionName:s${i}\n`, `${i}`)).join(''),
+    (_round, length) =>
+      Array.from({ length }, (_, i) =>
+        subscribeFrame('/topic/t', `${selector}activemq.subscriptionName:s${i}\n`, `${i}`),
+      ).join(''),
     { ...ofBroker, reasons: ['heap-full'], alarm: 'heap-full' },
   ),
   filling(
-    { name: 'streams', file: journal({ hardLimitBytes: '8MiB' }), settings: () => ({ destinations: [{ match: '/queue/log', stream: true }] }) },
+    {
+      name: 'streams',
+      file: journal({ hardLimitBytes: '8MiB' }),
+      settings: () => ({ destinations: [{ match: '/queue/log', stream: true }] }),
+    },
     '/',
     large('/queue/log'),
-    { subject: '/queue/log', about: null, reasons: ['streams-full'], alarm: 'streams-full', text: /^SENDs to streams are refused: .*\/queue\/log/ },
+    {
+      subject: '/queue/log',
+      about: null,
+      reasons: ['streams-full'],
+      alarm: 'streams-full',
+      text: /^SENDs to streams are refused: .*\/queue\/log/,
+    },
   ),
   filling({ name: 'host', settings: shop({ maxBytes: '1500KiB' }) }, 'shop', large('/queue/orders'), {
     subject: '/queue/other',
@@ -178,7 +218,10 @@ const space: readonly Scene[] = [
     file: journal({ softLimitBytes: '2MiB' }),
     async stage(site) {
       await complete(site, await connectTo(site, 0), large('/queue/orders')().repeat(3));
-      return { node: 0, incidents: [{ ...ofBroker, reasons: ['disk-filling'], alarm: 'disk-filling', text: /\/queue\/orders/ }] };
+      return {
+        node: 0,
+        incidents: [{ ...ofBroker, reasons: ['disk-filling'], alarm: 'disk-filling', text: /\/queue\/orders/ }],
+      };
     },
   },
   filling({ name: 'disk', file: journal({}), diskBytes: 20 * 1024 ** 2 }, '/', large('/queue/orders'), {
@@ -206,7 +249,10 @@ const nodes: readonly Scene[] = [
     async stage(site) {
       const [master, slave] = await holdAtSlave(site);
       site.freeze(slave);
-      return { node: master, incidents: [{ subject: '/queue/orders', reasons: ['node-away'], alarm: 'queue-blocked' }] };
+      return {
+        node: master,
+        incidents: [{ subject: '/queue/orders', reasons: ['node-away'], alarm: 'queue-blocked' }],
+      };
     },
   },
   {
@@ -218,7 +264,10 @@ const nodes: readonly Scene[] = [
       site.freeze(slave);
       const { members } = (await site.ask(third, 'GET /api/v1/status')) as { members: readonly { id: string }[] };
       await site.ask(master, 'POST /api/v1/transfer', undefined, { to: members[third]!.id });
-      return { node: third, incidents: [{ subject: '/queue/orders', reasons: ['queue-waits'], alarm: 'queue-blocked' }] };
+      return {
+        node: third,
+        incidents: [{ subject: '/queue/orders', reasons: ['queue-waits'], alarm: 'queue-blocked' }],
+      };
     },
   },
   {
@@ -234,7 +283,9 @@ const nodes: readonly Scene[] = [
   },
 ];
 
-const linkTo = (uri: string) => ({ links: [{ name: 'far', uri, host: '/', login: linkUser, passcode: { secret: 'link' } }] });
+const linkTo = (uri: string) => ({
+  links: [{ name: 'far', uri, host: '/', login: linkUser, passcode: { secret: 'link' } }],
+});
 
 const links: readonly Scene[] = [
   {
@@ -261,10 +312,16 @@ const links: readonly Scene[] = [
       const [consumer, producer] = [await connectTo(other, 0), await connectTo(site, 0)];
       await complete(other, consumer, subscribeFrame('/queue/bound', '') + subscribeFrame('/queue/far', ''));
       await complete(site, producer, sendFrames('/queue/bound') + sendFrames('/queue/far'));
-      await site.until('the messages', () => consumer.frames.filter(({ command }) => command === 'MESSAGE').length === 2);
+      await site.until(
+        'the messages',
+        () => consumer.frames.filter(({ command }) => command === 'MESSAGE').length === 2,
+      );
       other.freeze(0);
       await complete(site, producer, sendFrames('/queue/bound'));
-      await site.until('the end of the link', async () => !JSON.stringify(await site.ask(0, 'GET /api/v1/links')).includes('"open"'));
+      await site.until(
+        'the end of the link',
+        async () => !JSON.stringify(await site.ask(0, 'GET /api/v1/links')).includes('"open"'),
+      );
       await complete(site, producer, sendFrames('/queue/far'));
       const incidents = [
         { subject: '/queue/bound', reasons: ['bound'], alarm: 'link-stuck' },
@@ -289,7 +346,11 @@ export const faultScenes: readonly Scene<MachineFaults>[] = [
       const connected: SiteClient[] = [];
       while (connected.length < 6) connected.push(await connectTo(site, node));
       const [worker, late, ...producers] = connected as [SiteClient, SiteClient, ...SiteClient[]];
-      await complete(site, worker, sendFrames('/queue/done') + sendFrames('/queue/orders') + subscribeFrame('/queue/done'));
+      await complete(
+        site,
+        worker,
+        sendFrames('/queue/done') + sendFrames('/queue/orders') + subscribeFrame('/queue/done'),
+      );
       await site.until('its message', () => messagesOf(worker, '/queue/done').length > 0);
       for (const slave of [1, 2]) site.hangDisk((node + slave) % 3);
       createAcknowledger(worker, '/queue/done')();

@@ -57,7 +57,15 @@ export class SimulatedSite implements Site, MachineFaults {
     const members = Object.fromEntries(nodeNames(scene, 'paris').map((name) => [name, `${name}:61619`]));
     const cluster = { members, secret: 'shared by the members', ...(scene.file?.['cluster'] as Entry | undefined) };
     const file = { ...scene.file, ...(nodes > 1 && { cluster }) };
-    const run: Run = { seed: 0, nodes, file, settings: { paris: {} }, clients: {}, steps: [], repetition: { machine, host: '/', habits: [] } };
+    const run: Run = {
+      seed: 0,
+      nodes,
+      file,
+      settings: { paris: {} },
+      clients: {},
+      steps: [],
+      repetition: { machine, host: '/', habits: [] },
+    };
     makeSteady(world, ['clients', ...nodeNames(run, 'paris'), 'rome1']);
     const clients = world.host('clients').start();
     const site = new SimulatedSite(world, clients, run, 'paris');

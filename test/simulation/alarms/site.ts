@@ -121,7 +121,10 @@ export async function listAlarms(site: Site, node: number, user?: string): Promi
   return (await site.ask(node, 'GET /api/v1/alarms', user)) as readonly Alarm[];
 }
 
-export function findAlarm(alarms: readonly Alarm[], { subject, alarm, about = subject, text }: Incident): Alarm | undefined {
+export function findAlarm(
+  alarms: readonly Alarm[],
+  { subject, alarm, about = subject, text }: Incident,
+): Alarm | undefined {
   return alarms.find((one) => one.code === alarm && one.about === about && (text?.test(one.reason) ?? true));
 }
 

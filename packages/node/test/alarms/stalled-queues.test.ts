@@ -48,7 +48,11 @@ t.test('unreadable messages, and consumers that are outpaced, raise alarms when 
   const bench = new Bench((name) =>
     name === '/queue/damaged'
       ? queue(1, { setAside: 1 })
-      : { ...queue(++depth, { ready: depth, consumers: [consumer({ messages: 5 })] }), inPerSecond: 20, outPerSecond: 10 },
+      : {
+          ...queue(++depth, { ready: depth, consumers: [consumer({ messages: 5 })] }),
+          inPerSecond: 20,
+          outPerSecond: 10,
+        },
   );
   bench.add('/queue/damaged', 1, 0);
   bench.add('/queue/outpaced', 100, 1);
@@ -75,7 +79,8 @@ t.test('with very many queues, work and alarms are bounded, and a stuck consumer
 t.test('a node that is behind raises an alarm unless it catches up', async (t) => {
   let [timeMs, applied] = [0, 0];
   const explainer = {
-    examineNode: (committed: number) => nodeReasons({ nodes: [view({ applied, waitsForApply: true })], applied: committed }),
+    examineNode: (committed: number) =>
+      nodeReasons({ nodes: [view({ applied, waitsForApply: true })], applied: committed }),
   };
   const clock = { monotonicMs: () => (timeMs += 20_000) } as Clock;
   const check = createWaitingClientsCheck('b' as NodeId, clock, explainer, () => ({ committed: 9000, applied }));

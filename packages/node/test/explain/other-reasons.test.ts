@@ -194,7 +194,8 @@ t.test('slowed and refused SENDs are reported with the limit that causes them', 
   t.match(intakeReasons(store, '/queue/q', 937), [{ code: 'store-full', storeBytes: 9_000, storeBytesMax: 10_000 }]);
   const index = { ...intake, indexBytes: 9_970, indexBytesMax: 10_000, boundsFor: reached('indexBytes') };
   t.match(intakeReasons(index, '/queue/q', 1), [{ code: 'index-full', text: /limits\.indexBytes/, indexBytes: 9_970 }]);
-  const disk = (pressure: 'soft' | 'hard') => intakeReasons({ ...intake, disk: { pressure, reason: 'it is full' } }, '/queue/q', 1);
+  const disk = (pressure: 'soft' | 'hard') =>
+    intakeReasons({ ...intake, disk: { pressure, reason: 'it is full' } }, '/queue/q', 1);
   t.match(disk('soft'), [{ code: 'disk-filling', text: /^producers are slowed: it is full on the master/ }]);
   t.match(disk('hard'), [{ code: 'disk-full', text: /^SENDs are refused: it is full on the master/ }]);
   t.same(codes(disk('hard')).length, 1);
