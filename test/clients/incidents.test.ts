@@ -28,10 +28,12 @@ interface Alert {
   readonly labels: Readonly<Record<string, string>>;
 }
 
-async function startSite({ nodes, file, hasSmallHeap, diskBytes }: Omit<Scene, 'name' | 'stage'>): Promise<RealSite> {
+async function startSite(broker: string, scene: Omit<Scene, 'name' | 'stage'>): Promise<RealSite> {
+  const { nodes, file, hasSmallHeap, diskBytes } = scene;
   const cluster = await ProcessCluster.start({
     nodes,
     config: JSON.stringify({ ...file, users: [userEntry(operator)], secrets: { link: passcode } }),
+    flags: ['--broker', broker],
     login: `${operator}:${passcode}`,
     ...(hasSmallHeap && { launch: { nodeOptions: ['--max-old-space-size=128'] } }),
     ...(diskBytes !== undefined && { dataBytes: diskBytes }),
@@ -100,20 +102,25 @@ function isFiring(alerts: readonly Alert[], scene: string, { subject, alarm, abo
   );
 }
 
-const played: { readonly name: string; readonly site: RealSite; readonly other: RealSite; readonly scene: Scene }[] =
-  [];
-for (const scene of scenes.filter(({ diskBytes }) => diskBytes === undefined || mayMount())) {
-  const site = await startSite(scene);
-  const other = scene.other === undefined ? site : await startSite({ nodes: 1 });
-  await applySettings(scene, site, other);
-  played.push({ name: scene.name, site, other, scene });
-}
+const played = await Promise.all(
+  scenes
+    .filter(({ diskBytes }) => diskBytes === undefined || mayMount())
+    .map(async (scene) => {
+      const site = await startSite('near', scene);
+      const other = scene.other === undefined ? site : await startSite('far', { nodes: 1 });
+      await applySettings(scene, site, other);
+      return { name: scene.name, site, other, scene };
+    }),
+);
 const listAlerts = await startPrometheus(played.map(({ name, site }) => [name, site]));
 
 t.test('the shipped rules fire for each reason that lasts, and for no healthy destination', async (t) => {
-  const running: ((typeof played)[number] & Staged)[] = [];
+  const stage = async (one: (typeof played)[number]): Promise<typeof one & Staged> => ({
+    ...one,
+    ...(await one.scene.stage(one.site, one.other)),
+  });
   // The clients of the first scene must begin to work as soon as they have their messages.
-  for (const one of played.toReversed()) running.push({ ...one, ...(await one.scene.stage(one.site, one.other)) });
+  const running = [...(await Promise.all(played.slice(1).map(stage))), await stage(played[0]!)];
   const named = new Set<string | undefined>();
   let [number, missing]: [number, readonly string[]] = [0, []];
   const haveAllFired = async (): Promise<boolean> => {

@@ -66,6 +66,7 @@ t.test('describeQueue reports the limits and unacknowledged messages of each con
     bytesMax: 1 << 24,
     isFull: true,
     longestSinceMs: 1000,
+    oldestDelivery: 1,
     selector: '',
     selectsNone: false,
     reserved: 0,

@@ -234,6 +234,12 @@ export const wireSamples: { readonly [Name in keyof NodeRequests]: WireSample<Na
     request: '{"nodeDetails":true}',
     reply: '[{"node":"b","masters":[{"node":"a","term":1,"sinceMs":1000,"endedMs":null,"why":null}]}]',
   },
+  countReaders: {
+    to: 'node',
+    args: [['/queue/s']],
+    request: '{"readers":["/queue/s"]}',
+    reply: '[{"readers":1,"lag":2}]',
+  },
   topicDrops: { to: 'node', args: [], request: '{"topicDrops":true}', reply: `[${drop}]` },
   samplesAfter: { to: 'master', args: [1000], request: '{"historyAfterMs":1000}', reply: '["AAAA"]' },
   clocks: {
