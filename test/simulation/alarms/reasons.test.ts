@@ -22,7 +22,6 @@ const unstaged: Readonly<Partial<Record<ReasonCode, string>>> = {
 const staged = new Set<ReasonCode>();
 
 for (const scene of [...scenes, ...faultScenes]) {
-  if (process.env.ONLY && !new RegExp(process.env.ONLY).test(scene.name)) continue;
   t.test(`${scene.name}: each lasting reason raises its alarm`, async (t) => {
     const [site, other] = await SimulatedSite.start(scene);
     const { node, incidents, quiet = [], tick } = await scene.stage(site, other);

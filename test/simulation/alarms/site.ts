@@ -89,7 +89,11 @@ export function sendFrames(destination: string, count = 1, headers = '', bytes =
   return `SEND\ndestination:${destination}\n${headers}\n${'x'.repeat(bytes)}\0`.repeat(count);
 }
 
-export function subscribeFrame(destination: string, headers = 'ack:client-individual\n', id = destination): string {
+export function subscribeFrame(
+  destination: string,
+  headers = 'ack:client-individual\n',
+  id: string = destination,
+): string {
   return `SUBSCRIBE\nid:${id}\ndestination:${destination}\n${headers}\n\0`;
 }
 
