@@ -19,7 +19,7 @@ import type { BrokerNodeOptions, ListenerOptions, NodeAccess } from './node-opti
 import type {
   MembersAnswer,
   ClusterMemberStatus,
-  NodeDisk,
+  JournalUsage,
   NodeRole,
   NodeStatus,
   MemberWithRole,
@@ -36,7 +36,7 @@ export interface StatusInputs {
   readonly droppedReplies: number;
   readonly failover: string;
   readonly waiting: MasterWait | null;
-  readonly disk: NodeDisk | null;
+  readonly disk: JournalUsage | null;
   readonly leaders: readonly LeaderTerm[];
 }
 

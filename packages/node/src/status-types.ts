@@ -24,7 +24,7 @@ export interface NodeStatus {
   /** The logical broker's `failover:(…)` URI, with all addresses that this node knows. */
   readonly failover: string;
   /** The file system with this node's data; null before the first check. */
-  readonly disk: NodeDisk | null;
+  readonly disk: JournalUsage | null;
   /** The masters since this process started, as this node saw them, newest first. */
   readonly masters: readonly MasterTerm[];
   /** The takeover that has made or replaced this node's site, and the last entry that it has kept. Absent: none. */
@@ -34,7 +34,7 @@ export interface NodeStatus {
 }
 
 /** The disk of a node, with the limits of its journal. Nodes of earlier versions report only the disk. */
-export interface NodeDisk extends DiskUsage {
+export interface JournalUsage extends DiskUsage {
   /** What the waiting messages take in the journal. The master refuses SENDs when this reaches the hard limit. */
   readonly storeBytes?: number;
   /** The limits for `ownBytes`; null: a share of the file system. */

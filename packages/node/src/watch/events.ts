@@ -1,7 +1,7 @@
 import type { MessageTotals } from '@lockstep/core';
 import type { NodeId } from '@lockstep/kernel';
 
-import type { ClusterMemberStatus, NodeDisk, NodeStatus } from '../status-types.ts';
+import type { ClusterMemberStatus, JournalUsage, NodeStatus } from '../status-types.ts';
 import type { TrafficCounts } from './traffic.ts';
 
 /** Counters of a node's own clients. */
@@ -10,7 +10,7 @@ export interface NodeFigures extends TrafficCounts {
   /** Current client connections. */
   readonly connections: number;
   /** Null before the first check. */
-  readonly disk: NodeDisk | null;
+  readonly disk: JournalUsage | null;
 }
 
 /** All nodes of the broker at one time. */
