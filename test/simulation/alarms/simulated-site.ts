@@ -80,7 +80,7 @@ export class SimulatedSite implements Site, MachineFaults {
   async pass(ms: number): Promise<void> {
     const { simulation } = this.#world;
     await simulation.runUntil(simulation.nowMs + ms);
-    if (this.broker.failure !== null) throw this.broker.failure;
+    if (this.broker.failure !== null) throw new Error('a node has ended', { cause: this.broker.failure });
   }
 
   async open(node: number): Promise<SiteClient> {
