@@ -28,10 +28,12 @@ interface Alert {
   readonly labels: Readonly<Record<string, string>>;
 }
 
-async function startSite({ nodes, file, hasSmallHeap, diskBytes }: Omit<Scene, 'name' | 'stage'>): Promise<RealSite> {
+async function startSite(broker: string, scene: Omit<Scene, 'name' | 'stage'>): Promise<RealSite> {
+  const { nodes, file, hasSmallHeap, diskBytes } = scene;
   const cluster = await ProcessCluster.start({
     nodes,
     config: JSON.stringify({ ...file, users: [userEntry(operator)], secrets: { link: passcode } }),
+    flags: ['--broker', broker],
     login: `${operator}:${passcode}`,
     ...(hasSmallHeap && { launch: { nodeOptions: ['--max-old-space-size=128'] } }),
     ...(diskBytes !== undefined && { dataBytes: diskBytes }),
@@ -62,7 +64,9 @@ async function startSite({ nodes, file, hasSmallHeap, diskBytes }: Omit<Scene, '
 }
 
 /** Returns a function that lists the alerts of the shipped rules. */
-async function startPrometheus(sites: readonly (readonly [string, RealSite])[]): Promise<() => Promise<readonly Alert[]>> {
+async function startPrometheus(
+  sites: readonly (readonly [string, RealSite])[],
+): Promise<() => Promise<readonly Alert[]>> {
   const directory = t.testdir();
   const jobs = sites.map(([name, { cluster }]) => ({
     job_name: `lockstep-${name}`,
@@ -70,7 +74,10 @@ async function startPrometheus(sites: readonly (readonly [string, RealSite])[]):
     static_configs: [{ targets: cluster.nodes.map(({ adminPort }) => `127.0.0.1:${adminPort}`) }],
   }));
   const global = { scrape_interval: '15s', evaluation_interval: '5s' };
-  await writeFile(join(directory, 'prometheus.yml'), JSON.stringify({ global, rule_files: [rules], scrape_configs: jobs }));
+  await writeFile(
+    join(directory, 'prometheus.yml'),
+    JSON.stringify({ global, rule_files: [rules], scrape_configs: jobs }),
+  );
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
   const args = ['--config.file=prometheus.yml', '--storage.tsdb.path=data', `--web.listen-address=${address}`];
   const prometheus = spawn('prometheus', args, { cwd: directory, stdio: 'ignore' });
@@ -88,23 +95,32 @@ function isFiring(alerts: readonly Alert[], scene: string, { subject, alarm, abo
   const destination = about?.startsWith('/') === true && alarm !== 'dead-letters' ? about : undefined;
   return alerts.some(
     ({ state, labels }) =>
-      state === 'firing' && labels['job'] === `lockstep-${scene}` && labels['code'] === alarm && labels['destination'] === destination,
+      state === 'firing' &&
+      labels['job'] === `lockstep-${scene}` &&
+      labels['code'] === alarm &&
+      labels['destination'] === destination,
   );
 }
 
-const played: { readonly name: string; readonly site: RealSite; readonly other: RealSite; readonly scene: Scene }[] = [];
-for (const scene of scenes.filter(({ diskBytes }) => diskBytes === undefined || mayMount())) {
-  const site = await startSite(scene);
-  const other = scene.other === undefined ? site : await startSite({ nodes: 1 });
-  await applySettings(scene, site, other);
-  played.push({ name: scene.name, site, other, scene });
-}
+const played = await Promise.all(
+  scenes
+    .filter(({ diskBytes }) => diskBytes === undefined || mayMount())
+    .map(async (scene) => {
+      const site = await startSite('near', scene);
+      const other = scene.other === undefined ? site : await startSite('far', { nodes: 1 });
+      await applySettings(scene, site, other);
+      return { name: scene.name, site, other, scene };
+    }),
+);
 const listAlerts = await startPrometheus(played.map(({ name, site }) => [name, site]));
 
 t.test('the shipped rules fire for each reason that lasts, and for no healthy destination', async (t) => {
-  const running: ((typeof played)[number] & Staged)[] = [];
+  const stage = async (one: (typeof played)[number]): Promise<typeof one & Staged> => ({
+    ...one,
+    ...(await one.scene.stage(one.site, one.other)),
+  });
   // The clients of the first scene must begin to work as soon as they have their messages.
-  for (const one of played.toReversed()) running.push({ ...one, ...(await one.scene.stage(one.site, one.other)) });
+  const running = [...(await Promise.all(played.slice(1).map(stage))), await stage(played[0]!)];
   const named = new Set<string | undefined>();
   let [number, missing]: [number, readonly string[]] = [0, []];
   const haveAllFired = async (): Promise<boolean> => {
@@ -113,7 +129,9 @@ t.test('the shipped rules fire for each reason that lasts, and for no healthy de
     const alerts = await listAlerts();
     for (const { labels } of alerts) named.add(labels['destination']);
     missing = running.flatMap(({ name, incidents }) =>
-      incidents.filter((one) => !isFiring(alerts, name, one)).map(({ alarm, subject }) => `${name}: ${alarm} for ${subject}`),
+      incidents
+        .filter((one) => !isFiring(alerts, name, one))
+        .map(({ alarm, subject }) => `${name}: ${alarm} for ${subject}`),
     );
     return missing.length === 0;
   };

@@ -57,7 +57,15 @@ export class SimulatedSite implements Site, MachineFaults {
     const members = Object.fromEntries(nodeNames(scene, 'paris').map((name) => [name, `${name}:61619`]));
     const cluster = { members, secret: 'shared by the members', ...(scene.file?.['cluster'] as Entry | undefined) };
     const file = { ...scene.file, ...(nodes > 1 && { cluster }) };
-    const run: Run = { seed: 0, nodes, file, settings: { paris: {} }, clients: {}, steps: [], repetition: { machine, host: '/', habits: [] } };
+    const run: Run = {
+      seed: 0,
+      nodes,
+      file,
+      settings: { paris: {} },
+      clients: {},
+      steps: [],
+      repetition: { machine, host: '/', habits: [] },
+    };
     makeSteady(world, ['clients', ...nodeNames(run, 'paris'), 'rome1']);
     const clients = world.host('clients').start();
     const site = new SimulatedSite(world, clients, run, 'paris');
@@ -72,7 +80,7 @@ export class SimulatedSite implements Site, MachineFaults {
   async pass(ms: number): Promise<void> {
     const { simulation } = this.#world;
     await simulation.runUntil(simulation.nowMs + ms);
-    if (this.broker.failure !== null) throw this.broker.failure;
+    if (this.broker.failure !== null) throw new Error('a node has ended', { cause: this.broker.failure });
   }
 
   async open(node: number): Promise<SiteClient> {

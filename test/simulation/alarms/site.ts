@@ -89,7 +89,11 @@ export function sendFrames(destination: string, count = 1, headers = '', bytes =
   return `SEND\ndestination:${destination}\n${headers}\n${'x'.repeat(bytes)}\0`.repeat(count);
 }
 
-export function subscribeFrame(destination: string, headers = 'ack:client-individual\n', id = destination): string {
+export function subscribeFrame(
+  destination: string,
+  headers = 'ack:client-individual\n',
+  id: string = destination,
+): string {
   return `SUBSCRIBE\nid:${id}\ndestination:${destination}\n${headers}\n\0`;
 }
 
@@ -121,7 +125,10 @@ export async function listAlarms(site: Site, node: number, user?: string): Promi
   return (await site.ask(node, 'GET /api/v1/alarms', user)) as readonly Alarm[];
 }
 
-export function findAlarm(alarms: readonly Alarm[], { subject, alarm, about = subject, text }: Incident): Alarm | undefined {
+export function findAlarm(
+  alarms: readonly Alarm[],
+  { subject, alarm, about = subject, text }: Incident,
+): Alarm | undefined {
   return alarms.find((one) => one.code === alarm && one.about === about && (text?.test(one.reason) ?? true));
 }
 
