@@ -51,7 +51,7 @@ const EXPLANATIONS: readonly (readonly [RegExp, ...Verdict])[] = [
   ],
   [/^default_queue_type$/, 'converted', 'Queues without a type get the policies and the delivery limit of this one.'],
   [/^heartbeat$/, 'unneeded', 'STOMP clients agree on heart-beats in CONNECT.'],
-  [/^consumer_timeout$/, 'todo', 'Consumers set their time limit with `ack-timeout`. Without it, there is none.'],
+  [/^consumer_timeout$/, 'todo', 'Set `ackTimeout` in the policies of the queues. Without it, there is no limit.'],
   [/^log/, 'unneeded', 'The log goes to standard output, as JSON unless `log.pretty` is set.'],
   [/^prometheus\./, 'todo', 'Point Prometheus to /metrics of the admin port: see docs/operate/monitoring.md.'],
   [/^management\.(?:ssl|listener\.ssl)/, 'todo', 'Set `admin.tls: true`, which uses the certificate in `tls`.'],

@@ -31,7 +31,7 @@ const EXPLANATIONS: readonly (readonly [RegExp, ...Verdict])[] = [
   ],
   [/^max-priority$/, 'unneeded', 'Every queue has the priorities 0 to 9.'],
   [/^single-active-consumer$/, 'todo', 'Consumers ask to be the only one with `activemq.exclusive:true`.'],
-  [/^consumer-timeout$/, 'todo', 'Consumers set their time limit with `ack-timeout`.'],
+  [/^consumer-timeout$/, 'todo', 'Set `ackTimeout` in its policy.'],
   [/^federation-upstream/, 'todo', 'A link takes the place of federation: see its upstream.'],
   [/^alternate-exchange$/, 'todo', 'There is no alternate exchange: a message that no queue collects is dropped.'],
 ];
