@@ -1,15 +1,23 @@
-import { isRetainedQueue } from '@lockstep/kernel';
+import { isJobQueue, isRetainedQueue } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
 import { ImportWriter } from '../model/commands/import-writer.ts';
 import type { ImportedMessage } from '../model/commands/import-writer.ts';
 import { offsetJumpCommand, streamLossCommand } from '../model/commands/streams.ts';
+import { deadLetterBytesOf } from '../model/dead-letter-reason.ts';
 import type { Binding, Declaration } from '../model/declarations.ts';
 import { isSameDeclaration } from '../model/declaration-encoding.ts';
 import { hasFeature } from '../model/features.ts';
 import type { ReconciliationOrder } from '../model/recovery.ts';
 import { streamsUnavailable } from '../model/refusals.ts';
 import { isStreamByPolicy } from '../model/stream-rules.ts';
+import {
+  declarationBytesOf,
+  importedHeapBytesOf,
+  jobHeapBytes,
+  queueHeapBytes,
+  unqueuedHeapBytes,
+} from '../state/costs.ts';
 import type { MasterContext } from './master-context.ts';
 
 /** A queue with its binding to topics. */
@@ -35,6 +43,9 @@ export class MessageImport {
   /** Position of the start entry that began this import. */
   readonly #startPosition: number;
   readonly #commandBytesMax: number;
+  /** The empty queues that it fills. */
+  readonly #opened = new Set<string>();
+  #heapBytes = 0;
   #messages = 0;
   /** Whether the messages are those of another broker; null: it is not decided yet. */
   #isForeign: boolean | null = null;
@@ -66,6 +77,11 @@ export class MessageImport {
     return this.#context.starts.last !== this.#startPosition;
   }
 
+  /** The heap that each node needs for the import until it has ended. The account of costs has none of it before. */
+  get heapBytes(): number {
+    return this.#heapBytes;
+  }
+
   get #isOutdated(): boolean {
     return (
       (this.#context.state.recoveries.reconciliations.at(-1)?.position ?? 0) > (this.order?.comparedAt ?? Infinity)
@@ -85,7 +101,23 @@ export class MessageImport {
     this.#command = null;
     this.#messages++;
     this.#last = position;
+    this.#countHeap(message);
     return 'accepted';
+  }
+
+  #countHeap({ queue, isForLinks, attributes, deadLetter }: ImportedMessage): void {
+    this.#heapBytes += importedHeapBytesOf(attributes) + deadLetterBytesOf(deadLetter?.reason ?? '');
+    if (isJobQueue(queue)) this.#heapBytes += jobHeapBytes;
+    if (isForLinks === true) this.#heapBytes += unqueuedHeapBytes;
+    else if (!this.#opened.has(queue) && (this.#context.state.queues.get(queue)?.list.length ?? 0) === 0) {
+      this.#opened.add(queue);
+      this.#heapBytes += queueHeapBytes;
+    }
+  }
+
+  #declareAtEnd(declaration: Declaration): void {
+    this.#declarations.push(declaration);
+    this.#heapBytes += declarationBytesOf(declaration);
   }
 
   /** Takes effect just before the messages become visible. Returns false if the queue exists with another binding. */
@@ -96,8 +128,8 @@ export class MessageImport {
     if (known !== undefined && !isSameDeclaration(known, binding)) return false;
     // The empty stream of a topic may be deleted before the import ends.
     if (known !== undefined && !isRetainedQueue(queue)) return true;
-    if (owner !== null) this.#declarations.push({ kind: 'durable-owner', queue, login: owner });
-    this.#declarations.push(binding);
+    if (owner !== null) this.#declareAtEnd({ kind: 'durable-owner', queue, login: owner });
+    this.#declareAtEnd(binding);
     return true;
   }
 
@@ -110,7 +142,7 @@ export class MessageImport {
     const isUsed = (state.queues.get(queue)?.list.length ?? 0) > 0 || attachments.isUsed(queue);
     if (isUsed && !isStreamByPolicy(options, queue))
       return `${queue} is a stream in the export, but a queue in use here`;
-    this.#declarations.push(stream);
+    this.#declareAtEnd(stream);
     return null;
   }
 

@@ -1,3 +1,4 @@
+import type { MessageAttributes } from '../model/attributes.ts';
 import { encodeText } from '@lockstep/kernel';
 
 import { isTopicSource } from '../model/declarations.ts';
@@ -34,6 +35,11 @@ export const queueHeapBytes = 2560;
 export const unqueuedHeapBytes = 256;
 /** A job, besides its place in the index: the master keeps its due time in a heap and in a map (`DelayedMessages`). */
 export const jobHeapBytes = 128;
+
+/** Approximate memory in bytes for a message of an import, which is a `TransactionPart` until the import ends. */
+export function importedHeapBytesOf(attributes: MessageAttributes | null | undefined): number {
+  return 96 + (attributes ? 104 + attributes.group.length + attributes.duplicateId.length : 0);
+}
 
 /** Approximate memory in bytes for the state of that many messages and queues. */
 export function indexBytesOf(messages: number, queues: number): number {

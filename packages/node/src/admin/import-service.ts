@@ -220,7 +220,9 @@ export class ImportService {
         );
       if (hasHostMark(one.queue)) running.hosts.add(hostOf(one.queue));
       const failure =
-        this.#findMissingHost(running) ?? ('body' in one ? await this.#add(running, one) : this.#bind(running, one));
+        this.#findMissingHost(running) ??
+        ('body' in one ? await this.#add(running, one) : this.#bind(running, one)) ??
+        this.#checkHeap(running);
       if (failure !== null) return failure;
       await this.#yieldIfDue();
     }
@@ -232,6 +234,15 @@ export class ImportService {
     for (const host of hosts)
       if (!this.#ports.hasHost(host) && !announcedHosts.has(host)) return refusal(explainMissingHost(host));
     return null;
+  }
+
+  /** All members would run out of memory at the same entry, also after a restart. */
+  #checkHeap({ messages }: RunningImport): Failure | null {
+    const { broker, limits } = this.#ports;
+    if (broker.replica.state.costs.all.heapBytes + messages.heapBytes <= limits.heapBytesMax) return null;
+    return refusal(
+      'its messages, queues and subscriptions exceed their share of the heap (give all nodes a larger one with NODE_OPTIONS=--max-old-space-size=MIB, or import single queues with --only)',
+    );
   }
 
   #bind({ messages }: RunningImport, binding: ExportedBinding | ExportedStream): Failure | null {
@@ -252,8 +263,6 @@ export class ImportService {
       return refusal('waiting messages have reached journal.hardLimitBytes');
     if (broker.replica.indexBytes > limits.indexBytesMax)
       return refusal('the index of waiting messages has reached limits.indexBytes');
-    if (broker.replica.state.costs.all.heapBytes > limits.heapBytesMax)
-      return refusal('queues and subscriptions take all of their share of the heap');
     let added = running.messages.add(message);
     const failure = await this.#until(running, () => {
       if (added === 'later') added = running.messages.add(message);

@@ -20,7 +20,7 @@ class Bench {
   readonly #log: Uint8Array[] = [];
   readonly #silences = new Set<() => void>();
 
-  constructor() {
+  constructor(heapBytesMax = Infinity) {
     this.lead();
     this.service = new ImportService({
       hasHost: () => true,
@@ -36,7 +36,7 @@ class Bench {
         },
       } as unknown as Clock,
       broker: this.broker,
-      limits: { commandBytesMax: 10_000, storeBytesMax: Infinity, indexBytesMax: Infinity, heapBytesMax: Infinity },
+      limits: { commandBytesMax: 10_000, storeBytesMax: Infinity, indexBytesMax: Infinity, heapBytesMax },
       sendsRefused: () => this.refused,
       requests: this.network.join('a'),
     });
@@ -126,6 +126,22 @@ t.test('a failed import leaves no messages behind and lets the next one start', 
     { why: 'interrupted' },
     'the first block cannot be the last',
   );
+});
+
+t.test('an import is refused before it would exceed the share of the heap', async (t) => {
+  const subscription = { lockstep: 'binding', topic: '/topic/t', selector: '', notFrom: '', owner: null };
+  const cases: readonly (readonly [string, number, (i: number) => object, boolean])[] = [
+    ['messages of one queue', 100, () => entry, true],
+    ['messages of many queues', 100, (i) => ({ ...entry, queue: `/queue/${i}` }), false],
+    ['very many messages', 1100, () => entry, false],
+    ['empty subscriptions', 100, (i) => ({ ...subscription, queue: `/dsub/c.${i}` }), false],
+  ];
+  for (const [what, count, lineOf, fits] of cases) {
+    const bench = new Bench(100_000);
+    const lines = Array.from({ length: count }, (_, i) => `${JSON.stringify(lineOf(i))}\n`);
+    const refused = { why: 'refused', reason: /share of the heap.*nothing was imported/ };
+    t.match(await bench.take(0, begin + lines.join('')), fits ? { done: true } : refused, what);
+  }
 });
 
 t.test('the outcome of an import is unknown if the answer to its last block is lost', async (t) => {
