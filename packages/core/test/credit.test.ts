@@ -104,7 +104,9 @@ t.test('x-expires gets an ERROR if there is no room for it, except from the work
     send('q', '/queue/new', 'x'),
   );
   t.same([replies(effects), depthOf(bench, '/queue/new')], [['q', 'q store-full'], 0], 'the SEND has no effect');
-  t.equal(errors(bench.do(expire('tx', '/queue/new', true))).length, 1, 'a SEND in a transaction');
+  const ofTransaction = { ...expire('tx', '/queue/new', true), isInTransaction: true };
+  const inTransaction = bench.do(ofTransaction, send('tx', '/queue/work', 'z'));
+  t.same([errors(inTransaction).length, replies(inTransaction)], [1, []], 'no other SEND gets its refusal');
 
   const working = bench.do(subscribe('w', 1, '/queue/work'), expire('w', '/queue/work', false));
   t.same([errors(working), deliveries(working).length], [[], 2]);

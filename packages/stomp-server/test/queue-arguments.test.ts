@@ -64,6 +64,9 @@ t.test('x-expires reaches the broker for queues and durable subscriptions', asyn
     declare(command, { 'x-expires': '900', ...headers }).requests.filter((one) => one.startsWith('expireQueue'));
   t.same(expiries('SUBSCRIBE', {}), ['expireQueue /queue/a 900']);
   t.same(expiries('SEND', {}), ['expireQueue /queue/a 900 if new']);
+  const bench = SessionBench.connected('1.2').client('BEGIN', { transaction: 't' });
+  bench.client('SEND', { destination: '/queue/a', 'x-expires': '900', transaction: 't' });
+  t.same(bench.requests().map(summary), ['expireQueue /queue/a 900 if new in transaction']);
   t.same(expiries('SUBSCRIBE', { destination: '/queue/a/dsub/b' }), ['expireQueue /queue/a/dsub/b 900']);
   const durable = { destination: '/topic/t', durable: 'true', 'auto-delete': 'false' };
   t.same(expiries('SUBSCRIBE', durable), ['expireQueue /dsub/_.s.t 900']);

@@ -33,7 +33,7 @@ interface Gate {
   /** The request that has closed the gate without being passed on. */
   first: Request | null;
   /** The expiry for which it waits. */
-  expiry: { refusal: Refusal | null } | null;
+  expiry: { readonly isInTransaction: boolean; refusal: Refusal | null } | null;
   readonly held: Fifo<Request>;
 }
 
@@ -67,7 +67,7 @@ export class RequestGate {
   refuseExpiry(session: EdgeSession, { code, message }: Refusal, effects: BrokerEffect[]): void {
     const { expiry } = this.#gateOf(session);
     const refusal = { code, message: `x-expires: ${message}` };
-    if (expiry === null) this.#sessions.close(session, refusal, effects);
+    if (expiry === null || expiry.isInTransaction) this.#sessions.close(session, refusal, effects);
     else expiry.refusal = refusal;
   }
 
@@ -135,20 +135,19 @@ export class RequestGate {
   }
 
   #awaitExpiry(session: EdgeSession, request: ExpiryRequest, effects: BrokerEffect[]): void {
-    const expiry: Gate['expiry'] = { refusal: null };
+    const expiry: Gate['expiry'] = { isInTransaction: request.isInTransaction === true, refusal: null };
     this.#gateOf(session).expiry = expiry;
     this.#sessions.handle(session, request, effects);
     session.isGated = true;
     this.#parts.localCopies.whenSynced(() => this.#open(session, expiry.refusal));
   }
 
-  /** Refuses the request behind a refused expiry. A SEND in a transaction has none, so its session ends. */
+  /** Refuses the SEND behind a refused expiry. */
   #refuseExpiring(session: EdgeSession, refusal: Refusal, effects: BrokerEffect[]): void {
     const { held } = this.#gateOf(session);
     while (held.peek()?.type === 'expireQueue') held.shift();
     const next = held.peek();
-    if (next?.type !== 'send' && next?.type !== 'subscribe' && next?.type !== 'declareStream')
-      return this.#sessions.close(session, refusal, effects);
+    if (next?.type !== 'send') return this.#sessions.close(session, refusal, effects);
     held.shift();
     this.#sessions.refuse(session, next.token, refusal, effects);
   }

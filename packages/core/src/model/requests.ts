@@ -185,6 +185,8 @@ export type Request =
       readonly queue: string;
       readonly unusedMs: number;
       readonly onlyIfNew: boolean;
+      /** Its SEND is part of a transaction, so no `send` follows that could get its refusal. */
+      readonly isInTransaction?: boolean;
     }
   /**
    * Removes the messages that wait for their first delay from the queues that `mayWrite` accepts. It is answered after

@@ -118,13 +118,13 @@ export class SendHandler {
       const transaction = this.#context.transactions.addFrame('SEND', transactionId, bytes);
       if (!(transaction instanceof Transaction)) return transaction;
       transaction.addSend(this.#plan, message);
-      const stream = declared && this.#submitExpiries(declared);
+      const stream = declared && this.#submitExpiries(declared, true);
       if (stream !== null) this.#declareStream(destination, stream);
       return this.#context.writeReceipt(frame);
     }
     const receipt = frame.header('receipt');
     if (this.#isJobCommand && jobsDeletedBy(message) === 'all') return this.#removeAll(message, receipt, bytes);
-    const stream = declared && this.#submitExpiries(declared);
+    const stream = declared && this.#submitExpiries(declared, false);
     const canWait = receipt === undefined;
     const token = this.#context.unanswered.add('SEND', destination, receipt, bytes, canWait);
     const { id: session, broker } = this.#context;
@@ -134,8 +134,9 @@ export class SendHandler {
   }
 
   /** Returns the stream, whose declaration travels with a request of its own or with the message. */
-  #submitExpiries({ expiries, stream }: DeclarationPlan): DeclarationPlan['stream'] {
-    for (const request of expiries) this.#context.broker.submit(request);
+  #submitExpiries({ expiries, stream }: DeclarationPlan, isInTransaction: boolean): DeclarationPlan['stream'] {
+    for (const request of expiries)
+      this.#context.broker.submit(isInTransaction ? { ...request, isInTransaction } : request);
     return stream;
   }
 

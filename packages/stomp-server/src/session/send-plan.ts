@@ -8,6 +8,8 @@ import type { HeaderSource } from '../headers/header-rule.ts';
 import type { Plan, SendPlan } from '../plan.ts';
 import type { SessionContext } from './session-context.ts';
 
+type Expiry = Extract<Request, { type: 'expireQueue' }>;
+
 export function planSend(destination: string, { access }: SessionContext): SendPlan {
   const unqualified = planUnqualified('write', destination);
   // The queues of a composite share one message. If only some of them would have to withhold it, it is refused.
@@ -19,7 +21,7 @@ export function planSend(destination: string, { access }: SessionContext): SendP
 export interface DeclarationPlan {
   readonly lines: Plan;
   readonly stream: (StreamLimits & { readonly scope: DeclaringScope }) | null;
-  readonly expiries: readonly Request[];
+  readonly expiries: readonly Expiry[];
 }
 
 /** `limits`: those of the stream that the frame declares; null: it declares none. */
@@ -45,7 +47,7 @@ export function planExpiries(
   destination: string,
   action: 'define' | 'redefine' | 'end',
   context: SessionContext,
-): readonly Request[] {
+): readonly Expiry[] {
   const unusedMs = readQueueExpiry(frame);
   if (unusedMs === null) return [];
   return splitComposite(destination)

@@ -224,7 +224,7 @@ export function summary(request: Request): string {
     case 'claim':
       return `claim ${request.clientId}`;
     case 'expireQueue':
-      return `expireQueue ${request.queue} ${request.unusedMs}${request.onlyIfNew ? ' if new' : ''}`;
+      return `expireQueue ${request.queue} ${request.unusedMs}${request.onlyIfNew ? ' if new' : ''}${request.isInTransaction === true ? ' in transaction' : ''}`;
     case 'cancelDelayed':
     case 'confirmClient':
     case 'expedite':
