@@ -203,7 +203,7 @@ export class StatusReader {
     const list = queues.get(queue)?.list;
     if (list?.findFrom(0) !== true) return null;
     const { position } = list;
-    const sentMs = messages.streams.messageTimes.timeOf(position);
+    const sentMs = messages.streams.messageTimeOf(position);
     return { position, ageMs: sentMs === null ? null : Math.max(0, Math.round(this.#ports.wallMs() - sentMs)) };
   }
 

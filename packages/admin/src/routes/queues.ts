@@ -44,7 +44,7 @@ const status = {
   account: accountSchema.nullable().exactOptional().meta({ description: 'Null or absent below feature level 5' }),
   stream: streamSchema.exactOptional(),
   oldestAgeMs: countSchema(
-    'Approximate time since the oldest message was sent; absent: there is none, or the feature level is below 6',
+    'Approximate time since the oldest message was sent; absent: there is none, or it is from below feature level 6',
   ).exactOptional(),
   inPerSecond: z.number().meta({ description: 'Messages added per second, over the last five seconds' }),
   outPerSecond: z

@@ -21,7 +21,7 @@ export interface QueueStatus extends TrafficRates {
   readonly account?: QueueAccount | null;
   /** Present if the queue is a stream. */
   readonly stream?: StreamStatus;
-  /** Approximate time since its oldest message was sent. Absent: it has none, or the feature level is below 6. */
+  /** Approximate time since its oldest message was sent. Absent: it has none, or it is from below feature level 6. */
   readonly oldestAgeMs?: number;
 }
 
@@ -108,7 +108,7 @@ export interface QueueDetails extends TrafficRates {
   readonly account?: QueueAccount | null;
   /** Present if the queue is a stream. */
   readonly stream?: StreamStatus;
-  /** Approximate time since its oldest message was sent. Absent: it has none, or the feature level is below 6. */
+  /** Approximate time since its oldest message was sent. Absent: it has none, or it is from below feature level 6. */
   readonly oldestAgeMs?: number;
   /** Null on a replica that is not the master. */
   readonly dispatch: DispatchDetails | null;

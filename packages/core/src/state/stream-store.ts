@@ -78,7 +78,15 @@ export class StreamStore {
 
   /** The log has a message at this position. */
   noteMessageTime(position: number, timestampMs: number): void {
-    if (this.hasOrigin) this.messageTimes.note(position, timestampMs);
+    if (!this.hasOrigin) return;
+    // The first range has the messages from before the upgrade, and no time.
+    if (this.messageTimes.isEmpty) this.messageTimes.restore(0, 0);
+    this.messageTimes.note(position, timestampMs);
+  }
+
+  /** Returns the approximate time at which the message was sent; null: it is unknown. */
+  messageTimeOf(position: number): number | null {
+    return this.messageTimes.timeOf(position) || null;
   }
 
   /** Counts messages that a stream has gained, or (negative) lost. */

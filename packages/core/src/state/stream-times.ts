@@ -19,6 +19,10 @@ export class StreamTimes {
     this.#precision = precision;
   }
 
+  get isEmpty(): boolean {
+    return this.#seconds.length === 0;
+  }
+
   /** Notes a message. Its position is above all earlier ones. */
   note(position: number, timestampMs: number): void {
     const second = Math.floor(timestampMs / 1000);
