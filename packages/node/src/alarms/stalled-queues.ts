@@ -19,6 +19,8 @@ const reasonsCost = 100;
 const deepMin = 1000;
 /** The nodes are asked for the names of this many consumers in one check. */
 const namedMax = 20;
+/** In a busy queue, these apply at any moment, each time to other messages or consumers. */
+const passingCodes: ReadonlySet<Reason['code']> = new Set(['settling', 'consumer-joining']);
 
 export interface StalledQueuesPorts {
   readonly clock: Clock;
@@ -34,6 +36,8 @@ interface Suspect {
   readonly name: string;
   readonly reasons: LastingReasons;
   depth: number;
+  /** The messages that consumers had taken when it was examined last; null: it is new. */
+  taken: number | null;
   /** The alarms to which its reasons lead. */
   kind: string;
   findings: readonly AlarmCondition[];
@@ -94,7 +98,8 @@ export class StalledQueues {
       for (const name of rotation.next()) {
         let cost = ageCost;
         if (!suspects.has(name) && this.#timesOf(name) !== null) {
-          const suspect = { name, reasons: new LastingReasons(), depth: 0, kind: '', findings: [], clients: null };
+          const reasons = new LastingReasons();
+          const suspect = { name, reasons, depth: 0, taken: null, kind: '', findings: [], clients: null };
           suspects.set(name, suspect);
           cost += this.#examine(suspect, nowMs);
         }
@@ -151,7 +156,11 @@ export class StalledQueues {
       if (backlog !== null) kinds.push(alarm);
       return backlog;
     };
-    const lasting = suspect.reasons.update(reasons, measure, nowMs, times.waitMs);
+    const taken = countTaken(queue);
+    const hasMoved = taken !== (suspect.taken ?? taken);
+    const blocking = hasMoved ? reasons.filter(({ code }) => !passingCodes.has(code)) : reasons;
+    suspect.taken = taken;
+    const lasting = suspect.reasons.update(blocking, measure, nowMs, times.waitMs);
     const isStuck = lasting.some(({ alarm }) => alarm === 'consumer-stuck');
     suspect.depth = queue.depth;
     suspect.kind = kinds[0] ?? '';
@@ -174,11 +183,15 @@ function hasStuckConsumer({ findings }: Suspect): boolean {
   return findings.some(({ code }) => code === 'consumer-stuck');
 }
 
+function countTaken({ account }: QueueDetails): number {
+  const { acknowledged = 0, autoAcknowledged = 0, forwarded = 0 } = account?.left ?? {};
+  return acknowledged + autoAcknowledged + forwarded;
+}
+
 /** Says for each alarm about a queue what counts as progress. */
 function backlogOf(alarm: AlarmCode, queue: QueueDetails, times: Times, wallMs: number): Backlog | null {
   const consumers = queue.dispatch?.consumers ?? [];
-  const { acknowledged = 0, autoAcknowledged = 0, forwarded = 0 } = queue.account?.left ?? {};
-  const taken = acknowledged + autoAcknowledged + forwarded;
+  const taken = countTaken(queue);
   if (alarm === 'consumer-stuck') {
     const holders = consumers.filter(({ longestSinceMs }) => wallMs - (longestSinceMs ?? Infinity) >= times.ageMinMs);
     const oldest = holders.reduce((lowest, { oldestDelivery = 0 }) => Math.min(lowest, oldestDelivery), Infinity);

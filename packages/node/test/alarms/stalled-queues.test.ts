@@ -1,3 +1,4 @@
+import { emptyAccount } from '@lockstep/core';
 import type { QueueCounters } from '@lockstep/core';
 import type { Clock, NodeId } from '@lockstep/kernel';
 import t from 'tap';
@@ -87,4 +88,16 @@ t.test('a node that is behind raises an alarm unless it catches up', async (t) =
   for (; applied < 4000; applied += 1000) t.same(check(), []);
   t.same([check(), check()], [[], []]);
   t.match(check(), [{ code: 'clients-wait', about: 'b', reason: /^node b is 5000 entries behind/ }]);
+});
+
+t.test('acknowledgements on their way are no blockage while others take effect', async (t) => {
+  let acknowledged = 0;
+  const bench = new Bench((name) => {
+    const { entered, left } = emptyAccount();
+    const account = { entered, left: { ...left, acknowledged: name === '/queue/busy' ? ++acknowledged : 0 } };
+    return { ...queue(1, { settling: 1 }), account };
+  });
+  bench.add('/queue/busy', 1, 1);
+  bench.add('/queue/blocked', 1, 1);
+  t.same(bench.check(10), ['queue-blocked /queue/blocked']);
 });
