@@ -92,6 +92,7 @@ interface Wait {
   readonly sinceMs: number;
   readonly firstLevel: number;
   readonly lastLevel: number;
+  readonly goesOn: boolean;
   readonly hasLasted: boolean;
 }
 
@@ -102,6 +103,11 @@ export class LastingReasons {
   /** True if no reason is on its way to an alarm. */
   get isEmpty(): boolean {
     return this.#waits.size === 0;
+  }
+
+  /** True if there was no progress for that alarm between the last two updates. */
+  isStill(alarm: AlarmCode): boolean {
+    return this.#waits.get(alarm)?.goesOn === true;
   }
 
   /**
@@ -125,7 +131,7 @@ export class LastingReasons {
       const goesOn = before !== undefined && level >= (before.hasLasted ? before.firstLevel : before.lastLevel);
       const { sinceMs, firstLevel } = goesOn ? before : { sinceMs: nowMs, firstLevel: level };
       const hasLasted = goesOn && nowMs - sinceMs >= waitMs && (!mustRise || level > firstLevel);
-      waits.set(found.alarm, { sinceMs, firstLevel, lastLevel: level, hasLasted });
+      waits.set(found.alarm, { sinceMs, firstLevel, lastLevel: level, goesOn, hasLasted });
       if (hasLasted) lasting.push(found);
     }
     this.#waits = waits;

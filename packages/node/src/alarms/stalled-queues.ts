@@ -38,7 +38,7 @@ interface Suspect {
   depth: number;
   /** The messages that consumers had taken when it was examined last; null: it is new. */
   taken: number | null;
-  /** The alarms to which its reasons lead. */
+  /** The alarm to which its reasons lead, and whether it stands still: queues with progress must not displace it. */
   kind: string;
   findings: readonly AlarmCondition[];
   /** What the nodes have said about its stuck consumer; null: they have not been asked. */
@@ -107,7 +107,10 @@ export class StalledQueues {
         if ((spent += cost) >= checkCost) break;
       }
     }
-    const kept = keepLargest([...suspects.values()].filter(({ reasons }) => !reasons.isEmpty));
+    const waiting = [...suspects.values()].filter(({ reasons }) => !reasons.isEmpty);
+    const isNew = ({ name }: Suspect): boolean => !this.#suspects.has(name) && this.#inUse.names.has(name);
+    // Only the next check shows whether the consumers of a new one make progress. The cost of a check limits their number.
+    const kept = [...keepLargest(waiting.filter((one) => !isNew(one))), ...waiting.filter(isNew)];
     this.#suspects = new Map(kept.map((suspect) => [suspect.name, suspect]));
   }
 
@@ -163,7 +166,7 @@ export class StalledQueues {
     const lasting = suspect.reasons.update(blocking, measure, nowMs, times.waitMs);
     const isStuck = lasting.some(({ alarm }) => alarm === 'consumer-stuck');
     suspect.depth = queue.depth;
-    suspect.kind = kinds[0] ?? '';
+    suspect.kind = kinds[0] === undefined ? '' : `${kinds[0]} ${suspect.reasons.isStill(kinds[0])}`;
     suspect.findings = lasting
       .filter(({ alarm }) => !isStuck || alarm !== 'consumers-slow')
       .map((found) => queueAlarm(queue, found));

@@ -101,3 +101,14 @@ t.test('acknowledgements on their way are no blockage while others take effect',
   bench.add('/queue/blocked', 1, 1);
   t.same(bench.check(10), ['queue-blocked /queue/blocked']);
 });
+
+t.test('deep queues whose consumers make progress do not hide a consumer that hangs', async (t) => {
+  let delivery = 0;
+  const bench = new Bench((name) => {
+    const [depth, oldestDelivery] = name === '/queue/stuck' ? [1, 1] : [100, ++delivery];
+    return queue(depth, { consumers: [consumer({ messages: depth, longestSinceMs: nowMs - 60_000, oldestDelivery })] });
+  });
+  for (let i = 0; i < 30; i++) bench.add(`/queue/slow.${i}`, 100, 1);
+  bench.add('/queue/stuck', 1, 1);
+  t.same(bench.check(4), ['consumer-stuck /queue/stuck']);
+});
