@@ -106,6 +106,16 @@ t.test('maxBytes is exact, and admits one message whose copies exceed it', async
   ]);
 });
 
+t.test('a repeated message passes the limit of its host, but is not written to a full disk', async (t) => {
+  let isDiskFull = false;
+  const bench = new Bench({ ...limitedShop, sendsRefused: () => (isDiskFull ? 'the disk is full' : null) });
+  const repeat = (from: string): readonly string[] =>
+    replies(bench.do(send(from, '/queue@shop/q', 'x'.repeat(3 * kibibyte), { duplicateId: 'id' })));
+  t.same([...repeat('p'), ...repeat('q')], ['p', 'q']);
+  isDiskFull = true;
+  t.same(repeat('r'), ['r host-full']);
+});
+
 t.test('below level 6, a node checks maxBytes itself, and the master uses a code that all nodes know', async (t) => {
   const bench = new Bench({ ...limitedShop, featureLevel: () => 5 });
   t.equal(replies(bench.do(...times(11, () => sendBytes('p', '/queue@shop/q', kibibyte)))).at(-1), 'p queue-full');

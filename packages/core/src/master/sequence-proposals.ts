@@ -1,8 +1,11 @@
+import { isTopic } from '@lockstep/kernel';
+
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { commandType } from '../model/commands/format.ts';
 import { writeRefusedNumbers, writeSequencedHead } from '../model/commands/sequence-encoder.ts';
 import { SequencedMessageReader } from '../model/commands/sequenced-message-reader.ts';
 import { sequencedType } from '../model/commands/sequenced.ts';
+import { readRouteTopic } from '../model/destinations/topic-route.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
 import type { MasterContext } from './master-context.ts';
@@ -209,12 +212,14 @@ export class SequenceProposals {
   }
 
   /**
-   * A client repeats a SEND whose RECEIPT was lost, and the original may have filled the queue. The repetition takes no
+   * A client repeats a message whose RECEIPT was lost, and the original may have filled the queue. The repetition takes no
    * room there, and a refusal would tell the client that its message is not stored.
    */
   #isStoredAlready(command: Uint8Array, { code }: Refusal): boolean {
-    if (code !== 'queue-full' && code !== 'host-full') return false;
-    const { destination = '', attributes, timestampMs = 0 } = this.#reader.read(command) ?? {};
+    // The log gets the repetition all the same, and a full host is reported before a full disk.
+    if ((code !== 'queue-full' && code !== 'host-full') || this.#limits.isStoreFull) return false;
+    const { destination: sentTo = '', attributes, timestampMs = 0 } = this.#reader.read(command) ?? {};
+    const destination = isTopic(sentTo) ? readRouteTopic(sentTo) : sentTo;
     const id = attributes?.duplicateId ?? '';
     return id !== '' && this.#state.duplicateIds.isDuplicate({ destination, id, timestampMs });
   }
@@ -225,7 +230,8 @@ export class SequenceProposals {
     if ('code' in cost) return cost;
     for (const { destination, positions, outcome } of groups)
       if (outcome === 'ack' || outcome === 'discard') cost.addRemovals(destination, positions);
-    return this.#limits.admit(cost);
+    const refusal = this.#limits.admit(cost);
+    return refusal !== null && commands.every((command) => this.#isStoredAlready(command, refusal)) ? null : refusal;
   }
 
   /** Refuses all numbers up to `through`. */
