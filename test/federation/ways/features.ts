@@ -101,7 +101,7 @@ async function schedules(way: Way): Promise<string> {
 async function deadLetters(way: Way): Promise<string> {
   const [producer, rejecting] = [await way.connect('near'), await way.consumer('near')];
   await producer.send(way.queue, 'bad');
-  await rejecting.settle('NACK', await rejecting.next(), { requeue: false });
+  await rejecting.settle('NACK', await rejecting.next(), { requeue: false, error: 'nö' });
   await rejecting.leave();
   await producer.send(way.queue, 'late', { persistent: true, expiration: 1 });
   await until('two dead letters', async () => (await way.admin('near', 'GET', deadLettersOf(way)))['depth'] === 2);
@@ -115,7 +115,7 @@ async function deadLetters(way: Way): Promise<string> {
     return worker.messages.length === 2;
   });
   const described = [...dead, ...worker.messages].map((message) =>
-    describe(message, 'dead-letter-reason', 'original-destination'),
+    describe(message, 'dead-letter-reason', 'dead-letter-error', 'original-destination'),
   );
   return described.join(', ').replaceAll(way.queue, 'Q');
 }
@@ -218,7 +218,11 @@ export const features: readonly Feature[] = [
   { name: 'selectors', run: selectors, result: '7 8; 1 2' },
   { name: 'expiry', run: expiry, result: 'kept 4000000000000' },
   { name: 'schedules', run: schedules, result: 'delayed repeated repeated end' },
-  { name: 'dead letters and retry', run: deadLetters, result: 'bad rejected Q, late expired Q, bad - -, late - -' },
+  {
+    name: 'dead letters and retry',
+    run: deadLetters,
+    result: 'bad rejected nö Q, late expired - Q, bad - - -, late - - -',
+  },
   { name: 'delivery counts', run: deliveryCounts, result: 'm 1, m 2, m 3, m max-deliveries' },
   { name: 'redelivery', run: redelivery, result: 'm false, m true' },
   { name: 'duplicate ids', run: duplicateIds, result: 'first end' },

@@ -55,6 +55,23 @@ t.test('a full queue counts no delivery', async (t) => {
   }
 });
 
+t.test('selectors see the error of a dead letter, and a sender cannot set it', async (t) => {
+  const site = await Site.start(1, []);
+  const worker = await site.connect('close');
+  for (const body of ['silent', 'explained'])
+    await worker.ask('SEND', { destination: requests, 'dead-letter-error': 'forged' }, body);
+  await worker.ask('SUBSCRIBE', subscription);
+  for (const [i, more] of [{}, { error: 'timeout' }].entries())
+    await worker.ask('NACK', { id: (await worker.message(i)).headers['ack']!, action: 'dead-letter', ...more });
+  t.same(
+    (await site.browse(deadLetters)).map(({ headers }) => headers['dead-letter-error']),
+    [undefined, 'timeout'],
+  );
+  await worker.ask('SUBSCRIBE', { id: 'd', destination: deadLetters, selector: `"dead-letter-error" = 'timeout'` });
+  await site.pass(100);
+  t.same(worker.bodies.slice(2), ['explained']);
+});
+
 t.test('a dead letter keeps the error of its last NACK', async (t) => {
   const site = await Site.start(3, []);
   const worker = await site.connect('continue');

@@ -83,6 +83,14 @@ export interface Settlement {
 }
 
 /**
+ * Passes the refusal of a transaction's declarations on to its `commit`, which a session with independent requests may
+ * have submitted before any reply.
+ */
+export interface DeclarationsOutcome {
+  refusal: Refusal | null;
+}
+
+/**
  * A session's request to the broker. Every request with a `token`
  * is answered by exactly one `reply` effect with that token, unless the session is closed first. Requests of one
  * session take effect in order. After a refused `send` or `commit`, all later ones of the session are refused, even
@@ -137,6 +145,8 @@ export type Request =
       readonly token: number;
       readonly destination: string;
       readonly stream: StreamDeclaration;
+      /** If present, it gets the refusal in place of the reply. */
+      readonly transaction?: DeclarationsOutcome;
     }
   /**
    * Registers the owner of the session's temporary queues, whose names contain `owner` (`temporaryName`). They accept
@@ -203,6 +213,8 @@ export type Request =
       readonly token: number;
       readonly sends: readonly { readonly destination: string; readonly message: NewMessage }[];
       readonly settlements: readonly Settlement[];
+      /** That of its `declareStream` requests. Their refusal is its own. */
+      readonly declarations?: DeclarationsOutcome;
     }
   /**
    * Requests exclusive use of a client-id in the whole logical broker. Sent once, before the session's other requests.

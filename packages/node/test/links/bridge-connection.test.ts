@@ -211,6 +211,7 @@ t.test('dead letters keep their original destination in both directions, and do 
     [`${from}\ndlqDeliveryFailureCause:java.lang.Throwable\\c Message Expired. Expiration\\c5`, 'expired'],
     [`${from}\noriginalExpiration:0`, 'rejected'],
     [`${from}\ndead-letter-reason:queue-full`, 'queue-full'],
+    [`${from}\ndead-letter-reason:rejected\ndead-letter-error:why`, 'rejected; error: why'],
     ['original-destination:/topic/VirtualTopic.a', null],
   ] as const) {
     const { deadLetter } = await fetched(activeMq, headers);

@@ -19,7 +19,7 @@ import type { FrameError } from './frame-error.ts';
  */
 const NOT_STORED_NAMES = (
   'destination receipt transaction content-length persistent message-id subscription ack redelivered ' +
-  `delivery-count dead-letter-reason ${routeHeader}`
+  `delivery-count dead-letter-reason dead-letter-error ${routeHeader}`
 ).split(' ');
 
 export const NOT_STORED: HeaderNameSet = new HeaderNameSet(NOT_STORED_NAMES, ['lockstep-']);

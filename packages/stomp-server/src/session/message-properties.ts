@@ -49,6 +49,7 @@ const BROKER_PROPERTIES = new Map<string, (delivery: Delivery) => Property>([
     'dead-letter-reason',
     ({ message }) => message.deadLetter && splitDeadLetterReason(message.deadLetter.reason).reason,
   ],
+  ['dead-letter-error', ({ message }) => splitDeadLetterReason(message.deadLetter?.reason ?? '').error ?? null],
   ['original-destination', ({ message }) => message.deadLetter && plainName(message.deadLetter.originalDestination)],
   [routeHeader, route],
 ]);

@@ -1,4 +1,11 @@
-import { defaultPriority, noAttributes, splitDeadLetterReason, withTimestamp } from '@lockstep/core';
+import {
+  deadLetterErrorBytesMax,
+  defaultPriority,
+  joinDeadLetterReason,
+  noAttributes,
+  splitDeadLetterReason,
+  withTimestamp,
+} from '@lockstep/core';
 import { bareName, hasBareName, isNamedDestination, isTemporary, resemblesDeadLetterQueue } from '@lockstep/kernel';
 import { escapeText, HeaderSearch, stripHeaders } from '../codec/index.ts';
 import { readSendAttributes, NOT_RELAYED } from './attributes.ts';
@@ -143,7 +150,8 @@ function deadLetterOf(frame: Frame): NonNullable<RelayedMessage['deadLetter']> |
   const originalDestination = frame.header('original-destination') ?? '';
   if (!isNamedDestination(originalDestination) || !hasBareName(originalDestination)) return null;
   const reason = frame.header('dead-letter-reason');
-  if (reason !== undefined) return { reason, originalDestination };
+  const error = frame.header('dead-letter-error')?.slice(0, deadLetterErrorBytesMax);
+  if (reason !== undefined) return { reason: joinDeadLetterReason(reason, error), originalDestination };
   const cause = frame.header('dlqDeliveryFailureCause');
   const hasMark = (cause ?? frame.header('originalExpiration')) !== undefined;
   if (!hasMark && !resemblesDeadLetterQueue(frame.header('destination') ?? '')) return null;
