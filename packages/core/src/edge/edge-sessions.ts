@@ -291,7 +291,7 @@ export class EdgeSessions {
 
   #commit(session: EdgeSession, request: CommitRequest, effects: BrokerEffect[]): void {
     const { token, sends, settlements } = request;
-    let refusal = this.#refusalInAdvance(session, 'COMMIT');
+    let refusal = request.declarations?.refusal ?? this.#refusalInAdvance(session, 'COMMIT');
     for (const { destination, message } of sends) refusal ??= this.#limits.refusalOf(destination, message);
     refusal ??= this.#limits.refusalOfAll('COMMIT', sends);
     if (settlements.length === 0)

@@ -19,7 +19,7 @@ const declaringToken = -2;
 
 export interface GatedSessions {
   handle(session: EdgeSession, request: Request, effects: BrokerEffect[]): void;
-  /** Refuses the request, and all later messages of the session. */
+  /** Refuses the request, and all later messages that depend on it. */
   refuse(session: EdgeSession, token: number, refusal: Refusal, effects: BrokerEffect[]): void;
 }
 
@@ -68,8 +68,7 @@ export class RequestGate {
       const { first, held } = gate;
       [session.isGated, gate.first] = [false, null];
       if (session.hasEnded) continue;
-      if (first !== null && refusal !== null && 'token' in first)
-        this.#sessions.refuse(session, first.token, refusal, effects);
+      if (first !== null && refusal !== null) this.#refuse(session, first, refusal, effects);
       else if (first !== null) this.#run(session, first, effects);
       while (held.size > 0 && !session.hasEnded && (!session.isGated || this.#mayJoin(gate, held.peek()!)))
         this.#run(session, held.shift()!, effects);
@@ -86,8 +85,15 @@ export class RequestGate {
       if (request.type === 'subscribe' && this.#readsStream(request)) this.#close(session, request.token, null);
       else if ('token' in request && isOvertakable(session, request)) this.#close(session, request.token, request.type);
       this.#sessions.handle(session, request, effects);
-    } else if ('code' in needed) this.#sessions.refuse(session, (request as StreamRequest).token, needed, effects);
+    } else if ('code' in needed) this.#refuse(session, request, needed, effects);
     else this.#declare(session, request as StreamRequest, needed);
+  }
+
+  #refuse(session: EdgeSession, request: Request, refusal: Refusal, effects: BrokerEffect[]): void {
+    if (request.type === 'declareStream' && request.transaction !== undefined) {
+      request.transaction.refusal ??= refusal;
+      this.#sessions.handle(session, request, effects);
+    } else if ('token' in request) this.#sessions.refuse(session, request.token, refusal, effects);
   }
 
   /** Whether the request need not wait for those that keep the gate closed. */

@@ -28,7 +28,7 @@ export class SessionDeadlines {
 
   /**
    * Ends the session if a transaction stays idle, because the messages acknowledged in it would stay locked forever.
-   * `isReading`: while the client's frames are not read, idleness is not its fault.
+   * `isReading`: while the client's frames are not read, or wait, idleness is not its fault.
    */
   watchTransactions(isReading: () => boolean): void {
     const { transactions, limits } = this.#session.context;

@@ -83,7 +83,8 @@ export class StompConnection implements SessionEndpoint {
       onAttached: () => port.attach(options.session, this),
       onConnected: (heartBeat) => this.#handleConnected(heartBeat),
       onLink: options.onLink && ((link) => this.#becomeLink(link)),
-      onTransactionBegun: () => this.#deadlines.watchTransactions(() => this.#isReading),
+      onTransactionBegun: () =>
+        this.#deadlines.watchTransactions(() => this.#isReading && !this.#frameQueue.hasWaitingFrames),
       onCompleted: (request, refusal) => {
         this.#session.complete(request, refusal);
         this.recheckAccess();

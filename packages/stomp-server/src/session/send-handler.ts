@@ -119,7 +119,7 @@ export class SendHandler {
       if (!(transaction instanceof Transaction)) return transaction;
       transaction.addSend(this.#plan, message);
       const stream = declared && this.#submitExpiries(declared);
-      if (stream !== null) this.#declareStream(destination, stream);
+      if (stream !== null) this.#declareStream(destination, stream, transaction);
       return this.#context.writeReceipt(frame);
     }
     const receipt = frame.header('receipt');
@@ -139,14 +139,15 @@ export class SendHandler {
     return stream;
   }
 
-  #declareStream(destination: string, stream: StreamLimits): void {
-    const { id: session, broker, unanswered } = this.#context;
+  #declareStream(destination: string, stream: StreamLimits, transaction: Transaction): void {
+    const { id: session, broker, unanswered, continuesAfterRefusals } = this.#context;
     broker.submit({
       type: 'declareStream',
       session,
       token: unanswered.add('SEND', destination, undefined, 0),
       destination,
       stream,
+      ...(continuesAfterRefusals && { transaction: (transaction.declarations ??= { refusal: null }) }),
     });
   }
 

@@ -49,7 +49,7 @@ export class TransactionHandler {
       this.#context.transactions.end(transaction);
       return this.#context.writeReceiptInOrder(frame);
     }
-    const { sends } = transaction;
+    const { sends, declarations } = transaction;
     const settlements = transaction.settlements();
     const where = `transaction ${transaction.id}`;
     const receipt = frame.header('receipt');
@@ -57,7 +57,8 @@ export class TransactionHandler {
     const { completions } = this.#context;
     if (completions === null) transaction.endSettlements(true);
     else completions.set(token, transaction.awaitOutcome());
-    this.#context.broker.submit({ type: 'commit', session: this.#context.id, token, sends, settlements });
+    const request = { type: 'commit', session: this.#context.id, token, sends, settlements } as const;
+    this.#context.broker.submit(declarations === null ? request : { ...request, declarations });
     this.#context.transactions.end(transaction);
     return null;
   }

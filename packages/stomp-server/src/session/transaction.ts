@@ -2,7 +2,7 @@ import { splitComposite } from '@lockstep/core';
 import { isKeepable, plainName } from '@lockstep/kernel';
 import { BudgetShare } from '../input-budget.ts';
 import { quoteForError } from './frame-error.ts';
-import type { MessageTotals, NewMessage, Settlement } from '@lockstep/core';
+import type { DeclarationsOutcome, MessageTotals, NewMessage, Settlement } from '@lockstep/core';
 import type { InputBudget } from '../input-budget.ts';
 import type { FrameError } from './frame-error.ts';
 import type { SendPlan } from '../plan.ts';
@@ -37,6 +37,8 @@ export class Transaction {
   invalidatedBy: string | null = null;
   /** The first refusal of one of its frames that the session has outlived. COMMIT then fails. */
   refusal: FrameError | null = null;
+  /** Null unless its SENDs declare streams, and the session outlives refusals. */
+  declarations: DeclarationsOutcome | null = null;
   #hasVoidSettlement = false;
   readonly #settled: { readonly action: SettlementAction; readonly held: readonly UnacknowledgedMessage[] }[] = [];
 

@@ -1,0 +1,50 @@
+// Frames that become several requests, are repeated, or wait, on a connection with `on-refusal:continue`.
+import t from 'tap';
+
+import { Site } from './site.ts';
+
+const [full, waiting] = ['/queue/full', '/queue/waiting'];
+const policies = [
+  { match: full, maxMessages: 2, whenFull: 'reject' },
+  { match: waiting, maxMessages: 1, whenFull: 'wait' },
+  { match: '/queue/collector', maxMessages: 2, whenFull: 'reject-publish', topics: ['/topic/full'] },
+];
+const transaction = 't';
+const site = await Site.start(3, policies, { limits: { transactionAge: '2s' } });
+
+await t.test('a repeated transaction is confirmed, although its first copy has filled the queue', async (t) => {
+  const client = await site.connect('continue');
+  const commit = (destination: string, ...ids: string[]): Promise<string> => {
+    client.peer.send('BEGIN', { transaction });
+    for (const id of ids) client.peer.send('SEND', { transaction, destination, 'duplicate-id': id }, id);
+    return client.ask('COMMIT', { transaction });
+  };
+  for (const destination of [full, '/topic/full']) {
+    t.same([await commit(destination, 'a', 'b'), await commit(destination, 'a', 'b')], ['ok', 'ok'], destination);
+    t.equal(await commit(destination, 'a', 'c'), 'temporary', 'a new message needs room');
+  }
+  for (const queue of [full, '/queue/collector']) t.same(await site.bodiesIn(queue), ['a', 'b']);
+});
+
+await t.test('a transaction whose declaration of a stream is refused is not committed', async (t) => {
+  const client = await site.connect('continue');
+  const stream = { destination: '/queue/log', 'x-queue-type': 'stream' };
+  await client.ask('SEND', { ...stream, 'x-max-age': '1h' }, 'first');
+  client.write('BEGIN', { transaction });
+  client.write('SEND', { ...stream, transaction, 'x-max-age': '2h' }, 'second');
+  client.write('SEND', { destination: '/queue/results', transaction }, 'result');
+  t.equal(await client.ask('COMMIT', { transaction }), 'permanent');
+  t.same(await site.bodiesIn('/queue/results'), []);
+  t.equal(await client.ask('SEND', stream), 'ok', 'the connection stays open');
+});
+
+await t.test('a transaction whose COMMIT waits for room is not idle', async (t) => {
+  const client = await site.connect('continue');
+  await client.ask('SEND', { destination: waiting });
+  client.write('BEGIN', { transaction });
+  client.write('SEND', { transaction, destination: waiting });
+  const commit = client.write('COMMIT', { transaction });
+  await site.pass(5000);
+  await (await site.connect('close')).ask('SUBSCRIBE', { id: 's', destination: waiting });
+  t.equal(await client.outcomeOf(commit), 'ok');
+});
