@@ -21,6 +21,8 @@ export interface GatedSessions {
   handle(session: EdgeSession, request: Request, effects: BrokerEffect[]): void;
   /** Refuses the request, and all later messages that depend on it. */
   refuse(session: EdgeSession, token: number, refusal: Refusal, effects: BrokerEffect[]): void;
+  /** Ends the session with an ERROR. */
+  close(session: EdgeSession, refusal: Refusal, effects: BrokerEffect[]): void;
 }
 
 interface Gate {
@@ -30,13 +32,16 @@ interface Gate {
   changing: Request['type'] | null;
   /** The request that has closed the gate without being passed on. */
   first: Request | null;
+  /** The expiry for which it waits. */
+  expiry: { refusal: Refusal | null } | null;
   readonly held: Fifo<Request>;
 }
 
 /**
  * Makes a session's requests take effect in their order where the master needs several steps for one of them: it holds
  * back the later ones while the session creates or deletes a durable subscription, declares a queue or a stream,
- * or starts to read or browse. A request with a `recheck` waits here until the node has caught up.
+ * or starts to read or browse. A request with a `recheck` waits here until the node has caught up, and a SEND while its
+ * `x-expires` could be refused.
  */
 export class RequestGate {
   readonly #parts: EdgeParts;
@@ -58,6 +63,14 @@ export class RequestGate {
     else gate.held.push(copyRequest(request));
   }
 
+  /** The master has no room for an expiry of the session. */
+  refuseExpiry(session: EdgeSession, { code, message }: Refusal, effects: BrokerEffect[]): void {
+    const { expiry } = this.#gateOf(session);
+    const refusal = { code, message: `x-expires: ${message}` };
+    if (expiry === null) this.#sessions.close(session, refusal, effects);
+    else expiry.refusal = refusal;
+  }
+
   get hasWork(): boolean {
     return this.#opened.length > 0;
   }
@@ -66,10 +79,11 @@ export class RequestGate {
     for (const [session, refusal] of this.#opened.splice(0)) {
       const gate = this.#gateOf(session);
       const { first, held } = gate;
-      [session.isGated, gate.first] = [false, null];
+      [session.isGated, gate.first, gate.expiry] = [false, null, null];
       if (session.hasEnded) continue;
       if (first !== null && refusal !== null) this.#refuse(session, first, refusal, effects);
       else if (first !== null) this.#run(session, first, effects);
+      else if (refusal !== null) this.#refuseExpiring(session, refusal, effects);
       while (held.size > 0 && !session.hasEnded && (!session.isGated || this.#mayJoin(gate, held.peek()!)))
         this.#run(session, held.shift()!, effects);
     }
@@ -80,6 +94,8 @@ export class RequestGate {
       const { recheck, ...checked } = request;
       if (recheck !== undefined) return this.#recheck(session, checked, recheck);
     }
+    if (request.type === 'expireQueue' && this.#mayBeRefused(request))
+      return this.#awaitExpiry(session, request, effects);
     const needed = isStreamRequest(request) ? this.#findNeeded(request) : null;
     if (needed === null) {
       if (request.type === 'subscribe' && this.#readsStream(request)) this.#close(session, request.token, null);
@@ -117,6 +133,32 @@ export class RequestGate {
     this.#parts.consumers.add(session, declaring, declaringSubscription).token = declaringToken;
   }
 
+  /** Far from every bound, a SEND need not wait for its expiry. Each new queue would cost it a round through the log. */
+  #mayBeRefused({ queue, onlyIfNew }: ExpiryRequest): boolean {
+    const { state, options } = this.#parts;
+    const isScarce = state.costs.all.heapBytes * 4 * Math.max(1, options.limitedHostCount()) > options.heapBytesMax;
+    return isScarce && onlyIfNew && !state.queues.has(queue) && state.declarations.expiryOf(queue) === undefined;
+  }
+
+  #awaitExpiry(session: EdgeSession, request: ExpiryRequest, effects: BrokerEffect[]): void {
+    const expiry: Gate['expiry'] = { refusal: null };
+    this.#gateOf(session).expiry = expiry;
+    this.#sessions.handle(session, request, effects);
+    session.isGated = true;
+    this.#parts.localCopies.whenSynced(() => this.#open(session, expiry.refusal));
+  }
+
+  /** Refuses the request behind a refused expiry. A SEND in a transaction has none, so its session ends. */
+  #refuseExpiring(session: EdgeSession, refusal: Refusal, effects: BrokerEffect[]): void {
+    const { held } = this.#gateOf(session);
+    while (held.peek()?.type === 'expireQueue') held.shift();
+    const next = held.peek();
+    if (next?.type !== 'send' && next?.type !== 'subscribe' && next?.type !== 'declareStream')
+      return this.#sessions.close(session, refusal, effects);
+    held.shift();
+    this.#sessions.refuse(session, next.token, refusal, effects);
+  }
+
   #recheck(session: EdgeSession, request: Request, recheck: () => string | null): void {
     this.#gateOf(session).first = request;
     session.isGated = true;
@@ -129,7 +171,10 @@ export class RequestGate {
   #gateOf(session: EdgeSession): Gate {
     let gate = this.#gates.get(session);
     if (gate === undefined)
-      this.#gates.set(session, (gate = { tokens: new Set(), changing: null, first: null, held: new Fifo() }));
+      this.#gates.set(
+        session,
+        (gate = { tokens: new Set(), changing: null, first: null, expiry: null, held: new Fifo() }),
+      );
     return gate;
   }
 
@@ -203,6 +248,7 @@ function isOvertakable(session: EdgeSession, request: Request): boolean {
   return browser || declares !== undefined || boundQueueOf(request, session) !== null;
 }
 
+type ExpiryRequest = Extract<Request, { type: 'expireQueue' }>;
 type StreamRequest = Extract<Request, { type: 'send' | 'commit' | 'subscribe' | 'declareStream' }>;
 
 function isStreamRequest(request: Request): request is StreamRequest {
