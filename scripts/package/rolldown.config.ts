@@ -7,6 +7,7 @@ import { build, defineConfig } from 'rolldown';
 import type { ConfigExport, Plugin, RolldownOptions } from 'rolldown';
 import { dts } from 'rolldown-plugin-dts';
 
+import { browserClient } from './browser-client.ts';
 import { injectedGlobals, isolatedModules } from './isolation.ts';
 import { licenses } from './licenses.ts';
 import { optionsSource } from './options-source.ts';
@@ -110,7 +111,7 @@ function bundleEntry([name, path]: [string, string], index: number): RolldownOpt
   ];
 }
 
-const config: ConfigExport = defineConfig([program, ...Object.entries(library).flatMap(bundleEntry)]);
+const config: ConfigExport = defineConfig([program, browserClient, ...Object.entries(library).flatMap(bundleEntry)]);
 
 // oxlint-disable-next-line import/no-default-export -- rolldown expects it
 export default config;

@@ -1,4 +1,5 @@
 import { StompClientError } from './connection/client-error.ts';
+import type { ClientClock } from './connection/streams.ts';
 
 /** @throws StompClientError `aborted` */
 export function checkNotAborted(signal: AbortSignal | undefined): void {
@@ -24,6 +25,20 @@ export function onAbort(signal: AbortSignal | undefined, callback: () => void): 
     callbacks.delete(callback);
     if (callbacks.size === 0) signal.removeEventListener('abort', runCallbacks);
   };
+}
+
+/** Resolves after that time, or as soon as the signal fires. */
+export function pauseUnlessAborted(clock: ClientClock, ms: number, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal.aborted) return resolve();
+    const wake = (): void => {
+      timer.cancel();
+      stopListening();
+      resolve();
+    };
+    const timer = clock.setTimer(ms, wake);
+    const stopListening = onAbort(signal, wake);
+  });
 }
 
 /** Settles like `work`, or rejects as soon as the signal fires. `abort` then ends the work and returns the error. */

@@ -23,13 +23,16 @@ export interface ClientTlsOptions {
 export interface ConnectOptions {
   /** Login for all addresses whose part of the URI has none. */
   readonly login?: string;
-  /** A function is called for each attempt to connect, and can return a token that has been renewed. */
-  readonly passcode?: string | (() => string);
+  /**
+   * A function is called for each attempt to connect. If it returns a JWT, the client calls it again before that
+   * expires, and gives Lockstep the new token without a reconnect.
+   */
+  readonly passcode?: string | (() => string | Promise<string>);
   /** The virtual host. Default: the host of the address. RabbitMQ needs `/` unless configured otherwise. */
   readonly host?: string;
   /** Further headers of CONNECT, such as `client-id`. */
   readonly headers?: HeaderValues;
-  /** For `ssl://` and `wss://`. */
+  /** For `ssl://` and `wss://` in Node.js. */
   readonly tls?: ClientTlsOptions;
   /** Interval of heart-beats in both directions, in milliseconds; 0 or `Infinity`: none. Default 10,000. */
   readonly heartBeatMs?: number;
@@ -67,14 +70,18 @@ export interface SendOptions {
    * `false`: resolve when the network has accepted the message. It may then be lost without an error. Default `true`.
    */
   readonly receipt?: boolean;
+  /** Lockstep stores the message at once, and delivers it after this number of milliseconds. */
+  readonly delayMs?: number;
 }
 
 /** A message for `sendAll`. */
-export interface MessageToSend {
-  readonly body: MessageContent;
+export interface MessageToSend<Body = MessageContent> {
+  readonly body: Body;
   readonly headers?: HeaderValues;
   /** See `SendOptions.duplicateId`. */
   readonly duplicateId?: string | null;
+  /** See `SendOptions.delayMs`. */
+  readonly delayMs?: number;
 }
 
 export interface SendAllOptions {
@@ -98,8 +105,8 @@ export interface SubscribeOptions {
   readonly prefetch?: number | null;
   /**
    * Reads a stream, or the retained messages of topics, from there: an offset, a time, or one of the words. After a
-   * fail-over, a reader continues behind the last message that the program has got. A message with the header `gap`
-   * follows messages that the stream has removed.
+   * fail-over, a reader continues behind the last message that the program has got. The program must
+   * acknowledge the messages to get more than `prefetch` of them; `StompClient.read` does that for it.
    */
   readonly from?: 'first' | 'last' | 'next' | number | Date;
   /** Further headers of SUBSCRIBE, such as `selector`. */
@@ -111,18 +118,75 @@ export interface SubscribeOptions {
   readonly signal?: AbortSignal;
 }
 
+export interface ReadOptions extends Pick<SubscribeOptions, 'headers'> {
+  /** An offset, a time, or one of the words. Default `next`: only new messages. */
+  readonly from?: 'first' | 'last' | 'next' | number | Date;
+  /** Maximum number of messages that wait in the client for the program. Default 100. */
+  readonly prefetch?: number;
+  /** Ends the iteration, without an error. */
+  readonly signal?: AbortSignal;
+}
+
+/** Handles a job or a request whose `json()` has the type `Data`. */
+export type MessageHandler<Data = unknown, Result = unknown> = (
+  message: ReceivedMessage<Data>,
+) => Result | Promise<Result>;
+
+export interface RespondOptions extends Pick<SubscribeOptions, 'headers'> {
+  /** Maximum number of handlers that run at a time. Default: 1 for `work`, 100 for `respond`. */
+  readonly concurrency?: number;
+  /** Maximum number of unacknowledged messages. More than `concurrency`, the default, makes short jobs faster. */
+  readonly prefetch?: number;
+  /** Stops the worker, like `stop`. */
+  readonly signal?: AbortSignal;
+  /** For logs: called with each error of the handler, and if the broker refuses a reply or an acknowledgement. */
+  readonly onError?: (error: unknown, message: ReceivedMessage) => void;
+}
+
+export interface WorkOptions extends RespondOptions {
+  /** A job that has failed this often becomes a dead letter. Default: `maxDeliveries` of the queue's policy, which is 6. */
+  readonly attempts?: number;
+  /** Milliseconds before the second attempt. Each further delay is twice as long, up to an hour. Default 1,000. */
+  readonly retryDelayMs?: number;
+}
+
+/** The result of `work` and `respond`. It outlives fail-overs. */
+export interface ClientWorker {
+  /**
+   * Resolves when the worker has stopped. Rejects if the broker ends its subscription, or if the client gives up. Unless
+   * the program handles that, Node.js ends the process.
+   */
+  readonly done: Promise<void>;
+  /** Starts no further job, and resolves when the running ones have ended and are acknowledged. Never rejects. */
+  stop(): Promise<void>;
+  /** Calls `stop`, for `await using`. */
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+export interface RequestOptions {
+  /** How long the call waits for the reply, in milliseconds, also through a fail-over. Default 30,000. */
+  readonly timeoutMs?: number;
+  readonly headers?: HeaderValues;
+  /** Ends the wait. The handler may still run. */
+  readonly signal?: AbortSignal;
+}
+
 export interface NackOptions {
   /**
    * `true` (default): the broker delivers the message again. `false`: it becomes a dead letter. ActiveMQ makes it a
    * dead letter in both cases.
    */
   readonly requeue?: boolean;
-  /** Further headers of NACK, such as Lockstep's `action` and `delay`. */
+  /** Lockstep delivers the message again after this number of milliseconds. */
+  readonly delayMs?: number;
+  /** An error or a text. If the message becomes a dead letter, Lockstep shows it as `dead-letter-error`. */
+  readonly error?: unknown;
+  /** Further headers of NACK, such as Lockstep's `action`. */
   readonly headers?: HeaderValues;
 }
 
-/** A message from the broker. */
-export interface ReceivedMessage {
+/** A message from the broker. `Data` is the type of `json()`, which the client does not check. */
+export interface ReceivedMessage<Data = unknown> {
   readonly id: string;
   readonly destination: string;
   /** All headers. Of repeated ones, the first counts (STOMP 1.2, Repeated Header Entries). */
@@ -131,10 +195,16 @@ export interface ReceivedMessage {
   readonly body: Uint8Array;
   /** Whether the broker may have delivered the message before. */
   readonly redelivered: boolean;
+  /** 1, plus the number of failed deliveries that Lockstep has counted. */
+  readonly attempt: number;
+  /** The place of the message in its stream; null if it is not from one. `from: offset + 1` continues behind it. */
+  readonly offset: number | null;
+  /** Whether the reader of a stream may have missed messages before this one. */
+  readonly gap: boolean;
   /** The body as UTF-8. */
   text(): string;
   /** The value of a body in JSON. @throws SyntaxError */
-  json(): unknown;
+  json(): Data;
   /**
    * Acknowledges the message. Resolves to true when the broker has confirmed it, and to false if the connection that
    * delivered it or the subscription is gone: the broker then delivers the message again, unless it had already
@@ -150,13 +220,13 @@ export interface ReceivedMessage {
  * The messages of a subscription. It outlives fail-overs. Leaving a `for await` loop unsubscribes. The iteration throws
  * if the broker ends the subscription, or if the client gives up.
  */
-export interface ClientSubscription extends AsyncIterable<ReceivedMessage> {
+export interface ClientSubscription<Data = unknown> extends AsyncIterable<ReceivedMessage<Data>> {
   readonly destination: string;
   /** The next message, for programs that do without a loop. */
-  next(): Promise<IteratorResult<ReceivedMessage, undefined>>;
+  next(): Promise<IteratorResult<ReceivedMessage<Data>, undefined>>;
   /** Like `unsubscribe`. A `for await` loop calls it when it is left. */
-  return(): Promise<IteratorResult<ReceivedMessage, undefined>>;
-  [Symbol.asyncIterator](): ClientSubscription;
+  return(): Promise<IteratorResult<ReceivedMessage<Data>, undefined>>;
+  [Symbol.asyncIterator](): ClientSubscription<Data>;
   /**
    * Ends the iteration. The broker delivers messages that were not acknowledged to other consumers; RabbitMQ does so
    * when the client closes.
@@ -169,7 +239,7 @@ export interface ClientSubscription extends AsyncIterable<ReceivedMessage> {
  * transaction that is never committed costs the broker nothing.
  */
 export interface ClientTransaction {
-  send(destination: string, body: MessageContent, options?: Pick<SendOptions, 'headers' | 'duplicateId'>): void;
+  send(destination: string, body: MessageContent | object, options?: Pick<SendOptions, 'headers' | 'duplicateId' | 'delayMs'>): void;
   ack(message: ReceivedMessage): void;
   /** ActiveMQ refuses it in a transaction. */
   nack(message: ReceivedMessage, options?: NackOptions): void;
@@ -189,23 +259,47 @@ export interface ClientTransaction {
 export interface StompClient {
   /** Whether there is a connection at the moment. Requests wait for the next one. */
   readonly isConnected: boolean;
-  /** Sends a message, as persistent unless its headers say otherwise. Resolves when the broker has confirmed it. */
-  send(destination: string, body: MessageContent, options?: SendOptions): Promise<void>;
+  /**
+   * Sends a message, as persistent unless its headers say otherwise. Resolves when the broker has confirmed it. A plain
+   * object or an array is sent as JSON.
+   */
+  send<Body extends MessageContent | object = MessageContent | object>(destination: string, body: Body, options?: SendOptions): Promise<void>;
   /**
    * Sends many messages in order. Takes the next one from `messages` only while fewer than `window` have no receipt, so
    * a fast source waits for the broker. Resolves to the number of messages when all are confirmed.
    */
   sendAll(
     destination: string,
-    messages: Iterable<MessageContent | MessageToSend> | AsyncIterable<MessageContent | MessageToSend>,
+    messages: Iterable<MessageContent | MessageToSend<MessageContent | object>> | AsyncIterable<MessageContent | MessageToSend<MessageContent | object>>,
     options?: SendAllOptions,
   ): Promise<number>;
   /** Resolves when the broker has confirmed the subscription. */
-  subscribe(destination: string, options?: SubscribeOptions): Promise<ClientSubscription>;
+  subscribe<Data = unknown>(destination: string, options?: SubscribeOptions): Promise<ClientSubscription<Data>>;
+  /**
+   * Reads a stream, or the retained messages of topics. The messages need no acknowledgement. After a fail-over, the
+   * reader continues behind the last message that the program has got.
+   */
+  read<Data = unknown>(destination: string, options?: ReadOptions): Promise<ClientSubscription<Data>>;
+  /**
+   * Calls the handler for each message of a queue, and acknowledges the message when the handler has returned. If the
+   * handler throws, the job is repeated after a delay, and finally becomes a dead letter with the error's text. A job
+   * whose connection is lost runs again. Resolves when the broker has confirmed the subscription.
+   */
+  work<Data = unknown>(destination: string, handler: MessageHandler<Data>, options?: WorkOptions): Promise<ClientWorker>;
+  /**
+   * Sends a request, and resolves to its reply. After a lost connection the client asks again, so the handler can run
+   * twice, with the same header `correlation-id`. Rejects with `HandlerError` if the handler has thrown.
+   */
+  request<Reply = unknown>(destination: string, body: MessageContent | object, options?: RequestOptions): Promise<ReceivedMessage<Reply>>;
+  /**
+   * Answers each request with the result of the handler: a string or bytes as they are, and any other value as JSON. If
+   * the handler throws, the caller gets the `message` and `code` of the error.
+   */
+  respond<Data = unknown, Reply = unknown>(destination: string, handler: MessageHandler<Data, Reply>, options?: RespondOptions): Promise<ClientWorker>;
   /** Starts a transaction. */
   begin(): ClientTransaction;
   /**
-   * Waits for the receipts of earlier requests if there is a connection, for `connectTimeoutMs` and at most 30 seconds,
+   * Stops the workers, and gives their running jobs 30 seconds. Then waits for the receipts of earlier requests if there is a connection, for `connectTimeoutMs` and at most 30 seconds,
    * and disconnects. Leaves no socket or timer. Never rejects.
    */
   close(): Promise<void>;

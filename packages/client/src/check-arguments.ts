@@ -2,11 +2,14 @@ import { StompClientError } from './connection/client-error.ts';
 import type {
   ClientTlsOptions,
   ConnectOptions,
-  MessageContent,
   NackOptions,
+  ReadOptions,
+  RequestOptions,
+  RespondOptions,
   SendAllOptions,
   SendOptions,
   SubscribeOptions,
+  WorkOptions,
 } from './api.ts';
 
 /** Programs in JavaScript have no compiler that checks these. */
@@ -17,6 +20,10 @@ interface OptionsOf {
   readonly sendAll: SendAllOptions;
   readonly subscribe: SubscribeOptions;
   readonly nack: NackOptions;
+  readonly read: ReadOptions;
+  readonly work: WorkOptions;
+  readonly request: RequestOptions;
+  readonly respond: RespondOptions;
 }
 
 type Names<T> = Readonly<Record<keyof T, true>>;
@@ -36,16 +43,20 @@ const OPTIONS: { readonly [Call in keyof OptionsOf]: Names<OptionsOf[Call]> } = 
     onClosed: true,
   },
   tls: { ca: true, cert: true, key: true },
-  send: { headers: true, duplicateId: true, signal: true, receipt: true },
+  send: { headers: true, duplicateId: true, signal: true, receipt: true, delayMs: true },
   sendAll: { window: true, signal: true },
   subscribe: { ack: true, prefetch: true, from: true, headers: true, signal: true },
-  nack: { requeue: true, headers: true },
+  nack: { requeue: true, headers: true, delayMs: true, error: true },
+  read: { from: true, prefetch: true, headers: true, signal: true },
+  work: { concurrency: true, attempts: true, retryDelayMs: true, prefetch: true, headers: true, signal: true, onError: true },
+  request: { timeoutMs: true, headers: true, signal: true },
+  respond: { concurrency: true, prefetch: true, headers: true, signal: true, onError: true },
 };
 
-/** @throws StompClientError `misuse` if `options` is no object or has an unknown name */
+/** @throws StompClientError `misuse` if `options` is no object, has an unknown name, or a callback that is none */
 export function checkOptions(call: keyof OptionsOf, options: unknown): void {
   if (typeof options !== 'object' || options === null) {
-    throw new StompClientError('misuse', `${call}: the options must be an object, not ${describe(options)}`);
+    throw new StompClientError('misuse', `${call}: the options must be an object, not ${describeValue(options)}`);
   }
   const { signal } = options as { readonly signal?: Partial<AbortSignal> | null };
   if (signal !== undefined && signal !== null && typeof signal.addEventListener !== 'function') {
@@ -53,9 +64,13 @@ export function checkOptions(call: keyof OptionsOf, options: unknown): void {
   }
   const known = OPTIONS[call];
   for (const name of Object.keys(options)) {
-    if (Object.hasOwn(known, name)) continue;
-    const allowed = Object.keys(known).join(', ');
-    throw new StompClientError('misuse', `${call}: there is no option '${name}'; the options are ${allowed}`);
+    if (!Object.hasOwn(known, name)) {
+      const allowed = Object.keys(known).join(', ');
+      throw new StompClientError('misuse', `${call}: there is no option '${name}'; the options are ${allowed}`);
+    }
+    const callback = name.startsWith('on') ? ((options as Readonly<Record<string, unknown>>)[name] ?? null) : null;
+    if (callback === null || typeof callback === 'function') continue;
+    throw new StompClientError('misuse', `${call}: ${name} must be a function, not ${describeValue(callback)}`);
   }
 }
 
@@ -63,11 +78,6 @@ export function checkOptions(call: keyof OptionsOf, options: unknown): void {
 export function checkConnectOptions(options: ConnectOptions): void {
   checkOptions('connect', options);
   if (options.tls !== undefined) checkOptions('tls', options.tls);
-  for (const name of ['onConnected', 'onDisconnected', 'onClosed'] as const) {
-    const callback: unknown = options[name] ?? null;
-    if (callback === null || typeof callback === 'function') continue;
-    throw new StompClientError('misuse', `connect: ${name} must be a function, not ${describe(callback)}`);
-  }
   for (const name of ['heartBeatMs', 'connectTimeoutMs'] as const) {
     const ms = options[name] ?? 0;
     if (ms >= 0) continue;
@@ -76,29 +86,33 @@ export function checkConnectOptions(options: ConnectOptions): void {
 }
 
 /** @throws StompClientError `misuse` */
-export function checkDestination(call: 'send' | 'subscribe', destination: unknown): asserts destination is string {
+export function checkDestination(call: string, destination: unknown): asserts destination is string {
   if (typeof destination === 'string' && destination !== '') return;
-  const message = `${call}: the destination must be a string such as /queue/orders, not ${describe(destination)}`;
+  const message = `${call}: the destination must be a string such as /queue/orders, not ${describeValue(destination)}`;
   throw new StompClientError('misuse', message);
 }
 
 /** @throws StompClientError `misuse` */
-export function checkBody(body: unknown): asserts body is MessageContent {
-  // Test runners have several realms, each with its own class, so `instanceof` would refuse some arrays.
-  if (typeof body === 'string' || Object.prototype.toString.call(body) === '[object Uint8Array]') return;
-  const hint = typeof body === 'object' && body !== null ? ': convert it with JSON.stringify' : '';
-  const message = `send: the body must be a string or a Uint8Array, not ${describe(body)}${hint}`;
+export function checkCount(call: string, name: string, count: number): void {
+  if (Number.isSafeInteger(count) && count >= 1) return;
+  throw new StompClientError('misuse', `${call}: ${name} must be a whole number of at least 1, not ${String(count)}`);
+}
+
+/** @throws StompClientError `misuse` */
+export function checkMs(call: string, name: string, ms: number, min: number): void {
+  if (Number.isFinite(ms) && ms >= min && ms <= Number.MAX_SAFE_INTEGER) return;
+  const message = `${call}: ${name} must be a number of milliseconds of at least ${min}, not ${String(ms)}`;
   throw new StompClientError('misuse', message);
 }
 
 /** @throws StompClientError `misuse` for a value that would be sent as text like `undefined` */
 export function checkHeader(name: string, value: unknown): void {
-  if (['string', 'number', 'boolean'].includes(typeof value)) return;
-  const message = `header '${name}': the value must be a string, a number or a boolean, not ${describe(value)}`;
+  if (typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean') return;
+  const message = `header '${name}': the value must be a string, a number or a boolean, not ${describeValue(value)}`;
   throw new StompClientError('misuse', message);
 }
 
-function describe(value: unknown): string {
+export function describeValue(value: unknown): string {
   if (value === '') return 'an empty one';
   if (value === null || value === undefined) return String(value);
   return typeof value === 'object' ? 'an object' : `a ${typeof value}`;

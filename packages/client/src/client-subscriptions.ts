@@ -1,15 +1,18 @@
 import type { Frame } from '@lockstep/stomp-server/codec';
 
-import { checkDestination, checkOptions } from './check-arguments.ts';
+import { checkDestination } from './check-arguments.ts';
 import { StompClientError } from './connection/client-error.ts';
-import { readOffset, toHeaderList } from './incoming-message.ts';
+import { readOffset } from './incoming-message.ts';
+import { toHeaderList } from './outgoing-message.ts';
 import { MessageStream } from './message-stream.ts';
 import { abortable, checkNotAborted, onAbort } from './abort.ts';
-import type { ClientSubscription, SubscribeOptions } from './api.ts';
+import type { SubscribeOptions } from './api.ts';
 import type { HeaderList } from './connection/client-connection.ts';
 import type { ClientClock } from './connection/streams.ts';
 import type { IncomingMessage } from './incoming-message.ts';
-import type { ClientRequest, OutgoingFrame } from './request-queue.ts';
+import type { AcknowledgedBy } from './message-stream.ts';
+import type { OutgoingFrame } from './outgoing-message.ts';
+import type { ClientRequest } from './request-queue.ts';
 
 interface ActiveSubscription {
   readonly stream: MessageStream;
@@ -51,20 +54,20 @@ export class ClientSubscriptions {
     return this.#isFull && ![...this.#active.values()].some(({ stream }) => stream.isStarving);
   }
 
-  has(id: string): boolean {
-    return this.#active.has(id);
+  get(id: string): MessageStream | undefined {
+    return this.#active.get(id)?.stream;
   }
 
-  async add(id: string, destination: string, options: SubscribeOptions): Promise<ClientSubscription> {
-    checkDestination('subscribe', destination);
-    checkOptions('subscribe', options);
+  /** `call` names the method of the client in errors. */
+  async add(call: string, id: string, destination: string, options: SubscribeOptions, ack: AcknowledgedBy): Promise<MessageStream> {
+    checkDestination(call, destination);
     const { signal } = options;
     checkNotAborted(signal);
-    const stream = new MessageStream(destination, options.ack, this.#clock, {
+    const stream = new MessageStream(id, destination, ack, this.#clock, {
       changed: (bytes) => this.#countBuffered(bytes),
       unsubscribe: () => this.#remove(id),
     });
-    const headers = subscribeHeaders(id, destination, options);
+    const headers = subscribeHeaders(call, id, destination, options);
     // RabbitMQ's RECEIPT does not tell that the queue is a stream.
     stream.isReader = headers.some(
       ([name, value]) => name === OFFSET || (name === 'x-queue-type' && value === 'stream'),
@@ -87,14 +90,6 @@ export class ClientSubscriptions {
       if (!subscription.isCancelled) throw error;
     }
     return stream;
-  }
-
-  deliver(message: IncomingMessage): void {
-    this.#active.get(message.subscription)?.stream.push(message);
-  }
-
-  markSettled(message: IncomingMessage): void {
-    this.#active.get(message.subscription)?.stream.markSettled(message);
   }
 
   /** Subscribes again over a new connection. A subscription that the broker refuses ends with its error. */
@@ -165,9 +160,9 @@ export class ClientSubscriptions {
   }
 }
 
-function subscribeHeaders(id: string, destination: string, options: SubscribeOptions): HeaderList {
+function subscribeHeaders(call: string, id: string, destination: string, options: SubscribeOptions): HeaderList {
   const { ack = 'client-individual', prefetch = PREFETCH } = options;
-  const given = toHeaderList(options.headers ?? {});
+  const given = toHeaderList(options.headers);
   const names = ['prefetch-count', 'activemq.prefetchSize'];
   const limits = ack === 'auto' || prefetch === null || given.some(([name]) => names.includes(name)) ? [] : names;
   return [
@@ -175,18 +170,18 @@ function subscribeHeaders(id: string, destination: string, options: SubscribeOpt
     ['destination', destination],
     ['ack', ack],
     ...limits.map((name) => [name, String(prefetch)] as const),
-    ...(options.from === undefined ? [] : [[OFFSET, formatStart(options.from)] as const]),
+    ...(options.from === undefined ? [] : [[OFFSET, formatStart(call, options.from)] as const]),
     ...given,
   ];
 }
 
 /** @throws StompClientError `misuse` */
-function formatStart(from: NonNullable<SubscribeOptions['from']>): string {
+function formatStart(call: string, from: NonNullable<SubscribeOptions['from']>): string {
   if (from === 'first' || from === 'last' || from === 'next') return from;
   if (Number.isSafeInteger(from) && (from as number) >= 0) return `offset=${from as number}`;
   const ms = (from as Partial<Date> | null)?.getTime?.() ?? NaN;
   if (ms >= 0) return `timestamp=${Math.floor(ms / 1000)}`;
-  throw new StompClientError('misuse', "subscribe: from must be 'first', 'last', 'next', an offset or a Date");
+  throw new StompClientError('misuse', `${call}: from must be 'first', 'last', 'next', an offset or a Date`);
 }
 
 /** With the origin, a broker that was set up anew does not take the offset for one of its own. */

@@ -1,25 +1,34 @@
 import type { Frame } from '@lockstep/stomp-server/codec';
 
 import { abortable, checkNotAborted } from './abort.ts';
-import { checkBody, checkDestination, checkOptions } from './check-arguments.ts';
+import { BrokerAbilities } from './broker-abilities.ts';
 import { BrokerConnector } from './broker-connector.ts';
+import { checkOptions } from './check-arguments.ts';
+import { ClientSubscriptions } from './client-subscriptions.ts';
+import { ClientWorkers } from './client-workers.ts';
 import { parseBrokerUri } from './connection/broker-uri.ts';
 import { toClientError } from './connection/client-connection.ts';
 import { IN_DOUBT, StompClientError } from './connection/client-error.ts';
 import { describeEndpoint } from './connection/streams.ts';
-import { IncomingMessage, toHeaderList } from './incoming-message.ts';
+import { IncomingMessage } from './incoming-message.ts';
+import { messageFrame, toHeaderList } from './outgoing-message.ts';
 import { RequestQueue } from './request-queue.ts';
+import { REPLIES, Requester } from './requester.ts';
 import { sendAll } from './send-all.ts';
-import { ClientSubscriptions } from './client-subscriptions.ts';
+import { TokenRenewal } from './token-renewal.ts';
 import { PendingTransaction } from './transaction.ts';
 import type * as api from './api.ts';
 import type { ClientConnection, ClientConnectionOptions, HeaderList } from './connection/client-connection.ts';
 import type { MessageSettler } from './incoming-message.ts';
-import type { ClientRequest, OutgoingFrame } from './request-queue.ts';
+import type { AcknowledgedBy, MessageStream } from './message-stream.ts';
+import type { OutgoingFrame } from './outgoing-message.ts';
+import type { ClientRequest } from './request-queue.ts';
 import type { TransactionStep } from './transaction.ts';
 
 /** Time, chance and the network. */
 export interface ClientRuntime extends Pick<ClientConnectionOptions, 'clock' | 'network' | 'dial'> {
+  /** Milliseconds since 1970. */
+  readonly wallMs: () => number;
   /** A uniform integer in [0, bound). */
   readonly randomBelow: (bound: number) => number;
   /** A text that no other client has, for `duplicate-id`. */
@@ -34,16 +43,22 @@ const CLOSE_TIMEOUT_MS_MAX = 30_000;
 /** Longer intervals have more digits than brokers read, and mean the same as no heart-beats. */
 const HEART_BEAT_MS_MAX = 10 ** 14;
 
-const utf8 = new TextEncoder();
+const NO_OPTIONS = {};
+const REPLY_SOURCE = { id: REPLIES, isReader: false };
 
 /** A STOMP client that reconnects. See `StompClient` for what it promises. */
 export class FailoverClient implements api.StompClient, MessageSettler {
+  /** The broker of the current connection, or of the last one. */
+  broker: BrokerAbilities = new BrokerAbilities({ connectedHeader: () => '' });
   readonly #options: api.ConnectOptions;
   readonly #runtime: ClientRuntime;
   readonly #connector: BrokerConnector;
   readonly #requests: RequestQueue;
   readonly #subscriptions: ClientSubscriptions;
+  readonly #requester: Requester;
+  readonly #workers: ClientWorkers;
   readonly #id: string;
+  #tokenRenewal: TokenRenewal | null = null;
   #connection: ClientConnection | null = null;
   /** Counts the connections. */
   #epoch = 0;
@@ -68,6 +83,13 @@ export class FailoverClient implements api.StompClient, MessageSettler {
       (request) => this.#submit(request),
       () => this.#controlFlow(),
     );
+    this.#requester = new Requester(runtime.clock, (request, signal) => this.#submit(request, signal));
+    this.#workers = new ClientWorkers({
+      clock: runtime.clock,
+      subscribe: (call, destination, given) => this.#subscribe(call, destination, given, 'worker'),
+      send: (frame) => this.#submit({ frames: [frame], isRepeatable: true }),
+      notify: (callback) => this.#notify(callback),
+    });
     this.#connector = new BrokerConnector(parsed, {
       connection: connectionOptions(options, runtime),
       randomBelow: (bound) => runtime.randomBelow(bound),
@@ -93,14 +115,22 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     return this.#connection !== null;
   }
 
-  async send(destination: string, body: api.MessageContent, options: api.SendOptions = {}): Promise<void> {
-    checkOptions('send', options);
-    checkNotAborted(options.signal);
-    const frame = this.#messageFrame(destination, body, options);
+  send(destination: string, body: api.MessageContent | object, options: api.SendOptions = NO_OPTIONS): Promise<void> {
+    // Not `async`, which would cost each message two more promises.
+    let frame: OutgoingFrame;
+    try {
+      if (options !== NO_OPTIONS) checkOptions('send', options);
+      checkNotAborted(options.signal);
+      frame = this.#messageFrame(destination, body, options);
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
     const connection = this.#connection;
-    if (options.receipt !== false || connection === null || this.#requests.isSearching) {
+    if (options.receipt !== false || connection === null || this.#requests.holdsBack(destination)) {
       return this.#submit({ frames: [frame], isRepeatable: true }, options.signal);
     }
+    const excess = this.broker.findExcess(frame);
+    if (excess !== null) return Promise.reject(excess);
     connection.write(frame.command, frame.headers, frame.body);
     return abortable(
       connection.waitForDrain(),
@@ -117,8 +147,31 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     return sendAll((body, each) => this.send(destination, body, each), messages, options);
   }
 
-  subscribe(destination: string, options: api.SubscribeOptions = {}): Promise<api.ClientSubscription> {
-    return this.#subscriptions.add(this.#nextId('sub'), destination, options);
+  async subscribe<Data>(destination: string, options: api.SubscribeOptions = {}): Promise<api.ClientSubscription<Data>> {
+    checkOptions('subscribe', options);
+    const ack = options.ack ?? 'client-individual';
+    return (await this.#subscribe('subscribe', destination, options, ack)) as api.ClientSubscription<Data>;
+  }
+
+  async read<Data>(destination: string, options: api.ReadOptions = {}): Promise<api.ClientSubscription<Data>> {
+    checkOptions('read', options);
+    // Such a broker would ignore the offset, and remove the messages from a queue.
+    if (!this.broker.hasStreams) throw this.broker.lacks('read', 'read a stream', 'Use subscribe.');
+    const reading = { ...options, from: options.from ?? 'next' };
+    return (await this.#subscribe('read', destination, reading, 'subscription')) as api.ClientSubscription<Data>;
+  }
+
+  work<Data>(destination: string, handler: api.MessageHandler<Data>, options: api.WorkOptions = {}): Promise<api.ClientWorker> {
+    return this.#workers.work(destination, handler as api.MessageHandler, options, this.broker);
+  }
+
+  respond<Data>(destination: string, handler: api.MessageHandler<Data>, options: api.RespondOptions = {}): Promise<api.ClientWorker> {
+    return this.#workers.respond(destination, handler as api.MessageHandler, options);
+  }
+
+  request<Reply>(destination: string, body: api.MessageContent | object, options: api.RequestOptions = {}): Promise<api.ReceivedMessage<Reply>> {
+    const reply = this.#requester.request(this.#nextId(this.#id), destination, body, options, this.broker);
+    return reply as Promise<api.ReceivedMessage<Reply>>;
   }
 
   begin(): api.ClientTransaction {
@@ -129,6 +182,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
   }
 
   async close(): Promise<void> {
+    if (this.#workers.size > 0) await this.#workers.stopAll(CLOSE_TIMEOUT_MS_MAX);
     if (this.#connection !== null) {
       this.#disconnected ??= this.#disconnect();
       await this.#disconnected;
@@ -141,17 +195,24 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     return this.close();
   }
 
-  async settle(message: IncomingMessage, command: 'ACK' | 'NACK', headers: HeaderList): Promise<boolean> {
+  settle(message: IncomingMessage, command: 'ACK' | 'NACK', headers: HeaderList): Promise<boolean> {
     const frame = this.#settleFrame(message, command, headers);
-    if (frame === null) return false;
-    try {
-      await this.#submit({ frames: [frame], isRepeatable: false });
-      this.#markSettled(message);
-      return true;
-    } catch (error) {
-      if (error instanceof StompClientError && error.code !== 'refused') return false;
-      throw error;
-    }
+    if (frame === null) return Promise.resolve(false);
+    return this.#submit({ frames: [frame], isRepeatable: false }).then(
+      () => {
+        this.#markSettled(message);
+        return true;
+      },
+      (error: StompClientError) => {
+        if (error.code !== 'refused') return false;
+        message.markRefused();
+        throw error;
+      },
+    );
+  }
+
+  #subscribe(call: string, destination: string, options: api.SubscribeOptions, ack: AcknowledgedBy): Promise<MessageStream> {
+    return this.#subscriptions.add(call, this.#nextId('sub'), destination, options, ack);
   }
 
   async #disconnect(): Promise<void> {
@@ -175,6 +236,10 @@ export class FailoverClient implements api.StompClient, MessageSettler {
 
   #submit(request: ClientRequest, signal?: AbortSignal): Promise<void> {
     if (this.#isClosed) return Promise.reject(this.#closedError());
+    for (const frame of request.frames) {
+      const excess = this.broker.findExcess(frame);
+      if (excess !== null) return Promise.reject(excess);
+    }
     const done = this.#requests.submit(request, signal);
     this.#controlFlow();
     return done;
@@ -193,46 +258,34 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     }
     frames.push({ command: 'COMMIT', headers: transaction });
     await this.#submit({ frames, isRepeatable });
-    for (const step of steps) if ('message' in step) this.#markSettled(step.message);
+    for (const step of steps) {
+      if (!('message' in step)) continue;
+      step.message.markCommitted(step.command);
+      this.#markSettled(step.message);
+    }
   }
 
   #markSettled(message: IncomingMessage): void {
     // The connection may have broken right after the receipt.
-    if (this.#connection !== null) this.#subscriptions.markSettled(message);
+    if (this.#connection !== null) this.#subscriptions.get(message.source.id)?.markSettled(message);
   }
 
-  #messageFrame(destination: string, body: api.MessageContent, options: api.SendOptions): OutgoingFrame {
-    checkDestination('send', destination);
-    checkBody(body);
-    const bytes = typeof body === 'string' ? utf8.encode(body) : body;
-    const given = options.headers === undefined ? [] : toHeaderList(options.headers);
-    const headers: (readonly [string, string])[] = [['destination', destination]];
-    const has = (name: string): boolean => given.some(([givenName]) => givenName === name);
-    // ActiveMQ takes a message without this header for text. The program may have copied it from another message.
-    if (typeof body !== 'string' || bytes.includes(0) || has('content-length'))
-      headers.push(['content-length', String(bytes.length)]);
-    // ActiveMQ and RabbitMQ forget other messages when they restart.
-    if (!has('persistent')) headers.push(['persistent', 'true']);
-    const { duplicateId = `${this.#id}-${++this.#lastId}` } = options;
-    if (duplicateId !== null && !has('duplicate-id')) {
-      headers.push(['duplicate-id', duplicateId]);
-    }
-    headers.push(...given);
-    return { command: 'SEND', headers, body: bytes };
+  #messageFrame(destination: string, body: unknown, options: api.SendOptions): OutgoingFrame {
+    return messageFrame(destination, body, options, this.#nextId(this.#id), this.broker);
   }
 
   /** Null if the broker delivers the message again anyway. */
   #settleFrame(message: IncomingMessage, command: 'ACK' | 'NACK', headers: HeaderList): OutgoingFrame | null {
     if (message.epoch !== this.#epoch || this.#connection === null) return null;
-    if (!this.#subscriptions.has(message.subscription)) return null;
+    if (this.#subscriptions.get(message.source.id) === undefined) return null;
     const names: HeaderList =
       this.#connection.version === '1.2'
         ? [['id', message.ackId]]
         : [
             ['message-id', message.id],
-            ['subscription', message.subscription],
+            ['subscription', message.source.id],
           ];
-    return { command, headers: [...names, ...headers] };
+    return { command, headers: headers.length === 0 ? names : [...names, ...headers] };
   }
 
   #nextId(kind: string): string {
@@ -244,7 +297,12 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     this.#connection = connection;
     this.#isPaused = false;
     this.#epoch++;
-    this.#requests.resume(connection, (add) => this.#subscriptions.renew(add));
+    this.broker = new BrokerAbilities(connection);
+    this.#requests.resume(connection, this.broker, (add) => {
+      this.#subscriptions.renew(add);
+      this.#requester.renew(this.broker, add);
+    });
+    this.#renewTokens(connection);
     this.#notify(() => this.#options.onConnected?.(describeEndpoint(connection.broker.address)));
     // Last, because it reports at once if the connection is lost already.
     connection.listen({
@@ -253,11 +311,22 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     });
   }
 
+  #renewTokens({ token }: ClientConnection): void {
+    const { passcode } = this.#options;
+    if (token === null || typeof passcode !== 'function' || !this.broker.isLockstep) return;
+    this.#tokenRenewal = new TokenRenewal(token, {
+      clock: this.#runtime.clock,
+      wallMs: () => this.#runtime.wallMs(),
+      getToken: passcode,
+      send: (frame) => this.#submit({ frames: [frame], isRepeatable: false }),
+    });
+  }
+
   #handleFrame(frame: Frame): void {
-    if (frame.command === 'RECEIPT') this.#requests.confirm(frame);
-    else if (frame.command === 'MESSAGE') {
-      const subscription = frame.header('subscription') ?? '';
-      this.#subscriptions.deliver(new IncomingMessage(frame, subscription, this.#epoch, this));
+    if (frame.command === 'RECEIPT') this.#requests.answer(frame, null);
+    else if (frame.command === 'MESSAGE') this.#deliver(frame);
+    else if (this.broker.continuesAfterRefusal && frame.header('refused') !== undefined) {
+      this.#requests.answer(frame, toClientError(frame));
     } else {
       const error = toClientError(frame);
       if (error.code === 'refused') this.#requests.refuse(frame.header('receipt-id'), error);
@@ -267,9 +336,16 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     this.#controlFlow();
   }
 
+  #deliver(frame: Frame): void {
+    const id = frame.header('subscription') ?? '';
+    const stream = this.#subscriptions.get(id);
+    if (stream !== undefined) stream.push(new IncomingMessage(frame, stream, this.#epoch, this));
+    else if (id === REPLIES) this.#requester.deliver(new IncomingMessage(frame, REPLY_SOURCE, this.#epoch, this));
+  }
+
   /** Stops reading while the program is slow, unless it waits for something that is still to be read. */
   #controlFlow(): void {
-    const mustRead = this.#requests.size > 0 || this.#isClosing;
+    const mustRead = this.#requests.size > 0 || this.#requester.size > 0 || this.#isClosing;
     const isPaused = !mustRead && this.#subscriptions.isFull;
     if (isPaused === this.#isPaused) return;
     this.#isPaused = isPaused;
@@ -280,6 +356,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
   #handleLoss(error: StompClientError): void {
     if (this.#isClosed || this.#connection === null) return;
     this.#connection = null;
+    this.#tokenRenewal?.stop();
     this.#requests.suspend(error.code === 'lost' ? error : new StompClientError('lost', error.message, error));
     this.#subscriptions.handleLoss();
     this.#notify(() => this.#options.onDisconnected?.(error));
@@ -298,7 +375,10 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     this.#closeCause = error;
     this.#connector.stop();
     this.#requests.rejectAll(error ?? this.#closedError());
+    this.#requester.rejectAll(error ?? this.#closedError());
     this.#subscriptions.finishAll(error);
+    this.#workers.handleClose();
+    this.#tokenRenewal?.stop();
     const connection = this.#connection;
     this.#connection = null;
     // A broker that hangs, or has stopped reading, would never close its side.
@@ -325,7 +405,7 @@ function connectionOptions(options: api.ConnectOptions, runtime: ClientRuntime):
     login: options.login ?? null,
     passcode: options.passcode ?? null,
     ...(options.host === undefined ? {} : { host: options.host }),
-    headers: toHeaderList(options.headers ?? {}),
+    headers: [...toHeaderList(options.headers), ['on-refusal', 'continue']],
     heartBeatMs: heartBeatMs > HEART_BEAT_MS_MAX ? 0 : heartBeatMs,
     connectTimeoutMs: options.connectTimeoutMs ?? CONNECT_TIMEOUT_MS,
   };

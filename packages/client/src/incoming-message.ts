@@ -1,12 +1,23 @@
 import type { Frame } from '@lockstep/stomp-server/codec';
 
-import { checkHeader, checkOptions } from './check-arguments.ts';
+import { checkOptions } from './check-arguments.ts';
+import { StompClientError } from './connection/client-error.ts';
+import { errorHeader, formatDelay, NO_HEADERS, toHeaderList } from './outgoing-message.ts';
+import type { BrokerAbilities } from './broker-abilities.ts';
 import type { HeaderList } from './connection/client-connection.ts';
-import type { HeaderValues, NackOptions, ReceivedMessage } from './api.ts';
+import type { NackOptions, ReceivedMessage } from './api.ts';
 
 /** Acknowledges messages over the connection that delivered them. */
 export interface MessageSettler {
+  readonly broker: BrokerAbilities;
   settle(message: IncomingMessage, command: 'ACK' | 'NACK', headers: HeaderList): Promise<boolean>;
+}
+
+/** The subscription that a message belongs to. */
+export interface MessageSource {
+  readonly id: string;
+  /** True if the subscription reads a stream. */
+  readonly isReader: boolean;
 }
 
 const HEAD_BYTES = 512;
@@ -18,16 +29,17 @@ export class IncomingMessage implements ReceivedMessage {
   readonly #settler: MessageSettler;
   #headers: ReadonlyMap<string, string> | null = null;
   #settled: Promise<boolean> | null = null;
-  /** The client's id of the subscription. */
-  readonly subscription: string;
+  readonly source: MessageSource;
+  /** The program has called `nack`, or has committed one. */
+  isRejected = false;
   /** The number of the connection that delivered the message. */
   readonly epoch: number;
   /** Its number among the messages that the program has taken from the subscription; 0 once it is settled. */
   ordinal = 0;
 
-  constructor(frame: Frame, subscription: string, epoch: number, settler: MessageSettler) {
+  constructor(frame: Frame, source: MessageSource, epoch: number, settler: MessageSettler) {
     this.#frame = frame;
-    this.subscription = subscription;
+    this.source = source;
     this.epoch = epoch;
     this.#settler = settler;
   }
@@ -64,9 +76,23 @@ export class IncomingMessage implements ReceivedMessage {
     return this.#frame.header('redelivered') === 'true';
   }
 
-  /** Null: it has none. Only the messages of a stream have the broker's. */
+  get attempt(): number {
+    // At other brokers, the header is one that a sender has copied.
+    return (this.#settler.broker.isLockstep && Number(this.#frame.header('delivery-count'))) || 1;
+  }
+
+  /** Outside of a stream, this header and the next one are those of a sender. */
   get offset(): number | null {
-    return readOffset(this.#frame);
+    return this.source.isReader ? readOffset(this.#frame) : null;
+  }
+
+  get gap(): boolean {
+    return this.source.isReader && this.#frame.header('gap') === 'true';
+  }
+
+  /** Decodes only this header. */
+  header(name: string): string | undefined {
+    return this.#frame.header(name);
   }
 
   text(): string {
@@ -78,37 +104,43 @@ export class IncomingMessage implements ReceivedMessage {
   }
 
   ack(): Promise<boolean> {
-    this.#settled ??= this.#settler.settle(this, 'ACK', []);
+    this.#settled ??= this.#settler.settle(this, 'ACK', NO_HEADERS);
     return this.#settled;
   }
 
   async nack(options: NackOptions = {}): Promise<boolean> {
-    this.#settled ??= this.#settler.settle(this, 'NACK', rejectionHeaders(options));
+    if (this.#settled !== null) return this.#settled;
+    this.#settled = this.#settler.settle(this, 'NACK', this.rejectionHeaders(options));
+    this.isRejected = true;
     return this.#settled;
+  }
+
+  /** A transaction has acknowledged or rejected the message. */
+  markCommitted(command: 'ACK' | 'NACK'): void {
+    this.#settled ??= Promise.resolve(true);
+    this.isRejected ||= command === 'NACK';
+  }
+
+  /** The broker has refused the ACK or NACK, so that another call can settle the message. */
+  markRefused(): void {
+    this.#settled = null;
+    this.isRejected = false;
+  }
+
+  /** @throws StompClientError */
+  rejectionHeaders(options: NackOptions): HeaderList {
+    checkOptions('nack', options);
+    const { requeue = true, delayMs, error } = options;
+    const headers = [...toHeaderList(options.headers)];
+    if (!requeue) headers.unshift(['requeue', 'false']);
+    if (error !== undefined) headers.push(errorHeader(error));
+    if (delayMs === undefined) return headers;
+    if (!requeue) throw new StompClientError('misuse', 'nack: a message with requeue: false cannot have delayMs');
+    return [['delay', formatDelay('nack', delayMs, this.#settler.broker, 'Call nack without delayMs.')], ...headers];
   }
 }
 
 export function readOffset(frame: Frame): number | null {
   const text = frame.header('x-stream-offset');
   return text !== undefined && /^\d{1,16}$/.test(text) ? Number(text) : null;
-}
-
-/** @throws StompClientError `misuse` */
-export function rejectionHeaders(options: NackOptions): HeaderList {
-  checkOptions('nack', options);
-  const { requeue = true, headers = {} } = options;
-  return requeue ? toHeaderList(headers) : [['requeue', 'false'], ...toHeaderList(headers)];
-}
-
-/** @throws StompClientError `misuse` */
-export function toHeaderList(headers: HeaderValues): HeaderList {
-  const entries = isIterable(headers) ? [...headers] : Object.entries(headers);
-  return entries.map(([name, value]) => {
-    checkHeader(name, value);
-    return [name, String(value)] as const;
-  });
-}
-
-function isIterable(headers: HeaderValues): headers is Extract<HeaderValues, Iterable<unknown>> {
-  return Symbol.iterator in headers;
 }

@@ -5,20 +5,26 @@
  * @packageDocumentation
  */
 export { connect } from './connect.ts';
-export { StompClientError } from './connection/client-error.ts';
+export { HandlerError, StompClientError } from './connection/client-error.ts';
 export type { StompClientErrorCode } from './connection/client-error.ts';
 export type {
   ClientSubscription,
   ClientTlsOptions,
   ClientTransaction,
+  ClientWorker,
   ConnectOptions,
   HeaderValues,
   MessageContent,
+  MessageHandler,
   MessageToSend,
   NackOptions,
+  ReadOptions,
   ReceivedMessage,
+  RequestOptions,
+  RespondOptions,
   SendAllOptions,
   SendOptions,
   StompClient,
   SubscribeOptions,
+  WorkOptions,
 } from './api.ts';

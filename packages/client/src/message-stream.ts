@@ -1,7 +1,8 @@
+import { Fifo } from './fifo.ts';
 import type { StompClientError } from './connection/client-error.ts';
 import type { ClientSubscription, ReceivedMessage, SubscribeOptions } from './api.ts';
 import type { ClientClock, ClientTimer } from './connection/streams.ts';
-import type { IncomingMessage } from './incoming-message.ts';
+import type { IncomingMessage, MessageSource } from './incoming-message.ts';
 
 interface Reader {
   readonly resolve: (result: IteratorResult<ReceivedMessage, undefined>) => void;
@@ -15,14 +16,20 @@ export interface MessageStreamEvents {
   unsubscribe(): Promise<void>;
 }
 
+/**
+ * Who acknowledges the messages: the broker when it sends them; the program, in one of two modes; a worker, whose jobs
+ * may take any time after a stop; or the subscription itself, when the program takes them.
+ */
+export type AcknowledgedBy = NonNullable<SubscribeOptions['ack']> | 'worker' | 'subscription';
+
 const DONE = { done: true, value: undefined } as const;
 /** How long a stopped subscription waits for the jobs that outlast its loop. Kubernetes gives a pod as long to stop. */
 const SETTLE_WAIT_MS = 30_000;
 
 /** The messages of one subscription between the connection and the program's loop. */
-export class MessageStream implements ClientSubscription {
+export class MessageStream implements ClientSubscription, MessageSource {
+  readonly id: string;
   readonly destination: string;
-  /** True if the subscription reads a stream. */
   isReader = false;
   /** Where a reader continues over the next connection: behind the messages that the program gets. Null: unknown. */
   nextOffset: number | null = null;
@@ -31,12 +38,10 @@ export class MessageStream implements ClientSubscription {
   /** The same for the offsets of the current connection, and whether `nextOffset` is one of them. */
   #newOrigin: string | null = null;
   #hasNewOffset = false;
-  readonly #ack: SubscribeOptions['ack'];
+  readonly #ack: AcknowledgedBy;
   readonly #clock: ClientClock;
   readonly #events: MessageStreamEvents;
-  #messages: IncomingMessage[] = [];
-  /** The index of the next message in `#messages`. */
-  #next = 0;
+  #messages = new Fifo<IncomingMessage>();
   #bufferedBytes = 0;
   readonly #readers: Reader[] = [];
   /** Undefined while the subscription lasts; null after an orderly end. */
@@ -47,12 +52,18 @@ export class MessageStream implements ClientSubscription {
   /** The iteration has ended, and the subscription lasts until the program has settled its messages. */
   #isStopping = false;
   #settleTimer: ClientTimer | null = null;
+  #unsubscribed: Promise<void> | null = null;
 
-  constructor(destination: string, ack: SubscribeOptions['ack'], clock: ClientClock, events: MessageStreamEvents) {
+  constructor(id: string, destination: string, ack: AcknowledgedBy, clock: ClientClock, events: MessageStreamEvents) {
+    this.id = id;
     this.destination = destination;
     this.#ack = ack;
     this.#clock = clock;
     this.#events = events;
+  }
+
+  get hasEnded(): boolean {
+    return this.#end !== undefined;
   }
 
   /** The program waits for a message. */
@@ -74,7 +85,7 @@ export class MessageStream implements ClientSubscription {
     if (this.#end !== undefined) return;
     if (this.#ack === 'auto') this.#pass(message);
     const reader = this.#readers.shift();
-    if (reader !== undefined) return reader.resolve(this.#handOver(message));
+    if (reader !== undefined) return reader.resolve({ done: false, value: this.#handOver(message) });
     this.#messages.push(message);
     this.#bufferedBytes += message.size;
     this.#events.changed(message.size);
@@ -125,12 +136,18 @@ export class MessageStream implements ClientSubscription {
     if (first !== undefined) this.#end = null;
   }
 
+  /** The next message, if it has arrived. */
+  take(): IncomingMessage | undefined {
+    const message = this.#messages.shift();
+    if (message === undefined) return undefined;
+    this.#bufferedBytes -= message.size;
+    this.#events.changed(-message.size);
+    return this.#handOver(message);
+  }
+
   next(): Promise<IteratorResult<ReceivedMessage, undefined>> {
-    const message = this.#messages[this.#next];
-    if (message !== undefined) {
-      this.#take(message);
-      return Promise.resolve(this.#handOver(message));
-    }
+    const value = this.take();
+    if (value !== undefined) return Promise.resolve({ done: false, value });
     if (this.#end === undefined) {
       const result = new Promise<IteratorResult<ReceivedMessage, undefined>>((resolve, reject) => {
         this.#readers.push({ resolve, reject });
@@ -150,12 +167,13 @@ export class MessageStream implements ClientSubscription {
   }
 
   async unsubscribe(): Promise<void> {
-    if (this.#end !== undefined && !this.#isStopping) return;
+    if (this.#end !== undefined && !this.#isStopping) return this.#unsubscribed?.catch(() => {});
     this.#isStopping = false;
     this.#settleTimer?.cancel();
     this.#discardUnread();
     this.finish(null);
-    await this.#events.unsubscribe();
+    this.#unsubscribed = this.#events.unsubscribe();
+    await this.#unsubscribed;
   }
 
   [Symbol.asyncIterator](): this {
@@ -168,25 +186,27 @@ export class MessageStream implements ClientSubscription {
 
   /** The loop has ended. A message that the program never settles must not stay with it for ever. */
   #limitSettleWait(): void {
-    if (!this.#isStopping) return;
+    if (!this.#isStopping || this.#ack === 'worker') return;
     this.#settleTimer ??= this.#clock.setTimer(SETTLE_WAIT_MS, () => this.#unsubscribeUnobserved());
   }
 
   #unsubscribeUnobserved(): void {
-    // A refusal ends the connection, and the subscription with it. The program learns of it in `onDisconnected`.
+    // A broker has no reason to refuse it, and the program has left the loop that could throw.
     this.unsubscribe().catch(() => {});
   }
 
-  #handOver(message: IncomingMessage): IteratorYieldResult<ReceivedMessage> {
+  #handOver(message: IncomingMessage): IncomingMessage {
     if (this.#ack !== 'auto') {
       message.ordinal = ++this.#takenCount;
       this.#pass(message);
     }
-    return { done: false, value: message };
+    // In a stream, an acknowledgement only makes room for the next message.
+    if (this.#ack === 'subscription') message.ack().catch(() => {});
+    return message;
   }
 
   #pass(message: IncomingMessage): void {
-    const offset = this.isReader ? message.offset : null;
+    const { offset } = message;
     if (offset === null) return;
     this.nextOffset = offset + 1;
     this.#hasNewOffset = true;
@@ -194,22 +214,8 @@ export class MessageStream implements ClientSubscription {
 
   #discardUnread(): void {
     const bytes = this.#bufferedBytes;
-    this.#messages = [];
-    this.#next = 0;
+    this.#messages = new Fifo();
     this.#bufferedBytes = 0;
     this.#events.changed(-bytes);
-  }
-
-  #take(message: IncomingMessage): void {
-    this.#next++;
-    this.#bufferedBytes -= message.size;
-    if (this.#next === this.#messages.length) {
-      this.#messages = [];
-      this.#next = 0;
-    } else if (this.#next >= 1024) {
-      this.#messages.splice(0, this.#next);
-      this.#next = 0;
-    }
-    this.#events.changed(-message.size);
   }
 }

@@ -1,15 +1,12 @@
-import type { ClientCommand, Frame } from '@lockstep/stomp-server/codec';
+import type { Frame } from '@lockstep/stomp-server/codec';
 
 import { abortable } from './abort.ts';
 import { IN_DOUBT, NOT_SENT, StompClientError } from './connection/client-error.ts';
-import type { ClientConnection, HeaderList } from './connection/client-connection.ts';
+import { SendWindows } from './send-windows.ts';
+import type { BrokerAbilities } from './broker-abilities.ts';
+import type { ClientConnection } from './connection/client-connection.ts';
 import type { ClientClock, ClientTimer } from './connection/streams.ts';
-
-export interface OutgoingFrame {
-  readonly command: ClientCommand;
-  readonly headers: HeaderList;
-  readonly body?: Uint8Array | undefined;
-}
+import type { OutgoingFrame } from './outgoing-message.ts';
 
 /** Frames that are written together. The receipt of the last one confirms the request. */
 export interface ClientRequest {
@@ -20,36 +17,56 @@ export interface ClientRequest {
   readonly onReceipt?: (receipt: Frame) => void;
 }
 
-interface QueuedRequest extends ClientRequest {
-  readonly id: string;
-  readonly resolve: () => void;
-  readonly reject: (error: StompClientError) => void;
+class QueuedRequest {
+  /** The receipt of the last frame. The frames before it have the numbers before it. */
+  readonly id: number;
+  readonly frames: readonly OutgoingFrame[];
+  readonly isRepeatable: boolean;
+  readonly onReceipt: ClientRequest['onReceipt'];
+  readonly done: Promise<void>;
+  resolve!: () => void;
+  reject!: (error: StompClientError) => void;
   /** Written over the current connection. */
-  isWritten: boolean;
+  isWritten = false;
   /** Written over any connection, so that the broker may have received it. */
-  isInDoubt: boolean;
+  isInDoubt = false;
+  /** The program has aborted it. */
+  isWithdrawn = false;
   /** Since when it has been without a connection. */
-  waitsSinceMs: number;
+  waitsSinceMs = 0;
+
+  constructor(id: number, { frames, isRepeatable, onReceipt }: ClientRequest) {
+    this.id = id;
+    this.frames = frames;
+    this.isRepeatable = isRepeatable;
+    this.onReceipt = onReceipt;
+    this.done = new Promise((resolve, reject) => {
+      this.resolve = resolve;
+      this.reject = reject;
+    });
+  }
 }
 
-/** Separates the number of a request from that of a frame in `receipt`. */
-const FRAME_MARK = '/';
+/** Adds a request, and resolves when its receipt arrives. */
+export type SubmitRequest = (request: ClientRequest, signal?: AbortSignal) => Promise<void>;
 
 /**
  * The requests of a client that await a receipt, in order. It repeats them over the next connection.
  *
- * An ERROR ends the connection, and some brokers do not say which frame it is about. The requests are then repeated one
+ * Lockstep can refuse a frame and go on. Otherwise an ERROR ends the connection, and some brokers do not say which frame it is about. The requests are then repeated one
  * at a time, until the refused one is alone with its ERROR. Otherwise the client would repeat that one for ever.
  */
 export class RequestQueue {
   readonly #clock: ClientClock;
   readonly #timeoutMs: number;
-  #requests = new Map<string, QueuedRequest>();
+  #requests = new Map<number, QueuedRequest>();
   #connection: ClientConnection | null = null;
+  /** Null unless the broker lets frames pass a SEND that waits. */
+  #windows: SendWindows<QueuedRequest> | null = null;
   #lastId = 0;
   #isSearching = false;
   /** While searching: the last request that may be the refused one. */
-  #lastSuspect: string | null = null;
+  #lastSuspect: number | null = null;
   #timer: ClientTimer | null = null;
 
   /** `timeoutMs`: how long a request may be without a connection; -1: no limit. */
@@ -62,9 +79,9 @@ export class RequestQueue {
     return this.#requests.size;
   }
 
-  /** Whether requests are repeated one at a time, so that no frame without a receipt may come between them. */
-  get isSearching(): boolean {
-    return this.#isSearching;
+  /** Whether a SEND without a receipt would come between requests that are repeated one at a time, or overtake one. */
+  holdsBack(destination: string): boolean {
+    return this.#isSearching || this.#windows?.holdsBack(destination) === true;
   }
 
   /**
@@ -76,74 +93,88 @@ export class RequestQueue {
       const message = `${request.frames[0]?.command ?? ''}: not connected`;
       return Promise.reject(new StompClientError('lost', message, undefined, NOT_SENT));
     }
-    const { queued, done } = this.#add(request);
+    const queued = this.#add(request);
     if (this.#connection === null) this.#startTimer();
-    else if (this.#isSearching) this.#advance(this.#connection);
-    else write(this.#connection, queued);
-    return abortable(done, signal, (reason) => {
-      this.#withdraw(queued.id);
-      return failureOf(queued, new StompClientError('aborted', 'the call was aborted', reason));
-    });
+    else if (this.#isSearching) this.#advance();
+    else this.#dispatch(queued);
+    return signal === undefined ? queued.done : this.#untilAborted(queued, signal);
   }
 
   /** A new connection: writes first what `renew` adds, then all earlier requests again. */
-  resume(connection: ClientConnection, renew: (add: (request: ClientRequest) => Promise<void>) => void): void {
+  resume(connection: ClientConnection, broker: BrokerAbilities, renew: (add: SubmitRequest) => void): void {
     this.#timer?.cancel();
     const earlier = this.#requests;
     this.#requests = new Map();
-    renew((request) => this.#add(request).done);
+    renew((request, signal) => this.#untilAborted(this.#add(request), signal));
     for (const [id, request] of earlier) this.#requests.set(id, request);
     this.#connection = connection;
+    if (broker.continuesAfterRefusal) this.#windows = new SendWindows(this.#clock, (request) => write(connection, request));
     this.#lastSuspect = this.#isSearching ? ([...this.#requests.keys()].at(-1) ?? null) : null;
     if (this.#lastSuspect === null) this.#isSearching = false;
-    this.#advance(connection);
+    this.#advance();
   }
 
   /** The connection is lost: rejects the requests that another connection can't repeat. */
   suspend(error: StompClientError): void {
     this.#connection = null;
+    this.#windows?.stop();
+    this.#windows = null;
     const nowMs = this.#clock.monotonicMs();
     for (const request of [...this.#requests.values()]) {
       request.isWritten = false;
       request.waitsSinceMs = nowMs;
-      if (!request.isRepeatable) this.#take(request.id)?.reject(failureOf(request, error));
+      if (!request.isRepeatable || request.isWithdrawn) this.#take(request.id)?.reject(failureOf(request, error));
     }
     this.#startTimer();
   }
 
-  /** A RECEIPT has arrived. */
-  confirm(receipt: Frame): void {
+  /**
+   * A RECEIPT has arrived, or an ERROR that leaves the connection open. Those for the first frames of a transaction are
+   * ignored, because the answer to its COMMIT repeats a refusal.
+   */
+  answer(frame: Frame, refusal: StompClientError | null): void {
     const wasSearching = this.#isSearching;
-    const request = this.#take(receipt.header('receipt-id') ?? '');
-    request?.onReceipt?.(receipt);
-    request?.resolve();
-    if (wasSearching && this.#connection !== null) this.#advance(this.#connection);
+    const request = this.#take(Number(frame.header('receipt-id')));
+    if (request === undefined) return;
+    this.#windows?.markAnswered(request);
+    if (refusal === null) {
+      request.onReceipt?.(frame);
+      request.resolve();
+    } else request.reject(refusal);
+    if (wasSearching) this.#advance();
   }
 
   /** An ERROR has arrived, after which the connection ends. `receipt`: the `receipt-id` that it names. */
   refuse(receipt: string | undefined, error: StompClientError): void {
-    const named = receipt === undefined ? undefined : this.#take(receipt.split(FRAME_MARK, 1)[0]!);
-    if (named !== undefined) return named.reject(error);
     const written = [...this.#requests.values()].filter(({ isWritten }) => isWritten);
+    const named = written.find(({ id, frames }) => Number(receipt) <= id && Number(receipt) > id - frames.length);
+    if (named !== undefined) return this.#take(named.id)?.reject(error);
     if (this.#isSearching && written.length === 1) this.#take(written[0]!.id)?.reject(error);
     this.#isSearching = this.#requests.size > 0;
   }
 
   rejectAll(error: StompClientError): void {
+    this.#windows?.stop();
     this.#timer?.cancel();
     for (const request of [...this.#requests.values()]) this.#take(request.id)?.reject(failureOf(request, error));
   }
 
-  #add(request: ClientRequest): { readonly queued: QueuedRequest; readonly done: Promise<void> } {
-    const { promise, resolve, reject } = createDeferred();
-    const id = `r-${++this.#lastId}`;
-    const waitsSinceMs = this.#timeoutMs < 0 ? 0 : this.#clock.monotonicMs();
-    const queued = { ...request, id, resolve, reject, isWritten: false, isInDoubt: false, waitsSinceMs };
-    this.#requests.set(id, queued);
-    return { queued, done: promise };
+  #add(request: ClientRequest): QueuedRequest {
+    this.#lastId += request.frames.length;
+    const queued = new QueuedRequest(this.#lastId, request);
+    if (this.#timeoutMs >= 0) queued.waitsSinceMs = this.#clock.monotonicMs();
+    this.#requests.set(queued.id, queued);
+    return queued;
   }
 
-  #take(id: string): QueuedRequest | undefined {
+  #untilAborted(request: QueuedRequest, signal: AbortSignal | undefined): Promise<void> {
+    return abortable(request.done, signal, (reason) => {
+      this.#withdraw(request);
+      return failureOf(request, new StompClientError('aborted', 'the call was aborted', reason));
+    });
+  }
+
+  #take(id: number): QueuedRequest | undefined {
     const request = this.#requests.get(id);
     this.#requests.delete(id);
     if (request !== undefined && id === this.#lastSuspect) {
@@ -154,17 +185,26 @@ export class RequestQueue {
   }
 
   /** Writes what may be written now: while searching the first request alone, otherwise all. */
-  #advance(connection: ClientConnection): void {
+  #advance(): void {
+    if (this.#connection === null) return;
     for (const request of this.#requests.values()) {
-      if (!request.isWritten) write(connection, request);
+      if (!request.isWritten) this.#dispatch(request);
       if (this.#isSearching) return;
     }
   }
 
-  #withdraw(id: string): void {
+  #dispatch(request: QueuedRequest): void {
+    if (this.#windows === null) write(this.#connection!, request);
+    else this.#windows.add(request);
+  }
+
+  #withdraw(request: QueuedRequest): void {
+    request.isWithdrawn = true;
+    // It keeps its place in a window until the broker answers.
+    if (this.#windows !== null && request.isWritten) return;
     const wasSearching = this.#isSearching;
-    this.#take(id);
-    if (wasSearching && this.#connection !== null) this.#advance(this.#connection);
+    this.#take(request.id);
+    if (wasSearching) this.#advance();
   }
 
   /** Sets the timer for the first request, which has waited longest. */
@@ -197,26 +237,7 @@ function failureOf({ isInDoubt }: QueuedRequest, error: StompClientError): Stomp
 function write(connection: ClientConnection, request: QueuedRequest): void {
   request.isWritten = true;
   request.isInDoubt = true;
-  const last = request.frames.length - 1;
-  for (const [index, { command, headers, body }] of request.frames.entries()) {
-    // Every frame has a receipt of its own, by which an ERROR can name it.
-    const receipt = index === last ? request.id : `${request.id}${FRAME_MARK}${index}`;
-    connection.write(command, [['receipt', receipt], ...headers], body);
-  }
-}
-
-interface Deferred {
-  readonly promise: Promise<void>;
-  readonly resolve: () => void;
-  readonly reject: (error: StompClientError) => void;
-}
-
-function createDeferred(): Deferred {
-  let resolve: () => void = () => {};
-  let reject: (error: StompClientError) => void = () => {};
-  const promise = new Promise<void>((resolvePromise, rejectPromise) => {
-    resolve = resolvePromise;
-    reject = rejectPromise;
-  });
-  return { promise, resolve, reject };
+  // Every frame has a receipt of its own, by which an ERROR can name it.
+  let receipt = request.id - request.frames.length;
+  for (const frame of request.frames) connection.writeWithReceipt(frame.command, ++receipt, frame.headers, frame.body);
 }

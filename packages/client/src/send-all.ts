@@ -1,11 +1,13 @@
 import { checkNotAborted, onAbort } from './abort.ts';
 import { checkOptions } from './check-arguments.ts';
 import { StompClientError } from './connection/client-error.ts';
+import { isContent } from './outgoing-message.ts';
 import type { MessageContent, MessageToSend, SendAllOptions, SendOptions } from './api.ts';
 
-type SourceItem = MessageContent | MessageToSend;
+type WrappedBody = MessageToSend<MessageContent | object>;
+type SourceItem = MessageContent | WrappedBody;
 type Messages = Iterable<SourceItem> | AsyncIterable<SourceItem>;
-type Send = (body: MessageContent, options: SendOptions) => Promise<void>;
+type Send = (body: MessageContent | object, options: SendOptions) => Promise<void>;
 
 const WINDOW = 256;
 const ABORTED = 'The client has sent no other messages.';
@@ -36,10 +38,9 @@ export async function sendAll(send: Send, messages: Messages, options: SendAllOp
   };
   try {
     for (let item = await source.next(); item !== null; item = await source.next()) {
-      const { body, ...more } = isMessage(item.value) ? item.value : { body: item.value };
       open++;
       sent++;
-      send(body, { ...more, ...forwarded }).then(settled, (error: unknown) => {
+      sendItem(send, item.value, forwarded).then(settled, (error: unknown) => {
         failure ??= error;
         source.stop();
         settled();
@@ -101,9 +102,14 @@ async function* toAsync(messages: Iterable<SourceItem>): AsyncGenerator<SourceIt
   yield* messages;
 }
 
-/** Anything else is a body, which `send` checks. */
-function isMessage(item: MessageContent | MessageToSend): item is MessageToSend {
-  return typeof item === 'object' && item !== null && 'body' in item;
+/** An object is always a message, because it could be a body with a field `body` as well. */
+function sendItem(send: Send, item: SourceItem, forwarded: SendOptions): Promise<void> {
+  if (isContent(item) || typeof item !== 'object' || item === null) return send(item, forwarded);
+  if (!('body' in item)) {
+    return Promise.reject(new StompClientError('misuse', 'sendAll: a message has no body; send an object as { body: object }'));
+  }
+  const { body, ...more } = item;
+  return send(body, { ...more, ...forwarded });
 }
 
 function checkMessages(messages: unknown): void {

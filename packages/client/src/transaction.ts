@@ -1,8 +1,8 @@
 import { StompClientError } from './connection/client-error.ts';
-import { IncomingMessage, rejectionHeaders } from './incoming-message.ts';
+import { IncomingMessage } from './incoming-message.ts';
 import type { ClientTransaction, MessageContent, NackOptions, ReceivedMessage, SendOptions } from './api.ts';
 import type { HeaderList } from './connection/client-connection.ts';
-import type { OutgoingFrame } from './request-queue.ts';
+import type { OutgoingFrame } from './outgoing-message.ts';
 
 /** An acknowledgement. Its frame depends on the connection that the transaction is committed over. */
 export interface PendingSettlement {
@@ -12,7 +12,7 @@ export interface PendingSettlement {
 }
 
 export interface TransactionPorts {
-  frameFor(destination: string, body: MessageContent, options: SendOptions): OutgoingFrame;
+  frameFor(destination: string, body: unknown, options: SendOptions): OutgoingFrame;
   commit(steps: readonly TransactionStep[]): Promise<void>;
 }
 
@@ -27,16 +27,17 @@ export class PendingTransaction implements ClientTransaction {
     this.#ports = ports;
   }
 
-  send(destination: string, body: MessageContent, options: Pick<SendOptions, 'headers' | 'duplicateId'> = {}): void {
+  send(destination: string, body: MessageContent | object, options: SendOptions = {}): void {
     this.#openSteps().push(this.#ports.frameFor(destination, body, options));
   }
 
   ack(message: ReceivedMessage): void {
-    this.#settle(message, 'ACK', []);
+    this.#openSteps().push({ message: toIncoming(message), command: 'ACK', headers: [] });
   }
 
   nack(message: ReceivedMessage, options: NackOptions = {}): void {
-    this.#settle(message, 'NACK', rejectionHeaders(options));
+    const incoming = toIncoming(message);
+    this.#openSteps().push({ message: incoming, command: 'NACK', headers: incoming.rejectionHeaders(options) });
   }
 
   async commit(): Promise<void> {
@@ -49,14 +50,13 @@ export class PendingTransaction implements ClientTransaction {
     this.#steps = null;
   }
 
-  #settle(message: ReceivedMessage, command: 'ACK' | 'NACK', headers: HeaderList): void {
-    if (!(message instanceof IncomingMessage))
-      throw new StompClientError('misuse', 'the message is not from a subscription');
-    this.#openSteps().push({ message, command, headers });
-  }
-
   #openSteps(): TransactionStep[] {
     if (this.#steps === null) throw new StompClientError('misuse', 'the transaction has ended');
     return this.#steps;
   }
+}
+
+function toIncoming(message: ReceivedMessage): IncomingMessage {
+  if (message instanceof IncomingMessage) return message;
+  throw new StompClientError('misuse', 'the message is not from a subscription');
 }

@@ -138,6 +138,7 @@ export class ClientBench {
       network,
       clock,
       randomBelow: (bound: number) => random.below(bound),
+      wallMs: () => this.nowMs,
       createId: () => 'client',
       close: async () => {},
     };

@@ -1,4 +1,4 @@
-import { FrameParser, FrameWriter, HeartBeats, StompError, transcodeHeaderBlock } from '@lockstep/stomp-server/codec';
+import { encodeUtf8, FrameParser, FrameWriter, HeartBeats, StompError } from '@lockstep/stomp-server/codec';
 import type { Command, Frame, StompVersion } from '@lockstep/stomp-server/codec';
 
 import { CLOSED_EARLY, StompClientError, WrongPortError } from './client-error.ts';
@@ -8,12 +8,6 @@ import type { BrokerAddress } from './broker-uri.ts';
 import type { BrokerEndpoint, ClientClock, ClientStream, StreamHandlers } from './streams.ts';
 
 export type HeaderList = readonly (readonly [name: string, value: string])[];
-
-/** Header lines as stored with a message: escaped for `version`, each terminated by LF. */
-export interface StoredHeaders {
-  readonly block: Uint8Array;
-  readonly version: StompVersion;
-}
 
 /** Connects to a broker over the transport of its address. */
 export type Dial = (broker: BrokerAddress, timeoutMs: number) => Promise<ClientStream>;
@@ -25,7 +19,7 @@ export interface ClientConnectionOptions {
   readonly dial?: Dial;
   readonly clock: ClientClock;
   readonly login: string | null;
-  readonly passcode: string | (() => string) | null;
+  readonly passcode: string | (() => string | Promise<string>) | null;
   /** Heart-beat interval that the client offers and requests, milliseconds; 0: none. */
   readonly heartBeatMs: number;
   /** Timeout for connecting, and again for CONNECTED, milliseconds. */
@@ -42,11 +36,14 @@ export interface ClientConnectionEvents {
   closed(error: StompClientError): void;
 }
 
+const RECEIPT = encodeUtf8('receipt');
 const LIMITS = { headerBytesMax: 1024 * 1024, headersMax: 10_000, bodyBytesMax: 256 * 1024 * 1024 };
 
 /** A client's connection to a broker, established by CONNECT, which sends and receives frames. */
 export class ClientConnection {
   readonly broker: BrokerAddress;
+  /** The passcode of the login, if a function has returned it. */
+  token: string | null = null;
   readonly #options: ClientConnectionOptions;
   readonly #connection: ClientStream;
   readonly #parser = new FrameParser(LIMITS);
@@ -115,18 +112,19 @@ export class ClientConnection {
   }
 
   /**
-   * Writes a frame. All frames of one turn are sent together. `stored` follows the other headers. The body must not
-   * change until it has been sent.
+   * Writes a frame. All frames of one turn are sent together. `stored`: header lines that follow the others, escaped
+   * for `version`. The body must not change until it has been sent.
    */
-  write(command: Command, headers: HeaderList, body?: Uint8Array, stored?: StoredHeaders): void {
-    const writer = this.#writer;
-    writer.begin(command);
-    for (const [name, value] of headers) writer.header(name, value);
-    if (stored !== undefined) writer.headerBlock(transcodeHeaderBlock(stored.block, stored.version, writer.version));
-    writer.end(body);
-    if (this.#isFlushScheduled) return;
-    this.#isFlushScheduled = true;
-    this.#options.clock.atTurnEnd(() => this.#flush());
+  write(command: Command, headers: HeaderList, body?: Uint8Array, stored?: Uint8Array): void {
+    this.#writer.begin(command);
+    this.#endFrame(headers, body, stored);
+  }
+
+  /** Like `write`, for a frame that asks for a receipt. */
+  writeWithReceipt(command: Command, receipt: number, headers: HeaderList, body?: Uint8Array): void {
+    this.#writer.begin(command);
+    this.#writer.number(RECEIPT, receipt);
+    this.#endFrame(headers, body, undefined);
   }
 
   /** Applies back-pressure: no more frames until `resume`, except those already received. */
@@ -167,6 +165,16 @@ export class ClientConnection {
   destroy(): void {
     this.#events = { frame() {}, closed() {} };
     this.#connection.destroy();
+  }
+
+  #endFrame(headers: HeaderList, body: Uint8Array | undefined, stored: Uint8Array | undefined): void {
+    const writer = this.#writer;
+    for (const header of headers) writer.header(header[0], header[1]);
+    if (stored !== undefined) writer.headerBlock(stored);
+    writer.end(body);
+    if (this.#isFlushScheduled) return;
+    this.#isFlushScheduled = true;
+    this.#options.clock.atTurnEnd(() => this.#flush());
   }
 
   #handshake(): Promise<ClientConnection> {
@@ -215,16 +223,36 @@ export class ClientConnection {
         ['heart-beat', `${heartBeatMs},${heartBeatMs}`],
       ];
       const login = this.broker.login ?? this.#options.login;
-      const passcode = this.broker.passcode ?? this.#options.passcode;
       if (login !== null) headers.push(['login', login]);
-      try {
-        if (passcode !== null) headers.push(['passcode', typeof passcode === 'function' ? passcode() : passcode]);
-      } catch (error) {
-        return fail(new StompClientError('misuse', 'connect: the function in passcode has failed', error));
-      }
-      headers.push(...((this.#options.headers ?? []) as [string, string][]));
-      this.write('CONNECT', headers);
+      const logIn = (passcode: string | null): void => {
+        if (passcode !== null) headers.push(['passcode', passcode]);
+        this.write('CONNECT', [...headers, ...(this.#options.headers ?? [])]);
+      };
+      const passcode = this.broker.passcode ?? this.#options.passcode;
+      if (typeof passcode === 'function') this.#askForToken(passcode, logIn, fail);
+      else logIn(passcode);
     });
+  }
+
+  #askForToken(
+    getToken: () => string | Promise<string>,
+    use: (token: string) => void,
+    fail: (error: StompClientError) => void,
+  ): void {
+    const failed = 'connect: the function in passcode has failed';
+    const check = (token: unknown): void => {
+      if (typeof token !== 'string') return fail(new StompClientError('misuse', `${failed}: it returned no string`));
+      this.token = token;
+      use(token);
+    };
+    try {
+      // A function that fetches a token fails while its server is down, so the client keeps trying.
+      Promise.resolve(getToken()).then(check, (error: unknown) =>
+        fail(new StompClientError('unreachable', failed, error, 'Check the source of the tokens.')),
+      );
+    } catch (error) {
+      fail(new StompClientError('misuse', failed, error));
+    }
   }
 
   #applyConnected(connected: Frame): void {
@@ -315,7 +343,7 @@ export function toClientError(frame: Frame): StompClientError {
   // ActiveMQ sends a Java stack trace, which is of no use to the reader.
   const isTrace = hint.some((text) => /^\s+at |^Caused by:/.test(text));
   const advice = isTrace ? '' : hint.join('\n').trim();
-  return new StompClientError('refused', message, undefined, advice === '' ? undefined : advice);
+  return new StompClientError('refused', message, undefined, advice || undefined, frame.header('refused') === 'temporary');
 }
 
 /**

@@ -1,9 +1,9 @@
 /**
- * - `refused`: the broker answered with an ERROR frame, whose text is in `message`
+ * - `refused`: the broker answered with an ERROR frame, whose text is in `message`, or it cannot do what the call asks
  * - `lost`: the connection broke before the answer, so it is unknown whether the request took effect
  * - `unreachable`: no broker accepted a connection within the attempts that the URI allows
  * - `untrusted`: the TLS handshake failed
- * - `timeout`: there was no connection for the `timeout` of the URI
+ * - `timeout`: there was no connection for the `timeout` of the URI, or no reply within the `timeoutMs` of a request
  * - `aborted`: the `AbortSignal` of the call has fired; its reason is in `cause`
  * - `closed`: the client has been closed, or has given up for the reason in `cause`
  * - `bad-uri`: the URI is invalid
@@ -52,11 +52,25 @@ export class StompClientError extends Error {
   readonly code: StompClientErrorCode;
   /** What to do about it. After an ERROR frame, this is the broker's own hint if it gave one. */
   readonly advice: string;
+  /** Lockstep has refused the call for a cause that passes, such as a full queue. The same call may succeed later. */
+  readonly isTemporary: boolean;
 
-  constructor(code: StompClientErrorCode, message: string, cause?: unknown, advice: string = ADVICE[code]) {
+  constructor(code: StompClientErrorCode, message: string, cause?: unknown, advice: string = ADVICE[code], isTemporary: boolean = false) {
     super(message, cause === undefined ? undefined : { cause });
     this.code = code;
     this.advice = advice;
+    this.isTemporary = isTemporary;
+  }
+}
+
+/** The handler of a request has thrown an error with this `message` and `code`. */
+export class HandlerError extends Error {
+  override readonly name = 'HandlerError';
+  readonly code: string | number | undefined;
+
+  constructor(message: string, code?: string | number) {
+    super(message);
+    this.code = code;
   }
 }
 

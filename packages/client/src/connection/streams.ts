@@ -9,6 +9,10 @@ export function describeEndpoint({ host, port }: BrokerEndpoint): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
+export const STOMP_SUBPROTOCOLS: readonly string[] = ['v12.stomp', 'v11.stomp', 'v10.stomp'];
+/** Node.js and browsers run a timer with a longer delay at once. */
+export const DELAY_MS_MAX = 0x7fffffff;
+
 /** Time as the client needs it. Callbacks never run inside the call that set them. */
 export interface ClientClock {
   /** Milliseconds since an arbitrary start. Never decreases. */

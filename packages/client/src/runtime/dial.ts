@@ -7,13 +7,10 @@ import { WebSocket } from 'ws';
 import type { ClientTlsOptions } from '../api.ts';
 import type { BrokerAddress } from '../connection/broker-uri.ts';
 import type { ResolvedHost } from '../connection/host-lookups.ts';
-import { describeEndpoint } from '../connection/streams.ts';
+import { DELAY_MS_MAX, describeEndpoint, STOMP_SUBPROTOCOLS } from '../connection/streams.ts';
 import { nameCertificateDates } from './certificate-dates.ts';
 
-const SUBPROTOCOLS = ['v12.stomp', 'v11.stomp', 'v10.stomp'];
 const MESSAGE_BYTES_MAX = 512 * 1024 * 1024;
-/** Node.js runs a timer with a longer delay at once. */
-export const DELAY_MS_MAX = 0x7fffffff;
 
 export type SocketAddress = Pick<BrokerAddress, 'transport' | 'address' | 'path'>;
 
@@ -42,7 +39,7 @@ export function dialSocket<Stream>(
     onSocket?.(socket);
     return whenConnected(socket, timeoutMs, wrapSocket);
   }
-  const webSocket = new WebSocket(`${transport}://${describeEndpoint(address)}${path}`, SUBPROTOCOLS, {
+  const webSocket = new WebSocket(`${transport}://${describeEndpoint(address)}${path}`, [...STOMP_SUBPROTOCOLS], {
     ...resolved,
     ...trustOf(tls),
     maxPayload: MESSAGE_BYTES_MAX,

@@ -6,12 +6,12 @@ import type { WebSocket } from 'ws';
 import type { ClientTlsOptions } from '../api.ts';
 import { CLOSED_EARLY, StompClientError, WrongPortError } from '../connection/client-error.ts';
 import { HostLookups } from '../connection/host-lookups.ts';
-import { describeEndpoint } from '../connection/streams.ts';
+import { DELAY_MS_MAX, describeEndpoint } from '../connection/streams.ts';
 import type { Dial } from '../connection/client-connection.ts';
 import type { ClientClock, ClientStream, ClientTimer } from '../connection/streams.ts';
 import type { ClientRuntime } from '../failover-client.ts';
 import { hasWrongDate } from './certificate-dates.ts';
-import { DELAY_MS_MAX, destroySocket, dialSocket } from './dial.ts';
+import { destroySocket, dialSocket } from './dial.ts';
 import type { SocketAddress } from './dial.ts';
 import { MessageSocketStream } from './message-socket-stream.ts';
 import { SocketStream } from './socket-stream.ts';
@@ -43,6 +43,10 @@ export class NodeRuntime implements ClientRuntime {
   constructor(tls: ClientTlsOptions, failsOver: boolean) {
     this.#tls = tls;
     this.#failsOver = failsOver;
+  }
+
+  wallMs(): number {
+    return Date.now();
   }
 
   randomBelow(bound: number): number {

@@ -1,4 +1,4 @@
-import { BLANK, COLON, EMPTY, LF, NUL, ORDINARY } from './bytes.ts';
+import { allocateBytes, BLANK, COLON, EMPTY, encodeUtf8, LF, NUL, ORDINARY, writeUtf8 } from './bytes.ts';
 import { isConnectFrame } from './command.ts';
 import { escapeText, mayNeedEscaping } from './escaping.ts';
 import type { Command } from './command.ts';
@@ -9,7 +9,7 @@ export interface FrameWriterOptions {
   readonly frameEnd?: 'nul-lf' | 'nul';
 }
 
-const RECEIPT_ID = Buffer.from('receipt-id');
+const RECEIPT_ID = encodeUtf8('receipt-id');
 const PIECE_BYTES_MIN = 256;
 const PIECE_BYTES_MAX = 64 * 1024;
 /** A longer body becomes a chunk of its own instead of being copied. */
@@ -28,7 +28,7 @@ export class FrameWriter {
   readonly #endsWithLf: boolean;
   #rule: EscapingRule = '1.0';
   #omitsEmptyValues = true;
-  #piece: Buffer = EMPTY;
+  #piece: Uint8Array = EMPTY;
   /** The offset of the first byte that is not yet in `#chunks`. */
   #start = 0;
   #at = 0;
@@ -209,7 +209,7 @@ export class FrameWriter {
     }
     const escaped = escapeText(text, this.#rule, isName);
     this.#reserve(escaped.length * 3 + 1);
-    this.#at += this.#piece.write(escaped, this.#at, 'utf8');
+    this.#at += writeUtf8(escaped, this.#piece, this.#at);
     this.#piece[this.#at++] = delimiter;
   }
 
@@ -217,7 +217,7 @@ export class FrameWriter {
   #reserve(count: number): void {
     if (this.#at + count <= this.#piece.length) return;
     this.#seal();
-    this.#piece = Buffer.allocUnsafe(Math.max(this.#nextPieceBytes, count));
+    this.#piece = allocateBytes(Math.max(this.#nextPieceBytes, count));
     this.#start = 0;
     this.#at = 0;
     this.#nextPieceBytes = Math.min(this.#nextPieceBytes * 2, PIECE_BYTES_MAX);

@@ -1,4 +1,4 @@
-import { BLANK, decodeRange, EMPTY, matchesAscii } from './bytes.ts';
+import { allocateBytes, BLANK, copyRange, decodeRange, EMPTY, matchesAscii } from './bytes.ts';
 import { unescapeText } from './escaping.ts';
 import { nameBit } from './head-scanner.ts';
 import type { Command } from './command.ts';
@@ -9,7 +9,7 @@ import type { EscapingRule, StompVersion } from './escaping.ts';
  * colon, end.
  */
 export interface FrameHead {
-  readonly bytes: Buffer;
+  readonly bytes: Uint8Array;
   readonly base: number;
   readonly lines: readonly number[];
   /** The `nameBit`s of all headers. Most headers that a session asks for are absent, and this shows it at once. */
@@ -36,7 +36,7 @@ export class Frame {
   readonly bodyLength: number;
   readonly head: FrameHead;
   readonly rule: EscapingRule;
-  readonly #bodyBytes: Buffer;
+  readonly #bodyBytes: Uint8Array;
   readonly #bodyStart: number;
 
   constructor(
@@ -44,7 +44,7 @@ export class Frame {
     version: StompVersion,
     rule: EscapingRule,
     head: FrameHead,
-    bodyBytes: Buffer,
+    bodyBytes: Uint8Array,
     bodyStart: number,
     bodyLength: number,
     hasContentLength: boolean,
@@ -74,7 +74,8 @@ export class Frame {
   /** A copy with its own bytes, which keeps no received chunk alive. */
   copy(): Frame {
     const { bytes, base, end } = this.head;
-    const copy = Buffer.concat([bytes.subarray(base, base + end), this.body]);
+    const copy = allocateBytes(end + this.bodyLength);
+    copy.set(this.body, copyRange(bytes, base, base + end, copy, 0));
     const { command, version, rule, bodyLength, hasContentLength } = this;
     return new Frame(
       command,
@@ -152,7 +153,7 @@ export class Frame {
     return this.head.isAscii || isAscii(text);
   }
 
-  #decode(bytes: Buffer, start: number, end: number): string {
+  #decode(bytes: Uint8Array, start: number, end: number): string {
     const text = decodeRange(bytes, start, end);
     return this.head.hasBackslash ? unescapeText(text, this.rule) : text;
   }

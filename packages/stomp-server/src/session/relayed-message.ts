@@ -1,6 +1,6 @@
 import { defaultPriority, noAttributes, withTimestamp } from '@lockstep/core';
 import { bareName, hasBareName, isNamedDestination, isTemporary, resemblesDeadLetterQueue } from '@lockstep/kernel';
-import { escapeText, HeaderSearch, stripHeaders } from '../codec/index.ts';
+import { escapeText, HeaderSearch, stripHeaders, transcodeHeaderBlock } from '../codec/index.ts';
 import { readSendAttributes, NOT_RELAYED } from './attributes.ts';
 import { envelopeOf, hasCountedBody, versionOf } from './message-frame.ts';
 import type { ForwardedMessage, MessageAttributes } from '@lockstep/core';
@@ -167,13 +167,14 @@ export interface RelayOptions {
   readonly rabbitReplyTo: ((replyTo: string) => string | null) | null;
 }
 
-/** A connection to another broker. `stored`: header lines as stored with a message, which follow the other headers. */
+/** A connection to another broker. `stored`: header lines that are escaped for `version`, and follow the other headers. */
 export interface RelayConnection {
+  readonly version: StompVersion;
   write(
     command: 'SEND',
     headers: readonly (readonly [name: string, value: string])[],
     body: Uint8Array,
-    stored: { readonly block: Uint8Array; readonly version: StompVersion },
+    stored: Uint8Array,
   ): void;
 }
 
@@ -212,7 +213,7 @@ export function sendRelayedMessage(connection: RelayConnection, message: Relayed
       block = removeAll(search, block, version);
     }
   }
-  connection.write('SEND', headers, body, { block, version });
+  connection.write('SEND', headers, body, transcodeHeaderBlock(block, version, connection.version));
 }
 
 /** RabbitMQ expects the remaining lifetime. An expired message still needs one, so it is at least 1 ms. */

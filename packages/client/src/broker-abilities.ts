@@ -1,0 +1,59 @@
+import { encodeUtf8, escapeText } from '@lockstep/stomp-server/codec';
+
+import { StompClientError } from './connection/client-error.ts';
+import type { ClientConnection } from './connection/client-connection.ts';
+import type { OutgoingFrame } from './outgoing-message.ts';
+
+/** Room for the header `receipt`, the command and the blank line. */
+const FRAME_OVERHEAD_BYTES = 40;
+
+/** What a broker can do, according to its CONNECTED. */
+export class BrokerAbilities {
+  readonly isLockstep: boolean;
+  /** A SEND subscribes the connection to the temporary queue in its `reply-to`. */
+  readonly subscribesToReplies: boolean;
+  readonly hasStreams: boolean;
+  /** A refused frame leaves the connection open, and frames pass a SEND that waits for a full queue. */
+  readonly continuesAfterRefusal: boolean;
+  readonly #server: string;
+  readonly #bodyBytesMax: number;
+  readonly #headerBytesMax: number;
+  readonly #headersMax: number;
+
+  constructor(connection: Pick<ClientConnection, 'connectedHeader'>) {
+    const limit = (name: string): number => Number(connection.connectedHeader(name)) || Infinity;
+    const server = connection.connectedHeader('server');
+    this.#server = server || 'this broker';
+    this.isLockstep = server.startsWith('lockstep/');
+    this.subscribesToReplies = this.isLockstep || server.startsWith('RabbitMQ/');
+    this.hasStreams = this.subscribesToReplies && !/^lockstep\/0\.[0-3]\./.test(server);
+    this.continuesAfterRefusal = connection.connectedHeader('on-refusal') === 'continue';
+    this.#bodyBytesMax = limit('max-body-bytes');
+    this.#headerBytesMax = limit('max-header-bytes');
+    this.#headersMax = limit('max-headers');
+  }
+
+  /** The error for a call that this broker would not obey. */
+  lacks(call: string, ability: string, advice: string): StompClientError {
+    return new StompClientError('refused', `${call}: ${this.#server} cannot ${ability}`, undefined, advice);
+  }
+
+  /** The broker closes the connection for a frame that exceeds its limits, so the client refuses such a frame itself. */
+  findExcess({ command, headers, body }: OutgoingFrame): StompClientError | null {
+    const bodyBytes = body?.length ?? 0;
+    if (bodyBytes > this.#bodyBytesMax) return excess(command, bodyBytes, 'bytes of body', this.#bodyBytesMax);
+    if (headers.length >= this.#headersMax) return excess(command, headers.length + 1, 'headers', this.#headersMax);
+    let bytes = FRAME_OVERHEAD_BYTES;
+    // A character takes at most three bytes.
+    for (const header of headers) bytes += (header[0].length + header[1].length) * 3 + 2;
+    if (bytes <= this.#headerBytesMax) return null;
+    bytes = FRAME_OVERHEAD_BYTES;
+    for (const text of headers.flat()) bytes += encodeUtf8(escapeText(text, '1.2', false)).length + 1;
+    return bytes > this.#headerBytesMax ? excess(command, bytes, 'bytes of headers', this.#headerBytesMax) : null;
+  }
+}
+
+function excess(command: string, count: number, unit: string, max: number): StompClientError {
+  const advice = 'Send less, or raise the limit in the section `limits` of the configuration of the broker.';
+  return new StompClientError('refused', `${command}: ${count} ${unit}, allowed are ${max}`, undefined, advice);
+}

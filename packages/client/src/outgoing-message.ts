@@ -1,0 +1,122 @@
+import { encodeUtf8 } from '@lockstep/stomp-server/codec';
+import type { ClientCommand } from '@lockstep/stomp-server/codec';
+
+import { checkDestination, checkHeader, checkMs, describeValue } from './check-arguments.ts';
+import { StompClientError } from './connection/client-error.ts';
+import type { HeaderValues, MessageContent, SendOptions } from './api.ts';
+import type { BrokerAbilities } from './broker-abilities.ts';
+import type { HeaderList } from './connection/client-connection.ts';
+
+export interface OutgoingFrame {
+  readonly command: ClientCommand;
+  /** Those of a SEND begin with `destination`, unless it is in a transaction. */
+  readonly headers: HeaderList;
+  readonly body?: Uint8Array | undefined;
+}
+
+export const NO_HEADERS: HeaderList = [];
+export const JSON_TYPE: HeaderList[number] = ['content-type', 'application/json'];
+const PERSISTENT = ['persistent', 'true'] as const;
+/** Brokers limit the size of headers. */
+const ERROR_CHARACTERS_MAX = 256;
+
+/** The SEND for a call of `send`. `ownId` is its duplicate id, unless the options name one. @throws StompClientError */
+export function messageFrame(
+  destination: string,
+  body: unknown,
+  options: SendOptions,
+  ownId: string,
+  broker: BrokerAbilities,
+): OutgoingFrame {
+  checkDestination('send', destination);
+  const given = toHeaderList(options.headers);
+  const headers: HeaderList[number][] = [['destination', destination]];
+  // ActiveMQ and RabbitMQ forget other messages when they restart.
+  if (!hasHeader(given, 'persistent')) headers.push(PERSISTENT);
+  const { duplicateId = ownId, delayMs = 0 } = options;
+  if (duplicateId !== null && !hasHeader(given, 'duplicate-id')) headers.push(['duplicate-id', duplicateId]);
+  if (delayMs !== 0) {
+    const advice = 'Send without delayMs. ActiveMQ with schedulerSupport obeys the header AMQ_SCHEDULED_DELAY.';
+    headers.push(['AMQ_SCHEDULED_DELAY', formatDelay('send', delayMs, broker, advice)]);
+  }
+  return sendFrame(headers, body, given);
+}
+
+/** A SEND with the headers `own`, which it extends, then those of the body and the `given` ones. @throws StompClientError */
+export function sendFrame(own: HeaderList[number][], body: unknown, given: HeaderList): OutgoingFrame {
+  let content = body;
+  if (!isContent(content)) {
+    content = toJson(content);
+    if (!hasHeader(given, 'content-type')) own.push(JSON_TYPE);
+  }
+  const isText = typeof content === 'string';
+  const bytes = isText ? encodeUtf8(content as string) : (content as Uint8Array);
+  // ActiveMQ takes a message without this header for text. The program may have copied it from another message.
+  if (!isText || (content as string).includes('\0') || hasHeader(given, 'content-length')) {
+    own.push(['content-length', String(bytes.length)]);
+  }
+  for (const header of given) own.push(header);
+  return { command: 'SEND', headers: own, body: bytes };
+}
+
+/** @throws StompClientError */
+export function formatDelay(call: string, delayMs: number, broker: BrokerAbilities, advice: string): string {
+  checkMs(call, 'delayMs', delayMs, 0);
+  if (!broker.isLockstep) throw broker.lacks(call, 'delay a message', advice);
+  return String(Math.ceil(delayMs));
+}
+
+/** The text of anything that a handler has thrown. */
+export function messageOfError(error: unknown): string {
+  const { message } = Object(error) as { readonly message?: unknown };
+  if (typeof message === 'string' && message !== '') return message;
+  try {
+    return typeOf(error) === 'Object' ? JSON.stringify(error) : String(error);
+  } catch {
+    return 'an error without a message';
+  }
+}
+
+/** The header of NACK with the reason. */
+export function errorHeader(error: unknown): HeaderList[number] {
+  return ['error', messageOfError(error).slice(0, ERROR_CHARACTERS_MAX)];
+}
+
+/** @throws StompClientError `misuse` */
+export function toHeaderList(headers: HeaderValues | undefined): HeaderList {
+  if (headers === undefined || headers === null) return NO_HEADERS;
+  const entries = Symbol.iterator in headers ? [...(headers as Iterable<[string, unknown]>)] : Object.entries(headers);
+  return entries.map(([name, value]) => {
+    checkHeader(name, value);
+    return [name, String(value)] as const;
+  });
+}
+
+export function hasHeader(headers: HeaderList, name: string): boolean {
+  for (const header of headers) if (header[0] === name) return true;
+  return false;
+}
+
+export function isContent(body: unknown): body is MessageContent {
+  return typeof body === 'string' || typeOf(body) === 'Uint8Array';
+}
+
+/** Test runners have several realms, each with its own classes, so `instanceof` would refuse some values. */
+function typeOf(value: unknown): string {
+  return Object.prototype.toString.call(value).slice('[object '.length, -1);
+}
+
+/** Refuses objects such as a Map, an ArrayBuffer or a promise, which would arrive as `{}`. */
+function toJson(body: unknown): string {
+  const type = typeOf(body);
+  if (type !== 'Object' && type !== 'Array') {
+    const found = typeof body === 'object' && body !== null ? `an object of the class ${type}` : describeValue(body);
+    const message = `send: the body must be a string, a Uint8Array, a plain object or an array, not ${found}`;
+    throw new StompClientError('misuse', message);
+  }
+  try {
+    return JSON.stringify(body) ?? 'null';
+  } catch (error) {
+    throw new StompClientError('misuse', `send: the body cannot be written as JSON: ${messageOfError(error)}`, error);
+  }
+}

@@ -1,0 +1,141 @@
+import { checkNotAborted, onAbort } from './abort.ts';
+import { checkDestination, checkMs, checkOptions } from './check-arguments.ts';
+import { HandlerError, StompClientError } from './connection/client-error.ts';
+import { hasHeader, sendFrame, toHeaderList } from './outgoing-message.ts';
+import { REPLY_ERROR } from './responder.ts';
+import type { ReceivedMessage, RequestOptions } from './api.ts';
+import type { BrokerAbilities } from './broker-abilities.ts';
+import type { HeaderList } from './connection/client-connection.ts';
+import type { ClientClock } from './connection/streams.ts';
+import type { IncomingMessage } from './incoming-message.ts';
+import type { OutgoingFrame } from './outgoing-message.ts';
+import type { SubmitRequest } from './request-queue.ts';
+
+interface OpenRequest {
+  /** The SEND, with the time that is left. */
+  readonly frame: () => OutgoingFrame;
+  /** Withdraws the SEND if it has no receipt yet. */
+  readonly sending: AbortController;
+  readonly end: (result: ReceivedMessage | Error) => void;
+  /** Until then, the queue of requests repeats the SEND. */
+  isConfirmed: boolean;
+}
+
+/** The queue for replies, and the id of its subscription. */
+// oxlint-disable-next-line lockstep/no-destination-literals -- all brokers know this name, and the client has no `kernel`
+export const REPLIES = '/temp-queue/lockstep-client-replies';
+const TIMEOUT_MS = 30_000;
+const MAY_HAVE_RUN = 'The handler may have run, or may still run.';
+
+/**
+ * The calls of `request` that wait for their replies. A temporary queue ends with its connection, so the next connection
+ * repeats these requests (ADR 0040).
+ */
+export class Requester {
+  readonly #clock: ClientClock;
+  readonly #submit: SubmitRequest;
+  readonly #open = new Map<string, OpenRequest>();
+  #isSubscribed = false;
+
+  constructor(clock: ClientClock, submit: SubmitRequest) {
+    this.#clock = clock;
+    this.#submit = submit;
+  }
+
+  get size(): number {
+    return this.#open.size;
+  }
+
+  /** `id` is unique among all clients. */
+  request(id: string, destination: string, body: unknown, options: RequestOptions, broker: BrokerAbilities): Promise<ReceivedMessage> {
+    return new Promise((resolve, reject) => {
+      const { timeoutMs = TIMEOUT_MS, signal } = checkRequest(destination, options);
+      const own: HeaderList[number][] = [['destination', destination], ['reply-to', REPLIES], ['correlation-id', id]];
+      const { command, headers, body: bytes } = sendFrame(own, body, toRequestHeaders(options));
+      const dueMs = this.#clock.monotonicMs() + timeoutMs;
+      // The broker drops a request whose caller no longer waits. RabbitMQ knows the lifetime by this name, too.
+      const lifetime = (): string => String(Math.max(1, Math.ceil(dueMs - this.#clock.monotonicMs())));
+      const timer = this.#clock.setTimer(timeoutMs, () => {
+        const message = `no reply from ${destination} within ${timeoutMs} ms`;
+        open.end(new StompClientError('timeout', message, undefined, `Check that a responder runs. ${MAY_HAVE_RUN}`));
+      });
+      const stopListening = onAbort(signal, () =>
+        open.end(new StompClientError('aborted', 'the call was aborted', signal!.reason, MAY_HAVE_RUN)),
+      );
+      const open: OpenRequest = {
+        frame: () => ({ command, headers: [...headers, ['expiration', lifetime()]], body: bytes }),
+        sending: new AbortController(),
+        isConfirmed: false,
+        end: (result) => {
+          if (!this.#open.delete(id)) return;
+          timer.cancel();
+          stopListening();
+          if (!open.isConfirmed) open.sending.abort();
+          if (result instanceof Error) reject(result);
+          else resolve(result);
+        },
+      };
+      this.#open.set(id, open);
+      this.#subscribe(broker, this.#submit);
+      this.#send(open, this.#submit);
+    });
+  }
+
+  /** The first reply to a request counts. */
+  deliver(reply: IncomingMessage): void {
+    const open = this.#open.get(reply.header('correlation-id') ?? '');
+    open?.end(reply.header(REPLY_ERROR) === 'true' ? toHandlerError(reply) : reply);
+  }
+
+  /** Asks again over a new connection. */
+  renew(broker: BrokerAbilities, add: SubmitRequest): void {
+    this.#isSubscribed = false;
+    if (this.#open.size > 0) this.#subscribe(broker, add);
+    for (const open of this.#open.values()) if (open.isConfirmed) this.#send(open, add);
+  }
+
+  rejectAll(error: StompClientError): void {
+    const failure = new StompClientError(error.code, error.message, error.cause, MAY_HAVE_RUN);
+    for (const open of this.#open.values()) open.end(failure);
+  }
+
+  #subscribe(broker: BrokerAbilities, submit: SubmitRequest): void {
+    if (this.#isSubscribed || broker.subscribesToReplies) return;
+    this.#isSubscribed = true;
+    const headers: HeaderList = [['id', REPLIES], ['destination', REPLIES]];
+    submit({ frames: [{ command: 'SUBSCRIBE', headers }], isRepeatable: false }).catch((error: StompClientError) => {
+      if (error.code === 'refused') this.rejectAll(error);
+    });
+  }
+
+  #send(open: OpenRequest, submit: SubmitRequest): void {
+    open.isConfirmed = false;
+    const onReceipt = (): void => void (open.isConfirmed = true);
+    submit({ frames: [open.frame()], isRepeatable: true, onReceipt }, open.sending.signal).catch(open.end);
+  }
+}
+
+function checkRequest(destination: string, options: RequestOptions): RequestOptions {
+  checkDestination('request', destination);
+  checkOptions('request', options);
+  checkMs('request', 'timeoutMs', options.timeoutMs ?? TIMEOUT_MS, 1);
+  checkNotAborted(options.signal);
+  return options;
+}
+
+/** With a duplicate id, the broker would drop the repetition of a request. */
+function toRequestHeaders(options: RequestOptions): HeaderList {
+  const headers = toHeaderList(options.headers);
+  const taken = ['reply-to', 'correlation-id', 'duplicate-id', '_AMQ_DUPL_ID'].find((name) => hasHeader(headers, name));
+  if (taken === undefined) return headers;
+  throw new StompClientError('misuse', `request: leave out the header '${taken}', which would keep the reply away`);
+}
+
+function toHandlerError(reply: IncomingMessage): HandlerError {
+  try {
+    const { message, code } = reply.json() as { readonly message: string; readonly code?: string | number };
+    return new HandlerError(message, code);
+  } catch {
+    return new HandlerError(reply.text());
+  }
+}

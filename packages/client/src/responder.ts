@@ -1,0 +1,88 @@
+import { StompClientError } from './connection/client-error.ts';
+import { isContent, JSON_TYPE, messageOfError, NO_HEADERS, sendFrame } from './outgoing-message.ts';
+import type { MessageHandler } from './api.ts';
+import type { HeaderList } from './connection/client-connection.ts';
+import type { IncomingMessage } from './incoming-message.ts';
+import type { OutgoingFrame } from './outgoing-message.ts';
+import type { JobOutcome, JobRunner, JobWorker } from './job-worker.ts';
+
+export interface ResponderPorts {
+  readonly send: (frame: OutgoingFrame) => Promise<void>;
+  /** Resolves after that time, or when the client closes. */
+  readonly pause: (ms: number) => Promise<void>;
+  readonly report: JobRunner['report'];
+}
+
+/** Marks a reply whose body is `{ "message": …, "code": … }` of an error. */
+export const REPLY_ERROR = 'reply-error';
+const FULL_QUEUE_PAUSE_MS = 1000;
+
+/** Runs the handler of `respond`. A request is acknowledged only when the broker has its reply. */
+export class Responder implements JobRunner {
+  readonly report: JobRunner['report'];
+  readonly #handler: MessageHandler;
+  readonly #ports: ResponderPorts;
+
+  constructor(handler: MessageHandler, ports: ResponderPorts) {
+    this.#handler = handler;
+    this.#ports = ports;
+    this.report = ports.report;
+  }
+
+  async run(request: IncomingMessage, worker: JobWorker): Promise<JobOutcome> {
+    const expectsReply = Boolean(request.header('reply-to'));
+    let reply: OutgoingFrame;
+    try {
+      const result = await this.#handler(request);
+      if (!expectsReply) return 'done';
+      reply = resultReply(request, result);
+    } catch (error) {
+      this.report(error, request);
+      if (!expectsReply) return { requeue: false, error: messageOfError(error) };
+      reply = errorReply(request, error);
+    }
+    // The handler has returned the request to its queue, and a later attempt answers it.
+    if (request.isRejected) return 'done';
+    try {
+      return await this.#send(reply, worker);
+    } catch (error) {
+      if ((error as StompClientError).code !== 'refused') return 'left';
+      this.report(error, request);
+      // The caller can still learn that its reply was too large.
+      await this.#ports.send(errorReply(request, error)).catch(() => {});
+      return { requeue: false, error };
+    }
+  }
+
+  /** Waits for a full reply queue without a NACK, which would count as a failed delivery. */
+  async #send(reply: OutgoingFrame, worker: JobWorker): Promise<JobOutcome> {
+    for (;;) {
+      try {
+        await this.#ports.send(reply);
+        return 'done';
+      } catch (error) {
+        if (!(error instanceof StompClientError && error.isTemporary)) throw error;
+      }
+      if (worker.isStopping) return 'left';
+      await this.#ports.pause(FULL_QUEUE_PAUSE_MS);
+    }
+  }
+}
+
+function resultReply(request: IncomingMessage, result: unknown): OutgoingFrame {
+  if (isContent(result) || (typeof result === 'object' && result !== null)) return replyTo(request, result, NO_HEADERS);
+  return replyTo(request, JSON.stringify(result) ?? 'null', [JSON_TYPE]);
+}
+
+function errorReply(request: IncomingMessage, error: unknown): OutgoingFrame {
+  const { code } = Object(error) as { readonly code?: unknown };
+  const body = { message: messageOfError(error), code: ['string', 'number'].includes(typeof code) ? code : undefined };
+  return replyTo(request, body, [[REPLY_ERROR, 'true']]);
+}
+
+function replyTo(request: IncomingMessage, body: unknown, headers: HeaderList): OutgoingFrame {
+  const own: HeaderList[number][] = [['destination', request.header('reply-to')!]];
+  const id = request.header('correlation-id');
+  if (id !== undefined) own.push(['correlation-id', id]);
+  return sendFrame(own, body, headers);
+}
