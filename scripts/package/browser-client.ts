@@ -10,5 +10,5 @@ export const browserClient: BuildOptions = {
   // Removes the branches for Node.js from the codec. Some bundlers add a polyfill when they see the name.
   transform: { target: 'es2022', define: { 'typeof Buffer': '"undefined"' } },
   treeshake: { moduleSideEffects: false },
-  output: { dir: 'build/browser', cleanDir: true, format: 'esm', minify: true },
+  output: { dir: 'build/browser', cleanDir: true, format: 'esm', minify: true, comments: false },
 };

@@ -1,7 +1,7 @@
 import { encodeUtf8, escapeText } from '@lockstep/stomp-server/codec';
 
 import { StompClientError } from './connection/client-error.ts';
-import type { ClientConnection } from './connection/client-connection.ts';
+import type { ProgramConnection } from './connection/client-connection.ts';
 import type { OutgoingFrame } from './outgoing-message.ts';
 
 /** Room for the header `receipt`, the command and the blank line. */
@@ -20,7 +20,7 @@ export class BrokerAbilities {
   readonly #headerBytesMax: number;
   readonly #headersMax: number;
 
-  constructor(connection: Pick<ClientConnection, 'connectedHeader'>) {
+  constructor(connection: Pick<ProgramConnection, 'connectedHeader'>) {
     const limit = (name: string): number => Number(connection.connectedHeader(name)) || Infinity;
     const server = connection.connectedHeader('server');
     this.#server = server || 'this broker';

@@ -1,9 +1,10 @@
 import { parseBrokerUri } from './connection/broker-uri.ts';
 import { ClientConnection } from './connection/client-connection.ts';
 import { StompClientError, UNREACHABLE } from './connection/client-error.ts';
+import { FrameReader } from './connection/frame-reader.ts';
 import { describeEndpoint } from './connection/streams.ts';
 import type { BrokerAddress, BrokerUri } from './connection/broker-uri.ts';
-import type { ClientConnectionOptions } from './connection/client-connection.ts';
+import type { ClientConnectionOptions, ProgramConnection } from './connection/client-connection.ts';
 
 /** A connection that breaks sooner counts as a failed attempt, so that the delays go on growing. */
 const SHORT_CONNECTION_MS = 1000;
@@ -64,7 +65,7 @@ export class BrokerConnector {
    * Resolves to a new connection. @throws StompClientError (as rejection) after the last attempt, or with `closed`
    * after `stop`
    */
-  async connect(): Promise<ClientConnection> {
+  async connect(): Promise<ProgramConnection> {
     const isFirst = this.#last === null;
     if (!isFirst) {
       this.#startReconnecting();
@@ -93,12 +94,12 @@ export class BrokerConnector {
     this.#delayMs = this.#uri.initialReconnectDelayMs;
   }
 
-  async #tryAll(): Promise<ClientConnection | StompClientError> {
+  async #tryAll(): Promise<ProgramConnection | StompClientError> {
     let failure = new StompClientError('unreachable', 'no address');
     for (const broker of this.#orderedBrokers()) {
       this.#checkStopped();
       try {
-        const connection = await ClientConnection.open(broker, this.#ports.connection);
+        const connection = await ClientConnection.open(broker, this.#ports.connection, new FrameReader());
         if (this.#isStopped) connection.destroy();
         this.#checkStopped();
         this.#remember(connection);
@@ -118,7 +119,7 @@ export class BrokerConnector {
     if (this.#isStopped) throw new StompClientError('closed', 'the client has been closed');
   }
 
-  #remember(connection: ClientConnection): void {
+  #remember(connection: ProgramConnection): void {
     this.#last = connection.broker;
     this.#connectedAtMs = this.#ports.connection.clock.monotonicMs();
     this.#refusals = 0;
@@ -166,7 +167,7 @@ function describeFailure({ message, cause }: StompClientError): string {
  * The addresses in the `failover` header of Lockstep's CONNECTED that have the transport, path and login of this
  * connection.
  */
-function brokersTold(connection: ClientConnection): readonly BrokerAddress[] {
+function brokersTold(connection: ProgramConnection): readonly BrokerAddress[] {
   const told = connection.connectedHeader('failover');
   if (told === '') return [];
   const { transport, path, login, passcode } = connection.broker;

@@ -1,5 +1,3 @@
-import type { Frame } from '@lockstep/stomp-server/codec';
-
 import { checkDestination } from './check-arguments.ts';
 import { StompClientError } from './connection/client-error.ts';
 import { readOffset } from './incoming-message.ts';
@@ -8,8 +6,8 @@ import { MessageStream } from './message-stream.ts';
 import { abortable, checkNotAborted, onAbort } from './abort.ts';
 import type { SubscribeOptions } from './api.ts';
 import type { HeaderList } from './connection/client-connection.ts';
+import type { ReceivedFrame } from './connection/frame-reader.ts';
 import type { ClientClock } from './connection/streams.ts';
-import type { IncomingMessage } from './incoming-message.ts';
 import type { AcknowledgedBy } from './message-stream.ts';
 import type { OutgoingFrame } from './outgoing-message.ts';
 import type { ClientRequest } from './request-queue.ts';
@@ -72,7 +70,7 @@ export class ClientSubscriptions {
     stream.isReader = headers.some(
       ([name, value]) => name === OFFSET || (name === 'x-queue-type' && value === 'stream'),
     );
-    const onReceipt = (receipt: Frame): void =>
+    const onReceipt = (receipt: ReceivedFrame): void =>
       stream.handleReceipt(readOffset(receipt), receipt.header(ORIGIN) ?? null, receipt.header('gap') === 'true');
     const request = { frames: [{ command: 'SUBSCRIBE', headers }], isRepeatable: true, onReceipt } as const;
     const stopListening = onAbort(signal, () => stream.stop());

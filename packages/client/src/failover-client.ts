@@ -1,5 +1,3 @@
-import type { Frame } from '@lockstep/stomp-server/codec';
-
 import { abortable, checkNotAborted } from './abort.ts';
 import { BrokerAbilities } from './broker-abilities.ts';
 import { BrokerConnector } from './broker-connector.ts';
@@ -18,7 +16,8 @@ import { sendAll } from './send-all.ts';
 import { TokenRenewal } from './token-renewal.ts';
 import { PendingTransaction } from './transaction.ts';
 import type * as api from './api.ts';
-import type { ClientConnection, ClientConnectionOptions, HeaderList } from './connection/client-connection.ts';
+import type { ProgramConnection, ClientConnectionOptions, HeaderList } from './connection/client-connection.ts';
+import type { ReceivedFrame } from './connection/frame-reader.ts';
 import type { MessageSettler } from './incoming-message.ts';
 import type { AcknowledgedBy, MessageStream } from './message-stream.ts';
 import type { OutgoingFrame } from './outgoing-message.ts';
@@ -59,7 +58,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
   readonly #workers: ClientWorkers;
   readonly #id: string;
   #tokenRenewal: TokenRenewal | null = null;
-  #connection: ClientConnection | null = null;
+  #connection: ProgramConnection | null = null;
   /** Counts the connections. */
   #epoch = 0;
   #lastId = 0;
@@ -292,7 +291,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     return `${kind}-${++this.#lastId}`;
   }
 
-  #use(connection: ClientConnection): void {
+  #use(connection: ProgramConnection): void {
     if (this.#isClosed) return connection.destroy();
     this.#connection = connection;
     this.#isPaused = false;
@@ -311,7 +310,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     });
   }
 
-  #renewTokens({ token }: ClientConnection): void {
+  #renewTokens({ token }: ProgramConnection): void {
     const { passcode } = this.#options;
     if (token === null || typeof passcode !== 'function' || !this.broker.isLockstep) return;
     this.#tokenRenewal = new TokenRenewal(token, {
@@ -322,7 +321,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     });
   }
 
-  #handleFrame(frame: Frame): void {
+  #handleFrame(frame: ReceivedFrame): void {
     if (frame.command === 'RECEIPT') this.#requests.answer(frame, null);
     else if (frame.command === 'MESSAGE') this.#deliver(frame);
     else if (this.broker.continuesAfterRefusal && frame.header('refused') !== undefined) {
@@ -336,7 +335,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     this.#controlFlow();
   }
 
-  #deliver(frame: Frame): void {
+  #deliver(frame: ReceivedFrame): void {
     const id = frame.header('subscription') ?? '';
     const stream = this.#subscriptions.get(id);
     if (stream !== undefined) stream.push(new IncomingMessage(frame, stream, this.#epoch, this));

@@ -1,10 +1,9 @@
-import type { Frame } from '@lockstep/stomp-server/codec';
-
 import { checkOptions } from './check-arguments.ts';
 import { StompClientError } from './connection/client-error.ts';
 import { errorHeader, formatDelay, NO_HEADERS, toHeaderList } from './outgoing-message.ts';
 import type { BrokerAbilities } from './broker-abilities.ts';
 import type { HeaderList } from './connection/client-connection.ts';
+import type { ReceivedFrame } from './connection/frame-reader.ts';
 import type { NackOptions, ReceivedMessage } from './api.ts';
 
 /** Acknowledges messages over the connection that delivered them. */
@@ -25,7 +24,7 @@ const utf8 = new TextDecoder();
 
 /** A MESSAGE frame. Its headers are decoded when they are first read. */
 export class IncomingMessage implements ReceivedMessage {
-  readonly #frame: Frame;
+  readonly #frame: ReceivedFrame;
   readonly #settler: MessageSettler;
   #headers: ReadonlyMap<string, string> | null = null;
   #settled: Promise<boolean> | null = null;
@@ -37,7 +36,7 @@ export class IncomingMessage implements ReceivedMessage {
   /** Its number among the messages that the program has taken from the subscription; 0 once it is settled. */
   ordinal = 0;
 
-  constructor(frame: Frame, source: MessageSource, epoch: number, settler: MessageSettler) {
+  constructor(frame: ReceivedFrame, source: MessageSource, epoch: number, settler: MessageSettler) {
     this.#frame = frame;
     this.source = source;
     this.epoch = epoch;
@@ -140,7 +139,7 @@ export class IncomingMessage implements ReceivedMessage {
   }
 }
 
-export function readOffset(frame: Frame): number | null {
+export function readOffset(frame: ReceivedFrame): number | null {
   const text = frame.header('x-stream-offset');
   return text !== undefined && /^\d{1,16}$/.test(text) ? Number(text) : null;
 }

@@ -1,10 +1,9 @@
-import type { Frame } from '@lockstep/stomp-server/codec';
-
 import { abortable } from './abort.ts';
 import { IN_DOUBT, NOT_SENT, StompClientError } from './connection/client-error.ts';
 import { SendWindows } from './send-windows.ts';
 import type { BrokerAbilities } from './broker-abilities.ts';
-import type { ClientConnection } from './connection/client-connection.ts';
+import type { ProgramConnection } from './connection/client-connection.ts';
+import type { ReceivedFrame } from './connection/frame-reader.ts';
 import type { ClientClock, ClientTimer } from './connection/streams.ts';
 import type { OutgoingFrame } from './outgoing-message.ts';
 
@@ -14,7 +13,7 @@ export interface ClientRequest {
   /** Whether the frames mean the same over another connection. */
   readonly isRepeatable: boolean;
   /** Sees the RECEIPT before the frames that follow it. */
-  readonly onReceipt?: (receipt: Frame) => void;
+  readonly onReceipt?: (receipt: ReceivedFrame) => void;
 }
 
 class QueuedRequest {
@@ -30,6 +29,8 @@ class QueuedRequest {
   isWritten = false;
   /** Written over any connection, so that the broker may have received it. */
   isInDoubt = false;
+  /** Written over several connections. */
+  isRepeated = false;
   /** The program has aborted it. */
   isWithdrawn = false;
   /** Since when it has been without a connection. */
@@ -60,7 +61,7 @@ export class RequestQueue {
   readonly #clock: ClientClock;
   readonly #timeoutMs: number;
   #requests = new Map<number, QueuedRequest>();
-  #connection: ClientConnection | null = null;
+  #connection: ProgramConnection | null = null;
   /** Null unless the broker lets frames pass a SEND that waits. */
   #windows: SendWindows<QueuedRequest> | null = null;
   #lastId = 0;
@@ -101,7 +102,7 @@ export class RequestQueue {
   }
 
   /** A new connection: writes first what `renew` adds, then all earlier requests again. */
-  resume(connection: ClientConnection, broker: BrokerAbilities, renew: (add: SubmitRequest) => void): void {
+  resume(connection: ProgramConnection, broker: BrokerAbilities, renew: (add: SubmitRequest) => void): void {
     this.#timer?.cancel();
     const earlier = this.#requests;
     this.#requests = new Map();
@@ -132,7 +133,7 @@ export class RequestQueue {
    * A RECEIPT has arrived, or an ERROR that leaves the connection open. Those for the first frames of a transaction are
    * ignored, because the answer to its COMMIT repeats a refusal.
    */
-  answer(frame: Frame, refusal: StompClientError | null): void {
+  answer(frame: ReceivedFrame, refusal: StompClientError | null): void {
     const wasSearching = this.#isSearching;
     const request = this.#take(Number(frame.header('receipt-id')));
     if (request === undefined) return;
@@ -140,7 +141,7 @@ export class RequestQueue {
     if (refusal === null) {
       request.onReceipt?.(frame);
       request.resolve();
-    } else request.reject(refusal);
+    } else request.reject(refusalOf(request, refusal));
     if (wasSearching) this.#advance();
   }
 
@@ -234,8 +235,15 @@ function failureOf({ isInDoubt }: QueuedRequest, error: StompClientError): Stomp
   return code === 'lost' ? new StompClientError(code, message, cause, NOT_SENT) : error;
 }
 
-function write(connection: ClientConnection, request: QueuedRequest): void {
+/** A queue can be too full for a repetition, although it has the first copy. */
+function refusalOf({ isRepeated }: QueuedRequest, refusal: StompClientError): StompClientError {
+  if (!isRepeated || !refusal.isTemporary) return refusal;
+  return new StompClientError('refused', refusal.message, undefined, IN_DOUBT, true);
+}
+
+function write(connection: ProgramConnection, request: QueuedRequest): void {
   request.isWritten = true;
+  request.isRepeated = request.isInDoubt;
   request.isInDoubt = true;
   // Every frame has a receipt of its own, by which an ERROR can name it.
   let receipt = request.id - request.frames.length;

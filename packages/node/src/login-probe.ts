@@ -1,5 +1,5 @@
 import type { Clock, Network, NodeId } from '@lockstep/kernel';
-import { ClientConnection, parseBrokerUri, StompClientError } from '@lockstep/client/connection';
+import { openNodeConnection, parseBrokerUri, StompClientError } from '@lockstep/client/connection';
 
 const timeoutMs = 1000;
 /** Configurations rarely change, and each probe adds a line to the other node's log. */
@@ -48,7 +48,7 @@ export class LoginProbe {
     if (broker === undefined) return null;
     const options = { network, clock, login: null, passcode: null, heartBeatMs: 0, connectTimeoutMs: timeoutMs };
     try {
-      const connection = await ClientConnection.open(broker, options);
+      const connection = await openNodeConnection(broker, options);
       connection.destroy();
       return false;
     } catch (error) {

@@ -1,11 +1,15 @@
-import { encodeUtf8, FrameParser, FrameWriter, HeartBeats, StompError } from '@lockstep/stomp-server/codec';
+import { encodeUtf8, FrameWriter, HeartBeats, StompError } from '@lockstep/stomp-server/codec';
 import type { Command, Frame, StompVersion } from '@lockstep/stomp-server/codec';
 
 import { CLOSED_EARLY, StompClientError, WrongPortError } from './client-error.ts';
 import { LookupError } from './host-lookups.ts';
 import { describeEndpoint } from './streams.ts';
 import type { BrokerAddress } from './broker-uri.ts';
+import type { FrameSource, ReceivedFrame } from './frame-reader.ts';
 import type { BrokerEndpoint, ClientClock, ClientStream, StreamHandlers } from './streams.ts';
+
+/** The connection of a program. */
+export type ProgramConnection = ClientConnection<ReceivedFrame>;
 
 export type HeaderList = readonly (readonly [name: string, value: string])[];
 
@@ -30,38 +34,38 @@ export interface ClientConnectionOptions {
   readonly headers?: HeaderList;
 }
 
-export interface ClientConnectionEvents {
-  frame(frame: Frame): void;
+export interface ClientConnectionEvents<Parsed> {
+  frame(frame: Parsed): void;
   /** The last call, made once. Not called after `destroy`. */
   closed(error: StompClientError): void;
 }
 
 const RECEIPT = encodeUtf8('receipt');
-const LIMITS = { headerBytesMax: 1024 * 1024, headersMax: 10_000, bodyBytesMax: 256 * 1024 * 1024 };
 
 /** A client's connection to a broker, established by CONNECT, which sends and receives frames. */
-export class ClientConnection {
+export class ClientConnection<Parsed extends ReceivedFrame = Frame> {
   readonly broker: BrokerAddress;
   /** The passcode of the login, if a function has returned it. */
   token: string | null = null;
   readonly #options: ClientConnectionOptions;
   readonly #connection: ClientStream;
-  readonly #parser = new FrameParser(LIMITS);
+  readonly #parser: FrameSource<Parsed>;
   readonly #writer: FrameWriter;
-  #events: ClientConnectionEvents;
+  #events: ClientConnectionEvents<Parsed>;
   #heartBeats: HeartBeats | null = null;
   #isFlushScheduled = false;
   #isCongested = false;
   #drainWaiters: (() => void)[] = [];
   #isClosed = false;
   /** Frames received between CONNECTED and `listen`. */
-  readonly #earlyFrames: Frame[] = [];
+  readonly #earlyFrames: Parsed[] = [];
   #closeError: StompClientError | null = null;
   /** Receives all events after `release`. */
   #successor: StreamHandlers | null = null;
-  #connected: Frame | null = null;
+  #connected: readonly (readonly [string, string])[] = [];
 
-  private constructor(broker: BrokerAddress, connection: ClientStream, options: ClientConnectionOptions) {
+  private constructor(broker: BrokerAddress, connection: ClientStream, options: ClientConnectionOptions, parser: FrameSource<Parsed>) {
+    this.#parser = parser;
     this.broker = broker;
     this.#connection = connection;
     this.#writer = new FrameWriter({ frameEnd: connection.writeMessage === undefined ? 'nul-lf' : 'nul' });
@@ -73,7 +77,7 @@ export class ClientConnection {
    * Resolves when the broker has answered CONNECTED. @throws StompClientError (as rejection): `refused` or
    * `unreachable`
    */
-  static async open(broker: BrokerAddress, options: ClientConnectionOptions): Promise<ClientConnection> {
+  static async open<Parsed extends ReceivedFrame>(broker: BrokerAddress, options: ClientConnectionOptions, parser: FrameSource<Parsed>): Promise<ClientConnection<Parsed>> {
     const where = describeEndpoint(broker.address);
     let connection: ClientStream;
     const { network, dial, connectTimeoutMs } = options;
@@ -92,7 +96,7 @@ export class ClientConnection {
       }
       throw new StompClientError('unreachable', `${where} is not reachable`, error);
     }
-    return new ClientConnection(broker, connection, options).#handshake();
+    return new ClientConnection(broker, connection, options, parser).#handshake();
   }
 
   get version(): StompVersion {
@@ -101,11 +105,11 @@ export class ClientConnection {
 
   /** The value of that header in CONNECTED; empty if absent. */
   connectedHeader(name: string): string {
-    return this.#connected?.header(name) ?? '';
+    return this.#connected.find((header) => header[0] === name)?.[1] ?? '';
   }
 
   /** Sets the event handlers, and delivers the frames that have arrived since CONNECTED. */
-  listen(events: ClientConnectionEvents): void {
+  listen(events: ClientConnectionEvents<Parsed>): void {
     this.#events = events;
     for (const frame of this.#earlyFrames.splice(0)) events.frame(frame);
     if (this.#closeError !== null) events.closed(this.#closeError);
@@ -177,7 +181,7 @@ export class ClientConnection {
     this.#options.clock.atTurnEnd(() => this.#flush());
   }
 
-  #handshake(): Promise<ClientConnection> {
+  #handshake(): Promise<ClientConnection<Parsed>> {
     const { clock, connectTimeoutMs, heartBeatMs } = this.#options;
     const where = describeEndpoint(this.broker.address);
     return new Promise((resolve, reject) => {
@@ -255,8 +259,8 @@ export class ClientConnection {
     }
   }
 
-  #applyConnected(connected: Frame): void {
-    this.#connected = connected.copy();
+  #applyConnected(connected: Parsed): void {
+    this.#connected = connected.headers();
     const version = connected.header('version');
     const agreed: StompVersion = version === '1.1' || version === '1.2' ? version : '1.0';
     this.#parser.version = agreed;
@@ -334,7 +338,7 @@ export class ClientConnection {
 }
 
 /** Converts an ERROR frame into an error. Any other frame is a protocol violation. */
-export function toClientError(frame: Frame): StompClientError {
+export function toClientError(frame: ReceivedFrame): StompClientError {
   if (frame.command !== 'ERROR') return new StompClientError('refused', `unexpected frame ${frame.command}`);
   const [line = '', ...hint] = new TextDecoder().decode(frame.body).trim().split('\n');
   const message = refusalText(frame.header('message') ?? '', line);

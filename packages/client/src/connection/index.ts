@@ -5,8 +5,9 @@
 export { parseBrokerUri } from './broker-uri.ts';
 export type { BrokerAddress } from './broker-uri.ts';
 export { describeWrongDate, hasWrongDate, nameCertificateDates } from '../runtime/certificate-dates.ts';
-export { ClientConnection, toClientError } from './client-connection.ts';
-export type { Dial, HeaderList } from './client-connection.ts';
+export { toClientError } from './client-connection.ts';
+export type { ClientConnection, Dial, HeaderList } from './client-connection.ts';
 export { StompClientError, WrongPortError } from './client-error.ts';
 export { HostLookups, LookupError } from './host-lookups.ts';
 export type { ResolvedHost } from './host-lookups.ts';
+export { openNodeConnection } from './node-connection.ts';

@@ -1,5 +1,5 @@
-import { ClientConnection, parseBrokerUri, StompClientError } from '@lockstep/client/connection';
-import type { BrokerAddress } from '@lockstep/client/connection';
+import { openNodeConnection, parseBrokerUri, StompClientError } from '@lockstep/client/connection';
+import type { BrokerAddress, ClientConnection } from '@lockstep/client/connection';
 import type { ForwardedMessage } from '@lockstep/core';
 import { Bridge, BridgeMemory } from '@lockstep/federation';
 import type { DrainedQueue, LocalStore } from '@lockstep/federation';
@@ -155,7 +155,7 @@ export async function dialLink(
   let failure = new Error("the link's URI has no address");
   for (const broker of only === undefined ? orderAddresses(link.uri, ports.random) : [only]) {
     try {
-      return await ClientConnection.open(broker, options);
+      return await openNodeConnection(broker, options);
     } catch (error) {
       if (!(error instanceof StompClientError)) throw error;
       const address = formatAddress(broker.address);

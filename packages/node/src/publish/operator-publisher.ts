@@ -1,7 +1,7 @@
 import type { Address, Clock, Connection } from '@lockstep/kernel';
-import { ClientConnection, parseBrokerUri, StompClientError, toClientError } from '@lockstep/client/connection';
+import { openNodeConnection, parseBrokerUri, StompClientError, toClientError } from '@lockstep/client/connection';
 import { fullAccess } from '@lockstep/stomp-server';
-import type { BrokerAddress } from '@lockstep/client/connection';
+import type { BrokerAddress, ClientConnection } from '@lockstep/client/connection';
 import type { Access, AccessControl } from '@lockstep/stomp-server';
 
 import { createConnectionPair } from './create-connection-pair.ts';
@@ -63,7 +63,7 @@ export class OperatorPublisher {
     const options = { network: { connect }, clock, login: null, passcode: null, heartBeatMs: 0, connectTimeoutMs };
     let client: ClientConnection | null = null;
     try {
-      client = await ClientConnection.open(localNode, options);
+      client = await openNodeConnection(localNode, options);
       client.write('SEND', [['destination', destination], ['receipt', 'sent'], ...headers], body);
       await untilReceipt(client);
       client.write('DISCONNECT', []);

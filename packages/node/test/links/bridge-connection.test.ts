@@ -2,7 +2,8 @@ import { noAttributes } from '@lockstep/core';
 import type { ForwardedMessage } from '@lockstep/core';
 import type { LinkMessage } from '@lockstep/federation';
 import type { Clock } from '@lockstep/kernel';
-import { ClientConnection, parseBrokerUri } from '@lockstep/client/connection';
+import { openNodeConnection, parseBrokerUri } from '@lockstep/client/connection';
+import type { ClientConnection } from '@lockstep/client/connection';
 import t from 'tap';
 
 import { LinkConnector } from '../../src/links/link-connector.ts';
@@ -57,7 +58,7 @@ class Bench {
     const clock = this.#clock;
     const dial = async (): Promise<ClientConnection> => {
       const connection = new FakeConnection();
-      const opening = ClientConnection.open(parseBrokerUri(settings.uri).brokers[0]!, {
+      const opening = openNodeConnection(parseBrokerUri(settings.uri).brokers[0]!, {
         network: { connect: async () => connection },
         clock,
         login: null,

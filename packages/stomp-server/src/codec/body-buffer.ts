@@ -1,5 +1,5 @@
 import { withHeadroom } from '@lockstep/kernel';
-import { allocateBytes, copyRange, EMPTY } from './bytes.ts';
+import { EMPTY } from './bytes.ts';
 
 /** The memory that a body may take before any of it has arrived. */
 const FIRST_BYTES = 64 * 1024;
@@ -17,10 +17,10 @@ export class BodyBuffer {
   readonly #length: number;
   readonly #headroomBytes: number;
   /** The headroom and the body; null while the received bytes are in `#pieces` and `#block`. */
-  #memory: Uint8Array | null = null;
+  #memory: Buffer | null = null;
   #pieces: Uint8Array[] = [];
   /** Begins with the `#blockBytes` that follow the pieces. */
-  #block: Uint8Array = EMPTY;
+  #block: Buffer = EMPTY;
   #blockBytes = 0;
 
   constructor(length: number, headroomBytes: number) {
@@ -29,11 +29,11 @@ export class BodyBuffer {
   }
 
   /** Takes the bytes of `[from, to)` that belong to the body, which must not change. Returns their number. */
-  append(bytes: Uint8Array, from: number, to: number): number {
+  append(bytes: Buffer, from: number, to: number): number {
     const count = Math.min(to - from, this.#length - this.receivedBytes);
     if (this.#memory === null && this.#allowedAfter(count) >= this.#length) this.#allocate();
     if (this.#memory === null) this.#keep(bytes.subarray(from, from + count));
-    else copyRange(bytes, from, from + count, this.#memory, this.#headroomBytes + this.receivedBytes);
+    else bytes.copy(this.#memory, this.#headroomBytes + this.receivedBytes, from, from + count);
     this.receivedBytes += count;
     return count;
   }
@@ -54,7 +54,7 @@ export class BodyBuffer {
   }
 
   #allocate(): void {
-    const memory = allocateBytes(this.#headroomBytes + this.#length, true);
+    const memory = Buffer.allocUnsafeSlow(this.#headroomBytes + this.#length);
     this.#endPiece();
     let at = this.#headroomBytes;
     for (const piece of this.#pieces) {
@@ -67,7 +67,7 @@ export class BodyBuffer {
   }
 
   /** A piece is kept in place only if it fills most of its memory. */
-  #keep(piece: Uint8Array): void {
+  #keep(piece: Buffer): void {
     if (piece.length >= KEPT_PIECE_BYTES_MIN && piece.length * 3 >= piece.buffer.byteLength * 2) {
       this.#endPiece();
       this.#pieces.push(piece);
@@ -76,10 +76,10 @@ export class BodyBuffer {
     for (let at = 0; at < piece.length;) {
       if (this.#blockBytes === this.#block.length) {
         this.#endPiece();
-        this.#block = allocateBytes(BLOCK_BYTES, true);
+        this.#block = Buffer.allocUnsafeSlow(BLOCK_BYTES);
       }
-      const copied = Math.min(piece.length - at, this.#block.length - this.#blockBytes);
-      this.#blockBytes = copyRange(piece, at, at + copied, this.#block, this.#blockBytes);
+      const copied = piece.copy(this.#block, this.#blockBytes, at);
+      this.#blockBytes += copied;
       at += copied;
     }
   }

@@ -11,29 +11,21 @@ export const ORDINARY: Uint8Array = Uint8Array.from({ length: 256 }, (_, octet) 
   octet > 0x7f || [NUL, LF, CR, COLON, BACKSLASH].includes(octet) ? 0 : 1,
 );
 
-/** The client also runs in browsers, which have no Buffer. Parser and writer reach it only through this file. */
+/** The client also runs in browsers, which have no Buffer. The writer and the client reach it through these functions. */
 const HAS_BUFFER = typeof Buffer === 'function';
 const encoder = /* @__PURE__ */ new TextEncoder();
 const decoder = /* @__PURE__ */ new TextDecoder('utf-8', { ignoreBOM: true });
 
-/** Memory with any content. Small sizes share a pool unless `isOwn`. Like all functions here, a Buffer in Node.js. */
-export function allocateBytes(size: number, isOwn: boolean = false): Uint8Array {
-  if (!HAS_BUFFER) return new Uint8Array(size);
-  return isOwn ? Buffer.allocUnsafeSlow(size) : Buffer.allocUnsafe(size);
+/** Memory with any content. */
+export function allocateBytes(size: number): Uint8Array {
+  return HAS_BUFFER ? Buffer.allocUnsafe(size) : new Uint8Array(size);
 }
 
-export const EMPTY: Uint8Array = allocateBytes(0);
+export const EMPTY: Buffer = allocateBytes(0) as Buffer;
 
 /** The same memory, with the fastest search and decoding that the platform has. */
 export function asNative(bytes: Uint8Array): Uint8Array {
   return HAS_BUFFER ? asBuffer(bytes) : bytes;
-}
-
-/** A copy of `[from, to)`. */
-export function sliceBytes(bytes: Uint8Array, from: number, to: number): Uint8Array {
-  const copy = allocateBytes(to - from);
-  copy.set(bytes.subarray(from, to));
-  return copy;
 }
 
 export function encodeUtf8(text: string): Uint8Array {
@@ -62,7 +54,7 @@ export function matchesBytes(bytes: Uint8Array, start: number, expected: Uint8Ar
   return true;
 }
 
-/** Decodes UTF-8 in memory of `asNative` or `allocateBytes`. Invalid bytes become U+FFFD. */
+/** Decodes UTF-8 in a Buffer, or in memory of `asNative` or `allocateBytes`. Invalid bytes become U+FFFD. */
 export function decodeRange(bytes: Uint8Array, start: number, end: number): string {
   return HAS_BUFFER ? (bytes as Buffer).toString(undefined, start, end) : decoder.decode(bytes.subarray(start, end));
 }
@@ -71,11 +63,8 @@ export function decodeRange(bytes: Uint8Array, start: number, end: number): stri
 const LOOPED_COPY_MAX = 64;
 
 /** Copies `[from, to)` to `target` at `at`. Returns the offset after the copy. */
-export function copyRange(bytes: Uint8Array, from: number, to: number, target: Uint8Array, at: number): number {
-  if (to - from > LOOPED_COPY_MAX) {
-    target.set(new Uint8Array(bytes.buffer, bytes.byteOffset + from, to - from), at);
-    return at + to - from;
-  }
+export function copyRange(bytes: Buffer, from: number, to: number, target: Buffer, at: number): number {
+  if (to - from > LOOPED_COPY_MAX) return at + bytes.copy(target, at, from, to);
   let end = at;
   for (let i = from; i < to; i++) target[end++] = bytes[i]!;
   return end;

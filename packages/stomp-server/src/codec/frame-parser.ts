@@ -1,5 +1,5 @@
 import { BudgetShare, InputBudget } from '../input-budget.ts';
-import { allocateBytes, asNative, BLANK, copyRange, CR, decodeRange, EMPTY, LF, matchesAscii, NUL, sliceBytes } from './bytes.ts';
+import { asBuffer, BLANK, CR, decodeRange, EMPTY, LF, matchesAscii, NUL } from './bytes.ts';
 import { COMMAND_BYTES_MAX, findCommand, isConnectFrame, mayHaveBody } from './command.ts';
 import { findUndefinedEscape, unescapeText } from './escaping.ts';
 import { Frame } from './frame.ts';
@@ -69,7 +69,7 @@ export class FrameParser {
   readonly #scanner: HeadScanner;
   readonly #budgetShare: BudgetShare;
   #state = BETWEEN_FRAMES;
-  #window: Uint8Array = EMPTY;
+  #window: Buffer = EMPTY;
   /** The first byte of the window that belongs to no returned frame; within a frame, its first byte. */
   #at = 0;
   #end = 0;
@@ -81,7 +81,7 @@ export class FrameParser {
   /** In BODY_TO_NUL: the offset from `#at` up to which no NUL has been found. */
   #searched = 0;
   #collectedBody: BodyBuffer | null = null;
-  #collectedHead: Uint8Array = EMPTY;
+  #collectedHead: Buffer = EMPTY;
   #error: StompError | null = null;
 
   /** `leavesHeadroom`: a large body that is joined from chunks gets headroom (see `withHeadroom`). */
@@ -112,7 +112,7 @@ export class FrameParser {
     if (chunk.length === 0 || this.#state === ENDED) return true;
     if (this.#at === this.#end) {
       if (chunk.length === 1 && chunk[0] === LF && this.#state === BETWEEN_FRAMES) return false;
-      this.#window = asNative(chunk);
+      this.#window = asBuffer(chunk);
       this.#at = 0;
       this.#end = chunk.length;
       this.#ownsWindow = false;
@@ -123,8 +123,8 @@ export class FrameParser {
       // Returned frames may hold views of the old window, so its bytes never move. If chunks are small, the new
       // window has twice the size, so that a slow sender causes linear work.
       const needed = held + chunk.length;
-      const joined = allocateBytes(held > chunk.length ? needed * 2 : needed);
-      copyRange(this.#window, this.#at, this.#end, joined, 0);
+      const joined = Buffer.allocUnsafe(held > chunk.length ? needed * 2 : needed);
+      this.#window.copy(joined, 0, this.#at, this.#end);
       this.#window = joined;
       this.#at = 0;
       this.#end = held;
@@ -250,7 +250,7 @@ export class FrameParser {
       return frame;
     }
     if (this.#bodyLength <= COLLECT_ABOVE_BYTES) return this.#waitForMore();
-    this.#collectedHead = sliceBytes(this.#window, this.#at, bodyStart);
+    this.#collectedHead = Buffer.from(this.#window.subarray(this.#at, bodyStart));
     this.#collectedBody = new BodyBuffer(this.#bodyLength, this.#leavesHeadroom ? this.#headroomBytes() : 0);
     this.#at = bodyStart;
     this.#state = COLLECTING_BODY;
@@ -277,7 +277,7 @@ export class FrameParser {
       return null;
     }
     if (this.#window[this.#at] !== NUL) throw this.#failNul();
-    const frame = this.#createFrame(this.#collectedHead, 0, asNative(body.finish()), 0, this.#bodyLength);
+    const frame = this.#createFrame(this.#collectedHead, 0, asBuffer(body.finish()), 0, this.#bodyLength);
     this.#collectedBody = null;
     this.#collectedHead = EMPTY;
     this.#finishFrame(this.#at + 1);
@@ -301,7 +301,7 @@ export class FrameParser {
     return frame;
   }
 
-  #createFrame(headBytes: Uint8Array, base: number, bodyBytes: Uint8Array, bodyStart: number, bodyLength: number): Frame {
+  #createFrame(headBytes: Buffer, base: number, bodyBytes: Buffer, bodyStart: number, bodyLength: number): Frame {
     const { lines, nameBits, end, hasBackslash, hasCarriageReturn, hasColonInValue, isAscii } = this.#scanner;
     const start = lines.length === 0 ? end : lines[0]!;
     const head: FrameHead = {
@@ -339,7 +339,7 @@ export class FrameParser {
     const held = this.#end - this.#at;
     const kept = this.#ownsWindow ? this.#window.length : this.#window.buffer.byteLength;
     if (held * 4 <= kept || (held <= UNCHARGED_BYTES_MAX && !this.#ownsWindow)) {
-      this.#window = sliceBytes(this.#window, this.#at, this.#end);
+      this.#window = Buffer.from(this.#window.subarray(this.#at, this.#end));
       this.#at = 0;
       this.#end = held;
       this.#ownsWindow = true;

@@ -1,4 +1,4 @@
-import { allocateBytes, BLANK, copyRange, decodeRange, EMPTY, matchesAscii } from './bytes.ts';
+import { BLANK, decodeRange, EMPTY, matchesAscii } from './bytes.ts';
 import { unescapeText } from './escaping.ts';
 import { nameBit } from './head-scanner.ts';
 import type { Command } from './command.ts';
@@ -9,7 +9,7 @@ import type { EscapingRule, StompVersion } from './escaping.ts';
  * colon, end.
  */
 export interface FrameHead {
-  readonly bytes: Uint8Array;
+  readonly bytes: Buffer;
   readonly base: number;
   readonly lines: readonly number[];
   /** The `nameBit`s of all headers. Most headers that a session asks for are absent, and this shows it at once. */
@@ -36,7 +36,7 @@ export class Frame {
   readonly bodyLength: number;
   readonly head: FrameHead;
   readonly rule: EscapingRule;
-  readonly #bodyBytes: Uint8Array;
+  readonly #bodyBytes: Buffer;
   readonly #bodyStart: number;
 
   constructor(
@@ -44,7 +44,7 @@ export class Frame {
     version: StompVersion,
     rule: EscapingRule,
     head: FrameHead,
-    bodyBytes: Uint8Array,
+    bodyBytes: Buffer,
     bodyStart: number,
     bodyLength: number,
     hasContentLength: boolean,
@@ -74,8 +74,7 @@ export class Frame {
   /** A copy with its own bytes, which keeps no received chunk alive. */
   copy(): Frame {
     const { bytes, base, end } = this.head;
-    const copy = allocateBytes(end + this.bodyLength);
-    copy.set(this.body, copyRange(bytes, base, base + end, copy, 0));
+    const copy = Buffer.concat([bytes.subarray(base, base + end), this.body]);
     const { command, version, rule, bodyLength, hasContentLength } = this;
     return new Frame(
       command,
@@ -153,7 +152,7 @@ export class Frame {
     return this.head.isAscii || isAscii(text);
   }
 
-  #decode(bytes: Uint8Array, start: number, end: number): string {
+  #decode(bytes: Buffer, start: number, end: number): string {
     const text = decodeRange(bytes, start, end);
     return this.head.hasBackslash ? unescapeText(text, this.rule) : text;
   }

@@ -1,4 +1,4 @@
-import { BACKSLASH, BLANK, COLON, CR, encodeUtf8, LF, NUL, matchesBytes, ORDINARY } from './bytes.ts';
+import { BACKSLASH, BLANK, COLON, CR, LF, NUL, matchesBytes, ORDINARY } from './bytes.ts';
 import { findUndefinedEscape } from './escaping.ts';
 import { sanitizeBytes } from './stomp-error.ts';
 import type { EscapingRule } from './escaping.ts';
@@ -12,7 +12,7 @@ export interface HeadError {
 }
 
 const CONTENT_LENGTH = 'content-length';
-const CONTENT_LENGTH_BYTES = encodeUtf8(CONTENT_LENGTH);
+const CONTENT_LENGTH_BYTES = Buffer.from(CONTENT_LENGTH);
 
 /** One of 32 bits for a header name, by its length and its first octet. */
 export function nameBit(length: number, first: number): number {

@@ -17,6 +17,6 @@ export { StompError } from './stomp-error.ts';
 export type { StompErrorCode } from './stomp-error.ts';
 export type { ClientCommand, Command, ServerCommand } from './command.ts';
 export { HeartBeats } from '../connection/heart-beats.ts';
-export { encodeUtf8 } from './bytes.ts';
-export { escapeText } from './escaping.ts';
+export { allocateBytes, asNative, decodeRange, encodeUtf8 } from './bytes.ts';
+export { escapeText, unescapeText } from './escaping.ts';
 export type { StompVersion } from './escaping.ts';
