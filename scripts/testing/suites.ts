@@ -125,7 +125,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
   processSuite('clients', ['test/build/clients', 'test/build/compatibility'], { slowest: slowClients }),
   // Chromium takes both cores at times. So its files take turns, and begin early.
   processSuite('browser', ['test/build/browser'], {
-    needs: ['console'],
+    needs: ['console', 'tarball'],
     jobsMax: 1,
     slowest: ['test/build/browser'],
     nightly: named('browser/console', 'connection', 'growing-queues', 'incident', 'many-queues'),

@@ -94,6 +94,47 @@ async function testWith(t: Test, broker: RestartableServer | RabbitMq): Promise<
     }
   });
 
+  await t.test(`a request gets the reply or the error of its handler`, async (t) => {
+    const [asking, answering] = [await open(t, uri), await open(t, uri)];
+    await answering.respond<{ n: number }>('/queue/double', (request) => {
+      if (request.json().n < 0) throw new Error('negative');
+      return { n: request.json().n * 2 };
+    });
+    const ask = async (n: number): Promise<unknown> => (await asking.request('/queue/double', { n }, { timeoutMs: 300_000 })).json();
+    t.same(await Promise.all([1, 2].map(ask)), [{ n: 2 }, { n: 4 }]);
+    await t.rejects(ask(-1), { name: 'HandlerError', message: 'negative' });
+  });
+
+  await t.test(`a worker has one attempt, and the client refuses delays`, async (t) => {
+    const client = await open(t, uri);
+    const cannot = { code: 'refused', message: /^\w+: (Active|Rabbit)MQ\S+ cannot / };
+    await t.rejects(client.send('/queue/jobs', 'x', { delayMs: 1 }), cannot);
+    await t.rejects(client.work('/queue/jobs', String), cannot);
+    await client.sendAll('/queue/jobs', ['bad', 'good']);
+    const seen: string[] = [];
+    await new Promise<void>((resolve) => {
+      const handler = (job: ReceivedMessage): void => {
+        seen.push(job.text());
+        if (job.text() === 'bad') throw new Error('bad');
+        resolve();
+      };
+      void client.work('/queue/jobs', handler, { attempts: 1 });
+    });
+    t.same(seen, ['bad', 'good']);
+  });
+
+  await t.test(`read takes nothing from an ordinary queue, and reads a stream of RabbitMQ`, async (t) => {
+    const client = await open(t, uri);
+    await client.send('/queue/no-stream', 'stays');
+    await t.rejects(client.read('/queue/no-stream', { from: 'first' }), { code: 'refused' });
+    t.equal((await next(await client.subscribe('/queue/no-stream'))).text(), 'stays');
+    if (!('control' in broker)) return;
+    const headers = { 'x-queue-type': 'stream' };
+    const messages = await client.read('/queue/log', { from: 'first', prefetch: 2, headers });
+    for (let i = 0; i < 5; i++) await client.send('/amq/queue/log', `${i}`);
+    for (let i = 0; i < 5; i++) t.equal((await next(messages)).offset, i);
+  });
+
   await t.test(`a wrong passcode is refused with the broker's message`, async (t) => {
     await t.rejects(connect(uri, { host, login, passcode: 'wrong' }), { code: 'refused', message: /./ });
   });

@@ -155,14 +155,15 @@ t.test('a renewal brings its groups, and must be for the same user', async (t) =
   for (const client of [reader, other, rescue]) client.drop();
 });
 
-t.test("Lockstep's client reconnects with the current token", async (t) => {
-  let token = await issuer.token('shop', []);
+t.test("Lockstep's client renews its token before that expires, and the new groups apply", async (t) => {
   const url = `tcp://127.0.0.1:${broker.node.stompPort}`;
-  await using client = await connect(`failover:(${url})`, { passcode: () => token, connectTimeoutMs: Infinity });
-  token = await issuer.token('shop', ['shop']);
-  await t.rejects(client.send('/queue/orders', ''), /no write permission/);
-  await t.resolves(client.send('/queue/orders', ''));
-  await t.resolves(client.send('/session/token', token));
+  let asked = 0;
+  const passcode = (): Promise<string> => (++asked === 1 ? issuer.token('shop', [], 6) : issuer.token('shop', ['shop']));
+  await using client = await connect(`failover:(${url})`, { passcode, connectTimeoutMs: Infinity });
+  const maySend = (): Promise<boolean> => client.send('/queue/orders', '').then(() => true, () => false);
+  await until('the new token', maySend);
+  t.ok(asked >= 2);
+  await t.resolves(client.send('/session/token', await passcode()));
 });
 
 t.test('name and groups come from the configured claims, and a broker with only an issuer is not open', async (t) => {

@@ -175,6 +175,9 @@ export class ClientBench {
   }
 }
 
+/** What Lockstep says in CONNECTED. */
+export const LOCKSTEP: Readonly<Record<string, string>> = { server: 'lockstep/0.5.0', 'on-refusal': 'continue' };
+
 export const FAILOVER: string = 'failover:(tcp://one:61613,tcp://two:61613)?randomize=false';
 
 /** The code of the error, or `fine`. */

@@ -48,7 +48,9 @@ class TextFrame implements ReceivedFrame {
     for (let at = head.indexOf(name); at >= 0; at = head.indexOf(name, at + 1)) {
       const colon = at + name.length;
       if (head.charCodeAt(at - 1) !== LF || head[colon] !== ':') continue;
-      return this.#decodeValue(head.slice(colon + 1, head.indexOf('\n', colon)));
+      const value = this.#decodeValue(head.slice(colon + 1, head.indexOf('\n', colon)));
+      // In 1.0 a header must have a value (Augmented BNF).
+      return value === '' && this.#version === '1.0' ? undefined : value;
     }
     return undefined;
   }
@@ -62,7 +64,7 @@ class TextFrame implements ReceivedFrame {
 
   /** STOMP 1.0 pads the values in its examples. */
   #decodeValue(text: string): string {
-    return this.#version === '1.0' ? text.trim() : unescapeText(text, this.#version);
+    return this.#version === '1.0' ? text.replace(/^ +| +$/g, '') : unescapeText(text, this.#version);
   }
 }
 

@@ -1,0 +1,35 @@
+// curl -X PUT -d '["tea","cake"]' http://127.0.0.1:3000/invoices/1
+// curl http://127.0.0.1:3000/prices/tea
+import { createServer } from 'node:http';
+import { json } from 'node:stream/consumers';
+
+import { connect, HandlerError } from 'lockstep/client';
+
+const { BROKER = 'failover:(tcp://127.0.0.1:61613,tcp://127.0.0.1:61623,tcp://127.0.0.1:61633)' } = process.env;
+const client = await connect(BROKER, { onConnected: (node) => console.log(`connected to ${node}`) });
+
+async function answer(request) {
+  const [, number] = /^PUT \/invoices\/(\d+)$/.exec(`${request.method} ${request.url}`) ?? [];
+  if (number !== undefined) {
+    const items = await json(request).catch(() => null);
+    if (!Array.isArray(items)) return [400, { error: 'the body must be a list of items in JSON' }];
+    // With this id, a repeated PUT makes no second job.
+    await client.send('/queue/invoices', { number, items }, { duplicateId: `invoice-${number}` });
+    return [202, { number }];
+  }
+  const [, item] = /^GET \/prices\/(\w+)$/.exec(`${request.method} ${request.url}`) ?? [];
+  if (item === undefined) return [404, { error: 'use PUT /invoices/NUMBER or GET /prices/ITEM' }];
+  const reply = await client.request('/queue/prices', { item }, { timeoutMs: 60_000 });
+  return [200, reply.json()];
+}
+
+const server = createServer((request, response) => {
+  void answer(request)
+    .catch((error) => [error instanceof HandlerError ? 404 : 503, { error: error.message }])
+    .then(([status, body]) => response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body)));
+});
+server.listen(Number(process.env.PORT ?? 3000), '127.0.0.1', () => {
+  console.log(`listening at http://127.0.0.1:${server.address().port}`);
+});
+
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => server.close(() => void client.close()));

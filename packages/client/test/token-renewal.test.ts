@@ -1,0 +1,31 @@
+import t from 'tap';
+
+import { ClientBench, FAILOVER, LOCKSTEP } from './support.ts';
+
+/** The seconds at which the broker gets new tokens, if they live for 100 s and the issuer's clock differs by `skew`. */
+async function renewals(skew: number, isIssuerDown: (second: number) => boolean = () => false): Promise<number[]> {
+  const bench = new ClientBench();
+  const one = await bench.broker('one');
+  one.connectedHeaders = LOCKSTEP;
+  const startMs = bench.nowMs;
+  const second = (): number => Math.round((bench.nowMs - startMs) / 1000);
+  const seconds: number[] = [];
+  one.onFrame = (frame) => (frame.header('destination') === '/session/token' && seconds.push(second()), false);
+  const passcode = async (): Promise<string> => {
+    if (isIssuerDown(second())) throw new Error('down');
+    const iat = bench.nowMs / 1000 + skew;
+    return `e30.${Buffer.from(JSON.stringify({ iat, exp: iat + 100 })).toString('base64url')}.x`;
+  };
+  await bench.connect(FAILOVER, { passcode });
+  await bench.pass(130_000);
+  return seconds;
+}
+
+t.test('a token is renewed after half of its life, whatever the clock of the machine says', async (t) => {
+  for (const skew of [0, 7200, -7200]) t.same(await renewals(skew), [50, 100]);
+});
+
+t.test('the client asks again while the source of its tokens fails', async (t) => {
+  t.same(await renewals(0, (second) => second > 0 && second < 70), [75, 125]);
+  t.equal((await renewals(0, (second) => second < 5)).length, 2, 'also for the first connection');
+});

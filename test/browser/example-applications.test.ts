@@ -1,0 +1,160 @@
+/** Runs `examples/job-service` and `examples/chat` with the packed package, while nodes are killed. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { gzipSync } from 'node:zlib';
+
+import t from 'tap';
+
+import { connect } from '@lockstep/client';
+
+import { ProcessCluster } from '../harness/process-cluster.ts';
+import type { ProcessNode } from '../harness/process-cluster.ts';
+import { until } from '../harness/until.ts';
+import { freshEnvironment, root, runCommand, testedTarball } from '../package/run-command.ts';
+import { Chromium } from './chromium.ts';
+
+// The suite's runner limits the time of this file.
+t.setTimeout(0);
+
+const folder = mkdtempSync(join(tmpdir(), 'lockstep-applications-'));
+const installed = join(folder, 'node_modules/lockstep');
+mkdirSync(installed, { recursive: true });
+// The package has no dependencies, so this installs it.
+await runCommand(['tar', '-xzf', await testedTarball(folder), '--strip-components=1'], { cwd: installed });
+for (const name of ['job-service', 'chat']) cpSync(join(root, 'examples', name), folder, { recursive: true });
+
+const config = 'destinations: [{ match: /topic/room.>, retainFor: 1h }]';
+const [chromium, cluster] = await Promise.all([Chromium.start(), ProcessCluster.start({ config })]);
+t.teardown(async () => {
+  await Promise.all([chromium.stop(), cluster.stop(!t.passing())]);
+  rmSync(folder, { recursive: true, force: true });
+});
+
+const firstMaster = await cluster.settled();
+const [own, third] = cluster.nodes.filter((node) => node !== firstMaster) as [ProcessNode, ProcessNode];
+/** All programs begin at the same slave. */
+const uriOf = (address: (node: ProcessNode) => string): string =>
+  `failover:(${[own, third, firstMaster].map(address).join(',')})?randomize=false`;
+const [tcpUri, wsUri] = [uriOf((node) => cluster.uriOf(node)), uriOf(({ wsPort }) => `ws://127.0.0.1:${wsPort}`)];
+
+function start(file: string, broker: string) {
+  const env = { ...freshEnvironment(), BROKER: broker, PORT: '0' };
+  const child = spawn('env', ['-u', 'NODE_OPTIONS', 'node', file], { cwd: folder, env, stdio: ['ignore', 'pipe', 'inherit'] });
+  t.teardown(() => void child.kill('SIGKILL'));
+  const lines: string[] = [];
+  createInterface({ input: child.stdout }).on('line', (line) => lines.push(line));
+  const ended = once(child, 'close');
+  return {
+    lines,
+    url: () => until(`${file} to listen`, () => /^listening at (\S+)/m.exec(lines.join('\n'))?.[1] ?? null),
+    stop: () => (child.kill('SIGTERM'), ended),
+  };
+}
+
+const [worker, api, pages] = [start('worker.js', tcpUri), start('api.js', tcpUri), start('serve.js', wsUri)];
+const apiUrl = await api.url();
+const page = await chromium.open(await pages.url());
+const pageShows = (condition: string): Promise<unknown> =>
+  until(condition, async () => (await page.evaluate(condition)) === true);
+await pageShows("document.querySelector('button')?.disabled === false");
+await until('the worker', () => worker.lines.length > 0);
+
+async function call(path: string, items?: readonly string[]): Promise<[number, unknown]> {
+  const response = await fetch(apiUrl + path, items === undefined ? {} : { method: 'PUT', body: JSON.stringify(items) });
+  return [response.status, await response.json()];
+}
+
+t.test('the module for browsers is small, needs nothing of Node.js, and is what bundlers find', async (t) => {
+  const module = readFileSync(join(installed, 'build/browser/client.js'), 'utf8');
+  const { length } = gzipSync(module);
+  t.ok(length <= 20_000, `${length} bytes with gzip`);
+  t.notMatch(module, /\b(?:Buffer|process\.|require\(|import\b|node:)/);
+  const find = (...conditions: string[]): Promise<string> =>
+    runCommand(['node', ...conditions.map((name) => `--conditions=${name}`), '-p', "require.resolve('lockstep/client')"], { cwd: folder });
+  t.match(await find('browser', 'module'), /build\/browser\/client\.js$/m);
+  t.match(await find('browser'), /build\/lib\/client\.cjs$/m, 'Jest with jsdom keeps the client for Node.js');
+  t.same(await page.evaluate("import('lockstep/client').then(Object.keys)"), Object.keys(await import('@lockstep/client')));
+});
+
+t.test('no job, reply or chat message is lost when the master is killed, and then their own node', async (t) => {
+  await using friend = await connect(tcpUri);
+  const calls: Promise<unknown>[] = [];
+  const prices: Promise<unknown>[] = [];
+  let count = 0;
+  const use = async (): Promise<void> => {
+    const numbers = Array.from({ length: 20 }, () => ++count);
+    for (const number of numbers) {
+      calls.push(call(`/invoices/${number}`, ['tea', 'cake']));
+      prices.push(call(`/prices/${number % 2 === 0 ? 'tea' : 'cake'}`));
+      calls.push(friend.send('/topic/room.lobby', { author: 'ann', text: `<b>${number}</b> €` }));
+    }
+    await page.evaluate(`for (const number of [${numbers.join()}]) {
+      document.forms[0].elements.text.value = number;
+      document.forms[0].requestSubmit();
+    }`);
+  };
+  for (const victim of [firstMaster, own]) {
+    await use();
+    // The first reply shows that the others are on their way.
+    await prices.at(-20);
+    await Promise.all([use(), cluster.kill(victim)]);
+    await use();
+    await Promise.all([...calls, ...prices]);
+    if (victim === own) break;
+    cluster.revive(victim);
+    await cluster.connected();
+  }
+  const all = Array.from({ length: count }, (_, i) => i + 1);
+  t.same(await Promise.all(prices), all.map((number) => [200, { euros: number % 2 === 0 ? 3 : 4 }]));
+  await until('all invoices', () => readdirSync(join(folder, 'invoices')).length === count);
+  await pageShows(`document.querySelectorAll('li').length >= ${2 * count}`);
+  const shown = (await page.evaluate("[...document.querySelectorAll('li')].map((li) => li.textContent)")) as string[];
+  t.same(shown.filter((line) => line.startsWith('guest')), all.map((number) => `guest: ${number}`));
+  t.same(shown.filter((line) => !line.startsWith('guest')), all.map((number) => `ann: <b>${number}</b> €`));
+  for (const { lines } of [worker, api]) t.ok(lines.filter((line) => line.startsWith('connected')).length >= 2);
+  t.notMatch(await page.evaluate("document.querySelector('p').textContent"), `:${own.wsPort}`);
+});
+
+t.test("an error reaches the caller, and a job that fails for good is a dead letter with the error's text", async (t) => {
+  t.same(await call('/prices/gin'), [404, { error: 'we do not sell gin' }]);
+  await call('/invoices/0', ['gin']);
+  await using client = await connect(tcpUri);
+  const { value } = await (await client.subscribe('/queue/ActiveMQ.DLQ')).next();
+  t.same([value?.json(), value?.headers.get('dead-letter-error')], [{ number: '0', items: ['gin'] }, 'we do not sell gin']);
+  t.same(await Promise.all([worker.stop(), api.stop()]), [[0, null], [0, null]]);
+  t.same(worker.lines.filter((line) => line.startsWith('attempt')), [1, 2, 3].map((attempt) => `attempt ${attempt} failed: we do not sell gin`));
+  t.equal(readFileSync(join(folder, 'invoices/1.txt'), 'utf8'), 'tea, cake: 7 €\n');
+});
+
+t.test('a page sends and receives any bytes, and is told that it cannot use TCP', async (t) => {
+  const result = await page.evaluate(`import('lockstep/client').then(async ({ connect }) => {
+    const client = await connect('${wsUri}', { passcode: async () => 'secret' });
+    const bytes = Uint8Array.from({ length: 2_000_000 }, (_, i) => i % 251);
+    await client.respond('/queue/echo', (request) => request.body);
+    const { body } = await client.request('/queue/echo', bytes, { headers: { 'a:ä': 'x\\\\y' }, timeoutMs: 300_000 });
+    await client.send('/topic/unheard', bytes, { receipt: false });
+    await client.close();
+    const isSame = body.length === bytes.length && body.every((byte, i) => byte === bytes[i]);
+    return [isSame, await connect('tcp://127.0.0.1:1').catch(({ code }) => code)];
+  })`);
+  t.same(result, [true, 'bad-uri']);
+});
+
+t.test('a page whose timers do not fire, as in a hidden tab, keeps sending heart-beats', async (t) => {
+  // The broker closes a connection that is silent for two intervals, which are four of its own heart-beats.
+  const events = await page.evaluate(`import('lockstep/client').then(({ connect }) => new Promise((resolve) => {
+    window.setTimeout = () => 0;
+    const { send } = WebSocket.prototype;
+    let beats = 0;
+    WebSocket.prototype.send = function (data) {
+      if (data === '\\n' && ++beats === 4) resolve('beats');
+      send.call(this, data);
+    };
+    connect('ws://127.0.0.1:${third.wsPort}', { heartBeatMs: 1500, onDisconnected: ({ message }) => resolve(message) });
+  }))`);
+  t.equal(events, 'beats');
+});
