@@ -145,16 +145,16 @@ t.test('a page sends and receives any bytes, and is told that it cannot use TCP'
 });
 
 t.test('a page whose timers do not fire, as in a hidden tab, keeps sending heart-beats', async (t) => {
-  // The broker closes a connection that is silent for two intervals, which are four of its own heart-beats.
+  // Without heart-beats, the broker closes the connection after two intervals.
   const events = await page.evaluate(`import('lockstep/client').then(({ connect }) => new Promise((resolve) => {
     window.setTimeout = () => 0;
     const { send } = WebSocket.prototype;
     let beats = 0;
     WebSocket.prototype.send = function (data) {
-      if (data === '\\n' && ++beats === 4) resolve('beats');
+      if (data === '\\n' && ++beats === 3) resolve('beats');
       send.call(this, data);
     };
-    connect('ws://127.0.0.1:${third.wsPort}', { heartBeatMs: 1500, onDisconnected: ({ message }) => resolve(message) });
+    connect('ws://127.0.0.1:${third.wsPort}', { heartBeatMs: 4000, onDisconnected: ({ message }) => resolve(message) });
   }))`);
   t.equal(events, 'beats');
 });

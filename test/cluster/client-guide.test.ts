@@ -1,4 +1,4 @@
-/** Runs the programs of the client guide, with other ports. */
+/** Runs the programs of the client guide and of the README, with other ports. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { spawn } from 'node:child_process';
@@ -8,20 +8,22 @@ import { connect } from '@lockstep/client';
 
 import { ProcessCluster } from '../harness/process-cluster.ts';
 
-const guide = new URL('../../../docs/clients/lockstep-client.md', import.meta.url);
+const pages = ['docs/clients/lockstep-client.md', 'README.md'].map((path) => new URL(`../../../${path}`, import.meta.url));
 const cluster = await ProcessCluster.start();
 t.teardown(async () => cluster.stop(!t.passing()));
 
 /** The output of each program, in the order of the guide. */
-const outputs = ['hello en\n', 'ready\norder 1\nno JSON\norder 2\nstopped\n', 'apples: 3 €\n', '24\n'];
+const outputs = ['ready\norder 1\nSyntaxError\norder 2\n', '6\n', 'ann\n', 'hello en\n', 'apples: 3 €\n', '24\n', 'tea\n6\n'];
 
 async function readPrograms(): Promise<string[]> {
   const ports = cluster.nodes.map(({ stompPort }) => String(stompPort));
-  const text = await readFile(guide, 'utf8');
+  const text = (await Promise.all(pages.map(async (page) => readFile(page, 'utf8')))).join('\n');
   const blocks = [...text.matchAll(/^```js\n(.*?)^```$/gms)].map(([, program = '']) => program);
   return blocks.map((program) =>
     program
       .replaceAll("'lockstep/client'", "'@lockstep/client'")
+      // The jobs of the first program that fail must not come back during the test.
+      .replace('attempts: 5, onError', 'attempts: 1, onError')
       .replace(/:616([123])3\b/g, (_, digit: string) => `:${ports[Number(digit) - 1]}`),
   );
 }
@@ -34,7 +36,7 @@ async function run(program: string, index: number, onLine: (line: string, stop: 
   let output = '';
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
     output += text;
-    for (const line of text.trim().split('\n')) onLine(line, () => child.kill('SIGINT'));
+    for (const line of text.trim().split('\n')) onLine(line, () => child.kill('SIGTERM'));
   });
   await new Promise((resolve) => child.once('close', resolve));
   return output;

@@ -29,12 +29,12 @@ t.test('each quotation in docs/ is identical with its file', (t) => {
   t.end();
 });
 
-t.test('docs/ quotes every file in examples/', (t) => {
+t.test('docs/ quotes every file in examples/, except those of whole applications', (t) => {
   const quoted = new Set(quotations.map(({ file }) => file));
   const files = readdirSync(join(root, 'examples'), { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile() && !entry.parentPath.includes('node_modules'))
     .map((entry) => join(entry.parentPath, entry.name).slice(root.length + 1))
-    .filter((file) => !/(?:package\.json|go\.mod)$/.test(file));
+    .filter((file) => !/(?:package\.json|go\.mod)$/.test(file) && !/^examples\/(?:chat|job-service)\//.test(file));
   t.same(
     files.filter((file) => !quoted.has(file)),
     [],

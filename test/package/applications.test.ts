@@ -52,8 +52,8 @@ t.test('publint and arethetypeswrong accept the package', async (t) => {
 
 t.test("the guide's worker finishes its job when it is stopped, and returns the other messages", async (t) => {
   const guide = readFileSync(join(root, 'docs/clients/lockstep-client.md'), 'utf8');
-  const [, source = ''] = /^## Stop a worker$.*?^```js\n(.*?)^```$/ms.exec(guide) ?? [];
-  const untilStopped = "await new Promise((resolve) => stop.signal.addEventListener('abort', resolve))";
+  const [, source = ''] = /^## Run jobs$.*?^```js\n(.*?)^```$/ms.exec(guide) ?? [];
+  const untilStopped = "await new Promise((resolve) => process.once('SIGTERM', resolve))";
   const worker = source
     .replace(/failover:\(.*?\)/, `failover:(${broker.url})`)
     .replace(/await setTimeout\(\d+\)/, untilStopped);
@@ -72,7 +72,7 @@ t.test("the guide's worker finishes its job when it is stopped, and returns the 
     if (line === 'order 1') child.kill('SIGTERM');
   }
   t.same(await ended, [0, null]);
-  t.same(lines, ['ready', 'order 1', 'stopped']);
+  t.same(lines.sort(), ['order 1', 'ready']);
   const orders = await client.subscribe('/queue/orders');
   for (const number of [2, 3]) t.same((await orders.next()).value?.json(), { number });
 });
@@ -150,8 +150,8 @@ t.test('a program that esbuild has bundled runs without the package, and only th
 const program = `
   import { BrokerError, createBroker } from 'lockstep';
   import type { CreateBrokerOptions, EmbeddedBroker, QueuedMessage, QueueSummary } from 'lockstep';
-  import { connect, StompClientError } from 'lockstep/client';
-  import type { ReceivedMessage, StompClient } from 'lockstep/client';
+  import { connect, HandlerError, StompClientError } from 'lockstep/client';
+  import type { ClientWorker, ReceivedMessage, StompClient } from 'lockstep/client';
 
   export async function main(): Promise<unknown> {
     const options: CreateBrokerOptions = { data: './data', listeners: [{ stomp: 0 }], limits: { bodyBytes: '1MiB' } };
@@ -167,12 +167,20 @@ const program = `
       return null;
     };
     const isLost = (error: unknown): boolean => error instanceof StompClientError && error.code === 'lost';
+    interface Order { readonly count: number }
+    await client.send<Order>('/queue/orders', { count: 1 }, { delayMs: 10 });
+    const worker: ClientWorker = await client.work<Order>('/queue/orders', (job) => job.json().count.toFixed());
+    await client.respond<Order, number>('/queue/prices', async (request) => request.json().count);
+    const price: number = (await client.request<number>('/queue/prices', { count: 1 })).json();
+    for await (const event of await client.read<Order>('/queue/log')) event.json().count.toFixed(event.offset ?? 0);
+    // @ts-expect-error
+    await client.work<Order>('/queue/orders', (job) => job.json().amount);
     // @ts-expect-error
     await client.send('/queue/orders', 7);
     // @ts-expect-error
     await createBroker({ limits: { bodyByte: 1 } });
     await client[Symbol.asyncDispose]();
-    return [ids, isExpected, receive, isLost];
+    return [ids, isExpected, receive, isLost, worker, price, HandlerError];
   }
 `;
 

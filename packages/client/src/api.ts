@@ -157,7 +157,7 @@ export interface ClientWorker {
    * the program handles that, Node.js ends the process.
    */
   readonly done: Promise<void>;
-  /** Starts no further job, and resolves when the running ones have ended and are acknowledged. Never rejects. */
+  /** Starts no further job, and resolves when the running ones have ended and are acknowledged. Never rejects. A handler must not await it. */
   stop(): Promise<void>;
   /** Calls `stop`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void>;
