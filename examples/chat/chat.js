@@ -1,7 +1,9 @@
 import { connect } from 'lockstep/client';
 
 const room = '/topic/room.lobby';
-const [status, list, form, button] = ['[role=status]', 'ol', 'form', 'button'].map((css) => document.querySelector(css));
+const [status, list, form, button] = ['[role=status]', 'ol', 'form', 'button'].map((css) =>
+  document.querySelector(css),
+);
 const show = (text) => (list.appendChild(document.createElement('li')).textContent = text);
 
 const client = await connect(await (await fetch('/broker')).text(), {

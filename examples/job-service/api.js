@@ -26,7 +26,9 @@ async function answer(request) {
 const server = createServer((request, response) => {
   void answer(request)
     .catch((error) => [error instanceof HandlerError ? 404 : 503, { error: error.message }])
-    .then(([status, body]) => response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body)));
+    .then(([status, body]) =>
+      response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body)),
+    );
 });
 server.listen(Number(process.env.PORT ?? 3000), '127.0.0.1', () => {
   console.log(`listening at http://127.0.0.1:${server.address().port}`);

@@ -43,7 +43,11 @@ const [tcpUri, wsUri] = [uriOf((node) => cluster.uriOf(node)), uriOf(({ wsPort }
 
 function start(file: string, broker: string) {
   const env = { ...freshEnvironment(), BROKER: broker, PORT: '0' };
-  const child = spawn('env', ['-u', 'NODE_OPTIONS', 'node', file], { cwd: folder, env, stdio: ['ignore', 'pipe', 'inherit'] });
+  const child = spawn('env', ['-u', 'NODE_OPTIONS', 'node', file], {
+    cwd: folder,
+    env,
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
   t.teardown(() => void child.kill('SIGKILL'));
   const lines: string[] = [];
   createInterface({ input: child.stdout }).on('line', (line) => lines.push(line));
@@ -64,7 +68,10 @@ await pageShows("document.querySelector('button')?.disabled === false");
 await until('the worker', () => worker.lines.length > 0);
 
 async function call(path: string, items?: readonly string[]): Promise<[number, unknown]> {
-  const response = await fetch(apiUrl + path, items === undefined ? {} : { method: 'PUT', body: JSON.stringify(items) });
+  const response = await fetch(
+    apiUrl + path,
+    items === undefined ? {} : { method: 'PUT', body: JSON.stringify(items) },
+  );
   return [response.status, await response.json()];
 }
 
@@ -74,10 +81,16 @@ t.test('the module for browsers is small, needs nothing of Node.js, and is what 
   t.ok(length <= 20_000, `${length} bytes with gzip`);
   t.notMatch(module, /\b(?:Buffer|process\.|require\(|import\b|node:)/);
   const find = (...conditions: string[]): Promise<string> =>
-    runCommand(['node', ...conditions.map((name) => `--conditions=${name}`), '-p', "require.resolve('lockstep/client')"], { cwd: folder });
+    runCommand(
+      ['node', ...conditions.map((name) => `--conditions=${name}`), '-p', "require.resolve('lockstep/client')"],
+      { cwd: folder },
+    );
   t.match(await find('browser', 'module'), /build\/browser\/client\.js$/m);
   t.match(await find('browser'), /build\/lib\/client\.cjs$/m, 'Jest with jsdom keeps the client for Node.js');
-  t.same(await page.evaluate("import('lockstep/client').then(Object.keys)"), Object.keys(await import('@lockstep/client')));
+  t.same(
+    await page.evaluate("import('lockstep/client').then(Object.keys)"),
+    Object.keys(await import('@lockstep/client')),
+  );
 });
 
 t.test('no job, reply or chat message is lost when the master is killed, and then their own node', async (t) => {
@@ -109,26 +122,47 @@ t.test('no job, reply or chat message is lost when the master is killed, and the
     await cluster.connected();
   }
   const all = Array.from({ length: count }, (_, i) => i + 1);
-  t.same(await Promise.all(prices), all.map((number) => [200, { euros: number % 2 === 0 ? 3 : 4 }]));
+  t.same(
+    await Promise.all(prices),
+    all.map((number) => [200, { euros: number % 2 === 0 ? 3 : 4 }]),
+  );
   await until('all invoices', () => readdirSync(join(folder, 'invoices')).length === count);
   await pageShows(`document.querySelectorAll('li').length >= ${2 * count}`);
   const shown = (await page.evaluate("[...document.querySelectorAll('li')].map((li) => li.textContent)")) as string[];
-  t.same(shown.filter((line) => line.startsWith('guest')), all.map((number) => `guest: ${number}`));
-  t.same(shown.filter((line) => !line.startsWith('guest')), all.map((number) => `ann: <b>${number}</b> €`));
+  t.same(
+    shown.filter((line) => line.startsWith('guest')),
+    all.map((number) => `guest: ${number}`),
+  );
+  t.same(
+    shown.filter((line) => !line.startsWith('guest')),
+    all.map((number) => `ann: <b>${number}</b> €`),
+  );
   for (const { lines } of [worker, api]) t.ok(lines.filter((line) => line.startsWith('connected')).length >= 2);
   t.notMatch(await page.evaluate("document.querySelector('p').textContent"), `:${own.wsPort}`);
 });
 
-t.test("an error reaches the caller, and a job that fails for good is a dead letter with the error's text", async (t) => {
-  t.same(await call('/prices/gin'), [404, { error: 'we do not sell gin' }]);
-  await call('/invoices/0', ['gin']);
-  await using client = await connect(tcpUri);
-  const { value } = await (await client.subscribe('/queue/ActiveMQ.DLQ')).next();
-  t.same([value?.json(), value?.headers.get('dead-letter-error')], [{ number: '0', items: ['gin'] }, 'we do not sell gin']);
-  t.same(await Promise.all([worker.stop(), api.stop()]), [[0, null], [0, null]]);
-  t.same(worker.lines.filter((line) => line.startsWith('attempt')), [1, 2, 3].map((attempt) => `attempt ${attempt} failed: we do not sell gin`));
-  t.equal(readFileSync(join(folder, 'invoices/1.txt'), 'utf8'), 'tea, cake: 7 €\n');
-});
+t.test(
+  "an error reaches the caller, and a job that fails for good is a dead letter with the error's text",
+  async (t) => {
+    t.same(await call('/prices/gin'), [404, { error: 'we do not sell gin' }]);
+    await call('/invoices/0', ['gin']);
+    await using client = await connect(tcpUri);
+    const { value } = await (await client.subscribe('/queue/ActiveMQ.DLQ')).next();
+    t.same(
+      [value?.json(), value?.headers.get('dead-letter-error')],
+      [{ number: '0', items: ['gin'] }, 'we do not sell gin'],
+    );
+    t.same(await Promise.all([worker.stop(), api.stop()]), [
+      [0, null],
+      [0, null],
+    ]);
+    t.same(
+      worker.lines.filter((line) => line.startsWith('attempt')),
+      [1, 2, 3].map((attempt) => `attempt ${attempt} failed: we do not sell gin`),
+    );
+    t.equal(readFileSync(join(folder, 'invoices/1.txt'), 'utf8'), 'tea, cake: 7 €\n');
+  },
+);
 
 t.test('a page sends and receives any bytes, and is told that it cannot use TCP', async (t) => {
   const result = await page.evaluate(`import('lockstep/client').then(async ({ connect }) => {

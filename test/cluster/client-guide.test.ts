@@ -8,12 +8,22 @@ import { connect } from '@lockstep/client';
 
 import { ProcessCluster } from '../harness/process-cluster.ts';
 
-const pages = ['docs/clients/lockstep-client.md', 'README.md'].map((path) => new URL(`../../../${path}`, import.meta.url));
+const pages = ['docs/clients/lockstep-client.md', 'README.md'].map(
+  (path) => new URL(`../../../${path}`, import.meta.url),
+);
 const cluster = await ProcessCluster.start();
 t.teardown(async () => cluster.stop(!t.passing()));
 
 /** The output of each program, in the order of the guide. */
-const outputs = ['ready\norder 1\nSyntaxError\norder 2\n', '6\n', 'ann\n', 'hello en\n', 'apples: 3 €\n', '24\n', 'tea\n6\n'];
+const outputs = [
+  'ready\norder 1\nSyntaxError\norder 2\n',
+  '6\n',
+  'ann\n',
+  'hello en\n',
+  'apples: 3 €\n',
+  '24\n',
+  'tea\n6\n',
+];
 
 async function readPrograms(): Promise<string[]> {
   const ports = cluster.nodes.map(({ stompPort }) => String(stompPort));

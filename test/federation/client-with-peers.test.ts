@@ -100,7 +100,8 @@ async function testWith(t: Test, broker: RestartableServer | RabbitMq): Promise<
       if (request.json().n < 0) throw new Error('negative');
       return { n: request.json().n * 2 };
     });
-    const ask = async (n: number): Promise<unknown> => (await asking.request('/queue/double', { n }, { timeoutMs: 300_000 })).json();
+    const ask = async (n: number): Promise<unknown> =>
+      (await asking.request('/queue/double', { n }, { timeoutMs: 300_000 })).json();
     t.same(await Promise.all([1, 2].map(ask)), [{ n: 2 }, { n: 4 }]);
     await t.rejects(ask(-1), { name: 'HandlerError', message: 'negative' });
   });

@@ -158,9 +158,14 @@ t.test('a renewal brings its groups, and must be for the same user', async (t) =
 t.test("Lockstep's client renews its token before that expires, and the new groups apply", async (t) => {
   const url = `tcp://127.0.0.1:${broker.node.stompPort}`;
   let asked = 0;
-  const passcode = (): Promise<string> => (++asked === 1 ? issuer.token('shop', [], 6) : issuer.token('shop', ['shop']));
+  const passcode = (): Promise<string> =>
+    ++asked === 1 ? issuer.token('shop', [], 6) : issuer.token('shop', ['shop']);
   await using client = await connect(`failover:(${url})`, { passcode, connectTimeoutMs: Infinity });
-  const maySend = (): Promise<boolean> => client.send('/queue/orders', '').then(() => true, () => false);
+  const maySend = (): Promise<boolean> =>
+    client.send('/queue/orders', '').then(
+      () => true,
+      () => false,
+    );
   await until('the new token', maySend);
   t.ok(asked >= 2);
   await t.resolves(client.send('/session/token', await passcode()));

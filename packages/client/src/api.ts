@@ -239,7 +239,11 @@ export interface ClientSubscription<Data = unknown> extends AsyncIterable<Receiv
  * transaction that is never committed costs the broker nothing.
  */
 export interface ClientTransaction {
-  send(destination: string, body: MessageContent | object, options?: Pick<SendOptions, 'headers' | 'duplicateId' | 'delayMs'>): void;
+  send(
+    destination: string,
+    body: MessageContent | object,
+    options?: Pick<SendOptions, 'headers' | 'duplicateId' | 'delayMs'>,
+  ): void;
   ack(message: ReceivedMessage): void;
   /** ActiveMQ refuses it in a transaction. */
   nack(message: ReceivedMessage, options?: NackOptions): void;
@@ -263,14 +267,20 @@ export interface StompClient {
    * Sends a message, as persistent unless its headers say otherwise. Resolves when the broker has confirmed it. A plain
    * object or an array is sent as JSON.
    */
-  send<Body extends MessageContent | object = MessageContent | object>(destination: string, body: Body, options?: SendOptions): Promise<void>;
+  send<Body extends MessageContent | object = MessageContent | object>(
+    destination: string,
+    body: Body,
+    options?: SendOptions,
+  ): Promise<void>;
   /**
    * Sends many messages in order. Takes the next one from `messages` only while fewer than `window` have no receipt, so
    * a fast source waits for the broker. Resolves to the number of messages when all are confirmed.
    */
   sendAll(
     destination: string,
-    messages: Iterable<MessageContent | MessageToSend<MessageContent | object>> | AsyncIterable<MessageContent | MessageToSend<MessageContent | object>>,
+    messages:
+      | Iterable<MessageContent | MessageToSend<MessageContent | object>>
+      | AsyncIterable<MessageContent | MessageToSend<MessageContent | object>>,
     options?: SendAllOptions,
   ): Promise<number>;
   /** Resolves when the broker has confirmed the subscription. */
@@ -285,17 +295,29 @@ export interface StompClient {
    * handler throws, the job is repeated after a delay, and finally becomes a dead letter with the error's text. A job
    * whose connection is lost runs again. Resolves when the broker has confirmed the subscription.
    */
-  work<Data = unknown>(destination: string, handler: MessageHandler<Data>, options?: WorkOptions): Promise<ClientWorker>;
+  work<Data = unknown>(
+    destination: string,
+    handler: MessageHandler<Data>,
+    options?: WorkOptions,
+  ): Promise<ClientWorker>;
   /**
    * Sends a request, and resolves to its reply. After a lost connection the client asks again, so the handler can run
    * twice, with the same header `correlation-id`. Rejects with `HandlerError` if the handler has thrown.
    */
-  request<Reply = unknown>(destination: string, body: MessageContent | object, options?: RequestOptions): Promise<ReceivedMessage<Reply>>;
+  request<Reply = unknown>(
+    destination: string,
+    body: MessageContent | object,
+    options?: RequestOptions,
+  ): Promise<ReceivedMessage<Reply>>;
   /**
    * Answers each request with the result of the handler: a string or bytes as they are, and any other value as JSON. If
    * the handler throws, the caller gets the `message` and `code` of the error.
    */
-  respond<Data = unknown, Reply = unknown>(destination: string, handler: MessageHandler<Data, Reply>, options?: RespondOptions): Promise<ClientWorker>;
+  respond<Data = unknown, Reply = unknown>(
+    destination: string,
+    handler: MessageHandler<Data, Reply>,
+    options?: RespondOptions,
+  ): Promise<ClientWorker>;
   /** Starts a transaction. */
   begin(): ClientTransaction;
   /**

@@ -48,7 +48,15 @@ const OPTIONS: { readonly [Call in keyof OptionsOf]: Names<OptionsOf[Call]> } = 
   subscribe: { ack: true, prefetch: true, from: true, headers: true, signal: true },
   nack: { requeue: true, headers: true, delayMs: true, error: true },
   read: { from: true, prefetch: true, headers: true, signal: true },
-  work: { concurrency: true, attempts: true, retryDelayMs: true, prefetch: true, headers: true, signal: true, onError: true },
+  work: {
+    concurrency: true,
+    attempts: true,
+    retryDelayMs: true,
+    prefetch: true,
+    headers: true,
+    signal: true,
+    onError: true,
+  },
   request: { timeoutMs: true, headers: true, signal: true },
   respond: { concurrency: true, prefetch: true, headers: true, signal: true, onError: true },
 };

@@ -57,7 +57,13 @@ export class ClientSubscriptions {
   }
 
   /** `call` names the method of the client in errors. */
-  async add(call: string, id: string, destination: string, options: SubscribeOptions, ack: AcknowledgedBy): Promise<MessageStream> {
+  async add(
+    call: string,
+    id: string,
+    destination: string,
+    options: SubscribeOptions,
+    ack: AcknowledgedBy,
+  ): Promise<MessageStream> {
     checkDestination(call, destination);
     const { signal } = options;
     checkNotAborted(signal);

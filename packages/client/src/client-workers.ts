@@ -39,7 +39,12 @@ export class ClientWorkers {
     return this.#running.size;
   }
 
-  async work(destination: string, handler: MessageHandler, options: WorkOptions, broker: BrokerAbilities): Promise<ClientWorker> {
+  async work(
+    destination: string,
+    handler: MessageHandler,
+    options: WorkOptions,
+    broker: BrokerAbilities,
+  ): Promise<ClientWorker> {
     checkWorker('work', handler, options);
     const headers = [...attemptHeaders(options, broker), ...toHeaderList(options.headers)];
     const runner = retryingRunner(handler, options, this.#reporter(options));
@@ -65,7 +70,13 @@ export class ClientWorkers {
     this.#closed.abort();
   }
 
-  async #start(call: string, destination: string, options: RespondOptions, concurrency: number, runner: JobRunner): Promise<ClientWorker> {
+  async #start(
+    call: string,
+    destination: string,
+    options: RespondOptions,
+    concurrency: number,
+    runner: JobRunner,
+  ): Promise<ClientWorker> {
     const { prefetch = concurrency } = options;
     checkCount(call, 'concurrency', concurrency);
     checkCount(call, 'prefetch', prefetch);
@@ -100,7 +111,11 @@ function attemptHeaders({ attempts, retryDelayMs }: WorkOptions, broker: BrokerA
   if (attempts !== undefined && attempts !== Infinity) checkCount('work', 'attempts', attempts);
   if (retryDelayMs !== undefined) checkMs('work', 'retryDelayMs', retryDelayMs, 0);
   if (!broker.isLockstep && attempts !== 1) {
-    throw broker.lacks('work', 'repeat a job after a delay', 'Set attempts: 1, so that a failed job is rejected at once.');
+    throw broker.lacks(
+      'work',
+      'repeat a job after a delay',
+      'Set attempts: 1, so that a failed job is rejected at once.',
+    );
   }
   // A single attempt needs no count, and a job whose connection is lost then still runs again.
   if (attempts === undefined || attempts === 1) return [];

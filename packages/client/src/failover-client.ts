@@ -146,7 +146,10 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     return sendAll((body, each) => this.send(destination, body, each), messages, options);
   }
 
-  async subscribe<Data>(destination: string, options: api.SubscribeOptions = {}): Promise<api.ClientSubscription<Data>> {
+  async subscribe<Data>(
+    destination: string,
+    options: api.SubscribeOptions = {},
+  ): Promise<api.ClientSubscription<Data>> {
     checkOptions('subscribe', options);
     const ack = options.ack ?? 'client-individual';
     return (await this.#subscribe('subscribe', destination, options, ack)) as api.ClientSubscription<Data>;
@@ -160,15 +163,27 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     return (await this.#subscribe('read', destination, reading, 'subscription')) as api.ClientSubscription<Data>;
   }
 
-  work<Data>(destination: string, handler: api.MessageHandler<Data>, options: api.WorkOptions = {}): Promise<api.ClientWorker> {
+  work<Data>(
+    destination: string,
+    handler: api.MessageHandler<Data>,
+    options: api.WorkOptions = {},
+  ): Promise<api.ClientWorker> {
     return this.#workers.work(destination, handler as api.MessageHandler, options, this.broker);
   }
 
-  respond<Data>(destination: string, handler: api.MessageHandler<Data>, options: api.RespondOptions = {}): Promise<api.ClientWorker> {
+  respond<Data>(
+    destination: string,
+    handler: api.MessageHandler<Data>,
+    options: api.RespondOptions = {},
+  ): Promise<api.ClientWorker> {
     return this.#workers.respond(destination, handler as api.MessageHandler, options);
   }
 
-  request<Reply>(destination: string, body: api.MessageContent | object, options: api.RequestOptions = {}): Promise<api.ReceivedMessage<Reply>> {
+  request<Reply>(
+    destination: string,
+    body: api.MessageContent | object,
+    options: api.RequestOptions = {},
+  ): Promise<api.ReceivedMessage<Reply>> {
     const reply = this.#requester.request(this.#nextId(this.#id), destination, body, options, this.broker);
     return reply as Promise<api.ReceivedMessage<Reply>>;
   }
@@ -210,7 +225,12 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     );
   }
 
-  #subscribe(call: string, destination: string, options: api.SubscribeOptions, ack: AcknowledgedBy): Promise<MessageStream> {
+  #subscribe(
+    call: string,
+    destination: string,
+    options: api.SubscribeOptions,
+    ack: AcknowledgedBy,
+  ): Promise<MessageStream> {
     return this.#subscriptions.add(call, this.#nextId('sub'), destination, options, ack);
   }
 

@@ -109,7 +109,8 @@ export class RequestQueue {
     renew((request, signal) => this.#untilAborted(this.#add(request), signal));
     for (const [id, request] of earlier) this.#requests.set(id, request);
     this.#connection = connection;
-    if (broker.continuesAfterRefusal) this.#windows = new SendWindows(this.#clock, (request) => write(connection, request));
+    if (broker.continuesAfterRefusal)
+      this.#windows = new SendWindows(this.#clock, (request) => write(connection, request));
     this.#lastSuspect = this.#isSearching ? ([...this.#requests.keys()].at(-1) ?? null) : null;
     if (this.#lastSuspect === null) this.#isSearching = false;
     this.#advance();

@@ -47,10 +47,20 @@ export class Requester {
   }
 
   /** `id` is unique among all clients. */
-  request(id: string, destination: string, body: unknown, options: RequestOptions, broker: BrokerAbilities): Promise<ReceivedMessage> {
+  request(
+    id: string,
+    destination: string,
+    body: unknown,
+    options: RequestOptions,
+    broker: BrokerAbilities,
+  ): Promise<ReceivedMessage> {
     return new Promise((resolve, reject) => {
       const { timeoutMs = TIMEOUT_MS, signal } = checkRequest(destination, options);
-      const own: HeaderList[number][] = [['destination', destination], ['reply-to', REPLIES], ['correlation-id', id]];
+      const own: HeaderList[number][] = [
+        ['destination', destination],
+        ['reply-to', REPLIES],
+        ['correlation-id', id],
+      ];
       const { command, headers, body: bytes } = sendFrame(own, body, toRequestHeaders(options));
       const dueMs = this.#clock.monotonicMs() + timeoutMs;
       // The broker drops a request whose caller no longer waits. RabbitMQ knows the lifetime by this name, too.
@@ -102,7 +112,10 @@ export class Requester {
   #subscribe(broker: BrokerAbilities, submit: SubmitRequest): void {
     if (this.#isSubscribed || broker.subscribesToReplies) return;
     this.#isSubscribed = true;
-    const headers: HeaderList = [['id', REPLIES], ['destination', REPLIES]];
+    const headers: HeaderList = [
+      ['id', REPLIES],
+      ['destination', REPLIES],
+    ];
     submit({ frames: [{ command: 'SUBSCRIBE', headers }], isRepeatable: false }).catch((error: StompClientError) => {
       if (error.code === 'refused') this.rejectAll(error);
     });

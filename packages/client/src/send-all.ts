@@ -106,7 +106,9 @@ async function* toAsync(messages: Iterable<SourceItem>): AsyncGenerator<SourceIt
 function sendItem(send: Send, item: SourceItem, forwarded: SendOptions): Promise<void> {
   if (isContent(item) || typeof item !== 'object' || item === null) return send(item, forwarded);
   if (!('body' in item)) {
-    return Promise.reject(new StompClientError('misuse', 'sendAll: a message has no body; send an object as { body: object }'));
+    return Promise.reject(
+      new StompClientError('misuse', 'sendAll: a message has no body; send an object as { body: object }'),
+    );
   }
   const { body, ...more } = item;
   return send(body, { ...more, ...forwarded });

@@ -57,7 +57,11 @@ export class TokenRenewal {
     try {
       const token = await this.#ports.getToken();
       if (!this.#isStopped && token !== this.#token) {
-        await this.#ports.send({ command: 'SEND', headers: [['destination', '/session/token']], body: encodeUtf8(token) });
+        await this.#ports.send({
+          command: 'SEND',
+          headers: [['destination', '/session/token']],
+          body: encodeUtf8(token),
+        });
         this.#accept(token);
       }
     } catch {

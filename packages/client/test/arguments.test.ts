@@ -22,7 +22,10 @@ t.test('a call with a wrong argument rejects, and the connection stays open', as
   const bench = new ClientBench();
   const one = await bench.broker('one');
   const client = await bench.connect('tcp://one:61613');
-  const any = client as unknown as Record<'send' | 'sendAll' | 'subscribe' | 'read' | 'work' | 'request', (...all: unknown[]) => Promise<unknown>>;
+  const any = client as unknown as Record<
+    'send' | 'sendAll' | 'subscribe' | 'read' | 'work' | 'request',
+    (...all: unknown[]) => Promise<unknown>
+  >;
   const refused = async (work: Promise<unknown>, message: RegExp): Promise<void> => {
     await t.rejects(work, { name: 'StompClientError', code: 'misuse', message });
   };
@@ -45,7 +48,10 @@ t.test('a call with a wrong argument rejects, and the connection stays open', as
   await refused(any.work('/queue/a', String, { onError: 'log' }), /^work: onError must be a function/);
   await refused(any.read('/queue/a', { ack: 'auto' }), /^read: there is no option 'ack'/);
   await refused(any.request('/queue/a', 'x', { timeoutMs: 0 }), /^request: timeoutMs must be .* at least 1, not 0$/);
-  await refused(any.request('/queue/a', 'x', { headers: { 'duplicate-id': 1 } }), /leave out the header 'duplicate-id'/);
+  await refused(
+    any.request('/queue/a', 'x', { headers: { 'duplicate-id': 1 } }),
+    /leave out the header 'duplicate-id'/,
+  );
   t.throws(() => client.begin().send('/queue/a', 7 as never), { code: 'misuse', message: /not a number$/ });
   await bench.run(() => client.send('/queue/a', 'fine'));
   t.same(one.said, ['CONNECT', 'SEND /queue/a fine']);

@@ -17,7 +17,10 @@ function answerAll(broker: ScriptedBroker): void {
   }
 }
 
-for (const [server, subscribes] of [[LOCKSTEP, []], [{ server: 'ActiveMQ/5' }, ['SUBSCRIBE /temp-queue/lockstep-client-replies']]] as const) {
+for (const [server, subscribes] of [
+  [LOCKSTEP, []],
+  [{ server: 'ActiveMQ/5' }, ['SUBSCRIBE /temp-queue/lockstep-client-replies']],
+] as const) {
   t.test(`after a fail-over at ${server['server']}, each request without a reply is sent again, once`, async (t) => {
     const { bench, one, two, client } = await connected(server);
     const ask = async (body: string): Promise<string> => (await client.request('/queue/a', body)).text();
@@ -44,7 +47,9 @@ t.test('a request ends with its time limit, its signal or its client, and is the
   const { bench, one, two, client } = await connected(LOCKSTEP);
   one.sendsReceipts = false;
   const controller = new AbortController();
-  const calls = [{ timeoutMs: 1000 }, { signal: controller.signal }, {}].map((options, i) => codeOf(client.request('/queue/a', `${i}`, options)));
+  const calls = [{ timeoutMs: 1000 }, { signal: controller.signal }, {}].map((options, i) =>
+    codeOf(client.request('/queue/a', `${i}`, options)),
+  );
   await bench.pass(2000);
   controller.abort();
   bench.world.host('one').kill();

@@ -18,7 +18,9 @@ async function connected() {
 
 t.test('sends to different destinations keep their order while the broker confirms them', async (t) => {
   const { bench, one, client, bodiesAt, burst } = await connected();
-  await bench.run(() => Promise.all([...burst(), client.send('/queue/b', 'b'), client.send('/queue/c', 'c', { receipt: false })]));
+  await bench.run(() =>
+    Promise.all([...burst(), client.send('/queue/b', 'b'), client.send('/queue/c', 'c', { receipt: false })]),
+  );
   t.equal(bodiesAt(one), '1 2 3 4 5 6 7 b c');
 });
 
@@ -45,7 +47,7 @@ t.test('the next connection sends all in order, and its refusal of a repetition 
     session.say('ERROR', { message: 'full', refused: 'temporary', 'receipt-id': frame.header('receipt')! });
     return true;
   };
-  const refused = t.rejects(client.send('/queue/full', '0'), { isTemporary: true, advice: /may have taken effect/ });
+  const refused = t.rejects(client.send('/queue/full', '0'), { code: 'refused', isTemporary: true, advice: /may have taken effect/ });
   const sends = burst();
   await bench.pass(1000);
   bench.world.host('one').kill();

@@ -40,12 +40,19 @@ t.test('a worker keeps to its concurrency, also while jobs of a lost connection 
 t.test('the delay doubles with each attempt, up to an hour, and the NACK has the text of the error', async (t) => {
   const { bench, one, jobs, subscribe, deliver } = await startWorker({ attempts: Infinity, retryDelayMs: 500 });
   t.same([subscribe.header('max-deliveries'), subscribe.header('prefetch-count')], ['0', '1']);
-  for (const [count, error] of [[1, new Error('broken')], [3, { status: 7 }], [5000, undefined]] as const) {
+  for (const [count, error] of [
+    [1, new Error('broken')],
+    [3, { status: 7 }],
+    [5000, undefined],
+  ] as const) {
     await deliver(one, [`${count}`], { 'delivery-count': `${count}` });
     jobs.get(`${count}`)!.fail(error);
   }
   await bench.pass(100);
-  t.same(one.frames.map((frame) => `${frame.header('delay')} ${frame.header('error')}`), ['500 broken', '2000 {"status":7}', '3600000 undefined']);
+  t.same(
+    one.frames.map((frame) => `${frame.header('delay')} ${frame.header('error')}`),
+    ['500 broken', '2000 {"status":7}', '3600000 undefined'],
+  );
 });
 
 t.test('stop starts no further job, and waits for a running one however long it takes', async (t) => {

@@ -64,7 +64,12 @@ export class ClientConnection<Parsed extends ReceivedFrame = Frame> {
   #successor: StreamHandlers | null = null;
   #connected: readonly (readonly [string, string])[] = [];
 
-  private constructor(broker: BrokerAddress, connection: ClientStream, options: ClientConnectionOptions, parser: FrameSource<Parsed>) {
+  private constructor(
+    broker: BrokerAddress,
+    connection: ClientStream,
+    options: ClientConnectionOptions,
+    parser: FrameSource<Parsed>,
+  ) {
     this.#parser = parser;
     this.broker = broker;
     this.#connection = connection;
@@ -77,7 +82,11 @@ export class ClientConnection<Parsed extends ReceivedFrame = Frame> {
    * Resolves when the broker has answered CONNECTED. @throws StompClientError (as rejection): `refused` or
    * `unreachable`
    */
-  static async open<Parsed extends ReceivedFrame>(broker: BrokerAddress, options: ClientConnectionOptions, parser: FrameSource<Parsed>): Promise<ClientConnection<Parsed>> {
+  static async open<Parsed extends ReceivedFrame>(
+    broker: BrokerAddress,
+    options: ClientConnectionOptions,
+    parser: FrameSource<Parsed>,
+  ): Promise<ClientConnection<Parsed>> {
     const where = describeEndpoint(broker.address);
     let connection: ClientStream;
     const { network, dial, connectTimeoutMs } = options;
@@ -347,7 +356,13 @@ export function toClientError(frame: ReceivedFrame): StompClientError {
   // ActiveMQ sends a Java stack trace, which is of no use to the reader.
   const isTrace = hint.some((text) => /^\s+at |^Caused by:/.test(text));
   const advice = isTrace ? '' : hint.join('\n').trim();
-  return new StompClientError('refused', message, undefined, advice || undefined, frame.header('refused') === 'temporary');
+  return new StompClientError(
+    'refused',
+    message,
+    undefined,
+    advice || undefined,
+    frame.header('refused') === 'temporary',
+  );
 }
 
 /**

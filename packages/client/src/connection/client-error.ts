@@ -55,7 +55,13 @@ export class StompClientError extends Error {
   /** Lockstep has refused the call for a cause that passes, such as a full queue. The same call may succeed later. */
   readonly isTemporary: boolean;
 
-  constructor(code: StompClientErrorCode, message: string, cause?: unknown, advice: string = ADVICE[code], isTemporary: boolean = false) {
+  constructor(
+    code: StompClientErrorCode,
+    message: string,
+    cause?: unknown,
+    advice: string = ADVICE[code],
+    isTemporary: boolean = false,
+  ) {
     super(message, cause === undefined ? undefined : { cause });
     this.code = code;
     this.advice = advice;

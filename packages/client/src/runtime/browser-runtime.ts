@@ -92,13 +92,19 @@ class PageStream implements ClientStream {
   #handlers: StreamHandlers | null = null;
   #isPolling = false;
 
-  constructor(socket: PageSocket, remote: BrokerEndpoint, clock: BrowserClock, onClosed: (error: Error | null) => void) {
+  constructor(
+    socket: PageSocket,
+    remote: BrokerEndpoint,
+    clock: BrowserClock,
+    onClosed: (error: Error | null) => void,
+  ) {
     this.remote = remote;
     this.#socket = socket;
     this.#clock = clock;
     this.#onClosed = onClosed;
     socket.binaryType = 'arraybuffer';
-    socket.onclose = ({ code, reason }) => this.#finish(new Error(`the WebSocket has closed with ${code} ${reason}`.trim()));
+    socket.onclose = ({ code, reason }) =>
+      this.#finish(new Error(`the WebSocket has closed with ${code} ${reason}`.trim()));
   }
 
   get bufferedBytes(): number {

@@ -12,13 +12,27 @@ const NAMES = ['id', 'receipt-id', 'ack', 'i', 'MESSAGE'];
 const text = fc.string({ unit: fc.constantFrom(...'id:\\\n\r €\t\u00a0'), maxLength: 6 });
 const frame = fc.record({
   command: fc.constantFrom('MESSAGE', 'ERROR'),
-  headers: fc.array(fc.tuple(fc.oneof(fc.constantFrom(...NAMES), text.map((name) => `x${name}`)), text), { maxLength: 4 }),
+  headers: fc.array(
+    fc.tuple(
+      fc.oneof(
+        fc.constantFrom(...NAMES),
+        text.map((name) => `x${name}`),
+      ),
+      text,
+    ),
+    { maxLength: 4 },
+  ),
   body: fc.uint8Array({ max: 13, maxLength: 20 }),
   hasCarriageReturns: fc.boolean(),
   between: fc.constantFrom('', '\n', '\r\n\n'),
 });
 
-function readAll(source: FrameSource<ReceivedFrame>, version: StompVersion, bytes: Uint8Array, step: number): unknown[] {
+function readAll(
+  source: FrameSource<ReceivedFrame>,
+  version: StompVersion,
+  bytes: Uint8Array,
+  step: number,
+): unknown[] {
   source.version = version;
   const frames: ReceivedFrame[] = [];
   for (let at = 0; at < bytes.length; at += step) {
@@ -33,11 +47,19 @@ t.test("the client reads the same frames as the broker's parser, however the byt
   const property = fc.property(fc.array(frame), versions, fc.integer({ min: 1, max: 90 }), (frames, version, step) => {
     const parts = frames.flatMap(({ command, headers, body, hasCarriageReturns, between }) => {
       const all = body.includes(0) ? [...headers, ['content-length', String(body.length)] as const] : headers;
-      const head = Buffer.from(encodeFrame({ command, headers: all, version, frameEnd: 'nul' })).toString().slice(0, -1);
-      return [Buffer.from(hasCarriageReturns ? head.replaceAll('\n', '\r\n') : head), body, Buffer.from(`\0${between}`)];
+      const head = Buffer.from(encodeFrame({ command, headers: all, version, frameEnd: 'nul' }))
+        .toString()
+        .slice(0, -1);
+      return [
+        Buffer.from(hasCarriageReturns ? head.replaceAll('\n', '\r\n') : head),
+        body,
+        Buffer.from(`\0${between}`),
+      ];
     });
     const bytes = Buffer.concat(parts);
-    const [ours, theirs] = [new FrameReader(), new FrameParser(LIMITS)].map((source) => readAll(source, version, bytes, step));
+    const [ours, theirs] = [new FrameReader(), new FrameParser(LIMITS)].map((source) =>
+      readAll(source, version, bytes, step),
+    );
     return ours!.length === frames.length && JSON.stringify(ours) === JSON.stringify(theirs);
   });
   t.doesNotThrow(() => fc.assert(property, { numRuns: 300 }));

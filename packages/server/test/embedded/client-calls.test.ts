@@ -115,14 +115,23 @@ t.test('a delayed message lets later ones pass', async (t) => {
 
 t.test('the result or the error of a handler reaches the caller', async (t) => {
   const client = await open(t);
-  const results: Readonly<Record<string, unknown>> = { object: { a: 1 }, zero: 0, text: 'ä', huge: 'x'.repeat(70_000), map: new Map() };
+  const results: Readonly<Record<string, unknown>> = {
+    object: { a: 1 },
+    zero: 0,
+    text: 'ä',
+    huge: 'x'.repeat(70_000),
+    map: new Map(),
+  };
   await client.respond('/queue/ask', (request) => {
     if (request.text() === 'fail') throw Object.assign(new Error('no: never'), { code: 404 });
     return results[request.text()];
   });
   const ask = (text: string): Promise<ReceivedMessage> => client.request('/queue/ask', text, { timeoutMs: 600_000 });
   const replies = await Promise.all(['object', 'zero', 'text', 'nothing'].map(ask));
-  t.same(replies.map((reply) => reply.text()), ['{"a":1}', '0', 'ä', 'null']);
+  t.same(
+    replies.map((reply) => reply.text()),
+    ['{"a":1}', '0', 'ä', 'null'],
+  );
   const error: unknown = await ask('fail').catch((thrown: unknown) => thrown);
   t.type(error, HandlerError);
   t.match(error, { message: 'no: never', code: 404 });
@@ -146,7 +155,10 @@ t.test('a request whose reply is refused becomes a dead letter, unless the reply
 
 t.test('a reader gets a whole stream without acknowledgements, and only a stream has offsets', async (t) => {
   const client = await open(t);
-  await client.sendAll('/queue/log', Array.from({ length: 250 }, (_, n) => ({ body: { n } })));
+  await client.sendAll(
+    '/queue/log',
+    Array.from({ length: 250 }, (_, n) => ({ body: { n } })),
+  );
   const messages: ReceivedMessage<{ n: number }>[] = [];
   for await (const message of await client.read<{ n: number }>('/queue/log', { from: 'first' })) {
     if (messages.push(message) === 250) break;

@@ -34,7 +34,9 @@ export function encodeUtf8(text: string): Uint8Array {
 
 /** Writes UTF-8 into memory of `allocateBytes` that has room for it. Returns the number of bytes. */
 export function writeUtf8(text: string, target: Uint8Array, at: number): number {
-  return HAS_BUFFER ? (target as Buffer).write(text, at, 'utf8') : encoder.encodeInto(text, target.subarray(at)).written;
+  return HAS_BUFFER
+    ? (target as Buffer).write(text, at, 'utf8')
+    : encoder.encodeInto(text, target.subarray(at)).written;
 }
 
 /** A Buffer over the same memory, for its native search and decoding. */
