@@ -1,8 +1,7 @@
 import { encodeUtf8, escapeText } from '@lockstep/stomp-server/codec';
 
 import { StompClientError } from './connection/client-error.ts';
-import type { ProgramConnection } from './connection/client-connection.ts';
-import type { OutgoingFrame } from './outgoing-message.ts';
+import type { OutgoingFrame, ProgramConnection } from './connection/client-connection.ts';
 
 /** Room for the header `receipt`, the command and the blank line. */
 const FRAME_OVERHEAD_BYTES = 40;

@@ -1,7 +1,7 @@
 import { parseBrokerUri } from './connection/broker-uri.ts';
 import { ClientConnection } from './connection/client-connection.ts';
 import { StompClientError, UNREACHABLE } from './connection/client-error.ts';
-import { FrameReader } from './connection/frame-reader.ts';
+import { ClientParser } from './connection/client-parser.ts';
 import { describeEndpoint } from './connection/streams.ts';
 import type { BrokerAddress, BrokerUri } from './connection/broker-uri.ts';
 import type { ClientConnectionOptions, ProgramConnection } from './connection/client-connection.ts';
@@ -99,7 +99,7 @@ export class BrokerConnector {
     for (const broker of this.#orderedBrokers()) {
       this.#checkStopped();
       try {
-        const connection = await ClientConnection.open(broker, this.#ports.connection, new FrameReader());
+        const connection = await ClientConnection.open(broker, this.#ports.connection, new ClientParser());
         if (this.#isStopped) connection.destroy();
         this.#checkStopped();
         this.#remember(connection);

@@ -5,11 +5,10 @@ import { toHeaderList } from './outgoing-message.ts';
 import { MessageStream } from './message-stream.ts';
 import { abortable, checkNotAborted, onAbort } from './abort.ts';
 import type { SubscribeOptions } from './api.ts';
-import type { HeaderList } from './connection/client-connection.ts';
-import type { ReceivedFrame } from './connection/frame-reader.ts';
+import type { HeaderList, OutgoingFrame } from './connection/client-connection.ts';
+import type { ReceivedFrame } from './connection/client-parser.ts';
 import type { ClientClock } from './connection/streams.ts';
 import type { AcknowledgedBy } from './message-stream.ts';
-import type { OutgoingFrame } from './outgoing-message.ts';
 import type { ClientRequest } from './request-queue.ts';
 
 interface ActiveSubscription {

@@ -9,7 +9,7 @@ import type { BrokerAbilities } from './broker-abilities.ts';
 import type { ClientClock } from './connection/streams.ts';
 import type { JobRunner } from './job-worker.ts';
 import type { MessageStream } from './message-stream.ts';
-import type { OutgoingFrame } from './outgoing-message.ts';
+import type { OutgoingFrame } from './connection/client-connection.ts';
 
 export interface ClientWorkersPorts {
   readonly clock: ClientClock;

@@ -11,16 +11,20 @@ import { describeEndpoint } from './connection/streams.ts';
 import { IncomingMessage } from './incoming-message.ts';
 import { messageFrame, toHeaderList } from './outgoing-message.ts';
 import { RequestQueue } from './request-queue.ts';
-import { REPLIES, Requester } from './requester.ts';
+import { REPLIES, OpenRequests } from './open-requests.ts';
 import { sendAll } from './send-all.ts';
 import { TokenRenewal } from './token-renewal.ts';
 import { PendingTransaction } from './transaction.ts';
 import type * as api from './api.ts';
-import type { ProgramConnection, ClientConnectionOptions, HeaderList } from './connection/client-connection.ts';
-import type { ReceivedFrame } from './connection/frame-reader.ts';
+import type {
+  ClientConnectionOptions,
+  HeaderList,
+  OutgoingFrame,
+  ProgramConnection,
+} from './connection/client-connection.ts';
+import type { ReceivedFrame } from './connection/client-parser.ts';
 import type { MessageSettler } from './incoming-message.ts';
 import type { AcknowledgedBy, MessageStream } from './message-stream.ts';
-import type { OutgoingFrame } from './outgoing-message.ts';
 import type { ClientRequest } from './request-queue.ts';
 import type { TransactionStep } from './transaction.ts';
 
@@ -54,7 +58,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
   readonly #connector: BrokerConnector;
   readonly #requests: RequestQueue;
   readonly #subscriptions: ClientSubscriptions;
-  readonly #requester: Requester;
+  readonly #openRequests: OpenRequests;
   readonly #workers: ClientWorkers;
   readonly #id: string;
   #tokenRenewal: TokenRenewal | null = null;
@@ -82,7 +86,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
       (request) => this.#submit(request),
       () => this.#controlFlow(),
     );
-    this.#requester = new Requester(runtime.clock, (request, signal) => this.#submit(request, signal));
+    this.#openRequests = new OpenRequests(runtime.clock, (request, signal) => this.#submit(request, signal));
     this.#workers = new ClientWorkers({
       clock: runtime.clock,
       subscribe: (call, destination, given) => this.#subscribe(call, destination, given, 'worker'),
@@ -184,7 +188,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     body: api.MessageContent | object,
     options: api.RequestOptions = {},
   ): Promise<api.ReceivedMessage<Reply>> {
-    const reply = this.#requester.request(this.#nextId(this.#id), destination, body, options, this.broker);
+    const reply = this.#openRequests.request(this.#nextId(this.#id), destination, body, options, this.broker);
     return reply as Promise<api.ReceivedMessage<Reply>>;
   }
 
@@ -319,7 +323,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     this.broker = new BrokerAbilities(connection);
     this.#requests.resume(connection, this.broker, (add) => {
       this.#subscriptions.renew(add);
-      this.#requester.renew(this.broker, add);
+      this.#openRequests.renew(this.broker, add);
     });
     this.#renewTokens(connection);
     this.#notify(() => this.#options.onConnected?.(describeEndpoint(connection.broker.address)));
@@ -359,12 +363,12 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     const id = frame.header('subscription') ?? '';
     const stream = this.#subscriptions.get(id);
     if (stream !== undefined) stream.push(new IncomingMessage(frame, stream, this.#epoch, this));
-    else if (id === REPLIES) this.#requester.deliver(new IncomingMessage(frame, REPLY_SOURCE, this.#epoch, this));
+    else if (id === REPLIES) this.#openRequests.deliver(new IncomingMessage(frame, REPLY_SOURCE, this.#epoch, this));
   }
 
   /** Stops reading while the program is slow, unless it waits for something that is still to be read. */
   #controlFlow(): void {
-    const mustRead = this.#requests.size > 0 || this.#requester.size > 0 || this.#isClosing;
+    const mustRead = this.#requests.size > 0 || this.#openRequests.size > 0 || this.#isClosing;
     const isPaused = !mustRead && this.#subscriptions.isFull;
     if (isPaused === this.#isPaused) return;
     this.#isPaused = isPaused;
@@ -394,7 +398,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     this.#closeCause = error;
     this.#connector.stop();
     this.#requests.rejectAll(error ?? this.#closedError());
-    this.#requester.rejectAll(error ?? this.#closedError());
+    this.#openRequests.rejectAll(error ?? this.#closedError());
     this.#subscriptions.finishAll(error);
     this.#workers.handleClose();
     this.#tokenRenewal?.stop();

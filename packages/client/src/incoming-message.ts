@@ -3,7 +3,7 @@ import { StompClientError } from './connection/client-error.ts';
 import { errorHeader, formatDelay, NO_HEADERS, toHeaderList } from './outgoing-message.ts';
 import type { BrokerAbilities } from './broker-abilities.ts';
 import type { HeaderList } from './connection/client-connection.ts';
-import type { ReceivedFrame } from './connection/frame-reader.ts';
+import type { ReceivedFrame } from './connection/client-parser.ts';
 import type { NackOptions, ReceivedMessage } from './api.ts';
 
 /** Acknowledges messages over the connection that delivered them. */
@@ -13,7 +13,7 @@ export interface MessageSettler {
 }
 
 /** The subscription that a message belongs to. */
-export interface MessageSource {
+export interface SourceSubscription {
   readonly id: string;
   /** True if the subscription reads a stream. */
   readonly isReader: boolean;
@@ -28,7 +28,7 @@ export class IncomingMessage implements ReceivedMessage {
   readonly #settler: MessageSettler;
   #headers: ReadonlyMap<string, string> | null = null;
   #settled: Promise<boolean> | null = null;
-  readonly source: MessageSource;
+  readonly source: SourceSubscription;
   /** The program has called `nack`, or has committed one. */
   isRejected = false;
   /** The number of the connection that delivered the message. */
@@ -36,7 +36,7 @@ export class IncomingMessage implements ReceivedMessage {
   /** Its number among the messages that the program has taken from the subscription; 0 once it is settled. */
   ordinal = 0;
 
-  constructor(frame: ReceivedFrame, source: MessageSource, epoch: number, settler: MessageSettler) {
+  constructor(frame: ReceivedFrame, source: SourceSubscription, epoch: number, settler: MessageSettler) {
     this.#frame = frame;
     this.source = source;
     this.epoch = epoch;

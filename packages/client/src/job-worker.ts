@@ -5,12 +5,12 @@ import type { MessageStream } from './message-stream.ts';
 /** What a worker does with each message. */
 export interface JobRunner {
   /** Handles a message. Never rejects. */
-  run(message: IncomingMessage, worker: JobWorker): Promise<JobOutcome>;
+  run(message: IncomingMessage, worker: JobWorker): Promise<HandlerOutcome>;
   readonly report: (error: unknown, message: IncomingMessage) => void;
 }
 
 /** `done`: the message is acknowledged. `left`: it returns to its queue with the subscription. Otherwise its NACK. */
-export type JobOutcome = 'done' | 'left' | NackOptions;
+export type HandlerOutcome = 'done' | 'left' | NackOptions;
 
 /** Runs a limited number of jobs at a time, and settles their messages. */
 export class JobWorker implements ClientWorker {
@@ -31,7 +31,7 @@ export class JobWorker implements ClientWorker {
     const loop = this.#loop(concurrency);
     this.ended = loop.catch(() => {});
     // A promise of its own, so that a failure that the program ignores is an unhandled rejection.
-    this.done = loop.then();
+    this.done = loop.then(() => {});
   }
 
   get isStopping(): boolean {

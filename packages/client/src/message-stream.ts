@@ -1,8 +1,8 @@
-import { Fifo } from './fifo.ts';
+import { Backlog } from './backlog.ts';
 import type { StompClientError } from './connection/client-error.ts';
 import type { ClientSubscription, ReceivedMessage, SubscribeOptions } from './api.ts';
 import type { ClientClock, ClientTimer } from './connection/streams.ts';
-import type { IncomingMessage, MessageSource } from './incoming-message.ts';
+import type { IncomingMessage, SourceSubscription } from './incoming-message.ts';
 
 interface Reader {
   readonly resolve: (result: IteratorResult<ReceivedMessage, undefined>) => void;
@@ -27,7 +27,7 @@ const DONE = { done: true, value: undefined } as const;
 const SETTLE_WAIT_MS = 30_000;
 
 /** The messages of one subscription between the connection and the program's loop. */
-export class MessageStream implements ClientSubscription, MessageSource {
+export class MessageStream implements ClientSubscription, SourceSubscription {
   readonly id: string;
   readonly destination: string;
   isReader = false;
@@ -41,7 +41,7 @@ export class MessageStream implements ClientSubscription, MessageSource {
   readonly #ack: AcknowledgedBy;
   readonly #clock: ClientClock;
   readonly #events: MessageStreamEvents;
-  #messages = new Fifo<IncomingMessage>();
+  #messages = new Backlog<IncomingMessage>();
   #bufferedBytes = 0;
   readonly #readers: Reader[] = [];
   /** Undefined while the subscription lasts; null after an orderly end. */
@@ -214,7 +214,7 @@ export class MessageStream implements ClientSubscription, MessageSource {
 
   #discardUnread(): void {
     const bytes = this.#bufferedBytes;
-    this.#messages = new Fifo();
+    this.#messages = new Backlog();
     this.#bufferedBytes = 0;
     this.#events.changed(-bytes);
   }

@@ -1,18 +1,10 @@
 import { encodeUtf8 } from '@lockstep/stomp-server/codec';
-import type { ClientCommand } from '@lockstep/stomp-server/codec';
 
 import { checkDestination, checkHeader, checkMs, describeValue } from './check-arguments.ts';
 import { StompClientError } from './connection/client-error.ts';
 import type { HeaderValues, MessageContent, SendOptions } from './api.ts';
 import type { BrokerAbilities } from './broker-abilities.ts';
-import type { HeaderList } from './connection/client-connection.ts';
-
-export interface OutgoingFrame {
-  readonly command: ClientCommand;
-  /** Those of a SEND begin with `destination`, unless it is in a transaction. */
-  readonly headers: HeaderList;
-  readonly body?: Uint8Array | undefined;
-}
+import type { HeaderList, OutgoingFrame } from './connection/client-connection.ts';
 
 export const NO_HEADERS: HeaderList = [];
 export const JSON_TYPE: HeaderList[number] = ['content-type', 'application/json'];
@@ -39,11 +31,11 @@ export function messageFrame(
     const advice = 'Send without delayMs. ActiveMQ with schedulerSupport obeys the header AMQ_SCHEDULED_DELAY.';
     headers.push(['AMQ_SCHEDULED_DELAY', formatDelay('send', delayMs, broker, advice)]);
   }
-  return sendFrame(headers, body, given);
+  return frameWithBody(headers, body, given);
 }
 
 /** A SEND with the headers `own`, which it extends, then those of the body and the `given` ones. @throws StompClientError */
-export function sendFrame(own: HeaderList[number][], body: unknown, given: HeaderList): OutgoingFrame {
+export function frameWithBody(own: HeaderList[number][], body: unknown, given: HeaderList): OutgoingFrame {
   let content = body;
   if (!isContent(content)) {
     content = toJson(content);

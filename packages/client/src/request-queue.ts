@@ -2,10 +2,9 @@ import { abortable } from './abort.ts';
 import { IN_DOUBT, NOT_SENT, StompClientError } from './connection/client-error.ts';
 import { SendWindows } from './send-windows.ts';
 import type { BrokerAbilities } from './broker-abilities.ts';
-import type { ProgramConnection } from './connection/client-connection.ts';
-import type { ReceivedFrame } from './connection/frame-reader.ts';
+import type { OutgoingFrame, ProgramConnection } from './connection/client-connection.ts';
+import type { ReceivedFrame } from './connection/client-parser.ts';
 import type { ClientClock, ClientTimer } from './connection/streams.ts';
-import type { OutgoingFrame } from './outgoing-message.ts';
 
 /** Frames that are written together. The receipt of the last one confirms the request. */
 export interface ClientRequest {

@@ -1,10 +1,9 @@
 import { StompClientError } from './connection/client-error.ts';
-import { isContent, JSON_TYPE, messageOfError, NO_HEADERS, sendFrame } from './outgoing-message.ts';
+import { isContent, JSON_TYPE, messageOfError, NO_HEADERS, frameWithBody } from './outgoing-message.ts';
 import type { MessageHandler } from './api.ts';
-import type { HeaderList } from './connection/client-connection.ts';
+import type { HeaderList, OutgoingFrame } from './connection/client-connection.ts';
 import type { IncomingMessage } from './incoming-message.ts';
-import type { OutgoingFrame } from './outgoing-message.ts';
-import type { JobOutcome, JobRunner, JobWorker } from './job-worker.ts';
+import type { HandlerOutcome, JobRunner, JobWorker } from './job-worker.ts';
 
 export interface ResponderPorts {
   readonly send: (frame: OutgoingFrame) => Promise<void>;
@@ -29,7 +28,7 @@ export class Responder implements JobRunner {
     this.report = ports.report;
   }
 
-  async run(request: IncomingMessage, worker: JobWorker): Promise<JobOutcome> {
+  async run(request: IncomingMessage, worker: JobWorker): Promise<HandlerOutcome> {
     const expectsReply = Boolean(request.header('reply-to'));
     let reply: OutgoingFrame;
     try {
@@ -55,7 +54,7 @@ export class Responder implements JobRunner {
   }
 
   /** Waits for a full reply queue without a NACK, which would count as a failed delivery. */
-  async #send(reply: OutgoingFrame, worker: JobWorker): Promise<JobOutcome> {
+  async #send(reply: OutgoingFrame, worker: JobWorker): Promise<HandlerOutcome> {
     for (;;) {
       try {
         await this.#ports.send(reply);
@@ -84,5 +83,5 @@ function replyTo(request: IncomingMessage, body: unknown, headers: HeaderList): 
   const own: HeaderList[number][] = [['destination', request.header('reply-to')!]];
   const id = request.header('correlation-id');
   if (id !== undefined) own.push(['correlation-id', id]);
-  return sendFrame(own, body, headers);
+  return frameWithBody(own, body, headers);
 }

@@ -1,6 +1,6 @@
-import { Fifo } from './fifo.ts';
+import { Backlog } from './backlog.ts';
 import type { ClientClock, ClientTimer } from './connection/streams.ts';
-import type { OutgoingFrame } from './outgoing-message.ts';
+import type { OutgoingFrame } from './connection/client-connection.ts';
 
 export interface WindowedRequest {
   readonly frames: readonly OutgoingFrame[];
@@ -12,7 +12,7 @@ interface DestinationWindow<Request> {
   /** The cost of the SENDs that have no answer. */
   bytes: number;
   /** Requests that the others pass. */
-  readonly aside: Fifo<Request>;
+  readonly aside: Backlog<Request>;
 }
 
 /** Half of the default of `limits.parkedBytes`. */
@@ -34,7 +34,7 @@ export class SendWindows<Request extends WindowedRequest> {
   readonly #write: (request: Request) => void;
   readonly #windows = new Map<string, DestinationWindow<Request>>();
   /** Begins with a SEND whose window is full. */
-  readonly #line = new Fifo<Request>();
+  readonly #line = new Backlog<Request>();
   #timer: ClientTimer | null = null;
   #writtenBytes = 0;
 
@@ -80,7 +80,7 @@ export class SendWindows<Request extends WindowedRequest> {
       return true;
     }
     let window = this.#windows.get(destination);
-    if (window === undefined) this.#windows.set(destination, (window = { bytes: 0, aside: new Fifo() }));
+    if (window === undefined) this.#windows.set(destination, (window = { bytes: 0, aside: new Backlog() }));
     if (window.aside.first !== undefined) window.aside.push(request);
     else if (window.bytes < WINDOW_BYTES) this.#writeInto(window, request);
     else return false;

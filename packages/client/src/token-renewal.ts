@@ -1,7 +1,7 @@
 import { encodeUtf8 } from '@lockstep/stomp-server/codec';
 
 import type { ClientClock, ClientTimer } from './connection/streams.ts';
-import type { OutgoingFrame } from './outgoing-message.ts';
+import type { OutgoingFrame } from './connection/client-connection.ts';
 
 export interface TokenRenewalPorts {
   readonly clock: ClientClock;

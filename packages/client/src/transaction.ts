@@ -1,8 +1,7 @@
 import { StompClientError } from './connection/client-error.ts';
 import { IncomingMessage } from './incoming-message.ts';
 import type { ClientTransaction, MessageContent, NackOptions, ReceivedMessage, SendOptions } from './api.ts';
-import type { HeaderList } from './connection/client-connection.ts';
-import type { OutgoingFrame } from './outgoing-message.ts';
+import type { HeaderList, OutgoingFrame } from './connection/client-connection.ts';
 
 /** An acknowledgement. Its frame depends on the connection that the transaction is committed over. */
 export interface PendingSettlement {

@@ -12,7 +12,8 @@ async function connected() {
   const client = await bench.connect(FAILOVER);
   one.forget();
   const bodiesAt = (broker: typeof one): string => broker.said.map((line) => line.trim().split(' ').at(-1)).join(' ');
-  const burst = (): Promise<string>[] => [...'1234567'].map((name) => codeOf(client.send('/queue/a', large(name))));
+  const burst = (): Promise<string>[] =>
+    '1234567'.split('').map((name) => codeOf(client.send('/queue/a', large(name))));
   return { bench, one, two, client, bodiesAt, burst };
 }
 
@@ -27,7 +28,7 @@ t.test('sends to different destinations keep their order while the broker confir
 t.test('other sends pass those to a silent destination, but a transaction for it does not', async (t) => {
   const { bench, one, client, bodiesAt, burst } = await connected();
   one.onFrame = (frame) => frame.header('destination') === '/queue/a';
-  burst();
+  void burst();
   const controller = new AbortController();
   const aborted = codeOf(client.send('/queue/a', 'aborted', { signal: controller.signal }));
   await bench.run(() => client.send('/queue/b', 'b'));
@@ -47,7 +48,11 @@ t.test('the next connection sends all in order, and its refusal of a repetition 
     session.say('ERROR', { message: 'full', refused: 'temporary', 'receipt-id': frame.header('receipt')! });
     return true;
   };
-  const refused = t.rejects(client.send('/queue/full', '0'), { code: 'refused', isTemporary: true, advice: /may have taken effect/ });
+  const refused = t.rejects(client.send('/queue/full', '0'), {
+    code: 'refused',
+    isTemporary: true,
+    advice: /may have taken effect/,
+  });
   const sends = burst();
   await bench.pass(1000);
   bench.world.host('one').kill();

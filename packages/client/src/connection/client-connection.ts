@@ -1,17 +1,24 @@
 import { encodeUtf8, FrameWriter, HeartBeats, StompError } from '@lockstep/stomp-server/codec';
-import type { Command, Frame, StompVersion } from '@lockstep/stomp-server/codec';
+import type { ClientCommand, Command, Frame, StompVersion } from '@lockstep/stomp-server/codec';
 
 import { CLOSED_EARLY, StompClientError, WrongPortError } from './client-error.ts';
 import { LookupError } from './host-lookups.ts';
 import { describeEndpoint } from './streams.ts';
 import type { BrokerAddress } from './broker-uri.ts';
-import type { FrameSource, ReceivedFrame } from './frame-reader.ts';
+import type { FrameSource, ReceivedFrame } from './client-parser.ts';
 import type { BrokerEndpoint, ClientClock, ClientStream, StreamHandlers } from './streams.ts';
 
 /** The connection of a program. */
 export type ProgramConnection = ClientConnection<ReceivedFrame>;
 
 export type HeaderList = readonly (readonly [name: string, value: string])[];
+
+export interface OutgoingFrame {
+  readonly command: ClientCommand;
+  /** Those of a SEND begin with `destination`, unless it is in a transaction. */
+  readonly headers: HeaderList;
+  readonly body?: Uint8Array | undefined;
+}
 
 /** Connects to a broker over the transport of its address. */
 export type Dial = (broker: BrokerAddress, timeoutMs: number) => Promise<ClientStream>;

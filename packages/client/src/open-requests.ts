@@ -1,14 +1,13 @@
 import { checkNotAborted, onAbort } from './abort.ts';
 import { checkDestination, checkMs, checkOptions } from './check-arguments.ts';
 import { HandlerError, StompClientError } from './connection/client-error.ts';
-import { hasHeader, sendFrame, toHeaderList } from './outgoing-message.ts';
+import { hasHeader, frameWithBody, toHeaderList } from './outgoing-message.ts';
 import { REPLY_ERROR } from './responder.ts';
 import type { ReceivedMessage, RequestOptions } from './api.ts';
 import type { BrokerAbilities } from './broker-abilities.ts';
-import type { HeaderList } from './connection/client-connection.ts';
+import type { HeaderList, OutgoingFrame } from './connection/client-connection.ts';
 import type { ClientClock } from './connection/streams.ts';
 import type { IncomingMessage } from './incoming-message.ts';
-import type { OutgoingFrame } from './outgoing-message.ts';
 import type { SubmitRequest } from './request-queue.ts';
 
 interface OpenRequest {
@@ -31,7 +30,7 @@ const MAY_HAVE_RUN = 'The handler may have run, or may still run.';
  * The calls of `request` that wait for their replies. A temporary queue ends with its connection, so the next connection
  * repeats these requests (ADR 0040).
  */
-export class Requester {
+export class OpenRequests {
   readonly #clock: ClientClock;
   readonly #submit: SubmitRequest;
   readonly #open = new Map<string, OpenRequest>();
@@ -61,7 +60,7 @@ export class Requester {
         ['reply-to', REPLIES],
         ['correlation-id', id],
       ];
-      const { command, headers, body: bytes } = sendFrame(own, body, toRequestHeaders(options));
+      const { command, headers, body: bytes } = frameWithBody(own, body, toRequestHeaders(options));
       const dueMs = this.#clock.monotonicMs() + timeoutMs;
       // The broker drops a request whose caller no longer waits. RabbitMQ knows the lifetime by this name, too.
       const lifetime = (): string => String(Math.max(1, Math.ceil(dueMs - this.#clock.monotonicMs())));

@@ -72,7 +72,7 @@ class TextFrame implements ReceivedFrame {
  * Reads the frames of a broker, for programs. The broker's own parser keeps header bytes for its log, and shares a
  * budget among connections. A program needs neither, and a browser would have to load that code (ADR 0040).
  */
-export class FrameReader implements FrameSource<ReceivedFrame> {
+export class ClientParser implements FrameSource<ReceivedFrame> {
   version: StompVersion = '1.0';
   #bytes: Uint8Array = NOTHING;
   #at = 0;

@@ -3,13 +3,13 @@ import type { StompVersion } from '@lockstep/stomp-server/codec';
 import { fc } from '@lockstep/testkit';
 import t from 'tap';
 
-import { FrameReader } from '../../src/connection/frame-reader.ts';
-import type { FrameSource, ReceivedFrame } from '../../src/connection/frame-reader.ts';
+import { ClientParser } from '../../src/connection/client-parser.ts';
+import type { FrameSource, ReceivedFrame } from '../../src/connection/client-parser.ts';
 
 const LIMITS = { headerBytesMax: 100_000, headersMax: 100, bodyBytesMax: 100_000 };
 const NAMES = ['id', 'receipt-id', 'ack', 'i', 'MESSAGE'];
 
-const text = fc.string({ unit: fc.constantFrom(...'id:\\\n\r €\t\u00a0'), maxLength: 6 });
+const text = fc.string({ unit: fc.constantFrom(...'id:\\\n\r €\t\u00a0'.split('')), maxLength: 6 });
 const frame = fc.record({
   command: fc.constantFrom('MESSAGE', 'ERROR'),
   headers: fc.array(
@@ -57,7 +57,7 @@ t.test("the client reads the same frames as the broker's parser, however the byt
       ];
     });
     const bytes = Buffer.concat(parts);
-    const [ours, theirs] = [new FrameReader(), new FrameParser(LIMITS)].map((source) =>
+    const [ours, theirs] = [new ClientParser(), new FrameParser(LIMITS)].map((source) =>
       readAll(source, version, bytes, step),
     );
     return ours!.length === frames.length && JSON.stringify(ours) === JSON.stringify(theirs);
@@ -72,7 +72,7 @@ t.test('bytes that are no STOMP fail at once', (t) => {
     ['MESSAGE\ncontent-length:-1\n\n', /content-length is no number/],
     ['MESSAGE\ncontent-length:1\n\nab', /no NUL after 1 bytes/],
   ] as const) {
-    t.throws(() => readAll(new FrameReader(), '1.2', Buffer.from(bytes), 100), message);
+    t.throws(() => readAll(new ClientParser(), '1.2', Buffer.from(bytes), 100), message);
   }
   t.end();
 });

@@ -1,5 +1,5 @@
 /** A queue whose `shift` takes constant time at any length, unlike that of an array. */
-export class Fifo<Item> {
+export class Backlog<Item> {
   #items: (Item | undefined)[] = [];
   #next = 0;
 
