@@ -130,7 +130,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
   }),
   // Chromium takes both cores at times. So its files take turns, and begin early.
   processSuite('browser', ['test/build/browser'], {
-    needs: ['console'],
+    needs: ['console', 'tarball'],
     jobsMax: 1,
     slowest: ['test/build/browser'],
     nightly: named('browser/console', 'connection', 'growing-queues', 'incident', 'many-queues'),

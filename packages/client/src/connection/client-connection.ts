@@ -1,18 +1,23 @@
-import { FrameParser, FrameWriter, HeartBeats, StompError, transcodeHeaderBlock } from '@lockstep/stomp-server/codec';
-import type { Command, Frame, StompVersion } from '@lockstep/stomp-server/codec';
+import { encodeUtf8, FrameWriter, HeartBeats, StompError } from '@lockstep/stomp-server/codec';
+import type { ClientCommand, Command, Frame, StompVersion } from '@lockstep/stomp-server/codec';
 
 import { CLOSED_EARLY, StompClientError, WrongPortError } from './client-error.ts';
 import { LookupError } from './host-lookups.ts';
 import { describeEndpoint } from './streams.ts';
 import type { BrokerAddress } from './broker-uri.ts';
+import type { FrameSource, ReceivedFrame } from './client-parser.ts';
 import type { BrokerEndpoint, ClientClock, ClientStream, StreamHandlers } from './streams.ts';
+
+/** The connection of a program. */
+export type ProgramConnection = ClientConnection<ReceivedFrame>;
 
 export type HeaderList = readonly (readonly [name: string, value: string])[];
 
-/** Header lines as stored with a message: escaped for `version`, each terminated by LF. */
-export interface StoredHeaders {
-  readonly block: Uint8Array;
-  readonly version: StompVersion;
+export interface OutgoingFrame {
+  readonly command: ClientCommand;
+  /** Those of a SEND begin with `destination`, unless it is in a transaction. */
+  readonly headers: HeaderList;
+  readonly body?: Uint8Array | undefined;
 }
 
 /** Connects to a broker over the transport of its address. */
@@ -25,7 +30,7 @@ export interface ClientConnectionOptions {
   readonly dial?: Dial;
   readonly clock: ClientClock;
   readonly login: string | null;
-  readonly passcode: string | (() => string) | null;
+  readonly passcode: string | (() => string | Promise<string>) | null;
   /** Heart-beat interval that the client offers and requests, milliseconds; 0: none. */
   readonly heartBeatMs: number;
   /** Timeout for connecting, and again for CONNECTED, milliseconds. */
@@ -36,35 +41,43 @@ export interface ClientConnectionOptions {
   readonly headers?: HeaderList;
 }
 
-export interface ClientConnectionEvents {
-  frame(frame: Frame): void;
+export interface ClientConnectionEvents<Parsed> {
+  frame(frame: Parsed): void;
   /** The last call, made once. Not called after `destroy`. */
   closed(error: StompClientError): void;
 }
 
-const LIMITS = { headerBytesMax: 1024 * 1024, headersMax: 10_000, bodyBytesMax: 256 * 1024 * 1024 };
+const RECEIPT = encodeUtf8('receipt');
 
 /** A client's connection to a broker, established by CONNECT, which sends and receives frames. */
-export class ClientConnection {
+export class ClientConnection<Parsed extends ReceivedFrame = Frame> {
   readonly broker: BrokerAddress;
+  /** The passcode of the login, if a function has returned it. */
+  token: string | null = null;
   readonly #options: ClientConnectionOptions;
   readonly #connection: ClientStream;
-  readonly #parser = new FrameParser(LIMITS);
+  readonly #parser: FrameSource<Parsed>;
   readonly #writer: FrameWriter;
-  #events: ClientConnectionEvents;
+  #events: ClientConnectionEvents<Parsed>;
   #heartBeats: HeartBeats | null = null;
   #isFlushScheduled = false;
   #isCongested = false;
   #drainWaiters: (() => void)[] = [];
   #isClosed = false;
   /** Frames received between CONNECTED and `listen`. */
-  readonly #earlyFrames: Frame[] = [];
+  readonly #earlyFrames: Parsed[] = [];
   #closeError: StompClientError | null = null;
   /** Receives all events after `release`. */
   #successor: StreamHandlers | null = null;
-  #connected: Frame | null = null;
+  #connected: readonly (readonly [string, string])[] = [];
 
-  private constructor(broker: BrokerAddress, connection: ClientStream, options: ClientConnectionOptions) {
+  private constructor(
+    broker: BrokerAddress,
+    connection: ClientStream,
+    options: ClientConnectionOptions,
+    parser: FrameSource<Parsed>,
+  ) {
+    this.#parser = parser;
     this.broker = broker;
     this.#connection = connection;
     this.#writer = new FrameWriter({ frameEnd: connection.writeMessage === undefined ? 'nul-lf' : 'nul' });
@@ -76,7 +89,11 @@ export class ClientConnection {
    * Resolves when the broker has answered CONNECTED. @throws StompClientError (as rejection): `refused` or
    * `unreachable`
    */
-  static async open(broker: BrokerAddress, options: ClientConnectionOptions): Promise<ClientConnection> {
+  static async open<Parsed extends ReceivedFrame>(
+    broker: BrokerAddress,
+    options: ClientConnectionOptions,
+    parser: FrameSource<Parsed>,
+  ): Promise<ClientConnection<Parsed>> {
     const where = describeEndpoint(broker.address);
     let connection: ClientStream;
     const { network, dial, connectTimeoutMs } = options;
@@ -95,7 +112,7 @@ export class ClientConnection {
       }
       throw new StompClientError('unreachable', `${where} is not reachable`, error);
     }
-    return new ClientConnection(broker, connection, options).#handshake();
+    return new ClientConnection(broker, connection, options, parser).#handshake();
   }
 
   get version(): StompVersion {
@@ -104,29 +121,30 @@ export class ClientConnection {
 
   /** The value of that header in CONNECTED; empty if absent. */
   connectedHeader(name: string): string {
-    return this.#connected?.header(name) ?? '';
+    return this.#connected.find((header) => header[0] === name)?.[1] ?? '';
   }
 
   /** Sets the event handlers, and delivers the frames that have arrived since CONNECTED. */
-  listen(events: ClientConnectionEvents): void {
+  listen(events: ClientConnectionEvents<Parsed>): void {
     this.#events = events;
     for (const frame of this.#earlyFrames.splice(0)) events.frame(frame);
     if (this.#closeError !== null) events.closed(this.#closeError);
   }
 
   /**
-   * Writes a frame. All frames of one turn are sent together. `stored` follows the other headers. The body must not
-   * change until it has been sent.
+   * Writes a frame. All frames of one turn are sent together. `stored`: header lines that follow the others, escaped
+   * for `version`. The body must not change until it has been sent.
    */
-  write(command: Command, headers: HeaderList, body?: Uint8Array, stored?: StoredHeaders): void {
-    const writer = this.#writer;
-    writer.begin(command);
-    for (const [name, value] of headers) writer.header(name, value);
-    if (stored !== undefined) writer.headerBlock(transcodeHeaderBlock(stored.block, stored.version, writer.version));
-    writer.end(body);
-    if (this.#isFlushScheduled) return;
-    this.#isFlushScheduled = true;
-    this.#options.clock.atTurnEnd(() => this.#flush());
+  write(command: Command, headers: HeaderList, body?: Uint8Array, stored?: Uint8Array): void {
+    this.#writer.begin(command);
+    this.#endFrame(headers, body, stored);
+  }
+
+  /** Like `write`, for a frame that asks for a receipt. */
+  writeWithReceipt(command: Command, receipt: number, headers: HeaderList, body?: Uint8Array): void {
+    this.#writer.begin(command);
+    this.#writer.number(RECEIPT, receipt);
+    this.#endFrame(headers, body, undefined);
   }
 
   /** Applies back-pressure: no more frames until `resume`, except those already received. */
@@ -169,7 +187,17 @@ export class ClientConnection {
     this.#connection.destroy();
   }
 
-  #handshake(): Promise<ClientConnection> {
+  #endFrame(headers: HeaderList, body: Uint8Array | undefined, stored: Uint8Array | undefined): void {
+    const writer = this.#writer;
+    for (const header of headers) writer.header(header[0], header[1]);
+    if (stored !== undefined) writer.headerBlock(stored);
+    writer.end(body);
+    if (this.#isFlushScheduled) return;
+    this.#isFlushScheduled = true;
+    this.#options.clock.atTurnEnd(() => this.#flush());
+  }
+
+  #handshake(): Promise<ClientConnection<Parsed>> {
     const { clock, connectTimeoutMs, heartBeatMs } = this.#options;
     const where = describeEndpoint(this.broker.address);
     return new Promise((resolve, reject) => {
@@ -215,20 +243,40 @@ export class ClientConnection {
         ['heart-beat', `${heartBeatMs},${heartBeatMs}`],
       ];
       const login = this.broker.login ?? this.#options.login;
-      const passcode = this.broker.passcode ?? this.#options.passcode;
       if (login !== null) headers.push(['login', login]);
-      try {
-        if (passcode !== null) headers.push(['passcode', typeof passcode === 'function' ? passcode() : passcode]);
-      } catch (error) {
-        return fail(new StompClientError('misuse', 'connect: the function in passcode has failed', error));
-      }
-      headers.push(...((this.#options.headers ?? []) as [string, string][]));
-      this.write('CONNECT', headers);
+      const logIn = (passcode: string | null): void => {
+        if (passcode !== null) headers.push(['passcode', passcode]);
+        this.write('CONNECT', [...headers, ...(this.#options.headers ?? [])]);
+      };
+      const passcode = this.broker.passcode ?? this.#options.passcode;
+      if (typeof passcode === 'function') this.#askForToken(passcode, logIn, fail);
+      else logIn(passcode);
     });
   }
 
-  #applyConnected(connected: Frame): void {
-    this.#connected = connected.copy();
+  #askForToken(
+    getToken: () => string | Promise<string>,
+    use: (token: string) => void,
+    fail: (error: StompClientError) => void,
+  ): void {
+    const failed = 'connect: the function in passcode has failed';
+    const check = (token: unknown): void => {
+      if (typeof token !== 'string') return fail(new StompClientError('misuse', `${failed}: it returned no string`));
+      this.token = token;
+      use(token);
+    };
+    try {
+      // A function that fetches a token fails while its server is down, so the client keeps trying.
+      Promise.resolve(getToken()).then(check, (error: unknown) =>
+        fail(new StompClientError('unreachable', failed, error, 'Check the source of the tokens.')),
+      );
+    } catch (error) {
+      fail(new StompClientError('misuse', failed, error));
+    }
+  }
+
+  #applyConnected(connected: Parsed): void {
+    this.#connected = connected.headers();
     const version = connected.header('version');
     const agreed: StompVersion = version === '1.1' || version === '1.2' ? version : '1.0';
     this.#parser.version = agreed;
@@ -306,7 +354,7 @@ export class ClientConnection {
 }
 
 /** Converts an ERROR frame into an error. Any other frame is a protocol violation. */
-export function toClientError(frame: Frame): StompClientError {
+export function toClientError(frame: ReceivedFrame): StompClientError {
   if (frame.command !== 'ERROR') return new StompClientError('refused', `unexpected frame ${frame.command}`);
   const [line = '', ...hint] = new TextDecoder().decode(frame.body).trim().split('\n');
   const message = refusalText(frame.header('message') ?? '', line);
@@ -315,7 +363,13 @@ export function toClientError(frame: Frame): StompClientError {
   // ActiveMQ sends a Java stack trace, which is of no use to the reader.
   const isTrace = hint.some((text) => /^\s+at |^Caused by:/.test(text));
   const advice = isTrace ? '' : hint.join('\n').trim();
-  return new StompClientError('refused', message, undefined, advice === '' ? undefined : advice);
+  return new StompClientError(
+    'refused',
+    message,
+    undefined,
+    advice || undefined,
+    frame.header('refused') === 'temporary',
+  );
 }
 
 /**
