@@ -138,6 +138,7 @@ export class ClientBench {
       network,
       clock,
       randomBelow: (bound: number) => random.below(bound),
+      wallMs: () => this.nowMs,
       createId: () => 'client',
       close: async () => {},
     };
@@ -173,6 +174,9 @@ export class ClientBench {
     if (!(await this.world.simulation.runUntil(goal, 120_000))) throw new Error(`never: ${String(goal)}`);
   }
 }
+
+/** What Lockstep says in CONNECTED. */
+export const LOCKSTEP: Readonly<Record<string, string>> = { server: 'lockstep/0.5.0', 'on-refusal': 'continue' };
 
 export const FAILOVER: string = 'failover:(tcp://one:61613,tcp://two:61613)?randomize=false';
 

@@ -1,65 +1,76 @@
 import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
 
 import type { Alarm } from '@lockstep/admin/types';
-import { hasHostMark, hostOf, kindOf, plainName } from '@lockstep/kernel';
 
-import { timeText } from '../format.ts';
-import { destinationHref } from '../route.ts';
-import { alarmsFeed } from '../standing.ts';
+import { groupAlarms } from '../alarm-groups.ts';
+import type { AlarmGroup } from '../alarm-groups.ts';
+import { hostOfAlarm, subjectsOf } from '../alarm-subjects.ts';
+import { seesBroker } from '../console-session.ts';
+import { listText, numberText, timeText } from '../format.ts';
+import { alarmsFeed, hostOfAlarms } from '../standing.ts';
+import { currentHost, hasHosts, hostHref } from '../virtual-host.ts';
 import { Loaded } from './loaded.tsx';
 import { Sentence } from './sentence.tsx';
-import { hostHref } from '../virtual-host.ts';
 
-/** Shows the alarms of all nodes with their remedies, the most severe first. */
+/** Returns the alarms that concern a virtual host. */
+export function alarmsOfHost(host: string): readonly Alarm[] {
+  const all = alarmsFeed.value.known.value.value ?? [];
+  return all.filter((alarm) => hostOfAlarm(alarm, hostOfAlarms()) === host);
+}
+
+/** Shows the alarms of all nodes. */
 export function Alarms(): JSX.Element {
-  const resource = alarmsFeed.known.value;
+  const resource = alarmsFeed.value.known.value;
   const isCertain = resource.error === null && !resource.isLate && resource.missing.length === 0;
   return (
     <Loaded resource={resource} what="the alarms">
-      {(alarms) =>
-        alarms.length === 0 ? (
-          isCertain && <p class="quiet">No alarms.</p>
-        ) : (
-          <ul class="alarms" aria-label="Alarms">
-            {alarms
-              .toSorted((a, b) => severityRank(b) - severityRank(a) || b.sinceMs - a.sinceMs)
-              .map((alarm) => (
-                <AlarmItem key={`${alarm.node} ${alarm.code} ${alarm.about}`} alarm={alarm} />
-              ))}
-          </ul>
-        )
-      }
+      {(alarms) => (alarms.length === 0 ? isCertain && <p class="quiet">No alarms.</p> : <AlarmList alarms={alarms} />)}
     </Loaded>
   );
 }
 
-function AlarmItem({ alarm }: { readonly alarm: Alarm }): JSX.Element {
-  const { severity, about, reason, remedy, node, sinceMs } = alarm;
+/** One cause can raise an alarm for each of many queues. */
+const shownMax = 4;
+
+/** Shows alarms with their remedies, the most severe first. */
+export function AlarmList({ alarms }: { readonly alarms: readonly Alarm[] }): JSX.Element | null {
+  const [showsAll, setShowsAll] = useState(false);
+  const groups = groupAlarms(alarms);
+  if (groups.length === 0) return null;
   return (
-    <li class={severity}>
-      <b>
-        <Sentence text={reason} />
-      </b>{' '}
-      <Sentence text={remedy} />{' '}
-      <small>
-        node {node}, since {timeText(sinceMs)}
-        {about !== null && kindOf(about) !== null && (
-          <>
-            {' · '}
-            <a
-              href={
-                hasHostMark(about) ? hostHref(hostOf(about), destinationHref(plainName(about))) : destinationHref(about)
-              }
-            >
-              {about}
-            </a>
-          </>
-        )}
-      </small>
-    </li>
+    <div class="alarms">
+      <ul aria-label="Alarms">
+        {groups.slice(0, showsAll ? undefined : shownMax).map((alarm) => (
+          <AlarmItem key={`${alarm.node} ${alarm.code} ${alarm.about}`} alarm={alarm} />
+        ))}
+      </ul>
+      {groups.length > shownMax && (
+        <button type="button" class="link" aria-expanded={showsAll} onClick={() => setShowsAll(!showsAll)}>
+          {showsAll ? `Show only ${shownMax} alarms` : `Show all ${numberText(groups.length)} alarms`}
+        </button>
+      )}
+    </div>
   );
 }
 
-function severityRank({ severity }: Alarm): number {
-  return severity === 'critical' ? 1 : 0;
+function AlarmItem({ alarm }: { readonly alarm: AlarmGroup }): JSX.Element {
+  const { severity, reason, remedy, nodes, sinceMs } = alarm;
+  return (
+    <li class={severity}>
+      <Sentence text={reason} hasLead /> <Sentence text={remedy} />
+      <div class="subjects">
+        {subjectsOf(alarm, hostOfAlarms())
+          .filter(({ host }) => host !== null || seesBroker())
+          .map(({ text, host, hash }) => (
+            <a key={`${host} ${hash}`} href={hostHref(host ?? currentHost, hash)}>
+              {host !== null && hasHosts() ? `${text} in ${host}` : text}
+            </a>
+          ))}
+        <small>
+          {nodes.length === 1 ? 'node' : 'nodes'} {listText(nodes)}, since {timeText(sinceMs)}
+        </small>
+      </div>
+    </li>
+  );
 }

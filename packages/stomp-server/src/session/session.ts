@@ -4,7 +4,7 @@ import { assert, defaultHost, withPlainNames } from '@lockstep/kernel';
 import { writeError } from '../codec/index.ts';
 import { readConnect, refuseLink, writeConnected } from './connect.ts';
 import { findFailedDelivery, toSettlementError } from './failed-delivery.ts';
-import { hintInHost, hostIsFull, invalidFrame, refusedByBroker } from './frame-error.ts';
+import { hintInHost, hostIsFull, invalidFrame, refusedByBroker, storeIsFull } from './frame-error.ts';
 import { writeStartReceipt } from './message-frame.ts';
 import { SendHandler } from './send-handler.ts';
 import { SessionContext } from './session-context.ts';
@@ -357,8 +357,9 @@ export class Session {
     const { context } = this;
     if (this.#refusedToken === Infinity) context.events.onRefused?.(refusal.code);
     const message = context.withoutHiddenNames(refusal.message, request);
-    const described = refusal.code === 'host-full' ? hostIsFull(request, message) : refusedByBroker(request, message);
-    const fault = { ...described, isTemporary: isTemporaryRefusal(refusal) };
+    const { code } = refusal;
+    const toFault = code === 'host-full' ? hostIsFull : code === 'store-full' ? storeIsFull : refusedByBroker;
+    const fault = { ...toFault(request, message), isTemporary: isTemporaryRefusal(refusal) };
     if (this.#continuesAfter(request, fault, token)) return;
     // Later settlements may have succeeded and get their receipts before this ERROR. Later messages are refused as
     // well, and their replies can arrive first; the ERROR reports the earliest request.

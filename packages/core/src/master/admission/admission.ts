@@ -19,6 +19,8 @@ import { NetCost } from './net-cost.ts';
 import type { PricingPorts } from './net-cost.ts';
 import { QueueLimits } from './queue-limits.ts';
 import type { QueueConsumers } from './queue-limits.ts';
+import { ReachedBounds } from './reached-bounds.ts';
+import type { ReachedBound } from './reached-bounds.ts';
 import { Reservations } from './reservations.ts';
 
 /** The empty queues that exchanges may fill in each virtual host beyond the limits. */
@@ -54,6 +56,7 @@ export class CostAdmission {
   readonly #reader: SequencedMessageReader;
   readonly #ofExchanges: Credit;
   readonly #ofJobs: Credit;
+  readonly #refused: ReachedBounds;
   /** What exchanges have written to a full disk since that measurement. */
   #spent: { readonly room: DiskRoom | null; readonly bytes: number } = { room: null, bytes: 0 };
 
@@ -69,6 +72,7 @@ export class CostAdmission {
     this.#pricing = { state, options, opening: this.reservations.opening, isDeclaring };
     this.#ofExchanges = new Credit(this.#pricing);
     this.#ofJobs = new Credit(this.#pricing);
+    this.#refused = new ReachedBounds(options.monotonicMs);
     this.#reader = new SequencedMessageReader(names);
     this.queues = new QueueLimits(state, options, consumers, this.reservations.queues);
   }
@@ -182,6 +186,16 @@ export class CostAdmission {
     this.reservations.add(this.newCost().addMessages(message), Infinity);
   }
 
+  /** Returns the bound for which a message would be refused now; null: none. It reserves nothing. */
+  boundFor(message: SequencedMessage): ReachedBound | null {
+    return this.#findBound(this.newCost().addMessages(message), true);
+  }
+
+  /** See `ReachedBounds.list`. */
+  get reachedBounds(): readonly ReachedBound[] {
+    return this.#refused.list();
+  }
+
   /** True if the store accepts no message that makes it grow. */
   get isStoreFull(): boolean {
     return this.#state.costs.all.storeBytes >= this.#options.storeBytesMax || this.#options.sendsRefused() !== null;
@@ -220,28 +234,53 @@ export class CostAdmission {
 
   /** `received`: the other broker keeps a refused message, so queues that make clients wait refuse it too. */
   #refusalOf(cost: NetCost, kind: 'request' | 'batch' | 'received'): Refusal | null {
+    const bound = this.#findBound(cost, kind !== 'batch');
+    if (bound === null) return cost.queues === null ? null : this.queues.refusalOf(cost.queues, kind === 'received');
+    if (kind !== 'batch') this.#refused.note(bound);
+    return bound.refusal;
+  }
+
+  /** `isOne`: see `#findBoundOfHosts`. */
+  #findBound(cost: NetCost, isOne: boolean): ReachedBound | null {
     const { destination } = cost;
     const options = this.#options;
-    const ofHost = cost.hosts === null ? null : this.#refusalOfHosts(cost, kind !== 'batch');
+    const ofHost = cost.hosts === null ? null : this.#findBoundOfHosts(cost, isOne);
     if (ofHost !== null) return ofHost;
     const ofBroker = this.#findExceeded(broker, cost.all, ofAll);
-    if (ofBroker !== null) return storeFull(destination, brokerLimits[ofBroker]!);
+    if (ofBroker !== null) return this.#reached(broker, ofBroker, storeFull(destination, brokerLimits[ofBroker]!));
     const ofDisk = cost.writtenBytes === 0 ? null : options.sendsRefused();
-    if (ofDisk !== null && !this.#fitsOnFullDisk(cost)) return storeFull(destination, ofDisk);
+    if (ofDisk !== null && !this.#fitsOnFullDisk(cost))
+      return this.#reached(broker, 'disk', storeFull(destination, ofDisk));
     const { streams, streamShare: share } = cost;
     const resource = streams && this.#findExceeded({ kind: 'streams', share }, streams, ofStreams);
-    if (resource !== null)
-      return storeFull(cost.streamDestination, `streams take ${share * 100}% of ${limitNameOf(options, resource)}`);
-    if (cost.declarations !== null && this.#findExceeded(declarations, cost.declarations, ofDeclarations) !== null)
-      return storeFull(destination, 'subscriptions and declared queues take their share of the heap');
-    return cost.queues === null ? null : this.queues.refusalOf(cost.queues, kind === 'received');
+    if (resource !== null) {
+      const limit = `streams take ${share * 100}% of ${limitNameOf(options, resource)}`;
+      return this.#reached({ kind: 'streams', share }, resource, storeFull(cost.streamDestination, limit));
+    }
+    if (cost.declarations === null || this.#findExceeded(declarations, cost.declarations, ofDeclarations) === null)
+      return null;
+    const limit = 'subscriptions and declared queues take their share of the heap';
+    return this.#reached(declarations, 'heapBytes', storeFull(destination, limit));
+  }
+
+  #reached(owner: Owner, resource: ReachedBound['resource'], refusal: Refusal): ReachedBound {
+    const limit =
+      resource === 'disk' ? 'the disk' : resource === 'bytes' ? 'maxBytes' : limitNameOf(this.#options, resource);
+    const host = owner.kind === 'host' ? owner.name : null;
+    const measure = (): number => {
+      const { costs } = this.#state;
+      if (resource === 'disk') return this.#options.sendsRefused() === null ? 0 : 1;
+      if (owner.kind === 'host') return this.#ratioOf(this.#hostOwner(owner.name), resource, costs.ofHost(owner.name));
+      return this.#ratioOf(owner, resource, costs[owner.kind === 'broker' ? 'all' : owner.kind]);
+    };
+    return { owner: owner.kind, resource, host, limit, refusal, measure };
   }
 
   /**
    * `isOne`: the cost is that of one request. A host within `maxBytes` accepts it if it has room for each message once.
    * Otherwise a topic with many subscriptions could be refused in an empty host.
    */
-  #refusalOfHosts({ hosts }: NetCost, isOne: boolean): Refusal | null {
+  #findBoundOfHosts({ hosts }: NetCost, isOne: boolean): ReachedBound | null {
     for (const [name, cost] of hosts!) {
       const owner = this.#hostOwner(name);
       const ofHost = (account: CostAccount): Cost => account.ofHost(name);
@@ -255,7 +294,8 @@ export class CostAdmission {
         resource === 'bytes' ? 'maxBytes' : `its share of ${limitNameOf(this.#options, resource)}`,
       );
       // A node of an earlier version closes its channel for an unknown code.
-      return hasFeature(this.#options, 'hostAdmission') ? refusal : { ...refusal, code: 'queue-full' };
+      const isKnown = hasFeature(this.#options, 'hostAdmission');
+      return this.#reached(owner, resource, isKnown ? refusal : { ...refusal, code: 'queue-full' });
     }
     return null;
   }
