@@ -48,3 +48,22 @@ await t.test('a transaction whose COMMIT waits for room is not idle', async (t) 
   await (await site.connect('close')).ask('SUBSCRIBE', { id: 's', destination: waiting });
   t.equal(await client.outcomeOf(commit), 'ok');
 });
+
+await t.test('with ack:client, the next ACK does not take a message whose settlement was refused', async (t) => {
+  const refusals = [{ destination: '/queue/forbidden' }, { destination: full }, null];
+  for (const [i, result] of refusals.entries()) {
+    const [client, destination] = [await site.connect('continue'), `/queue/cumulative.${i}`];
+    for (const body of ['refused', 'next']) await client.ask('SEND', { destination }, body);
+    await client.ask('SUBSCRIBE', { id: 's', destination, ack: 'client' });
+    const [id, next] = [(await client.message(0)).headers['ack']!, (await client.message(1)).headers['ack']!];
+    if (result === null) await client.ask('NACK', { id, action: 'unknown' });
+    else {
+      client.write('BEGIN', { transaction });
+      client.write('SEND', { transaction, ...result });
+      client.write('ACK', { transaction, id });
+      await client.ask('COMMIT', { transaction });
+    }
+    await client.ask('ACK', { id: next });
+    t.same(await site.bodiesIn(destination), ['refused', 'next'], result?.destination ?? 'NACK');
+  }
+});

@@ -61,8 +61,8 @@ t.test('selectors see the error of a dead letter, and a sender cannot set it', a
   for (const body of ['silent', 'explained'])
     await worker.ask('SEND', { destination: requests, 'dead-letter-error': 'forged' }, body);
   await worker.ask('SUBSCRIBE', subscription);
-  for (const [i, more] of [{}, { error: 'timeout' }].entries())
-    await worker.ask('NACK', { id: (await worker.message(i)).headers['ack']!, action: 'dead-letter', ...more });
+  for (const [i, error] of ['', 'timeout'].entries())
+    await worker.ask('NACK', { id: (await worker.message(i)).headers['ack']!, action: 'dead-letter', error });
   t.same(
     (await site.browse(deadLetters)).map(({ headers }) => headers['dead-letter-error']),
     [undefined, 'timeout'],

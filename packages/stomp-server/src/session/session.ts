@@ -132,7 +132,7 @@ export class Session {
     if (this.isFinishing) return;
     const { context } = this;
     const receipt = frame.header('receipt');
-    if (context.continuesAfterRefusals) {
+    if (context.continuesAfterRefusals && !this.#transacting.settlesCumulatively(frame)) {
       const failsCommit = this.#transacting.noteRefusal(frame, fault);
       if (receipt !== undefined) return this.#writeError(fault, receipt, true);
       if (failsCommit) return;
@@ -375,6 +375,8 @@ export class Session {
   /** Answers a refused request if the session can go on. The frames that have added their receipts to it succeed. */
   #continuesAfter(request: PendingBrokerRequest, fault: FrameError, token = 0): boolean {
     if (!this.context.continuesAfterRefusals || !request.hasReceipt) return false;
+    // It cannot be undone: see `TransactionHandler.settlesCumulatively`.
+    if (request.command === 'COMMIT' && this.context.completions?.has(token) !== true) return false;
     const [own, ...others] = request.receipts!;
     this.#writeError(fault, own, true);
     for (const receipt of others) this.context.writer.receipt(receipt);

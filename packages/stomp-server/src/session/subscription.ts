@@ -108,6 +108,11 @@ export class Subscription {
     return this.unsentMessages > 0 && this.source !== 'copies';
   }
 
+  /** Whether an ACK also removes its earlier messages from their queues. */
+  get isCumulative(): boolean {
+    return this.mode === 'client' && this.source !== 'copies';
+  }
+
   /** Records a delivery. A redelivery has the same tag; the same message from another destination has a different one. */
   hold(messageId: string, tag: number, order: number, queue: string = '', size: number = 0): UnacknowledgedMessage {
     const other = this.#byAckId.get(messageId);

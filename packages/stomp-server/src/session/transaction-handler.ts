@@ -55,7 +55,7 @@ export class TransactionHandler {
     const receipt = frame.header('receipt');
     const token = this.#context.unanswered.add('COMMIT', where, receipt, transaction.bytes, receipt === undefined);
     const { completions } = this.#context;
-    if (completions === null) transaction.endSettlements(true);
+    if (completions === null || transaction.settlesCumulatively) transaction.endSettlements(true);
     else completions.set(token, transaction.awaitOutcome());
     const request = { type: 'commit', session: this.#context.id, token, sends, settlements } as const;
     this.#context.broker.submit(declarations === null ? request : { ...request, declarations });
@@ -69,6 +69,20 @@ export class TransactionHandler {
     this.#context.transactions.end(transaction);
     transaction.endSettlements(false);
     return this.#context.writeReceipt(frame);
+  }
+
+  /**
+   * Whether the frame settles messages with `ack:client`. Its refusal must end the session, because the next ACK would
+   * include them.
+   */
+  settlesCumulatively(frame: Frame): boolean {
+    const { transactions, deliveries } = this.#context;
+    if (frame.command === 'COMMIT') {
+      const transaction = transactions.find('COMMIT', frame.header('transaction') ?? '');
+      return transaction instanceof Transaction && transaction.settlesCumulatively;
+    }
+    const held = frame.command === 'ACK' || frame.command === 'NACK' ? deliveries.find(frame) : null;
+    return held !== null && typeof held === 'object' && !('message' in held) && held.subscription.isCumulative;
   }
 
   /**

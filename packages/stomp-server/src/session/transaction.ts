@@ -72,6 +72,10 @@ export class Transaction {
     return this.#hasVoidSettlement && this.sends.length > 0;
   }
 
+  get settlesCumulatively(): boolean {
+    return this.#settled.some(({ held }) => held[0]?.subscription.isCumulative === true);
+  }
+
   get isEmpty(): boolean {
     return this.sends.length === 0 && this.#settled.length === 0;
   }
