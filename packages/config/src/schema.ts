@@ -6,6 +6,8 @@ import type { Address, ExchangeEntry } from '@lockstep/kernel';
 import type { DestinationRule, LimitOptions } from '@lockstep/node';
 import { listener, permission, tls, user } from './access-schema.ts';
 import type { ListenerValues, PermissionValues, TlsValues, UserValues } from './access-schema.ts';
+import { clusterSection, clusterTlsSection } from './cluster-schema.ts';
+import type { ClusterValues } from './cluster-schema.ts';
 import { destinationKey, duplicatesKey } from './destination-schema.ts';
 import type { DuplicateValues } from './destination-schema.ts';
 import { exchangeKey } from './exchange-schema.ts';
@@ -19,8 +21,6 @@ import {
   valueKey,
   choiceKey,
   pathKey,
-  reachableAddressKey,
-  secretKey,
   textKey,
   textOrNumberKey,
   timeKey,
@@ -76,28 +76,6 @@ export interface AdminValues {
   readonly hosts?: readonly string[] | undefined;
 }
 
-export interface ClusterTlsValues {
-  readonly cert: string;
-  readonly key: string;
-  readonly ca: string;
-}
-
-export interface ClusterValues {
-  readonly listen?: Address | undefined;
-  readonly members?: Readonly<Record<string, Address>> | undefined;
-  readonly secretFile?: string | undefined;
-  readonly secret?: string | undefined;
-  readonly tls?: ClusterTlsValues | undefined;
-  readonly witness: boolean;
-  readonly refusedMeansDead: boolean;
-  readonly electionMs: number;
-  readonly heartbeatMs: number;
-  readonly lease: number;
-  readonly masterWait: number;
-  readonly portsWithoutMaster: 'closed' | 'open';
-  readonly standbyLag: number;
-}
-
 export interface JournalValues {
   readonly fsync: 'always' | 'interval' | 'never';
   readonly segmentBytes: number;
@@ -151,73 +129,6 @@ const admin = z
     adminSection,
   )
   .meta({ shorthand: 'listen' });
-
-const clusterTls = sectionKey('', {
-  cert: pathKey(
-    "PEM file with this node's certificate and any intermediate certificates. The certificate must name the node: see docs/operate/membership.md.",
-  ),
-  key: pathKey('PEM file with the private key of `cert`.'),
-  ca: pathKey("PEM file with the certificate authorities for members' certificates. No others are trusted."),
-});
-
-const cluster = sectionKey('The nodes of this logical broker. Without `members`, it has only this node.', {
-  listen: addressKey(
-    "Address where this node listens for the other nodes. Default: this node's address in `members`.",
-  ).optional(),
-  members: z
-    .record(z.string(), reachableAddressKey('Id of a member, and the address where the others reach it.'), {
-      error: 'must be a map of node ids to HOST:PORT, such as { a: 127.0.0.1:61619, b: 127.0.0.1:61629 }',
-    })
-    .meta({
-      description:
-        'Founding members of the logical broker, including this node. All of them need the same entries; a node that joins later lists itself and at least one member. Once the broker is founded, the replicated membership applies, and the node logs differences: see docs/operate/membership.md.',
-      allowed: 'a map of node ids to HOST:PORT',
-    })
-    .optional(),
-  secretFile: pathKey(
-    'File with the secret that all members share, at least 16 bytes. `secretFile` or `tls` is required if any member is beyond loopback.',
-  ).optional(),
-  secret: secretKey(
-    'The secret itself, in place of `secretFile`. In containers it comes from the environment variable `LOCKSTEP_SECRET`.',
-  ).optional(),
-  tls: clusterTls
-    .meta({
-      description:
-        'Mutual TLS between the members. Either all of them use it, or none. SIGHUP reloads the certificates.',
-      allowed: 'a map with the keys cert, key, ca',
-    })
-    .optional(),
-  witness: flagKey(
-    'Run this node as a witness: it votes and keeps the part of the journal that another member lacks, but it has no queues and serves no clients. This cannot change once the node is a member. Fewer than half of the members can be witnesses.',
-  ).prefault(false),
-  refusedMeansDead: flagKey(
-    'Treat a member as dead if its connection breaks and it refuses a new one, so that another node takes over at once. Set this to `false` if there is a proxy between the nodes.',
-  ).prefault(true),
-  electionMs: durationKey(
-    '50ms',
-    'How long the master can be silent before a slave starts an election. Each slave waits for a random time between this value and twice this value. Increase it if a slow network causes unnecessary elections.',
-  ).prefault('500ms'),
-  heartbeatMs: durationKey(
-    '10ms',
-    'Interval of the heartbeats that the master sends to the other nodes. At most a third of `electionMs`.',
-  ).prefault('100ms'),
-  lease: durationKey(
-    '1s',
-    'How long an unreachable node keeps the unacknowledged messages of its clients. Then the master delivers them to other consumers, marked as redelivered. If the process of the node has ended, this happens at once. If an unreachable node was the master, all messages of the queues that its clients consume wait for this time.',
-  ).prefault('10s'),
-  masterWait: durationKey(
-    '1s',
-    'How long clients stay connected while there is no master. The node sends them heart-beats but reads no frames, and then closes their connections without an ERROR. It also closes them if it has a master but makes no progress for this time. If `limits.sendWait` is shorter, clients with a waiting frame get its ERROR first.',
-  ).prefault('20s'),
-  portsWithoutMaster: choiceKey(
-    ['closed', 'open'],
-    'With `closed`, the node refuses new clients until it has its first master, and after half of `masterWait` without one, so that they try another node. Use `open` if a TCP probe of a client port would restart the node. A listener with port 0 stays open.',
-  ).prefault('closed'),
-  standbyLag: durationKey(
-    '1s',
-    'How far a standby member may be behind before the alarm `standby-behind` is raised.',
-  ).prefault('30s'),
-});
 
 const journal = sectionKey('The replicated journal on disk.', {
   fsync: choiceKey(
@@ -390,7 +301,7 @@ const top = sectionKey('', {
       allowed: 'a map of names to text',
     })
     .optional(),
-  cluster: cluster.prefault({}),
+  cluster: clusterSection.prefault({}),
   slaveClients: choiceKey(
     ['serve', 'refuse'],
     'Whether slaves serve clients. With `refuse`, the listeners of a node are open only while it is the master.',
@@ -416,8 +327,8 @@ export const knownKeys: Readonly<Record<string, readonly string[]>> = {
   '': Object.keys(top.shape),
   listeners: Object.keys(listener.shape),
   admin: Object.keys(adminSection.shape),
-  cluster: Object.keys(cluster.shape),
-  'cluster.tls': Object.keys(clusterTls.shape),
+  cluster: Object.keys(clusterSection.shape),
+  'cluster.tls': Object.keys(clusterTlsSection.shape),
   tls: Object.keys(tls.shape),
   users: Object.keys(user.shape),
   ldap: Object.keys(ldap.shape),
