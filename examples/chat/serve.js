@@ -5,14 +5,14 @@ import { createServer } from 'node:http';
 const { BROKER = 'failover:(ws://127.0.0.1:61614,ws://127.0.0.1:61624,ws://127.0.0.1:61634)' } = process.env;
 const read = (path) => readFile(new URL(path, import.meta.url));
 const files = new Map([
-  ['/', ['text/html', await read('index.html')]],
-  ['/chat.js', ['text/javascript', await read('chat.js')]],
-  ['/client.js', ['text/javascript', await read('node_modules/lockstep/build/browser/client.js')]],
-  ['/broker', ['text/plain', BROKER]],
+  ['/', { type: 'text/html', content: await read('index.html') }],
+  ['/chat.js', { type: 'text/javascript', content: await read('chat.js') }],
+  ['/client.js', { type: 'text/javascript', content: await read('node_modules/lockstep/build/browser/client.js') }],
+  ['/broker', { type: 'text/plain', content: BROKER }],
 ]);
 
 const server = createServer((request, response) => {
-  const [type, content] = files.get(request.url) ?? [];
+  const { type, content } = files.get(request.url) ?? {};
   if (content === undefined) response.writeHead(404).end();
   else response.writeHead(200, { 'content-type': `${type}; charset=utf-8` }).end(content);
 });

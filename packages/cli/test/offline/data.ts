@@ -143,7 +143,7 @@ async function storeTenMessages(
   await storage.writeIdentity({ formatVersion: 1, ...identity, state: 'founded' });
   writeFileSync(join(data, 'owner.json'), '{"broker":"lockstep","node":"a"}');
   const writer = new ImportWriter();
-  const commands = [writer.begin(1).slice()];
+  const commands: Uint8Array[] = [writer.begin(1).slice()];
   for (let i = 0; i < 10; i++) {
     const body = Buffer.from(bodyOf(i));
     const past = { topic: null, timestampMs: 1, count: 0, deadLetter: null, envelope: 6, attributes: null };
