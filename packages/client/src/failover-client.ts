@@ -1,3 +1,4 @@
+import { AbandonedMessages } from './abandoned-messages.ts';
 import { abortable, checkNotAborted } from './abort.ts';
 import { BrokerAbilities } from './broker-abilities.ts';
 import { BrokerConnector } from './broker-connector.ts';
@@ -8,43 +9,25 @@ import { parseBrokerUri } from './connection/broker-uri.ts';
 import { toClientError } from './connection/client-connection.ts';
 import { IN_DOUBT, StompClientError } from './connection/client-error.ts';
 import { describeEndpoint } from './connection/streams.ts';
+import { CONNECT_TIMEOUT_MS, toConnectionOptions } from './connection-options.ts';
 import { IncomingMessage } from './incoming-message.ts';
-import { messageFrame, toHeaderList } from './outgoing-message.ts';
+import { messageFrame } from './outgoing-message.ts';
 import { RequestQueue } from './request-queue.ts';
 import { REPLIES, OpenRequests } from './open-requests.ts';
 import { sendAll } from './send-all.ts';
 import { TokenRenewal } from './token-renewal.ts';
 import { PendingTransaction } from './transaction.ts';
 import type * as api from './api.ts';
-import type {
-  ClientConnectionOptions,
-  HeaderList,
-  OutgoingFrame,
-  ProgramConnection,
-} from './connection/client-connection.ts';
+import type { HeaderList, OutgoingFrame, ProgramConnection } from './connection/client-connection.ts';
 import type { ReceivedFrame } from './connection/client-parser.ts';
+import type { ClientRuntime } from './connection-options.ts';
 import type { MessageSettler } from './incoming-message.ts';
 import type { AcknowledgedBy, MessageStream } from './message-stream.ts';
 import type { ClientRequest } from './request-queue.ts';
 import type { TransactionStep } from './transaction.ts';
 
-/** Time, chance and the network. */
-export interface ClientRuntime extends Pick<ClientConnectionOptions, 'clock' | 'network' | 'dial'> {
-  /** Milliseconds since 1970. */
-  readonly wallMs: () => number;
-  /** A uniform integer in [0, bound). */
-  readonly randomBelow: (bound: number) => number;
-  /** A text that no other client has, for `duplicate-id`. */
-  readonly createId: () => string;
-  /** Destroys every socket of this client, also those that still connect, and resolves when they are closed. */
-  readonly close: () => Promise<void>;
-}
-
-const CONNECT_TIMEOUT_MS = 3000;
 /** `close` waits for a silent broker as long as a connection attempt does, but no longer than this. */
 const CLOSE_TIMEOUT_MS_MAX = 30_000;
-/** Longer intervals have more digits than brokers read, and mean the same as no heart-beats. */
-const HEART_BEAT_MS_MAX = 10 ** 14;
 
 const NO_OPTIONS = {};
 const REPLY_SOURCE = { id: REPLIES, isReader: false };
@@ -60,6 +43,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
   readonly #subscriptions: ClientSubscriptions;
   readonly #openRequests: OpenRequests;
   readonly #workers: ClientWorkers;
+  readonly #abandoned: AbandonedMessages;
   readonly #id: string;
   #tokenRenewal: TokenRenewal | null = null;
   #connection: ProgramConnection | null = null;
@@ -80,6 +64,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     this.#options = options;
     this.#runtime = runtime;
     this.#id = runtime.createId();
+    this.#abandoned = new AbandonedMessages(runtime.clock);
     this.#requests = new RequestQueue(runtime.clock, parsed.timeoutMs);
     this.#subscriptions = new ClientSubscriptions(
       runtime.clock,
@@ -94,7 +79,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
       notify: (callback) => this.#notify(callback),
     });
     this.#connector = new BrokerConnector(parsed, {
-      connection: connectionOptions(options, runtime),
+      connection: toConnectionOptions(options, runtime),
       randomBelow: (bound) => runtime.randomBelow(bound),
       onFailedAttempt: (error) => this.#notify(() => options.onDisconnected?.(error)),
     });
@@ -280,12 +265,31 @@ export class FailoverClient implements api.StompClient, MessageSettler {
       frames.push({ ...frame, headers: [...transaction, ...frame.headers] });
     }
     frames.push({ command: 'COMMIT', headers: transaction });
-    await this.#submit({ frames, isRepeatable });
+    const epoch = this.#epoch;
+    await this.#submit({ frames, isRepeatable }).catch((error: StompClientError) => {
+      const messages = steps.flatMap((step) => ('message' in step ? [step.message] : []));
+      if (messages.length > 0 && this.#isCurrent(epoch))
+        this.#abandoned.add(messages, () => void this.#reconnect(error));
+      throw error;
+    });
     for (const step of steps) {
       if (!('message' in step)) continue;
       step.message.markCommitted(step.command);
       this.#markSettled(step.message);
     }
+  }
+
+  #isCurrent(epoch: number): boolean {
+    return epoch === this.#epoch && this.#connection !== null;
+  }
+
+  /** Returns all unacknowledged messages. After a DISCONNECT, the broker counts no failed delivery. */
+  async #reconnect(cause: StompClientError): Promise<void> {
+    const epoch = this.#epoch;
+    await ignoreFailure(this.#submit({ frames: [{ command: 'DISCONNECT', headers: [] }], isRepeatable: false }));
+    if (!this.#isCurrent(epoch)) return;
+    this.#connection!.destroy();
+    this.#handleLoss(cause);
   }
 
   #markSettled(message: IncomingMessage): void {
@@ -380,6 +384,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     if (this.#isClosed || this.#connection === null) return;
     this.#connection = null;
     this.#tokenRenewal?.stop();
+    this.#abandoned.clear();
     this.#requests.suspend(error.code === 'lost' ? error : new StompClientError('lost', error.message, error));
     this.#subscriptions.handleLoss();
     this.#notify(() => this.#options.onDisconnected?.(error));
@@ -401,6 +406,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     this.#openRequests.rejectAll(error ?? this.#closedError());
     this.#subscriptions.finishAll(error);
     this.#workers.handleClose();
+    this.#abandoned.clear();
     this.#tokenRenewal?.stop();
     const connection = this.#connection;
     this.#connection = null;
@@ -416,22 +422,6 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     if (cause === null) return new StompClientError('closed', 'the client has been closed');
     return new StompClientError('closed', `the client has closed: ${cause.message}`, cause);
   }
-}
-
-function connectionOptions(options: api.ConnectOptions, runtime: ClientRuntime): ClientConnectionOptions {
-  const { clock, network, dial } = runtime;
-  const heartBeatMs = Math.ceil(options.heartBeatMs ?? 10_000);
-  return {
-    clock,
-    network,
-    ...(dial === undefined ? {} : { dial }),
-    login: options.login ?? null,
-    passcode: options.passcode ?? null,
-    ...(options.host === undefined ? {} : { host: options.host }),
-    headers: [...toHeaderList(options.headers), ['on-refusal', 'continue']],
-    heartBeatMs: heartBeatMs > HEART_BEAT_MS_MAX ? 0 : heartBeatMs,
-    connectTimeoutMs: options.connectTimeoutMs ?? CONNECT_TIMEOUT_MS,
-  };
 }
 
 function staleMessage(): StompClientError {

@@ -89,6 +89,11 @@ export class IncomingMessage implements ReceivedMessage {
     return this.source.isReader && this.#frame.header('gap') === 'true';
   }
 
+  /** The program has acknowledged or rejected it, and the broker has not refused that. */
+  get isSettled(): boolean {
+    return this.#settled !== null;
+  }
+
   /** Decodes only this header. */
   header(name: string): string | undefined {
     return this.#frame.header(name);

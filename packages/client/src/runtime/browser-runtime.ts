@@ -6,7 +6,7 @@ import { BrowserClock } from './browser-clock.ts';
 import type { BrokerAddress } from '../connection/broker-uri.ts';
 import type { Dial } from '../connection/client-connection.ts';
 import type { BrokerEndpoint, ClientStream, StreamHandlers } from '../connection/streams.ts';
-import type { ClientRuntime } from '../failover-client.ts';
+import type { ClientRuntime } from '../connection-options.ts';
 
 /** The part of a browser's WebSocket that is used. This package is compiled with the types of Node.js. */
 interface PageSocket {

@@ -9,7 +9,7 @@ import { HostLookups } from '../connection/host-lookups.ts';
 import { DELAY_MS_MAX, describeEndpoint } from '../connection/streams.ts';
 import type { Dial } from '../connection/client-connection.ts';
 import type { ClientClock, ClientStream, ClientTimer } from '../connection/streams.ts';
-import type { ClientRuntime } from '../failover-client.ts';
+import type { ClientRuntime } from '../connection-options.ts';
 import { hasWrongDate } from './certificate-dates.ts';
 import { destroySocket, dialSocket } from './dial.ts';
 import type { SocketAddress } from './dial.ts';
