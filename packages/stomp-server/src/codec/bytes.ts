@@ -11,7 +11,33 @@ export const ORDINARY: Uint8Array = Uint8Array.from({ length: 256 }, (_, octet) 
   octet > 0x7f || [NUL, LF, CR, COLON, BACKSLASH].includes(octet) ? 0 : 1,
 );
 
-export const EMPTY: Buffer = Buffer.alloc(0);
+/** The client also runs in browsers, which have no Buffer. The writer and the client reach it through these functions. */
+const HAS_BUFFER = typeof Buffer === 'function';
+const encoder = /* @__PURE__ */ new TextEncoder();
+const decoder = /* @__PURE__ */ new TextDecoder('utf-8', { ignoreBOM: true });
+
+/** Memory with any content. */
+export function allocateBytes(size: number): Uint8Array {
+  return HAS_BUFFER ? Buffer.allocUnsafe(size) : new Uint8Array(size);
+}
+
+export const EMPTY: Buffer = allocateBytes(0) as Buffer;
+
+/** The same memory, with the fastest search and decoding that the platform has. */
+export function asNative(bytes: Uint8Array): Uint8Array {
+  return HAS_BUFFER ? asBuffer(bytes) : bytes;
+}
+
+export function encodeUtf8(text: string): Uint8Array {
+  return HAS_BUFFER ? Buffer.from(text) : encoder.encode(text);
+}
+
+/** Writes UTF-8 into memory of `allocateBytes` that has room for it. Returns the number of bytes. */
+export function writeUtf8(text: string, target: Uint8Array, at: number): number {
+  return HAS_BUFFER
+    ? (target as Buffer).write(text, at, 'utf8')
+    : encoder.encodeInto(text, target.subarray(at)).written;
+}
 
 /** A Buffer over the same memory, for its native search and decoding. */
 export function asBuffer(bytes: Uint8Array): Buffer {
@@ -30,9 +56,9 @@ export function matchesBytes(bytes: Uint8Array, start: number, expected: Uint8Ar
   return true;
 }
 
-/** Decodes UTF-8. Invalid bytes become U+FFFD. */
-export function decodeRange(bytes: Buffer, start: number, end: number): string {
-  return bytes.toString(undefined, start, end);
+/** Decodes UTF-8 in a Buffer, or in memory of `asNative` or `allocateBytes`. Invalid bytes become U+FFFD. */
+export function decodeRange(bytes: Uint8Array, start: number, end: number): string {
+  return HAS_BUFFER ? (bytes as Buffer).toString(undefined, start, end) : decoder.decode(bytes.subarray(start, end));
 }
 
 /** Up to this length a loop is faster than the native call. */

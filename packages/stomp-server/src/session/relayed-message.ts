@@ -1,6 +1,13 @@
-import { defaultPriority, noAttributes, splitDeadLetterReason, withTimestamp } from '@lockstep/core';
+import {
+  deadLetterErrorBytesMax,
+  defaultPriority,
+  joinDeadLetterReason,
+  noAttributes,
+  splitDeadLetterReason,
+  withTimestamp,
+} from '@lockstep/core';
 import { bareName, hasBareName, isNamedDestination, isTemporary, resemblesDeadLetterQueue } from '@lockstep/kernel';
-import { escapeText, HeaderSearch, stripHeaders } from '../codec/index.ts';
+import { escapeText, HeaderSearch, stripHeaders, transcodeHeaderBlock } from '../codec/index.ts';
 import { readSendAttributes, NOT_RELAYED } from './attributes.ts';
 import { envelopeOf, hasCountedBody, versionOf } from './message-frame.ts';
 import type { ForwardedMessage, MessageAttributes } from '@lockstep/core';
@@ -143,7 +150,8 @@ function deadLetterOf(frame: Frame): NonNullable<RelayedMessage['deadLetter']> |
   const originalDestination = frame.header('original-destination') ?? '';
   if (!isNamedDestination(originalDestination) || !hasBareName(originalDestination)) return null;
   const reason = frame.header('dead-letter-reason');
-  if (reason !== undefined) return { reason, originalDestination };
+  const error = frame.header('dead-letter-error')?.slice(0, deadLetterErrorBytesMax);
+  if (reason !== undefined) return { reason: joinDeadLetterReason(reason, error), originalDestination };
   const cause = frame.header('dlqDeliveryFailureCause');
   const hasMark = (cause ?? frame.header('originalExpiration')) !== undefined;
   if (!hasMark && !resemblesDeadLetterQueue(frame.header('destination') ?? '')) return null;
@@ -167,13 +175,14 @@ export interface RelayOptions {
   readonly rabbitReplyTo: ((replyTo: string) => string | null) | null;
 }
 
-/** A connection to another broker. `stored`: header lines as stored with a message, which follow the other headers. */
+/** A connection to another broker. `stored`: header lines that are escaped for `version`, and follow the other headers. */
 export interface RelayConnection {
+  readonly version: StompVersion;
   write(
     command: 'SEND',
     headers: readonly (readonly [name: string, value: string])[],
     body: Uint8Array,
-    stored: { readonly block: Uint8Array; readonly version: StompVersion },
+    stored: Uint8Array,
   ): void;
 }
 
@@ -215,7 +224,7 @@ export function sendRelayedMessage(connection: RelayConnection, message: Relayed
       block = removeAll(search, block, version);
     }
   }
-  connection.write('SEND', headers, body, { block, version });
+  connection.write('SEND', headers, body, transcodeHeaderBlock(block, version, connection.version));
 }
 
 /** RabbitMQ expects the remaining lifetime. An expired message still needs one, so it is at least 1 ms. */
