@@ -110,7 +110,8 @@ export class StalledQueues {
     const waiting = [...suspects.values()].filter(({ reasons }) => !reasons.isEmpty);
     const isNew = ({ name }: Suspect): boolean => !this.#suspects.has(name) && this.#inUse.names.has(name);
     // Only the next check shows whether the consumers of a new one make progress. The cost of a check limits their number.
-    const kept = [...keepLargest(waiting.filter((one) => !isNew(one))), ...waiting.filter(isNew)];
+    const largest = new Set(keepLargest(waiting.filter((one) => !isNew(one))));
+    const kept = waiting.filter((one) => isNew(one) || largest.has(one));
     this.#suspects = new Map(kept.map((suspect) => [suspect.name, suspect]));
   }
 
