@@ -13,7 +13,7 @@ import {
   virtualTopicPrefix,
   virtualTopicQueueName,
 } from '@lockstep/kernel';
-import { hasLogins, isRabbitMqHash, USER_PLACEHOLDER } from '@lockstep/security';
+import { hasLogins, isRabbitMqHash, isRuleOfBroker, USER_PLACEHOLDER } from '@lockstep/security';
 
 import { formatProblem } from './config-error.ts';
 import type { ConfigPath, ConfigProblem } from './config-error.ts';
@@ -42,6 +42,8 @@ export function findWarnings(file: YamlFile | null, values: ConfigValues, merged
   });
   for (const key of ['permissions', 'destinations'] as const) {
     for (const { index, match, reason } of findCoveredEntries(values[key] ?? [])) {
+      // It names the administrators of the broker, whatever comes before it.
+      if (key === 'permissions' && index === values.permissions!.findIndex(isRuleOfBroker)) continue;
       // `topics` counts in every entry.
       const written = Object.keys(getIn(merged.values, [key, index]) ?? {});
       if (written.includes('topics') && written.every((one) => /^(?:host|match|topics|selector)$/.test(one))) continue;

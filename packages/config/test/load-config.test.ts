@@ -236,6 +236,8 @@ t.test('entries that an earlier one covers cause warnings', (t) => {
   t.same(covered('permissions', '>', '>'), ['permissions.1', '>']);
   t.same(covered('destinations', '/queue/a.>.z', '/queue/a.*.z'), ['destinations.1', '/queue/a.>.z']);
   t.same(covered('permissions', '/queue/a.b', '/queue/a.*', '/queue/a.>', '/queue/>', '/topic/>', '>'), []);
+  const yaml = "permissions: [{ host: /, match: '>' }, { match: '>', admin: [ops] }]";
+  t.notMatch(load({ yaml, environment: { LOCKSTEP_USERS: rabbitUser } }).warnings.join(), /never applies/);
   t.end();
 });
 
