@@ -14,7 +14,7 @@ export interface AlarmSubject {
 type Named = Pick<Alarm, 'code' | 'about' | 'connection' | 'queues'>;
 
 /** Returns the virtual host that an alarm concerns; null: the broker. `plainHost`: the host of plain names. */
-export function hostOfAlarm({ code, about }: Named, plainHost: string): string | null {
+export function virtualHostOf({ code, about }: Named, plainHost: string): string | null {
   if (about === null) return null;
   if (code.startsWith('host-')) return about;
   return kindOf(about) === null ? null : hostOfName(about, plainHost);
@@ -31,7 +31,7 @@ function destinationOf(name: string, plainHost: string): AlarmSubject {
 /** Returns the pages on which an operator continues. `plainHost`: the host of plain names. */
 export function subjectsOf(alarm: Named, plainHost: string): readonly AlarmSubject[] {
   const { code, about, connection, queues = [] } = alarm;
-  const host = hostOfAlarm(alarm, plainHost);
+  const host = virtualHostOf(alarm, plainHost);
   if (code === 'host-full') return [{ text: 'largest queues', host, hash: '#/queues?largest=bytes' }];
   if (code === 'host-connections-full') return [{ text: 'connections', host, hash: '#/connections' }];
   const names = [...(about !== null && kindOf(about) !== null ? [about] : []), ...queues.map(({ name }) => name)];

@@ -7,7 +7,7 @@ import { DocumentationLink } from './documentation.tsx';
 import { Navigation } from './navigation.tsx';
 import { ApiPage } from './pages/api/api-page.tsx';
 import { Connections } from './pages/connections.tsx';
-import { ExchangePage, Exchanges } from './pages/exchanges.tsx';
+import { ExchangePage, ExchangesPage } from './pages/exchanges.tsx';
 import { Hosts } from './pages/hosts.tsx';
 import { LinksPage } from './pages/links/links-page.tsx';
 import { Nodes } from './pages/nodes.tsx';
@@ -33,7 +33,7 @@ const pages: Readonly<Record<string, () => JSX.Element>> = {
   nodes: Nodes,
   hosts: Hosts,
   queues: Queues,
-  exchanges: Exchanges,
+  exchanges: ExchangesPage,
   topics: Topics,
   subscriptions: Subscriptions,
   connections: Connections,

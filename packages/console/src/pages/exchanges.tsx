@@ -65,7 +65,7 @@ const columns: readonly Column<ListedExchange>[] = [
 ];
 
 /** Shows the exchanges of the virtual host, in the order of the settings, and then the built-in ones. */
-export function Exchanges(): JSX.Element {
+export function ExchangesPage(): JSX.Element {
   const resource = useResource<readonly ListedExchange[]>(path);
   return (
     <>

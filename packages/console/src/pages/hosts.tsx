@@ -10,7 +10,7 @@ import { Loaded } from '../parts/loaded.tsx';
 import { isFound, Search } from '../parts/search.tsx';
 import { Table } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
-import { Usage } from '../parts/usage.tsx';
+import { UsageBar } from '../parts/usage.tsx';
 import { hasHosts, hostHref, hostText } from '../virtual-host.ts';
 import { depthColumn, idOfQueue, nameColumn, oldestColumn, sizeColumn, Takers } from './queue-cells.tsx';
 import type { ListedQueue } from './queue-cells.tsx';
@@ -56,7 +56,7 @@ const columns: readonly Column<Row>[] = [
     letters: 8,
     isNumber: true,
     value: ({ bytes }) => bytes,
-    cell: ({ bytes, maxBytes }) => <Usage used={bytes} max={maxBytes} format={bytesText} />,
+    cell: ({ bytes, maxBytes }) => <UsageBar used={bytes} max={maxBytes} format={bytesText} />,
   },
   {
     key: 'clients',
@@ -74,7 +74,7 @@ const columns: readonly Column<Row>[] = [
       clients === null ? (
         <Count value={null} />
       ) : (
-        <Usage used={clients.most} max={maxConnections} format={numberText} />
+        <UsageBar used={clients.most} max={maxConnections} format={numberText} />
       ),
   },
   {

@@ -7,7 +7,7 @@ import { bytesText, durationText, numberText } from '../format.ts';
 import { Count } from '../parts/count.tsx';
 import { Table } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
-import { Usage } from '../parts/usage.tsx';
+import { UsageBar } from '../parts/usage.tsx';
 
 interface Use {
   readonly used: number;
@@ -23,7 +23,7 @@ function columnOf(
   const cell = (member: MemberWithRole): JSX.Element => {
     const use = useOf(member);
     if (use === null || use === undefined) return <Count value={null} />;
-    return <Usage {...use} format={format} />;
+    return <UsageBar {...use} format={format} />;
   };
   return { key: title, title, isNumber: true, value: (member) => useOf(member)?.used ?? null, cell };
 }

@@ -5,7 +5,7 @@ import type { Alarm } from '@lockstep/admin/types';
 
 import { groupAlarms } from '../alarm-groups.ts';
 import type { AlarmGroup } from '../alarm-groups.ts';
-import { hostOfAlarm, subjectsOf } from '../alarm-subjects.ts';
+import { virtualHostOf, subjectsOf } from '../alarm-subjects.ts';
 import { seesBroker } from '../console-session.ts';
 import { listText, numberText, timeText } from '../format.ts';
 import { alarmsFeed, hostOfAlarms } from '../standing.ts';
@@ -16,7 +16,7 @@ import { Sentence } from './sentence.tsx';
 /** Returns the alarms that concern a virtual host. */
 export function alarmsOfHost(host: string): readonly Alarm[] {
   const all = alarmsFeed.value.known.value.value ?? [];
-  return all.filter((alarm) => hostOfAlarm(alarm, hostOfAlarms()) === host);
+  return all.filter((alarm) => virtualHostOf(alarm, hostOfAlarms()) === host);
 }
 
 /** Shows the alarms of all nodes. */

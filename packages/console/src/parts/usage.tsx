@@ -11,7 +11,7 @@ interface UsageProps {
 }
 
 /** An amount beside its limit. */
-export function Usage({ used, max, format }: UsageProps): JSX.Element {
+export function UsageBar({ used, max, format }: UsageProps): JSX.Element {
   if (max === 0) return <span class={used === 0 ? 'quiet' : undefined}>{format(used)}</span>;
   return (
     <>

@@ -81,7 +81,7 @@ export interface AlarmingReason {
 }
 
 /** Tells a jam from work in progress. */
-export interface Backlog {
+export interface ProgressMeasure {
   /** It falls when there is progress. A count of finished work is therefore negated. */
   readonly level: number;
   /** The alarm needs a higher level than at the start. */
@@ -116,7 +116,7 @@ export class LastingReasons {
    */
   update(
     reasons: readonly Reason[],
-    measure: (found: AlarmingReason) => Backlog | null,
+    measure: (found: AlarmingReason) => ProgressMeasure | null,
     nowMs: number,
     waitMs: number,
   ): readonly AlarmingReason[] {

@@ -6,7 +6,7 @@ import type { NodeClientsView, Reason } from '../explain/types.ts';
 import { formatCommand, formatDuration } from '../explain/wording.ts';
 import { keepLargest } from './keep-largest.ts';
 import { LastingReasons } from './reason-alarms.ts';
-import type { AlarmingReason, Backlog } from './reason-alarms.ts';
+import type { AlarmingReason, ProgressMeasure } from './reason-alarms.ts';
 import type { AlarmCode, AlarmCondition } from './types.ts';
 
 /** A reason must last this long, or half of `alarmAfter`. The oldest message must have waited the rest before. */
@@ -154,7 +154,7 @@ export class StalledQueues {
     }
     const { queue, reasons, nowMs: wallMs } = explainer.examineQueue(name, suspect.clients ?? []);
     const kinds: AlarmCode[] = [];
-    const measure = ({ alarm }: AlarmingReason): Backlog | null => {
+    const measure = ({ alarm }: AlarmingReason): ProgressMeasure | null => {
       // Dead letters wait for an operator, and have an alarm of their own.
       const backlog = alarm === 'no-consumer' && isForDeadLetters(name) ? null : backlogOf(alarm, queue, times, wallMs);
       if (backlog !== null) kinds.push(alarm);
@@ -193,7 +193,7 @@ function countTaken({ account }: QueueDetails): number {
 }
 
 /** Says for each alarm about a queue what counts as progress. */
-function backlogOf(alarm: AlarmCode, queue: QueueDetails, times: Times, wallMs: number): Backlog | null {
+function backlogOf(alarm: AlarmCode, queue: QueueDetails, times: Times, wallMs: number): ProgressMeasure | null {
   const consumers = queue.dispatch?.consumers ?? [];
   const taken = countTaken(queue);
   if (alarm === 'consumer-stuck') {

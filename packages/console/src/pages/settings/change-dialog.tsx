@@ -9,7 +9,7 @@ import { refreshHosts, refreshSession } from '../../console-session.ts';
 import { listText } from '../../format.ts';
 import { ActionDialog, showDialog } from '../../parts/dialog.tsx';
 import { Sentence } from '../../parts/sentence.tsx';
-import { Harm, PolicyChanges, ReviewGroup } from './effect-details.tsx';
+import { Harm, PolicyChangeList, ReviewGroup } from './effect-details.tsx';
 
 export interface ChangeOptions {
   readonly title: string;
@@ -175,7 +175,7 @@ function Review({ differences, effect, warnings, onKeep }: ReviewProps): JSX.Ele
       </ReviewGroup>
       {differences.length > 0 && <h3>Settings</h3>}
       <Differences differences={differences} />
-      <PolicyChanges {...effect} />
+      <PolicyChangeList {...effect} />
     </div>
   );
 }

@@ -46,7 +46,7 @@ export function Harm({ losses, access }: ChangeResult['effect']): JSX.Element {
 }
 
 /** The queues whose policy changes, with the old and new values. */
-export function PolicyChanges({ policies }: ChangeResult['effect']): JSX.Element {
+export function PolicyChangeList({ policies }: ChangeResult['effect']): JSX.Element {
   return (
     <ReviewGroup title="Policies in force" count={policies.count}>
       {policies.items.map(({ text, keys }) => (
