@@ -15,8 +15,10 @@ interface DestinationWindow<Request> {
   readonly aside: Backlog<Request>;
 }
 
-/** Half of the default of `limits.parkedBytes`. */
-const WINDOW_BYTES = 512 * 1024;
+/** The default of `limits.parkedBytes`. */
+const SHARED_BYTES = 1024 * 1024;
+/** The window of a destination that is alone. */
+const WINDOW_BYTES = SHARED_BYTES / 2;
 /** What the broker counts for a frame besides its body, with usual headers. */
 const FRAME_BYTES = 640;
 /** A destination that confirms less than a window in this time counts as full. */
@@ -37,6 +39,8 @@ export class SendWindows<Request extends WindowedRequest> {
   readonly #line = new Backlog<Request>();
   #timer: ClientTimer | null = null;
   #writtenBytes = 0;
+  /** The sum of all windows. */
+  #unansweredBytes = 0;
 
   constructor(clock: ClientClock, write: (request: Request) => void) {
     this.#clock = clock;
@@ -59,8 +63,10 @@ export class SendWindows<Request extends WindowedRequest> {
     const destination = destinationOf(request);
     const window = destination === null ? undefined : this.#windows.get(destination);
     if (window === undefined) return;
-    window.bytes -= costOf(request);
-    this.#writeAside(window, WINDOW_BYTES);
+    const bytes = costOf(request);
+    window.bytes -= bytes;
+    this.#unansweredBytes -= bytes;
+    this.#writeAside(window, false);
     if (window.bytes === 0) this.#windows.delete(destination!);
     this.#advanceLine();
   }
@@ -82,7 +88,7 @@ export class SendWindows<Request extends WindowedRequest> {
     let window = this.#windows.get(destination);
     if (window === undefined) this.#windows.set(destination, (window = { bytes: 0, aside: new Backlog() }));
     if (window.aside.first !== undefined) window.aside.push(request);
-    else if (window.bytes < WINDOW_BYTES) this.#writeInto(window, request);
+    else if (this.#hasRoom(window)) this.#writeInto(window, request);
     else return false;
     return true;
   }
@@ -91,12 +97,17 @@ export class SendWindows<Request extends WindowedRequest> {
   #writeEarlierThan({ command, headers }: OutgoingFrame): void {
     if (command !== 'SEND' && command !== 'DISCONNECT') return;
     const window = this.#windows.get(headers.find(([name]) => name === 'destination')?.[1] ?? '');
-    if (command === 'DISCONNECT') for (const each of this.#windows.values()) this.#writeAside(each, Infinity);
-    else if (window !== undefined) this.#writeAside(window, Infinity);
+    if (command === 'DISCONNECT') for (const each of this.#windows.values()) this.#writeAside(each, true);
+    else if (window !== undefined) this.#writeAside(window, true);
   }
 
-  #writeAside(window: DestinationWindow<Request>, bytesMax: number): void {
-    while (window.bytes < bytesMax) {
+  /** Each destination takes half of what the others leave, so that several full queues stay below the broker's limit. */
+  #hasRoom({ bytes }: DestinationWindow<Request>): boolean {
+    return bytes === 0 || bytes < SHARED_BYTES - this.#unansweredBytes;
+  }
+
+  #writeAside(window: DestinationWindow<Request>, writesAll: boolean): void {
+    while (writesAll || this.#hasRoom(window)) {
       const request = window.aside.shift();
       if (request === undefined) return;
       if (!request.isWithdrawn) this.#writeInto(window, request);
@@ -106,6 +117,7 @@ export class SendWindows<Request extends WindowedRequest> {
   #writeInto(window: DestinationWindow<Request>, request: Request): void {
     const bytes = costOf(request);
     window.bytes += bytes;
+    this.#unansweredBytes += bytes;
     this.#writtenBytes += bytes;
     this.#write(request);
   }

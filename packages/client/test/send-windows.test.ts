@@ -59,3 +59,12 @@ t.test('the next connection sends all in order, and its refusal of a repetition 
   await bench.run(() => Promise.all([refused, ...sends]));
   t.equal(bodiesAt(two), 'CONNECT 0 1 2 3 4 5 6 7');
 });
+
+t.test('several silent destinations together get less than the broker lets wait', async (t) => {
+  const { bench, one, client } = await connected();
+  one.onFrame = (frame) => frame.header('destination') !== '/queue/healthy';
+  for (const queue of 'abcd') for (let i = 0; i < 30; i++) void client.send(`/queue/${queue}`, 'x'.repeat(20_000));
+  await bench.run(() => client.send('/queue/healthy', 'x'));
+  const bytes = one.frames.reduce((sum, { bodyLength }) => sum + bodyLength, 0);
+  t.ok(bytes < 1024 * 1024, `${bytes} bytes`);
+});
