@@ -26,7 +26,7 @@ export function messageFrame(
   // ActiveMQ and RabbitMQ forget other messages when they restart.
   if (!hasHeader(given, 'persistent')) headers.push(PERSISTENT);
   const { duplicateId = ownId, delayMs = 0 } = options;
-  if (duplicateId !== null && !hasHeader(given, 'duplicate-id')) headers.push(['duplicate-id', duplicateId]);
+  if (duplicateId !== null && !hasHeader(given, 'duplicate-id')) headers.push(toHeader('duplicate-id', duplicateId));
   if (delayMs !== 0) {
     const advice = 'Send without delayMs. ActiveMQ with schedulerSupport obeys the header AMQ_SCHEDULED_DELAY.';
     headers.push(['AMQ_SCHEDULED_DELAY', formatDelay('send', delayMs, broker, advice)]);
@@ -78,10 +78,13 @@ export function errorHeader(error: unknown): HeaderList[number] {
 export function toHeaderList(headers: HeaderValues | undefined): HeaderList {
   if (headers === undefined || headers === null) return NO_HEADERS;
   const entries = Symbol.iterator in headers ? [...(headers as Iterable<[string, unknown]>)] : Object.entries(headers);
-  return entries.map(([name, value]) => {
-    checkHeader(name, value);
-    return [name, String(value)] as const;
-  });
+  return entries.map(([name, value]) => toHeader(String(name), value));
+}
+
+/** @throws StompClientError `misuse` */
+function toHeader(name: string, value: unknown): HeaderList[number] {
+  checkHeader(name, value);
+  return [name, String(value)];
 }
 
 export function hasHeader(headers: HeaderList, name: string): boolean {

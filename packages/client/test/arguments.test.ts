@@ -1,7 +1,7 @@
 import t from 'tap';
 
 import { connect } from '../src/index.ts';
-import { ClientBench } from './support.ts';
+import { ClientBench, FAILOVER } from './support.ts';
 
 t.test('connect rejects wrong arguments, and the message names the valid ones', async (t) => {
   const refused = async (args: unknown[], code: string, message: RegExp): Promise<void> => {
@@ -55,4 +55,13 @@ t.test('a call with a wrong argument rejects, and the connection stays open', as
   t.throws(() => client.begin().send('/queue/a', 7 as never), { code: 'misuse', message: /not a number$/ });
   await bench.run(() => client.send('/queue/a', 'fine'));
   t.same(one.said, ['CONNECT', 'SEND /queue/a fine']);
+});
+
+t.test('a duplicate id and the name of a header can be numbers', async (t) => {
+  const bench = new ClientBench();
+  const one = await bench.broker('one');
+  const client = await bench.connect(FAILOVER);
+  await bench.run(() => client.send('/queue/a', 'x', { duplicateId: 42, headers: new Map([[7, 'x']]) } as never));
+  t.same([one.frames[1]!.header('duplicate-id'), one.frames[1]!.header('7')], ['42', 'x']);
+  await t.rejects(client.send('/queue/a', 'x', { duplicateId: {} as never }), { code: 'misuse' });
 });
