@@ -104,7 +104,7 @@ export class OpenRequests {
   }
 
   rejectAll(error: StompClientError): void {
-    const failure = new StompClientError(error.code, error.message, error.cause, MAY_HAVE_RUN);
+    const failure = mayHaveRun(error);
     for (const open of this.#open.values()) open.end(failure);
   }
 
@@ -121,10 +121,17 @@ export class OpenRequests {
   }
 
   #send(open: OpenRequest, submit: SubmitRequest): void {
+    const isRepetition = open.isConfirmed;
     open.isConfirmed = false;
     const onReceipt = (): void => void (open.isConfirmed = true);
-    submit({ frames: [open.frame()], isRepeatable: true, onReceipt }, open.sending.signal).catch(open.end);
+    submit({ frames: [open.frame()], isRepeatable: true, onReceipt }, open.sending.signal).catch(
+      (error: StompClientError) => open.end(isRepetition ? mayHaveRun(error) : error),
+    );
   }
+}
+
+function mayHaveRun({ code, message, cause, isTemporary }: StompClientError): StompClientError {
+  return new StompClientError(code, message, cause, MAY_HAVE_RUN, isTemporary);
 }
 
 function checkRequest(destination: string, options: RequestOptions): RequestOptions {

@@ -58,3 +58,16 @@ t.test('a request ends with its time limit, its signal or its client, and is the
   t.same(await Promise.all(calls), ['timeout', 'aborted', 'closed']);
   t.same(two.said, ['CONNECT', 'SEND /queue/a 2', 'DISCONNECT']);
 });
+
+t.test('a request whose repetition is refused says that its handler may run', async (t) => {
+  const { bench, two, client } = await connected(LOCKSTEP);
+  two.onFrame = (frame, session) => {
+    if (frame.command !== 'SEND') return false;
+    session.say('ERROR', { message: 'full', refused: 'temporary', 'receipt-id': frame.header('receipt')! });
+    return true;
+  };
+  const refused = t.rejects(client.request('/queue/a', 'x'), { isTemporary: true, advice: /may have run/ });
+  await bench.pass(100);
+  bench.world.host('one').kill();
+  await bench.run(() => refused);
+});
