@@ -29,3 +29,10 @@ t.test('the client asks again while the source of its tokens fails', async (t) =
   t.same(await renewals(0, (second) => second > 0 && second < 70), [75, 125]);
   t.equal((await renewals(0, (second) => second < 5)).length, 2, 'also for the first connection');
 });
+
+t.test('a source of tokens that is too slow is named in the error', async (t) => {
+  const bench = new ClientBench();
+  await bench.broker('one');
+  const connecting = bench.connect('tcp://one:61613', { passcode: () => new Promise<string>(() => {}) });
+  await t.rejects(connecting, { code: 'unreachable', message: /passcode did not return within 3000 ms/ });
+});

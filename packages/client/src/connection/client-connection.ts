@@ -200,6 +200,7 @@ export class ClientConnection<Parsed extends ReceivedFrame = Frame> {
   #handshake(): Promise<ClientConnection<Parsed>> {
     const { clock, connectTimeoutMs, heartBeatMs } = this.#options;
     const where = describeEndpoint(this.broker.address);
+    const passcode = this.broker.passcode ?? this.#options.passcode;
     return new Promise((resolve, reject) => {
       const fail = (error: StompClientError): void => {
         timer.cancel();
@@ -207,7 +208,12 @@ export class ClientConnection<Parsed extends ReceivedFrame = Frame> {
         reject(error);
       };
       const timer = clock.setTimer(connectTimeoutMs, () => {
-        fail(new StompClientError('unreachable', `${where} did not answer CONNECT within ${connectTimeoutMs} ms`));
+        const lacksToken = typeof passcode === 'function' && this.token === null;
+        const silent = lacksToken
+          ? 'connect: the function in passcode did not return'
+          : `${where} did not answer CONNECT`;
+        const advice = lacksToken ? 'Check the source of the tokens, or raise connectTimeoutMs.' : undefined;
+        fail(new StompClientError('unreachable', `${silent} within ${connectTimeoutMs} ms`, undefined, advice));
       });
       this.#events = {
         frame: (frame) => {
@@ -244,11 +250,10 @@ export class ClientConnection<Parsed extends ReceivedFrame = Frame> {
       ];
       const login = this.broker.login ?? this.#options.login;
       if (login !== null) headers.push(['login', login]);
-      const logIn = (passcode: string | null): void => {
-        if (passcode !== null) headers.push(['passcode', passcode]);
+      const logIn = (secret: string | null): void => {
+        if (secret !== null) headers.push(['passcode', secret]);
         this.write('CONNECT', [...headers, ...(this.#options.headers ?? [])]);
       };
-      const passcode = this.broker.passcode ?? this.#options.passcode;
       if (typeof passcode === 'function') this.#askForToken(passcode, logIn, fail);
       else logIn(passcode);
     });
