@@ -322,7 +322,7 @@ export interface StompClient {
   begin(): ClientTransaction;
   /**
    * Stops the workers, and gives their running jobs 30 seconds. Then waits for the receipts of earlier requests if there is a connection, for `connectTimeoutMs` and at most 30 seconds,
-   * and disconnects. Leaves no socket or timer. Never rejects.
+   * and disconnects. Leaves no socket or timer. Never rejects. A handler must not await it.
    */
   close(): Promise<void>;
   /** Calls `close`, for `await using`. */

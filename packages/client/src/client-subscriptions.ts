@@ -1,5 +1,5 @@
 import { checkDestination } from './check-arguments.ts';
-import { StompClientError } from './connection/client-error.ts';
+import { REFUSAL_PAUSE_MS, StompClientError } from './connection/client-error.ts';
 import { readOffset } from './incoming-message.ts';
 import { toHeaderList } from './outgoing-message.ts';
 import { MessageStream } from './message-stream.ts';
@@ -7,7 +7,7 @@ import { abortable, checkNotAborted, onAbort } from './abort.ts';
 import type { SubscribeOptions } from './api.ts';
 import type { HeaderList, OutgoingFrame } from './connection/client-connection.ts';
 import type { ReceivedFrame } from './connection/client-parser.ts';
-import type { ClientClock } from './connection/streams.ts';
+import type { ClientClock, ClientTimer } from './connection/streams.ts';
 import type { AcknowledgedBy } from './message-stream.ts';
 import type { ClientRequest } from './request-queue.ts';
 
@@ -20,6 +20,8 @@ interface ActiveSubscription {
   isEstablished: boolean;
   /** The program has left before that. */
   isCancelled: boolean;
+  /** Set while the client waits to repeat a renewal that the broker has refused. */
+  retry?: ClientTimer | undefined;
 }
 
 const PREFETCH = 100;
@@ -95,19 +97,11 @@ export class ClientSubscriptions {
     return stream;
   }
 
-  /** Subscribes again over a new connection. A subscription that the broker refuses ends with its error. */
+  /** Subscribes again over a new connection. A subscription that the broker refuses for good ends with its error. */
   renew(add: (request: ClientRequest) => Promise<void>): void {
-    for (const [id, { stream, request, isEstablished }] of this.#active) {
-      if (!isEstablished) continue;
-      add({
-        ...request,
-        frames: request.frames.map((frame) => resumeAt(frame, stream)),
-        isRepeatable: false,
-      }).catch((error: unknown) => {
-        if (!(error instanceof StompClientError) || error.code !== 'refused') return;
-        this.#forget(id);
-        stream.finish(error);
-      });
+    for (const subscription of this.#active.values()) {
+      subscription.retry?.cancel();
+      if (subscription.isEstablished) this.#renewOne(subscription, add);
     }
   }
 
@@ -135,12 +129,29 @@ export class ClientSubscriptions {
     if (subscription.isCancelled) await this.#remove(id);
   }
 
+  #renewOne(subscription: ActiveSubscription, add: (request: ClientRequest) => Promise<void>): void {
+    const { stream, request } = subscription;
+    const frames = request.frames.map((frame) => resumeAt(frame, stream));
+    subscription.retry = undefined;
+    add({ ...request, frames, isRepeatable: false }).catch((error: unknown) => {
+      if (!(error instanceof StompClientError) || error.code !== 'refused') return;
+      if (error.isTemporary && this.#active.has(stream.id)) {
+        subscription.retry = this.#clock.setTimer(REFUSAL_PAUSE_MS, () => this.#renewOne(subscription, this.#submit));
+        return;
+      }
+      this.#forget(stream.id);
+      stream.finish(error);
+    });
+  }
+
   async #remove(id: string): Promise<void> {
     const subscription = this.#active.get(id);
     if (subscription === undefined) return;
     subscription.isCancelled = true;
     if (!subscription.isEstablished) return;
     this.#forget(id);
+    // The broker does not have it.
+    if (subscription.retry !== undefined) return;
     try {
       await this.#submit({ frames: [{ command: 'UNSUBSCRIBE', headers: [['id', id]] }], isRepeatable: false });
     } catch (error) {
@@ -150,7 +161,9 @@ export class ClientSubscriptions {
   }
 
   #forget(id: string): void {
-    this.#active.get(id)?.stopListening();
+    const subscription = this.#active.get(id);
+    subscription?.stopListening();
+    subscription?.retry?.cancel();
     this.#active.delete(id);
   }
 

@@ -1,6 +1,6 @@
 import { pauseUnlessAborted } from './abort.ts';
 import { checkCount, checkMs, checkOptions } from './check-arguments.ts';
-import { StompClientError } from './connection/client-error.ts';
+import { REFUSAL_PAUSE_MS, StompClientError } from './connection/client-error.ts';
 import { JobWorker } from './job-worker.ts';
 import { messageOfError, toHeaderList } from './outgoing-message.ts';
 import { Responder } from './responder.ts';
@@ -30,13 +30,10 @@ export class ClientWorkers {
   readonly #ports: ClientWorkersPorts;
   readonly #running = new Set<JobWorker>();
   readonly #closed = new AbortController();
+  #isClosing = false;
 
   constructor(ports: ClientWorkersPorts) {
     this.#ports = ports;
-  }
-
-  get size(): number {
-    return this.#running.size;
   }
 
   async work(
@@ -55,15 +52,16 @@ export class ClientWorkers {
     checkWorker('respond', handler, options);
     const runner = new Responder(handler, {
       send: this.#ports.send,
-      pause: (ms) => this.#pause(ms),
       report: this.#reporter(options),
     });
     return this.#start('respond', destination, options, options.concurrency ?? RESPOND_CONCURRENCY, runner);
   }
 
-  /** Resolves when all workers have stopped, or after that time. */
-  async stopAll(waitMs: number): Promise<void> {
-    await Promise.race([Promise.all([...this.#running].map((worker) => worker.stop())), this.#pause(waitMs)]);
+  /** Resolves when all workers have stopped, or after that time. Null: none runs. Later workers start no job. */
+  stopAll(waitMs: number): Promise<unknown> | null {
+    this.#isClosing = true;
+    if (this.#running.size === 0) return null;
+    return Promise.race([Promise.all([...this.#running].map((worker) => worker.stop())), this.#pause(waitMs)]);
   }
 
   handleClose(): void {
@@ -86,7 +84,8 @@ export class ClientWorkers {
       const message = `${call}: ${destination} is a stream, which delivers no message again`;
       throw new StompClientError('misuse', message, undefined, 'Use read, or an ordinary queue.');
     }
-    const worker = new JobWorker(messages, concurrency, runner);
+    if (this.#isClosing) messages.stop();
+    const worker = new JobWorker(messages, concurrency, runner, () => this.#pause(REFUSAL_PAUSE_MS));
     this.#running.add(worker);
     void worker.ended.then(() => this.#running.delete(worker));
     return worker;

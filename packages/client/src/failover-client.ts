@@ -200,7 +200,8 @@ export class FailoverClient implements api.StompClient, MessageSettler {
   }
 
   async close(): Promise<void> {
-    if (this.#workers.size > 0) await this.#workers.stopAll(CLOSE_TIMEOUT_MS_MAX);
+    const stopping = this.#workers.stopAll(CLOSE_TIMEOUT_MS_MAX);
+    if (stopping !== null) await stopping;
     if (this.#connection !== null) {
       this.#disconnected ??= this.#disconnect();
       await this.#disconnected;
@@ -216,6 +217,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
   settle(message: IncomingMessage, command: 'ACK' | 'NACK', headers: HeaderList): Promise<boolean> {
     const frame = this.#settleFrame(message, command, headers);
     if (frame === null) return Promise.resolve(false);
+    this.#subscriptions.get(message.source.id)?.dropCopiesOf(message);
     return this.#submit({ frames: [frame], isRepeatable: false }).then(
       () => {
         this.#markSettled(message);

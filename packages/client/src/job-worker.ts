@@ -1,3 +1,4 @@
+import { isTemporaryError } from './connection/client-error.ts';
 import type { ClientWorker, NackOptions } from './api.ts';
 import type { IncomingMessage } from './incoming-message.ts';
 import type { MessageStream } from './message-stream.ts';
@@ -17,6 +18,8 @@ export class JobWorker implements ClientWorker {
   readonly done: Promise<void>;
   /** Resolves with `done`, and never rejects. */
   readonly ended: Promise<unknown>;
+  /** Resolves when a refused frame may be repeated, or when the client closes. */
+  readonly pause: () => Promise<void>;
   readonly #messages: MessageStream;
   readonly #runner: JobRunner;
   /** Jobs whose handlers run, also those of lost connections. */
@@ -25,7 +28,8 @@ export class JobWorker implements ClientWorker {
   #unsettled = 0;
   #wake: (() => void) | null = null;
 
-  constructor(messages: MessageStream, concurrency: number, runner: JobRunner) {
+  constructor(messages: MessageStream, concurrency: number, runner: JobRunner, pause: () => Promise<void>) {
+    this.pause = pause;
     this.#messages = messages;
     this.#runner = runner;
     const loop = this.#loop(concurrency);
@@ -67,10 +71,16 @@ export class JobWorker implements ClientWorker {
     const outcome = await this.#runner.run(message, this);
     this.#running--;
     this.#notifyLoop();
-    try {
-      if (outcome !== 'left') await (outcome === 'done' ? message.ack() : message.nack(outcome));
-    } catch (error) {
-      this.#runner.report(error, message);
+    // A message that stays unsettled takes its place in the prefetch for ever.
+    for (let isOpen = outcome !== 'left'; isOpen;) {
+      try {
+        await (typeof outcome === 'string' ? message.ack() : message.nack(outcome));
+        isOpen = false;
+      } catch (error) {
+        isOpen = isTemporaryError(error);
+        if (isOpen) await this.pause();
+        else this.#runner.report(error, message);
+      }
     }
     this.#unsettled--;
     this.#notifyLoop();

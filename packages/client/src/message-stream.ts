@@ -43,6 +43,11 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   readonly #events: MessageStreamEvents;
   #messages = new Backlog<IncomingMessage>();
   #bufferedBytes = 0;
+  /**
+   * After an acknowledgement timeout, a busy worker gets the same jobs again. By the id for ACK: the last of these copies
+   * in the buffer, and whether it is still to run.
+   */
+  readonly #copies = new Map<string, { readonly last: IncomingMessage; isSettled: boolean }>();
   readonly #readers: Reader[] = [];
   /** Undefined while the subscription lasts; null after an orderly end. */
   #end: StompClientError | null | undefined = undefined;
@@ -86,6 +91,8 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     if (this.#ack === 'auto') this.#pass(message);
     const reader = this.#readers.shift();
     if (reader !== undefined) return reader.resolve({ done: false, value: this.#handOver(message) });
+    if (this.#ack === 'worker' && message.redelivered)
+      this.#copies.set(message.ackId, { last: message, isSettled: false });
     this.#messages.push(message);
     this.#bufferedBytes += message.size;
     this.#events.changed(message.size);
@@ -99,6 +106,12 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     this.#takenCount = 0;
     this.#settledCount = 0;
     this.#unsubscribeIfSettled();
+  }
+
+  /** An ACK or NACK is on its way, which also settles the copies that have arrived. */
+  dropCopiesOf(message: IncomingMessage): void {
+    const copies = this.#copies.size === 0 ? undefined : this.#copies.get(message.ackId);
+    if (copies !== undefined) copies.isSettled = true;
   }
 
   /** The broker has confirmed an ACK or NACK for a message of the current connection. */
@@ -138,11 +151,15 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
 
   /** The next message, if it has arrived. */
   take(): IncomingMessage | undefined {
-    const message = this.#messages.shift();
-    if (message === undefined) return undefined;
-    this.#bufferedBytes -= message.size;
-    this.#events.changed(-message.size);
-    return this.#handOver(message);
+    for (;;) {
+      const message = this.#messages.shift();
+      if (message === undefined) return undefined;
+      this.#bufferedBytes -= message.size;
+      this.#events.changed(-message.size);
+      const copies = this.#copies.size === 0 ? undefined : this.#copies.get(message.ackId);
+      if (copies?.last === message) this.#copies.delete(message.ackId);
+      if (copies === undefined || (copies.last === message && !copies.isSettled)) return this.#handOver(message);
+    }
   }
 
   next(): Promise<IteratorResult<ReceivedMessage, undefined>> {
@@ -215,6 +232,7 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   #discardUnread(): void {
     const bytes = this.#bufferedBytes;
     this.#messages = new Backlog();
+    this.#copies.clear();
     this.#bufferedBytes = 0;
     this.#events.changed(-bytes);
   }

@@ -1,20 +1,18 @@
-import { StompClientError } from './connection/client-error.ts';
+import { isTemporaryError } from './connection/client-error.ts';
 import { isContent, JSON_TYPE, messageOfError, NO_HEADERS, frameWithBody } from './outgoing-message.ts';
 import type { MessageHandler } from './api.ts';
+import type { StompClientError } from './connection/client-error.ts';
 import type { HeaderList, OutgoingFrame } from './connection/client-connection.ts';
 import type { IncomingMessage } from './incoming-message.ts';
 import type { HandlerOutcome, JobRunner, JobWorker } from './job-worker.ts';
 
 export interface ResponderPorts {
   readonly send: (frame: OutgoingFrame) => Promise<void>;
-  /** Resolves after that time, or when the client closes. */
-  readonly pause: (ms: number) => Promise<void>;
   readonly report: JobRunner['report'];
 }
 
 /** Marks a reply whose body is `{ "message": …, "code": … }` of an error. */
 export const REPLY_ERROR = 'reply-error';
-const FULL_QUEUE_PAUSE_MS = 1000;
 
 /** Runs the handler of `respond`. A request is acknowledged only when the broker has its reply. */
 export class Responder implements JobRunner {
@@ -60,16 +58,19 @@ export class Responder implements JobRunner {
         await this.#ports.send(reply);
         return 'done';
       } catch (error) {
-        if (!(error instanceof StompClientError && error.isTemporary)) throw error;
+        if (!isTemporaryError(error)) throw error;
       }
       if (worker.isStopping) return 'left';
-      await this.#ports.pause(FULL_QUEUE_PAUSE_MS);
+      await worker.pause();
     }
   }
 }
 
 function resultReply(request: IncomingMessage, result: unknown): OutgoingFrame {
-  if (isContent(result) || (typeof result === 'object' && result !== null)) return replyTo(request, result, NO_HEADERS);
+  // `send` checks other objects, but takes neither primitive values nor those that stand for one, such as a Date.
+  if (isContent(result) || (typeof result === 'object' && result !== null && !('toJSON' in result))) {
+    return replyTo(request, result, NO_HEADERS);
+  }
   return replyTo(request, JSON.stringify(result) ?? 'null', [JSON_TYPE]);
 }
 

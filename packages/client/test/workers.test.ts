@@ -2,6 +2,7 @@ import t from 'tap';
 
 import type { WorkOptions } from '../src/api.ts';
 import { ClientBench, codeOf, FAILOVER, LOCKSTEP } from './support.ts';
+import type { ScriptedBroker } from './support.ts';
 
 /** A worker whose jobs end when the test says so. */
 async function startWorker(options: WorkOptions, uri: string = FAILOVER) {
@@ -97,4 +98,63 @@ t.test('the client refuses what another broker would ignore', async (t) => {
   one.session.deliver(one.frames[1]!.header('id')!, '1');
   await t.rejects((await bench.run(() => messages.next())).value!.nack({ delayMs: 1 }), cannot);
   t.same(one.said, ['CONNECT', 'SUBSCRIBE /queue/a']);
+});
+
+t.test(
+  'a busy worker runs a job once, although acknowledgement timeouts have delivered it several times',
+  async (t) => {
+    const { bench, one, jobs, deliver } = await startWorker({});
+    const again = { redelivered: 'true' };
+    await deliver(one, ['slow', 'next']);
+    await deliver(one, ['slow', 'next', 'slow', 'next'], again);
+    const endJobs = async (): Promise<void> => {
+      for (let round = 0; round < 6; round++) {
+        for (const { end } of jobs.values()) end();
+        await bench.pass(100);
+      }
+    };
+    await endJobs();
+    t.same(one.said, ['ACK ack-slow', 'ACK ack-next']);
+    await deliver(one, ['other', 'slow'], again);
+    await endJobs();
+    t.same(one.said.slice(2), ['ACK ack-other', 'ACK ack-slow'], 'a copy that comes after the ACK is a job');
+  },
+);
+
+function refuseOnce(broker: ScriptedBroker, command: string): void {
+  broker.onFrame = (frame, session) => {
+    if (frame.command !== command) return false;
+    broker.onFrame = () => false;
+    session.say('ERROR', { message: 'later', refused: 'temporary', 'receipt-id': frame.header('receipt')! });
+    return true;
+  };
+}
+
+t.test('a worker repeats a NACK and a renewed SUBSCRIBE that are refused for a while', async (t) => {
+  const { bench, one, two, worker, jobs, deliver } = await startWorker({});
+  const done = codeOf(worker.done);
+  refuseOnce(one, 'NACK');
+  refuseOnce(two, 'SUBSCRIBE');
+  await deliver(one, ['1']);
+  jobs.get('1')!.fail(new Error('broken'));
+  await bench.pass(5000);
+  t.same(one.said, ['NACK ack-1', 'NACK ack-1']);
+  bench.world.host('one').kill();
+  await bench.pass(5000);
+  await bench.run(() => worker.stop());
+  t.same([two.said, await done], [['CONNECT', 'SUBSCRIBE /queue/a', 'SUBSCRIBE /queue/a', 'UNSUBSCRIBE'], 'fine']);
+});
+
+t.test('a worker that is confirmed after close starts no job', async (t) => {
+  const bench = new ClientBench();
+  const one = await bench.broker('one');
+  one.connectedHeaders = LOCKSTEP;
+  const client = await bench.connect(FAILOVER);
+  one.onFrame = (frame, session) => {
+    if (frame.command === 'SUBSCRIBE') session.deliver(frame.header('id')!, '1');
+    return frame.command === 'DISCONNECT';
+  };
+  const started: string[] = [];
+  await bench.run(() => Promise.all([client.work('/queue/a', ({ id }) => started.push(id)), client.close()]));
+  t.same(started, []);
 });

@@ -69,6 +69,13 @@ export class StompClientError extends Error {
   }
 }
 
+/** The client waits this long before it repeats a frame of its own after a temporary refusal. */
+export const REFUSAL_PAUSE_MS = 1000;
+
+export function isTemporaryError(error: unknown): boolean {
+  return error instanceof StompClientError && error.isTemporary;
+}
+
 /** The handler of a request has thrown an error with this `message` and `code`. */
 export class HandlerError extends Error {
   override readonly name = 'HandlerError';

@@ -118,6 +118,7 @@ t.test('the result or the error of a handler reaches the caller', async (t) => {
   const results: Readonly<Record<string, unknown>> = {
     object: { a: 1 },
     zero: 0,
+    date: new Date(0),
     text: 'ä',
     huge: 'x'.repeat(70_000),
     map: new Map(),
@@ -127,10 +128,10 @@ t.test('the result or the error of a handler reaches the caller', async (t) => {
     return results[request.text()];
   });
   const ask = (text: string): Promise<ReceivedMessage> => client.request('/queue/ask', text, { timeoutMs: 600_000 });
-  const replies = await Promise.all(['object', 'zero', 'text', 'nothing'].map(ask));
+  const replies = await Promise.all(['object', 'zero', 'date', 'text', 'nothing'].map(ask));
   t.same(
     replies.map((reply) => reply.text()),
-    ['{"a":1}', '0', 'ä', 'null'],
+    ['{"a":1}', '0', '"1970-01-01T00:00:00.000Z"', 'ä', 'null'],
   );
   const error: unknown = await ask('fail').catch((thrown: unknown) => thrown);
   t.type(error, HandlerError);
