@@ -66,7 +66,11 @@ t.test('a request whose repetition is refused says that its handler may run', as
     session.say('ERROR', { message: 'full', refused: 'temporary', 'receipt-id': frame.header('receipt')! });
     return true;
   };
-  const refused = t.rejects(client.request('/queue/a', 'x'), { isTemporary: true, advice: /may have run/ });
+  const refused = t.rejects(client.request('/queue/a', 'x'), {
+    code: 'refused',
+    isTemporary: true,
+    advice: /may have run/,
+  });
   await bench.pass(100);
   bench.world.host('one').kill();
   await bench.run(() => refused);
