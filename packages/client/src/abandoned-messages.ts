@@ -9,30 +9,42 @@ const PATIENCE_MS = 10_000;
  */
 export class AbandonedMessages {
   readonly #clock: ClientClock;
-  #messages: readonly IncomingMessage[] = [];
+  readonly #isInProgram: (message: IncomingMessage) => boolean;
+  readonly #messages = new Set<IncomingMessage>();
   #timer: ReturnType<ClientClock['setTimer']> | null = null;
 
-  constructor(clock: ClientClock) {
+  /** `isInProgram`: whether the subscription lasts, and the program has to settle its messages. */
+  constructor(clock: ClientClock, isInProgram: (message: IncomingMessage) => boolean) {
+    this.#isInProgram = isInProgram;
     this.#clock = clock;
   }
 
   /** Calls `giveBack` unless the program settles the messages, or tries again, in time. */
   add(messages: readonly IncomingMessage[], giveBack: () => void): void {
-    const all = [...new Set([...this.#messages, ...messages])].filter(isUnsettled);
-    this.clear();
-    this.#messages = all;
+    for (const message of messages) this.#messages.add(message);
+    if (!this.#prune()) return;
+    this.#timer?.cancel();
     this.#timer = this.#clock.setTimer(PATIENCE_MS, () => {
+      if (this.#prune()) giveBack();
       this.clear();
-      if (all.some(isUnsettled)) giveBack();
     });
+  }
+
+  /** The program tries again. Its COMMIT can wait long for a full queue. */
+  remove(messages: readonly IncomingMessage[]): void {
+    for (const message of messages) this.#messages.delete(message);
   }
 
   clear(): void {
     this.#timer?.cancel();
-    this.#messages = [];
+    this.#messages.clear();
   }
-}
 
-function isUnsettled(message: IncomingMessage): boolean {
-  return !message.isSettled;
+  /** Forgets the messages that need no help. Returns whether any are left. */
+  #prune(): boolean {
+    for (const message of this.#messages) {
+      if (message.isSettled || !this.#isInProgram(message)) this.#messages.delete(message);
+    }
+    return this.#messages.size > 0;
+  }
 }

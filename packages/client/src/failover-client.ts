@@ -64,7 +64,10 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     this.#options = options;
     this.#runtime = runtime;
     this.#id = runtime.createId();
-    this.#abandoned = new AbandonedMessages(runtime.clock);
+    this.#abandoned = new AbandonedMessages(
+      runtime.clock,
+      ({ source }) => this.#subscriptions.get(source.id)?.hasWorker === false,
+    );
     this.#requests = new RequestQueue(runtime.clock, parsed.timeoutMs);
     this.#subscriptions = new ClientSubscriptions(
       runtime.clock,
@@ -268,8 +271,9 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     }
     frames.push({ command: 'COMMIT', headers: transaction });
     const epoch = this.#epoch;
+    const messages = steps.flatMap((step) => ('message' in step ? [step.message] : []));
+    this.#abandoned.remove(messages);
     await this.#submit({ frames, isRepeatable }).catch((error: StompClientError) => {
-      const messages = steps.flatMap((step) => ('message' in step ? [step.message] : []));
       if (messages.length > 0 && this.#isCurrent(epoch))
         this.#abandoned.add(messages, () => void this.#reconnect(error));
       throw error;

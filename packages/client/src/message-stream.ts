@@ -71,6 +71,10 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     return this.#end !== undefined;
   }
 
+  get hasWorker(): boolean {
+    return this.#ack === 'worker';
+  }
+
   /** The program waits for a message. */
   get isStarving(): boolean {
     return this.#readers.length > 0;
@@ -91,8 +95,7 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     if (this.#ack === 'auto') this.#pass(message);
     const reader = this.#readers.shift();
     if (reader !== undefined) return reader.resolve({ done: false, value: this.#handOver(message) });
-    if (this.#ack === 'worker' && message.redelivered)
-      this.#copies.set(message.ackId, { last: message, isSettled: false });
+    if (this.hasWorker && message.redelivered) this.#copies.set(message.ackId, { last: message, isSettled: false });
     this.#messages.push(message);
     this.#bufferedBytes += message.size;
     this.#events.changed(message.size);
@@ -203,7 +206,7 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
 
   /** The loop has ended. A message that the program never settles must not stay with it for ever. */
   #limitSettleWait(): void {
-    if (!this.#isStopping || this.#ack === 'worker') return;
+    if (!this.#isStopping || this.hasWorker) return;
     this.#settleTimer ??= this.#clock.setTimer(SETTLE_WAIT_MS, () => this.#unsubscribeUnobserved());
   }
 
