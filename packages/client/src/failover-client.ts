@@ -64,7 +64,10 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     this.#options = options;
     this.#runtime = runtime;
     this.#id = runtime.createId();
-    this.#abandoned = new AbandonedMessages(runtime.clock);
+    this.#abandoned = new AbandonedMessages(
+      runtime.clock,
+      ({ source }) => this.#subscriptions.get(source.id)?.hasWorker === false,
+    );
     this.#requests = new RequestQueue(runtime.clock, parsed.timeoutMs);
     this.#subscriptions = new ClientSubscriptions(
       runtime.clock,
@@ -185,7 +188,8 @@ export class FailoverClient implements api.StompClient, MessageSettler {
   }
 
   async close(): Promise<void> {
-    if (this.#workers.size > 0) await this.#workers.stopAll(CLOSE_TIMEOUT_MS_MAX);
+    const stopping = this.#workers.stopAll(CLOSE_TIMEOUT_MS_MAX);
+    if (stopping !== null) await stopping;
     if (this.#connection !== null) {
       this.#disconnected ??= this.#disconnect();
       await this.#disconnected;
@@ -201,6 +205,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
   settle(message: IncomingMessage, command: 'ACK' | 'NACK', headers: HeaderList): Promise<boolean> {
     const frame = this.#settleFrame(message, command, headers);
     if (frame === null) return Promise.resolve(false);
+    this.#subscriptions.get(message.source.id)?.dropCopiesOf(message);
     return this.#submit({ frames: [frame], isRepeatable: false }).then(
       () => {
         this.#markSettled(message);
@@ -266,8 +271,9 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     }
     frames.push({ command: 'COMMIT', headers: transaction });
     const epoch = this.#epoch;
+    const messages = steps.flatMap((step) => ('message' in step ? [step.message] : []));
+    this.#abandoned.remove(messages);
     await this.#submit({ frames, isRepeatable }).catch((error: StompClientError) => {
-      const messages = steps.flatMap((step) => ('message' in step ? [step.message] : []));
       if (messages.length > 0 && this.#isCurrent(epoch))
         this.#abandoned.add(messages, () => void this.#reconnect(error));
       throw error;
