@@ -45,6 +45,8 @@ export interface BrokerRunnerOptions extends RunnerOptions {
    */
   readonly turns: Pick<InputScheduler, 'runClose'>;
   readonly deliveries?: StoredDeliveriesOptions;
+  /** The node has begun or ceased to be able to serve clients: a master has accepted it, and it is not stalled. */
+  readonly onServing?: (isServing: boolean) => void;
   /** See `BrokerOptions.checksInvariants`. */
   readonly checksInvariants?: boolean;
 }
@@ -71,6 +73,7 @@ export class BrokerRunner implements BrokerPort {
   #spareEffects: BrokerEffect[] = [];
   #isStopping = false;
   #featureWaitEndMs: number | null = null;
+  #isServing = false;
   #isTurnRequested = false;
   #isNextTurnRequested = false;
   readonly #wakeTimer: WakeTimer;
@@ -332,6 +335,7 @@ export class BrokerRunner implements BrokerPort {
   }
 
   #disconnectClients(reason: string): void {
+    this.#reportServing();
     const { masterWaitMs, logger } = this.#options;
     const clients = this.sessions.outboxes.size;
     if (clients === 0) return;
@@ -339,6 +343,13 @@ export class BrokerRunner implements BrokerPort {
     this.#broker.edge.closeTopicSubscribers(reason, this.#effects);
     this.#runTurn();
     this.sessions.closeAll();
+  }
+
+  #reportServing(): void {
+    const isServing = this.#broker.edge.isAccepted && !this.isStalled;
+    if (isServing === this.#isServing) return;
+    this.#isServing = isServing;
+    this.#options.onServing?.(isServing);
   }
 
   /** Publishes an advisory to its subscribers. */
@@ -408,6 +419,7 @@ export class BrokerRunner implements BrokerPort {
     else this.masterService.flush();
     this.#turnEnd.run();
     this.#stallDetector.startChecks();
+    this.#reportServing();
     if (broker.needsTurn) this.#requestNextTurn();
     this.#wakeTimer.schedule(needsRecheck ? Math.min(recheckMs, broker.nextTimerMs) : broker.nextTimerMs);
   }

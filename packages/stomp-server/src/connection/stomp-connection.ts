@@ -1,7 +1,7 @@
 import { formatAddress, ResumedConnection } from '@lockstep/kernel';
 import { mayRead } from '../plan.ts';
-import { FrameParser, FrameWriter, StompError } from '../codec/index.ts';
-import { missedHeartBeats } from '../session/frame-error.ts';
+import { FrameParser, FrameWriter } from '../codec/index.ts';
+import { messageTooLong, missedHeartBeats } from '../session/frame-error.ts';
 import { Session } from '../session/session.ts';
 import { ClientAdmission } from './client-admission.ts';
 import { FrameQueue } from './frame-queue.ts';
@@ -9,6 +9,7 @@ import { HeartBeats } from './heart-beats.ts';
 import { InputScheduler } from './input-scheduler.ts';
 import { Lingering } from './lingering.ts';
 import { OutputQueue } from './output-queue.ts';
+import { ReadingWatch } from './reading-watch.ts';
 import { SessionDeadlines } from './session-deadlines.ts';
 import { TakeoverProbe } from './takeover-probe.ts';
 import type { Effect } from '@lockstep/core';
@@ -45,6 +46,7 @@ export class StompConnection implements SessionEndpoint {
   readonly #admission: ClientAdmission;
   readonly #deadlines: SessionDeadlines;
   readonly #lingering: Lingering;
+  readonly #reading: ReadingWatch;
   /** `finishing`: the session waits for replies or output before its last frame, which is written in `lingering`. */
   #state: 'serving' | 'finishing' | 'lingering' | 'closed' = 'serving';
   /** Null until the client is connected, and if it uses none. */
@@ -90,7 +92,7 @@ export class StompConnection implements SessionEndpoint {
       onRefused: (code) => options.producers.countRefusal(code),
       onContinued: (refusal) => this.#logRefusal(refusal),
       onUnsubscribing: (subscription) => this.#output.withdraw(subscription),
-      onUnsubscribeWaiting: () => this.#deadlines.limitUnsubscribeWait(),
+      onUnsubscribeWaiting: () => this.#deadlines.limitOutputWait(),
       onEnding: () => {
         this.#output.withdraw(null);
         this.#flushAtTurnEnd();
@@ -98,8 +100,11 @@ export class StompConnection implements SessionEndpoint {
     });
     this.#output = new OutputQueue(connection, this.#writer, this.#session);
     this.#admission = new ClientAdmission(this.#session, port, options, this.#log);
-    this.#deadlines = new SessionDeadlines(this.#session, options.clock, options.flow);
-    this.#lingering = new Lingering(connection, options.clock, options.flow);
+    const { clock, flow } = options;
+    const client = { connection, output: this.#output, session: this.#session, clock, flow, log: this.#log };
+    this.#reading = new ReadingWatch({ ...client, expectsHeartBeats: () => this.#heartBeats?.isExpected === true });
+    this.#deadlines = new SessionDeadlines(this.#session, clock, flow, this.#reading);
+    this.#lingering = new Lingering(connection, clock, flow, this.#reading);
     this.#frameQueue = new FrameQueue({
       ...options,
       session: this.#session,
@@ -122,7 +127,7 @@ export class StompConnection implements SessionEndpoint {
       drain: () => this.#link?.handlers.drain(),
       sent: () => (this.#link === null ? this.#handleSent() : this.#link.handlers.sent?.()),
       outputClosed: () => (this.#link === null ? this.#handleOutputClosed() : this.#link.handlers.outputClosed?.()),
-      tooLong: () => (this.#link === null ? this.#handleTooLong() : this.#connection.destroy()),
+      tooLong: (unit) => (this.#link === null ? this.#handleTooLong(unit) : this.#connection.destroy()),
       end: () => {
         this.#isLeaving = true;
         turns.runClose(() => (this.#link === null ? this.#handleInputEnd() : this.#link.handlers.end()));
@@ -149,7 +154,12 @@ export class StompConnection implements SessionEndpoint {
 
   /** Whether the client could lose messages if the connection closed before the client has closed it. */
   get hasUnrepeatableOutput(): boolean {
-    return this.#session.context.deliveries.hasUnrepeatable && this.#state !== 'closed';
+    return this.#session.context.deliveries.unrepeatable > 0 && this.#state !== 'closed';
+  }
+
+  /** See `ReadingWatch.messagesAtStake`. */
+  get messagesAtStake(): number {
+    return this.#reading.messagesAtStake;
   }
 
   /** Whether the client is likely to send more after its session's end. A closed socket would answer with a reset. */
@@ -309,6 +319,7 @@ export class StompConnection implements SessionEndpoint {
 
   #handleData(chunk: Uint8Array): void {
     this.#heartBeats?.noteReceived();
+    this.#reading.inputs++;
     const session = this.#session;
     if (session.isFinishing) this.#lingering.discard(chunk);
     else if (this.#parser.feed(chunk) || !session.isConnected || session.context.unanswered.count > 0) this.resume();
@@ -332,10 +343,8 @@ export class StompConnection implements SessionEndpoint {
   }
 
   /** Called after all earlier input has been read. */
-  #handleTooLong(): void {
-    const { bodyBytes } = this.#options.limits;
-    const message = `The message is too long: a body may have ${bodyBytes} bytes`;
-    this.#session.failParsing(new StompError('body-too-large', message));
+  #handleTooLong(unit: 'bytes' | 'fragments'): void {
+    this.#session.fail(messageTooLong(unit, this.#options.limits.bodyBytes));
     // The transport may close before the end of the turn.
     this.#advanceClose();
   }
@@ -364,7 +373,6 @@ export class StompConnection implements SessionEndpoint {
     const wasWaiting = this.#state === 'finishing' && this.#session.subscribing.awaitsOutput;
     this.#flushOutput();
     if (wasWaiting) this.#deadlines.limitFinishing();
-    this.#deadlines.renewUnsubscribeWait();
     this.#handleLessOutput();
   }
 
@@ -394,8 +402,8 @@ export class StompConnection implements SessionEndpoint {
     this.#stopServing();
     this.#output.end(silence);
     this.#setReading(true);
-    const isHurried = this.#isStopping || silence !== undefined;
-    this.#lingering.begin(isHurried && !this.hasUnrepeatableOutput ? 0 : this.#output.totalBytes);
+    if ((this.#isStopping || silence !== undefined) && !this.hasUnrepeatableOutput) this.#lingering.shorten();
+    this.#lingering.begin();
   }
 
   /** Cancels all timers and stops processing frames. */
