@@ -18,6 +18,7 @@ export {
   nonPersistentAttributes,
   persistentAttributes,
   priorityMax,
+  withDuplicateId,
   withTimestamp,
 } from './model/attributes.ts';
 export { noConsumerAttributes } from './model/consumer-attributes.ts';

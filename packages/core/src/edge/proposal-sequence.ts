@@ -1,6 +1,5 @@
 import { encodeText, headroomBodyBytesMin } from '@lockstep/kernel';
 import { withTimestamp } from '../model/attributes.ts';
-import type { MessageAttributes } from '../model/attributes.ts';
 import { attributesBytesMax } from '../model/commands/attributes.ts';
 import { writeStoredMessage } from '../model/commands/encoder.ts';
 import { commandType } from '../model/commands/format.ts';
@@ -77,15 +76,13 @@ interface CommitProposal {
 
 export type Proposal = CommandProposal | SettleProposal | CommitProposal;
 
-/** Consecutive messages of a session in one turn, with the same destination and attributes. They share a timestamp. */
+/** Consecutive messages of a session in one turn, with the same destination. They share a timestamp. */
 interface MessageRun {
   readonly session: EdgeSession;
   readonly destination: string;
-  readonly requested: MessageAttributes | null;
   readonly name: Uint8Array;
   readonly timestampMs: number;
-  /** The stored form of `requested`. */
-  readonly attributes: MessageAttributes | null;
+  readonly timeToLiveMs: number;
   length: number;
 }
 
@@ -316,14 +313,13 @@ export class ProposalSequence {
     return Math.min(...splitComposite(destination).map((part) => policyOf(part).timeToLiveMs));
   }
 
-  #runOf(session: EdgeSession, destination: string, requested: MessageAttributes | null): MessageRun {
+  #runOf(session: EdgeSession, destination: string): MessageRun {
     const run = this.#run;
-    const isSame = run?.session === session && run.requested === requested && run.destination === destination;
-    if (isSame && ++run.length <= runLengthMax) return run;
+    if (run?.session === session && run.destination === destination && ++run.length <= runLengthMax) return run;
     const name = this.#context.names.bytesOf(destination);
     const timestampMs = this.#context.options.wallMs();
-    const attributes = withTimestamp(requested, timestampMs, this.#timeToLiveOf(destination));
-    return (this.#run = { session, destination, requested, name, timestampMs, attributes, length: 1 });
+    const timeToLiveMs = this.#timeToLiveOf(destination);
+    return (this.#run = { session, destination, name, timestampMs, timeToLiveMs, length: 1 });
   }
 
   /** Encodes a message with the next number. */
@@ -333,7 +329,8 @@ export class ProposalSequence {
     destination: string,
     message: NewMessage,
   ): CommandProposal {
-    const { name, timestampMs, attributes } = this.#runOf(session, destination, message.attributes);
+    const { name, timestampMs, timeToLiveMs } = this.#runOf(session, destination);
+    const attributes = withTimestamp(message.attributes, timestampMs, timeToLiveMs);
     const { headerBlock, body } = message;
     const size = headerBlock.length + body.length;
     const isLarge = body.length >= headroomBodyBytesMin;

@@ -64,6 +64,12 @@ export const persistentAttributes: MessageAttributes = { ...noAttributes, persis
 /** The sender has declined persistence and asked for nothing else. Readers return this object, which saves parsing. */
 export const nonPersistentAttributes: MessageAttributes = { ...noAttributes, persistence: 'no' };
 
+/** Returns the attributes with that id. The fields are listed, because spreading them takes several times as long. */
+export function withDuplicateId(attributes: MessageAttributes | null, duplicateId: string): MessageAttributes {
+  const { priority, expiresAtMs, ttlMs, group, groupSequence, persistence, schedule } = attributes ?? noAttributes;
+  return { priority, expiresAtMs, ttlMs, group, groupSequence, duplicateId, persistence, schedule };
+}
+
 /**
  * Returns the attributes of a message accepted at `timestampMs`. `lifeMs` is the maximum time to live (Infinity: no
  * limit). The earliest of several expiry times applies.

@@ -42,6 +42,8 @@ class StoredMessage implements Message {
   readonly #routeTo: number;
   readonly #headerFrom: number;
   readonly #headerTo: number;
+  #headerBlock: Uint8Array | null = null;
+  #body: Uint8Array | null = null;
 
   constructor({ position, destination, deadLetter }: MessageReference, record: Uint8Array) {
     this.position = position;
@@ -82,11 +84,12 @@ class StoredMessage implements Message {
   }
 
   get headerBlock(): Uint8Array {
-    return this.#headerFrom === this.#headerTo ? noHeaders : this.#record.subarray(this.#headerFrom, this.#headerTo);
+    if (this.#headerFrom === this.#headerTo) return noHeaders;
+    return (this.#headerBlock ??= this.#record.subarray(this.#headerFrom, this.#headerTo));
   }
 
   get body(): Uint8Array {
-    return this.#record.subarray(this.#headerTo);
+    return (this.#body ??= this.#record.subarray(this.#headerTo));
   }
 
   get job(): number {

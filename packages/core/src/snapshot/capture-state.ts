@@ -1,5 +1,6 @@
 import type { Stored } from '../state/declarations.ts';
-import type { CapturedDuplicateIds, DuplicateLimits } from '../state/duplicate-ids.ts';
+import type { DuplicateLimits } from '../state/duplicate-ids.ts';
+import type { CapturedDuplicateIds } from '../state/id-history.ts';
 import type { PendingCopy } from '../state/pending-copies.ts';
 import type { RecoveryHistory } from '../model/recovery.ts';
 import type { SettingsRevision } from '../state/settings-history.ts';

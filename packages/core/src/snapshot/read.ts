@@ -241,8 +241,7 @@ export class StateSnapshotReader {
   #duplicateIds(input: ByteReader): void {
     while (input.at < input.end) {
       const destination = this.#names.read(input);
-      const id = decodeText(input.prefixed());
-      this.#state.duplicateIds.append({ destination, id, timestampMs: input.number() });
+      this.#state.duplicateIds.append(destination, input.prefixed(), input.number());
     }
   }
 

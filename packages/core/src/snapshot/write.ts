@@ -5,8 +5,8 @@ import { defaultPriority } from '../model/attributes.ts';
 import { writeAttributes } from '../model/commands/attributes.ts';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import type { DeadLetter } from '../model/effects.ts';
-import { chunkLength } from '../state/duplicate-ids.ts';
-import type { CapturedDuplicateIds } from '../state/duplicate-ids.ts';
+import { eachId } from '../state/id-history.ts';
+import type { CapturedDuplicateIds } from '../state/id-history.ts';
 import { persistentFlag, removedSlot, returnedFlag, sharedFlag } from '../state/message-chunk.ts';
 import type { MessageChunk } from '../state/message-chunk.ts';
 import type { MessageTraits } from '../state/message-traits.ts';
@@ -125,13 +125,12 @@ export class StateSnapshot implements Iterable<Uint8Array> {
   }
 
   /** Written in their order, which is significant. */
-  *#duplicateIds({ chunks, head, length }: CapturedDuplicateIds): Generator<Uint8Array, void, undefined> {
+  *#duplicateIds(ids: CapturedDuplicateIds): Generator<Uint8Array, void, undefined> {
     const section = this.#section;
     this.#beginSection(sectionType.duplicateIds);
-    for (let i = head; i < head + length; i++) {
-      const { destination, id, timestampMs } = chunks[Math.floor(i / chunkLength)]![i % chunkLength]!;
-      section.prefixed(encodeText(destination));
-      section.prefixed(encodeText(id));
+    for (const { destination, id, timestampMs } of eachId(ids)) {
+      section.text(destination);
+      section.prefixed(id);
       section.number(timestampMs);
       if (section.length < sectionBytes) continue;
       this.#endSection();

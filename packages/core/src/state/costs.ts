@@ -46,7 +46,7 @@ export function declarationBytesOf(declaration: Declaration): number {
   return bytes + 256 * splitComposite(topic).length + 2 * topic.length + 16 * selector.length;
 }
 
-/** Approximate memory in bytes for a remembered duplicate id. */
-export function duplicateIdBytesOf({ destination, id }: { readonly destination: string; readonly id: string }): number {
-  return 160 + destination.length + 2 * id.length;
+/** Approximate memory in bytes for a remembered duplicate id of that many bytes. */
+export function duplicateIdBytesOf(length: number): number {
+  return 72 + length;
 }

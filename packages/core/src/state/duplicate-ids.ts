@@ -1,7 +1,10 @@
-import { compareNames, hostOf } from '@lockstep/kernel';
+import { compareNames, decodeText, encodeText, hostOf } from '@lockstep/kernel';
 
+import type { ByteRange } from '../model/commands/attributes.ts';
 import type { CostAccount } from './cost-account.ts';
 import { duplicateIdBytesOf } from './costs.ts';
+import { eachId, hashOfId, hashOfName, IdHistory } from './id-history.ts';
+import type { CapturedDuplicateIds, IdKey } from './id-history.ts';
 
 /** The size of `ReplicatedState.committedTopicIds`: more than clients have without a RECEIPT when their node fails. */
 export const committedTopicIdsMax = 20_000;
@@ -28,24 +31,7 @@ export interface DuplicateLimits {
   readonly ageMs: number;
 }
 
-/** The ids in a snapshot, which do not change any more. */
-export interface CapturedDuplicateIds {
-  readonly chunks: readonly (readonly StoredDuplicateId[])[];
-  /** Index of the oldest id in the first chunk, and the number of ids. */
-  readonly head: number;
-  readonly length: number;
-}
-
-/** Length of each chunk but the last. */
-export const chunkLength = 512;
-
-/** The ids of one virtual host, oldest first. */
-interface HostIds {
-  /** Chunks are append-only, so that snapshots can share them. */
-  readonly chunks: StoredDuplicateId[][];
-  head: number;
-  length: number;
-}
+const noBytes = new Uint8Array(0);
 
 /**
  * Duplicate ids of the last stored messages. Part of the replicated state. The limit applies to each virtual host, so
@@ -53,9 +39,13 @@ interface HostIds {
  */
 export class DuplicateIds {
   #limits: DuplicateLimits = { idsMax: 0, ageMs: 0 };
-  readonly #byKey = new Map<string, StoredDuplicateId>();
-  readonly #byHost = new Map<string, HostIds>();
+  readonly #byHost = new Map<string, IdHistory>();
   readonly #costs: CostAccount;
+  /** The id of the present call. */
+  readonly #key: IdKey = { destination: '', bytes: noBytes, from: 0, length: 0, hash: 0 };
+  /** What follows from the destination of `#key`. Consecutive ids mostly have the same one. */
+  #host = hostOf('');
+  #destinationHash = hashOfName('');
 
   constructor(costs: CostAccount) {
     this.#costs = costs;
@@ -71,74 +61,104 @@ export class DuplicateIds {
   }
 
   /** Remembers the id of a new message; false: the message is a duplicate. */
-  admit(known: StoredDuplicateId): boolean {
+  admit({ destination, id, timestampMs }: StoredDuplicateId): boolean {
+    const bytes = encodeText(id);
+    return this.admitBytes(destination, bytes, { from: 0, length: bytes.length }, timestampMs);
+  }
+
+  /** Like `admit`, for an id in UTF-8. The bytes are not kept. */
+  admitBytes(destination: string, bytes: Uint8Array, id: ByteRange, timestampMs: number): boolean {
     const { idsMax } = this.#limits;
     if (idsMax === 0) return true;
-    if (this.isDuplicate(known)) return false;
-    const ids = this.#add(known);
-    while (ids.length > idsMax) this.#forgetOldest(ids);
-    return true;
+    this.#setKey(destination, bytes, id);
+    const ids = this.#openHistory();
+    const isNew = !this.#isRecent(ids.timestampOf(this.#key), timestampMs);
+    if (isNew) this.#add(ids, timestampMs);
+    this.#key.bytes = noBytes;
+    if (isNew) this.#keepAtMost(ids, idsMax);
+    return isNew;
   }
 
   /** True if `admit` would return false. */
   isDuplicate(known: StoredDuplicateId): boolean {
-    const before = this.#byKey.get(duplicateKey(known));
-    // The clocks of nodes may differ in either direction.
-    return before !== undefined && Math.abs(known.timestampMs - before.timestampMs) <= this.#limits.ageMs;
+    return this.#isRecent(this.#lastUseOf(known), known.timestampMs);
   }
 
   /** True if another SEND than this one has used the id. */
   isResent(known: StoredDuplicateId): boolean {
-    return this.isDuplicate(known) && this.#byKey.get(duplicateKey(known))!.timestampMs !== known.timestampMs;
+    const usedMs = this.#lastUseOf(known);
+    return this.#isRecent(usedMs, known.timestampMs) && usedMs !== known.timestampMs;
   }
 
-  /** Lists the ids in no particular order. */
+  /** Lists the ids in no particular order, each with its latest use. */
   all(): Iterable<StoredDuplicateId> {
-    return this.#byKey.values();
+    const latest = new Map<string, StoredDuplicateId>();
+    for (const ofHost of this.capture()) {
+      for (const stored of eachId(ofHost)) {
+        const known = { ...stored, id: decodeText(stored.id) };
+        latest.set(duplicateKey(known), known);
+      }
+    }
+    return latest.values();
   }
 
   /** Forgets all ids of a virtual host. */
   forgetHost(host: string): void {
     const ids = this.#byHost.get(host);
-    if (ids === undefined) return;
-    while (ids.length > 0) this.#forgetOldest(ids);
+    if (ids !== undefined) this.#keepAtMost(ids, 0);
     this.#byHost.delete(host);
   }
 
   /** Appends an id from a snapshot, in the snapshot's order. */
-  append(known: StoredDuplicateId): void {
-    this.#add(known);
+  append(destination: string, id: Uint8Array, timestampMs: number): void {
+    this.#setKey(destination, id, { from: 0, length: id.length });
+    this.#add(this.#openHistory(), timestampMs);
+    this.#key.bytes = noBytes;
   }
 
   /** Returns the ids of each virtual host, in the order of the hosts' names. */
   capture(): readonly CapturedDuplicateIds[] {
-    return [...this.#byHost]
-      .sort(([one], [other]) => compareNames(one, other))
-      .map(([, { chunks, head, length }]) => ({ chunks: chunks.slice(), head, length }));
+    return [...this.#byHost].sort(([one], [other]) => compareNames(one, other)).map(([, ids]) => ids.capture());
   }
 
-  #add(known: StoredDuplicateId): HostIds {
-    const host = hostOf(known.destination);
-    let ids = this.#byHost.get(host);
-    if (ids === undefined) this.#byHost.set(host, (ids = { chunks: [], head: 0, length: 0 }));
-    if ((ids.chunks.at(-1)?.length ?? chunkLength) === chunkLength) ids.chunks.push([]);
-    ids.chunks.at(-1)!.push(known);
-    ids.length++;
-    this.#costs.duplicateIdBytes += duplicateIdBytesOf(known);
-    this.#byKey.set(duplicateKey(known), known);
+  /** The clocks of nodes may differ in either direction. False for NaN. */
+  #isRecent(usedMs: number, timestampMs: number): boolean {
+    return Math.abs(timestampMs - usedMs) <= this.#limits.ageMs;
+  }
+
+  /** NaN: the id is unknown. */
+  #lastUseOf({ destination, id }: StoredDuplicateId): number {
+    const bytes = encodeText(id);
+    this.#setKey(destination, bytes, { from: 0, length: bytes.length });
+    return this.#byHost.get(this.#host)?.timestampOf(this.#key) ?? NaN;
+  }
+
+  #setKey(destination: string, bytes: Uint8Array, { from, length }: ByteRange): void {
+    const key = this.#key;
+    if (destination !== key.destination) {
+      key.destination = destination;
+      this.#host = hostOf(destination);
+      this.#destinationHash = hashOfName(destination);
+    }
+    key.bytes = bytes;
+    key.from = from;
+    key.length = length;
+    key.hash = hashOfId(this.#destinationHash, bytes, from, length);
+  }
+
+  #openHistory(): IdHistory {
+    let ids = this.#byHost.get(this.#host);
+    if (ids === undefined) this.#byHost.set(this.#host, (ids = new IdHistory()));
     return ids;
   }
 
-  #forgetOldest(ids: HostIds): void {
-    const known = ids.chunks[0]![ids.head++]!;
-    ids.length--;
-    this.#costs.duplicateIdBytes -= duplicateIdBytesOf(known);
-    const key = duplicateKey(known);
-    // The id may have been used again since.
-    if (this.#byKey.get(key) === known) this.#byKey.delete(key);
-    if (ids.head < chunkLength) return;
-    ids.head = 0;
-    ids.chunks.shift();
+  #add(ids: IdHistory, timestampMs: number): void {
+    ids.add(this.#key, timestampMs);
+    this.#costs.duplicateIdBytes += duplicateIdBytesOf(this.#key.length);
+  }
+
+  #keepAtMost(ids: IdHistory, count: number): void {
+    while (ids.length > count) this.#costs.duplicateIdBytes -= duplicateIdBytesOf(ids.forgetOldest());
   }
 }
 

@@ -1,9 +1,10 @@
-import { assert, decodeText, isRetainedQueue, isTopic } from '@lockstep/kernel';
+import { assert, decodeText, encodeText, isRetainedQueue, isTopic } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
 import { defaultPriority } from '../model/attributes.ts';
 import type { MessageAttributes } from '../model/attributes.ts';
 import { readAttributes } from '../model/commands/attributes.ts';
+import type { ByteRange } from '../model/commands/attributes.ts';
 import type { ByteReader } from '../model/commands/byte-reader.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { readSettlements } from '../model/commands/settlements-reader.ts';
@@ -33,6 +34,8 @@ export class MessageCommands {
   readonly #settler: Settler;
   readonly #missingCounter: MissingCounter;
   readonly #lost: LostEntries;
+  /** The duplicate id of the command that `enqueue` applies. */
+  readonly #id: ByteRange = { from: 0, length: 0 };
 
   constructor(state: ReplicatedState, names: DestinationNames, lost: LostEntries) {
     this.#state = state;
@@ -46,9 +49,9 @@ export class MessageCommands {
     const state = this.#state;
     input.byte();
     const timestampMs = (state.loggedMs = input.number());
-    const attributes = readAttributes(input);
+    const attributes = readAttributes(input, this.#id);
     const destination = this.#names.read(input);
-    if (attributes !== null && !this.#isFirst(destination, timestampMs, attributes)) return;
+    if (this.#id.length > 0 && !this.#isFirst(destination, timestampMs, input.bytes, this.#id)) return;
     const priority = attributes?.priority ?? defaultPriority;
     const size = readContentSize(input);
     if (attributes !== null && this.#isJob(destination, attributes)) {
@@ -113,14 +116,15 @@ export class MessageCommands {
     readSettlements(input, this.#names, this.#settler);
     return parts.map((part) => {
       const { destination, timestampMs, attributes } = part;
-      if (attributes === null || this.#isFirst(destination, timestampMs, attributes)) {
+      const id = attributes?.duplicateId ? encodeText(attributes.duplicateId) : null;
+      if (id === null || this.#isFirst(destination, timestampMs, id, { from: 0, length: id.length })) {
         this.#enqueuePart(part, 0, traitsOf(attributes, timestampMs));
         if (sequence !== null) this.#noteTopicId(part);
         return part;
       }
       this.#state.messages.release(part.position);
       if (!isTopic(destination)) return part;
-      const key = duplicateKey({ destination: readRouteTopic(destination), id: attributes.duplicateId });
+      const key = duplicateKey({ destination: readRouteTopic(destination), id: attributes!.duplicateId });
       return { ...part, original: this.#state.committedTopicIds.get(key) ?? unknownOriginal };
     });
   }
@@ -203,14 +207,15 @@ export class MessageCommands {
   }
 
   /** False: an earlier message has the same duplicate id, so this one has no effect. */
-  #isFirst(sentTo: string, timestampMs: number, { duplicateId: id }: MessageAttributes): boolean {
-    if (id === '') return true;
+  #isFirst(sentTo: string, timestampMs: number, bytes: Uint8Array, range: ByteRange): boolean {
     // The queues that receive a topic's messages may change between two messages.
     const destination = isTopic(sentTo) ? readRouteTopic(sentTo) : sentTo;
     const { duplicateIds, committedTopicIds } = this.#state;
-    if (!duplicateIds.admit({ destination, id, timestampMs })) return false;
+    if (!duplicateIds.admitBytes(destination, bytes, range, timestampMs)) return false;
+    if (committedTopicIds.size === 0 || !isTopic(destination)) return true;
     // An older transaction may have used the id.
-    if (committedTopicIds.size > 0 && isTopic(destination)) committedTopicIds.delete(duplicateKey({ destination, id }));
+    const id = decodeText(bytes.subarray(range.from, range.from + range.length));
+    committedTopicIds.delete(duplicateKey({ destination, id }));
     return true;
   }
 }

@@ -16,6 +16,8 @@ const PIECE_BYTES_MAX = 64 * 1024;
 const COPIED_BODY_BYTES_MAX = 16 * 1024;
 /** Longer text is encoded natively. For shorter text the call costs more than a loop. */
 const LOOPED_TEXT_MAX = 48;
+const HYPHEN = 0x2d;
+const DIGITS = '0123456789abcdefghijklmnopqrstuvwxyz';
 
 /**
  * Writes any number of frames of one connection into as few chunks as possible: `begin`, the headers in
@@ -79,6 +81,21 @@ export class FrameWriter {
     }
     this.#at += digits;
     piece[this.#at++] = LF;
+  }
+
+  /** Writes a header with the value `FIRST-SECOND-LAST`, without joining the texts. `last` has 32 bits, and is in base 36. */
+  hyphenated(name: Uint8Array, first: string, second: string, last: number): void {
+    this.#writeName(name);
+    this.#writeText(first, false, HYPHEN);
+    this.#writeText(second, false, HYPHEN);
+    this.#reserve(8);
+    const piece = this.#piece;
+    let end = this.#at + 1;
+    for (let bound = 36; bound <= last; bound *= 36) end++;
+    for (let at = end - 1, rest = last >>> 0; at >= this.#at; at--, rest = (rest / 36) >>> 0)
+      piece[at] = DIGITS.charCodeAt(rest % 36);
+    piece[end] = LF;
+    this.#at = end + 1;
   }
 
   /** Copies stored header lines, each with its LF and already escaped for this version (`transcodeHeaderBlock`). */

@@ -49,7 +49,8 @@ export function readHeaders<Values extends object>(
   table: HeaderTable<Values>,
 ): Values | FrameError {
   const values: Record<string, unknown> = {};
-  for (const [key, { names, type, absent }] of Object.entries<HeaderRule<unknown>>(table)) {
+  for (const key in table) {
+    const { names, type, absent } = table[key];
     values[key] = absent;
     for (const name of names) {
       const text = source.header(name);

@@ -20,6 +20,8 @@ const timeOrNone: HeaderType<number> = {
   parse: (value) => (/^ *-\d+ *$/.test(value) ? 0 : millisecondsType.parse(value)),
 };
 
+export const duplicateIdBytesMax = 255;
+
 export interface SendHeaders {
   readonly isPersistent: boolean | null;
   readonly priority: number | null;
@@ -95,7 +97,7 @@ export const sendHeaders: HeaderTable<SendHeaders> = {
   ),
   duplicateId: headerRule(
     ['duplicate-id', '_AMQ_DUPL_ID'],
-    textType(255),
+    textType(duplicateIdBytesMax),
     '',
     'Of several messages with the same value to the same destination, only the first is accepted. A majority of the nodes stores a message with this header, also to a topic and with `persistent:false`.',
   ),

@@ -1,10 +1,10 @@
 import { routeHeader } from '@lockstep/kernel';
-import { nonPersistentAttributes, persistentAttributes, noAttributes, endlessRepeat, isCron } from '@lockstep/core';
+import { nonPersistentAttributes, persistentAttributes, noAttributes, endlessRepeat, isCron, withDuplicateId } from '@lockstep/core';
 import { matchesBytes } from '../codec/bytes.ts';
 import { HeaderNameSet } from '../codec/index.ts';
 import { readHeaders } from '../headers/header-rule.ts';
 import { effectiveArguments } from '../headers/queue-arguments.ts';
-import { sendHeaders, groupHeaders } from '../headers/send-headers.ts';
+import { duplicateIdBytesMax, sendHeaders, groupHeaders } from '../headers/send-headers.ts';
 import { duplicateKeyOf } from './duplicate-id.ts';
 import { quoteForError } from './frame-error.ts';
 import type { MessageAttributes, MessageSchedule } from '@lockstep/core';
@@ -53,6 +53,7 @@ export const NOT_RELAYED: HeaderNameSet = new HeaderNameSet(
 /** Many clients send one of these with each SEND. They need no further parsing. */
 const PERSISTENT = Buffer.from('persistent:true');
 const NON_PERSISTENT = Buffer.from('persistent:false');
+const DUPLICATE_ID = Buffer.from('duplicate-id:');
 const STREAM_TYPE = Buffer.from('x-queue-type:stream');
 const ORDINARY_TYPES = ['classic', 'quorum'].map((type) => Buffer.from(`x-queue-type:${type}`));
 
@@ -63,16 +64,17 @@ const requestingNames = new HeaderNameSet([
 ]);
 
 /**
- * The attributes that a SEND requests, or the reason to refuse it. Needs only one pass over the bytes if there are
- * none. `declare` is called if the frame may declare a stream or have queue arguments.
+ * The attributes that a SEND requests, or the reason to refuse it. Needs only one pass over the bytes if it asks
+ * for no more than persistence and a duplicate id. `declare` is called if the frame may declare a stream or have queue arguments.
  */
 export function readSendHeaders(
   frame: Frame,
   declare: (frame: Frame, hasArguments: boolean) => FrameError | null,
 ): MessageAttributes | null | FrameError {
-  const { bytes, base, lines, hasBackslash } = frame.head;
+  const { bytes, base, lines, hasBackslash, isAscii } = frame.head;
   let hasRequests = hasBackslash;
   let declares = false;
+  let hasId = false;
   let attributes: MessageAttributes | null = null;
   for (let i = 0; i < lines.length && !hasRequests; i += 3) {
     const start = base + lines[i]!;
@@ -81,11 +83,13 @@ export function readSendHeaders(
     else if (length === NON_PERSISTENT.length && matchesBytes(bytes, start, NON_PERSISTENT))
       attributes ??= nonPersistentAttributes;
     else if (length === STREAM_TYPE.length && matchesBytes(bytes, start, STREAM_TYPE)) declares = true;
+    else if (isAscii && length <= duplicateIdBytesMax && matchesBytes(bytes, start, DUPLICATE_ID)) hasId = true;
     else if (requestingNames.hasBytes(bytes, start, base + lines[i + 1]!))
       hasRequests = !isOrdinaryType(bytes, start, length);
   }
-  if (!hasRequests) return (declares ? declare(frame, false) : null) ?? attributes;
-  return declare(frame, true) ?? readSendAttributes(frame);
+  if (hasRequests) return declare(frame, true) ?? readSendAttributes(frame);
+  const id = hasId ? frame.header('duplicate-id') : undefined;
+  return (declares ? declare(frame, false) : null) ?? (id ? withDuplicateId(attributes, id) : attributes);
 }
 
 function isOrdinaryType(bytes: Buffer, start: number, length: number): boolean {

@@ -3,7 +3,7 @@ import { isTopic, plainName } from '@lockstep/kernel';
 
 import { HeaderSearch } from '../codec/index.ts';
 import type { Effect, Message } from '@lockstep/core';
-import type { StompVersion } from '../codec/index.ts';
+import type { FrameWriter, StompVersion } from '../codec/index.ts';
 import type { SendHeaders } from '../headers/send-headers.ts';
 
 /*
@@ -19,20 +19,28 @@ const SEPARATOR = '\0';
 const SESSION_CHARACTERS_MAX = 32;
 const ID_HEADERS = [new HeaderSearch('duplicate-id'), new HeaderSearch('_AMQ_DUPL_ID')];
 
-/** The value of `lockstep-copy-of` for a MESSAGE; null: it has no `duplicate-id`. */
-export function copyOfHeader(
+const COPY_OF = Buffer.from('lockstep-copy-of');
+
+/** The queue of the last MESSAGE with an id, and its checksum. */
+let last = { queue: '', checksum: checksum('') };
+
+/** Writes `lockstep-copy-of` if the MESSAGE has a `duplicate-id`. `version`: that of the message's header block. */
+export function writeCopyOf(
+  writer: FrameWriter,
   { message, session, subscription }: Extract<Effect, { type: 'deliver' }>,
   messageId: string,
   version: StompVersion,
   isBrowser: boolean,
-): string | null {
+): void {
   const id = shownDuplicateId(message, version);
-  if (id === '') return null;
+  if (id === '') return;
   // Plain subscribers and browsers all get the same message, and none gets a redelivery.
   const hasOwnCopy = isBrowser || (message.queue === undefined && isTopic(message.destination));
-  const receiver = hasOwnCopy ? `-${session.slice(-SESSION_CHARACTERS_MAX)}-${subscription}` : '';
+  const copy = hasOwnCopy ? `${messageId}-${session.slice(-SESSION_CHARACTERS_MAX)}-${subscription}` : messageId;
   // Queues that have received the same SEND share its message id.
-  return `${messageId}${receiver}-${checksum(plainName(message.queue ?? message.destination))}-${checksum(id)}`;
+  const { queue = message.destination } = message;
+  if (queue !== last.queue) last = { queue, checksum: checksum(plainName(queue)) };
+  writer.hyphenated(COPY_OF, copy, last.checksum, crc32OfText(id));
 }
 
 /**
@@ -60,4 +68,17 @@ export function shownDuplicateId(message: Message, version: StompVersion): strin
 
 function checksum(data: string | Uint8Array): string {
   return crc32(data).toString(36);
+}
+
+const CRC_STEPS = Int32Array.from({ length: 256 }, (_, octet) => ~crc32(Uint8Array.of(octet), 0xffff_ffff));
+
+/** Like `crc32`, whose call costs more than a loop over a short text. */
+function crc32OfText(text: string): number {
+  let crc = -1;
+  for (let i = 0; i < text.length; i++) {
+    const code = text.charCodeAt(i);
+    if (code > 0x7f) return crc32(text);
+    crc = CRC_STEPS[(crc ^ code) & 0xff]! ^ (crc >>> 8);
+  }
+  return ~crc >>> 0;
 }

@@ -3,7 +3,7 @@ import { defaultPriority, splitDeadLetterReason } from '@lockstep/core';
 
 import { matchesBytes } from '../codec/bytes.ts';
 import { transcodeHeaderBlock, FrameParser, FrameWriter } from '../codec/index.ts';
-import { copyOfHeader } from './duplicate-id.ts';
+import { writeCopyOf } from './duplicate-id.ts';
 
 import type { Effect, Message } from '@lockstep/core';
 import type { SessionId } from '@lockstep/kernel';
@@ -100,7 +100,6 @@ export function writeMessageFrame(
 ): void {
   const { message } = delivery;
   const { version } = writer;
-  // A stored message creates a view at each access.
   const { body } = message;
   writer.begin('MESSAGE');
   writer.header(MESSAGE_ID, messageId);
@@ -124,9 +123,7 @@ export function writeMessageFrame(
     writer.header('original-destination', plainName(message.deadLetter.originalDestination));
   } else if (message.topic) writer.header('original-destination', plainName(message.topic));
   const sentVersion = versionOf(message.envelope);
-  const copyOf =
-    message.attributes === null && job === 0 ? null : copyOfHeader(delivery, messageId, sentVersion, isBrowser);
-  if (copyOf !== null) writer.header('lockstep-copy-of', copyOf);
+  if (message.attributes !== null || job !== 0) writeCopyOf(writer, delivery, messageId, sentVersion, isBrowser);
   const block = delivery.isGap === undefined ? message.headerBlock : withoutReaderLines(message.headerBlock);
   writer.headerBlock(transcodeHeaderBlock(block, sentVersion, version));
   writer.end(body);

@@ -79,7 +79,7 @@ export class CostAdmission {
     // Consecutive messages mostly have the same destination, and are priced together.
     let [first, count, size]: [SequencedMessage | null, number, number] = [null, 0, 0];
     for (const command of commands) {
-      const message = this.#reader.read(command);
+      const message = this.#reader.read(command, false);
       if (message === null) continue;
       // Another node's limits may permit more than a log entry can hold.
       if (command.length > commandBytesMax) return tooLarge(message.destination, command.length, commandBytesMax);

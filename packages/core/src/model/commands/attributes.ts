@@ -1,5 +1,5 @@
-import { assert, AssertionError, decodeText, encodeText } from '@lockstep/kernel';
-import { noAttributes, nonPersistentAttributes, persistentAttributes, priorityMax } from '../attributes.ts';
+import { assert, AssertionError } from '@lockstep/kernel';
+import { noAttributes, nonPersistentAttributes, persistentAttributes, priorityMax, withDuplicateId } from '../attributes.ts';
 import type { MessageAttributes, MessageSchedule } from '../attributes.ts';
 import { ByteReader } from './byte-reader.ts';
 import { ByteWriter } from './byte-writer.ts';
@@ -38,38 +38,57 @@ function writeFields(out: ByteWriter, attributes: MessageAttributes): void {
   if (priority !== null) out.byte(priority);
   if (expiresAtMs !== 0) out.number(expiresAtMs);
   if (hasGroup) {
-    out.prefixed(encodeText(group));
+    out.text(group);
     out.signed(groupSequence);
   }
-  if (duplicateId !== '') out.prefixed(encodeText(duplicateId));
+  if (duplicateId !== '') out.text(duplicateId);
   if (persistence !== 'unsaid') out.byte(persistence === 'yes' ? 1 : 0);
   if (schedule === null) return;
   out.number(schedule.delayMs);
   out.number(schedule.periodMs);
   out.number(schedule.repeat);
-  out.prefixed(encodeText(schedule.cron));
+  out.text(schedule.cron);
 }
 
-/** Reads the result of `writeAttributes`; null if no field is set. */
-export function readAttributes(input: ByteReader): MessageAttributes | null {
+/** A part of the bytes that are being read. */
+export interface ByteRange {
+  from: number;
+  length: number;
+}
+
+/**
+ * Reads the result of `writeAttributes`; null if no field is set. With `id`, the duplicate id is not decoded: the result
+ * has none, and `id` gets its place in the input, with the length 0 if there is none.
+ */
+export function readAttributes(input: ByteReader, id: ByteRange | null = null): MessageAttributes | null {
   const flags = input.byte();
-  if (flags === field.persistence) return input.byte() === 1 ? persistentAttributes : nonPersistentAttributes;
-  return flags === 0 ? null : readFields(input, flags);
+  if (id !== null) id.length = 0;
+  if ((flags & ~(field.duplicateId | field.persistence)) !== 0) return readFields(input, flags, id);
+  const duplicateId = (flags & field.duplicateId) === 0 ? '' : readDuplicateId(input, id);
+  const others =
+    (flags & field.persistence) === 0 ? null : input.byte() === 1 ? persistentAttributes : nonPersistentAttributes;
+  return duplicateId === '' ? others : withDuplicateId(others, duplicateId);
 }
 
-function readFields(input: ByteReader, flags: number): MessageAttributes {
+function readDuplicateId(input: ByteReader, id: ByteRange | null): string {
+  if (id === null) return input.text();
+  id.length = input.number();
+  id.from = input.skip(id.length);
+  return '';
+}
+
+function readFields(input: ByteReader, flags: number, id: ByteRange | null): MessageAttributes {
   assert(flags <= allFields, `a message has the unknown attributes ${flags}`);
   const has = (one: number): boolean => (flags & one) !== 0;
-  const text = (): string => decodeText(input.prefixed());
   const priority = has(field.priority) ? input.byte() : null;
   assert(priority === null || priority <= priorityMax, `a message has the priority ${priority}`);
   return {
     priority,
     expiresAtMs: has(field.expires) ? input.number() : 0,
     ttlMs: 0,
-    group: has(field.group) ? text() : '',
+    group: has(field.group) ? input.text() : '',
     groupSequence: has(field.group) ? input.signed() : 0,
-    duplicateId: has(field.duplicateId) ? text() : '',
+    duplicateId: has(field.duplicateId) ? readDuplicateId(input, id) : '',
     persistence: has(field.persistence) ? (input.byte() === 1 ? 'yes' : 'no') : 'unsaid',
     schedule: has(field.schedule) ? readSchedule(input) : null,
   };
@@ -77,7 +96,7 @@ function readFields(input: ByteReader, flags: number): MessageAttributes {
 
 function readSchedule(input: ByteReader): MessageSchedule {
   const [delayMs, periodMs, repeat] = [input.number(), input.number(), input.number()];
-  return { delayMs, periodMs, repeat, cron: decodeText(input.prefixed()) };
+  return { delayMs, periodMs, repeat, cron: input.text() };
 }
 
 /** Encodes attributes on their own; null gives no bytes. `ttlMs` must be 0, because it is not stored. */

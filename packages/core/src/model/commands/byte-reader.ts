@@ -1,4 +1,7 @@
-import { assert, readVarint } from '@lockstep/kernel';
+import { assert, decodeText, readVarint } from '@lockstep/kernel';
+
+/** By length: a reused array for the codes of a short text. */
+const codesByLength: readonly number[][] = Array.from({ length: 65 }, (_, length) => Array.from({ length }, () => 0));
 
 /**
  * Reads data written by a `ByteWriter`. One object is reused for many inputs. Truncated input causes an AssertionError,
@@ -45,5 +48,19 @@ export class ByteReader {
     const length = this.number();
     const from = this.skip(length);
     return this.bytes.subarray(from, from + length);
+  }
+
+  /** Reads the result of `ByteWriter.text`. A loop decodes a short text much faster than `decodeText`. */
+  text(): string {
+    const length = this.number();
+    const from = this.skip(length);
+    const { bytes } = this;
+    const codes = codesByLength[length];
+    if (codes !== undefined) {
+      let bits = 0;
+      for (let i = 0; i < length; i++) bits |= codes[i] = bytes[from + i]!;
+      if (bits <= 0x7f) return String.fromCharCode(...codes);
+    }
+    return decodeText(bytes.subarray(from, from + length));
   }
 }

@@ -1,6 +1,8 @@
-import { varintBytesMax, writeVarint } from '@lockstep/kernel';
+import { encodeText, varintBytesMax, writeVarint } from '@lockstep/kernel';
 
 const firstBytes = 4096;
+/** Such a length takes one byte. */
+const loopedTextMax = 127;
 
 /** Appends data to one growing buffer that is reused. */
 export class ByteWriter {
@@ -67,6 +69,22 @@ export class ByteWriter {
   prefixed(bytes: Uint8Array): void {
     this.number(bytes.length);
     this.raw(bytes);
+  }
+
+  /** Like `prefixed`, for text in UTF-8. A loop encodes a short text much faster than `encodeText`. */
+  text(text: string): void {
+    const { length } = text;
+    if (length > loopedTextMax) return this.prefixed(encodeText(text));
+    this.#reserve(1 + length);
+    const bytes = this.#bytes;
+    const from = this.#length + 1;
+    for (let i = 0; i < length; i++) {
+      const code = text.charCodeAt(i);
+      if (code > 0x7f) return this.prefixed(encodeText(text));
+      bytes[from + i] = code;
+    }
+    bytes[from - 1] = length;
+    this.#length = from + length;
   }
 
   #reserve(more: number): void {

@@ -17,20 +17,21 @@ export interface SequencedMessage {
 export class SequencedMessageReader {
   readonly #names: DestinationNames;
   readonly #input = new ByteReader();
+  readonly #skippedId = { from: 0, length: 0 };
 
   constructor(names: DestinationNames) {
     this.#names = names;
   }
 
-  /** Null: the command has no message. */
-  read(command: Uint8Array): SequencedMessage | null {
+  /** Null: the command has no message. `withId` false: its attributes lack the duplicate id, which saves decoding it. */
+  read(command: Uint8Array, withId: boolean = true): SequencedMessage | null {
     const input = this.#input;
     input.start(command, 1);
     const type = innerType(input.byte(), input);
     if (type !== commandType.enqueue && type !== commandType.transactionPart) return null;
     input.byte();
     const timestampMs = input.number();
-    const attributes = readAttributes(input);
+    const attributes = readAttributes(input, withId ? null : this.#skippedId);
     return { destination: this.#names.read(input), size: readContentSize(input), attributes, timestampMs };
   }
 }
