@@ -5,7 +5,7 @@
 import { isBuiltin } from 'node:module';
 
 import { build, defineConfig } from 'rolldown';
-import type { RolldownOptions } from 'rolldown';
+import type { Plugin, RolldownOptions } from 'rolldown';
 
 import { licenses } from './licenses.ts';
 import { packageSources } from './package-sources.ts';
@@ -36,16 +36,26 @@ export const clientWorkerLiteral: string = await build({
   output: { format: 'cjs', strict: true, comments: false },
 }).then(({ output }) => JSON.stringify(output[0].code));
 
+/** V8 keeps the text of each file, with two bytes for every character unless all are ASCII. */
+const asciiOnly: Plugin = {
+  name: 'ascii-only',
+  renderChunk(code) {
+    const escape = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+    // No line moves, so the source map stays valid.
+    return { code: code.replace(/(?<!\\)[\u0080-\uffff]/g, escape), map: null };
+  },
+};
+
 const config: RolldownOptions = defineConfig({
   platform: 'node',
   // `packages/broker/bin/lockstep.js` loads these.
   input: { main: './packages/cli/src/main.ts', 'reload-signal': './packages/cli/src/reload-signal.ts' },
   external: (id) => isBuiltin(id) || unusedModules.has(id),
   resolve: { alias: packageSources(process.cwd()) },
-  transform: { define: { BUNDLED_CLIENT_WORKER: clientWorkerLiteral } },
+  transform: { define: { BUNDLED_CLIENT_WORKER: clientWorkerLiteral, BUNDLED_ADMIN_SERVER: '"./admin-server.js"' } },
   // hdr-histogram-js uses `eval` in functions that the program never calls.
   checks: { eval: false, ineffectiveChunkOptimization: false },
-  plugins: [licenses],
+  plugins: [licenses, asciiOnly],
   output: {
     dir: 'build/program',
     cleanDir: true,

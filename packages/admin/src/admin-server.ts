@@ -11,6 +11,7 @@ import { auditChanges } from './audit-changes.ts';
 import type { ConsoleFile } from './console-files.ts';
 import { guardHosts } from './guards.ts';
 import type { AdminHosts } from './guards.ts';
+import { describeReadiness, processHealth, securityHeaders, startingReadiness } from './health-checks.ts';
 import { checkInput } from './inputs.ts';
 import type { AdminAuthenticator } from './login/admin-authenticator.ts';
 import { requireLogin } from './login/require-login.ts';
@@ -33,7 +34,7 @@ import { addQueueAdminRoutes, addPublishRoutes } from './routes/queue-operations
 import { addQueueRoutes } from './routes/queues.ts';
 import { addSettingsRoutes } from './routes/settings.ts';
 import { addTimeRoutes } from './routes/time.ts';
-import { requireNode, stillStarting } from './typed-server.ts';
+import { requireNode } from './typed-server.ts';
 import type { TypedServer, ZodTypes, AdminNode } from './typed-server.ts';
 import { visibleStatus } from './hosts/host-view.ts';
 import { addHostRoutes } from './routes/hosts.ts';
@@ -76,14 +77,6 @@ export interface AdminOptions {
   readonly limits?: ProcessLimits;
 }
 
-/** Pages load resources only from this server, and no page may frame them. */
-const SECURITY_HEADERS = {
-  'content-security-policy':
-    "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
-  'x-content-type-options': 'nosniff',
-  'referrer-policy': 'no-referrer',
-} as const;
-
 /** Maximum length of a URL-encoded destination in a path. */
 const NAME_LENGTH_MAX = 4096;
 
@@ -96,8 +89,6 @@ const readyz = {
   answers: { 200: readinessSchema, 503: readinessSchema },
 };
 const status = { summary: 'Status of the broker, as seen by this node', answers: { 200: nodeStatusSchema } };
-
-const STARTING = { ready: false, reason: stillStarting };
 
 const OTHER_BROKERS_HINT =
   '. Its page start/replacing-tools names the routes under /api/v1 that replace calls of other brokers';
@@ -133,7 +124,7 @@ function createServer({ serverFactory, trustedProxies = [] }: AdminOptions): Typ
   });
 
   server.addHook('onSend', async (_request, reply) => {
-    reply.headers(SECURITY_HEADERS);
+    reply.headers(securityHeaders);
     if (!reply.hasHeader('cache-control')) reply.header('cache-control', 'no-store');
   });
   return server;
@@ -150,18 +141,17 @@ export function adminServer(options: AdminOptions): TypedServer {
   if (audit !== undefined) auditChanges(server, audit);
   guardHosts(server, hosts ?? { names: [], isComplete: false });
 
-  server.get('/healthz', { schema: healthz }, () => ({ status: 'well' }));
+  server.get('/healthz', { schema: healthz }, () => processHealth);
 
   server.get('/readyz', { schema: readyz }, (_request, reply) => {
-    const node = subject();
-    const { ready, ...rest } = node?.readiness() ?? STARTING;
-    reply.code(ready ? 200 : 503);
-    return { ready, role: node?.status().role ?? null, ...rest };
+    const readiness = describeReadiness(subject());
+    reply.code(readiness.ready ? 200 : 503);
+    return readiness;
   });
 
   server.get('/api/v1/status', { schema: status }, ({ hostScope }, reply) => {
     const node = subject();
-    return node === null ? reply.code(503).send(STARTING) : visibleStatus(node, hostScope);
+    return node === null ? reply.code(503).send(startingReadiness) : visibleStatus(node, hostScope);
   });
 
   void server.register((nodeServer, _options, done) => {

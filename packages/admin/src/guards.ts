@@ -28,22 +28,25 @@ const addressOrLocalhost = /^(?:localhost|\[[\d:a-f]+\]|\d+(?:\.\d+){3})$/;
  * machine (DNS rebinding), and the browser then lets it read the answers. Ports with required logins are safe, because
  * browsers keep a login for the name that it was made with.
  */
-export function guardHosts(server: TypedServer, { names, isComplete }: AdminHosts): void {
-  const known = new Set(names.map((name) => name.toLowerCase()));
+export function guardHosts(server: TypedServer, hosts: AdminHosts): void {
   server.decorateRequest('isForOwnHost', false);
   server.addHook('onRequest', async (request, reply) => {
-    const name = hostNameIn(request);
-    // Browsers always send `Host`; clients older than HTTP/1.1 may not.
-    request.isForOwnHost = name === '' || addressOrLocalhost.test(name) || known.has(name);
-    const isEnforced = isComplete || isLoopback(addressesOf(request.socket).local.host || '127.0.0.1');
+    request.isForOwnHost = isOwnHost(request.host, hosts);
+    const isEnforced = hosts.isComplete || isLoopback(addressesOf(request.socket).local.host || '127.0.0.1');
     if (request.isForOwnHost || request.isGuarded || !isEnforced) return undefined;
-    const reason = `use an IP address or localhost instead of ${name.slice(0, 100)}, or allow the name with \`admin.hosts\` in the configuration`;
+    const reason = `use an IP address or localhost instead of ${hostNameIn(request.host).slice(0, 100)}, or allow the name with \`admin.hosts\` in the configuration`;
     return reply.code(403).send({ reason });
   });
 }
 
+/** See `FastifyRequest.isForOwnHost`. Browsers always send `Host`; clients older than HTTP/1.1 may not. */
+export function isOwnHost(host: string, { names }: AdminHosts): boolean {
+  const name = hostNameIn(host);
+  return name === '' || addressOrLocalhost.test(name) || names.some((known) => known.toLowerCase() === name);
+}
+
 /** Returns the host name without its port. An invalid value is returned unchanged, and matches no known name. */
-function hostNameIn({ host }: FastifyRequest): string {
+function hostNameIn(host: string): string {
   const url = `http://${host}`;
   return host === '' || !URL.canParse(url) ? host : new URL(url).hostname;
 }

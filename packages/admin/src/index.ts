@@ -2,6 +2,7 @@
 export { missingMembersHeader } from './answers.ts';
 export { consoleFiles } from './console-files.ts';
 export type { AdminHosts } from './guards.ts';
+export { answerHealthCheck } from './health-checks.ts';
 export { AdminAuthenticator } from './login/admin-authenticator.ts';
 export type { AdminAuthenticatorOptions } from './login/admin-authenticator.ts';
 export { parseQueueName, parseTargetQueue } from './queue-names.ts';

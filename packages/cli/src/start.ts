@@ -11,6 +11,7 @@ import { logOutput, NodeInstance, startFailure } from '@lockstep/server';
 import type { StartedNode, StartNode } from '@lockstep/server';
 
 import { endsWithStdin } from './cluster/node-process.ts';
+import { keptAdminServer } from './kept-admin-server.ts';
 import { reloadSignal } from './reload-signal.ts';
 import { Shutdown } from './shutdown.ts';
 
@@ -36,9 +37,10 @@ export async function start(
   const shutdown = new Shutdown(instance);
   shutdown.watchProcess();
   if (process.env[endsWithStdin] !== undefined) shutdown.watchParent();
+  const adminServer = keptAdminServer();
   let started: StartedNode;
   try {
-    started = await instance.start(startNode, read);
+    started = await instance.start(startNode, read, adminServer?.run);
   } catch (error) {
     if (shutdown.isStopping) return;
     await shutdown.undoStart();
@@ -50,6 +52,7 @@ export async function start(
   node.onRoleChange((role, master) => log.info('role', { role, master }));
   reloadSignal.begin(() => void reloader.reload().then((outcome) => logs.audit.record(reloadEvent(outcome))));
   log.always('ready', readyFields(node, admin));
+  if (admin !== null) await adminServer?.read();
 }
 
 function reloadEvent(outcome: ReloadOutcome): AuditEvent {

@@ -20,12 +20,14 @@ export interface HttpPortOptions {
   readonly clock: Pick<Clock, 'setTimer'>;
   readonly keepAlive: KeepAlive;
   readonly slots: SocketSlots;
+  /** Answers a request that does not need the application, as long as that is not loaded. False: it needs it. */
+  readonly answerAlone: (request: IncomingMessage, response: ServerResponse) => boolean;
   /** If it rejects, the next request calls it again. */
   readonly load: (server: Server) => Promise<HttpApplication>;
   readonly onLoadError: (error: Error) => void;
 }
 
-/** An HTTP port that can be open before the application behind it has been loaded. The first request loads it. */
+/** An HTTP port that can be open before the application behind it has been loaded. The first request that needs it loads it. */
 export class HttpPort {
   readonly #options: HttpPortOptions;
   readonly #server: Server;
@@ -60,11 +62,6 @@ export class HttpPort {
     return (this.#server.address() as AddressInfo).port;
   }
 
-  /** Loads the application, so that the first request need not wait for it. Reports errors to `onLoadError`. */
-  async load(): Promise<void> {
-    if (this.#server.listening) await this.#load().catch(() => {});
-  }
-
   async close(): Promise<void> {
     const closed = [this.#server, ...this.#others].map((server) => once(server.close(), 'close'));
     const application = await this.#loading?.catch(() => null);
@@ -80,6 +77,7 @@ export class HttpPort {
       this.#application.answer(request, response);
       return;
     }
+    if (this.#options.answerAlone(request, response)) return;
     this.#load().then(
       ({ answer }) => answer(request, response),
       () => {

@@ -22,6 +22,7 @@ function open(more: Partial<HttpPortOptions>, host = '127.0.0.1'): Promise<HttpP
     keepAlive: new KeepAlive(),
     slots: new SocketSlots(10),
     load: async () => ({ answer, close: async () => {} }),
+    answerAlone: () => false,
     onLoadError: () => {},
     ...more,
   };
@@ -47,7 +48,6 @@ t.test('the first requests wait while the application is loaded once', async (t)
   t.teardown(() => port.close());
   t.equal(loaded, 0);
   const answers = Promise.all([ask(port, '/a'), ask(port, '/b')]);
-  void port.load();
   while (loaded === 0) await new Promise((resolve) => void setImmediate(resolve));
   finish();
   t.same(await answers, [
@@ -69,11 +69,10 @@ t.test('an application that could not be loaded is loaded again by the next requ
     onLoadError: ({ message }) => errors.push(message),
   });
   t.teardown(() => port.close());
-  await port.load();
   t.same(await ask(port, '/a'), [500, '{"error":"this server could not be loaded: its log has the reason"}']);
   isBroken = false;
   t.same(await ask(port, '/a'), [200, 'answer to /a']);
-  t.same(errors, ['a file is missing', 'a file is missing']);
+  t.same(errors, ['a file is missing']);
 });
 
 t.test('`close` ends open connections and loads nothing', async (t) => {
@@ -97,7 +96,6 @@ t.test('`close` ends open connections and loads nothing', async (t) => {
   const ended = once(idle.resume(), 'close');
   await port.close();
   await ended;
-  await port.load();
   t.equal(loaded, 0);
 });
 

@@ -38,13 +38,11 @@ import type { LogOutput } from './log-output.ts';
 import { openLogs } from './logs.ts';
 import type { OpenLogs } from './logs.ts';
 import { hostNameOf, openAdmin, programDetails } from './open-admin.ts';
-import type { AdminPortOptions } from './open-admin.ts';
+import type { AdminPortOptions, AdminServerImport } from './open-admin.ts';
 import { lookupAlarms, processAlarms } from './process-alarms.ts';
 import { Reloader } from './reload.ts';
 import type { ReloadOptions } from './reload.ts';
 
-/** Time from the start of the node until the admin server is loaded, if no request needs it before. */
-const adminLoadDelayMs = 500;
 /** Long enough for a greeting from a site that has taken over, with TLS on a line of 200 ms for a round trip. */
 const foundingWaitMs = 1000;
 
@@ -141,7 +139,7 @@ export class NodeInstance {
    * Resolves when all ports are open. If it rejects, the caller runs `closingSteps`. `read` reads the configuration
    * again; by default it does not change.
    */
-  async start(startNode: StartNode, read: ReloadOptions['read'] = async () => this.settings): Promise<StartedNode> {
+  async start(startNode: StartNode, read: ReloadOptions['read'] = async () => this.settings, importAdmin?: AdminServerImport): Promise<StartedNode> {
     const { settings, log, reloader } = this;
     const { secret, certificates } = this.#resources;
     const [clock, random, version] = [this.#clock, new NodeRandom(), programVersion()];
@@ -177,6 +175,7 @@ export class NodeInstance {
         refused: () => slots.refused,
         limits: this.#processLimits(slots),
       },
+      importAdmin,
     );
     const disk = this.#resources.lock.protect(new NodeDisk(settings.data, (tookMs) => syncTimes.add(tookMs)));
     const finders = [
@@ -207,8 +206,6 @@ export class NodeInstance {
     const reloaded = { clientTransports, https, peers, destinations, links, node, log };
     reloader.begin({ ...reloaded, settings, read, secret, auditFile: this.logs.auditFile });
     node.appliedSettings.follow(reloader);
-    // Clients that have waited for this node are served first.
-    setTimeout(() => void this.#admin?.load(), adminLoadDelayMs).unref();
     const admin = settings.admin && { host: settings.admin.host, port: this.#admin!.port };
     return { settings, node, admin };
   }
@@ -238,6 +235,7 @@ export class NodeInstance {
   async #openAdmin(
     sockets: Pick<HttpPortOptions, 'keepAlive' | 'slots' | 'createServer'>,
     options: Pick<AdminPortOptions, 'gate' | 'security' | 'policies' | 'exchanges' | 'times' | 'refused' | 'limits'>,
+    importAdmin: AdminServerImport | undefined,
   ): Promise<void> {
     const { settings, reloader, logs } = this;
     if (settings.admin === null) return;
@@ -251,7 +249,7 @@ export class NodeInstance {
       settings: { clock: this.#clock, local: () => reloader.local ?? settings },
       program: programDetails(() => reloader.settings ?? settings, logs.lastLines),
       audit: (event) => logs.audit.record(event),
-    });
+    }, importAdmin);
   }
 }
 

@@ -4,9 +4,9 @@ import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 
-import { consoleFiles } from '@lockstep/admin';
+import { answerHealthCheck, consoleFiles } from '@lockstep/admin';
 import type { AdminHosts, ProgramDetails } from '@lockstep/admin';
-import type { AdminOptions } from '@lockstep/admin/server';
+import type { AdminOptions, adminServer } from '@lockstep/admin/server';
 import { withoutSecrets } from '@lockstep/config';
 import type { NodeSettings } from '@lockstep/config';
 import { formatAddress, isLoopback } from '@lockstep/kernel';
@@ -18,25 +18,31 @@ import type { RecentLogLines } from '../logging/program-log.ts';
 
 export type AdminPortOptions = Omit<AdminOptions, 'page' | 'trustedProxies' | 'hosts' | 'serverFactory'>;
 
+export type AdminServerImport = () => Promise<{ readonly adminServer: typeof adminServer }>;
+
 /**
- * Opens the admin port. The server behind it is loaded later, because that takes a fifth of the time in which a node
- * starts.
+ * Opens the admin port. The first request that is no health check loads the server behind it, which takes a fifth of
+ * an idle node's memory.
  * @throws NetworkError
  */
 export async function openAdmin(
   settings: NodeSettings & { readonly admin: Address },
-  sockets: Omit<HttpPortOptions, 'load'>,
+  sockets: Omit<HttpPortOptions, 'load' | 'answerAlone'>,
   options: AdminPortOptions,
+  importServer: AdminServerImport = () => import('@lockstep/admin/server'),
 ): Promise<HttpPort> {
+  const hosts = hostsOf(settings);
+  const answerAlone: HttpPortOptions['answerAlone'] = (request, response) =>
+    answerHealthCheck(request, response, options.subject(), hosts);
   const load = async (port: Server): Promise<HttpApplication> => {
-    const { adminServer } = await import('@lockstep/admin/server');
+    const loaded = await importServer();
     // Clients are served between the steps.
     await nextTurn();
-    const server = adminServer({
+    const server = loaded.adminServer({
       ...options,
       page: consoleFiles(),
       trustedProxies: settings.adminProxies,
-      hosts: hostsOf(settings),
+      hosts,
       serverFactory: () => port,
     });
     await nextTurn();
@@ -44,7 +50,7 @@ export async function openAdmin(
     return { answer: server.routing, close: () => server.close() };
   };
   try {
-    return await HttpPort.open(settings.admin, { ...sockets, load });
+    return await HttpPort.open(settings.admin, { ...sockets, answerAlone, load });
   } catch (error) {
     throw toNetworkError(error as Error, `listen ${formatAddress(settings.admin)}`);
   }
