@@ -3,7 +3,7 @@ import type { Command } from './shared/command-line.ts';
 
 /** The measurements that `pnpm measure` lists. Each is a program of that name in `measure/`. */
 export const measurements = {
-  bench: 'throughput, latency, CPU time and memory of one node and of three, optionally with RabbitMQ and ActiveMQ',
+  bench: 'throughput, latency, CPU time and memory of one node and of three, optionally beside other brokers',
   'bridge-figures': 'speed of a link to ActiveMQ',
   'catch-up': 'time that a node with an empty disk needs to catch up while the others are under load',
   chat: 'idle CPU time and longest turn of a chat with 100,000 rooms, 10,000 readers and 100,000 durable subscriptions',

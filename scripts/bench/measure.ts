@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { build, decodeFromCompressedBase64 } from 'hdr-histogram-js';
+import { build, decodeFromCompressedBase64, encodeIntoCompressedBase64 } from 'hdr-histogram-js';
 import type { Histogram } from 'hdr-histogram-js';
 
 import { makeQueue } from './make-queue.ts';
@@ -9,7 +9,7 @@ import type { WorkerPlan, WorkerResult } from './plan.ts';
 import { cpuOfNodes } from './processes.ts';
 import type { Measured, MeasuredNode } from './processes.ts';
 import { Load } from './run-load.ts';
-import { acknowledges, lockstepDialect, targetsOf } from './scenario.ts';
+import { acknowledges, copiesOf, lockstepDialect, targetsOf } from './scenario.ts';
 import type { Dialect, Scenario, Targets } from './scenario.ts';
 
 /** Time to consume the rest of a run. Little is left in a queue whose producers have a fixed rate or a short backlog. */
@@ -27,6 +27,8 @@ export interface Percentiles {
   readonly p50: number;
   readonly p99: number;
   readonly p999: number;
+  /** All samples, as in `WorkerResult`. Absent in the files of earlier versions. */
+  readonly histogram?: string;
 }
 
 export interface Figures {
@@ -52,11 +54,10 @@ export async function measure(
   at: Placement = { producers: cluster.nodes, consumers: cluster.nodes },
 ): Promise<Figures> {
   const startMs = nowMs();
-  const copies = scenario.topic === true && scenario.many === undefined ? scenario.consumers : 1;
   const dialect = cluster.dialect ?? lockstepDialect;
   const targets = targetsOf(scenario, dialect, run);
   if (scenario.topic !== true) await makeQueue(cluster, dialect, targets.subscriptions[0]!);
-  const load = new Load(plansOf(scenario, dialect, targets, at), copies);
+  const load = new Load(plansOf(scenario, dialect, targets, at), copiesOf(scenario));
   await load.ready;
   const measureFromMs = nowMs() + warmupSeconds * 1000;
   const measureToMs = measureFromMs + seconds * 1000;
@@ -140,12 +141,16 @@ function figures(
 }
 
 function merged(results: readonly WorkerResult[]): Histogram {
+  return mergeHistograms(results.map(({ histogram }) => histogram));
+}
+
+export function mergeHistograms(histograms: readonly string[]): Histogram {
   const all = build({ highestTrackableValue: 120_000_000 });
-  for (const { histogram } of results) all.add(decodeFromCompressedBase64(histogram));
+  for (const histogram of histograms) all.add(decodeFromCompressedBase64(histogram));
   return all;
 }
 
 function percentiles(histogram: Histogram): Percentiles {
   const at = (percentile: number): number => histogram.getValueAtPercentile(percentile) / 1000;
-  return { p50: at(50), p99: at(99), p999: at(99.9) };
+  return { p50: at(50), p99: at(99), p999: at(99.9), histogram: encodeIntoCompressedBase64(histogram) };
 }

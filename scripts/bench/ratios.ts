@@ -1,4 +1,4 @@
-import { medianOf, relayName } from './results.ts';
+import { medianOf, pooledP99, relayName } from './results.ts';
 import type { BacklogResult, FlowResult, IdleResult, Report } from './results.ts';
 import { hasFixedRate } from './scenarios.ts';
 
@@ -7,7 +7,7 @@ type Compared = FlowResult | BacklogResult | IdleResult;
 /** Lockstep beside each peer of as many nodes, in the same run: a table for people, or nothing where there was no peer. */
 export function ratios({ results }: Report): readonly string[] {
   const compared = results.filter(
-    (result) => result.kind !== 'disk' && result.kind !== 'curve' && result.kind !== 'stream',
+    (result) => result.kind === 'flow' || result.kind === 'backlog' || result.kind === 'idle',
   );
   const isOwn = ({ system }: Compared): boolean => system.startsWith('Lockstep');
   const rows = compared.flatMap((peer) => {
@@ -29,7 +29,7 @@ function ratiosOf(lockstep: Compared, peer: Compared): string {
   if (lockstep.kind === 'flow' && peer.kind === 'flow') {
     const hasReceipts = lockstep.runs.some((run) => run.receiptMs.p50 > 0);
     const p99 = (of: FlowResult): number =>
-      medianOf(of.runs, (run) => run[hasReceipts ? 'receiptMs' : 'endToEndMs'].p99);
+      pooledP99(of.runs, hasReceipts ? 'receiptMs' : 'endToEndMs');
     const rate = (of: FlowResult): number => medianOf(of.runs, (run) => run.messagesPerSecond);
     const cpu = (of: FlowResult): number => medianOf(of.runs, (run) => run.cpuMicrosPerMessage);
     const first = hasFixedRate(lockstep.scenario)

@@ -1,6 +1,7 @@
 import { cpus, totalmem } from 'node:os';
 
 import { median } from '../shared/statistics.ts';
+import { mergeHistograms } from './measure.ts';
 import type { Figures } from './measure.ts';
 
 /** The relay's name among the systems. */
@@ -82,7 +83,23 @@ export interface DiskResult {
   readonly megabytesPerSecond: readonly number[];
 }
 
-export type Result = FlowResult | CurveResult | BacklogResult | IdleResult | StreamResult | DiskResult;
+export interface JobFigures {
+  readonly jobsPerSecond: number;
+  /** CPU time for a job: of all nodes, and of the process with producer and worker. */
+  readonly serverMicros: number;
+  readonly clientMicros: number;
+}
+
+export interface JobsResult {
+  readonly kind: 'jobs';
+  readonly system: string;
+  readonly nodes: number;
+  /** Whether the messages have a `duplicate-id`; null: the system is a peer. */
+  readonly hasIds: boolean | null;
+  readonly runs: readonly JobFigures[];
+}
+
+export type Result = JobsResult | FlowResult | CurveResult | BacklogResult | IdleResult | StreamResult | DiskResult;
 
 /** A whole run, as `--save` keeps it and `--charts` reads it. */
 export interface Report {
@@ -96,6 +113,13 @@ export interface Report {
 export function machine(): string {
   const gibibytes = Math.round(totalmem() / 2 ** 30);
   return `${cpus().length} cores (${cpus()[0]?.model.trim()}), ${gibibytes} GiB, Node ${process.version}`;
+}
+
+/** The 99th percentile of the samples of all runs together, milliseconds. A single run may have too few beyond it. */
+export function pooledP99(runs: readonly Figures[], of: 'receiptMs' | 'endToEndMs'): number {
+  const histograms = runs.flatMap((run) => run[of].histogram ?? []);
+  if (histograms.length === 0) return medianOf(runs, (run) => run[of].p99);
+  return mergeHistograms(histograms).getValueAtPercentile(99) / 1000;
 }
 
 /** The median of one figure of all runs. */

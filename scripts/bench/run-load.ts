@@ -1,12 +1,18 @@
 import { fork } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
 
 import type { FromWorker, Span, ToWorker, WorkerPlan, WorkerResult } from './plan.ts';
-
-const program = fileURLToPath(new URL('./load-worker.js', import.meta.url));
+import { traceOptions } from './trace/start-trace.ts';
 
 const running = new Set<ChildProcess>();
+
+/** Starts a load process, without a test runner's options. */
+export function forkLoad(program: URL): ChildProcess {
+  const execArgv = [...process.execArgv, ...traceOptions()];
+  const child = fork(program, { env: { ...process.env, NODE_OPTIONS: '' }, execArgv });
+  running.add(child.once('exit', () => running.delete(child)));
+  return child;
+}
 
 /** Ends all load processes, so that those of a failed measurement disturb no other. */
 export function stopLoads(): void {
@@ -58,10 +64,8 @@ class Worker {
 
   constructor(plan: WorkerPlan, onDelivered: () => void) {
     this.plan = plan;
-    // Without a test runner's options.
-    this.#child = fork(program, { env: { ...process.env, NODE_OPTIONS: '' } });
+    this.#child = forkLoad(new URL('./load-worker.js', import.meta.url));
     const child = this.#child;
-    running.add(child.once('exit', () => running.delete(child)));
     this.ready = new Promise((resolve) => {
       child.on('message', (message: FromWorker) => {
         if (message.type === 'ready') resolve();

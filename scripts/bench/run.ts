@@ -4,13 +4,16 @@ import { diskSpeed } from './disk-speed.ts';
 import { measure } from './measure.ts';
 import type { Figures } from './measure.ts';
 import { cpuSeconds } from './processes.ts';
+import type { Measured } from './processes.ts';
 import type { Result } from './results.ts';
 import { stopLoads } from './run-load.ts';
+import { secondsForSamples } from './scenario.ts';
 import type { Scenario } from './scenario.ts';
 import { browsers, curves, flows } from './scenarios.ts';
 import { startRelay } from './systems/relay.ts';
 import { measureStreams } from './streams.ts';
 import type { System, SystemPlan } from './systems/system.ts';
+import { inPhase } from './trace/start-trace.ts';
 import { measureBacklog, measureIdle } from './waiting.ts';
 
 /** So long the points of curves last at most, of which there are many. */
@@ -26,6 +29,8 @@ const largeBytes = 65_536;
 export interface RunOptions {
   readonly runs: number;
   readonly seconds: number;
+  /** The runs of a scenario with a fixed rate are made longer, until they have this many samples together. */
+  readonly samples: number;
   readonly messages: number;
   readonly streamMessages: number;
   readonly connections: number;
@@ -36,13 +41,13 @@ export interface RunOptions {
 }
 
 /** One that fails or takes too long is told of, and costs the others nothing. The exit code will be 1. */
-async function attempt<T>(what: string, { limitSeconds }: RunOptions, measuring: () => Promise<T>): Promise<T[]> {
+export async function attempt<T>(what: string, { limitSeconds }: RunOptions, measuring: () => Promise<T>): Promise<T[]> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
     timer = setTimeout(() => reject(new Error(`no result within ${limitSeconds} s (--limit)`)), limitSeconds * 1000);
   });
   try {
-    return [await Promise.race([measuring(), late])];
+    return [await Promise.race([inPhase(what, measuring), late])];
   } catch (error) {
     process.stderr.write(`${what}: ${error instanceof Error ? error.message : String(error)}\n`);
     process.exitCode = 1;
@@ -86,9 +91,10 @@ export async function runBrowsersOn(plans: readonly SystemPlan[], options: RunOp
         const { port, tlsPort, ca } = system.webSockets!;
         const nodes = [{ process: system.nodes[0]!.process, stompPort: scenario.usesTls ? tlsPort : port }];
         const dialect = { ...system.dialect, isWebSocket: true, ca: scenario.usesTls ? ca : undefined };
+        const seconds = Math.max(options.runs * options.seconds, secondsForSamples(scenario, options.samples));
         await untilCalm(systems);
         const runs = await attempt(`${system.name}, ${scenario.name}`, options, async () =>
-          measure({ nodes, dialect }, scenario, '0', firstWarmUpSeconds, options.runs * options.seconds),
+          measure({ nodes, dialect }, scenario, '0', firstWarmUpSeconds, seconds),
         );
         report(system, scenario, runs, options);
       }
@@ -97,7 +103,7 @@ export async function runBrowsersOn(plans: readonly SystemPlan[], options: RunOp
 }
 
 /** Waits until the systems have removed the clients of the last run, which can take them seconds. */
-async function untilCalm(systems: readonly System[]): Promise<void> {
+export async function untilCalm(systems: readonly Measured[]): Promise<void> {
   const all = { nodes: systems.flatMap(({ nodes }) => nodes) };
   for (let waitedMs = 0; waitedMs < calm.waitMsMax; waitedMs += calm.checkMs) {
     const before = await cpuSeconds(all);
@@ -126,10 +132,10 @@ async function waitingOn(systems: readonly System[], options: RunOptions): Promi
 
 /** ActiveMQ has no streams, and this load speaks no TLS. */
 async function streamsOn(systems: readonly System[], options: RunOptions): Promise<void> {
-  const { wants, onResult, streamMessages, seconds } = options;
+  const { wants, onResult, streamMessages, seconds, samples } = options;
   for (const system of wants('streams') ? systems : []) {
     if (system.name === 'ActiveMQ' || system.dialect.ca !== undefined) continue;
-    const measuring = async (): Promise<Result> => measureStreams(system, streamMessages, seconds);
+    const measuring = async (): Promise<Result> => measureStreams(system, streamMessages, { seconds, samples });
     (await attempt(`${system.name}, streams`, options, measuring)).forEach(onResult);
   }
 }
@@ -150,13 +156,14 @@ async function flowsOn(systems: readonly System[], options: RunOptions): Promise
 async function inTurns(systems: readonly System[], scenario: Scenario, options: RunOptions): Promise<void> {
   const figures = new Map(systems.map((system) => [system, [] as Figures[]]));
   const disk: number[] = [];
+  const seconds = Math.max(options.seconds, secondsForSamples(scenario, options.samples) / options.runs);
   for (let i = 0; i < options.runs; i++) {
     for (const [system, runs] of figures) {
       const run = await attempt(`${system.name}, ${scenario.name}`, options, async () => {
         const slave = scenario.atSlave === true ? await system.slave?.() : undefined;
         const at = slave === undefined ? system.nodes : [slave];
         const warmUp = i === 0 ? firstWarmUpSeconds : 1;
-        return measure(system, scenario, String(i), warmUp, options.seconds, { producers: at, consumers: at });
+        return measure(system, scenario, String(i), warmUp, seconds, { producers: at, consumers: at });
       });
       runs.push(...run);
       if (run.length > 0 && i < options.runs - 1) continue;

@@ -84,6 +84,16 @@ export function targetsOf(scenario: Scenario, dialect: Dialect, run: string): Ta
   }
 }
 
+/** The seconds in which a scenario with a fixed rate gives that many samples; 0: it runs at full speed. */
+export function secondsForSamples(scenario: Scenario, samples: number): number {
+  return scenario.rate === 0 ? 0 : samples / (scenario.rate * copiesOf(scenario));
+}
+
+/** The number of consumers that get each message. */
+export function copiesOf({ topic, many, consumers }: Scenario): number {
+  return topic === true && many === undefined ? consumers : 1;
+}
+
 export function acknowledges({ topic, auto }: Scenario): boolean {
   return topic !== true && auto !== true;
 }

@@ -5,18 +5,27 @@ import { Worker } from 'node:worker_threads';
 
 import { cpuSecondsOf } from '../shared/cpu-time.ts';
 import { FrameCounter, streamHeaders, window } from './frame-counter.ts';
+import { nowMs } from './plan.ts';
 import { memory } from './processes.ts';
 import type { MeasuredNode } from './processes.ts';
 import type { ReplayPlan } from './replay-worker.ts';
 import type { MasterWork, StreamResult } from './results.ts';
 import type { System } from './systems/system.ts';
+import { inPhase } from './trace/start-trace.ts';
+import { noteEvent } from './trace/trace-file.ts';
 
 const body = 'x'.repeat(256);
 const followers = 100;
 /** The messages a second while readers follow, and of the queue beside a replay. */
 const steadyRate = 500;
 /** Times without and with a replay take turns, so that what else the machine does hits them alike. */
-const rounds = 3;
+const roundsMin = 3;
+
+interface Length {
+  readonly seconds: number;
+  /** The receipts of the other queue that are timed at least, without a replay and beside one. */
+  readonly samples: number;
+}
 
 type Open = (node: MeasuredNode) => Promise<FrameCounter>;
 
@@ -42,10 +51,11 @@ async function sendSteadily(producer: FrameCounter, frame: string, until: Promis
   const over = new AbortController();
   until.finally(() => over.abort()).catch(() => {});
   do {
-    const sentMs = performance.now();
+    const sentMs = nowMs();
     producer.say(frame);
     await producer.reach(producer.frames + 1, 'a single receipt');
-    times.push(performance.now() - sentMs);
+    times.push(nowMs() - sentMs);
+    noteEvent('receipt', sentMs, nowMs());
     const waitMs = 1000 / steadyRate - times.at(-1)!;
     if (waitMs > 0) await pause(waitMs);
   } while (!over.signal.aborted);
@@ -105,20 +115,21 @@ async function measureBeside(
   producer: FrameCounter,
   frame: string,
   plan: ReplayPlan,
+  { name, samples }: { readonly name: string; readonly samples: number },
 ): Promise<Pick<StreamResult, 'receiptP99Ms' | 'besidePerSecond'>> {
   const [quiet, beside]: [number[][], number[][]] = [[], []];
-  let besidePerSecond = 0;
+  let rates = 0;
   await sendSteadily(producer, frame, pause(1000));
-  for (let round = 0; round < rounds; round++) {
-    quiet.push(await sendSteadily(producer, frame, pause(plan.seconds * 1000)));
+  while (beside.length < roundsMin || Math.min(quiet.flat().length, beside.flat().length) < samples) {
+    quiet.push(await inPhase(`${name}, beside a stream`, () => sendSteadily(producer, frame, pause(plan.seconds * 1000))));
     const { rate } = await startReplay(plan);
-    beside.push(await sendSteadily(producer, frame, rate));
-    besidePerSecond += (await rate) / rounds;
+    beside.push(await inPhase(`${name}, beside a replay`, () => sendSteadily(producer, frame, rate)));
+    rates += await rate;
   }
-  return { receiptP99Ms: [p99(quiet.flat()), p99(beside.flat())], besidePerSecond };
+  return { receiptP99Ms: [p99(quiet.flat()), p99(beside.flat())], besidePerSecond: rates / beside.length };
 }
 
-async function measureWith(system: System, open: Open, messages: number, seconds: number): Promise<StreamResult> {
+async function measureWith(system: System, open: Open, messages: number, { seconds, samples }: Length): Promise<StreamResult> {
   const master = (await system.master?.()) ?? system.nodes[0]!;
   const { name, nodes, dialect } = system;
   const destination = '/queue/bench-stream';
@@ -132,21 +143,21 @@ async function measureWith(system: System, open: Open, messages: number, seconds
   const bytesEach = (((await largest()) - beforeMB) * 1e6) / late;
   const plan = { port: master.stompPort, login: dialect.connect, destination, messages: early + late, seconds };
   const readPerSecond = await (await startReplay({ ...plan, seconds: seconds * 3 })).rate;
-  const beside = await measureBeside(producer, sendFrame('/queue/bench-beside', dialect.queue), plan);
+  const beside = await measureBeside(producer, sendFrame('/queue/bench-beside', dialect.queue), plan, { name, samples });
   const masterWork = nodes.length > 1 ? await measureFollowers(system, master, open, seconds / 2) : null;
   const figures = { messages: plan.messages, writePerSecond, readPerSecond, bytesEach, masterWork };
   return { kind: 'stream', system: name, nodes: nodes.length, ...figures, ...beside };
 }
 
 /** Fills a stream with up to `messages`, for at most ten times `seconds`, and reads it for about as long. */
-export async function measureStreams(system: System, messages: number, seconds: number): Promise<StreamResult> {
+export async function measureStreams(system: System, messages: number, length: Length): Promise<StreamResult> {
   const opened: FrameCounter[] = [];
   const open: Open = async ({ stompPort: port }) => {
     opened.push(await FrameCounter.open({ port, login: system.dialect.connect }));
     return opened.at(-1)!;
   };
   try {
-    return await measureWith(system, open, messages, seconds);
+    return await measureWith(system, open, messages, length);
   } finally {
     for (const counter of opened) counter.close();
   }

@@ -1,7 +1,8 @@
 import { median } from '../shared/statistics.ts';
 import { Table } from '../shared/table.ts';
-import { medianOf, relayName } from './results.ts';
-import type { BacklogResult, CurveResult, DiskResult, FlowResult, IdleResult, Report, Result } from './results.ts';
+import { medianOfJobs } from './jobs/job-ratios.ts';
+import { medianOf, pooledP99, relayName } from './results.ts';
+import type { BacklogResult, CurveResult, DiskResult, FlowResult, IdleResult, JobsResult, Report, Result } from './results.ts';
 
 const flowColumns = new Table(
   [
@@ -53,7 +54,18 @@ const streamColumns = new Table(
   ],
   2,
 );
+const jobColumns = new Table(
+  [
+    ['system', 27],
+    ['duplicate-id', 0],
+    ['jobs/s', 8],
+    ['server CPU µs/job', 0],
+    ['client CPU µs/job', 0],
+  ],
+  2,
+);
 const heads = {
+  jobs: jobColumns,
   stream: streamColumns,
   flow: flowColumns,
   curve: flowColumns,
@@ -84,6 +96,8 @@ function cellsOf(result: Exclude<Result, DiskResult>): readonly string[] {
     case 'flow':
     case 'curve':
       return flowCells(result);
+    case 'jobs':
+      return jobCells(result);
     case 'backlog':
       return backlogCells(result);
     case 'stream':
@@ -96,7 +110,7 @@ function cellsOf(result: Exclude<Result, DiskResult>): readonly string[] {
 function flowCells({ system, scenario, bodyBytes, runs }: FlowResult | CurveResult): readonly string[] {
   const rate = medianOf(runs, (run) => run.messagesPerSecond);
   const pair = (of: 'receiptMs' | 'endToEndMs'): string =>
-    `${medianOf(runs, (run) => run[of].p50).toFixed(2)} / ${medianOf(runs, (run) => run[of].p99).toFixed(2)}`;
+    `${medianOf(runs, (run) => run[of].p50).toFixed(2)} / ${pooledP99(runs, of).toFixed(2)}`;
   return [
     system,
     scenario,
@@ -106,6 +120,17 @@ function flowCells({ system, scenario, bodyBytes, runs }: FlowResult | CurveResu
     runs.some((run) => run.receiptMs.p50 > 0) ? pair('receiptMs') : '',
     pair('endToEndMs'),
     medianOf(runs, (run) => run.loadCores).toFixed(2),
+  ];
+}
+
+function jobCells(result: JobsResult): readonly string[] {
+  const { system, nodes, hasIds } = result;
+  return [
+    `${system}, ${nodes === 1 ? 'one node' : `${nodes} nodes`}`,
+    hasIds === null ? '' : hasIds ? 'with' : 'without',
+    Math.round(medianOfJobs(result, 'jobsPerSecond')).toLocaleString('en'),
+    medianOfJobs(result, 'serverMicros').toFixed(1),
+    medianOfJobs(result, 'clientMicros').toFixed(1),
   ];
 }
 

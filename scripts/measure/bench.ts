@@ -1,6 +1,13 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+
+import { buildCommit } from '@lockstep/test/harness';
 
 import { drawCharts } from '../bench/charts/draw.ts';
+import { jobRatios } from '../bench/jobs/job-ratios.ts';
+import { explainMissingJobPeers, installPeerClients, lockstepForJobs, peersForJobs, workingTree } from '../bench/jobs/job-systems.ts';
+import type { LockstepBuild } from '../bench/jobs/job-systems.ts';
+import { runJobsOn } from '../bench/jobs/run-jobs.ts';
 import { ratios } from '../bench/ratios.ts';
 import { machine } from '../bench/results.ts';
 import type { Report, Result } from '../bench/results.ts';
@@ -10,12 +17,15 @@ import { lockstep, lockstepForBrowsers, setups } from '../bench/systems/lockstep
 import type { Setup } from '../bench/systems/lockstep.ts';
 import { activeMq, explainMissingPeers, rabbitMq, rabbitMqForBrowsers } from '../bench/systems/peers.ts';
 import { compareWithMachine, ResultPrinter } from '../bench/table.ts';
+import { explainSlowSamples, readTrace } from '../bench/trace/slow-samples.ts';
+import { startTrace } from '../bench/trace/start-trace.ts';
+import { flushTrace } from '../bench/trace/trace-file.ts';
 import { measurement } from '../measurements.ts';
 import { list, Option, print, wholeNumber } from '../shared/command-line.ts';
 
 const program = measurement(
   'bench',
-  'Nodes are real processes on a real disk, which sync before every receipt. The load comes from processes of its own, spread over the nodes; "load cores" is what they used. All of it takes a quarter of an hour.',
+  'Nodes are real processes on a real disk, which sync before every receipt. The load comes from processes of its own, spread over the nodes; "load cores" is what they used. All of it takes half an hour.',
 )
   .option('--only <names>', 'only these scenarios, with commas between them', list, [])
   .addOption(
@@ -29,6 +39,7 @@ const program = measurement(
   )
   .option('--runs <n>', 'runs of each scenario, of which the median counts', wholeNumber, 3)
   .option('--seconds <n>', 'length of a run', wholeNumber, 4)
+  .option('--samples <n>', 'runs at a fixed rate are made longer, until they have this many samples together', wholeNumber, 10_000)
   .option('--messages <n>', 'messages of the scenario backlog', wholeNumber, 300_000)
   .option(
     '--stream-messages <n>',
@@ -38,13 +49,15 @@ const program = measurement(
   )
   .option('--connections <n>', 'connections of the scenario idle', wholeNumber, 2000)
   .option('--limit <seconds>', 'a start or a run that takes longer counts as failed', wholeNumber, 300)
-  .option('--peers', "RabbitMQ 4.2 and Debian's ActiveMQ take turns with Lockstep", false)
+  .option('--peers', "RabbitMQ 4.2 and Debian's ActiveMQ take turns with Lockstep; in the scenario jobs, BullMQ and NATS do", false)
+  .option('--base <revision>', 'in the scenario jobs, this revision of Lockstep takes turns too, with its own client')
+  .option('--trace', 'tell where the slowest hundredth of the samples spends its time; this slows the nodes down', false)
   .option('--save <file>', 'write all results to this file')
   .option('--charts <directory>', 'draw the results')
   .option('--from <files>', 'draw results that earlier runs have saved, and measure nothing', list)
   .option('--json', 'print JSON', false);
 const options = program.parse().opts();
-const { only, runs, seconds, messages, streamMessages, connections } = options;
+const { only, runs, seconds, samples, messages, streamMessages, connections } = options;
 
 if (options.from !== undefined) {
   const earlier = options.from.map((file) => JSON.parse(readFileSync(file, 'utf8')) as Report);
@@ -57,6 +70,7 @@ function draw(directory: string, reports: readonly Report[]): void {
 }
 
 const descriptions: ReadonlyMap<string, string> = new Map([
+  ['jobs', "each system's own client: 100 open sends, and a worker that holds and acknowledges 100 jobs of 256 bytes"],
   ['idle', `${connections} connections with a subscription each and no messages`],
   ['backlog', `${messages} messages of 256 bytes that wait for consumers, and are then consumed`],
   [
@@ -71,9 +85,29 @@ if (unknown.length > 0) {
 }
 if (!options.setups.every((name) => name in setups))
   program.error(`error: the set-ups are ${Object.keys(setups).join(', ')}`);
-const missing = options.peers ? explainMissingPeers() : null;
-if (missing !== null) program.error(`error: --peers needs programs that are not installed: ${missing}`);
 const wants = (name: string): boolean => only.length === 0 || only.includes(name);
+/** The scenarios that speak STOMP to every system. */
+const wanted = [...descriptions.keys()].filter((name) => wants(name) && name !== 'jobs');
+if (options.peers) {
+  const missing = (wanted.length > 0 ? explainMissingPeers() : null) ?? (wants('jobs') ? explainMissingJobPeers() : null);
+  if (missing !== null) program.error(`error: --peers needs programs that are not installed: ${missing}`);
+}
+if (options.base !== undefined && !wants('jobs')) program.error('error: --base applies only to the scenario jobs');
+
+async function buildBase(revision: string): Promise<LockstepBuild> {
+  let commit: string;
+  try {
+    const query = ['rev-parse', '--verify', '--quiet', '--end-of-options', `${revision}^{commit}`];
+    commit = execFileSync('git', query, { encoding: 'utf8' }).trim();
+  } catch {
+    return program.error(`error: the repository has no revision ${revision}: fetch its history, or name another one`);
+  }
+  return { product: `Lockstep ${commit.slice(0, 8)}`, program: await buildCommit(commit) };
+}
+
+const builds = options.base === undefined ? [workingTree] : [await buildBase(options.base), workingTree];
+const peerClients = options.peers && wants('jobs') ? installPeerClients() : null;
+const trace = options.trace ? await startTrace() : null;
 
 const results: Result[] = [];
 const report: Report = { date: new Date().toISOString(), machine: machine(), runs, seconds, results };
@@ -90,10 +124,13 @@ const onResult = (result: Result): void => {
   if (options.save !== undefined) writeFileSync(options.save, `${JSON.stringify(report)}\n`);
   printer.add(result);
 };
-const run = { runs, seconds, messages, streamMessages, connections, limitSeconds: options.limit, wants, onResult };
+const run = { runs, seconds, samples, messages, streamMessages, connections, limitSeconds: options.limit, wants, onResult };
 const isForBrowsers = (name: string): boolean => browsers.some((scenario) => scenario.name === name);
-const wanted = [...descriptions.keys()].filter(wants);
 const sizes = options.nodes === 'both' ? [1, 3] : [Number(options.nodes)];
+for (const nodes of wants('jobs') ? sizes : []) {
+  const peers = peerClients === null ? [] : peersForJobs(nodes, peerClients);
+  await runJobsOn([...builds.flatMap((build) => lockstepForJobs(build, nodes)), ...peers], run);
+}
 for (const nodes of wanted.every(isForBrowsers) ? [] : sizes) {
   const peers = !options.peers ? [] : nodes === 1 ? [rabbitMq(1), activeMq] : [rabbitMq(nodes)];
   const setups = nodes === 1 ? [lockstep(1)] : options.setups.map((setup) => lockstep(nodes, setup as Setup));
@@ -102,7 +139,12 @@ for (const nodes of wanted.every(isForBrowsers) ? [] : sizes) {
 if (sizes.includes(1) && wanted.some(isForBrowsers))
   await runBrowsersOn([lockstepForBrowsers, ...(options.peers ? [rabbitMqForBrowsers] : [])], run);
 if (options.json) print(JSON.stringify(report));
-else for (const line of ['', ...compareWithMachine(report), ...ratios(report)]) print(line);
+else for (const line of ['', ...compareWithMachine(report), ...ratios(report), ...jobRatios(results)]) print(line);
+if (trace !== null) {
+  flushTrace();
+  process.stderr.write(`${explainSlowSamples(readTrace(trace)).join('\n')}\n`);
+  process.on('exit', () => rmSync(trace, { recursive: true }));
+}
 if (options.charts !== undefined) draw(options.charts, [report]);
 // A run that has exceeded its limit may have left timers and connections.
 process.stdout.write('', () => process.exit());

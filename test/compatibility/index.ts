@@ -6,7 +6,7 @@ export { observeAll } from './run.ts';
 export type { Certificate, RestartableServer, RunningServer, Server } from './server.ts';
 export { spawnActiveMq, spawnActiveMqBrokers } from './servers/activemq-process.ts';
 export { startActiveMq } from './servers/activemq.ts';
-export { killChild, stopChild, untilConnects } from './servers/foreign.ts';
+export { killChild, spawnServer, stopChild, untilConnects } from './servers/foreign.ts';
 export { startLockstep } from './servers/lockstep.ts';
 export { rabbitMqEnvironment, rabbitMqProgram, spawnPortMapper, spawnRabbitMq } from './servers/rabbitmq-process.ts';
 export { startRabbitMq } from './servers/rabbitmq.ts';

@@ -91,7 +91,7 @@ export class Consumers implements Role {
         continue;
       }
       this.#received++;
-      this.#latencies.record(now, stampOf(frame.body));
+      this.#latencies.record('delivery', now, stampOf(frame.body));
       if (this.#plan.acknowledges) acks += `ACK\nid:${frame.header('ack')}\n\n\0`;
       if (this.#received === this.#plan.messages) this.#host.end();
     }

@@ -1,6 +1,7 @@
 import { build, encodeIntoCompressedBase64 } from 'hdr-histogram-js';
 
 import type { Span } from '../plan.ts';
+import { noteEvent } from '../trace/trace-file.ts';
 
 /** Longer latencies, as in a deep queue, count as this. */
 const latencyMaxMicros = 120_000_000;
@@ -19,9 +20,10 @@ export class Latencies {
     this.#span = span;
   }
 
-  record(now: number, sentAtMicros: number): void {
+  record(kind: 'receipt' | 'delivery', now: number, sentAtMicros: number): void {
     if (now < this.#span.measureFromMs || now >= this.#span.measureToMs) return;
     this.count++;
+    noteEvent(kind, sentAtMicros / 1000, now);
     this.#histogram.recordValue(Math.min(latencyMaxMicros, Math.max(1, Math.round(now * 1000 - sentAtMicros))));
   }
 

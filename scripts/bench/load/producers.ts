@@ -55,7 +55,7 @@ export class Producers implements Role {
   }
 
   receipt(now: number, sentAtMicros: number): void {
-    this.#latencies?.record(now, sentAtMicros);
+    this.#latencies?.record('receipt', now, sentAtMicros);
     if (++this.#receipts === this.plan.messages) this.#host.end();
   }
 

@@ -1,6 +1,8 @@
 import { Authority, clientLogin, freePorts, ProcessCluster } from '@lockstep/test/harness';
+import type { Launch } from '@lockstep/test/harness';
 
 import { lockstepDialect } from '../scenario.ts';
+import { traceOptions } from '../trace/start-trace.ts';
 import type { SystemPlan } from './system.ts';
 
 /** Defaults, except limits that some scenarios exceed on one connection, and the election timeout, which a busy machine must not reach. */
@@ -13,13 +15,17 @@ cluster: { electionMs: 10s }
 export const setups = { plain: false, 'node-tls': 'nodes', secured: true } as const;
 export type Setup = keyof typeof setups;
 
-export function lockstep(nodes: number, setup: Setup = 'plain'): SystemPlan {
+function traced(launch: Launch): Launch {
+  return { ...launch, nodeOptions: traceOptions() };
+}
+
+export function lockstep(nodes: number, setup: Setup = 'plain', launch: Launch = {}): SystemPlan {
   const name = `Lockstep, ${nodes === 1 ? 'one node' : `${nodes} nodes`}${setup === 'plain' ? '' : `, ${setup}`}`;
   return {
     name,
     nodes,
     start: async () => {
-      const cluster = await ProcessCluster.start({ nodes, config, secured: setups[setup] });
+      const cluster = await ProcessCluster.start({ nodes, config, secured: setups[setup], launch: traced(launch) });
       await cluster.settled();
       const { ca } = cluster;
       const login = ca === undefined ? '' : `login:${clientLogin.login}\npasscode:${clientLogin.passcode}\n`;
@@ -45,7 +51,7 @@ export const lockstepForBrowsers: SystemPlan = {
   name: browsersName,
   nodes: 1,
   start: async () => {
-    const cluster = await ProcessCluster.prepare({ nodes: 1 });
+    const cluster = await ProcessCluster.prepare({ nodes: 1, launch: traced({}) });
     const [node, authority] = [cluster.nodes[0]!, await Authority.create('authority')];
     const { cert, key } = await authority.certify(cluster.directory, 'bench');
     const [tlsPort = 0] = await freePorts(1);

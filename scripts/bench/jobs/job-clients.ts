@@ -1,0 +1,124 @@
+/** A work queue with each system's own client, as an application would write it. */
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+
+/** Sends that are open at a time, and jobs that the worker holds. */
+export const openJobs = 100;
+const body = 'x'.repeat(256);
+
+export type JobClient =
+  /** `library`: the URL of the client's module. */
+  | { readonly kind: 'lockstep'; readonly library: string; readonly hasIds: boolean }
+  /** `folder`: where the client is installed. */
+  | { readonly kind: 'bullmq' | 'nats'; readonly folder: string };
+
+export interface JobQueue {
+  readonly client: JobClient;
+  /** The producer is at the first, and the worker at the last. */
+  readonly ports: readonly number[];
+  readonly name: string;
+}
+
+/** Sends a job, and resolves when the server has confirmed it. */
+type SendJob = () => Promise<unknown>;
+
+/** Starts the worker. `onDone` is called when the server has confirmed the end of a job. */
+export async function openJobQueue(queue: JobQueue, onDone: () => void): Promise<SendJob> {
+  const { client } = queue;
+  if (client.kind === 'lockstep') return openLockstep(queue, client, onDone);
+  const load = createRequire(join(client.folder, 'package.json'));
+  return (client.kind === 'bullmq' ? openBullMq : openNats)(queue, load, onDone);
+}
+
+// The clients are found at run time, so these types name what the load uses of them.
+
+interface LockstepJob {
+  text(): string;
+  ack(): Promise<void>;
+}
+
+interface LockstepClient {
+  send(destination: string, body: string, options?: { duplicateId: null }): Promise<void>;
+  subscribe(destination: string, options: { prefetch: number }): Promise<AsyncIterable<LockstepJob>>;
+  /** From version 0.5.0 on. */
+  work?(destination: string, handler: (job: LockstepJob) => void, options: { concurrency: number }): Promise<unknown>;
+}
+
+async function openLockstep(
+  { ports, name }: JobQueue,
+  { library, hasIds }: Extract<JobClient, { kind: 'lockstep' }>,
+  onDone: () => void,
+): Promise<SendJob> {
+  const { connect } = (await import(library)) as { connect: (uri: string) => Promise<LockstepClient> };
+  const producer = await connect(`tcp://127.0.0.1:${ports[0]}`);
+  const worker = await connect(`tcp://127.0.0.1:${ports.at(-1)}`);
+  const destination = `/queue/${name}`;
+  const handle = (job: LockstepJob): void => {
+    job.text();
+    void job.ack().then(onDone);
+  };
+  if (worker.work === undefined) void forEach(await worker.subscribe(destination, { prefetch: openJobs }), handle);
+  else await worker.work(destination, handle, { concurrency: openJobs });
+  const options = hasIds ? undefined : { duplicateId: null };
+  return () => producer.send(destination, body, options);
+}
+
+interface BullMq {
+  readonly Queue: new (name: string, options: object) => { add(name: string, data: string): Promise<unknown> };
+  readonly Worker: new (
+    name: string,
+    handler: () => Promise<void>,
+    options: object,
+  ) => { on(event: 'completed', listener: () => void): void; waitUntilReady(): Promise<unknown> };
+}
+
+async function openBullMq({ ports, name }: JobQueue, load: NodeJS.Require, onDone: () => void): Promise<SendJob> {
+  const { Queue, Worker } = load('bullmq') as BullMq;
+  const connection = { host: '127.0.0.1', port: ports[0] };
+  const options = { connection, concurrency: openJobs, removeOnComplete: { count: 0 } };
+  const worker = new Worker(name, async () => {}, options);
+  worker.on('completed', onDone);
+  await worker.waitUntilReady();
+  const queue = new Queue(name, { connection });
+  return () => queue.add('job', body);
+}
+
+interface NatsJob {
+  string(): string;
+  ackAck(): Promise<boolean>;
+}
+
+interface JetStream {
+  readonly jetstreamManager: (connection: unknown) => Promise<{
+    readonly streams: { add(settings: object): Promise<unknown> };
+    readonly consumers: { add(stream: string, settings: object): Promise<unknown> };
+  }>;
+  readonly jetstream: (connection: unknown) => {
+    publish(subject: string, body: string, options: { msgID: string }): Promise<unknown>;
+    readonly consumers: {
+      get(stream: string, name: string): Promise<{ consume(options: object): Promise<AsyncIterable<NatsJob>> }>;
+    };
+  };
+}
+
+async function openNats({ ports, name }: JobQueue, load: NodeJS.Require, onDone: () => void): Promise<SendJob> {
+  const { connect } = load('@nats-io/transport-node') as { connect: (options: object) => Promise<unknown> };
+  const { jetstream, jetstreamManager } = load('@nats-io/jetstream') as JetStream;
+  const producer = await connect({ servers: `127.0.0.1:${ports[0]}` });
+  const worker = await connect({ servers: `127.0.0.1:${ports.at(-1)}` });
+  const { streams, consumers } = await jetstreamManager(producer);
+  await streams.add({ name, subjects: [name], retention: 'workqueue', storage: 'file', num_replicas: ports.length });
+  await consumers.add(name, { durable_name: name, ack_policy: 'explicit' });
+  const consumer = await jetstream(worker).consumers.get(name, name);
+  void forEach(await consumer.consume({ max_messages: openJobs }), (job) => {
+    job.string();
+    void job.ackAck().then(onDone);
+  });
+  const stream = jetstream(producer);
+  let lastId = 0;
+  return () => stream.publish(name, body, { msgID: String(++lastId) });
+}
+
+async function forEach<Job>(jobs: AsyncIterable<Job>, handle: (job: Job) => void): Promise<void> {
+  for await (const job of jobs) handle(job);
+}

@@ -1,0 +1,121 @@
+/** The servers of the scenario `jobs`. */
+import { execFileSync, spawnSync } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+
+import { killChild, spawnServer } from '@lockstep/test/compatibility';
+import { freePorts, program, until } from '@lockstep/test/harness';
+
+import { lockstep } from '../systems/lockstep.ts';
+import type { Measured } from '../processes.ts';
+import type { JobClient } from './job-clients.ts';
+
+/** The peers' clients are no dependencies of this repository: the first run installs them. */
+const peerClients = {
+  bullmq: '6.9.0',
+  ioredis: '6.2.0',
+  '@nats-io/transport-node': '3.4.0',
+  '@nats-io/jetstream': '3.4.0',
+};
+
+export interface JobServer extends Measured {
+  readonly stop: () => Promise<void>;
+}
+
+export interface JobSystem {
+  /** Without the number of nodes. */
+  readonly product: string;
+  readonly nodes: number;
+  readonly client: JobClient;
+  readonly start: () => Promise<JobServer>;
+}
+
+/** A build of Lockstep, with its own client. */
+export interface LockstepBuild {
+  readonly product: string;
+  /** Its `lockstep.js`. */
+  readonly program: string;
+}
+
+export const workingTree: LockstepBuild = { product: 'Lockstep', program };
+
+/** With and without `duplicate-id`. Each has its own nodes, because remembered ids also cost time in snapshots. */
+export function lockstepForJobs({ product, program: build }: LockstepBuild, nodes: number): readonly JobSystem[] {
+  const library = new URL('../../client/build/src/index.js', pathToFileURL(build)).href;
+  const { start } = lockstep(nodes, 'plain', { build });
+  return [true, false].map((hasIds) => ({ product, nodes, client: { kind: 'lockstep', library, hasIds }, start }));
+}
+
+/** Says how to install the peers' servers; null if they are installed. */
+export function explainMissingJobPeers(): string | null {
+  const missing = ['redis-server', 'nats-server'].filter((name) => spawnSync(name, ['--version']).status !== 0);
+  return missing.length === 0 ? null : `run \`apt-get install --no-install-recommends ${missing.join(' ')}\``;
+}
+
+/** Returns the folder with the peers' clients. */
+export function installPeerClients(): string {
+  const usual = fileURLToPath(new URL('../../../../node_modules/.cache/lockstep-bench-clients', import.meta.url));
+  const folder = process.env['BENCH_CLIENTS'] ?? usual;
+  if (Object.keys(peerClients).every((name) => existsSync(join(folder, 'node_modules', name)))) return folder;
+  mkdirSync(folder, { recursive: true });
+  writeFileSync(join(folder, 'package.json'), JSON.stringify({ private: true, dependencies: peerClients }));
+  execFileSync('npm', ['install', '--ignore-scripts', '--no-audit', '--no-fund'], { cwd: folder, stdio: ['ignore', 2, 2] });
+  return folder;
+}
+
+/** BullMQ has no replication, so it runs only beside one node. */
+export function peersForJobs(nodes: number, folder: string): readonly JobSystem[] {
+  const nats: JobSystem = { product: 'NATS', nodes, client: { kind: 'nats', folder }, start: () => startNats(nodes) };
+  return nodes > 1 ? [nats] : [{ product: 'BullMQ', nodes, client: { kind: 'bullmq', folder }, start: startRedis }, nats];
+}
+
+/** It syncs before it confirms. */
+async function startRedis(): Promise<JobServer> {
+  const settings = ['--bind', '127.0.0.1', '--appendonly', 'yes', '--appendfsync', 'always', '--save', ''];
+  return startServers('redis-server', await freePorts(1), /Ready to accept connections/, (port, directory) => [
+    ...settings,
+    ...['--port', String(port), '--dir', directory],
+  ]);
+}
+
+async function startNats(nodes: number): Promise<JobServer> {
+  const [ports, routePorts] = [await freePorts(nodes), await freePorts(nodes)];
+  const routes = routePorts.map((port) => `nats://127.0.0.1:${port}`);
+  const ready = nodes === 1 ? /Server is ready/ : /metadata leader/;
+  return startServers('nats-server', ports, ready, (port, directory, i) => [
+    ...['--addr', '127.0.0.1', '--port', String(port), '--jetstream', '--store_dir', directory, '--name', `n${i}`],
+    ...(nodes === 1 ? [] : ['--cluster_name', 'bench', '--cluster', routes[i]!, '--routes', routes.join(',')]),
+  ]);
+}
+
+/** Starts a process for each port, and resolves when the output of all has matched `ready`. */
+async function startServers(
+  command: string,
+  ports: readonly number[],
+  ready: RegExp,
+  argumentsOf: (port: number, directory: string, index: number) => readonly string[],
+): Promise<JobServer> {
+  const root = await mkdtemp(join(tmpdir(), `bench-${command}-`));
+  const directories = ports.map((port) => join(root, String(port)));
+  const children: ChildProcess[] = [];
+  const stop = async (): Promise<void> => {
+    await Promise.all(children.map(killChild));
+    await rm(root, { recursive: true, force: true });
+  };
+  try {
+    for (const [i, directory] of directories.entries()) {
+      await mkdir(directory);
+      children.push(await spawnServer(command, argumentsOf(ports[i]!, directory, i), {}, directory));
+    }
+    for (const directory of directories)
+      await until(`${command} to start`, async () => ready.test(await readFile(join(directory, 'output'), 'utf8')));
+  } catch (error) {
+    await stop();
+    throw error;
+  }
+  return { nodes: ports.map((stompPort, i) => ({ stompPort, process: children[i]! })), stop };
+}

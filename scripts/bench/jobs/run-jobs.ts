@@ -1,0 +1,51 @@
+import { once } from 'node:events';
+
+import type { JobFigures, JobsResult } from '../results.ts';
+import { forkLoad } from '../run-load.ts';
+import { attempt, untilCalm } from '../run.ts';
+import type { RunOptions } from '../run.ts';
+import type { JobServer, JobSystem } from './job-systems.ts';
+import type { JobRun } from './jobs-worker.ts';
+
+/** Each run has a new client, whose code must be compiled. The first one also warms up the server. */
+const warmUpSeconds = { first: 4, later: 2 };
+
+/** Runs the scenario `jobs` on systems that run at the same time and take turns. A failed one leaves the round. */
+export async function runJobsOn(systems: readonly JobSystem[], options: RunOptions): Promise<void> {
+  const started = new Map<JobSystem, JobServer>();
+  try {
+    for (const system of systems)
+      for (const server of await attempt(`${system.product}, start`, options, system.start)) started.set(system, server);
+    const figures = new Map([...started.keys()].map((system) => [system, [] as JobFigures[]]));
+    for (let i = 0; i < options.runs; i++) {
+      for (const [system, runs] of figures) {
+        if (runs.length < i) continue;
+        await untilCalm([...started.values()]);
+        const measuring = async (): Promise<JobFigures> => runOnce(system, started.get(system)!, i, options.seconds);
+        runs.push(...(await attempt(`${system.product}, jobs`, options, measuring)));
+      }
+    }
+    for (const [system, runs] of figures) if (runs.length > 0) options.onResult(toResult(system, runs));
+  } finally {
+    await Promise.all([...started.values()].map(async ({ stop }) => stop()));
+  }
+}
+
+function toResult({ product, nodes, client }: JobSystem, runs: readonly JobFigures[]): JobsResult {
+  const hasIds = client.kind === 'lockstep' ? client.hasIds : null;
+  return { kind: 'jobs', system: product, nodes, hasIds, runs };
+}
+
+async function runOnce({ client }: JobSystem, { nodes }: JobServer, index: number, seconds: number): Promise<JobFigures> {
+  // The runs begin at different nodes, so that no system has its clients only at the master or only at slaves.
+  const ports = nodes.map((_, i) => nodes[(i + index) % nodes.length]!.stompPort);
+  const pids = nodes.map(({ process: server }) => server!.pid!);
+  const warmUp = index === 0 ? warmUpSeconds.first : warmUpSeconds.later;
+  const run: JobRun = { client, ports, pids, name: `jobs${index}`, warmUpSeconds: warmUp, seconds };
+  const child = forkLoad(new URL('jobs-worker.js', import.meta.url));
+  const answers: JobFigures[] = [];
+  child.on('message', (figures: JobFigures) => answers.push(figures)).send(run);
+  await once(child, 'close');
+  if (answers[0] === undefined) throw new Error('the load process has failed');
+  return answers[0];
+}
