@@ -11,6 +11,7 @@ export { Network } from '../federation/network.ts';
 export type { BrokerPlan } from '../federation/network.ts';
 export { patience, until, WaitTimeoutError } from './until.ts';
 export { ControlClients } from './control-clients.ts';
+export { program } from './program-runs.ts';
 export type { Launch } from './program-runs.ts';
 export { patientSettings } from './patient-settings.ts';
 export { buildCommit, buildReleased, newestRelease, testedReleases } from './released-build.ts';
