@@ -17,6 +17,8 @@ export interface PendingBrokerRequest {
   receipts: string[] | null;
   /** The first of `receipts` is that of its own frame. */
   readonly hasReceipt: boolean;
+  /** Its part of `PendingBrokerRequests.count`. */
+  readonly weight: number;
 }
 
 /** Answered requests are removed in batches of at least this size. */
@@ -37,6 +39,7 @@ export class PendingBrokerRequests {
   #count = 0;
   #bytes = 0;
 
+  /** A request for several frames counts once for each of their receipts, so that a limit of this number bounds those. */
   get count(): number {
     return this.#count;
   }
@@ -67,7 +70,16 @@ export class PendingBrokerRequests {
     const waitReason = receipt === undefined ? null : this.waitReason;
     this.#bytes += bytes;
     this.#count++;
-    this.#requests.push({ command, destination, bytes, canWait, waitReason, receipts, hasReceipt: receipts !== null });
+    this.#requests.push({ command, destination, bytes, canWait, waitReason, receipts, hasReceipt: receipts !== null, weight: 1 });
+    return this.#dropped + this.#requests.length;
+  }
+
+  /** Like `add`, for frames that settle messages together. The broker refuses no such request. */
+  addSettlements(command: string, destination: string, receipts: string[]): number {
+    const hasReceipt = receipts.length > 0;
+    const weight = Math.max(1, receipts.length);
+    this.#count += weight;
+    this.#requests.push({ command, destination, bytes: 0, canWait: !hasReceipt, waitReason: null, receipts: hasReceipt ? receipts : null, hasReceipt, weight });
     return this.#dropped + this.#requests.length;
   }
 
@@ -78,7 +90,7 @@ export class PendingBrokerRequests {
     if (request === undefined) return undefined;
     this.#requests[index] = undefined;
     this.#bytes -= request.bytes;
-    this.#count--;
+    this.#count -= request.weight;
     assert(this.#count > 0 || this.#bytes === 0, 'only unanswered requests count towards the bytes in flight');
     this.#dropAnswered();
     return request;

@@ -12,11 +12,18 @@ import type { SettlementAction } from './transaction.ts';
 const ACK: SettlementAction = { outcome: 'ack' };
 const AUTO_ACK: SettlementAction = { outcome: 'auto-ack' };
 
+/** Consecutive frames that do the same to messages of one subscription. */
+interface SettlementRun {
+  readonly subscription: Subscription;
+  readonly tags: number[];
+  readonly receipts: string[];
+}
+
 /** Handles ACK and NACK, and settles messages with `ack:auto` (STOMP 1.2, ACK, NACK, SUBSCRIBE ack Header). */
 export class SettleHandler {
   readonly #context: SessionContext;
-  /** The subscription of the latest ACKs, while they have not been submitted. */
-  #acknowledging: Subscription | null = null;
+  /** The latest ACKs, while they have not been submitted. */
+  #run: SettlementRun | null = null;
 
   constructor(context: SessionContext) {
     this.#context = context;
@@ -77,24 +84,25 @@ export class SettleHandler {
       transaction.addSettled(action, settled);
       return this.#context.writeReceipt(frame);
     }
+    if (action !== ACK || subscription !== this.#run?.subscription) this.submitAcks();
+    const run = this.#run ?? { subscription, tags: [], receipts: [] };
+    for (const { tag } of settled) run.tags.push(tag);
     const receipt = frame.header('receipt');
-    const isJoined = action === ACK && receipt === undefined;
-    if (!isJoined || subscription !== this.#acknowledging) this.submitAcks();
-    for (const { tag } of settled) subscription.unsubmittedTags.push(tag);
-    if (isJoined) this.#acknowledging = subscription;
-    else this.#submitUnsubmitted(command, subscription, action, receipt);
+    if (receipt !== undefined) run.receipts.push(receipt);
+    if (action === ACK) this.#run = run;
+    else this.#submit(command, action, run);
     return null;
   }
 
   /**
-   * Submits consecutive ACKs as one request. Must be called before any other request of the session, and when no more
-   * frames follow. A request for each ACK would cost about 5 % more processor time per message.
+   * Submits consecutive ACKs as one request, whose answer brings all their receipts. Must be called before any other
+   * request of the session, and when no more frames follow.
    */
   submitAcks(): void {
-    const subscription = this.#acknowledging;
-    if (subscription === null) return;
-    this.#acknowledging = null;
-    this.#submitUnsubmitted('ACK', subscription, ACK);
+    const run = this.#run;
+    if (run === null) return;
+    this.#run = null;
+    this.#submit('ACK', ACK, run);
   }
 
   /** The operating system has accepted these messages with `ack:auto`, so they leave their queues. */
@@ -110,25 +118,13 @@ export class SettleHandler {
     }
     if (bySubscription === null) return;
     for (const [subscription, tags] of bySubscription)
-      this.#submit('SUBSCRIBE', subscription, AUTO_ACK, tags, undefined);
+      this.#submit('SUBSCRIBE', AUTO_ACK, { subscription, tags, receipts: [] });
   }
 
-  #submitUnsubmitted(command: string, subscription: Subscription, action: SettlementAction, receipt?: string): void {
-    const tags = subscription.unsubmittedTags;
-    subscription.unsubmittedTags = [];
-    this.#submit(command, subscription, action, tags, receipt);
-  }
-
-  #submit(
-    command: string,
-    subscription: Subscription,
-    action: SettlementAction,
-    tags: readonly number[],
-    receipt: string | undefined,
-  ): void {
+  #submit(command: string, action: SettlementAction, { subscription, tags, receipts }: SettlementRun): void {
     const settlement = { subscription: subscription.number, ...action, tags };
-    const canWait = receipt === undefined;
-    const token = this.#context.unanswered.add(command, subscription.destination, receipt, 0, canWait);
+    const token = this.#context.unanswered.addSettlements(command, subscription.destination, receipts);
+    const canWait = receipts.length === 0;
     this.#context.broker.submit({ type: 'settle', session: this.#context.id, token, settlement, canWait });
   }
 }

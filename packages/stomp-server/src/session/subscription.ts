@@ -59,7 +59,7 @@ export class Subscription {
   readonly source: MessageSource;
   /** The declared exchanges under whose names the client has subscribed, as they were then; null: none. */
   exchanges: readonly ExchangeDestination[] | null = null;
-  /** The tags of acknowledged messages for the next settlement, or with `ack:auto` those of the writer's messages. */
+  /** With `ack:auto`: the tags of the messages in the writer. */
   unsubmittedTags: number[] = [];
   /** Messages with `ack:auto` that have been written, and may still be sent. */
   unsentMessages = 0;
