@@ -51,8 +51,8 @@ export async function start(
   node.onFailure((error) => shutdown.fail(error));
   node.onRoleChange((role, master) => log.info('role', { role, master }));
   reloadSignal.begin(() => void reloader.reload().then((outcome) => logs.audit.record(reloadEvent(outcome))));
-  log.always('ready', readyFields(node, admin));
   if (admin !== null) await adminServer?.read();
+  if (!shutdown.isStopping) log.always('ready', readyFields(node, admin));
 }
 
 function reloadEvent(outcome: ReloadOutcome): AuditEvent {

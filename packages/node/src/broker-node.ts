@@ -405,6 +405,7 @@ export class BrokerNode implements RunningNode {
         const applied = this.#runner.apply(commands, records);
         this.appliedSettings.update();
         this.#services?.work.notifyProgress();
+        if (this.#broker.replica.removingHosts.length > 0) this.#services?.hostRemovals.continue();
         return applied;
       },
       snapshot: () => this.#broker.replica.snapshot(),
@@ -426,6 +427,7 @@ export class BrokerNode implements RunningNode {
     this.#leadership = leadership;
     this.#siteRole.leadershipChanged(leadership);
     this.#services?.work.notifyProgress();
+    this.#services?.hostRemovals.continue();
     this.#services?.handover.update();
     this.#updateListeners();
     this.#reportRole();

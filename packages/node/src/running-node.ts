@@ -101,7 +101,7 @@ export interface OperatorServices {
   /** What a change of the settings would do. */
   readonly effects: Pick<EffectService, 'find'>;
   /** Deletes the contents of removed virtual hosts. */
-  readonly hostRemovals: Omit<HostRemovals, 'close'>;
+  readonly hostRemovals: Omit<HostRemovals, 'close' | 'continue'>;
   /** Sends messages. */
   readonly publisher: Pick<OperatorPublisher, 'publish'>;
   /** Active alarms of all nodes. */

@@ -239,12 +239,12 @@ export class EdgeSessions {
   #send(session: EdgeSession, request: SendRequest, effects: BrokerEffect[]): void {
     const { token, destination, message, canWait = false } = request;
     if (this.#parts.advisories.isEnabled) this.#parts.advisories.noteSend(session.id, destination);
-    const kind = this.#limits.kindOf(destination);
+    const { kind, isHosted } = this.#limits.describe(destination);
     const refusal =
       this.#limits.refusalOf(destination, message) ??
       (kind === 'composite' ? this.#limits.refusalOfAll(destination, [{ destination, message }]) : null) ??
       this.#refusalInAdvance(session, destination) ??
-      this.#limits.refusalOfHost(destination, message);
+      (isHosted ? this.#limits.refusalOfHost(destination, message) : null);
     if (refusal !== null) {
       this.#refuse(session, token, refusal, effects);
     } else if (kind === 'composite' || (kind === 'topic' && this.#mustFollowThroughLog(session, request))) {

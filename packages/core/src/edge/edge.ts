@@ -187,6 +187,7 @@ export class Edge {
 
   /** The policies have changed. Another turn must follow. */
   handlePolicyChange(): void {
+    this.#parts.sequence.handlePolicyChange();
     this.#parts.readers.checkAll();
   }
 

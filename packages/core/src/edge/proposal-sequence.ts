@@ -76,13 +76,18 @@ interface CommitProposal {
 
 export type Proposal = CommandProposal | SettleProposal | CommitProposal;
 
+/** What the messages for a destination need of its name and policy. */
+interface SendTerms {
+  readonly destination: string;
+  readonly name: Uint8Array;
+  readonly timeToLiveMs: number;
+}
+
 /** Consecutive messages of a session in one turn, with the same destination. They share a timestamp. */
 interface MessageRun {
   readonly session: EdgeSession;
-  readonly destination: string;
-  readonly name: Uint8Array;
+  readonly terms: SendTerms;
   readonly timestampMs: number;
-  readonly timeToLiveMs: number;
   length: number;
 }
 
@@ -103,6 +108,8 @@ export class ProposalSequence {
   #epoch = 0;
   #lastNumber = 0;
   #messageBytes = 0;
+  /** Those of the last message. Producers usually repeat their destination. */
+  #terms: SendTerms | null = null;
   #run: MessageRun | null = null;
   /** True if a client has begun to wait for `accepted` in this turn. */
   #asksAccepted = false;
@@ -195,6 +202,11 @@ export class ProposalSequence {
       const proposal = this.#inFlight.at(i)!;
       if (proposal.type === 'command') proposal.session?.answerAccepted(number, effects);
     }
+  }
+
+  /** See `Edge.handlePolicyChange`. */
+  handlePolicyChange(): void {
+    this.#terms = null;
   }
 
   endTurn(): void {
@@ -314,12 +326,14 @@ export class ProposalSequence {
   }
 
   #runOf(session: EdgeSession, destination: string): MessageRun {
+    if (this.#terms?.destination !== destination) {
+      const name = this.#context.names.bytesOf(destination);
+      this.#terms = { destination, name, timeToLiveMs: this.#timeToLiveOf(destination) };
+    }
+    const terms = this.#terms;
     const run = this.#run;
-    if (run?.session === session && run.destination === destination && ++run.length <= runLengthMax) return run;
-    const name = this.#context.names.bytesOf(destination);
-    const timestampMs = this.#context.options.wallMs();
-    const timeToLiveMs = this.#timeToLiveOf(destination);
-    return (this.#run = { session, destination, name, timestampMs, timeToLiveMs, length: 1 });
+    if (run?.session === session && run.terms === terms && ++run.length <= runLengthMax) return run;
+    return (this.#run = { session, terms, timestampMs: this.#context.options.wallMs(), length: 1 });
   }
 
   /** Encodes a message with the next number. */
@@ -329,7 +343,8 @@ export class ProposalSequence {
     destination: string,
     message: NewMessage,
   ): CommandProposal {
-    const { name, timestampMs, timeToLiveMs } = this.#runOf(session, destination);
+    const { terms, timestampMs } = this.#runOf(session, destination);
+    const { name, timeToLiveMs } = terms;
     const attributes = withTimestamp(message.attributes, timestampMs, timeToLiveMs);
     const { headerBlock, body } = message;
     const size = headerBlock.length + body.length;

@@ -20,30 +20,36 @@ import type { Sent } from './send-routing.ts';
 /** Reserve for data that the master adds to a command: the queues of a topic, the next run of a job. */
 const addedBytesMax = 64 * 1024;
 
-type SendKind = 'queue' | 'topic' | 'composite' | 'invalid';
+/** What follows from the name of a message's destination. */
+interface SendTarget {
+  readonly destination: string;
+  readonly kind: 'queue' | 'topic' | 'composite' | 'invalid';
+  /** It is in a virtual host other than the default one. */
+  readonly isHosted: boolean;
+}
 
 /** Checks the destinations and sizes of messages that clients send. */
 export class RequestLimits {
   readonly #context: EdgeContext;
-  /** The last result of `kindOf`. Consecutive messages mostly have the same destination. */
-  #last: { readonly destination: string; readonly kind: SendKind } = { destination: '', kind: 'invalid' };
+  /** The last result of `describe`. Consecutive messages mostly have the same destination. */
+  #last: SendTarget = { destination: '', kind: 'invalid', isHosted: false };
 
   constructor(context: EdgeContext) {
     this.#context = context;
   }
 
-  kindOf(destination: string): SendKind {
+  describe(destination: string): SendTarget {
     if (destination !== this.#last.destination) {
       const kind = isComposite(destination) ? 'composite' : isTopic(destination) ? 'topic' : 'queue';
-      this.#last = { destination, kind: isSendable(destination) ? kind : 'invalid' };
+      this.#last = { destination, kind: isSendable(destination) ? kind : 'invalid', isHosted: hasHostMark(destination) };
     }
-    return this.#last.kind;
+    return this.#last;
   }
 
   /** Null: the message is acceptable. */
   refusalOf(destination: string, message: NewMessage): Refusal | null {
     const { headerBlock, body } = message;
-    if (this.kindOf(destination) === 'invalid') return badDestination(destination);
+    if (this.describe(destination).kind === 'invalid') return badDestination(destination);
     const bytes = headerBlock.length + body.length;
     const { messageBytesMax, commandBytesMax } = this.#context.options;
     if (bytes > messageBytesMax) return tooLarge(destination, bytes, messageBytesMax);
@@ -54,7 +60,7 @@ export class RequestLimits {
   /** A master of version 0.4.0 leaves `maxBytes` of virtual hosts to the nodes. Later ones check it themselves. */
   refusalOfHost(destination: string, { headerBlock, body, attributes }: NewMessage): Refusal | null {
     const { state, options } = this.#context;
-    if (hasFeature(options, 'hostAdmission') || !hasHostMark(destination)) return null;
+    if (!this.describe(destination).isHosted || hasFeature(options, 'hostAdmission')) return null;
     const [host, size] = [hostOf(destination), headerBlock.length + body.length];
     if (state.costs.ofHost(host).bytes + size <= options.hostBytesMax(host)) return null;
     const grows = (part: string): boolean =>

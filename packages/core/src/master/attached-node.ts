@@ -131,7 +131,7 @@ class FastProducer {
   /** Returns how long a proposal with messages of these sessions may wait for the next one. */
   waitMsOf(sessions: readonly SessionKey[], applied: number): number {
     this.#lastSession = sessions.at(-1)!;
-    if (sessions.some((session) => session !== this.#session)) return 0;
+    if (this.#lastSession !== this.#session || sessions.some((session) => session !== this.#session)) return 0;
     if (this.#position > applied) this.#waitsLeft = 2;
     else if (this.#waitsLeft === 0) return 0;
     else this.#waitsLeft--;

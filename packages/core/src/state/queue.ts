@@ -1,5 +1,6 @@
 import {
   assert,
+  hasHostMark,
   hostOf,
   isJobQueue,
   isTemporaryQueue,
@@ -67,6 +68,8 @@ export class Queue {
   /** What each of its messages needs in the log besides its size. */
   readonly overheadBytes: number;
   readonly #costs: CostAccount;
+  /** It is in a virtual host other than the default one. */
+  readonly isHosted: boolean;
   readonly #hostCost: Cost;
   #isStream = false;
   #bytes = 0;
@@ -76,6 +79,7 @@ export class Queue {
 
   constructor(name: string, epochs: QueueEpochs, time: TrafficTime, costs: CostAccount) {
     this.#costs = costs;
+    this.isHosted = hasHostMark(name);
     this.#hostCost = costs.ofHost(hostOf(name));
     this.overheadBytes = overheadBytesOf(name);
     this.name = name;

@@ -19,7 +19,7 @@ export interface HostRemovalPorts {
   readonly level: () => number;
   /** Whether the settings in force at this node have the virtual host. */
   readonly hasHost: (host: string) => boolean;
-  readonly work: Pick<QueueWork, 'proposeAndWait' | 'onProgress'>;
+  readonly work: Pick<QueueWork, 'proposeAndWait'>;
   readonly queueAdmin: Pick<QueueService, 'carryOut' | 'list' | 'localAccounts'>;
   readonly jobs: Pick<JobService, 'list' | 'remove'>;
   readonly clients: Pick<ClientService, 'all'>;
@@ -48,7 +48,6 @@ export class HostRemovals {
 
   constructor(ports: HostRemovalPorts) {
     this.#ports = ports;
-    ports.work.onProgress(() => this.#continue());
   }
 
   /** Whether a revision can record the hosts that it removes. If not, call `deleteContents` after it. */
@@ -136,7 +135,8 @@ export class HostRemovals {
     await queueAdmin.carryOut({ type: 'delete', queue, forced: true });
   }
 
-  #continue(): void {
+  /** Call it when entries are applied or mastership changes, as long as the state lists a host. */
+  continue(): void {
     const { replica, mastershipNumber } = this.#ports.broker;
     if (replica.removingHosts.length === 0 || mastershipNumber === 0 || this.#isClosed) return;
     for (const host of replica.removingHosts) {
@@ -159,7 +159,7 @@ export class HostRemovals {
       break;
     }
     this.#running.delete(host);
-    this.#continue();
+    this.continue();
   }
 
   /** Never resolves after `close`. */

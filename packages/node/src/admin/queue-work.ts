@@ -69,11 +69,6 @@ export class QueueWork {
     for (const check of this.#applyListeners) check();
   }
 
-  /** Calls the listener at each `notifyProgress`, while the log applies entries. */
-  onProgress(listener: () => void): void {
-    this.#applyListeners.add(listener);
-  }
-
   /** Continues at `cursor`, or starts if it is null. */
   async carryOut(order: QueueAdminRequest, cursor: QueueAdminCursor | null): Promise<QueueAdminStep> {
     const unknownQueue = cursor === null ? this.#findUnknown(order) : null;

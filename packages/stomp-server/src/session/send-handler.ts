@@ -50,6 +50,8 @@ export class SendHandler {
   readonly #statistics: StatisticsHandler | null;
   /** Cache of the last resolved destination, because producers usually repeat it. */
   #lastWritten: string | undefined;
+  /** The same if it has a prefix, so that it needs no routing type. */
+  #lastPrefixed: string | undefined;
   #lastRouting: string | undefined;
   #plan: SendPlan = { destination: '', lines: [], isWithheld: false };
   /** The generation of the permissions with which the cached destination was checked. */
@@ -79,7 +81,7 @@ export class SendHandler {
     const written = frame.header('destination', this.#lastWritten);
     if (written === undefined) return missingHeader('SEND', 'destination', frame.version);
     const { access } = this.#context;
-    const routing = routingOf(frame, written);
+    const routing = written === this.#lastPrefixed ? undefined : routingOf(frame, written);
     if (!this.#isCached(written, routing) || access.generation !== this.#lastGeneration) {
       if (written === TOKEN_DESTINATION) return refuseRequestHeaders(frame, written) ?? this.#renewToken(frame);
       const asked = this.#statistics === null ? null : parseStatisticsName(written);
@@ -94,6 +96,7 @@ export class SendHandler {
       const fault = this.#context.check('SEND', plan.lines);
       if (fault !== null) return fault;
       this.#lastWritten = written;
+      this.#lastPrefixed = hasPrefix(written) ? written : undefined;
       this.#lastRouting = routing;
       this.#plan = plan;
       this.#lastGeneration = asked !== null || isManagement || mayBeQualified(written) ? NOT_CACHED : access.generation;

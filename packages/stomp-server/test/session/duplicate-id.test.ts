@@ -1,3 +1,5 @@
+import { crc32 } from 'node:zlib';
+
 import t from 'tap';
 import { SessionBench } from './support.ts';
 import type { DeliverySettings, Headers } from './support.ts';
@@ -84,4 +86,15 @@ t.test('a duplicate-id that the client has replaced counts alone', async (t) => 
 t.test('the message of a scheduled job can be sent back', async (t) => {
   t.not(sent(received({ position: 9, job: 7, headerBlock: 'duplicate-id:d\n' })).key, 'd');
   t.equal(received({ position: 9, job: 7 })['lockstep-copy-of'], undefined);
+});
+
+t.test('`lockstep-copy-of` has the checksums that earlier versions write and expect', async (t) => {
+  const base36 = (text: string): string => crc32(text).toString(36);
+  for (const id of ['grüße', 'x'.repeat(255), ...Array.from({ length: 60 }, (_, i) => `id-${i}`)]) {
+    const { stored, key } = sent({ persistent: 'true', 'duplicate-id': id });
+    t.match(stored.attributes, { persistence: 'yes' });
+    t.equal(key, id);
+    t.equal(received({ ...stored, position: 7 })['lockstep-copy-of'], `7-${base36('/queue/a')}-${base36(id)}`);
+  }
+  t.throws(() => sent({ 'duplicate-id': 'x'.repeat(256) }), /refused/);
 });

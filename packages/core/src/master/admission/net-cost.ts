@@ -59,12 +59,14 @@ export class NetCost {
   /** Adds `count` messages with that destination and those attributes. `size`: of all together. */
   addMessages({ destination, size, attributes = null }: SequencedMessage, count: number = 1): this {
     const { state, options } = this.#ports;
-    const isOfTopic = isTopic(destination);
-    const receivers = receiversOf(state, options, destination);
+    // The name of an existing queue is no topic and no list, and need not be read.
+    const known = state.queues.get(destination);
+    const isOfTopic = known === undefined && isTopic(destination);
+    const receivers = known === undefined ? receiversOf(state, options, destination) : [destination];
     const waits =
       Boolean(attributes?.schedule) &&
       (isJob(destination, attributes) || receivers.some((queue) => state.messages.streams.isDeclared(queue)));
-    const host = this.#hostOf(destination);
+    const host = known?.isHosted === false ? null : this.#hostOf(destination);
     const before = host?.bytes ?? 0;
     let recordBytes = 0;
     this.destination ||= destination;
