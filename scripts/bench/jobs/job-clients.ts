@@ -1,10 +1,13 @@
 /** A work queue with each system's own client, as an application would write it. */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 
 /** Sends that are open at a time, and jobs that the worker holds. */
 export const openJobs = 100;
 const body = 'x'.repeat(256);
+const attemptsMax = 40;
+const retryMs = 500;
 
 export type JobClient =
   /** `library`: the URL of the client's module. */
@@ -106,9 +109,12 @@ async function openNats({ ports, name }: JobQueue, load: NodeJS.Require, onDone:
   const { jetstream, jetstreamManager } = load('@nats-io/jetstream') as JetStream;
   const producer = await connect({ servers: `127.0.0.1:${ports[0]}` });
   const worker = await connect({ servers: `127.0.0.1:${ports.at(-1)}` });
-  const { streams, consumers } = await jetstreamManager(producer);
-  await streams.add({ name, subjects: [name], retention: 'workqueue', storage: 'file', num_replicas: ports.length });
-  await consumers.add(name, { durable_name: name, ack_policy: 'explicit' });
+  // New nodes refuse this until they have a leader that knows all of them.
+  await retry(async () => {
+    const { streams, consumers } = await jetstreamManager(producer);
+    await streams.add({ name, subjects: [name], retention: 'workqueue', storage: 'file', num_replicas: ports.length });
+    await consumers.add(name, { durable_name: name, ack_policy: 'explicit' });
+  });
   const consumer = await jetstream(worker).consumers.get(name, name);
   void forEach(await consumer.consume({ max_messages: openJobs }), (job) => {
     job.string();
@@ -117,6 +123,17 @@ async function openNats({ ports, name }: JobQueue, load: NodeJS.Require, onDone:
   const stream = jetstream(producer);
   let lastId = 0;
   return () => stream.publish(name, body, { msgID: String(++lastId) });
+}
+
+async function retry(work: () => Promise<void>): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await work();
+    } catch (error) {
+      if (attempt === attemptsMax) throw error;
+      await pause(retryMs);
+    }
+  }
 }
 
 async function forEach<Job>(jobs: AsyncIterable<Job>, handle: (job: Job) => void): Promise<void> {

@@ -85,8 +85,7 @@ async function startRedis(): Promise<JobServer> {
 async function startNats(nodes: number): Promise<JobServer> {
   const [ports, routePorts] = [await freePorts(nodes), await freePorts(nodes)];
   const routes = routePorts.map((port) => `nats://127.0.0.1:${port}`);
-  const ready = nodes === 1 ? /Server is ready/ : /metadata leader/;
-  return startServers('nats-server', ports, ready, (port, directory, i) => [
+  return startServers('nats-server', ports, /Server is ready/, (port, directory, i) => [
     ...['--addr', '127.0.0.1', '--port', String(port), '--jetstream', '--store_dir', directory, '--name', `n${i}`],
     ...(nodes === 1 ? [] : ['--cluster_name', 'bench', '--cluster', routes[i]!, '--routes', routes.join(',')]),
   ]);
