@@ -28,8 +28,7 @@ function nameOf(result: Compared): string {
 function ratiosOf(lockstep: Compared, peer: Compared): string {
   if (lockstep.kind === 'flow' && peer.kind === 'flow') {
     const hasReceipts = lockstep.runs.some((run) => run.receiptMs.p50 > 0);
-    const p99 = (of: FlowResult): number =>
-      pooledP99(of.runs, hasReceipts ? 'receiptMs' : 'endToEndMs');
+    const p99 = (of: FlowResult): number => pooledP99(of.runs, hasReceipts ? 'receiptMs' : 'endToEndMs');
     const rate = (of: FlowResult): number => medianOf(of.runs, (run) => run.messagesPerSecond);
     const cpu = (of: FlowResult): number => medianOf(of.runs, (run) => run.cpuMicrosPerMessage);
     const first = hasFixedRate(lockstep.scenario)

@@ -41,7 +41,11 @@ export interface RunOptions {
 }
 
 /** One that fails or takes too long is told of, and costs the others nothing. The exit code will be 1. */
-export async function attempt<T>(what: string, { limitSeconds }: RunOptions, measuring: () => Promise<T>): Promise<T[]> {
+export async function attempt<T>(
+  what: string,
+  { limitSeconds }: RunOptions,
+  measuring: () => Promise<T>,
+): Promise<T[]> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
     timer = setTimeout(() => reject(new Error(`no result within ${limitSeconds} s (--limit)`)), limitSeconds * 1000);

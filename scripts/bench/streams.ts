@@ -121,7 +121,9 @@ async function measureBeside(
   let rates = 0;
   await sendSteadily(producer, frame, pause(1000));
   while (beside.length < roundsMin || Math.min(quiet.flat().length, beside.flat().length) < samples) {
-    quiet.push(await inPhase(`${name}, beside a stream`, () => sendSteadily(producer, frame, pause(plan.seconds * 1000))));
+    quiet.push(
+      await inPhase(`${name}, beside a stream`, () => sendSteadily(producer, frame, pause(plan.seconds * 1000))),
+    );
     const { rate } = await startReplay(plan);
     beside.push(await inPhase(`${name}, beside a replay`, () => sendSteadily(producer, frame, rate)));
     rates += await rate;
@@ -129,7 +131,12 @@ async function measureBeside(
   return { receiptP99Ms: [p99(quiet.flat()), p99(beside.flat())], besidePerSecond: rates / beside.length };
 }
 
-async function measureWith(system: System, open: Open, messages: number, { seconds, samples }: Length): Promise<StreamResult> {
+async function measureWith(
+  system: System,
+  open: Open,
+  messages: number,
+  { seconds, samples }: Length,
+): Promise<StreamResult> {
   const master = (await system.master?.()) ?? system.nodes[0]!;
   const { name, nodes, dialect } = system;
   const destination = '/queue/bench-stream';
@@ -143,7 +150,10 @@ async function measureWith(system: System, open: Open, messages: number, { secon
   const bytesEach = (((await largest()) - beforeMB) * 1e6) / late;
   const plan = { port: master.stompPort, login: dialect.connect, destination, messages: early + late, seconds };
   const readPerSecond = await (await startReplay({ ...plan, seconds: seconds * 3 })).rate;
-  const beside = await measureBeside(producer, sendFrame('/queue/bench-beside', dialect.queue), plan, { name, samples });
+  const beside = await measureBeside(producer, sendFrame('/queue/bench-beside', dialect.queue), plan, {
+    name,
+    samples,
+  });
   const masterWork = nodes.length > 1 ? await measureFollowers(system, master, open, seconds / 2) : null;
   const figures = { messages: plan.messages, writePerSecond, readPerSecond, bytesEach, masterWork };
   return { kind: 'stream', system: name, nodes: nodes.length, ...figures, ...beside };

@@ -2,7 +2,16 @@ import { median } from '../shared/statistics.ts';
 import { Table } from '../shared/table.ts';
 import { medianOfJobs } from './jobs/job-ratios.ts';
 import { medianOf, pooledP99, relayName } from './results.ts';
-import type { BacklogResult, CurveResult, DiskResult, FlowResult, IdleResult, JobsResult, Report, Result } from './results.ts';
+import type {
+  BacklogResult,
+  CurveResult,
+  DiskResult,
+  FlowResult,
+  IdleResult,
+  JobsResult,
+  Report,
+  Result,
+} from './results.ts';
 
 const flowColumns = new Table(
   [

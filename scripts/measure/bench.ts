@@ -5,7 +5,13 @@ import { buildCommit } from '@lockstep/test/harness';
 
 import { drawCharts } from '../bench/charts/draw.ts';
 import { jobRatios } from '../bench/jobs/job-ratios.ts';
-import { explainMissingJobPeers, installPeerClients, lockstepForJobs, peersForJobs, workingTree } from '../bench/jobs/job-systems.ts';
+import {
+  explainMissingJobPeers,
+  installPeerClients,
+  lockstepForJobs,
+  peersForJobs,
+  workingTree,
+} from '../bench/jobs/job-systems.ts';
 import type { LockstepBuild } from '../bench/jobs/job-systems.ts';
 import { runJobsOn } from '../bench/jobs/run-jobs.ts';
 import { ratios } from '../bench/ratios.ts';
@@ -39,7 +45,12 @@ const program = measurement(
   )
   .option('--runs <n>', 'runs of each scenario, of which the median counts', wholeNumber, 3)
   .option('--seconds <n>', 'length of a run', wholeNumber, 4)
-  .option('--samples <n>', 'runs at a fixed rate are made longer, until they have this many samples together', wholeNumber, 10_000)
+  .option(
+    '--samples <n>',
+    'runs at a fixed rate are made longer, until they have this many samples together',
+    wholeNumber,
+    10_000,
+  )
   .option('--messages <n>', 'messages of the scenario backlog', wholeNumber, 300_000)
   .option(
     '--stream-messages <n>',
@@ -49,9 +60,17 @@ const program = measurement(
   )
   .option('--connections <n>', 'connections of the scenario idle', wholeNumber, 2000)
   .option('--limit <seconds>', 'a start or a run that takes longer counts as failed', wholeNumber, 300)
-  .option('--peers', "RabbitMQ 4.2 and Debian's ActiveMQ take turns with Lockstep; in the scenario jobs, BullMQ and NATS do", false)
+  .option(
+    '--peers',
+    "RabbitMQ 4.2 and Debian's ActiveMQ take turns with Lockstep; in the scenario jobs, BullMQ and NATS do",
+    false,
+  )
   .option('--base <revision>', 'in the scenario jobs, this revision of Lockstep takes turns too, with its own client')
-  .option('--trace', 'tell where the slowest hundredth of the samples spends its time; this slows the nodes down', false)
+  .option(
+    '--trace',
+    'tell where the slowest hundredth of the samples spends its time; this slows the nodes down',
+    false,
+  )
   .option('--save <file>', 'write all results to this file')
   .option('--charts <directory>', 'draw the results')
   .option('--from <files>', 'draw results that earlier runs have saved, and measure nothing', list)
@@ -89,7 +108,8 @@ const wants = (name: string): boolean => only.length === 0 || only.includes(name
 /** The scenarios that speak STOMP to every system. */
 const wanted = [...descriptions.keys()].filter((name) => wants(name) && name !== 'jobs');
 if (options.peers) {
-  const missing = (wanted.length > 0 ? explainMissingPeers() : null) ?? (wants('jobs') ? explainMissingJobPeers() : null);
+  const missing =
+    (wanted.length > 0 ? explainMissingPeers() : null) ?? (wants('jobs') ? explainMissingJobPeers() : null);
   if (missing !== null) program.error(`error: --peers needs programs that are not installed: ${missing}`);
 }
 if (options.base !== undefined && !wants('jobs')) program.error('error: --base applies only to the scenario jobs');
@@ -124,7 +144,17 @@ const onResult = (result: Result): void => {
   if (options.save !== undefined) writeFileSync(options.save, `${JSON.stringify(report)}\n`);
   printer.add(result);
 };
-const run = { runs, seconds, samples, messages, streamMessages, connections, limitSeconds: options.limit, wants, onResult };
+const run = {
+  runs,
+  seconds,
+  samples,
+  messages,
+  streamMessages,
+  connections,
+  limitSeconds: options.limit,
+  wants,
+  onResult,
+};
 const isForBrowsers = (name: string): boolean => browsers.some((scenario) => scenario.name === name);
 const sizes = options.nodes === 'both' ? [1, 3] : [Number(options.nodes)];
 for (const nodes of wants('jobs') ? sizes : []) {

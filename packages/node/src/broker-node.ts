@@ -238,7 +238,11 @@ export class BrokerNode implements RunningNode {
     if (this.#stopping) return { ready: false, reason: 'this node is stopping' };
     if (this.#runner.isStalled) return { ready: false, reason: this.#runner.blockedReason };
     const knowsSettings = this.appliedSettings.isKnown;
-    const state = readiness(this.log.status, this.#leadership, { ...this.#options, knowsSettings, waiting: this.#waiting });
+    const state = readiness(this.log.status, this.#leadership, {
+      ...this.#options,
+      knowsSettings,
+      waiting: this.#waiting,
+    });
     const { whyClosed } = this.#clients;
     return state.ready && whyClosed !== null ? { ready: false, reason: whyClosed } : state;
   }

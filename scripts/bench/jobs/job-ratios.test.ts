@@ -4,7 +4,13 @@ import type { JobsResult } from '../results.ts';
 import { jobRatios } from './job-ratios.ts';
 
 function result(system: string, hasIds: boolean | null, jobsPerSecond: number, micros: number): JobsResult {
-  return { kind: 'jobs', system, nodes: 1, hasIds, runs: [{ jobsPerSecond, serverMicros: micros, clientMicros: micros }] };
+  return {
+    kind: 'jobs',
+    system,
+    nodes: 1,
+    hasIds,
+    runs: [{ jobsPerSecond, serverMicros: micros, clientMicros: micros }],
+  };
 }
 
 t.test('each build is compared with the peers, and with itself without ids', (t) => {

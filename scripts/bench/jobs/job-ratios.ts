@@ -25,10 +25,14 @@ export function jobRatios(results: readonly Result[]): readonly string[] {
     const found = jobs.find((one) => one.system === system && one.nodes === nodes && one.hasIds === hasIds);
     return found === undefined ? NaN : medianOfJobs(found, figure);
   };
-  const table = new Table([['jobs', Math.max(...rows.map(([text]) => text.length))], ...builds.map((build) => [build, 8] as const)], 1);
+  const table = new Table(
+    [['jobs', Math.max(...rows.map(([text]) => text.length))], ...builds.map((build) => [build, 8] as const)],
+    1,
+  );
   const lines = rows.flatMap(([text, figure, nodes, peer]) => {
     const ratios = builds.map(
-      (build) => valueOf(build, nodes, true, figure) / valueOf(peer ?? build, nodes, peer === null ? false : null, figure),
+      (build) =>
+        valueOf(build, nodes, true, figure) / valueOf(peer ?? build, nodes, peer === null ? false : null, figure),
     );
     const cells = ratios.map((ratio) => (Number.isNaN(ratio) ? '' : `${ratio.toFixed(2)} ×`));
     return cells.some((cell) => cell !== '') ? [table.row([text, ...cells])] : [];

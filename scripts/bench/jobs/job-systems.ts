@@ -63,14 +63,19 @@ export function installPeerClients(): string {
   if (Object.keys(peerClients).every((name) => existsSync(join(folder, 'node_modules', name)))) return folder;
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, 'package.json'), JSON.stringify({ private: true, dependencies: peerClients }));
-  execFileSync('npm', ['install', '--ignore-scripts', '--no-audit', '--no-fund'], { cwd: folder, stdio: ['ignore', 2, 2] });
+  execFileSync('npm', ['install', '--ignore-scripts', '--no-audit', '--no-fund'], {
+    cwd: folder,
+    stdio: ['ignore', 2, 2],
+  });
   return folder;
 }
 
 /** BullMQ has no replication, so it runs only beside one node. */
 export function peersForJobs(nodes: number, folder: string): readonly JobSystem[] {
   const nats: JobSystem = { product: 'NATS', nodes, client: { kind: 'nats', folder }, start: () => startNats(nodes) };
-  return nodes > 1 ? [nats] : [{ product: 'BullMQ', nodes, client: { kind: 'bullmq', folder }, start: startRedis }, nats];
+  return nodes > 1
+    ? [nats]
+    : [{ product: 'BullMQ', nodes, client: { kind: 'bullmq', folder }, start: startRedis }, nats];
 }
 
 /** It syncs before it confirms. */

@@ -15,7 +15,8 @@ export async function runJobsOn(systems: readonly JobSystem[], options: RunOptio
   const started = new Map<JobSystem, JobServer>();
   try {
     for (const system of systems)
-      for (const server of await attempt(`${system.product}, start`, options, system.start)) started.set(system, server);
+      for (const server of await attempt(`${system.product}, start`, options, system.start))
+        started.set(system, server);
     const figures = new Map([...started.keys()].map((system) => [system, [] as JobFigures[]]));
     for (let i = 0; i < options.runs; i++) {
       for (const [system, runs] of figures) {
@@ -36,7 +37,12 @@ function toResult({ product, nodes, client }: JobSystem, runs: readonly JobFigur
   return { kind: 'jobs', system: product, nodes, hasIds, runs };
 }
 
-async function runOnce({ client }: JobSystem, { nodes }: JobServer, index: number, seconds: number): Promise<JobFigures> {
+async function runOnce(
+  { client }: JobSystem,
+  { nodes }: JobServer,
+  index: number,
+  seconds: number,
+): Promise<JobFigures> {
   // The runs begin at different nodes, so that no system has its clients only at the master or only at slaves.
   const ports = nodes.map((_, i) => nodes[(i + index) % nodes.length]!.stompPort);
   const pids = nodes.map(({ process: server }) => server!.pid!);

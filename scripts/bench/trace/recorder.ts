@@ -21,7 +21,11 @@ function recordCollections(): void {
   new PerformanceObserver((list) => {
     for (const { startTime, duration, detail } of list.getEntries()) {
       const isMinor = (detail as { readonly kind: number }).kind === constants.NODE_PERFORMANCE_GC_MINOR;
-      noteEvent(isMinor ? 'minor collection' : 'major collection', originMs + startTime, originMs + startTime + duration);
+      noteEvent(
+        isMinor ? 'minor collection' : 'major collection',
+        originMs + startTime,
+        originMs + startTime + duration,
+      );
     }
   }).observe({ entryTypes: ['gc'] });
 }

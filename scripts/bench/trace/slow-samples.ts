@@ -50,11 +50,20 @@ function explainPhase(name: string, samples: readonly TraceEvent[], processes: r
   const middle = Math.floor(sorted.length / 2);
   const usual = sorted.slice(Math.max(0, middle - usualCount / 2), middle + usualCount / 2);
   const slow = sorted.slice(Math.floor(sorted.length * 0.99));
-  const table = new Table([['mean ms', 24], ['usual', 7], ['slowest 1 %', 0]], 1);
+  const table = new Table(
+    [
+      ['mean ms', 24],
+      ['usual', 7],
+      ['slowest 1 %', 0],
+    ],
+    1,
+  );
   const row = (text: string, of: (sample: TraceEvent) => number): string =>
     table.row([text, ...[usual, slow].map((group) => (sumOf(group, of) / group.length).toFixed(2))]);
   const rows = causes.flatMap(([role, kind]) => {
-    const lists = processes.filter((one) => one.role === role).map(({ events }) => events.filter((one) => one[0] === kind));
+    const lists = processes
+      .filter((one) => one.role === role)
+      .map(({ events }) => events.filter((one) => one[0] === kind));
     const longest = (sample: TraceEvent): number => Math.max(...lists.map((events) => timeWithin(events, sample)));
     return lists.length === 0 ? [] : [row(`${role}: ${kind}`, longest)];
   });

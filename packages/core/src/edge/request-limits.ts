@@ -41,7 +41,11 @@ export class RequestLimits {
   describe(destination: string): SendTarget {
     if (destination !== this.#last.destination) {
       const kind = isComposite(destination) ? 'composite' : isTopic(destination) ? 'topic' : 'queue';
-      this.#last = { destination, kind: isSendable(destination) ? kind : 'invalid', isHosted: hasHostMark(destination) };
+      this.#last = {
+        destination,
+        kind: isSendable(destination) ? kind : 'invalid',
+        isHosted: hasHostMark(destination),
+      };
     }
     return this.#last;
   }

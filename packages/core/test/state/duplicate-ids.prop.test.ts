@@ -11,29 +11,36 @@ const ageMs = 900;
 const destinations = ['/queue/a', '/queue/b', '/queue@shop/a'];
 
 t.test('the ids are those of a plain list, across chunks, growth and forgetting', async (t) => {
-  const property = fc.property(fc.integer({ min: 1, max: 700 }), fc.integer({ min: 1, max: 2 ** 20 }), (idsMax, seed) => {
-    const costs = new CostAccount();
-    const ids = new DuplicateIds(costs);
-    ids.limit({ idsMax, ageMs });
-    const lists = new Map<string, StoredDuplicateId[]>(destinations.map((name) => [hostOf(name), []]));
-    const listed = (captured: ReturnType<DuplicateIds['capture']>): string =>
-      JSON.stringify(captured.flatMap((ofHost) => [...eachId(ofHost)].map((one) => ({ ...one, id: decodeText(one.id) }))));
-    let [random, early, expectedEarly] = [seed, ids.capture(), '[]'];
-    for (let timestampMs = 0; timestampMs < 2000; timestampMs++) {
-      random = (random * 48_271) % (2 ** 31 - 1);
-      const number = (random >> 4) % idsMax;
-      const sent = { destination: destinations[random % 3]!, id: `${'ä'.repeat(number % 9)}${number}`, timestampMs };
-      const list = lists.get(hostOf(sent.destination))!;
-      const used = list.findLast(({ destination, id }) => id === sent.id && destination === sent.destination);
-      const isDuplicate = used !== undefined && timestampMs - used.timestampMs <= ageMs;
-      if (ids.isDuplicate(sent) !== isDuplicate || ids.admit(sent) === isDuplicate) return false;
-      if (!isDuplicate && list.push(sent) > idsMax) list.shift();
-      if (timestampMs === 800) [early, expectedEarly] = [ids.capture(), JSON.stringify([...lists.values()].flat())];
-    }
-    if (listed(early) !== expectedEarly || listed(ids.capture()) !== JSON.stringify([...lists.values()].flat())) return false;
-    for (const host of lists.keys()) ids.forgetHost(host);
-    return costs.duplicateIdBytes === 0;
-  });
+  const property = fc.property(
+    fc.integer({ min: 1, max: 700 }),
+    fc.integer({ min: 1, max: 2 ** 20 }),
+    (idsMax, seed) => {
+      const costs = new CostAccount();
+      const ids = new DuplicateIds(costs);
+      ids.limit({ idsMax, ageMs });
+      const lists = new Map<string, StoredDuplicateId[]>(destinations.map((name) => [hostOf(name), []]));
+      const listed = (captured: ReturnType<DuplicateIds['capture']>): string =>
+        JSON.stringify(
+          captured.flatMap((ofHost) => [...eachId(ofHost)].map((one) => ({ ...one, id: decodeText(one.id) }))),
+        );
+      let [random, early, expectedEarly] = [seed, ids.capture(), '[]'];
+      for (let timestampMs = 0; timestampMs < 2000; timestampMs++) {
+        random = (random * 48_271) % (2 ** 31 - 1);
+        const number = (random >> 4) % idsMax;
+        const sent = { destination: destinations[random % 3]!, id: `${'ä'.repeat(number % 9)}${number}`, timestampMs };
+        const list = lists.get(hostOf(sent.destination))!;
+        const used = list.findLast(({ destination, id }) => id === sent.id && destination === sent.destination);
+        const isDuplicate = used !== undefined && timestampMs - used.timestampMs <= ageMs;
+        if (ids.isDuplicate(sent) !== isDuplicate || ids.admit(sent) === isDuplicate) return false;
+        if (!isDuplicate && list.push(sent) > idsMax) list.shift();
+        if (timestampMs === 800) [early, expectedEarly] = [ids.capture(), JSON.stringify([...lists.values()].flat())];
+      }
+      if (listed(early) !== expectedEarly || listed(ids.capture()) !== JSON.stringify([...lists.values()].flat()))
+        return false;
+      for (const host of lists.keys()) ids.forgetHost(host);
+      return costs.duplicateIdBytes === 0;
+    },
+  );
   t.doesNotThrow(() => fc.assert(property, { numRuns: 12 }));
 });
 

@@ -139,7 +139,11 @@ export class NodeInstance {
    * Resolves when all ports are open. If it rejects, the caller runs `closingSteps`. `read` reads the configuration
    * again; by default it does not change.
    */
-  async start(startNode: StartNode, read: ReloadOptions['read'] = async () => this.settings, importAdmin?: AdminServerImport): Promise<StartedNode> {
+  async start(
+    startNode: StartNode,
+    read: ReloadOptions['read'] = async () => this.settings,
+    importAdmin?: AdminServerImport,
+  ): Promise<StartedNode> {
     const { settings, log, reloader } = this;
     const { secret, certificates } = this.#resources;
     const [clock, random, version] = [this.#clock, new NodeRandom(), programVersion()];
@@ -242,14 +246,19 @@ export class NodeInstance {
     const onLoadError = ({ message }: Error): void =>
       this.log.error('the admin server could not be loaded', { reason: message });
     const port = { ...sockets, clock: this.#clock, onLoadError };
-    this.#admin = await openAdmin({ ...settings, admin: settings.admin }, port, {
-      ...options,
-      subject: () => this.#node,
-      reload: () => reloader.reload(),
-      settings: { clock: this.#clock, local: () => reloader.local ?? settings },
-      program: programDetails(() => reloader.settings ?? settings, logs.lastLines),
-      audit: (event) => logs.audit.record(event),
-    }, importAdmin);
+    this.#admin = await openAdmin(
+      { ...settings, admin: settings.admin },
+      port,
+      {
+        ...options,
+        subject: () => this.#node,
+        reload: () => reloader.reload(),
+        settings: { clock: this.#clock, local: () => reloader.local ?? settings },
+        program: programDetails(() => reloader.settings ?? settings, logs.lastLines),
+        audit: (event) => logs.audit.record(event),
+      },
+      importAdmin,
+    );
   }
 }
 

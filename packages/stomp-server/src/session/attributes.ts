@@ -1,5 +1,12 @@
 import { routeHeader } from '@lockstep/kernel';
-import { nonPersistentAttributes, persistentAttributes, noAttributes, endlessRepeat, isCron, withDuplicateId } from '@lockstep/core';
+import {
+  nonPersistentAttributes,
+  persistentAttributes,
+  noAttributes,
+  endlessRepeat,
+  isCron,
+  withDuplicateId,
+} from '@lockstep/core';
 import { matchesBytes } from '../codec/bytes.ts';
 import { HeaderNameSet } from '../codec/index.ts';
 import { readHeaders } from '../headers/header-rule.ts';

@@ -70,7 +70,16 @@ export class PendingBrokerRequests {
     const waitReason = receipt === undefined ? null : this.waitReason;
     this.#bytes += bytes;
     this.#count++;
-    this.#requests.push({ command, destination, bytes, canWait, waitReason, receipts, hasReceipt: receipts !== null, weight: 1 });
+    this.#requests.push({
+      command,
+      destination,
+      bytes,
+      canWait,
+      waitReason,
+      receipts,
+      hasReceipt: receipts !== null,
+      weight: 1,
+    });
     return this.#dropped + this.#requests.length;
   }
 
@@ -79,7 +88,16 @@ export class PendingBrokerRequests {
     const hasReceipt = receipts.length > 0;
     const weight = Math.max(1, receipts.length);
     this.#count += weight;
-    this.#requests.push({ command, destination, bytes: 0, canWait: !hasReceipt, waitReason: null, receipts: hasReceipt ? receipts : null, hasReceipt, weight });
+    this.#requests.push({
+      command,
+      destination,
+      bytes: 0,
+      canWait: !hasReceipt,
+      waitReason: null,
+      receipts: hasReceipt ? receipts : null,
+      hasReceipt,
+      weight,
+    });
     return this.#dropped + this.#requests.length;
   }
 

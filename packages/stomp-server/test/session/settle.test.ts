@@ -59,25 +59,34 @@ t.test('consecutive ACKs are joined in one request, which is sent before that of
   t.match(sent, /^send /);
 });
 
-t.test('joined ACKs get their receipts in order when their request is answered, and each counts as in flight', async () => {
-  const bench = withMessages('1.2', 'client-individual');
-  const { settlements, context } = bench.session;
-  const before = context.unanswered.count;
-  bench.isFollowed = true;
-  bench.written();
-  bench.client('ACK', { id: '12', receipt: 'a' }).client('ACK', { id: '11' }).client('ACK', { id: '13', receipt: 'b' });
-  bench.client('NACK', { id: '14', receipt: 'c' });
-  settlements.submitAcks();
-  const requests = bench.requests();
-  t.same(requests.map(summary), ['settle 1 ack 12,11,13', 'settle 1 requeue 14']);
-  t.match(requests[0], { canWait: false });
-  t.equal(context.unanswered.count - before, 3);
-  t.same(bench.written(), []);
-  const { token } = requests[0] as { token: number };
-  bench.session.handleEffect({ type: 'reply', session: context.id, token, refusal: null });
-  t.same(bench.written().map((frame) => /receipt-id:(\w)/.exec(frame)?.[1]), ['a', 'b']);
-  t.equal(context.unanswered.count - before, 1);
-});
+t.test(
+  'joined ACKs get their receipts in order when their request is answered, and each counts as in flight',
+  async () => {
+    const bench = withMessages('1.2', 'client-individual');
+    const { settlements, context } = bench.session;
+    const before = context.unanswered.count;
+    bench.isFollowed = true;
+    bench.written();
+    bench
+      .client('ACK', { id: '12', receipt: 'a' })
+      .client('ACK', { id: '11' })
+      .client('ACK', { id: '13', receipt: 'b' });
+    bench.client('NACK', { id: '14', receipt: 'c' });
+    settlements.submitAcks();
+    const requests = bench.requests();
+    t.same(requests.map(summary), ['settle 1 ack 12,11,13', 'settle 1 requeue 14']);
+    t.match(requests[0], { canWait: false });
+    t.equal(context.unanswered.count - before, 3);
+    t.same(bench.written(), []);
+    const { token } = requests[0] as { token: number };
+    bench.session.handleEffect({ type: 'reply', session: context.id, token, refusal: null });
+    t.same(
+      bench.written().map((frame) => /receipt-id:(\w)/.exec(frame)?.[1]),
+      ['a', 'b'],
+    );
+    t.equal(context.unanswered.count - before, 1);
+  },
+);
 
 t.test('the last ACKs of a client are submitted before its session ends or fails', async () => {
   const endings: ((bench: SessionBench) => void)[] = [

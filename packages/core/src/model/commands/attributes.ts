@@ -1,5 +1,11 @@
 import { assert, AssertionError } from '@lockstep/kernel';
-import { noAttributes, nonPersistentAttributes, persistentAttributes, priorityMax, withDuplicateId } from '../attributes.ts';
+import {
+  noAttributes,
+  nonPersistentAttributes,
+  persistentAttributes,
+  priorityMax,
+  withDuplicateId,
+} from '../attributes.ts';
 import type { MessageAttributes, MessageSchedule } from '../attributes.ts';
 import { ByteReader } from './byte-reader.ts';
 import { ByteWriter } from './byte-writer.ts';
