@@ -19,8 +19,9 @@ setInterval(flushTrace, flushEveryMs).unref();
 function recordCollections(): void {
   const originMs = nowMs() - performance.now();
   new PerformanceObserver((list) => {
-    for (const { startTime, duration, detail } of list.getEntries()) {
-      const isMinor = (detail as { readonly kind: number }).kind === constants.NODE_PERFORMANCE_GC_MINOR;
+    for (const entry of list.getEntries()) {
+      const { startTime, duration, detail } = entry as typeof entry & { readonly detail: { readonly kind: number } };
+      const isMinor = detail.kind === constants.NODE_PERFORMANCE_GC_MINOR;
       noteEvent(
         isMinor ? 'minor collection' : 'major collection',
         originMs + startTime,
