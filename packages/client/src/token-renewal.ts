@@ -1,7 +1,7 @@
 import { encodeUtf8 } from '@lockstep/stomp-server/codec';
 
 import type { ClientClock, ClientTimer } from './connection/streams.ts';
-import type { OutgoingFrame } from './outgoing-message.ts';
+import type { OutgoingFrame } from './connection/client-connection.ts';
 
 export interface TokenRenewalPorts {
   readonly clock: ClientClock;
@@ -57,7 +57,11 @@ export class TokenRenewal {
     try {
       const token = await this.#ports.getToken();
       if (!this.#isStopped && token !== this.#token) {
-        await this.#ports.send({ command: 'SEND', headers: [['destination', '/session/token']], body: encodeUtf8(token) });
+        await this.#ports.send({
+          command: 'SEND',
+          headers: [['destination', '/session/token']],
+          body: encodeUtf8(token),
+        });
         this.#accept(token);
       }
     } catch {

@@ -1,17 +1,24 @@
 import { encodeUtf8, FrameWriter, HeartBeats, StompError } from '@lockstep/stomp-server/codec';
-import type { Command, Frame, StompVersion } from '@lockstep/stomp-server/codec';
+import type { ClientCommand, Command, Frame, StompVersion } from '@lockstep/stomp-server/codec';
 
 import { CLOSED_EARLY, StompClientError, WrongPortError } from './client-error.ts';
 import { LookupError } from './host-lookups.ts';
 import { describeEndpoint } from './streams.ts';
 import type { BrokerAddress } from './broker-uri.ts';
-import type { FrameSource, ReceivedFrame } from './frame-reader.ts';
+import type { FrameSource, ReceivedFrame } from './client-parser.ts';
 import type { BrokerEndpoint, ClientClock, ClientStream, StreamHandlers } from './streams.ts';
 
 /** The connection of a program. */
 export type ProgramConnection = ClientConnection<ReceivedFrame>;
 
 export type HeaderList = readonly (readonly [name: string, value: string])[];
+
+export interface OutgoingFrame {
+  readonly command: ClientCommand;
+  /** Those of a SEND begin with `destination`, unless it is in a transaction. */
+  readonly headers: HeaderList;
+  readonly body?: Uint8Array | undefined;
+}
 
 /** Connects to a broker over the transport of its address. */
 export type Dial = (broker: BrokerAddress, timeoutMs: number) => Promise<ClientStream>;
@@ -64,7 +71,12 @@ export class ClientConnection<Parsed extends ReceivedFrame = Frame> {
   #successor: StreamHandlers | null = null;
   #connected: readonly (readonly [string, string])[] = [];
 
-  private constructor(broker: BrokerAddress, connection: ClientStream, options: ClientConnectionOptions, parser: FrameSource<Parsed>) {
+  private constructor(
+    broker: BrokerAddress,
+    connection: ClientStream,
+    options: ClientConnectionOptions,
+    parser: FrameSource<Parsed>,
+  ) {
     this.#parser = parser;
     this.broker = broker;
     this.#connection = connection;
@@ -77,7 +89,11 @@ export class ClientConnection<Parsed extends ReceivedFrame = Frame> {
    * Resolves when the broker has answered CONNECTED. @throws StompClientError (as rejection): `refused` or
    * `unreachable`
    */
-  static async open<Parsed extends ReceivedFrame>(broker: BrokerAddress, options: ClientConnectionOptions, parser: FrameSource<Parsed>): Promise<ClientConnection<Parsed>> {
+  static async open<Parsed extends ReceivedFrame>(
+    broker: BrokerAddress,
+    options: ClientConnectionOptions,
+    parser: FrameSource<Parsed>,
+  ): Promise<ClientConnection<Parsed>> {
     const where = describeEndpoint(broker.address);
     let connection: ClientStream;
     const { network, dial, connectTimeoutMs } = options;
@@ -347,7 +363,13 @@ export function toClientError(frame: ReceivedFrame): StompClientError {
   // ActiveMQ sends a Java stack trace, which is of no use to the reader.
   const isTrace = hint.some((text) => /^\s+at |^Caused by:/.test(text));
   const advice = isTrace ? '' : hint.join('\n').trim();
-  return new StompClientError('refused', message, undefined, advice || undefined, frame.header('refused') === 'temporary');
+  return new StompClientError(
+    'refused',
+    message,
+    undefined,
+    advice || undefined,
+    frame.header('refused') === 'temporary',
+  );
 }
 
 /**
