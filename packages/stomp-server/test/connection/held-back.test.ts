@@ -27,14 +27,14 @@ t.test('the ACKs of a blocked producer overtake its SENDs, and all other frames 
   client.send(`${send(1)}${ack(1)}${send(2)}SUBSCRIBE\nid:t\ndestination:/queue/c\n\n\0${ack(2)}`);
   await bench.until(() => client.frames.length === 2);
   t.same(client.frames, ['RECEIPT\nreceipt-id:ack-1', 'RECEIPT\nreceipt-id:ack-2']);
-  t.same(bench.broker.asked, ['settle 1 ack 1', 'settle 1 ack 2']);
+  t.same(bench.broker.asked, ['settle 1 ack 1,2']);
   t.ok(bench.producers.parkedBytes > 1000);
   t.equal(bench.budget.used, bench.producers.parkedBytes, 'waiting frames count in the input budget of the node');
   await bench.pass(500);
   t.equal(bench.producers.connections, 1);
   bench.broker.acceptAgain();
   await bench.until(() => client.frames.length === 4);
-  t.same(bench.broker.asked.slice(2), [
+  t.same(bench.broker.asked.slice(1), [
     'send /queue/b "" x',
     'send /queue/b "" x',
     'subscribe 2 /queue/c 1000 16777216',
@@ -52,8 +52,9 @@ t.test('the broker processes the ACKs of a blocked producer behind any number of
   bench.broker.isAccepting = false;
   // The client sends a large message before each ACK. A broker that stopped reading would never get the ACKs.
   for (let id = 1; id <= 100; id++) client.send(`${send(id, 'y'.repeat(3000))}${ack(id)}`);
-  await bench.until(() => bench.broker.requests.length === 100);
-  t.same([...new Set(bench.broker.requests.map(({ type }) => type))], ['settle']);
+  const { requests } = bench.broker;
+  await bench.until(() => requests.flatMap((one) => (one.type === 'settle' ? one.settlement.tags : [])).length === 100);
+  t.same([...new Set(requests.map(({ type }) => type))], ['settle']);
 });
 
 t.test('an ACK does not overtake the COMMIT of a blocked producer', async () => {
