@@ -1,6 +1,4 @@
 import { mkdtempSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 
 import { nowMs } from '../plan.ts';
 import { noteEvent, traceVariable } from './trace-file.ts';
@@ -9,7 +7,8 @@ const recorder = new URL('recorder.js', import.meta.url).href;
 
 /** Traces this process, and the nodes and loads that it starts from now on. Returns the folder of the files. */
 export async function startTrace(): Promise<string> {
-  const folder = mkdtempSync(join(tmpdir(), 'bench-trace-'));
+  // On the disk of the journals, the files would wait for their syncs and delay them.
+  const folder = mkdtempSync('/dev/shm/bench-trace-');
   process.env[traceVariable] = folder;
   await import(recorder);
   return folder;
