@@ -1,4 +1,4 @@
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { FastifyReply, FastifyRequest } from 'fastify';
 
 import { isOwnHost } from './guards.ts';
 import type { AdminHosts } from './guards.ts';
@@ -37,8 +37,8 @@ export function describeReadiness(node: AdminNode | null): RoleReadiness {
  * for the server, which also decides about foreign names in `Host` and about proxies.
  */
 export function answerHealthCheck(
-  { method, url, headers }: IncomingMessage,
-  response: ServerResponse,
+  { method, url, headers }: FastifyRequest['raw'],
+  response: FastifyReply['raw'],
   node: AdminNode | null,
   hosts: AdminHosts,
 ): boolean {

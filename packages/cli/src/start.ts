@@ -38,9 +38,10 @@ export async function start(
   shutdown.watchProcess();
   if (process.env[endsWithStdin] !== undefined) shutdown.watchParent();
   const adminServer = keptAdminServer();
+  instance.importAdmin = adminServer?.run;
   let started: StartedNode;
   try {
-    started = await instance.start(startNode, read, adminServer?.run);
+    started = await instance.start(startNode, read);
   } catch (error) {
     if (shutdown.isStopping) return;
     await shutdown.undoStart();

@@ -74,6 +74,8 @@ export class NodeInstance {
   readonly #eventLoopDelay = new EventLoopDelay();
   #node: RunningNode | null = null;
   #clientTransports: ClientTransports | null = null;
+  /** Set it before `start` to load the admin server in another way than by its module's name. */
+  importAdmin: AdminServerImport | undefined;
   #admin: HttpPort | null = null;
   #overrides: FileOverrides | null = null;
 
@@ -139,11 +141,7 @@ export class NodeInstance {
    * Resolves when all ports are open. If it rejects, the caller runs `closingSteps`. `read` reads the configuration
    * again; by default it does not change.
    */
-  async start(
-    startNode: StartNode,
-    read: ReloadOptions['read'] = async () => this.settings,
-    importAdmin?: AdminServerImport,
-  ): Promise<StartedNode> {
+  async start(startNode: StartNode, read: ReloadOptions['read'] = async () => this.settings): Promise<StartedNode> {
     const { settings, log, reloader } = this;
     const { secret, certificates } = this.#resources;
     const [clock, random, version] = [this.#clock, new NodeRandom(), programVersion()];
@@ -179,7 +177,6 @@ export class NodeInstance {
         refused: () => slots.refused,
         limits: this.#processLimits(slots),
       },
-      importAdmin,
     );
     const disk = this.#resources.lock.protect(new NodeDisk(settings.data, (tookMs) => syncTimes.add(tookMs)));
     const finders = [
@@ -239,26 +236,20 @@ export class NodeInstance {
   async #openAdmin(
     sockets: Pick<HttpPortOptions, 'keepAlive' | 'slots' | 'createServer'>,
     options: Pick<AdminPortOptions, 'gate' | 'security' | 'policies' | 'exchanges' | 'times' | 'refused' | 'limits'>,
-    importAdmin: AdminServerImport | undefined,
   ): Promise<void> {
     const { settings, reloader, logs } = this;
     if (settings.admin === null) return;
     const onLoadError = ({ message }: Error): void =>
       this.log.error('the admin server could not be loaded', { reason: message });
-    const port = { ...sockets, clock: this.#clock, onLoadError };
-    this.#admin = await openAdmin(
-      { ...settings, admin: settings.admin },
-      port,
-      {
-        ...options,
-        subject: () => this.#node,
-        reload: () => reloader.reload(),
-        settings: { clock: this.#clock, local: () => reloader.local ?? settings },
-        program: programDetails(() => reloader.settings ?? settings, logs.lastLines),
-        audit: (event) => logs.audit.record(event),
-      },
-      importAdmin,
-    );
+    const port = { ...sockets, clock: this.#clock, onLoadError, importServer: this.importAdmin };
+    this.#admin = await openAdmin({ ...settings, admin: settings.admin }, port, {
+      ...options,
+      subject: () => this.#node,
+      reload: () => reloader.reload(),
+      settings: { clock: this.#clock, local: () => reloader.local ?? settings },
+      program: programDetails(() => reloader.settings ?? settings, logs.lastLines),
+      audit: (event) => logs.audit.record(event),
+    });
   }
 }
 

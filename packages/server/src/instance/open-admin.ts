@@ -20,16 +20,19 @@ export type AdminPortOptions = Omit<AdminOptions, 'page' | 'trustedProxies' | 'h
 
 export type AdminServerImport = () => Promise<{ readonly adminServer: typeof adminServer }>;
 
+interface AdminSockets extends Omit<HttpPortOptions, 'load' | 'answerAlone'> {
+  readonly importServer?: AdminServerImport | undefined;
+}
+
 /**
- * Opens the admin port. The first request that is no health check loads the server behind it, which takes a fifth of
+ * Opens the admin port. The first request that is no health check loads the server behind it, which takes a tenth of
  * an idle node's memory.
  * @throws NetworkError
  */
 export async function openAdmin(
   settings: NodeSettings & { readonly admin: Address },
-  sockets: Omit<HttpPortOptions, 'load' | 'answerAlone'>,
+  { importServer = () => import('@lockstep/admin/server'), ...sockets }: AdminSockets,
   options: AdminPortOptions,
-  importServer: AdminServerImport = () => import('@lockstep/admin/server'),
 ): Promise<HttpPort> {
   const hosts = hostsOf(settings);
   const answerAlone: HttpPortOptions['answerAlone'] = (request, response) =>
