@@ -5,7 +5,7 @@ import { defaultPriority } from '../model/attributes.ts';
 import { writeAttributes } from '../model/commands/attributes.ts';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import type { DeadLetter } from '../model/effects.ts';
-import { eachId } from '../state/id-history.ts';
+import { IdWriter } from '../state/id-history.ts';
 import type { CapturedDuplicateIds } from '../state/id-history.ts';
 import { persistentFlag, removedSlot, returnedFlag, sharedFlag } from '../state/message-chunk.ts';
 import type { MessageChunk } from '../state/message-chunk.ts';
@@ -127,11 +127,10 @@ export class StateSnapshot implements Iterable<Uint8Array> {
   /** Written in their order, which is significant. */
   *#duplicateIds(ids: CapturedDuplicateIds): Generator<Uint8Array, void, undefined> {
     const section = this.#section;
+    const writer = new IdWriter(ids);
     this.#beginSection(sectionType.duplicateIds);
-    for (const { destination, id, timestampMs } of eachId(ids)) {
-      section.text(destination);
-      section.prefixed(id);
-      section.number(timestampMs);
+    while (!writer.isDone) {
+      writer.write(section, sectionBytes);
       if (section.length < sectionBytes) continue;
       this.#endSection();
       if (this.#isFull()) yield this.#takeChunk();

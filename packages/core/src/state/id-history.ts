@@ -1,3 +1,7 @@
+import { encodeText } from '@lockstep/kernel';
+
+import type { ByteWriter } from '../model/commands/byte-writer.ts';
+
 /** The ids in each chunk but the last. */
 const chunkLength = 256;
 
@@ -146,6 +150,36 @@ export class IdHistory {
       const bucket = numbers[at + HASH]! & (buckets.length - 1);
       numbers[at + OLDER] = buckets[bucket]!;
       buckets[bucket] = this.#base + offset;
+    }
+  }
+}
+
+/** Writes the ids for a snapshot, oldest first. Each snapshot has all of them, so it allocates nothing for one. */
+export class IdWriter {
+  readonly #ids: CapturedDuplicateIds;
+  #next: number;
+  #destination = '';
+  #name: Uint8Array = new Uint8Array(0);
+
+  constructor(ids: CapturedDuplicateIds) {
+    this.#ids = ids;
+    this.#next = ids.head;
+  }
+
+  get isDone(): boolean {
+    return this.#next === this.#ids.head + this.#ids.length;
+  }
+
+  /** Writes destination, id and time of the next ids, until `out` has that length. */
+  write(out: ByteWriter, length: number): void {
+    for (; !this.isDone && out.length < length; this.#next++) {
+      const chunk = this.#ids.chunks[Math.floor(this.#next / chunkLength)]!;
+      const index = this.#next % chunkLength;
+      const destination = chunk.destinations[index]!;
+      if (destination !== this.#destination) [this.#destination, this.#name] = [destination, encodeText(destination)];
+      out.prefixedPart(this.#name, 0, this.#name.length);
+      out.prefixedPart(chunk.bytes, chunk.startOf(index), chunk.startOf(index + 1));
+      out.number(chunk.timestampOf(index));
     }
   }
 }

@@ -71,6 +71,16 @@ export class ByteWriter {
     this.raw(bytes);
   }
 
+  /** Like `prefixed`, for a short part of the bytes, which a loop copies faster than a view is made. */
+  prefixedPart(source: Uint8Array, from: number, to: number): void {
+    this.number(to - from);
+    this.#reserve(to - from);
+    const bytes = this.#bytes;
+    let at = this.#length;
+    for (let i = from; i < to; i++) bytes[at++] = source[i]!;
+    this.#length = at;
+  }
+
   /** Like `prefixed`, for text in UTF-8. A loop encodes a short text much faster than `encodeText`. */
   text(text: string): void {
     const { length } = text;
