@@ -25,7 +25,7 @@ interface AdminSockets extends Omit<HttpPortOptions, 'load' | 'answerAlone'> {
 }
 
 /**
- * Opens the admin port. The first request that is no health check loads the server behind it, which takes a tenth of
+ * Opens the admin port. The first request that is no health check loads the server behind it, which takes much of
  * an idle node's memory.
  * @throws NetworkError
  */
