@@ -1,6 +1,5 @@
 import { encodeText, headroomBodyBytesMin } from '@lockstep/kernel';
 import { withTimestamp } from '../model/attributes.ts';
-import type { MessageAttributes } from '../model/attributes.ts';
 import { attributesBytesMax } from '../model/commands/attributes.ts';
 import { writeStoredMessage } from '../model/commands/encoder.ts';
 import { commandType } from '../model/commands/format.ts';
@@ -77,15 +76,18 @@ interface CommitProposal {
 
 export type Proposal = CommandProposal | SettleProposal | CommitProposal;
 
-/** Consecutive messages of a session in one turn, with the same destination and attributes. They share a timestamp. */
+/** What the messages for a destination need of its name and policy. */
+interface SendTerms {
+  readonly destination: string;
+  readonly name: Uint8Array;
+  readonly timeToLiveMs: number;
+}
+
+/** Consecutive messages of a session in one turn, with the same destination. They share a timestamp. */
 interface MessageRun {
   readonly session: EdgeSession;
-  readonly destination: string;
-  readonly requested: MessageAttributes | null;
-  readonly name: Uint8Array;
+  readonly terms: SendTerms;
   readonly timestampMs: number;
-  /** The stored form of `requested`. */
-  readonly attributes: MessageAttributes | null;
   length: number;
 }
 
@@ -106,6 +108,8 @@ export class ProposalSequence {
   #epoch = 0;
   #lastNumber = 0;
   #messageBytes = 0;
+  /** Those of the last message. Producers usually repeat their destination. */
+  #terms: SendTerms | null = null;
   #run: MessageRun | null = null;
   /** True if a client has begun to wait for `accepted` in this turn. */
   #asksAccepted = false;
@@ -198,6 +202,11 @@ export class ProposalSequence {
       const proposal = this.#inFlight.at(i)!;
       if (proposal.type === 'command') proposal.session?.answerAccepted(number, effects);
     }
+  }
+
+  /** See `Edge.handlePolicyChange`. */
+  handlePolicyChange(): void {
+    this.#terms = null;
   }
 
   endTurn(): void {
@@ -316,14 +325,15 @@ export class ProposalSequence {
     return Math.min(...splitComposite(destination).map((part) => policyOf(part).timeToLiveMs));
   }
 
-  #runOf(session: EdgeSession, destination: string, requested: MessageAttributes | null): MessageRun {
+  #runOf(session: EdgeSession, destination: string): MessageRun {
+    if (this.#terms?.destination !== destination) {
+      const name = this.#context.names.bytesOf(destination);
+      this.#terms = { destination, name, timeToLiveMs: this.#timeToLiveOf(destination) };
+    }
+    const terms = this.#terms;
     const run = this.#run;
-    const isSame = run?.session === session && run.requested === requested && run.destination === destination;
-    if (isSame && ++run.length <= runLengthMax) return run;
-    const name = this.#context.names.bytesOf(destination);
-    const timestampMs = this.#context.options.wallMs();
-    const attributes = withTimestamp(requested, timestampMs, this.#timeToLiveOf(destination));
-    return (this.#run = { session, destination, requested, name, timestampMs, attributes, length: 1 });
+    if (run?.session === session && run.terms === terms && ++run.length <= runLengthMax) return run;
+    return (this.#run = { session, terms, timestampMs: this.#context.options.wallMs(), length: 1 });
   }
 
   /** Encodes a message with the next number. */
@@ -333,7 +343,9 @@ export class ProposalSequence {
     destination: string,
     message: NewMessage,
   ): CommandProposal {
-    const { name, timestampMs, attributes } = this.#runOf(session, destination, message.attributes);
+    const { terms, timestampMs } = this.#runOf(session, destination);
+    const { name, timeToLiveMs } = terms;
+    const attributes = withTimestamp(message.attributes, timestampMs, timeToLiveMs);
     const { headerBlock, body } = message;
     const size = headerBlock.length + body.length;
     const isLarge = body.length >= headroomBodyBytesMin;

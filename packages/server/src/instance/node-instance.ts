@@ -38,13 +38,11 @@ import type { LogOutput } from './log-output.ts';
 import { openLogs } from './logs.ts';
 import type { OpenLogs } from './logs.ts';
 import { hostNameOf, openAdmin, programDetails } from './open-admin.ts';
-import type { AdminPortOptions } from './open-admin.ts';
+import type { AdminPortOptions, AdminServerImport } from './open-admin.ts';
 import { lookupAlarms, processAlarms } from './process-alarms.ts';
 import { Reloader } from './reload.ts';
 import type { ReloadOptions } from './reload.ts';
 
-/** Time from the start of the node until the admin server is loaded, if no request needs it before. */
-const adminLoadDelayMs = 500;
 /** Long enough for a greeting from a site that has taken over, with TLS on a line of 200 ms for a round trip. */
 const foundingWaitMs = 1000;
 
@@ -76,6 +74,8 @@ export class NodeInstance {
   readonly #eventLoopDelay = new EventLoopDelay();
   #node: RunningNode | null = null;
   #clientTransports: ClientTransports | null = null;
+  /** Set it before `start` to load the admin server in another way than by its module's name. */
+  importAdmin: AdminServerImport | undefined;
   #admin: HttpPort | null = null;
   #overrides: FileOverrides | null = null;
 
@@ -207,8 +207,6 @@ export class NodeInstance {
     const reloaded = { clientTransports, https, peers, destinations, links, node, log };
     reloader.begin({ ...reloaded, settings, read, secret, auditFile: this.logs.auditFile });
     node.appliedSettings.follow(reloader);
-    // Clients that have waited for this node are served first.
-    setTimeout(() => void this.#admin?.load(), adminLoadDelayMs).unref();
     const admin = settings.admin && { host: settings.admin.host, port: this.#admin!.port };
     return { settings, node, admin };
   }
@@ -243,7 +241,7 @@ export class NodeInstance {
     if (settings.admin === null) return;
     const onLoadError = ({ message }: Error): void =>
       this.log.error('the admin server could not be loaded', { reason: message });
-    const port = { ...sockets, clock: this.#clock, onLoadError };
+    const port = { ...sockets, clock: this.#clock, onLoadError, importServer: this.importAdmin };
     this.#admin = await openAdmin({ ...settings, admin: settings.admin }, port, {
       ...options,
       subject: () => this.#node,

@@ -1,0 +1,30 @@
+import { mkdtempSync } from 'node:fs';
+
+import { nowMs } from '../plan.ts';
+import { noteEvent, traceVariable } from './trace-file.ts';
+
+const recorder = new URL('recorder.js', import.meta.url).href;
+
+/** Traces this process, and the nodes and loads that it starts from now on. Returns the folder of the files. */
+export async function startTrace(): Promise<string> {
+  // On the disk of the journals, the files would wait for their syncs and delay them.
+  const folder = mkdtempSync('/dev/shm/bench-trace-');
+  process.env[traceVariable] = folder;
+  await import(recorder);
+  return folder;
+}
+
+/** The options of Node.js for a node or a load. */
+export function traceOptions(): string[] {
+  return process.env[traceVariable] === undefined ? [] : ['--import', recorder];
+}
+
+/** The samples during the work are explained together, under this name. */
+export async function inPhase<T>(name: string, work: () => Promise<T>): Promise<T> {
+  const fromMs = nowMs();
+  try {
+    return await work();
+  } finally {
+    noteEvent('phase', fromMs, nowMs(), name);
+  }
+}
