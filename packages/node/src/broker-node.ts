@@ -240,8 +240,7 @@ export class BrokerNode implements RunningNode {
     if (this.#stopping) return { ready: false, reason: 'this node is stopping' };
     if (this.#runner.isStalled) return { ready: false, reason: this.#runner.blockedReason };
     const inputs = { ...this.#options, knowsSettings: this.appliedSettings.isKnown, waiting: this.#waiting };
-    const state = readiness(this.log.status, this.#leadership, inputs);
-    const { whyClosed } = this.#clients;
+    const [state, { whyClosed }] = [readiness(this.log.status, this.#leadership, inputs), this.#clients];
     return state.ready && whyClosed !== null ? { ready: false, reason: whyClosed } : state;
   }
 
