@@ -43,6 +43,7 @@ const FLOW: FlowOptions = {
   outputPauseBytes: 8000,
   outputBytesMax: 60_000,
   lingerBytes: 2000,
+  readingMsMax: 15_000,
 };
 
 /** The source of a client's frames: generated, or replayed. */

@@ -49,11 +49,11 @@ export class ReadingWatch {
     const { connection, output, session, clock, flow, expectsHeartBeats } = this.#client;
     const { context } = session;
     if (output.isClosed) return false;
-    if (context.deliveries.unrepeatable > 0 && findSessionObjection(context, context.access) === null) {
-      if (this.inputs + connection.sentBytes > this.#signs) this.restart();
-      if (expectsHeartBeats()) return true;
-    }
-    return clock.monotonicMs() - this.#lastSignMs < Math.min(output.totalBytes / READ_BYTES_PER_MS, flow.readingMsMax);
+    const isAtStake = context.deliveries.unrepeatable > 0 && findSessionObjection(context, context.access) === null;
+    if (isAtStake && this.inputs + connection.sentBytes > this.#signs) this.restart();
+    // A client can promise heart-beats at any interval, so that alone must not keep the connection for ever.
+    const neededMs = isAtStake && expectsHeartBeats() ? Infinity : output.totalBytes / READ_BYTES_PER_MS;
+    return clock.monotonicMs() - this.#lastSignMs < Math.min(neededMs, flow.readingMsMax);
   }
 
   /** An estimate of the most messages that the client can have yet to read, and that no queue keeps. */
