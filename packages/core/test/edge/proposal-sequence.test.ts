@@ -26,9 +26,9 @@ t.test('at most 64 consecutive messages of a session share a timestamp', async (
   t.same([...new Set(timestamps)], [0, 64, 128]);
 });
 
-t.test('a message of another session, or with other attributes, has its own timestamp', async (t) => {
-  const sends = [send('p', queue, 'a'), send('q', queue, 'b'), send('q', queue, 'c', { ttlMs: 100 })];
-  t.same(timestampsOf(sends), [0, 1, 2]);
+t.test('a message of another session, or for another destination, has its own timestamp', async (t) => {
+  const sends = [send('p', queue, 'a'), send('q', queue, 'b'), send('q', '/queue/other', 'c'), send('q', queue, 'd')];
+  t.same(timestampsOf(sends), [0, 1, 3]);
 });
 
 t.test('the first message of a turn has its own timestamp', async (t) => {
