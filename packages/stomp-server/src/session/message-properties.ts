@@ -20,7 +20,7 @@ const ROUTING_TYPES = routingHeaders.routing.names.map((name) => new HeaderSearc
 
 /**
  * Properties that the broker determines. They take precedence over the sender's headers of the same name
- * (docs/clients/selectors.md).
+ * (docs/reference/selector-language.md).
  */
 const BROKER_PROPERTIES = new Map<string, (delivery: Delivery) => Property>([
   ['message-id', messageId],

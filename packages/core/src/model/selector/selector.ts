@@ -59,7 +59,7 @@ export class Selector {
 }
 
 /**
- * Parses a message selector (JMS 2.0 §3.8.1; docs/clients/selectors.md lists the differences from it and from
+ * Parses a message selector (JMS 2.0 §3.8.1; docs/reference/differences.md lists the differences from it and from
  * ActiveMQ). An empty or blank one matches all messages. Every text gives a result, in time linear in its length.
  */
 export function parseSelector(text: string): Selector | SelectorError {

@@ -1,4 +1,4 @@
-// See "Type conversion" in docs/clients/selectors.md, which also has the results of ActiveMQ 5.17. STOMP headers are strings.
+// See "Type conversion" in docs/clients/selectors.md; docs/reference/differences.md has ActiveMQ's results.
 import { table, unknown } from '../../support/selector/source.ts';
 
 const headers = {
