@@ -58,28 +58,28 @@ const origin = valueKey(textKey(originAllowed), originAllowed, '', (given) => pa
 
 export const listener: z.ZodObject = sectionKey('', {
   stomp: addressKey(
-    'Address for STOMP over TCP; without a host, on loopback. Each listener has exactly one of the keys `stomp`, `stomps`, `ws` and `wss`.',
+    'Address for STOMP over TCP. Each listener has exactly one of the keys `stomp`, `stomps`, `ws` and `wss`.',
   ).optional(),
   stomps: addressKey('Address for STOMP over TLS, usually port 61612.').optional(),
   ws: addressKey('Address for STOMP over WebSocket.').optional(),
   wss: addressKey('Address for STOMP over WebSocket and TLS, usually port 61615.').optional(),
   advertise: reachableAddressKey(
-    "Address that clients get for fail-over, in the header `failover` of CONNECTED. Set it if clients connect through a proxy or NAT. Default: the listener's own address. If that is a wildcard, the host is this node's name in `cluster.members`, or the name of the machine if there is only an IP address.",
+    "Address that clients get for fail-over. Set it behind a proxy or NAT. Default: the listener's address. A wildcard becomes this node's host name in `cluster.members`, or else the name of the machine.",
   ).optional(),
   anonymous: flagKey(
-    'Accept clients without a login. Required beyond loopback if there are no `users`. If there are, a client without a login belongs to the group `anonymous` only.',
+    'Accept clients without a login. Required beyond loopback if there are no `users`. Permissions for the groups `anonymous` and `*` apply to them.',
   ).prefault(false),
   proxyProtocol: flagKey(
-    'Require a PROXY protocol header (version 1 or 2) at the start of each connection, so that the log shows the addresses of clients behind a proxy such as HAProxy. The node trusts every sender of this header: make the port reachable for the proxy only.',
+    'Require a PROXY protocol header (version 1 or 2) with the client address. The node trusts every sender of this header, so let only the proxy reach the port.',
   ).prefault(false),
   clientCertificates: choiceKey(
     ['none', 'optional', 'required'],
-    'For `stomps` and `wss`: whether clients can or must present a certificate signed by `tls.ca`. A client with a certificate and no passcode logs in as the user that the certificate names: see docs/operate/security.md.',
+    'For `stomps` and `wss`: whether clients can or must present a certificate signed by `tls.ca`. See docs/operate/security.md#users.',
   ).prefault('none'),
   origins: listKey(
     origin,
     "['https://app.example']",
-    'For `ws` and `wss`: origins of the web pages that can connect. Programs other than browsers send no origin and are not checked. Default: all if a login is required, otherwise only pages from this machine.',
+    'For `ws` and `wss`: origins of the web pages that can connect. Default: all if a login is required, otherwise only pages from this machine.',
   ).optional(),
 });
 
@@ -107,12 +107,12 @@ export const user: z.ZodObject = sectionKey('', {
   password: valueKey(
     textKey(passwordAllowed),
     passwordAllowed,
-    'Hash of the password, which clients send as `passcode`. Without it, the user can log in with a certificate only. A hash of RabbitMQ or Artemis is accepted, too: see docs/operate/security.md.',
+    'Hash of the password, also one of RabbitMQ or Artemis. Without it, the user needs a certificate: see docs/operate/security.md#users.',
     (given) => (parsePasswordHash(String(given)) === undefined ? undefined : String(given)),
   ).optional(),
-  groups: listKey(name(''), '[ops, shop]', 'Groups of the user. `permissions` are given to groups.').prefault([]),
+  groups: listKey(name(''), '[ops, shop]', 'Groups of the user, for `permissions`.').prefault([]),
   link: flagKey(
-    'Let other logical brokers log in as this user for their links. They can send to all destinations and receive from all: see docs/operate/networks.md.',
+    'Let links of other brokers log in as this user, with access to all destinations: see docs/operate/networks.md.',
   ).prefault(false),
 });
 
@@ -129,9 +129,9 @@ export const permission: z.ZodObject = sectionKey('', {
     'Groups whose SEND or SUBSCRIBE can create a queue. They need `write` or `read` as well. Default: all groups with that permission.',
   ).optional(),
   watch: groups(
-    "Groups that can see the destinations with their sizes, rates and consumers at the admin port, but no messages. With `match: '>'`, they see all destinations, whatever earlier entries say. Default: none.",
+    "Groups that see sizes, rates and consumers at the admin port, but no messages. With `match: '>'`, they see all destinations, whatever earlier entries say.",
   ).optional(),
   admin: groups(
-    "Groups that can purge, move, pause and delete through the admin port. With `match: '>'`, they can also manage the members, links and connections of the broker, or if the entry names one `host`, the jobs and connections of that host.",
+    "Groups that can purge, move, pause and delete. With `match: '>'`, they administer the broker, or the `host` that the entry names.",
   ).prefault([]),
 });

@@ -43,64 +43,59 @@ export const clusterTlsSection: z.ZodObject = sectionKey('', {
   ca: pathKey("PEM file with the certificate authorities for members' certificates. No others are trusted."),
 });
 
-export const clusterSection: z.ZodObject = sectionKey(
-  'The nodes of this logical broker. Without `members`, it has only this node.',
-  {
-    listen: addressKey(
-      "Address where this node listens for the other nodes. Default: this node's address in `members`.",
-    ).optional(),
-    members: z
-      .record(z.string(), reachableAddressKey('Id of a member, and the address where the others reach it.'), {
-        error: 'must be a map of node ids to HOST:PORT, such as { a: 127.0.0.1:61619, b: 127.0.0.1:61629 }',
-      })
-      .meta({
-        description:
-          'Founding members of the logical broker, including this node. All of them need the same entries; a node that joins later lists itself and at least one member. Once the broker is founded, the replicated membership applies, and the node logs differences: see docs/operate/membership.md.',
-        allowed: 'a map of node ids to HOST:PORT',
-      })
-      .optional(),
-    secretFile: pathKey(
-      'File with the secret that all members share, at least 16 bytes. `secretFile` or `tls` is required if any member is beyond loopback.',
-    ).optional(),
-    secret: secretKey(
-      'The secret itself, in place of `secretFile`. In containers it comes from the environment variable `LOCKSTEP_SECRET`.',
-    ).optional(),
-    tls: clusterTlsSection
-      .meta({
-        description:
-          'Mutual TLS between the members. Either all of them use it, or none. SIGHUP reloads the certificates.',
-        allowed: 'a map with the keys cert, key, ca',
-      })
-      .optional(),
-    witness: flagKey(
-      'Run this node as a witness: it votes and keeps the part of the journal that another member lacks, but it has no queues and serves no clients. This cannot change once the node is a member. Fewer than half of the members can be witnesses.',
-    ).prefault(false),
-    refusedMeansDead: flagKey(
-      'Treat a member as dead if its connection breaks and it refuses a new one, so that another node takes over at once. Set this to `false` if there is a proxy between the nodes.',
-    ).prefault(true),
-    electionMs: durationKey(
-      '50ms',
-      'How long the master can be silent before a slave starts an election. Each slave waits for a random time between this value and twice this value. Increase it if a slow network causes unnecessary elections.',
-    ).prefault('500ms'),
-    heartbeatMs: durationKey(
-      '10ms',
-      'Interval of the heartbeats that the master sends to the other nodes. At most a third of `electionMs`.',
-    ).prefault('100ms'),
-    lease: durationKey(
-      '1s',
-      'How long an unreachable node keeps the unacknowledged messages of its clients. Then the master delivers them to other consumers, marked as redelivered. If the process of the node has ended, this happens at once. If an unreachable node was the master, all messages of the queues that its clients consume wait for this time.',
-    ).prefault('10s'),
-    masterWait: durationKey(
-      '1s',
-      'How long clients stay connected while there is no master. The node sends them heart-beats but reads no frames, and then closes their connections without an ERROR. It also closes them if it has a master but makes no progress for this time. If `limits.sendWait` is shorter, clients with a waiting frame get its ERROR first.',
-    ).prefault('20s'),
-    portsWithoutMaster: choiceKey(
-      ['closed', 'open'],
-      'With `closed`, the node refuses new clients until it has its first master, and after half of `masterWait` without one, so that they try another node. Use `open` if a TCP probe of a client port would restart the node. A listener with port 0 stays open.',
-    ).prefault('closed'),
-    standbyLag: durationKey(
-      '1s',
-      'How far a standby member may be behind before the alarm `standby-behind` is raised.',
-    ).prefault('30s'),
-  },
-);
+export const clusterSection: z.ZodObject = sectionKey('Without `members`, the logical broker has only this node.', {
+  listen: addressKey(
+    "Address where this node listens for the other nodes. Default: this node's address in `members`.",
+  ).optional(),
+  members: z
+    .record(z.string(), reachableAddressKey('Id of a member, and the address where the others reach it.'), {
+      error: 'must be a map of node ids to HOST:PORT, such as { a: 127.0.0.1:61619, b: 127.0.0.1:61629 }',
+    })
+    .meta({
+      description:
+        'Founding members, including this node. All of them need the same entries. A node that joins later lists itself and at least one member. Afterwards, the replicated membership applies: see docs/operate/membership.md.',
+      allowed: 'a map of node ids to HOST:PORT',
+    })
+    .optional(),
+  secretFile: pathKey(
+    'File with the secret that all members share, at least 16 bytes. `secretFile` or `tls` is required if any member is beyond loopback.',
+  ).optional(),
+  secret: secretKey('The secret itself, in place of `secretFile`.').optional(),
+  tls: clusterTlsSection
+    .meta({
+      description:
+        'Mutual TLS between the members. Either all of them use it, or none. SIGHUP reloads the certificates.',
+      allowed: 'a map with the keys cert, key, ca',
+    })
+    .optional(),
+  witness: flagKey(
+    'Run this node as a witness, which votes but has no queues and serves no clients. This cannot change once the node is a member. Fewer than half of the members can be witnesses.',
+  ).prefault(false),
+  refusedMeansDead: flagKey(
+    'Treat a member that refuses connections as dead, so that another node takes over at once. Use `false` with a proxy between the nodes.',
+  ).prefault(true),
+  electionMs: durationKey(
+    '50ms',
+    'A slave starts an election when the master has been silent for one to two times this long. Increase it if a slow network causes unnecessary elections.',
+  ).prefault('500ms'),
+  heartbeatMs: durationKey(
+    '10ms',
+    'Interval of the heartbeats from the master. At most a third of `electionMs`.',
+  ).prefault('100ms'),
+  lease: durationKey(
+    '1s',
+    'How long an unreachable node keeps the unacknowledged messages of its clients. Then other consumers get them. If the node was the master, all messages of the queues that its clients consume wait for this time.',
+  ).prefault('10s'),
+  masterWait: durationKey(
+    '1s',
+    'How long clients stay connected while the node has no master or makes no progress. They get only heart-beats, and are then disconnected without an ERROR. A shorter `limits.sendWait` ends a waiting frame first.',
+  ).prefault('20s'),
+  portsWithoutMaster: choiceKey(
+    ['closed', 'open'],
+    'With `closed`, the node refuses new clients until it has its first master, and after half of `masterWait` without one, so that they try another node. Use `open` if a TCP probe of a client port would restart the node. A listener with port 0 stays open.',
+  ).prefault('closed'),
+  standbyLag: durationKey(
+    '1s',
+    'How far a standby member may be behind before the alarm `standby-behind` is raised.',
+  ).prefault('30s'),
+});

@@ -111,10 +111,10 @@ export const destinationKey: z.ZodObject = sectionKey('', {
   ).prefault(false),
   maxDeliveries: wholeNumber(
     'no limit',
-    'Number of counted deliveries after which a message becomes a dead letter. A delivery counts if the message is rejected with NACK, or if it is the oldest unacknowledged message of a lost connection. A SUBSCRIBE can set another limit with `max-deliveries`.',
+    'Number of failed deliveries after which a message becomes a dead letter. A SUBSCRIBE can set another limit with `max-deliveries`.',
   ).prefault(defaultPolicy.maxDeliveries),
   countLostConnections: flagKey(
-    'Whether a lost connection counts a delivery, so that a message that crashes its consumers becomes a dead letter. Lost connections never destroy a message: one that cannot become a dead letter stays in its queue.',
+    'Whether a lost connection counts as a failed delivery of its oldest unacknowledged message, which may have crashed the consumer. This never destroys a message: one that cannot become a dead letter stays in its queue.',
   ).prefault(defaultPolicy.countsLostConnections),
   ackTimeout: timeKey(
     'no limit',
@@ -126,7 +126,7 @@ export const destinationKey: z.ZodObject = sectionKey('', {
   ).prefault(defaultPolicy.alarmAfterMs),
   deadLetter: choiceKey(
     ['shared', 'individual', 'none'],
-    'What happens to dead letters. `shared`: all go to `deadLetterQueue`. `individual`: those of the queue NAME go to `/queue/DLQ.NAME`. `none`: they are dropped. A dead letter is never moved again automatically.',
+    '`shared`: all dead letters go to `deadLetterQueue`. `individual`: those of the queue NAME go to `/queue/DLQ.NAME`. `none`: they are dropped. A dead letter is never moved again automatically.',
   ).prefault('shared'),
   deadLetterQueue: queue('The dead letter queue for `deadLetter: shared`.').prefault(defaultPolicy.deadLetterQueue),
   redeliveryDelay: timeKey(
@@ -145,22 +145,16 @@ export const destinationKey: z.ZodObject = sectionKey('', {
   ).prefault(0),
   expired: choiceKey(
     ['asked', 'dead-letter', 'discard'],
-    'What happens to expired messages: they become dead letters, or are dropped (`discard`). With `asked`, only those sent with `persistent:true` become dead letters.',
+    'Whether expired messages become dead letters or are dropped. With `asked`, only those sent with `persistent:true` become dead letters.',
   ).prefault(defaultPolicy.expired),
-  maxMessages: wholeNumber(
-    'no limit',
-    'Maximum number of messages in a queue. Beyond it, `whenFull` applies.',
-  ).prefault(0),
-  maxBytes: size(
-    'no limit',
-    'Maximum size of the messages in a queue, headers and bodies. Beyond it, `whenFull` applies.',
-  ).prefault(0),
+  maxMessages: wholeNumber('no limit', 'Maximum number of messages in a queue.').prefault(0),
+  maxBytes: size('no limit', 'Maximum size of the messages in a queue, headers and bodies.').prefault(0),
   countUnacknowledged: flagKey(
     'Whether `maxMessages` and `maxBytes` include the messages that consumers hold. With `false`, only waiting messages count, as in RabbitMQ, and `whenFull` cannot be `wait`.',
   ).prefault(defaultPolicy.countsUnacknowledged),
   whenFull: choiceKey(
     ['wait', 'reject', 'reject-publish', 'drop-oldest', 'dead-letter'],
-    'What happens when a SEND exceeds the limits of a queue. `wait`: it waits for up to `limits.sendWait`, then the client gets an ERROR. `reject`: the client gets an ERROR at once. `reject-publish`: the same, also for a SEND to a topic that fills the queue. `drop-oldest`, `dead-letter`: the oldest messages are dropped or become dead letters. See docs/clients/flow-control.md.',
+    'What happens when a SEND exceeds `maxMessages` or `maxBytes`. `wait`: it waits for up to `limits.sendWait`. `reject`: it gets an ERROR at once. `reject-publish`: the same, also for a SEND to a topic that fills the queue. `drop-oldest`, `dead-letter`: the oldest messages leave the queue. See docs/clients/flow-control.md.',
   ).prefault(defaultPolicy.whenFull),
   deleteIdle: timeKey(
     'never',
@@ -175,9 +169,9 @@ export const destinationKey: z.ZodObject = sectionKey('', {
   subscribeByName: flagKey(
     'Whether `x-queue-name:NAME` in a SUBSCRIBE to a topic names the queue NAME, as in RabbitMQ: it needs the permissions for this queue, and consumes it if it has `topics`. Otherwise it gets a separate subscription, which takes the messages of the queue.',
   ).prefault(false),
-  stream: flagKey(
-    'For queues: the queue is a stream, whose readers remove nothing. `retain`, `retainFor` and `retainBytes` limit it. See docs/clients/streams.md.',
-  ).prefault(defaultPolicy.isStream),
+  stream: flagKey('The queue is a stream, whose readers remove nothing: see docs/clients/streams.md.').prefault(
+    defaultPolicy.isStream,
+  ),
   retain: wholeNumber(
     'no such limit',
     'How many of the last messages a topic or a stream keeps. A topic with `retain`, `retainFor` or `retainBytes` retains messages for subscribers with `x-stream-offset` or `activemq.retroactive:true`.',
@@ -186,10 +180,10 @@ export const destinationKey: z.ZodObject = sectionKey('', {
   retainBytes: size('no such limit', 'How many bytes of headers and bodies each topic or stream keeps.').prefault(0),
   slowSubscriber: choiceKey(
     ['disconnect', 'drop-oldest', 'drop-newest'],
-    'For topics: what happens to a subscriber whose backlog exceeds `limits.topicBacklogBytes`. It is disconnected with an ERROR, or misses the oldest or the newest messages.',
+    'For topics: what happens to a subscriber whose backlog exceeds `limits.topicBacklogBytes`.',
   ).prefault(defaultPolicy.whenSlow),
   sharedSubscriptions: flagKey(
-    'For topics: let several subscribers use a durable subscription at the same time and share its messages. With `false`, only the first one can use it, and the others get an ERROR.',
+    'For topics: whether several subscribers can share the messages of a durable subscription. With `false`, a second one gets an ERROR.',
   ).prefault(defaultPolicy.sharesDurable),
   topics: listKey(
     topic,
@@ -205,7 +199,7 @@ export interface DuplicateValues {
 }
 
 export const duplicatesKey: z.ZodObject = sectionKey(
-  'Detection of duplicates. If a SEND has the same `duplicate-id` as an earlier one to the same destination, it gets its RECEIPT and has no other effect. The values of the master apply.',
+  'A SEND that repeats a `duplicate-id` for the same destination gets its RECEIPT and has no other effect. The values of the master apply.',
   {
     ids: wholeNumber(
       'no detection',

@@ -18,7 +18,7 @@ export function hostKey(description: string, others: readonly string[] = [defaul
 }
 
 export const entryHostKey: z.ZodType = hostKey(
-  'The virtual host to which this entry applies; `*`: all. Default: only the default host.',
+  'The virtual host of this entry, or `*` for all. Default: the default host.',
 ).optional();
 
 const countAllowed = 'a whole number; 0 means no limit';

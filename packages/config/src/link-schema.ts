@@ -81,21 +81,18 @@ export const linkTls: z.ZodObject = sectionKey('', {
 
 export const link: z.ZodObject = sectionKey('', {
   name: idKey(
-    'Name of the link, also in commands, logs and metrics. If you change it, messages in transfer wait for a link with the old name, or until you release them with `lockstep links release`.',
+    'Name of the link. If you change it, messages in transfer wait for a link with the old name, or for `lockstep links release`.',
   ),
   peer: choiceKey(
     linkPeers,
-    'Type of the other broker. `activemq` reports its consumers, so messages go there only on demand. `stomp` is RabbitMQ or any other STOMP broker; only destinations named in `include`, `static` and `drain` pass. With both, messages can arrive twice after a failure: see docs/operate/networks.md.',
+    'Type of the other broker. `stomp` is RabbitMQ or any other STOMP broker. With other products, messages can arrive twice after a failure: see docs/operate/networks.md.',
   ).prefault('lockstep'),
-  uri: valueKey(
-    textKey(uriAllowed),
-    uriAllowed,
-    'URI of the other broker, with one or more of its nodes. The master of this broker connects to it.',
-    (given) => (isUri(String(given)) ? String(given) : undefined),
+  uri: valueKey(textKey(uriAllowed), uriAllowed, 'URI of the other broker, with one or more of its nodes.', (given) =>
+    isUri(String(given)) ? String(given) : undefined,
   ),
-  duplex: flagKey(
-    'Transfer messages in both directions, so that the other broker needs no link of its own. With `false`, they only go from here to there. With `peer: stomp`, queue messages come here while a consumer here or beyond wants them, and go there at other times.',
-  ).prefault(false),
+  duplex: flagKey('Transfer messages in both directions. With `false`, they only go to the other broker.').prefault(
+    false,
+  ),
   include: patterns(
     'Destinations whose messages can pass. Replies to temporary destinations always pass. With `peer: stomp`, an entry can be `/exchange/NAME/KEY` for one of `exchanges`. Default: all.',
   ).prefault([]),
@@ -104,7 +101,7 @@ export const link: z.ZodObject = sectionKey('', {
     'Queues whose messages go to the other broker even without known consumers there, if no reachable consumer has capacity. With `peer: activemq`, also topics, whose messages then all go there.',
   ).prefault([]),
   drain: patterns(
-    'Queues of the other broker (`peer: stomp` or `activemq`) whose messages all come here, even without consumers here. Use it to move from that broker to this one: see docs/operate/networks.md. None of these messages goes back.',
+    'Queues of the other broker (`peer: stomp` or `activemq`) whose messages all come here, even without consumers here. None of them goes back.',
   ).prefault([]),
   networkTTL: countKey(
     'Maximum distance of a consumer, in brokers, to which messages are forwarded. The highest value of all links applies.',

@@ -31,7 +31,7 @@ export const oidc: z.ZodObject = sectionKey(
       "Address of the issuer's public keys (JWKS). Default: `jwks_uri` of its `/.well-known/openid-configuration`.",
     ).optional(),
     keysFile: pathKey(
-      "File with the issuer's public keys, instead of `keysUrl`: JWKS, or public keys and certificates in PEM. The node reads it again as often as it would fetch the keys.",
+      "File with the issuer's public keys, instead of `keysUrl`: JWKS, or public keys and certificates in PEM. The node reads it as often as it would fetch them.",
     ).optional(),
     ca: pathKey(
       "PEM file with the certificate authorities for the issuer's certificate. Default: those of Node.js.",

@@ -108,12 +108,12 @@ const adminSection = sectionKey('', {
   tls: flagKey('Serve HTTPS instead of HTTP, with the certificate in `tls`.').prefault(false),
   anonymous: anonymousAdmin,
   operatorsOnly: flagKey(
-    'Refuse users who have neither `admin` nor `watch` in any permission. Otherwise every user can see the names and addresses of all users, and the names of all destinations: see docs/operate/security.md.',
+    'Refuse users who have neither `admin` nor `watch` in any permission. See docs/operate/security.md#the-admin-port.',
   ).prefault(false),
   trustedProxies: listKey(
     proxy,
     '[10.0.0.5, 192.168.7.0/24]',
-    'Reverse proxies in front of the admin port. The node trusts their `X-Forwarded-For`, `X-Forwarded-Host` and `X-Forwarded-Proto`, so the log and the delay after wrong passcodes use the address of the client. Default: none.',
+    'Reverse proxies in front of the admin port. The node trusts their `X-Forwarded-For`, `X-Forwarded-Host` and `X-Forwarded-Proto`.',
   ).prefault([]),
   hosts: listKey(
     wordKey('a host name, such as broker.example'),
@@ -133,7 +133,7 @@ const admin = z
 const journal = sectionKey('The replicated journal on disk.', {
   fsync: choiceKey(
     ['always', 'interval', 'never'],
-    'When writes are synced to disk: before they are confirmed (`always`), every second (`interval`), or when the operating system decides (`never`). With `always`, a receipt means that a majority of the nodes has the message on disk. With the others, a power failure can lose acknowledged messages.',
+    'When writes are synced to disk: before their receipt (`always`), every second (`interval`), or when the operating system decides (`never`). Only with `always` do all confirmed messages survive a power failure.',
   ).prefault('always'),
   segmentBytes: bytesKey(
     '64KiB',
@@ -158,13 +158,13 @@ const journal = sectionKey('The replicated journal on disk.', {
 });
 
 const limits = sectionKey(
-  'Limits for each client, unless a key says otherwise. A client that exceeds a limit gets an ERROR that names it, and is disconnected.',
+  'Limits for each client, unless a key says otherwise. A client that exceeds a limit gets an ERROR that names it.',
   {
     headerBytes: bytesKey('1KiB', 'Maximum size of the command line and headers of a frame.').prefault('64KiB'),
     headers: countKey('Maximum number of headers in a frame.').prefault(1000),
     bodyBytes: bytesKey(
       '1KiB',
-      'Maximum size of the body of a frame. `bodyBytes` and `headerBytes` together can be at most 128.5 MiB, because a message is one entry of the journal.',
+      'Maximum size of the body of a frame. `bodyBytes` and `headerBytes` together can be at most 128.5 MiB.',
     ).prefault('16MiB'),
     halfSentBytes: bytesKey(
       '1MiB',
@@ -174,12 +174,9 @@ const limits = sectionKey(
       '1MiB',
       'Memory for the index of waiting messages, about 32 bytes for each message. When it is used up, SENDs are refused; ACKs continue. Default: half of the memory of the machine or container.',
     ).optional(),
-    memoryBytes: bytesKey(
-      '1KiB',
-      'Has no effect. It is accepted so that older configuration files stay valid.',
-    ).prefault('64MiB'),
+    memoryBytes: bytesKey('1KiB', 'Has no effect. It keeps older files valid.').prefault('64MiB'),
     connections: countKey(
-      'Maximum number of client connections to this node. Each needs a file descriptor. The node logs a warning at the start if `ulimit -n` is too low.',
+      'Maximum number of client connections to this node. Each needs a file descriptor (`ulimit -n`).',
     ).prefault(10_000),
     subscriptions: countKey(
       'Maximum number of subscriptions of one connection, and of its temporary destinations.',
@@ -188,11 +185,11 @@ const limits = sectionKey(
     transactionFrames: countKey('Maximum number of frames in a transaction.').prefault(10_000),
     transactionBytes: bytesKey(
       '1KiB',
-      'Maximum size of all open transactions of one connection, headers and bodies. Increase it with care: a COMMIT is one entry of the journal, and a very large one can delay the heartbeats of a busy master until it loses mastership.',
+      'Maximum size of all open transactions of one connection, headers and bodies. Increase it with care: a very large COMMIT can delay the heartbeats of a busy master until it loses mastership.',
     ).prefault('32MiB'),
     connectMs: durationKey(
       '100ms',
-      'How long a new client can take to send its CONNECT frame. The same limit applies to the handshakes before it (PROXY header, TLS and HTTP).',
+      'How long a new client can take for its handshakes (PROXY header, TLS and HTTP), and again for its CONNECT frame.',
     ).prefault('10s'),
     sendWait: durationKey(
       '1s',
@@ -200,7 +197,7 @@ const limits = sectionKey(
     ).prefault('30s'),
     parkedBytes: bytesKey(
       '1KiB',
-      'Maximum size of the frames that wait behind a blocked SEND of one connection. The node continues to read from a blocked producer that has unacknowledged messages, so that its ACKs take effect. If more than this waits for 5 s, the client gets an ERROR: see docs/clients/flow-control.md.',
+      'Maximum size of the frames that wait behind a blocked SEND of one connection: see docs/clients/flow-control.md.',
     ).prefault('1MiB'),
     transactionAge: timeKey(
       'no limit',
@@ -208,7 +205,7 @@ const limits = sectionKey(
     ).prefault('30m'),
     topicBacklogBytes: bytesKey(
       '1KiB',
-      'Maximum backlog of a topic subscription. Each message counts with its headers, its body and 420 bytes of memory. One message that is larger than the limit can wait besides. A client that exceeds it is too slow, and is disconnected unless `slowSubscriber` of the destination says otherwise.',
+      'Maximum backlog of a topic subscription. Beyond it, the policy `slowSubscriber` applies: see docs/clients/topics.md#slow-subscribers.',
     ).prefault('16MiB'),
   },
 );
@@ -217,7 +214,7 @@ const log = sectionKey('The log, on standard output.', {
   level: choiceKey(['debug', 'info', 'warn', 'error'], 'The lowest level that is logged.').prefault('info'),
   pretty: flagKey('Write human-readable lines instead of JSON.').prefault(false),
   auditFile: pathKey(
-    'File for a copy of the audit trail: see docs/operate/security.md#the-audit-trail. SIGHUP reopens it, so it can be rotated. Default: none.',
+    'File for a copy of the audit trail: see docs/operate/security.md#the-audit-trail. SIGHUP reopens it.',
   ).optional(),
 });
 
@@ -225,7 +222,7 @@ const threadsAllowed = 'auto, or a whole number from 0 to 64';
 const clientThreads = valueKey(
   textOrNumberKey(threadsAllowed),
   threadsAllowed,
-  "Threads for the clients' sockets, TLS and WebSocket; with 0, the main thread serves them. `auto` is 0 below 4 cores, and otherwise half of the cores, at most 4, for the listeners with TLS or WebSocket. A number applies to all listeners: see docs/operate/sizing.md#more-cores. Each node can have its own value. In `createBroker`, the default is 0.",
+  "Threads for the clients' sockets, TLS and WebSocket: see docs/operate/sizing.md#more-cores. In `createBroker`, the default is 0.",
   (given) =>
     given === 'auto' ? given : /^\d+$/.test(String(given)) && Number(given) <= 64 ? Number(given) : undefined,
 );
@@ -233,9 +230,7 @@ const clientThreads = valueKey(
 const top = sectionKey('', {
   broker: idKey('Id of the logical broker, the same on all its nodes.').prefault('lockstep'),
   node: idKey('Id of this node, unique in its logical broker.').prefault('a'),
-  data: pathKey(
-    'Data directory, with the journal. The node locks it while it runs. No other broker or node can use it later.',
-  ).prefault('./data'),
+  data: pathKey('Data directory, with the journal. No other broker or node can use it later.').prefault('./data'),
   listeners: z
     .array(listener, { error: 'must be a list, such as [{ stomp: 127.0.0.1:61613 }]' })
     .min(1, { error: 'must have at least one listener' })
@@ -253,43 +248,43 @@ const top = sectionKey('', {
   users: listKey(
     user,
     '[{ name: ann, password: "scrypt$…" }]',
-    "Users that can log in. Without `users`, any login is accepted. Those in the file of a node are added to the broker's, and override users of the same name: see docs/operate/settings.md.",
+    "Without `users`, any login is accepted. Those in a node's file override the broker's users of the same name: see docs/operate/settings.md#local-users.",
   ).optional(),
   anonymousNeedsPermissions: flagKey(
-    'Refuse clients without a login while there are users but no `permissions`, with which they could do everything. Set it if the permissions come later, with the settings of the broker.',
+    'Refuse anonymous clients while there are users but no `permissions`. They could otherwise do everything.',
   ).prefault(false),
   ldap: ldap.optional(),
   oidc: oidc.optional(),
   permissions: listKey(
     permission,
     '[{ match: /queue/orders.>, read: [ops], write: [ops, shop] }]',
-    'Permissions of user groups. The first entry that matches a destination applies; a destination without a matching entry is closed to everybody. Without `permissions`, every user can do everything. Keep them in the settings of the broker: see docs/operate/settings.md.',
+    'Permissions of user groups. The first entry that matches a destination applies. Without a matching entry, nobody has access. Without `permissions`, every user can do everything.',
   ).optional(),
   hosts: listKey(
     wordKey('a name, as in the header `host` of CONNECT'),
     '[broker.example]',
-    'Aliases of the default host: values of the header `host` of CONNECT that lead to it. `/`, and a CONNECT without this header, always do. Default: any value, or with `virtualHosts` none. `lockstep hosts aliases` changes them.',
+    'Aliases of the default host: values of `host` in CONNECT that lead to it, besides `/`. Default: any value, or with `virtualHosts` none.',
   ).optional(),
   virtualHosts: listKey(
     virtualHostKey,
     '[{ name: shop, groups: [shop, ops] }]',
-    'Virtual hosts, each with its own destinations: see docs/operate/virtual-hosts.md. Keep them in the settings of the broker: see docs/operate/settings.md.',
+    'Virtual hosts, each with its own destinations: see docs/operate/virtual-hosts.md.',
   ).optional(),
   destinations: listKey(
     destinationKey,
     '[{ match: /queue/orders.>, maxDeliveries: 10, deadLetter: individual }]',
-    'Policies of destinations. The first entry that matches a destination applies. Missing keys, and destinations without a matching entry, have the defaults. `lockstep queues NAME` shows the policy of a queue: see docs/operate/queue-admin.md#which-policy-applies. Keep them in the settings of the broker: see docs/operate/settings.md.',
+    'Policies of destinations. The first entry that matches a destination applies. Missing keys have their defaults: see docs/operate/queue-admin.md#which-policy-applies.',
   ).optional(),
   exchanges: listKey(
     exchangeKey,
     '[{ name: chat, type: topic }]',
-    "RabbitMQ's exchanges that clients can use as `/exchange/NAME/KEY`: see docs/clients/topics.md#rabbitmqs-exchanges. The first entry that matches a name applies. Keep them in the settings of the broker: see docs/operate/settings.md.",
+    "RabbitMQ's exchanges that clients can use as `/exchange/NAME/KEY`: see docs/clients/topics.md#rabbitmqs-exchanges. The first entry that matches a name applies.",
   ).optional(),
   duplicates: duplicatesKey.prefault({}),
   links: listKey(
     link,
     '[{ name: lyon, uri: "failover:(tcp://lyon-a:61613,tcp://lyon-b:61613)", duplex: true }]',
-    'Links to other logical brokers: see docs/operate/networks.md. The master opens them. Keep them in the settings of the broker: see docs/operate/settings.md.',
+    'Links to other logical brokers: see docs/operate/networks.md. The master opens them.',
   ).optional(),
   secrets: z
     .record(z.string(), textKey('text, in quotes if it looks like a number'), {
@@ -297,7 +292,7 @@ const top = sectionKey('', {
     })
     .meta({
       description:
-        'Values of the secrets that the settings of the broker name with `{ secret: NAME }`, such as the passcodes of links. The environment variable `LOCKSTEP_SECRETS_NAME` overrides an entry. SIGHUP reloads them.',
+        'Values for `{ secret: NAME }` in the settings of the broker. The variable `LOCKSTEP_SECRETS_NAME` overrides an entry. SIGHUP reloads them.',
       allowed: 'a map of names to text',
     })
     .optional(),
@@ -309,7 +304,7 @@ const top = sectionKey('', {
   clientThreads: clientThreads.prefault('auto'),
   keepAlive: durationKey(
     '1s',
-    'How long a connection of a client, node or link can be silent before the node checks whether the other machine still answers. If not, the connection is closed about 10 s later, or at most a quarter of this time later if data was waiting for it: see docs/clients/libraries.md#detection-of-dead-clients.',
+    'How long any connection can be silent before the node checks whether the other machine still answers: see docs/clients/libraries.md#detection-of-dead-clients.',
   ).prefault('60s'),
   journal: journal.prefault({}),
   limits: limits.prefault({}),
