@@ -1,6 +1,6 @@
 /** An administrative action, done or refused, or a refused login. */
 export interface AuditEvent {
-  /** Example: `purge`. See docs/operate/security.md. */
+  /** Example: `purge`. See docs/reference/events.md. */
   readonly action: string;
   /** The user; null if not logged in, or if no login was required. */
   readonly user: string | null;
