@@ -70,7 +70,7 @@ const unusableSettings: EntranceRefusal = {
 /** What a connection or request arrives at. */
 export type Entrance = { readonly port: ClientPort } | { readonly port: AdminPort; readonly request: RequestKind };
 
-/** Decides whom a node admits. The table in docs/operate/settings.md shows the results. */
+/** Decides whom a node admits. The table in docs/internals/admission.md shows the results. */
 export function decideAdmission(node: NodeSituation, entrance: Entrance): Admitted {
   if (entrance.port === 'anonymous-admin') return 'anybody';
   return 'request' in entrance ? admitRequest(node, entrance.port, entrance.request) : admitClient(node, entrance.port);
