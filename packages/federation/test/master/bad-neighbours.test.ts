@@ -1,4 +1,4 @@
-/** Links and remote brokers that misbehave, as docs/operate/networks.md describes them, tested with real brokers. */
+/** Links and remote brokers that misbehave, as docs/reference/links.md describes them, tested with real brokers. */
 import type { ForwardedMessage } from '@lockstep/core';
 import t from 'tap';
 
