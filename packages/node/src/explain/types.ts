@@ -4,7 +4,7 @@ import type { NodeId } from '@lockstep/kernel';
 import type { TopicDropView } from '../watch/topic-drops.ts';
 
 /**
- * Why messages move or do not, for programs. `docs/operate/troubleshooting.md` explains each code. New codes may be
+ * Why messages move or do not, for programs. `docs/reference/reason-codes.md` explains each code. New codes may be
  * added; none changes its meaning.
  */
 export const reasonCodes = [
