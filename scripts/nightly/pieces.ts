@@ -32,6 +32,7 @@ const fullSuites = [
   'package',
   'cluster',
   'browser',
+  'clients',
   'threads',
   'turns',
   'growth',

@@ -34,7 +34,7 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
   },
   'forgets-duplicates': {
     edits: [
-      { file: 'core/build/src/state/duplicate-ids.js', from: 'return before !== undefined &&', to: 'return false &&' },
+      { file: 'core/build/src/state/duplicate-ids.js', from: 'const isNew = !this', to: 'const isNew = true || !this' },
     ],
     // Its producers lose their connections anyway.
     nemeses: [],
