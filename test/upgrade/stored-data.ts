@@ -148,8 +148,13 @@ export async function check(t: Test, node: ProcessNode): Promise<void> {
   for (const [queue, depth] of Object.entries(expected))
     t.equal(depths.get(`/queue/${queue}`) ?? 0, depth, `messages in ${queue}`);
   // A message may expire before or after the counts begin.
-  for (const { name, depth, account } of queues.filter((queue) => queue.depth > 0 && queue.name !== '/queue/expiring'))
-    t.same(account, accountOf(depth, 0), `the counts of ${name} begin with its messages`);
+  for (const { name, depth, account } of queues.filter((queue) => queue.depth > 0 && queue.name !== '/queue/expiring')) {
+    // A torn write can bring back the last messages of `churn`, whose others a version with counts has counted.
+    const consumed = name === '/queue/churn' ? (account?.left.autoAcknowledged ?? 0) : 0;
+    const { left, ...rest } = accountOf(depth + consumed, 0);
+    const counts = { ...rest, left: { ...left, autoAcknowledged: consumed } };
+    t.same(account, counts, `the counts of ${name} begin with its messages`);
+  }
   client.raw.drop();
 }
 
