@@ -138,9 +138,14 @@ t.test('`lockstep repair` of a `bind` entry loses no message in transfer, and ma
     stdout: /probably an entry of kind link[^]*may arrive again/,
   });
   branch.revive(near);
-  await until('all messages', () => consumer.messages.length >= 31);
-  t.equal(consumer.bodies, ['first', ...received, ...received, ...unsent].join(' '));
-  t.same(new Set(consumer.messages.slice(11, 21).map(({ headers }) => headers['redelivered'])), new Set(['true']));
+  await consumer.bodiesUpTo('b9');
+  // Rarely, the first ten are bound in two entries. The damage then hits the entry of the unsent ones.
+  const repeated = consumer.messages.slice(11, -10);
+  t.equal(consumer.bodies, ['first', ...received, ...(repeated.length > 0 ? received : []), ...unsent].join(' '));
+  t.same(
+    repeated.filter(({ headers }) => headers['redelivered'] !== 'true'),
+    [],
+  );
 });
 
 t.test(

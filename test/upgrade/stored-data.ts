@@ -148,7 +148,9 @@ export async function check(t: Test, node: ProcessNode): Promise<void> {
   for (const [queue, depth] of Object.entries(expected))
     t.equal(depths.get(`/queue/${queue}`) ?? 0, depth, `messages in ${queue}`);
   // A message may expire before or after the counts begin.
-  for (const { name, depth, account } of queues.filter((queue) => queue.depth > 0 && queue.name !== '/queue/expiring')) {
+  for (const { name, depth, account } of queues.filter(
+    (queue) => queue.depth > 0 && queue.name !== '/queue/expiring',
+  )) {
     // A torn write can bring back the last messages of `churn`, whose others a version with counts has counted.
     const consumed = name === '/queue/churn' ? (account?.left.autoAcknowledged ?? 0) : 0;
     const { left, ...rest } = accountOf(depth + consumed, 0);
