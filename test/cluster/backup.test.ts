@@ -94,7 +94,7 @@ t.test('a backup can be restored into a broker with three nodes', async (t) => {
   former.child.kill('SIGKILL');
   await former.ended;
 
-  const restored = await ProcessCluster.start({
+  const restored = await ProcessCluster.prepare({
     // Called before the first start of the nodes.
     flagsOf: async (id, place) => {
       if (id === 'a') await lockstep('import', join(place, id), file, '--broker', 'test', '--node', id);
@@ -102,6 +102,9 @@ t.test('a backup can be restored into a broker with three nodes', async (t) => {
     },
   });
   t.teardown(() => restored.stop(!t.passing()));
+  // The others follow only when they are added.
+  for (const node of restored.nodes) restored.revive(node);
+  await restored.master();
   const [a, ...others] = restored.nodes as [ProcessNode, ...ProcessNode[]];
   for (const { id, peerPort } of others) {
     const added = await lockstep(
