@@ -105,7 +105,8 @@ t.test('syslog-ng and stomp.py outlast a node that starts before its master, and
   const listener = startListener(t, master.stompPort);
   await until('stomp.py to subscribe', () => listener() === 'subscribed\n');
 
-  await cluster.kill(master);
+  // After SIGKILL, the system can accept the listener's next connection before it has closed the port.
+  await cluster.kill(master, 'SIGTERM');
   const { length } = syslog.output;
   await line('three');
   await until('syslog-ng to miss its node', () => syslog.output.includes('Stomp connection failed', length));

@@ -27,6 +27,8 @@ export interface Network {
    * turn. Rejects with NetworkError (`in-use`, …).
    */
   listen(address: Address, onConnection: (connection: Connection) => void, tls?: ListenTls): Promise<Listener>;
+  /** True if `listen` would succeed; false: only `listen` can tell. No client can connect meanwhile. */
+  isFree?(address: Address): Promise<boolean>;
   /**
    * Resolves when connected. The caller must call `Connection.start` in the turn in which the promise resolves. Rejects
    * with NetworkError. With `tls` the peer may still refuse this side's certificate afterwards: the connection then

@@ -49,7 +49,9 @@ export class ClientListeners {
    */
   async open(wanted: OpenListeners): Promise<void> {
     this.#wanted = wanted;
-    for (const index of this.#addresses.keys()) {
+    for (const [index, address] of this.#addresses.entries()) {
+      // A client that connects while the port is open for a moment loses its connection, and some libraries then die.
+      if (!this.#isWanted(index) && address.port !== 0 && (await this.#options.network.isFree?.(address))) continue;
       await this.#openOne(index);
       if (!this.#isWanted(index)) await this.#closeUnwanted();
     }

@@ -1,5 +1,5 @@
 import dns from 'node:dns';
-import { connect, createServer } from 'node:net';
+import { connect, createServer, isIP } from 'node:net';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
 import type { Server as TlsServer, TLSSocket } from 'node:tls';
@@ -103,6 +103,18 @@ export class NodeNetwork implements Network {
         server.on('error', () => {});
         resolve(new NodeListener(server, address.host));
       });
+    });
+  }
+
+  /** Node.js binds a socket without listening only when it connects. This one connects to its own port. */
+  isFree({ host, port }: Address): Promise<boolean> {
+    const localAddress = host === 'localhost' ? '127.0.0.1' : host;
+    if (isIP(localAddress) === 0) return Promise.resolve(false);
+    return new Promise((resolve) => {
+      const socket = connect({ host: localAddress, port, localAddress, localPort: port });
+      socket.once('connect', () => socket.resetAndDestroy());
+      socket.on('error', (error: NodeJS.ErrnoException) => error.syscall === 'bind' && resolve(false));
+      socket.once('close', () => resolve(true));
     });
   }
 

@@ -53,3 +53,15 @@ t.test('memory can be reused after the callback of its write without changing th
   receiver.destroy();
   await close();
 });
+
+t.test('a port is found to be free or taken without listening at it', async (t) => {
+  const network = new NodeNetwork();
+  for (const host of ['127.0.0.1', '0.0.0.0', 'localhost']) {
+    const listener = await network.listen({ host: '127.0.0.1', port: 0 }, (connection) => connection.destroy());
+    const address = { host, port: listener.address.port };
+    t.equal(await network.isFree(address), false, host);
+    await listener.close();
+    t.equal(await network.isFree(address), true, host);
+    await t.resolves(network.listen(address, () => {}).then((again) => again.close()));
+  }
+});
