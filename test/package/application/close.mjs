@@ -15,7 +15,7 @@ if (moment === 'connecting') {
 } else {
   const client = await connect(uri, { connectTimeoutMs: moment === 'sending' ? 500 : Infinity });
   relay.hang();
-  const sent = client.send('/queue/large', new Uint8Array(32 * 1024 * 1024)).catch(({ code }) => console.log(code));
+  const sent = client.send('/queue/large', new Uint8Array(15 * 1024 * 1024)).catch(({ code }) => console.log(code));
   if (moment === 'reconnecting') {
     relay.cut();
     await relay.nextConnection();
