@@ -44,7 +44,7 @@ export function drawOrderRun(seed: number): Run {
   const subscriptions = Array.from({ length: random.pick([1, 2, 4]) }, (): Headers => {
     const [id, drawn] = [String(random.below(2)), swarm.destination('SUBSCRIBE')];
     // A pattern binds the queue of a virtual topic when it reaches it, which is some time after the queue's first message.
-    const destination = drawn.replace(/^\/queue\/Consumer\.[*>]$/, '/queue/Consumer.x.VirtualTopic.orders');
+    const destination = drawn.replace(/^\/queue\/Consumer\..*>$/, '/queue/Consumer.x.VirtualTopic.orders');
     // Without ACKs, deliveries change no queue.
     return { ...extras('SUBSCRIBE'), ...random.pick(kinds), id, destination, ack: 'client-individual' };
   });
