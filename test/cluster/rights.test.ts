@@ -173,10 +173,12 @@ t.test('a pattern brings no message of A::Q to a user who may not read A', async
 });
 
 t.test('a reader of the stream /queue/A gets A::A', async (t) => {
-  const reader = await subscribe('pay', '/queue/payments.s', stream);
+  await send('pay', 'payments.s::payments.s', 'early');
+  const reader = await subscribe('pay', '/queue/payments.s', { ...stream, 'x-stream-offset': 'first' });
+  await receivedUpTo(reader, 'early');
   await send('pay', 'payments.s::payments.s', 'qualified');
   await send('pay', '/queue/payments.s', 'last');
-  t.same(await receivedUpTo(reader, 'last'), ['qualified', 'last']);
+  t.same(await receivedUpTo(reader, 'last'), ['early', 'qualified', 'last']);
 });
 
 t.test("write alone declares only new queues that are not another user's", async (t) => {

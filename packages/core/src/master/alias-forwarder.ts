@@ -128,7 +128,8 @@ export class AliasForwarder {
     const isWanted = this.#hasClients(target)
       ? state.declarations.get(target) !== undefined
       : this.#isWantedRemotely(target);
-    if (!isWanted || this.#isStream(target)) return null;
+    // A SEND to `A::A` goes straight to a stream, unless it has come before the declaration.
+    if (!isWanted && !this.#isStream(target)) return null;
     const filter = options.filterOf(`"${routeHeader}" IS NULL`);
     return { target, selects: (message) => filter.matches(message, false, 0) };
   }
