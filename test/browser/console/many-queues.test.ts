@@ -49,9 +49,9 @@ t.test('a long list can be paged, sorted and scrolled, and has fewer than 100 re
   await page.getByText('1 to 200 of 10,001').waitFor();
   // The list is already sorted by this column, so a click reverses the order.
   await page.locator('th button', { hasText: 'Queue' }).click();
-  await page.getByRole('link', { name: 'shop.09999' }).waitFor();
+  await page.getByRole('link').getByText('shop.09999').waitFor();
   await page.evaluate('scrollTo(0, document.body.scrollHeight)');
-  await page.getByRole('link', { name: 'shop.09801' }).waitFor();
+  await page.getByRole('link').getByText('shop.09801').waitFor();
   t.ok((await countRenderedRows()) < 100);
 });
 

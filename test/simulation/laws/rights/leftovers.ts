@@ -60,6 +60,8 @@ export function checkLeftovers(scene: Scene): LawCheck {
         [ofFrameAlone, ...ofSharedDestination].some((refusal) => refusal.test(message)) ||
         // Without the others, a placeholder would stand for something else.
         /\{(?:own|seen|queue) /.test(JSON.stringify(steps[scene.step])) ||
+        // Only an empty queue can become a stream, so the consumers of others decide whether `create` is needed.
+        (message.endsWith('has no create permission') && 'x-queue-type' in peer.sent.at(-1)!.headers) ||
         changesKindOfDurable(scene, peer.sent.at(-1)!, message) ||
         lacksPermission(peer, peer.sent.at(-1)!);
       const ofOthers = (isExcused ? [] : steps.slice(0, scene.step)).flatMap((step, index) =>
