@@ -1,5 +1,5 @@
 import { isDone, shapeOf, textOf } from '../law-check.ts';
-import type { Actor, Exchange, LawCheck, Scene, SentFrame } from '../law-check.ts';
+import type { Actor, Exchange, LawCheck, Message, Scene, SentFrame } from '../law-check.ts';
 import { describeActor, isGranted, mayUseAdminPort, meaningsNow } from './grants.ts';
 import { entriesOf, listOf, policyOf } from './reference.ts';
 
@@ -75,7 +75,12 @@ export function checkDisclosures(scene: Scene): LawCheck {
       }
       if (command !== 'MESSAGE' || body.startsWith('mark-')) return;
       const { destination = '' } = headers;
-      if (!destination.startsWith('/topic/ActiveMQ.Advisory.'))
+      // A user may pass on what it can see, by a `reply-to` that others read.
+      const asksForOthers = ({ headers: sent }: Message): boolean =>
+        /Statistics/.test(sent['destination'] ?? '') && /^(?!\/temp-)./.test(sent['reply-to'] ?? '');
+      const isAdvisory = destination.startsWith('/topic/ActiveMQ.Advisory.');
+      if (!isAdvisory && scene.peers.some(({ user, sent }) => user !== peer.user && sent.some(asksForOthers))) return;
+      if (!isAdvisory)
         return judge('statistics name only what their reader may see', peer, [peer.host], body, own(), '');
       if (isGranted(scene, peer, (rights) => rights.may('read', peer.host, destination), scene.step - 1)) return;
       const detail = `${describeActor(peer)} gets ${destination}`;
