@@ -90,6 +90,15 @@ t.test('dead letters do not renew the credit of transactions', async (t) => {
   t.ok(round('again'), 'a consumer of the dead letters does');
 });
 
+t.test('a worker can drain the queue of a virtual topic although there is no room for its binding', async (t) => {
+  const bench = new Bench({ heapBytesMax: 16 * kibibyte });
+  const queueOf = (i: number): string => `/queue/Consumer.${i}.VirtualTopic.t`;
+  bench.do(send('p', queueOf(0), 'x'));
+  const ofEmpty = times(30, (i) => bench.do(subscribe(`c${i}`, 1, queueOf(i + 1))));
+  t.match(refusalOf(ofEmpty.at(-1)!), /share of the heap/);
+  t.equal(deliveries(bench.do(subscribe('w', 1, queueOf(0)))).length, 1);
+});
+
 t.test('x-expires gets an ERROR if there is no room for it, except from the worker of a filled queue', async (t) => {
   const bench = new Bench({ heapBytesMax: 16 * kibibyte });
   const { declarations } = bench.broker.replica.state;

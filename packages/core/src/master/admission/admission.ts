@@ -1,4 +1,4 @@
-import { hostOf, isReadableLength } from '@lockstep/kernel';
+import { hostOf, isNamedQueue, isReadableLength } from '@lockstep/kernel';
 
 import type { DestinationNames } from '../../model/commands/destination-names.ts';
 import { SequencedMessageReader } from '../../model/commands/sequenced-message-reader.ts';
@@ -141,11 +141,13 @@ export class CostAdmission {
   }
 
   /**
-   * Whether the declaration passes beyond the limits. A worker that sends `x-expires` must be able to drain its queue.
-   * That costs less than the queue itself, for which the limits had room.
+   * Whether the declaration passes beyond the limits. A worker must be able to drain its queue, also if it sends
+   * `x-expires`, or binds the queue of a virtual topic by subscribing. That costs less than the queue itself, for which
+   * the limits had room.
    */
   isPaidFor({ kind, queue }: Declaration): boolean {
-    if (kind !== 'expiry' || (this.#state.queues.get(queue)?.list.length ?? 0) === 0) return false;
+    const isOfWorker = kind === 'expiry' || (kind === 'binding' && isNamedQueue(queue));
+    if (!isOfWorker || (this.#state.queues.get(queue)?.list.length ?? 0) === 0) return false;
     return !this.#ofExchanges.has(queue) && !this.#ofJobs.has(queue);
   }
 
