@@ -64,7 +64,10 @@ export function compareConnections(
   shape: string,
   report: Report,
 ): void {
-  const closed = [...before.open.keys()].filter((peer) => !after.open.has(peer));
+  // A SEND that has waited for a full queue since before the action reaches its own time limit.
+  const closed = [...before.open.keys()].filter(
+    (peer) => !after.open.has(peer) && !peer.received.at(-1)!.headers['message']?.includes('not taken within'),
+  );
   const reasons = closed.map(({ received }) => received.at(-1)!.headers['message'] ?? 'no ERROR');
   if (closed.length !== announced || reasons.includes('no ERROR')) {
     const detail = `${closed.length} clients are disconnected; announced: ${announced}; ${reasons.join('; ')}`;

@@ -77,7 +77,11 @@ class Operator {
     const partly: Announced = (queue) => [0, status === 0 && preview === null ? action.announced(queue)[1] : 0];
     const shape = describeAction(step);
     count(`change: ${isDone ? 'done' : 'not done'}${step.death ? ', with a death' : ''}`);
-    if (!isBlocked && isSame(earlier, contents) && (preview?.effect.losses.count ?? 0) <= 20) {
+    // A cron job can send a message at any time, which may also expire during the action.
+    const hasCron = this.#controls.peers.some(({ sent }) =>
+      sent.some(({ headers }) => 'AMQ_SCHEDULED_CRON' in headers),
+    );
+    if (!isBlocked && !hasCron && isSame(earlier, contents) && (preview?.effect.losses.count ?? 0) <= 20) {
       const announced = isDone ? action.announced : partly;
       compareMessages([contents, after.contents], announced, { step: scene.step, shape }, this.#report);
       if (isDone && [...contents.queues.keys()].some((queue) => announced(queue)[0] > 0)) count('change: with a loss');
