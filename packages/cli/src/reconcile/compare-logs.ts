@@ -107,7 +107,8 @@ export class KnownLog {
    */
   hasMessage(lineage: readonly EntryId[]): boolean {
     const entry = lineage.find((one) => this.#reaches(one));
-    return entry !== undefined && this.has(entry);
+    // A run or a copy has no effect in a log that lacks the entry from which it was made.
+    return entry !== undefined && this.has(entry) && !lineage.some(({ position }) => this.isHole(position));
   }
 
   isHole(position: number): boolean {
