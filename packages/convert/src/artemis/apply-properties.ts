@@ -7,7 +7,7 @@ import { ACCEPTOR, withAcceptorParameter } from './acceptors.ts';
 import { CLOSED, PERMISSION_TYPES } from './access.ts';
 import type { BrokerProperties } from './property-files.ts';
 
-/** Properties that may decide who has access. */
+/** Matches the properties that can affect authentication or permissions. */
 const OF_ACCESS = /^[^.]*(?:secur|jaas|wildcard|address(?:es)?Settings|addressConf|queueConf|\$)/i;
 
 /** The elements whose names do not follow from those of their properties. */
