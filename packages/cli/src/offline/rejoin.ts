@@ -132,7 +132,8 @@ async function save(
 async function holdsLog(file: string, log: SavedLog, machine: MachinePorts): Promise<boolean> {
   const saved = (await hasLog(file, machine)) ? await openLogFile(file, machine).catch(() => null) : null;
   await saved?.close();
-  return JSON.stringify(saved) === JSON.stringify(log);
+  // The file `committed` is not synced, so a power failure between two runs can lower its index.
+  return saved !== null && JSON.stringify({ ...saved, committedIndex: log.committedIndex }) === JSON.stringify(log);
 }
 
 function findFirstEntry(directory: string, { identity }: Survey, { fromEntry }: RejoinFlags): string {
