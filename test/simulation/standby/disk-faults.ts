@@ -188,8 +188,10 @@ async function takeOver(run: StandbyRun, one: SiteNode, result: Rescue): Promise
   const { sites } = run;
   for (let tries = 0; one.node !== null; tries++) {
     const { node } = one;
-    if (!node.appliedSettings.isKnown && node.log.raft?.status.standing === 'voter')
-      throw new InvariantViolation('a standby member knows the users without a master', one.id);
+    // A running member learns it with its next tick.
+    const knowsUsers = (): boolean => one.node !== node || node.appliedSettings.isKnown;
+    if (node.log.raft?.status.standing === 'voter' && !knowsUsers())
+      await sites.until('the standby member to know the users without a master', knowsUsers, 200);
     const asking = node.takeOver({ planned: false, confirmed: true, without: [] });
     const plan = await sites.settle('the takeover', asking, () => one.node === null);
     if (plan?.done === true) result.isReported ||= plan.lacking! > 0;

@@ -157,6 +157,15 @@ t.test(
   },
 );
 
+t.test('a standby member knows the users if the first site is lost as soon as it has admitted it', async (t) => {
+  const sites = new TwoSites({ seed: 'faults', sizes: [1, 1], latencyMs: 1 });
+  await sites.open();
+  const [a, d] = sites.all as [SiteNode, SiteNode];
+  sites.kill(a, true);
+  await sites.pass(1000);
+  t.ok(d.node!.appliedSettings.isKnown);
+});
+
 t.test('the only standby member saves all but the damaged message', async (t) => {
   for (const place of ['log', 'log below the snapshot', 'snapshot of a running node', 'settings.json']) {
     const { sites, a, d, queue } = await open([1, 1], place.includes('snapshot') ? 8192 : 1 << 20);

@@ -119,8 +119,12 @@ export class StandbyLag {
     }
   }
 
-  #follow({ persistedIndex, commitIndex }: RaftStatus): void {
-    const { clock, options, log, appliedIndex } = this.#context;
+  #follow({ persistedIndex, commitIndex, standing }: RaftStatus): void {
+    const { clock, options, log, appliedIndex, storage } = this.#context;
+    const { lastIndex, hardState } = storage.recovered;
+    const isAdmittedSinceStart = standing === 'voter' && (lastIndex === 0 || hardState.standing !== 'voter');
+    // The admission says as much as a mark, and the first site may be lost before it sends one.
+    if (isAdmittedSinceStart) this.#firstIndex = Math.min(this.#firstIndex, commitIndex);
     this.hasCaughtUp ||= appliedIndex >= this.#firstIndex;
     const mark = this.#own.reach(Math.min(persistedIndex, commitIndex));
     if (mark !== undefined) {
