@@ -290,6 +290,21 @@ t.test('a retained message comes once from a witness alone, and then from all no
   t.same(await drill.take('/topic/history', { 'x-stream-offset': 'first' }), ['new', 'second', 'first']);
 });
 
+t.test('a delayed message comes back although a witness alone had only the run of its job', async (t) => {
+  const drill = await Drill.open({ sizes: [3, 1], hasWitnesses: true });
+  const read = { 'x-queue-type': 'stream', 'x-stream-offset': 'first', ack: 'client' };
+  await drill.take('/queue/s', read);
+  drill.sites.cutLine();
+  await drill.say(...sends('/queue/s', ['delayed'], { AMQ_SCHEDULED_DELAY: '1500' }));
+  await drill.say(...sends('/queue/filler', ['x'.repeat(20_000)]));
+  await drill.sites.pass(1500);
+  t.same(await drill.take('/queue/s', read), ['delayed']);
+  const files = await drill.takeOver();
+  t.match((await drill.reconcile(files.slice(2))).text, /^0 messages imported.*that none of these nodes has/s);
+  await drill.reconcile(files);
+  t.same(await drill.take('/queue/s', read), ['delayed']);
+});
+
 t.test('copies, dead letters and runs of jobs that the broker makes itself do not come back', async (t) => {
   const drill = await Drill.open();
   const { sites } = drill;
