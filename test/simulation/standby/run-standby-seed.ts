@@ -137,6 +137,7 @@ async function play(run: StandbyRun, story: Story): Promise<void> {
   const { receipts } = counts;
   // Without a newer value, a topic must have the one that was brought back.
   if (run.random.chance(0.3)) await sites.until('receipts at the end', () => counts.receipts > receipts + 5);
+  run.drainFlood();
   await clients.finish();
   sites.check();
   const holders = sites.all.filter(({ witness }) => !witness);

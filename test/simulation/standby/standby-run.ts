@@ -2,11 +2,15 @@ import type { SimRandom } from '@lockstep/testkit';
 
 import { InvariantViolation } from '../invariants.ts';
 import type { SeedOptions } from '../run-seed.ts';
+import { SimClient } from '../sim-client.ts';
 import type { Fact } from './ledger.ts';
 import { Operator } from './operator.ts';
 import { SiteClients } from './site-clients.ts';
 import { TwoSites } from './two-sites.ts';
 import type { SiteNode, SitesOptions } from './two-sites.ts';
+
+const floodQueue = '/queue/flood';
+const floods = 'bursts at a master that is cut off';
 
 /** The machines, the clients and the operator of one seed, and what its disasters have in common. */
 export class StandbyRun {
@@ -59,9 +63,37 @@ export class StandbyRun {
       const master = sites.active.find(({ node }) => node === sites.master);
       const victim = master !== undefined && random.chance(0.5) ? master : random.pick([...sites.active]);
       if (random.chance(0.4)) sites.kill(victim, random.chance(0.5));
-      else for (const { id } of sites.all) if (id !== victim.id) sites.world.wires.cut(victim.id, id);
+      else {
+        if (victim === master && random.chance(0.7)) await this.#flood(master);
+        for (const { id } of sites.all) if (id !== victim.id) sites.world.wires.cut(victim.id, id);
+      }
     }
     await sites.pass(random.between(200, 1600));
+  }
+
+  /** Empties the queue of `#flood`, whose messages the ledger does not know. */
+  drainFlood(): void {
+    if (this.seen[floods] === undefined) return;
+    void new SimClient('flood', this.sites.world.host('clients').start(), this.sites.addresses, {
+      connected: (client) => client.send('SUBSCRIBE', Object.entries({ id: '0', destination: floodQueue })),
+      frame() {},
+      disconnected() {},
+    });
+  }
+
+  /** Sends a burst without receipts. A master that is cut off next then has the longest log, but not the latest. */
+  async #flood({ id }: SiteNode): Promise<void> {
+    const { sites } = this;
+    let isOpen = false;
+    const client = new SimClient('flood', sites.world.host('clients').start(), [{ host: id, port: 61613 }], {
+      connected: () => void (isOpen = true),
+      frame() {},
+      disconnected: () => client.stop(),
+    });
+    for (let tries = 0; tries < 50 && !isOpen; tries++) await sites.pass(10);
+    if (!isOpen) return client.stop();
+    this.count(floods);
+    for (let i = 0; i < 300; i++) client.send('SEND', [['destination', floodQueue]], 'x');
   }
 
   /**
