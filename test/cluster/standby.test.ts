@@ -70,7 +70,10 @@ t.test('a standby site takes over, and the first site returns with the message t
   await send(a, 'first site');
   await cluster.kill(a);
   const file = join(cluster.directory, 'only-a.jsonl');
-  t.match(await lockstep('members', 'rejoin', a.data, file), { code: 1, stderr: /has not heard of a takeover/ });
+  t.match(await lockstep('members', 'rejoin', a.data, file), {
+    code: 1,
+    stderr: /has not heard of a takeover.*`has kept the entries up to N`/,
+  });
   start(b);
   await until('the restart', async () => (await cluster.status(b))?.role === 'standby');
   t.match(await at(b, 'takeover'), {

@@ -32,14 +32,21 @@ export function refuseUnknownAlias(names: HostNames, sentHost: string | null): A
   return refused(`this broker does not serve host ${shorten(sentHost!)}`);
 }
 
+/** The same for unknown and forbidden hosts. */
+const hostHint =
+  "Send a virtual host of this user as `host` (`--host` in commands), or `/` for the default host. If the client sends the server's name, an administrator can run `lockstep hosts aliases add NAME`.";
+
 /** Admits a client that has logged in to a host. No refusal tells whether a host of other users exists. */
 export function enterHost(login: Access, greeting: Greeting, names: HostNames): Admission {
   const host = findHost(names, greeting.sentHost);
   const access = new ConnectionAccess(login, host ?? defaultHost, greeting, names);
   if (host === null || (host !== defaultHost && access.roleIn(host) === 'none'))
     return (
-      refuseUnknownAlias(names, greeting.sentHost) ??
-      refused(`no access to virtual host ${shorten(greeting.sentHost!)}`)
+      refuseUnknownAlias(names, greeting.sentHost) ?? {
+        outcome: 'refused',
+        message: `CONNECT: no access to virtual host ${shorten(greeting.sentHost!)}`,
+        hint: hostHint,
+      }
     );
   const { missingHost } = access;
   if (missingHost === null) return { outcome: 'admitted', access };

@@ -150,6 +150,12 @@ t.test('a client certificate admits to the virtual hosts of its user', (t) => {
   const bench = new Bench({ virtualHosts: [{ name: 'shop', groups: ['ops'], ...limits }] });
   t.equal(bench.access({ host: 'shop' }, { names: ['CN:ann'] }).host, 'shop');
   t.equal(bench.result({ host: 'shop' }, { names: ['CN:bob'] }), 'CONNECT: no access to virtual host shop');
+  const [forbidden, unknown] = ['shop', '127.0.0.1'].map((host) => {
+    const { answer } = bench.startLogin({ host }, { names: ['CN:bob'] });
+    return answer?.outcome === 'refused' ? answer.hint : null;
+  });
+  t.match(unknown, '`lockstep hosts aliases add NAME`');
+  t.equal(forbidden, unknown, 'the hint does not tell whether the host exists');
   t.end();
 });
 

@@ -140,7 +140,7 @@ function findFirstEntry(directory: string, { identity }: Survey, { fromEntry }: 
   if (kept !== null) return fromEntry ?? String(kept + 1);
   if (fromEntry !== undefined) return fromEntry;
   const remedy =
-    'start it once, so that it asks the standby members, or add the `--from-entry` that `lockstep takeover` has printed (the entry after the one that `lockstep status` names at the other site)';
+    'start it once, so that it asks the standby members, or add the `--from-entry` that `lockstep takeover` has printed (N + 1, if `lockstep status` at the other site says `has kept the entries up to N`)';
   throw new CommandError(
     exitCodes.failed,
     `${directory} was not changed: its node has not heard of a takeover: ${remedy}`,
