@@ -70,8 +70,8 @@ export class EdgeSession {
   hasEnded = false;
   /** A refusal has no effect on its later requests, so `isRefused` and `isRefusalPending` stay false. */
   readonly isIndependent: boolean;
-  /** True if this node has refused a request since the last `subscribe` that it has accepted. */
-  wasRefusedInAdvance = false;
+  /** The token of its last `subscribe` request, until that is answered. */
+  lastSubscribe: number | 'accepted' | 'refused' = 'accepted';
   /** True once one of the session's messages or transactions was refused in its turn. */
   isRefused = false;
   /** True if a refusal waits until all earlier requests are complete. */
@@ -216,6 +216,7 @@ export class EdgeSession {
   /** Sends nothing for the token null, or after the end of the session. */
   reply(token: number | null, refusal: Refusal | null, effects: BrokerEffect[], start?: Reply['start']): void {
     const explained = refusal === null ? null : this.#explain(refusal);
+    if (token === this.lastSubscribe) this.lastSubscribe = refusal === null ? 'accepted' : 'refused';
     if (token === null || this.onReply?.(token, refusal) === false || this.hasEnded) return;
     const reply: Reply = { type: 'reply', session: this.id, token, refusal: explained };
     effects.push(start === undefined ? reply : { ...reply, start });

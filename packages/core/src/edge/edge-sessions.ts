@@ -124,7 +124,6 @@ export class EdgeSessions {
       case 'subscribe':
       case 'unsubscribe':
       case 'endDurable':
-        if (request.type === 'subscribe') session.wasRefusedInAdvance = false;
         this.#runInTurn(session, request, effects);
     }
   }
@@ -352,7 +351,6 @@ export class EdgeSessions {
   /** Refuses the request in its turn, and at once all later messages that depend on it. */
   #refuse(session: EdgeSession, token: number, refusal: Refusal, effects: BrokerEffect[]): void {
     session.isRefusalPending = !session.isIndependent;
-    session.wasRefusedInAdvance = true;
     this.#runInTurn(session, { type: 'reply', token, refusal }, effects);
   }
 

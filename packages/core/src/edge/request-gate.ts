@@ -40,8 +40,8 @@ interface Gate {
 /**
  * Makes a session's requests take effect in their order where the master needs several steps for one of them: it holds
  * back the later ones while the session creates or deletes a durable subscription, declares a queue or a stream,
- * or starts to read or browse. A request with a `recheck` waits here until the node has caught up, and a SEND while its
- * `x-expires` could be refused.
+ * or starts to read or browse. A request with a `recheck` waits here until the node has caught up, a SEND while its
+ * `x-expires` could be refused, and the `x-expires` of a SUBSCRIBE until that is answered.
  */
 export class RequestGate {
   readonly #parts: EdgeParts;
@@ -90,6 +90,11 @@ export class RequestGate {
   }
 
   #run(session: EdgeSession, request: Request, effects: BrokerEffect[]): void {
+    if (request.type === 'subscribe') session.lastSubscribe = request.token;
+    if (request.type === 'expireQueue' && !request.onlyIfNew && typeof session.lastSubscribe === 'number') {
+      this.#close(session, session.lastSubscribe, null).first = request;
+      return;
+    }
     if (request.type === 'subscribe' || request.type === 'endDurable') {
       const { recheck, ...checked } = request;
       if (recheck !== undefined) return this.#recheck(session, checked, recheck);

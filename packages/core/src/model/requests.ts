@@ -187,7 +187,7 @@ export type Request =
     }
   /**
    * The queue is deleted once it has had no consumer for that time, and its messages expire. `onlyIfNew`: a queue that
-   * exists stays as it is.
+   * exists stays as it is. Otherwise the request belongs to the `subscribe` before it, and is void if that is refused.
    */
   | {
       readonly type: 'expireQueue';
