@@ -257,3 +257,14 @@ t.test('a refusal names a full queue only to those who may see it', async (t) =>
   t.match(await send('web', '/topic/log', 'x'), /^SEND \/topic\/log: a receiving queue: the queue is full/);
   t.match(await send('pay', '/topic/log', 'x'), /^SEND \/topic\/log: \/queue\/payments.log: the queue is full/);
 });
+
+t.test('subscribeByName ends the subscribers of the name who may not read the queue', async (t) => {
+  const named = { 'x-queue-name': 'payments.late', 'auto-delete': 'false' };
+  const [thief, reader] = [await subscribe('web', '/topic/open', named), await subscribe('pay', '/topic/open', named)];
+  await cluster.configure(config.replace('/queue/payments.named,', '/queue/payments.late,'));
+  for (const one of cluster.nodes) await cluster.reload(one);
+  for (const body of ['one', 'two']) await send('pay', '/amq/queue/payments.late', body);
+  const first = await thief.frameWhere('a frame', ({ command }) => command === 'ERROR' || command === 'MESSAGE');
+  t.match(first.headers['message'], '/queue/payments.late: user web has no read permission');
+  if (first.command === 'ERROR') t.same(await receivedUpTo(reader, 'two'), ['one', 'two']);
+});

@@ -84,6 +84,10 @@ export function decideAccess(
   const rules = basis.rules ?? noRules;
   if (action === 'see' && (rules.isWatcher(requester, null) || rules.isAdmin(requester, null))) return null;
   if (destination === null) return rules.isAdmin(requester, null) ? null : { permission: 'admin', destination };
+  if (action === 'borrowName')
+    return basis.directory.isSubscribedByName?.(destination)
+      ? decideAccess(requester, 'read', destination, basis)
+      : null;
   const members = splitDestination(destination);
   const denial = gravestOf(members.map((one) => new Decision(requester, rules, basis.directory, one).about(action)));
   return denial && addUserLevel(denial, requester, rules);
@@ -123,7 +127,7 @@ class Decision {
     this.#description = describeDestination(name, directory);
   }
 
-  about(action: Action): Denial | null {
+  about(action: Exclude<Action, 'borrowName'>): Denial | null {
     const [who, name, { kind, sources, origins, address, isAlias }] = [this.#who, this.#name, this.#description];
     if (kind === 'temporary') return this.#aboutTemporary(action);
     if (kind === 'internal') return this.#rules.isAdmin(who, null) ? null : { permission: 'admin', destination: null };

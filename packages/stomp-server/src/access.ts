@@ -12,6 +12,8 @@ export type Action =
   | 'see'
   /** Consume a durable subscription together with other clients. */
   | 'share'
+  /** Use the name of this queue as `x-queue-name`. */
+  | 'borrowName'
   /** Delete a queue, or delete or replace a durable subscription. */
   | 'end'
   /** Purge or pause a queue, or move messages out of it. */

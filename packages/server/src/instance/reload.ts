@@ -210,8 +210,9 @@ export class Reloader implements SettingsFollower {
         return [];
       }
     });
-    clientTransports.security.reload(fresh.security);
+    // The policies come first, because the sessions are checked at once, and some permissions depend on them.
     destinations.reload(fresh.destinations, fresh.security.virtualHosts);
+    clientTransports.security.reload(fresh.security);
     this.#exchangeNames = exchangesByHost(fresh.exchanges);
     links.renew(trust);
     node.services.links.reload(fresh.links.filter(({ name }) => trust.has(name)));

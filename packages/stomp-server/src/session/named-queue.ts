@@ -6,15 +6,15 @@ import type { Plan } from '../plan.ts';
 import type { FrameError } from './frame-error.ts';
 import type { SessionContext } from './session-context.ts';
 
-/** What `x-queue-name` means if the policy of the queue with that name has `subscribeByName`. */
+/** What `x-queue-name` means, which depends on `subscribeByName` in the policy of the queue with that name. */
 export interface NamedQueue {
   /** The queue that the subscriber consumes in place of the topics; null: it collects none, so it only lends its name. */
   readonly queue: string | null;
-  /** All who use the name share one subscription, so the name needs the permission of a queue in any case. */
+  /** With the policy, all who use the name get the queue's messages, so they need its permission in any case. */
   readonly lines: Plan;
 }
 
-/** Null: the frame names no such queue. */
+/** Null: the frame names no queue. */
 export function findNamedQueue(
   { queueName, subscriptionName }: DurableHeaders,
   destinations: readonly string[],
@@ -23,7 +23,8 @@ export function findNamedQueue(
   if (queueName === null || subscriptionName !== null || !destinations.every(isNamedTopic)) return null;
   const queue = queueNamed(queueName);
   const collected = context.broker.policyOf(queue).subscribedTopics?.map((topic) => DestinationPattern.parse(topic));
-  if (collected === undefined) return null;
+  // The policy can change while the subscription lasts.
+  if (collected === undefined) return { queue: null, lines: [{ action: 'borrowName', destination: queue }] };
   const lines: Plan = [{ action: 'read', destination: queue }];
   if (collected.length === 0) return { queue: null, lines };
   const missing = destinations.find((topic) => !collected.some((pattern) => pattern?.covers(topic) === true));
