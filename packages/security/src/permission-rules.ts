@@ -1,6 +1,7 @@
 import {
   addressOf,
   aliasTargetOf,
+  bareName,
   isAdvisoryTopic,
   isNamedQueue,
   isVirtualTopicQueue,
@@ -66,6 +67,8 @@ interface CompiledRule extends PermissionRule {
 export const EVERY_GROUP = '*';
 /** The index remembers recent names, and a client can send very long ones. */
 const INDEXED_LENGTH_MAX = 1024;
+/** Stands for the users whose level is not in a name. No name has a control character. */
+const levelOfOthers = '\0';
 
 /**
  * Evaluates the permission entries. The first rule that matches a destination applies; without a match, access is
@@ -160,17 +163,30 @@ export class PermissionRules {
 
   /** See `BrokerOptions.mayJoin`. `topic`: a name or a pattern. */
   mayJoin(queue: string, topic: string): boolean {
-    const [ofQueue, ofTopic] = [this.#applyingTo(queue), this.#applyingTo(topic)];
     const implies = (key: 'read' | 'write', given: readonly CompiledRule[], needed: readonly CompiledRule[]): boolean =>
-      given.every((rule) => rule[key].every((group) => needed.every((other) => allows(other[key], [group]))));
-    const isDecided = ofQueue.length > 0 && ofTopic.length > 0 && addressOf(topic) === null;
-    return isDecided && implies('write', ofQueue, ofTopic) && implies('read', ofTopic, ofQueue);
+      given.every((rule) => rule[key].every((group) => needed.every((other) => allows(other[key], [group])))) &&
+      (needed.length > 0 || given.every((rule) => rule[key].length === 0));
+    // Entries with `{user}` make a difference only for the users whose level is in one of the names.
+    const hasPerUser = this.#rules.some(({ isPerUser }) => isPerUser);
+    const levels = hasPerUser ? [queue, topic].flatMap((name) => bareName(name).split('.')) : [];
+    const holdsFor = (level: string): boolean => {
+      const [ofQueue, ofTopic] = [this.#applyingTo(queue, level), this.#applyingTo(topic, level)];
+      return implies('write', ofQueue, ofTopic) && implies('read', ofTopic, ofQueue);
+    };
+    return (
+      addressOf(topic) === null && [levelOfOthers, ...levels.filter((level) => !/[*>#]/.test(level))].every(holdsFor)
+    );
   }
 
-  /** The rules that apply to a part of the destination for some user. Empty: they leave a part closed to some users. */
-  #applyingTo(destination: string): readonly CompiledRule[] {
-    const rules = this.#candidatesFor(destination).filter(({ pattern }) => pattern.overlaps(destination));
-    return rules.slice(0, 1 + rules.findIndex(({ pattern, isPerUser }) => !isPerUser && pattern.covers(destination)));
+  /** The rules that apply to a part of the destination for the user with that level. Empty: a part is closed to them. */
+  #applyingTo(destination: string, level: string): readonly CompiledRule[] {
+    const rules: CompiledRule[] = [];
+    for (const rule of this.#candidatesFor(destination)) {
+      const pattern = rule.isPerUser ? DestinationPattern.parse(withUserLevel(rule.match, level)) : rule.pattern;
+      if (pattern?.overlaps(destination) === true) rules.push(rule);
+      if (pattern?.covers(destination) === true) return rules;
+    }
+    return [];
   }
 
   /** The names whose entries decide about a destination. `A::A` is another name of `A`. */

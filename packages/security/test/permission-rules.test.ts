@@ -153,3 +153,37 @@ t.test('the first matching one of many entries is found without a comparison wit
   t.same(rules.grantedPrefixes(member(['team7'])), ['/queue/team7']);
   t.same(rules.grantedPrefixes(member(['ops'])), ['']);
 });
+
+t.test('a queue passes its messages to a named subscription only if that gives no user more', (t) => {
+  const entry = (match: string, read: string[], write = read): PermissionRule => ({
+    match,
+    read,
+    write,
+    create: null,
+    admin: [],
+  });
+  const entries = [
+    entry('/queue/user.{user}.>', ['*']),
+    entry('/topic/user.{user}.>', ['*']),
+    entry('/queue/user.*.inbox', [], ['*']),
+    entry('/topic/news', ['*'], ['root']),
+  ];
+  const cases = [
+    ['/queue/user.ann.jobs', '/topic/user.ann.events', true],
+    ['/queue/user.ann.jobs', '/topic/user.ann.>', true],
+    ['/queue/user.ann.jobs', '/topic/user.bob.events', false],
+    ['/queue/user.ann.jobs', '/topic/user.*.events', false],
+    ['/queue/user.ann.inbox', '/topic/user.ann.events', false],
+    ['/queue/user.ann.jobs', '/topic/news', false],
+    ['/queue/jobs', '/topic/user.ann.events', false],
+  ] as const;
+  for (const [queue, topic, mayJoin] of cases) {
+    t.equal(
+      new PermissionRules([...entries, entry('>', ['root'])]).mayJoin(queue, topic),
+      mayJoin,
+      `${queue} ${topic}`,
+    );
+    if (mayJoin) t.ok(new PermissionRules(entries).mayJoin(queue, topic), 'also without an entry for all');
+  }
+  t.end();
+});

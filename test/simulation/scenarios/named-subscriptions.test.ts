@@ -4,10 +4,15 @@ import { DestinationPolicies } from '@lockstep/node';
 import type { DestinationRule } from '@lockstep/node';
 import t from 'tap';
 
+import { hostAccess } from '../features/virtual-hosts.ts';
 import { ScriptedCluster } from './scripted-cluster.ts';
 
 const rule = destinationKey.parse({ match: '/queue/same.>', subscribeByName: true }) as unknown as DestinationRule;
-const sim = await ScriptedCluster.start((options) => ({ ...options, destinations: new DestinationPolicies([rule]) }));
+const sim = await ScriptedCluster.start((options) => ({
+  ...options,
+  destinations: new DestinationPolicies([rule]),
+  access: { ...hostAccess, mayJoin: (queue) => queue !== '/queue/barred' },
+}));
 const [master, one, other] = sim.nodes;
 const producer = await sim.connect(other);
 const kept = { durable: 'true', 'auto-delete': 'false' };
@@ -57,6 +62,62 @@ await t.test('with subscribeByName, all messages go to one subscription that has
   await sim.request(producer, 'SEND', { destination: 'same.a' }, '2');
   await sim.pass(2000);
   t.same([first.bodies, second.bodies], [['1'], ['2']]);
+});
+
+await t.test('a list with A and A::A reaches A once, also directly behind the declaration of a stream', async (t) => {
+  const client = await sim.connect(one);
+  client.send('SEND', { destination: '/queue/log', 'x-queue-type': 'stream' }, '1');
+  client.send('SEND', { destination: 'log,log::log' }, '2');
+  await sim.request(client, 'SUBSCRIBE', { id: '0', destination: '/queue/log', 'x-stream-offset': 'first' });
+  const worker = await sim.subscribe(other, '/queue/jobs');
+  await sim.request(producer, 'SEND', { destination: 'jobs::jobs,jobs' }, 'job');
+  await sim.pass(2000);
+  t.same([client.bodies, worker.bodies], [['1', '2'], ['job']]);
+});
+
+await t.test('only an accepted SUBSCRIBE sets its x-expires', async (t) => {
+  const [brief, offset] = [{ 'x-expires': '300' }, { 'x-stream-offset': 'last' }];
+  const own = (name: string): Record<string, string> => ({ ...named(name), destination: `/topic/${name}` });
+  const subscribeAndLeave = async (headers: Record<string, string>): Promise<void> => {
+    const client = await sim.connect(one);
+    await sim.request(client, 'SUBSCRIBE', { id: '0', ack: 'client', ...headers });
+    await sim.request(client, 'UNSUBSCRIBE', { id: '0' });
+  };
+  await subscribeAndLeave(own('lasting'));
+  for (const destination of ['/topic/lasting', '/queue/lasting', '/queue/brief'])
+    await sim.request(producer, 'SEND', { destination }, 'x');
+  await subscribeAndLeave({ destination: '/queue/brief', ...brief });
+  for (const headers of [own('lasting'), own('later'), { id: '0', destination: '/queue/lasting' }]) {
+    const client = await sim.connect(one);
+    client.send('SUBSCRIBE', { ...headers, ...brief, ...offset });
+    await sim.until('the refusal', () => client.error !== undefined);
+  }
+  await subscribeAndLeave(own('later'));
+  await sim.request(producer, 'SEND', { destination: '/topic/later' }, 'y');
+  await sim.pass(3000);
+  const readers = [await sim.subscribe(one, '/queue/brief'), await sim.subscribe(one, '/queue/lasting')];
+  for (const name of ['lasting', 'later']) {
+    readers.push(await sim.connect(one));
+    await sim.request(readers.at(-1)!, 'SUBSCRIBE', own(name));
+  }
+  await sim.pass(500);
+  t.same(
+    readers.map(({ bodies }) => bodies),
+    [[], ['x'], ['x'], ['y']],
+  );
+});
+
+await t.test('a queue says so if the permissions keep its messages from the subscription', async (t) => {
+  const client = await sim.connect(one);
+  await sim.request(client, 'SUBSCRIBE', named('barred'));
+  const reasonOf = async (name: string): Promise<string | undefined> => {
+    await sim.request(producer, 'SEND', { destination: `/amq/queue/${name}` }, '1');
+    const explained = await sim.world.simulation.run(() => one.node!.explain(`/queue/${name}`));
+    return explained?.reasons[0]?.text;
+  };
+  t.match(await reasonOf('barred'), /x-queue-name:barred does not get .* set `subscribeByName`/);
+  t.match(await reasonOf('lonely'), /has no consumer: start one$/);
+  t.same(client.bodies, []);
 });
 
 await t.test('messages wait for an absent subscriber, also under the next master', async (t) => {

@@ -82,6 +82,17 @@ export class AliasForwarder {
     return this.#due.size > 0;
   }
 
+  /** Whether subscriptions have the queue's name, and the permissions keep its messages from all of them. */
+  isBarred(name: string): boolean {
+    const bindings = [...(this.#context.state.declarations.named.get(name) ?? [])];
+    return bindings.length > 0 && !bindings.some(({ topic }) => this.#mayJoin(name, topic));
+  }
+
+  #mayJoin(name: string, topic: string): boolean {
+    const { options } = this.#context;
+    return options.policyOf(name).subscribedTopics !== null || options.mayJoin(name, topic);
+  }
+
   /** See `Mastership.recordsRead`. */
   recordsRead(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
     this.#records.read(positions, records);
@@ -150,7 +161,7 @@ export class AliasForwarder {
       const { queue, topic, position } = binding;
       if (position > (oldest?.position ?? Infinity) || changes.isInFlight(queue)) continue;
       if (!this.#isStream(queue) && !this.#hasClients(queue)) continue;
-      if (isSameQueue || options.mayJoin(name, topic)) oldest = binding;
+      if (this.#mayJoin(name, topic)) oldest = binding;
     }
     // A dead letter could circle between the two queues.
     const selects = (message: Message): boolean =>

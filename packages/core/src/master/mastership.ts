@@ -278,7 +278,8 @@ export class Mastership {
   describeQueue(queue: string, depth: number): DispatchDetails & { readonly expired: number } {
     const awaited = this.#context.attachments.findAwaitedFor(queue);
     const expired = this.#context.expired.countFor(queue);
-    return { ...this.dispatcher.describeQueue(queue, depth), awaited, sinceMs: this.timekeeping.beganMs, expired };
+    const details = { ...this.dispatcher.describeQueue(queue, depth), awaited, sinceMs: this.timekeeping.beganMs };
+    return { ...details, expired, ...(this.#aliases.isBarred(queue) && { isBarredFromNamed: true }) };
   }
 
   /** Returns the messages to each node since the last call. Nodes without messages are left out. */

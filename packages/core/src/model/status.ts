@@ -140,6 +140,8 @@ export interface DispatchDetails {
   readonly sinceMs: number;
   /** Expired messages that this node has removed from the queue; absent in replies of older nodes. */
   readonly expired?: number;
+  /** The permissions keep the messages from the subscriptions whose `x-queue-name` is the name of this queue. */
+  readonly isBarredFromNamed?: true;
   /** Messages that are not delivered. */
   readonly ready: number;
   /**

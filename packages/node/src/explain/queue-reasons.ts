@@ -1,5 +1,5 @@
 import type { ConsumerDetails, DispatchDetails, QueueDetails, DeadLetterCounts } from '@lockstep/core';
-import { hostOf, inHostOf, mentionsExchange, plainName, suggestName } from '@lockstep/kernel';
+import { bareName, hostOf, inHostOf, mentionsExchange, plainName, suggestName } from '@lockstep/kernel';
 
 import { formatWhereabouts } from './account-reasons.ts';
 import {
@@ -176,7 +176,10 @@ function waitingReasons(
   if (ready === 0) return [];
   if (consumers.length === 0) {
     if (input.links.remoteDemand(name).length + input.links.lostDemand(name).length > 0) return [];
-    const text = `${formatWaiting(ready)}, and ${name} has no consumer: start one`;
+    const barred = dispatch.isBarredFromNamed
+      ? `. The subscription with x-queue-name:${bareName(plainName(name))} does not get its messages, because the permissions for its topic differ from those for the queue; to pass them on, set \`subscribeByName\` in the policy of the queue`
+      : '';
+    const text = `${formatWaiting(ready)}, and ${name} has no consumer: start one${barred}`;
     return [{ code: 'no-consumer', text, ready }];
   }
   const served = consumersInState(dispatch, 'served');
