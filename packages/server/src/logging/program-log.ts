@@ -1,5 +1,6 @@
 import { pino } from 'pino';
 import type { DestinationStream } from 'pino';
+import { withoutTemporarySecrets } from '@lockstep/kernel';
 import type { Clock, Logger, LogFields } from '@lockstep/kernel';
 
 import { RepeatFolder } from './repeat-folder.ts';
@@ -15,7 +16,7 @@ export interface ProgramLogOptions {
 
 /**
  * The log of a node. Every line has `level`, `time` (ISO 8601, UTC), `broker`, `node`, the fields of the call, and
- * `msg`.
+ * `msg`. No line has the secret of a temporary destination, with which its reader could forge replies.
  */
 export interface ProgramLog extends Logger {
   /** Writes the line at any log level, such as the line by which scripts detect that the node is ready. */
@@ -34,6 +35,7 @@ export function programLog({ level, broker, node, clock, output }: ProgramLogOpt
       level,
       base: { broker, node },
       timestamp: pino.stdTimeFunctions.isoTime,
+      hooks: { streamWrite: withoutTemporarySecrets },
       formatters: { level: (label) => ({ level: label }) },
     },
     output,

@@ -1,3 +1,4 @@
+import { temporaryName, temporarySecretDigits } from '@lockstep/kernel';
 import { SimWorld } from '@lockstep/testkit';
 import t from 'tap';
 
@@ -33,5 +34,17 @@ t.test('lines below the level are left out, except for the line that scripts wai
     lines.map(({ level, msg }) => `${String(level)} ${String(msg)}`),
     ['info ready', 'error shown', 'fatal shown too'],
   );
+  t.end();
+});
+
+t.test('no line has the secret of a temporary destination', (t) => {
+  const { lines, log } = setup('info');
+  const about = temporaryName('queue', 7, 'owner', '1'.repeat(temporarySecretDigits));
+  log.warn(`${about} has no consumer`, { alarm: 'no-consumer', about });
+  log.always('frame refused', { refusal: `SEND ${about}: the queue is full` });
+  t.match(lines, [
+    { msg: '/remote-temp-queue/7.owner has no consumer', about: '/remote-temp-queue/7.owner' },
+    { refusal: 'SEND /remote-temp-queue/7.owner: the queue is full' },
+  ]);
   t.end();
 });
