@@ -94,15 +94,19 @@ t.test('data that could not be updated is marked, and goes when an action has ch
   await opened.close();
 });
 
-t.test('an alarm shows code as code, and the page of the manual as a link', async (t) => {
+t.test('an alarm shows the code and the page in its remedy as such, and the text of clients as text', async (t) => {
   const opened = await OpenConsole.at(browser, node);
   const remedy = 'run `lockstep <b>retry</b>`: see docs/operate/backup.md';
-  const alarm = { code: 'x', severity: 'warning', about: null, reason: 'trouble', remedy, node: 'a', sinceMs: 1 };
-  await opened.page.route('**/api/v1/alarms', (route) => route.fulfill({ json: [alarm] }));
+  const reason = 'A consumer (client-id `lockstep purge` docs/operate/security.md) hangs';
+  const alarm = { code: 'x', severity: 'warning', about: null, reason, remedy, node: 'a', sinceMs: 1 };
+  const ofQueue = { ...alarm, code: 'y', about: '/queue/a`b`c', remedy: 'see `lockstep explain /queue/a`b`c`' };
+  await opened.page.route('**/api/v1/alarms', (route) => route.fulfill({ json: [alarm, ofQueue] }));
   await opened.page.reload();
   const alarms = opened.page.getByRole('list', { name: 'Alarms' });
-  t.equal(await alarms.locator('code').innerText(), 'lockstep <b>retry</b>');
-  t.equal(await alarms.getByRole('link').getAttribute('href'), 'docs/operate/backup.md');
+  const text = await alarms.innerText();
+  t.same([text.includes(reason), text.includes('explain /queue/a`b`c')], [true, true]);
+  t.same(await alarms.locator('code').allInnerTexts(), ['lockstep <b>retry</b>']);
+  t.equal(await alarms.getByRole('link', { name: 'docs/' }).getAttribute('href'), 'docs/operate/backup.md');
   await opened.close();
 });
 

@@ -82,7 +82,7 @@ export function Nodes(): JSX.Element {
       {members.map(({ id, obstacle }) =>
         obstacle === undefined ? null : (
           <p key={id} class="warn">
-            <Sentence text={`node ${id}: ${obstacle}`} />
+            <Sentence text={`node ${id}: ${obstacle}`} hasMarkup />
           </p>
         ),
       )}

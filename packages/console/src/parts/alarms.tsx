@@ -56,9 +56,11 @@ export function AlarmList({ alarms }: { readonly alarms: readonly Alarm[] }): JS
 
 function AlarmItem({ alarm }: { readonly alarm: AlarmGroup }): JSX.Element {
   const { severity, reason, remedy, nodes, sinceMs } = alarm;
+  // A command in the remedy can have the name of the alarm's destination.
+  const hasMarkup = alarm.about?.includes('`') !== true;
   return (
     <li class={severity}>
-      <Sentence text={reason} hasLead /> <Sentence text={remedy} />
+      <Sentence text={reason} hasLead /> <Sentence text={remedy} hasMarkup={hasMarkup} />
       <div class="subjects">
         {subjectsOf(alarm, hostOfAlarms())
           .filter(({ host }) => host !== null || seesBroker())

@@ -85,8 +85,8 @@ function NoMaster({ problem: { sinceMs } }: ProblemProps): JSX.Element {
       <strong>
         Node {brokerStatus.value?.node} has had no connection to a master since {timeText(sinceMs).slice(11)}.
       </strong>{' '}
-      {remedy !== undefined && <Sentence text={remedy} />} Nothing can be changed, and the lists show only what this
-      node knows.{clients} The page continues automatically when there is a master.
+      {remedy !== undefined && <Sentence text={remedy} hasMarkup />} Nothing can be changed, and the lists show only
+      what this node knows.{clients} The page continues automatically when there is a master.
       <OtherConsoles />
     </p>
   );

@@ -9,6 +9,8 @@ interface SentenceProps {
   readonly text: string;
   /** Whether the first clause is bold. */
   readonly hasLead?: boolean;
+  /** Whether backticks and pages of the manual are markup. Only for a text of which no client has chosen a part. */
+  readonly hasMarkup?: boolean;
 }
 
 function Lead({ text }: { readonly text: string }): JSX.Element {
@@ -21,10 +23,11 @@ function Lead({ text }: { readonly text: string }): JSX.Element {
   );
 }
 
-/** Shows a message of the node as a sentence, with code as code, and links to the pages that it names. */
-export function Sentence({ text, hasLead = false }: SentenceProps): JSX.Element {
+/** Shows a message of the node as a sentence. */
+export function Sentence({ text, hasLead = false, hasMarkup = false }: SentenceProps): JSX.Element {
   const sentence = beginsWithName.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1);
-  const parts = (/[.!?]$/.test(sentence) ? sentence : `${sentence}.`).split(marked);
+  const whole = /[.!?]$/.test(sentence) ? sentence : `${sentence}.`;
+  const parts = hasMarkup ? whole.split(marked) : [whole];
   return (
     <>
       {parts.map((part, i) => {

@@ -39,7 +39,7 @@ export function InFile({ section }: { readonly section: string }): JSX.Element {
   const text = `The file of this node sets \`${section}\`, so they cannot be changed here. \`lockstep settings adopt\` copies them into the broker; then delete them from the files.`;
   return (
     <p class="warn">
-      <Sentence text={text} />
+      <Sentence text={text} hasMarkup />
     </p>
   );
 }

@@ -8,6 +8,7 @@ import { currentHost } from '../../virtual-host.ts';
 import { openChange } from './change-dialog.tsx';
 import { changedValues, entriesOfDocument, InFile, KeyField, useKeys, useSettings } from './entries.tsx';
 import type { ShownEntry } from './entries.tsx';
+import { EntryActions } from './entry-actions.tsx';
 
 /** A list of the settings whose entries have names. */
 export interface NamedList {
@@ -67,14 +68,6 @@ function Buttons({ list, name }: EntryButtonsProps): JSX.Element | null {
         values: changedValues(fields, keys, entry ?? {}),
       }),
     });
-  const remove = (): void =>
-    openChange({
-      title: `Remove the ${noun} ${name}`,
-      action: 'Remove',
-      isDangerous: true,
-      revision,
-      bodyOf: () => ({ section, name, host, action: 'remove' }),
-    });
   if (name === null) {
     return (
       <button type="button" class="last" onClick={edit}>
@@ -83,16 +76,7 @@ function Buttons({ list, name }: EntryButtonsProps): JSX.Element | null {
     );
   }
   if (entry === undefined) return null;
-  return (
-    <div class="actions">
-      <button type="button" aria-label={`Edit… ${name}`} onClick={edit}>
-        Edit…
-      </button>
-      <button type="button" class="danger" aria-label={`Remove… ${name}`} onClick={remove}>
-        Remove…
-      </button>
-    </div>
-  );
+  return <EntryActions noun={noun} entry={{ section, name, host }} revision={revision} onEdit={edit} />;
 }
 
 function hostOf({ host }: ShownEntry): string | undefined {

@@ -20,6 +20,7 @@ import {
   valueText,
 } from './entries.tsx';
 import type { Keys, ShownEntry } from './entries.tsx';
+import { EntryActions } from './entry-actions.tsx';
 
 /** A list of the settings in which the first entry that matches a destination applies. */
 interface PatternList {
@@ -141,7 +142,7 @@ function Entries({
         items={rows.filter(({ match, values }) => isFound(match, ...Object.entries(values).flat().map(valueText)))}
         idOf={({ index }) => String(index)}
         sort={{ key: 'place', isDescending: false }}
-        none={entries === null ? <Sentence text={list.absent} /> : 'No entry matches.'}
+        none={entries === null ? <Sentence text={list.absent} hasMarkup /> : 'No entry matches.'}
       />
       {entries !== null && <p class="quiet">{list.rule}</p>}
     </>
@@ -163,23 +164,9 @@ function Values({ values }: Pick<Row, 'values'>): JSX.Element {
 function RowActions({ editable, row }: { readonly editable: Editable; readonly row: Row }): JSX.Element {
   if (row.isRepeated) return <span class="warn">never applies</span>;
   const { list, settings } = editable;
-  const remove = (): void =>
-    openChange({
-      title: `Remove the ${list.noun} ${row.match}`,
-      action: 'Remove',
-      isDangerous: true,
-      revision: settings.revision,
-      bodyOf: () => ({ section: list.section, name: row.match, ...hostOfRow(row), action: 'remove' }),
-    });
+  const entry = { section: list.section, name: row.match, ...hostOfRow(row) };
   return (
-    <div class="actions">
-      <button type="button" aria-label={`Edit… ${row.match}`} onClick={() => openEntry(editable, row)}>
-        Edit…
-      </button>
-      <button type="button" class="danger" aria-label={`Remove… ${row.match}`} onClick={remove}>
-        Remove…
-      </button>
-    </div>
+    <EntryActions noun={list.noun} entry={entry} revision={settings.revision} onEdit={() => openEntry(editable, row)} />
   );
 }
 

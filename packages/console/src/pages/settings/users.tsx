@@ -12,6 +12,7 @@ import { Table } from '../../parts/table.tsx';
 import type { Column } from '../../parts/table.tsx';
 import { openChange } from './change-dialog.tsx';
 import { changedValues, Unconfirmed, useSettings } from './entries.tsx';
+import { EntryActions } from './entry-actions.tsx';
 import { Granted, openLoginTest } from './login-test.tsx';
 
 /** The note on RabbitMQ's hashes names this many users. The search finds the others. */
@@ -45,7 +46,12 @@ function columnsFor(settings: SettingsView | null): readonly Column<UserView>[] 
       isNumber: true,
       cell: (user) =>
         settings === null || localUsers.has(user.name) ? null : (
-          <UserActions user={user} revision={settings.revision} />
+          <EntryActions
+            noun="user"
+            entry={{ section: 'users', name: user.name }}
+            revision={settings.revision}
+            onEdit={() => openUser(user, settings.revision)}
+          />
         ),
     },
   ];
@@ -114,28 +120,6 @@ function WeakHashes({ users }: { readonly users: readonly UserView[] }): JSX.Ele
       <a href="#/users?search=RabbitMQ">hash of RabbitMQ</a>, which is easier to crack:{' '}
       {listText([...names.slice(0, namedMax), ...more])}. A new password replaces it.
     </p>
-  );
-}
-
-function UserActions({ user, revision }: { readonly user: UserView; readonly revision: number }): JSX.Element {
-  const { name } = user;
-  const remove = (): void =>
-    openChange({
-      title: `Remove the user ${name}`,
-      action: 'Remove',
-      isDangerous: true,
-      revision,
-      bodyOf: () => ({ section: 'users', name, action: 'remove' }),
-    });
-  return (
-    <div class="actions">
-      <button type="button" aria-label={`Edit… ${name}`} onClick={() => openUser(user, revision)}>
-        Edit…
-      </button>
-      <button type="button" class="danger" aria-label={`Remove… ${name}`} onClick={remove}>
-        Remove…
-      </button>
-    </div>
   );
 }
 
