@@ -29,7 +29,7 @@ export interface Channel {
   readonly headers?: Readonly<Record<string, string>>;
   /** `last value`: only the newest message is kept. */
   readonly kind: 'queue' | 'stream' | 'last value' | 'subscriptions';
-  /** The number of queues that get each message. Default: 1. */
+  /** How often each message enters a queue. Default: 1. */
   readonly copies?: number;
 }
 
@@ -81,7 +81,7 @@ export class Ledger {
   readonly #deliveries = new Map<string, Delivery[]>();
   readonly #numbersById = new Map<string, number>();
   readonly #inOrder: Delivery[] = [];
-  #lastValue: SentMessage | undefined;
+  readonly #lastValues = new Map<Channel, SentMessage>();
 
   send(channel: Channel, low: number): SentMessage {
     const number = this.messages.length;
@@ -130,7 +130,7 @@ export class Ledger {
     if (placesIn(earlier.filter((one) => one.era === era)) > copies && !(this.isRestored && isResent))
       this.#violate('each message is in the broker once', detail);
     if (!isSame && delivery.destination === '/queue/kept') this.#inOrder.push(delivery);
-    if (channel.kind === 'last value') this.#lastValue = this.messages[number];
+    if (channel.kind === 'last value') this.#lastValues.set(channel, this.messages[number]!);
     if (channel.kind !== 'queue' || (!isSame && placesIn(earlier) <= copies)) return;
     this.counts.repeats++;
     if (this.isRestored) return;
@@ -151,7 +151,8 @@ export class Ledger {
     const owed = this.messages.filter(({ confirmed, isExcused }) => confirmed?.state === 'kept' && !isExcused);
     const missing = owed.flatMap((message) => this.#findMissing(message));
     if (missing.length > 0) this.#violate('no confirmed message is lost', missing.slice(0, 5).join('; '));
-    this.#checkLastValue(owed.findLast(({ channel }) => channel.kind === 'last value'));
+    for (const newest of new Map(owed.map((message) => [message.channel, message])).values())
+      if (newest.channel.kind === 'last value') this.#checkLastValue(newest);
     // Messages that were brought back are at the end of their queue.
     const numbers = this.#inOrder.flatMap(({ number }) =>
       this.messages[number]!.confirmed?.wasUndone === false && !this.messages[number]!.isExcused ? [number] : [],
@@ -175,12 +176,11 @@ export class Ledger {
     });
   }
 
-  #checkLastValue(newest: SentMessage | undefined): void {
-    if (newest === undefined) return;
-    const value = this.#lastValue;
+  #checkLastValue(newest: SentMessage): void {
+    const value = this.#lastValues.get(newest.channel);
     // A value without a RECEIPT can have been stored at any time.
     if (value === undefined || (value.number < newest.number && value.confirmed !== null))
-      this.#violate('a topic retains its newest value', `${value?.number} instead of ${this.#describe(newest.number)}`);
+      this.#violate('the newest value stays', `${value?.number} instead of ${this.#describe(newest.number)}`);
   }
 
   #describe(number: number): string {

@@ -11,6 +11,7 @@ type Headers = Readonly<Record<string, string>>;
 
 const declaration = { 'x-queue-type': 'stream' };
 const news = '/topic/news';
+const twice = { AMQ_SCHEDULED_DELAY: '10', AMQ_SCHEDULED_PERIOD: '1500', AMQ_SCHEDULED_REPEAT: '1' };
 
 /** The consumers of `consumed` and `rejected` run all the time. The others come at the end. */
 const channels = {
@@ -19,6 +20,8 @@ const channels = {
   rejected: { destination: '/queue/rejected1,/queue/rejected2', kind: 'queue', copies: 2 },
   stream: { destination: '/queue/stream', kind: 'stream', headers: declaration },
   delayed: { destination: '/queue/stream', kind: 'stream', headers: { ...declaration, AMQ_SCHEDULED_DELAY: '300' } },
+  repeated: { destination: '/queue/repeated', kind: 'queue', copies: 2, headers: twice },
+  newest: { destination: '/queue/newest', kind: 'last value' },
   history: { destination: '/topic/history', kind: 'stream' },
   last: { destination: '/topic/last', kind: 'last value' },
   news: { destination: news, kind: 'subscriptions' },
@@ -63,7 +66,7 @@ export class SiteClients {
 
   /** Whether messages enter queues at times of their own. */
   get hasJobs(): boolean {
-    return this.#uses(channels.delayed);
+    return this.#uses(channels.delayed) || this.#uses(channels.repeated);
   }
 
   /** The highest commit index of the present era. Read it before a site is lost, whose nodes know it best. */
@@ -75,7 +78,7 @@ export class SiteClients {
 
   async start(): Promise<void> {
     // A delayed message needs its stream to exist.
-    if (this.hasJobs) await this.#request('SUBSCRIBE', { destination: channels.stream.destination, ...declaration });
+    if (this.#uses(channels.delayed)) await this.#request('SUBSCRIBE', { destination: channels.stream.destination, ...declaration });
     if (this.#uses(channels.news)) for (let i = 0; i < 2; i++) await this.#subscribe();
     if (this.#uses(channels.consumed)) this.#consume(channels.consumed.destination);
     if (this.#uses(channels.rejected)) this.#reject();
@@ -106,6 +109,7 @@ export class SiteClients {
     await sites.until('all receipts', () => this.isAnswered && sites.master !== null);
     const existing = sites.master!.broker.replica.boundQueues().filter(isDurableQueue);
     const later = this.#uses(channels.rejected) ? ['/queue/moved'] : [];
+    for (const channel of [channels.repeated, channels.newest]) if (this.#uses(channel)) later.push(channel.destination);
     for (const queue of [channels.kept.destination, '/queue/ActiveMQ.DLQ', ...later]) this.#consume(queue);
     for (const { name } of ledger.subscriptions) this.#consume(news, { 'activemq.subscriptionName': name }, name);
     const count = (areStreams: boolean): number => {
@@ -116,7 +120,7 @@ export class SiteClients {
     await sites.until('empty queues', () => sites.master !== null && count(false) === 0);
     await sites.pass(60);
     const { deliveries } = ledger.counts;
-    const streams = this.#channels.filter(({ kind }) => kind === 'stream' || kind === 'last value');
+    const streams = this.#channels.filter((one) => one.kind === 'stream' || one === channels.last);
     for (const [destination, { headers }] of new Map(streams.map((one) => [one.destination, one])))
       this.#consume(destination, { 'x-stream-offset': 'first', ...(headers && declaration) });
     // A stream may still be trimmed to its limits.

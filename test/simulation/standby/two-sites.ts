@@ -44,12 +44,14 @@ const waitMsMax = 120_000;
 const policies: Readonly<Record<string, object>> = {
   '/topic/last': { retained: 1 },
   '/topic/history': { retainedMs: 86_400_000_000 },
+  '/queue/newest': { messagesMax: 1, whenFull: 'drop-oldest' },
   '/queue/rejected1': { maxDeliveries: 1 },
   '/queue/rejected2': { maxDeliveries: 1 },
 };
 const destinations: NonNullable<BrokerNodeOptions['destinations']> = {
   ...featurePolicies([]),
   retainedTopics: [],
+  limitsQueues: true,
   policyOf: (name) => ({ ...defaultPolicyOf(name), ...policies[plainName(name)] }),
 };
 
