@@ -78,7 +78,8 @@ export class SiteClients {
 
   async start(): Promise<void> {
     // A delayed message needs its stream to exist.
-    if (this.#uses(channels.delayed)) await this.#request('SUBSCRIBE', { destination: channels.stream.destination, ...declaration });
+    if (this.#uses(channels.delayed))
+      await this.#request('SUBSCRIBE', { destination: channels.stream.destination, ...declaration });
     if (this.#uses(channels.news)) for (let i = 0; i < 2; i++) await this.#subscribe();
     if (this.#uses(channels.consumed)) this.#consume(channels.consumed.destination);
     if (this.#uses(channels.rejected)) this.#reject();
@@ -109,7 +110,8 @@ export class SiteClients {
     await sites.until('all receipts', () => this.isAnswered && sites.master !== null);
     const existing = sites.master!.broker.replica.boundQueues().filter(isDurableQueue);
     const later = this.#uses(channels.rejected) ? ['/queue/moved'] : [];
-    for (const channel of [channels.repeated, channels.newest]) if (this.#uses(channel)) later.push(channel.destination);
+    for (const channel of [channels.repeated, channels.newest])
+      if (this.#uses(channel)) later.push(channel.destination);
     for (const queue of [channels.kept.destination, '/queue/ActiveMQ.DLQ', ...later]) this.#consume(queue);
     for (const { name } of ledger.subscriptions) this.#consume(news, { 'activemq.subscriptionName': name }, name);
     const count = (areStreams: boolean): number => {

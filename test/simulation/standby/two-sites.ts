@@ -45,6 +45,7 @@ const policies: Readonly<Record<string, object>> = {
   '/topic/last': { retained: 1 },
   '/topic/history': { retainedMs: 86_400_000_000 },
   '/queue/newest': { messagesMax: 1, whenFull: 'drop-oldest' },
+  '/queue/three': { messagesMax: 3, whenFull: 'drop-oldest' },
   '/queue/rejected1': { maxDeliveries: 1 },
   '/queue/rejected2': { maxDeliveries: 1 },
 };

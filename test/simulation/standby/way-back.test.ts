@@ -278,6 +278,28 @@ for (const isBefore of [true, false])
     t.match(await drill.take('/queue/s', read), { length: 1 });
   });
 
+t.test('a job with a duplicate id comes back with its runs so far, and once', async (t) => {
+  const drill = await Drill.open();
+  const schedule = { AMQ_SCHEDULED_DELAY: '10', AMQ_SCHEDULED_PERIOD: '3600000', AMQ_SCHEDULED_REPEAT: '5' };
+  const send = sends('/queue/q', ['x'], { 'duplicate-id': 'x', ...schedule });
+  drill.sites.cutLine();
+  await drill.say(...send);
+  t.match((await drill.reconcile(await drill.takeOver())).text, /^2 messages imported/);
+  await drill.say(...send);
+  t.equal(drill.sites.master!.broker.replica.scheduledJobs().length, 1);
+  t.same(await drill.take('/queue/q'), ['x*']);
+});
+
+t.test('old messages do not displace newer ones from a queue that drops its oldest', async (t) => {
+  const drill = await Drill.open();
+  drill.sites.cutLine();
+  await drill.say(...sends('/queue/three', numbered('old', 3)));
+  const files = await drill.takeOver();
+  await drill.say(...sends('/queue/three', numbered('new', 2)));
+  t.match((await drill.reconcile(files)).text, 'left out: 2 messages of /queue/three: newer messages have taken');
+  t.same(await drill.take('/queue/three'), ['new0', 'new1', 'old2*']);
+});
+
 t.test('a retained message comes once from a witness alone, and then from all nodes', async (t) => {
   const drill = await Drill.open({ sizes: [3, 1], hasWitnesses: true });
   drill.sites.cutLine();

@@ -13,7 +13,10 @@ export interface MissingMessage {
   /** Its destination is a topic if it was on its way to linked brokers. */
   readonly live: LiveMessage;
   readonly timestampMs: number;
-  /** Its SEND; null: that had no duplicate id. `isOfJob`: a job has made the message, which lacks the id. */
+  /**
+   * Its SEND; null: that had no duplicate id. `isOfJob`: the message does not identify that SEND. A job's run lacks the id,
+   * and a job that repeats is imported with the time of its next run.
+   */
   readonly send: { readonly id: string; readonly timestampMs: number; readonly isOfJob: boolean } | null;
   /** The broker may have had it, and nothing shows that any more. */
   readonly isDoubtful: boolean;
@@ -198,8 +201,10 @@ async function readSend(
   for (const [i, { position }] of lineage.entries()) {
     const record = i === 0 ? own : ((await log.read(position))?.command ?? null);
     const { attributes = null, timestampMs = 0 } = record === null ? {} : readMessage(record, live);
-    if (attributes !== null && attributes.duplicateId !== '')
-      return { id: attributes.duplicateId, timestampMs, isOfJob: i > 0 };
+    if (attributes === null || attributes.duplicateId === '') continue;
+    const { duplicateId: id, schedule } = attributes;
+    const repeats = schedule !== null && (schedule.repeat > 0 || schedule.cron !== '');
+    return { id, timestampMs, isOfJob: i > 0 || repeats };
   }
   return null;
 }

@@ -30,7 +30,7 @@ export interface PlannedMessage extends MissingMessage {
 /** Keeps the first request of an import small. Only the last SENDs of a lost site can lack their RECEIPTs. */
 const furtherSendCharactersMax = 256 * 1024;
 
-/** What a stream can still take. */
+/** What a stream, or a queue that drops its oldest messages, can still take. */
 interface Room {
   messages: number;
   bytes: number;
@@ -220,15 +220,15 @@ export class ImportPlan {
     return matching;
   }
 
-  /** Returns the last of the messages for which a stream has room without displacing a newer one. */
+  /** Returns the last of the messages for which the queue has room without displacing a newer one. */
   #fit(
     queue: string,
     all: readonly PlannedMessage[],
     facts: BrokerQueueFacts,
     shared: number,
   ): readonly PlannedMessage[] {
-    if (all.length === 0 || !facts.isStream) return all;
-    // The stream's last message may be an older one that an earlier reconciliation has brought.
+    if (all.length === 0) return all;
+    // The queue's last message may be an older one that an earlier reconciliation has brought.
     const firstImport = this.#broker.basis.reconciliations.find(({ from }) => from > shared)?.from ?? Infinity;
     const isOutdated = facts.lastPosition > firstImport && (facts.lastSentMs ?? Infinity) <= all.at(-1)!.timestampMs;
     const { roomMessages, roomBytes } = isOutdated ? { roomMessages: null, roomBytes: null } : facts;

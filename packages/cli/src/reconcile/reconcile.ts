@@ -167,9 +167,9 @@ async function importPlan(
 function orderOf({ basis }: BrokerView, plan: ImportPlan, logs: readonly LogExtent[]): ReconciliationOrder {
   const identified = new Map<string, number[]>();
   const lastValues: [string, number][] = [];
-  for (const [number, { live, sentTo, isLastValue }] of plan.messages.entries()) {
+  for (const [number, { live, send, sentTo, isLastValue }] of plan.messages.entries()) {
     if (isLastValue) lastValues.push([live.destination, number]);
-    if (sentTo === null) continue;
+    if (sentTo === null || send!.isOfJob) continue;
     if (!identified.has(sentTo)) identified.set(sentTo, []);
     identified.get(sentTo)!.push(number);
   }

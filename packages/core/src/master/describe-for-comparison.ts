@@ -1,8 +1,9 @@
-import { hostOf, isNamedTopic } from '@lockstep/kernel';
+import { hostOf, isNamedTopic, isTopicBacklog } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
 import type { Binding, Declaration } from '../model/declarations.ts';
 import { retainsMessages } from '../model/destination-policy.ts';
+import type { DestinationPolicy } from '../model/destination-policy.ts';
 import { isStreamByPolicy } from '../model/stream-rules.ts';
 import type { DuplicateLimits, StoredDuplicateId } from '../state/duplicate-ids.ts';
 import type { Queue } from '../state/queue.ts';
@@ -32,10 +33,10 @@ export interface QueueFacts {
   /** The limits of a stream let it keep messages at all. */
   readonly retains: boolean;
   readonly keepsOnlyLast: boolean;
-  /** What a stream can take without displacing a message from after the shared entry; null: any amount. */
+  /** What it can take without destroying a message from after the shared entry; null: any amount. */
   readonly roomMessages: number | null;
   readonly roomBytes: number | null;
-  /** The position of a stream's last message; 0: it has none. */
+  /** The position of the last message of a stream, or of a queue with such a limit; 0: it has none. */
   readonly lastPosition: LogPosition;
 }
 
@@ -76,16 +77,24 @@ export function answerComparison(context: MasterContext, query: ComparisonQuery)
   };
 }
 
-function describeQueue({ state, options, attachments }: MasterContext, name: string, shared: number): QueueFacts {
+function describeQueue(context: MasterContext, name: string, shared: number): QueueFacts {
+  const { state, options, attachments, dispatcher } = context;
   const queue = state.queues.get(name);
   const bound = state.declarations.bindingOf(name);
   const owner = state.declarations.ownersOf(name)[0]?.login ?? null;
   const isStream = state.messages.streams.isStream(name) || isStreamByPolicy(options, name);
   const policy = options.policyOf(name);
-  const { retained, retainedBytes } = isStream ? policy : { retained: 0, retainedBytes: 0 };
+  // A subscription that the broker lacks has no topic, and so no policy yet.
+  const drops = destroysOldest(name, policy) && !isNamedTopic(name) && (bound !== undefined || !isTopicBacklog(name));
+  const limitOf = (max: number): number => (drops && max !== Infinity ? max : 0);
+  const [retained, retainedBytes] = isStream
+    ? [policy.retained, policy.retainedBytes]
+    : [limitOf(policy.messagesMax), limitOf(policy.bytesMax)];
+  // Consumers hold the oldest messages, which may not count.
+  const counted = dispatcher.countForLimits(name, { countsUnacknowledged: isStream || policy.countsUnacknowledged });
   const length = queue?.list.length ?? 0;
-  const newer = retained === 0 || length === 0 ? 0 : queue!.list.countFrom(shared + 1);
-  const newerBytes = retainedBytes === 0 || length === 0 ? 0 : bytesAfter(queue!, shared);
+  const newer = retained === 0 || length === 0 ? 0 : Math.min(counted.messages, queue!.list.countFrom(shared + 1));
+  const newerBytes = retainedBytes === 0 || length === 0 ? 0 : Math.min(counted.bytes, bytesAfter(queue!, shared));
   return {
     binding:
       bound === undefined
@@ -105,8 +114,12 @@ function describeQueue({ state, options, attachments }: MasterContext, name: str
     keepsOnlyLast: retained === 1,
     roomMessages: retained === 0 ? null : Math.max(0, retained - newer),
     roomBytes: newerBytes === 0 ? null : Math.max(0, retainedBytes - newerBytes),
-    lastPosition: (isStream && length > 0 ? queue!.list.lastPosition : 0) as LogPosition,
+    lastPosition: ((isStream || drops) && length > 0 ? queue!.list.lastPosition : 0) as LogPosition,
   };
+}
+
+function destroysOldest(name: string, { whenFull, deadLetterQueue }: DestinationPolicy): boolean {
+  return whenFull === 'drop-oldest' || (whenFull === 'dead-letter' && (deadLetterQueue ?? name) === name);
 }
 
 function bytesAfter({ list, bytes }: Queue, position: number): number {

@@ -91,9 +91,9 @@ export interface ReconciliationOrder {
   readonly bound: readonly string[];
   /** Messages whose duplicate ids count, with the destinations to which they were sent. */
   readonly identified: readonly (readonly [destination: string, messages: Ranges])[];
-  /** Messages that are dropped if their stream has got one since `comparedAt`, because it keeps only the last one. */
+  /** Messages that are dropped if their stream or queue has got one since `comparedAt`, because it keeps only the last one. */
   readonly lastValues: readonly (readonly [stream: string, message: number])[];
-  /** SENDs whose duplicate ids count, although no message carries them: jobs that have run, and displaced values. */
+  /** SENDs whose duplicate ids count, although no message carries them: jobs and their runs, and displaced values. */
   readonly furtherSends: readonly FurtherSend[];
 }
 
