@@ -5,6 +5,7 @@ import type { BrokerOptions } from '../model/options.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { NodeOutbox } from './node-outbox.ts';
 import type { MergeRoom } from './stream-merge.ts';
+import type { SubscriptionRoom } from './subscription-room.ts';
 
 export interface EdgeOptions extends BrokerOptions {
   /** The master has reported the logical broker's time. */
@@ -22,4 +23,5 @@ export interface EdgeContext {
   /** Messages that clients may still receive in this turn of the event loop. */
   readonly turnBudget: TurnBudget;
   readonly mergeRoom: MergeRoom;
+  readonly subscriptionRoom: SubscriptionRoom;
 }

@@ -16,6 +16,7 @@ import { QueueSubscriptions } from './queue-subscriptions.ts';
 import { SettlementBatch } from './settlement-batch.ts';
 import { MergeRoom } from './stream-merge.ts';
 import { StreamReaders } from './stream-readers.ts';
+import { SubscriptionRoom } from './subscription-room.ts';
 import { TopicFanOut } from './topic-fan-out.ts';
 import { TopicMessages } from './topic-messages.ts';
 import type { TopicSubscription } from './topic-subscription.ts';
@@ -33,6 +34,7 @@ export class EdgeParts implements EdgeContext {
   readonly turns: TurnList<BrokerEffect[]>;
   readonly turnBudget: TurnBudget = new TurnBudget(deliveriesPerTurn);
   readonly mergeRoom: MergeRoom = new MergeRoom(() => this.state.messages.streams.filled.size);
+  readonly subscriptionRoom: SubscriptionRoom;
   readonly sequence: ProposalSequence = new ProposalSequence(this);
   readonly settlements: SettlementBatch = new SettlementBatch(this, this.sequence);
   readonly consumers: QueueSubscriptions = new QueueSubscriptions(this, this.settlements);
@@ -58,6 +60,7 @@ export class EdgeParts implements EdgeContext {
     this.names = names;
     this.state = state;
     this.turns = new TurnList(options.checksInvariants);
+    this.subscriptionRoom = new SubscriptionRoom(options);
     this.topics = new TopicFanOut(this, closeSlow);
     this.readers = new StreamReaders(this);
     this.localCopies.onRemoved = (subscription) => this.readers.remove(subscription);

@@ -53,6 +53,7 @@ export class EdgeSessions {
       refuse: this.#refuse.bind(this),
       close: ({ id }, { message }, effects) => this.#close(id, 'refused', message, effects),
     });
+    parts.multiQueue.onFull = (id, message, effects) => this.#close(id, 'refused', message, effects);
     parts.readers.onBroken = (id, message, effects) => this.#close(id, 'missed-messages', message, effects);
   }
 
@@ -206,7 +207,9 @@ export class EdgeSessions {
 
   /** Closes the session of a topic subscription that is too slow. */
   closeSlow(consumer: TopicSubscription, effects: BrokerEffect[]): void {
-    const message = `${consumer.backlogBytes} bytes wait for the subscription to ${consumer.destination}: it does not keep up`;
+    const { backlogBytes, unsettled, destination } = consumer;
+    const held = backlogBytes > 0 ? `${backlogBytes} bytes` : `${unsettled} unacknowledged messages`;
+    const message = `${held} wait for the subscription to ${destination}: it does not keep up`;
     this.#close(consumer.session, 'slow-consumer', message, effects);
   }
 

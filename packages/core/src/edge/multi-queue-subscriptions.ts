@@ -1,9 +1,10 @@
 import { compareNames, sortInSteps, stepCostPerTurn, TurnBudget } from '@lockstep/kernel';
-import type { Steps } from '@lockstep/kernel';
+import type { SessionId, Steps } from '@lockstep/kernel';
 import { DestinationIndex } from '../model/destinations/destination-index.ts';
 import { DestinationPattern, hasWildcard } from '../model/destinations/destination-pattern.ts';
 import { noConsumerAttributes } from '../model/consumer-attributes.ts';
 import type { ConsumerAttributes } from '../model/consumer-attributes.ts';
+import type { BrokerEffect } from '../model/effects.ts';
 import { Fifo } from '../model/fifo.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { TopicInterest } from '../protocol/messages.ts';
@@ -19,12 +20,17 @@ import { idleMin, MultiQueueSubscription } from './queue-subscription.ts';
 const checkCost = 4;
 const consumerCost = 40;
 
+const outOfRoom =
+  "subscriptions to patterns take their share of this node's heap: let fewer of them match each queue, or enlarge the heap";
+
 /**
  * This node's subscriptions to several queues. Each gets a consumer for every queue that has messages for it. A pattern
  * can match any number of queues, so consumers are added and ended in steps.
  */
 export class MultiQueueSubscriptions {
   readonly turnBudget: TurnBudget = new TurnBudget(stepCostPerTurn);
+  /** Ends a session with an ERROR. */
+  onFull: (session: SessionId, message: string, effects: BrokerEffect[]) => void = () => {};
   readonly #consumers: QueueSubscriptions;
   readonly #context: EdgeContext;
   readonly #localCopies: LocalCopySubscriptions;
@@ -33,6 +39,8 @@ export class MultiQueueSubscriptions {
   readonly #withPatterns = new Set<MultiQueueSubscription>();
   /** Number of subscriptions by pattern. */
   readonly #patterns = new Map<string, number>();
+  /** Subscriptions that have found no room for a consumer. They would miss its queue, so their sessions end. */
+  readonly #outOfRoom = new Set<MultiQueueSubscription>();
   #lastWindow = 0;
   /** Unfinished tasks, which take turns. */
   #tasks = new Fifo<Steps>();
@@ -123,14 +131,20 @@ export class MultiQueueSubscriptions {
 
   /** While there are patterns, any queue may receive a message. */
   get hasWork(): boolean {
-    return this.#patterns.size > 0 || this.#tasks.size > 0;
+    return this.#patterns.size > 0 || this.#tasks.size > 0 || this.#outOfRoom.size > 0;
   }
 
   /** Adds consumers for queues that have received messages, and continues unfinished tasks. */
-  flush(): void {
-    if (this.#isAddingConsumers || (this.#nonEmpty?.size ?? 0) === 0) return this.#runTasks();
-    this.#isAddingConsumers = true;
-    this.#start(this.#addConsumersToNonEmpty());
+  flush(effects: BrokerEffect[]): void {
+    if (this.#isAddingConsumers || (this.#nonEmpty?.size ?? 0) === 0) this.#runTasks();
+    else {
+      this.#isAddingConsumers = true;
+      this.#start(this.#addConsumersToNonEmpty());
+    }
+    for (const subscription of this.#outOfRoom) {
+      if (subscription.isOpen) this.onFull(subscription.session.id, outOfRoom, effects);
+      this.#outOfRoom.delete(subscription);
+    }
   }
 
   /**
@@ -143,6 +157,7 @@ export class MultiQueueSubscriptions {
       for (const consumer of subscription.consumers.values()) {
         if (!consumer.isIdle || subscription.names.has(consumer.destination)) continue;
         subscription.consumers.delete(consumer.destination);
+        this.#context.subscriptionRoom.releaseMatch(consumer);
         this.#consumers.remove(consumer.key);
       }
       this.#tasks.push(this.#addMatching(subscription));
@@ -160,6 +175,8 @@ export class MultiQueueSubscriptions {
   clear(): void {
     this.#index.clear();
     this.#withPatterns.clear();
+    this.#outOfRoom.clear();
+    this.#context.subscriptionRoom.releaseAllMatches();
     this.#patterns.clear();
     this.#context.state.messages.newlyNonEmpty = null;
     this.#tasks = new Fifo();
@@ -292,17 +309,25 @@ export class MultiQueueSubscriptions {
   /** Returns the cost. */
   #addConsumer(subscription: MultiQueueSubscription, queue: string): number {
     const { consumers, session, request, window } = subscription;
-    if (!subscription.isOpen || consumers.has(queue)) return 1;
+    if (!subscription.isOpen || consumers.has(queue) || this.#outOfRoom.has(subscription)) return 1;
     if (!this.#mayConsume(subscription, queue)) return checkCost;
     if (this.#context.state.declarations.isLockedFor(session.owner, queue)) return checkCost;
     if (this.#context.state.messages.streams.isDeclared(queue)) return checkCost;
     const attributes = this.#attributesFor(subscription, queue);
     if (attributes === undefined) return checkCost;
+    const room = subscription.names.has(queue) ? null : this.#context.subscriptionRoom;
+    if (room?.hasRoomForMatch(queue, attributes?.selector ?? '') === false) {
+      this.#outOfRoom.add(subscription);
+      // Its consumers end in steps, and other subscriptions would be refused meanwhile.
+      for (const consumer of consumers.values()) room.releaseMatch(consumer);
+      return consumerCost;
+    }
     const part = { ...request, destination: queue, attributes };
     const consumerRequest = { binding: null, window, ...part, ...boundQueueOf(part, session) };
     const consumer = this.#consumers.add(session, consumerRequest, request.subscription);
     consumer.parent = subscription;
     consumers.set(queue, consumer);
+    room?.addMatch(consumer);
     if (consumers.size > subscription.sweepAt) {
       subscription.sweepAt = Infinity;
       this.#tasks.push(this.#sweep(subscription));
@@ -313,6 +338,7 @@ export class MultiQueueSubscriptions {
   /** Returns the cost. */
   #endConsumer({ consumers }: MultiQueueSubscription, consumer: QueueSubscription, how: 'clean' | 'lost'): number {
     consumers.delete(consumer.destination);
+    this.#context.subscriptionRoom.releaseMatch(consumer);
     this.#consumers.end(consumer, how);
     return consumerCost;
   }

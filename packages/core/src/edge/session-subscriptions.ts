@@ -87,10 +87,18 @@ export class SessionSubscriptions {
 
   /** Null: the request is answered once the master knows the subscription. */
   subscribe(session: EdgeSession, request: SessionSubscribeRequest): Refusal | null {
-    const { subscription, destination, options } = request;
+    const { subscription, destination } = request;
+    const { subscriptionRoom } = this.#parts;
     const parts = splitComposite(destination);
     if (!parts.every(isDestination)) return badDestination(destination);
     if (this.of(session).has(subscription)) return subscriptionInUse(subscription);
+    const refusal = subscriptionRoom.admit(session, request) ?? this.#add(session, request, parts);
+    if (refusal !== null) subscriptionRoom.release(session, subscription);
+    return refusal;
+  }
+
+  #add(session: EdgeSession, request: SessionSubscribeRequest, parts: readonly string[]): Refusal | null {
+    const { subscription, destination, options } = request;
     const queues = parts.filter((part) => !isTopic(part));
     const { declarations } = this.#parts.state;
     const isLocked = (queue: string): boolean => declarations.isLockedFor(session.owner, queue);
@@ -241,6 +249,7 @@ export class SessionSubscriptions {
   unsubscribe(session: EdgeSession, number: number, token: number): number | null {
     const subscription = this.of(session).get(number);
     this.of(session).delete(number);
+    this.#parts.subscriptionRoom.release(session, number);
     this.#forgetBare(subscription);
     switch (subscription?.kind) {
       case undefined:
@@ -309,6 +318,7 @@ export class SessionSubscriptions {
       else this.#parts.consumers.end(subscription, how);
     }
     this.of(session).clear();
+    this.#parts.subscriptionRoom.releaseAll(session);
   }
 
   #subscribeToTopics(session: EdgeSession, request: SessionSubscribeRequest): TopicSubscription {

@@ -9,6 +9,10 @@ import type { EdgeContext } from './edge-context.ts';
 import type { EdgeSession, SessionSubscribeRequest } from './edge-session.ts';
 import { TopicSubscription } from './topic-subscription.ts';
 import { TopicFilters } from './topic-filters.ts';
+import { TopicMemory } from './topic-memory.ts';
+
+/** A full `TopicMemory` is emptied to this part, so that the search for the largest subscriptions is rare. */
+const relievedFullness = 0.8;
 
 /** Topic subscriptions of this node's sessions. Each message arrives once and is delivered to all of them. */
 export class TopicFanOut {
@@ -16,6 +20,7 @@ export class TopicFanOut {
   readonly #topics = new Map<string, Set<TopicSubscription>>();
   readonly #index = new DestinationIndex<TopicSubscription>();
   readonly #filters: TopicFilters;
+  readonly #memory: TopicMemory;
   /** Number of published messages. */
   #round = 0;
   #awake: TopicSubscription[] = [];
@@ -27,6 +32,7 @@ export class TopicFanOut {
   constructor(context: EdgeContext, closeSlow: (consumer: TopicSubscription, effects: BrokerEffect[]) => void) {
     this.#context = context;
     this.#closeSlow = closeSlow;
+    this.#memory = new TopicMemory(context.options);
     this.#filters = new TopicFilters(context.options.filterOf);
   }
 
@@ -34,7 +40,8 @@ export class TopicFanOut {
   subscribe(session: EdgeSession, request: SessionSubscribeRequest, after: number): TopicSubscription {
     const { destination, attributes } = request;
     const filter = this.#filters.acquire(attributes?.selector ?? '');
-    const consumer = new TopicSubscription(session, request, after, filter, this.#context.options.onTopicDrop);
+    const { onTopicDrop } = this.#context.options;
+    const consumer = new TopicSubscription(session, request, after, filter, onTopicDrop, this.#memory);
     for (const part of splitComposite(destination)) {
       const consumers = this.#topics.get(part);
       if (consumers === undefined) this.#topics.set(part, new Set([consumer]));
@@ -45,8 +52,7 @@ export class TopicFanOut {
   }
 
   unsubscribe(consumer: TopicSubscription): void {
-    consumer.isGone = true;
-    if (this.#isClosingSlow) consumer.dropAll();
+    consumer.end(this.#isClosingSlow);
     this.#filters.release(consumer.filter);
     for (const part of splitComposite(consumer.destination)) {
       const consumers = this.#topics.get(part);
@@ -79,12 +85,13 @@ export class TopicFanOut {
    */
   publish(message: Message, ownNumber: number, from: SessionKey): void {
     this.#round++;
+    const shared = { message, holders: 0 };
     const isAdvisory = isAdvisoryTopic(message.destination);
     for (const consumer of this.#index.find(message.destination)) {
       if (ownNumber <= consumer.after || (isAdvisory && !splitComposite(consumer.destination).some(matchesAdvisories)))
         continue;
       if (!consumer.accepts(message, from, this.#round)) continue;
-      consumer.publish(message, this.#context.options.topicBacklogBytesMax);
+      consumer.publish(shared, this.#context.options.topicBacklogBytesMax);
       this.wake(consumer);
     }
   }
@@ -119,15 +126,31 @@ export class TopicFanOut {
       share.spend(effects.length - before);
       if (consumer.backlogMessages > 0) behind.push(consumer);
     }
-    const slow = behind.filter((one) => this.#limitBacklog(one, effects));
+    const slow = behind.filter((one) => this.#limitBacklog(one, options.topicBacklogBytesMax, effects));
+    for (const consumer of slow) this.#disconnect(consumer, effects);
+    if (this.#memory.fullness > 1) this.#relieveMemory(effects);
+  }
+
+  #disconnect(consumer: TopicSubscription, effects: BrokerEffect[]): void {
     this.#isClosingSlow = true;
-    for (const consumer of slow) this.#closeSlow(consumer, effects);
+    this.#closeSlow(consumer, effects);
     this.#isClosingSlow = false;
   }
 
+  /** Treats the subscriptions with the most messages as slow. Their policies can drop only those that wait. */
+  #relieveMemory(effects: BrokerEffect[]): void {
+    const largest = Array.from(this.#consumersOf(null), (consumer) => ({ consumer, share: consumer.memoryShare }));
+    for (const { consumer, share } of largest.sort((one, other) => other.share - one.share)) {
+      if (this.#memory.fullness <= relievedFullness) return;
+      if (consumer.isGone) continue;
+      const isSlow = this.#limitBacklog(consumer, consumer.countedBytes / 2, effects);
+      if (isSlow || consumer.memoryShare > 0.9 * share) this.#disconnect(consumer, effects);
+    }
+  }
+
   /** Applies the policy for slow subscribers, and reports them. True: the consumer has to be disconnected. */
-  #limitBacklog(consumer: TopicSubscription, effects: BrokerEffect[]): boolean {
-    const { policyOf, topicBacklogBytesMax: bytesMax } = this.#context.options;
+  #limitBacklog(consumer: TopicSubscription, bytesMax: number, effects: BrokerEffect[]): boolean {
+    const { policyOf } = this.#context.options;
     const { pendingMessagesMax: messagesMax, backlogBytes: waitingBytes } = consumer;
     if (consumer.countedBytes <= bytesMax && consumer.backlogMessages <= messagesMax) return false;
     const { session, subscription, destination, droppedMessages: before } = consumer;
@@ -150,7 +173,7 @@ export class TopicFanOut {
 
   /** Ends all subscriptions. */
   clear(): void {
-    for (const consumers of this.#topics.values()) for (const consumer of consumers) consumer.isGone = true;
+    for (const consumers of this.#topics.values()) for (const consumer of consumers) consumer.end(false);
     this.#topics.clear();
     this.#index.clear();
     this.#filters.clear();

@@ -5,18 +5,31 @@ import { Fifo } from '../model/fifo.ts';
 import { PrefetchWindow } from '../model/prefetch-window.ts';
 import type { Settlement } from '../model/requests.ts';
 import type { TopicDropListener } from '../model/topic-drops.ts';
-import { memoryBytesOf } from '../state/costs.ts';
+import { memoryBytesOf, memoryOverheadBytes } from '../state/costs.ts';
 import type { SessionKey } from '../protocol/messages.ts';
 import type { LocalCopySubscription } from './local-copy-subscription.ts';
 import type { RetainedReplay } from './retained-replay.ts';
 import type { EdgeSession, SessionSubscribeRequest } from './edge-session.ts';
 import type { TopicFilter } from './topic-filters.ts';
+import type { SharedTopicMessage, TopicMemory } from './topic-memory.ts';
+
+/** From this length on, the list of delivered messages is given up if most of them are settled. */
+const sparseLengthMin = 1024;
+
+interface Delivery {
+  readonly shared: SharedTopicMessage;
+  readonly count: number;
+}
 
 /** Unacknowledged messages of a topic subscription, by delivery tag. Tags increase by one. */
 class DeliveredMessages {
   /** Starts with the message of `#firstTag`; null: settled. */
-  readonly #messages: (Message | null)[] = [];
+  readonly #messages: (SharedTopicMessage | null)[] = [];
   #firstTag: number;
+  /** The messages in `#messages` that are not settled. */
+  #listed = 0;
+  /** Earlier messages, by tag. In the list, one that is never settled would keep the places of all later ones. */
+  #stragglers: Map<number, SharedTopicMessage> | null = null;
   /** Delivery counts of redelivered messages, by tag. */
   readonly #counts = new Map<number, number>();
 
@@ -29,23 +42,45 @@ class DeliveredMessages {
   }
 
   /** `count`: deliveries of the message, including this one. Returns its tag. */
-  add(message: Message, count: number): number {
+  add(message: SharedTopicMessage, count: number): number {
     const tag = this.nextTag;
+    if (this.#messages.length >= sparseLengthMin && this.#messages.length > 4 * this.#listed) this.#moveStragglers();
     this.#messages.push(message);
+    this.#listed++;
     if (count > 1) this.#counts.set(tag, count);
     return tag;
   }
 
   /** Removes and returns the message with that tag; null: the tag is unknown or already settled. */
-  take(tag: number): { readonly message: Message; readonly count: number } | null {
+  take(tag: number): Delivery | null {
     const messages = this.#messages;
-    const message = messages[tag - this.#firstTag] ?? null;
+    const message = (tag < this.#firstTag ? this.#stragglers?.get(tag) : messages[tag - this.#firstTag]) ?? null;
     if (message === null) return null;
     const count = this.#counts.get(tag) ?? 1;
     if (count > 1) this.#counts.delete(tag);
-    messages[tag - this.#firstTag] = null;
-    if (messages[0] === null) this.#dropSettledPrefix();
-    return { message, count };
+    if (tag < this.#firstTag) this.#stragglers!.delete(tag);
+    else {
+      messages[tag - this.#firstTag] = null;
+      this.#listed--;
+      if (messages[0] === null) this.#dropSettledPrefix();
+    }
+    return { shared: message, count };
+  }
+
+  /** Removes and returns all messages. */
+  takeAll(): Iterable<SharedTopicMessage> {
+    this.#moveStragglers();
+    const all = this.#stragglers?.values() ?? [];
+    this.#stragglers = null;
+    return all;
+  }
+
+  #moveStragglers(): void {
+    for (const [i, message] of this.#messages.entries())
+      if (message !== null) (this.#stragglers ??= new Map()).set(this.#firstTag + i, message);
+    this.#firstTag += this.#messages.length;
+    this.#messages.length = 0;
+    this.#listed = 0;
   }
 
   #dropSettledPrefix(): void {
@@ -77,15 +112,16 @@ export class TopicSubscription {
   /** Session whose messages the subscription excludes; 0: none. */
   readonly #notFrom: SessionKey;
   readonly #window: PrefetchWindow;
-  readonly #backlog = new Fifo<Message>();
+  readonly #backlog = new Fifo<SharedTopicMessage>();
   #backlogBytes = 0;
   /** The waiting messages that exceed the limit alone; null: none. The first does not count towards it. */
   #oversized: Message[] | null = null;
   #dropped = 0;
   readonly #onDrop: TopicDropListener;
+  readonly #memory: TopicMemory;
   #delivered = new DeliveredMessages(1);
   /** Messages that the client has returned. They are delivered before the backlog. */
-  readonly #returned = new Fifo<{ readonly message: Message; readonly count: number }>();
+  readonly #returned = new Fifo<Delivery>();
   /** A returned message is dropped after this number of deliveries. */
   readonly #deliveriesMax: number | null;
   /**
@@ -104,7 +140,9 @@ export class TopicSubscription {
     after: number,
     filter: TopicFilter | null,
     onDrop: TopicDropListener,
+    memory: TopicMemory,
   ) {
+    this.#memory = memory;
     this.session = id;
     this.#onDrop = onDrop;
     this.#notFrom = request.options?.noLocal === true ? key : 0;
@@ -125,6 +163,13 @@ export class TopicSubscription {
   /** The part of `backlogBytes` that counts towards the limit. */
   get countedBytes(): number {
     return this.#backlogBytes - (this.#oversized === null ? 0 : memoryBytesOf(this.#oversized[0]!));
+  }
+
+  /** The part of the node's `TopicMemory` that its messages would take alone. */
+  get memoryShare(): number {
+    const { messages, bytes } = this.#window;
+    const held = messages + this.#backlog.size + this.#returned.size;
+    return this.#memory.shareOf(held, this.#backlogBytes + bytes + messages * memoryOverheadBytes);
   }
 
   get backlogMessages(): number {
@@ -184,19 +229,23 @@ export class TopicSubscription {
   /** Drops the oldest or newest waiting messages until at most `bytesMax` bytes and `pendingMessagesMax` remain. */
   drop(which: 'oldest' | 'newest', bytesMax: number): void {
     while (this.countedBytes > bytesMax || this.#backlog.size > this.pendingMessagesMax) {
-      const message = (which === 'oldest' ? this.#backlog.shift() : this.#backlog.pop())!;
-      this.#subtract(message);
+      const shared = (which === 'oldest' ? this.#backlog.shift() : this.#backlog.pop())!;
+      this.#subtract(shared.message);
+      this.#memory.release(shared);
       this.#dropped++;
-      this.#onDrop(message.destination, 'backlog-limit', this.session);
+      this.#onDrop(shared.message.destination, 'backlog-limit', this.session);
     }
   }
 
-  /** Drops all waiting messages, because the client is disconnected as too slow. */
-  dropAll(): void {
-    while (this.#returned.size + this.#backlog.size > 0) {
-      const { destination } = this.#returned.shift()?.message ?? this.#backlog.shift()!;
-      this.#onDrop(destination, 'disconnected', this.session);
+  /** Drops all messages. `isSlow`: the client is disconnected as too slow, so the waiting ones count as missed. */
+  end(isSlow: boolean): void {
+    this.isGone = true;
+    while (this.hasWaiting) {
+      const shared = this.#returned.shift()?.shared ?? this.#backlog.shift()!;
+      this.#memory.release(shared);
+      if (isSlow) this.#onDrop(shared.message.destination, 'disconnected', this.session);
     }
+    for (const shared of this.#delivered.takeAll()) this.#memory.release(shared);
     this.#backlogBytes = 0;
     this.#oversized = null;
   }
@@ -210,9 +259,11 @@ export class TopicSubscription {
   }
 
   /** `bytesMax`: the limit of the backlog. */
-  publish(message: Message, bytesMax: number): void {
+  publish(shared: SharedTopicMessage, bytesMax: number): void {
+    const { message } = shared;
     if (this.#replay !== null && !this.#replay.source.admits(message)) return;
-    this.#backlog.push(message);
+    this.#backlog.push(shared);
+    this.#memory.hold(shared);
     const bytes = memoryBytesOf(message);
     this.#backlogBytes += bytes;
     if (bytes > bytesMax) (this.#oversized ??= []).push(message);
@@ -220,8 +271,10 @@ export class TopicSubscription {
     const isReplayed = this.#backlogBytes > bytesMax / 2 ? (this.#replay?.source.extend() ?? null) : null;
     for (let left = isReplayed === null ? 0 : this.#backlog.size; left > 0; left--) {
       const waiting = this.#backlog.shift()!;
-      if (isReplayed!(waiting)) this.#subtract(waiting);
-      else this.#backlog.push(waiting);
+      if (isReplayed!(waiting.message)) {
+        this.#subtract(waiting.message);
+        this.#memory.release(waiting);
+      } else this.#backlog.push(waiting);
     }
   }
 
@@ -232,12 +285,14 @@ export class TopicSubscription {
   settle(tag: number, outcome: Settlement['outcome'], policyOf: (destination: string) => DestinationPolicy): void {
     const delivered = this.#delivered.take(tag);
     if (delivered === null) return;
-    const { message, count } = delivered;
+    const { shared, count } = delivered;
+    const { message } = shared;
     this.#window.remove(messageBytes(message));
     const comesBack = outcome === 'requeue' || outcome === 'delay';
     if (comesBack && count < (this.#deliveriesMax ?? policyOf(message.destination).maxDeliveries))
-      this.#returned.push({ message, count: count + 1 });
-    else if (comesBack || outcome === 'discard' || outcome === 'dead-letter')
+      return this.#returned.push({ shared, count: count + 1 });
+    this.#memory.release(shared);
+    if (comesBack || outcome === 'discard' || outcome === 'dead-letter')
       this.#onDrop(message.destination, 'rejected', this.session);
   }
 
@@ -246,16 +301,18 @@ export class TopicSubscription {
     if (!this.#isLive) return;
     while (this.#window.hasCapacity) {
       const returned = this.#returned.shift();
-      const message = returned?.message ?? this.#backlog.shift();
-      if (message === undefined) return;
+      const shared = returned?.shared ?? this.#backlog.shift();
+      if (shared === undefined) return;
+      const { message } = shared;
       if (returned === undefined) this.#subtract(message);
       const expiresAtMs = message.attributes?.expiresAtMs ?? 0;
       if (expiresAtMs !== 0 && expiresAtMs <= now()) {
+        this.#memory.release(shared);
         this.#onDrop(message.destination, 'time-to-live', this.session);
         continue;
       }
       const deliveryCount = returned?.count ?? 1;
-      const tag = this.#delivered.add(message, deliveryCount);
+      const tag = this.#delivered.add(shared, deliveryCount);
       this.#window.add(messageBytes(message));
       const { session, subscription } = this;
       const redelivered = deliveryCount > 1 || message.isRepeated === true;

@@ -118,7 +118,7 @@ export class SendHandler {
     const bytes = message.headerBlock.length + message.body.length;
     const transactionId = frame.header('transaction');
     if (transactionId !== undefined) {
-      const transaction = this.#context.transactions.addFrame('SEND', transactionId, bytes);
+      const transaction = this.#context.transactions.addFrame('SEND', transactionId, bytes, this.#plan);
       if (!(transaction instanceof Transaction)) return transaction;
       transaction.addSend(this.#plan, message);
       const stream = declared && this.#submitExpiries(declared, true);

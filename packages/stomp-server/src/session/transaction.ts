@@ -125,6 +125,8 @@ export class Transaction {
 
 /** Approximate memory per frame or transaction in addition to its bytes, so that many small ones count. */
 const OVERHEAD_BYTES = 512;
+/** The overhead includes a destination of this length. A list can be hundreds of times as long. */
+const USUAL_NAME_LENGTH = 64;
 
 /** The open transactions of a session, within its limits and the node's budget. */
 export class OpenTransactions {
@@ -168,8 +170,8 @@ export class OpenTransactions {
     return this.#byId.get(id) ?? unknownTransaction(command, id);
   }
 
-  /** Finds the open transaction and adds a frame of `bytes` bytes to its count. */
-  addFrame(command: string, id: string, bytes: number): Transaction | FrameError {
+  /** Finds the open transaction and adds a frame of `bytes` bytes to its count. `plan`: that of a SEND. */
+  addFrame(command: string, id: string, bytes: number, plan?: SendPlan): Transaction | FrameError {
     const transaction = this.find(command, id);
     if (!(transaction instanceof Transaction)) return transaction;
     const { transactionFrames, transactionBytes } = this.#limits;
@@ -181,7 +183,9 @@ export class OpenTransactions {
       const message = `${command}: more than ${transactionBytes} bytes in open transactions, with ${quoteForError(id)}`;
       return { message, hint: hintOf('transactionBytes') };
     }
-    const refused = this.#reserve(command, transaction, OVERHEAD_BYTES + bytes);
+    const isNewPlan = plan !== undefined && plan !== transaction.plans.at(-1);
+    const nameBytes = isNewPlan ? 2 * Math.max(0, plan.destination.length - USUAL_NAME_LENGTH) : 0;
+    const refused = this.#reserve(command, transaction, OVERHEAD_BYTES + nameBytes + bytes);
     if (refused !== null) return refused;
     transaction.frameCount++;
     transaction.idleChecks = 0;

@@ -121,3 +121,13 @@ t.test('the input budget counts frames without a body, and the ids of transactio
   t.match(errorOf(opener.written()), /^BEGIN: .*limits.halfSentBytes/);
   t.equal(budget.used, 0);
 });
+
+t.test('the input budget counts the lists of destinations that a transaction keeps', async (t) => {
+  const listOf = (i: number): string =>
+    Array.from({ length: 50 }, (_, j) => `/queue/${'n'.repeat(99)}${i}.${j}`).join();
+  const bench = SessionBench.connected('1.2', {}, new InputBudget(100_000)).client('BEGIN', inT);
+  for (let i = 0; i < 20; i++) bench.client('SEND', { destination: listOf(0), ...inT });
+  t.same(bench.written(), [], 'a repeated list counts once');
+  for (let i = 1; i < 20; i++) bench.client('SEND', { destination: listOf(i), ...inT });
+  t.match(errorOf(bench.written()), /limits.halfSentBytes/);
+});

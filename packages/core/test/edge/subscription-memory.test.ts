@@ -1,0 +1,87 @@
+import t from 'tap';
+
+import { defaultPolicy } from '../../src/index.ts';
+import type { BrokerOptions, Effect } from '../../src/index.ts';
+import { Bench, deliveries, end, replies, send, settle, subscribe, tags, unsubscribe } from '../support/test-bench.ts';
+
+/** Subscriptions get 16 MiB, and so do the objects of topic messages. */
+const smallHeap: Partial<BrokerOptions> = {
+  heapBytesMax: 8 * 1024 * 1024,
+  topicBacklogBytesMax: 8 * 1024 * 1024,
+  messageBytesMax: 1024 * 1024,
+  checksInvariants: false,
+};
+/** Its price is half a MiB. */
+const longSelector = { selector: 'x'.repeat(32_000) };
+/** The bench repeats it in a header, so eighteen messages fill the memory for topic messages. */
+const largeBody = 'x'.repeat(500_000);
+
+const times = <T>(count: number, make: (i: number) => T): T[] => Array.from({ length: count }, (_, i) => make(i));
+const closed = (effects: readonly Effect[]): string[] =>
+  effects.flatMap((effect) => (effect.type === 'closeSession' ? [`${effect.session} ${effect.code}`] : []));
+
+/** Returns how many subscriptions the session gets. */
+function fill(bench: Bench, of: string, destination: string): number {
+  const effects = bench.do(...times(40, (i) => subscribe(of, i + 1, destination, 1, 1, longSelector)));
+  return replies(effects).filter((reply) => reply === of).length;
+}
+
+t.test('the subscriptions of a session leave room for others, and free theirs when they end', async (t) => {
+  const bench = new Bench(smallHeap);
+  t.equal(fill(bench, 'a', '/topic/t'), 26);
+  t.same(deliveries(bench.do(subscribe('w', 1, '/queue/q'), send('p', '/queue/q', '1'))), ['w/1 1']);
+  bench.do(...times(26, (i) => unsubscribe('a', i + 1)));
+  t.equal(fill(bench, 'b', '/topic/t'), 26);
+  bench.do(end('b', 'lost'));
+  t.equal(fill(bench, 'c', '/queue/a,/queue/b'), 12, 'each queue compiles the selector');
+});
+
+t.test('the sessions of a host with a limit have one share together', async (t) => {
+  const bench = new Bench({ ...smallHeap, hostBytesMax: (host) => (host === 'shop' ? 1000 : Infinity) });
+  const counts = [fill(bench, 'a', '/topic@shop/t'), fill(bench, 'b', '/topic@shop/t'), fill(bench, 'c', '/topic/t')];
+  t.same(counts, [26, 0, 5]);
+});
+
+t.test('a pattern that finds no room for its consumers ends its session, and the others go on', async (t) => {
+  const bench = new Bench(smallHeap);
+  bench.do(...times(100, (i) => send('p', `/queue/q.${i}`, '1')));
+  const many = bench.do(
+    subscribe('w', 1, '/queue/q.*', 1),
+    ...times(80, (i) => subscribe('a', i + 1, '/queue/q.*', 1)),
+  );
+  t.same(closed(many), ['a refused']);
+  t.same(closed(bench.do(subscribe('b', 1, '/queue/q.*', 1, 1, longSelector))), ['b refused']);
+  t.equal(deliveries(bench.do(subscribe('c', 1, '/queue/q.*'))).length, 99);
+  t.equal(fill(bench, 'd', '/topic/t'), 25, 'the ended sessions have freed their room');
+});
+
+t.test('a full node disconnects the subscriber with the most topic messages', async (t) => {
+  const bench = new Bench(smallHeap);
+  bench.do(...times(4, (i) => subscribe('stuck', i + 1, `/topic/t${i}`, 1)), subscribe('late', 1, '/topic/t0', 1));
+  bench.do(subscribe('silent', 1, '/topic/s', 1000, Infinity));
+  const sendAll = (count: number, to: (i: number) => string): Effect[] =>
+    times(count, (i) => bench.do(send('p', to(i), largeBody))).flat();
+  t.same(closed(sendAll(18, (i) => `/topic/t${i < 2 ? 0 : 1 + (i % 3)}`)), [], 'a shared message counts once');
+  t.same(closed(sendAll(1, () => '/topic/t1')), ['stuck slow-consumer']);
+  t.same(closed(sendAll(16, () => '/topic/s')), [], 'its messages are free');
+  t.same(closed(sendAll(1, () => '/topic/s')), ['silent slow-consumer'], 'unacknowledged messages count');
+});
+
+t.test('a full node drops waiting topic messages if their policy allows that', async (t) => {
+  const bench = new Bench({ ...smallHeap, policyOf: () => ({ ...defaultPolicy, whenSlow: 'drop-oldest' }) });
+  bench.do(...times(4, (i) => subscribe('c', i + 1, `/topic/t${i}`, 1)));
+  t.same(closed(times(40, (i) => bench.do(send('p', `/topic/t${i % 4}`, largeBody))).flat()), []);
+  t.ok(bench.broker.edge.topics().reduce((sum, { waitingMessages }) => sum + waitingMessages, 0) <= 14);
+});
+
+t.test('settled topic messages take no room, and one that is left out can be settled later', async (t) => {
+  const bench = new Bench(smallHeap);
+  bench.do(subscribe('c', 1, '/topic/t'));
+  const first = tags(bench.do(send('p', '/topic/t', 'first')));
+  for (let round = 0; round < 30; round++) {
+    const effects = bench.do(...times(100, () => send('p', '/topic/t', 'x'.repeat(5000))));
+    t.equal(tags(effects).length, 100);
+    bench.do(settle('c', 1, 'ack', tags(effects)));
+  }
+  t.match(deliveries(bench.do(settle('c', 1, 'requeue', first))), [/^c\/1 first again/]);
+});
