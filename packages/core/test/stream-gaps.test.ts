@@ -1,7 +1,8 @@
 import t from 'tap';
 
-import { discardCommand, lostCommand } from '../src/index.ts';
-import { got, offsets, read, restart, sendAll, startOf, topics, write } from './support/stream-readers.ts';
+import { defaultPolicy, discardCommand, lostCommand } from '../src/index.ts';
+import type { DestinationPolicy } from '../src/index.ts';
+import { got, offsets, read, restart, sendAll, startOf, topics, unlimited, write } from './support/stream-readers.ts';
 import { Bench, send, settle, tags } from './support/test-bench.ts';
 
 /** Removes the messages with these indexes. */
@@ -87,4 +88,25 @@ t.test('no hole is forgotten if there are too many to keep their places', async 
   const bodies = got(effects).split(' ');
   t.same(bodies.slice(0, 2), ['first', '!x']);
   t.same(new Set(bodies.slice(200)), new Set(['!x']));
+});
+
+t.test('the first reader binds the stream of a virtual topic, also if a message has made it before', async (t) => {
+  const queue = '/queue/Consumer.a.VirtualTopic.x';
+  const policyOf = (name: string): DestinationPolicy => ({ ...defaultPolicy, isStream: name === queue });
+  for (const declaration of [{}, { stream: unlimited }]) {
+    const bench = new Bench({ policyOf, hasStreamPolicies: () => true });
+    bench.do(send('p', queue, 'direct'));
+    t.equal(got(bench.do({ ...read(queue, 'first'), ...declaration })), 'direct');
+    t.equal(got(bench.do(send('p', '/topic/VirtualTopic.x', 'collected'))), 'collected');
+  }
+});
+
+t.test('a reader of a pattern goes on when the message of a paused stream is removed', async (t) => {
+  const bench = new Bench(topics({ retained: 9 }));
+  const admin = bench.broker.master!.queueAdmin!;
+  bench.do(read('/topic/x.*', 'next'), send('p', '/topic/x.a', 'a1'));
+  admin.pause('/retained/x.a', true);
+  t.equal(got(bench.do(send('p', '/topic/x.a', 'a2'), send('p', '/topic/x.b', 'b3'))), '');
+  admin.drop('/retained/x.a', [admin.browse('/retained/x.a', 0, 2)[1]!.position], false);
+  t.equal(got(bench.do()), '!b3');
 });

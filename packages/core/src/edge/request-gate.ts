@@ -217,7 +217,7 @@ export class RequestGate {
     const topic = durable === null ? '' : destination;
     for (const queue of durable === null ? splitComposite(destination).filter(isNamedQueue) : [durable]) {
       const existing = state.declarations.streamOf(queue);
-      if (existing === undefined || (topic !== '' && state.declarations.get(queue) === undefined))
+      if (existing === undefined || (request.type === 'subscribe' && this.#lacksBinding(queue, topic)))
         return { kind: 'stream', queue, ...stream, isByPolicy: false, topic: topic || (virtualTopicOf(queue) ?? '') };
       const conflict = findConflict(options, existing, stream);
       if (conflict !== null) return conflict;
@@ -228,15 +228,24 @@ export class RequestGate {
   /** The master declares the stream of a policy behind its first message. Readers and delayed messages need it before. */
   #findByPolicy(request: StreamRequest): Declaration<'stream'> | null {
     const { state, options, readers } = this.#parts;
-    if (!options.hasStreamPolicies() || request.type === 'declareStream') return null;
+    if (request.type === 'declareStream' || (request.type !== 'subscribe' && !options.hasStreamPolicies())) return null;
     const queues =
       request.type === 'subscribe'
         ? (readers.sourcesOf(request) ?? [])
         : (request.type === 'commit' ? request.sends : [request]).flatMap(({ destination, message }) =>
             message.attributes?.schedule ? splitComposite(destination) : [],
           );
-    const queue = queues.find((one) => isStreamByPolicy(options, one) && !state.messages.streams.isDeclared(one));
+    const queue = queues.find((one) =>
+      state.messages.streams.isDeclared(one)
+        ? request.type === 'subscribe' && this.#lacksBinding(one, '')
+        : isStreamByPolicy(options, one),
+    );
     return queue === undefined ? null : policyStream(queue);
+  }
+
+  /** A stream can exist before its first reader, which binds it to its topic. `topic` empty: it is no named stream. */
+  #lacksBinding(queue: string, topic: string): boolean {
+    return (topic !== '' || virtualTopicOf(queue) !== null) && this.#parts.state.declarations.get(queue) === undefined;
   }
 }
 

@@ -196,6 +196,8 @@ export class MessageStore {
     const { position } = queue.list;
     queue.removeFound(reason);
     this.streams.count(queue, -1);
+    // A reader of several streams may have waited for this message.
+    if (queue.paused) this.streams.watcher?.onGrown(queue.name);
     // Readers skip a message whose own time to live has ended.
     if (reason === 'expired') return;
     const hasOlder = reason !== 'displaced' && queue.list.findFrom(0) && queue.list.position < position;

@@ -7,7 +7,7 @@ import { StreamTimes } from './stream-times.ts';
 
 /** Tells the readers of a node about changes. It must not search the queues. */
 export interface StreamWatcher {
-  /** The stream has a new message, or is no longer paused. */
+  /** The stream has a new message, or may no longer hold back its readers with a pause. */
   onGrown(queue: string): void;
   /** The stream's `removedThrough` may have risen. */
   onShrunk(queue: string): void;

@@ -5,7 +5,7 @@ import { operator } from '../run.ts';
 import type { Headers, Step } from '../run.ts';
 import { GapOperator } from './gap-operator.ts';
 import { Reader } from './reader.ts';
-import { colours, queues, topics } from './steps.ts';
+import { colours, queues, sourceTopics, topics } from './steps.ts';
 import type { GapStep, ReaderPlan, SendStyle } from './steps.ts';
 import { Timeline } from './timeline.ts';
 
@@ -66,7 +66,7 @@ class GapActors implements LawCheck {
     const admin = this.#operator;
     switch (step.act) {
       case 'send':
-        return this.#send(step.to, step.count, step.style);
+        return this.#send(step.to, step.count, step.style, step.isIndirect);
       case 'read':
         return this.#read(step.reader);
       case 'leave':
@@ -84,6 +84,7 @@ class GapActors implements LawCheck {
         return admin.ask('POST /api/v1/queues/:name/move', step.name, { to: 'elsewhere', count: 1 });
       case 'delete':
         this.#timeline.interrupted.add(step.name);
+        this.#timeline.memory.collecting.delete(step.name);
         return admin.ask('DELETE /api/v1/queues/:name', step.name);
       case 'policies':
         return admin.setPolicies(step.body?.destinations ?? []);
@@ -119,13 +120,15 @@ class GapActors implements LawCheck {
     return receipts();
   }
 
-  async #send(to: readonly string[], count: number, wanted: SendStyle): Promise<void> {
+  async #send(to: readonly string[], count: number, wanted: SendStyle, isIndirect = false): Promise<void> {
     const timeline = this.#timeline;
     const style = to.every((name) => queues.includes(name)) || !/moved|declaring/.test(wanted) ? wanted : 'plain';
     const peer = await this.#connect('producer');
     if (peer === null) return;
     const source = `/queue/source.${this.#scene.step}`;
     const isWhole = style === 'transaction';
+    const addressOf = (name: string): string =>
+      (isIndirect && style !== 'declaring' && timeline.collects(name) && sourceTopics[name]) || name;
     if (isWhole) peer.send('BEGIN', { transaction: 't' });
     const sent = Array.from({ length: count }, (_, i) => {
       const [name, colour] = [
@@ -134,7 +137,7 @@ class GapActors implements LawCheck {
       ];
       const index = timeline.add(name, colour);
       const more = { ...headersOf[style], ...(style === 'declaring' && { 'x-queue-type': 'stream' }) };
-      const headers = { destination: style === 'moved' ? source : name, colour, ...more };
+      const headers = { destination: style === 'moved' ? source : addressOf(name), colour, ...more };
       peer.send('SEND', isWhole ? headers : { ...headers, receipt: 'r' }, String(index));
       return index;
     });
@@ -155,7 +158,9 @@ class GapActors implements LawCheck {
     const wallMs = this.#stage.broker('paris').member(0).process.clock.wallMs();
     peer?.send('SUBSCRIBE', { ...reader.subscribe(wallMs), receipt: 'r' });
     const isReading = peer !== null && (await this.#untilReceipts(peer, 1)) > 0;
-    if (isReading && queues.includes(plan.destination)) this.#timeline.memory.streams.add(plan.destination);
+    const { streams, collecting } = this.#timeline.memory;
+    if (isReading && queues.includes(plan.destination))
+      for (const names of [streams, collecting]) names.add(plan.destination);
     if (!isReading) peer?.close();
     return isReading;
   }
@@ -186,6 +191,7 @@ class GapActors implements LawCheck {
   async #renewHost(): Promise<void> {
     const { policies } = this.#timeline;
     for (const queue of queues) this.#timeline.interrupted.add(queue);
+    this.#timeline.memory.collecting.clear();
     await this.#operator.setPolicies(policies, false);
     await this.#operator.setPolicies(policies);
   }
@@ -195,7 +201,7 @@ class GapActors implements LawCheck {
     await this.#operator.setPolicies(lastPolicies);
     const names = [...queues, ...topics];
     // Each destination gets both colours.
-    await this.#send(names, 3 * names.length, 'plain');
+    await this.#send(names, 3 * names.length, 'plain', true);
     for (const reader of this.#readers.values()) {
       if (!(await this.#read(reader.plan))) throw new Error(`${reader.plan.name} cannot read its stream`);
       const { received } = this.#peers.get(reader.plan.name)!;

@@ -35,9 +35,11 @@ export function drawGapRun(seed: number): Run {
   const named = (act: 'consume' | 'purge' | 'delete-message' | 'move-out' | 'delete') => () => [
     { act, name: random.pick(names) },
   ];
+  const routes = new SimRandom(`routes ${seed}`);
   const send = (): GapAction => {
     const to = swarm.some(names, random.pick([1, 1, 2]));
-    return { act: 'send', to, count: random.pick([1, 1, 2, 3, 8, 20]), style: random.pick(usedStyles) };
+    const isIndirect = routes.chance(0.5);
+    return { act: 'send', to, count: random.pick([1, 1, 2, 3, 8, 20]), style: random.pick(usedStyles), isIndirect };
   };
   const some = (...actions: readonly GapAction[]): GapAction[] => actions.filter(() => random.chance(0.7));
   const choices: readonly (readonly [weight: number, draw: () => readonly (GapAction | Step)[]])[] = [
@@ -110,7 +112,7 @@ function createPolicyDraw(swarm: Swarm, names: readonly string[]): (chance: numb
       return value !== undefined && isValid(larger) ? larger : fitting;
     }, plain);
   };
-  const patterns = [...new Set(names.map((name) => name.replace(/.$/, '>')))];
+  const patterns = [...new Set(names.map((name) => (queues.includes(name) ? '/queue/>' : '/topic/r.>')))];
   return (chance) => [
     ...names.filter(() => random.chance(0.35)).map((name) => entry(name, chance)),
     ...patterns.filter(() => random.chance(0.9)).map((pattern) => entry(pattern, (1 + chance) / 2)),

@@ -14,6 +14,7 @@ import type { Backstage } from '../backstage.ts';
 import type { Scene } from '../law-check.ts';
 import { firstSettings, operator } from '../run.ts';
 import type { Entry, Settings } from '../run.ts';
+import { queues } from './steps.ts';
 import type { Timeline } from './timeline.ts';
 
 /** Does to the broker what an operator can, through the admin API and with the code of the offline commands. */
@@ -77,7 +78,8 @@ export class GapOperator {
       const original = Number(fields['body']);
       const copy = timeline.add(timeline.messages[original]!.destination, timeline.messages[original]!.colour);
       // Dead letters and moved messages are in other queues.
-      if (/^\/(?:queue\/[ab]|retained\/.*)$/.test(String(fields['queue']))) copies.push([copy, original]);
+      const queue = String(fields['queue']);
+      if (queues.includes(queue) || queue.startsWith('/retained/')) copies.push([copy, original]);
       return `${JSON.stringify({ ...fields, body: String(copy) })}\n`;
     });
     const sha256 = createHash('sha256').update(lines.join('')).digest('hex');
@@ -116,6 +118,7 @@ export class GapOperator {
   async repair(place: number): Promise<void> {
     if (this.#scene.run.nodes > 1) return;
     this.#timeline.memory.streams.clear();
+    this.#timeline.memory.collecting.clear();
     await this.#whileStopped('damage a record, and repair', async (process) => {
       const { records, paths } = (await survey(process)).survey;
       const row = Math.floor(place * records.count);

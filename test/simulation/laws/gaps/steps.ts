@@ -1,6 +1,8 @@
 /** The steps of a run for the law of gaps, as plain data. */
 
-export const queues: readonly string[] = ['/queue/a', '/queue/b'];
+export const queues: readonly string[] = ['/queue/a', '/queue/Consumer.b.VirtualTopic.b'];
+/** The topics whose messages a queue collects from its first SUBSCRIBE on. */
+export const sourceTopics: Readonly<Record<string, string>> = { [queues[1]!]: '/topic/VirtualTopic.b' };
 export const topics: readonly string[] = ['/topic/r.a', '/topic/r.b'];
 export const colours: readonly string[] = ['red', 'blue'];
 
@@ -21,8 +23,14 @@ export interface ReaderPlan {
 export type SendStyle = 'plain' | 'transaction' | 'declaring' | 'expiring' | 'delayed' | 'moved';
 
 export type GapAction =
-  /** Sends `count` messages at once, to the destinations in turn. */
-  | { readonly act: 'send'; readonly to: readonly string[]; readonly count: number; readonly style: SendStyle }
+  /** Sends `count` messages at once, to the destinations in turn. `isIndirect`: to their `sourceTopics`, if any. */
+  | {
+      readonly act: 'send';
+      readonly to: readonly string[];
+      readonly count: number;
+      readonly style: SendStyle;
+      readonly isIndirect?: boolean;
+    }
   /** The reader connects again, and resumes. */
   | { readonly act: 'read'; readonly reader: ReaderPlan }
   | { readonly act: 'leave' | 'acknowledge'; readonly name: string }

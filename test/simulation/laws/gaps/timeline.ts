@@ -17,6 +17,8 @@ export interface Sent {
 interface Memory {
   /** The destinations that have been streams. */
   readonly streams: Set<string>;
+  /** The queues that have had a reader since they were last deleted. */
+  readonly collecting: Set<string>;
   /** A backup of an earlier broker has been imported. */
   isRestored: boolean;
 }
@@ -27,7 +29,7 @@ export class Timeline {
   /** Counts the brokers that were set up anew, and the messages before the present one. */
   broker = 0;
   brokerFrom = 0;
-  memory: Memory = { streams: new Set(), isRestored: false };
+  memory: Memory = { streams: new Set(), collecting: new Set(), isRestored: false };
   /** The queues that may have been ordinary ones between two times as a stream. */
   readonly interrupted: Set<string> = new Set();
   #policies: readonly Entry[] = [];
@@ -47,7 +49,16 @@ export class Timeline {
         this.#lapsedFrom.delete(topic);
       }
     }
-    for (const queue of queues) if (!this.#isStreamByPolicy(queue)) this.interrupted.add(queue);
+    for (const queue of queues.filter((name) => !this.#isStreamByPolicy(name))) {
+      this.interrupted.add(queue);
+      // An ordinary queue can be deleted for being idle.
+      this.memory.collecting.delete(queue);
+    }
+  }
+
+  /** True if the queue must get the messages of its topic, if it has one. */
+  collects(queue: string): boolean {
+    return this.memory.collecting.has(queue);
   }
 
   /** Adds a message that is not confirmed yet, and returns its index. */
@@ -69,7 +80,7 @@ export class Timeline {
   replaceBroker(): void {
     this.broker++;
     this.brokerFrom = this.messages.length;
-    this.memory = { streams: new Set(), isRestored: false };
+    this.memory = { streams: new Set(), collecting: new Set(), isRestored: false };
   }
 
   #policyOf(name: string): Entry {
