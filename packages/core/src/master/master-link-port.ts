@@ -243,6 +243,7 @@ export class MasterLinkPort implements LinkPort {
     if (!isTooLarge && command.refusal === null) this.limits.reserve({ destination: route, size });
     const position = this.#context.proposer.propose([bytes]);
     if (position === null) return false;
+    if (isTooLarge || command.refusal === 'message') this.#refusedTopics.noteOvertaken(command);
     if (isTooLarge || command.refusal !== null) return true;
     if (isTopic(destination)) {
       this.#lastStored = position;
@@ -322,7 +323,7 @@ export class MasterLinkPort implements LinkPort {
     if (distribution.isConfirmed) distribution.add(publication, this.#lastStored);
     else topicDispatcher.publish(publication, false);
     this.#lastUnstored = distribution.last;
-    retainUnstored(this.#context, destination, timestampMs, message);
+    this.#context.streams.noteMissed(destination, retainUnstored(this.#context, destination, timestampMs, message));
   }
 
   enqueueUnnumbered(message: ForwardedMessage): boolean {

@@ -1,9 +1,14 @@
 import type { LinkCommand } from '../links/link-command.ts';
 import { compareSeries, seriesLane } from '../links/series-id.ts';
 import type { SeriesId } from '../links/series-id.ts';
-import type { MasterPorts } from './master-ports.ts';
+import { RecentSet } from '../model/recent-set.ts';
+import type { MasterContext } from './master-context.ts';
 
 type Transfer = Extract<LinkCommand, { type: 'takeOver' }>;
+type Ports = Pick<MasterContext, 'limits' | 'state' | 'streams'>;
+
+/** A message that is forgotten causes another gap when it comes again. */
+const overtakenMax = 10_000;
 
 interface Refused {
   readonly series: SeriesId;
@@ -13,12 +18,21 @@ interface Refused {
 
 /** Decides which topic messages from links stay at their senders, because a limit refuses them. */
 export class RefusedTopicTransfers {
-  readonly #ports: MasterPorts;
+  readonly #ports: Ports;
   /** The messages that their sender has to transfer again, by lane and topic. */
   readonly #refused = new Map<string, Refused>();
+  /** The messages that are too large, by their origins and their numbers there. */
+  readonly #overtaken = new RecentSet<string>(overtakenMax);
 
-  constructor(ports: MasterPorts) {
+  constructor(ports: Ports) {
     this.#ports = ports;
+  }
+
+  /** The message is refused for its size. Its sender repeats it, but does not hold back the later ones. */
+  noteOvertaken({ message: { destination, origin, to } }: Transfer): void {
+    const { state, streams } = this.#ports;
+    const mine = to.find(([broker]) => broker === state.links.self.broker);
+    if (mine !== undefined && this.#overtaken.add(`${origin} ${mine[1]}`)) streams.noteMissed(destination, false);
   }
 
   /** `route`: the queues that select the message. */

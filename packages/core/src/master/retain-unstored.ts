@@ -7,19 +7,22 @@ import type { NewMessage } from '../model/requests.ts';
 import { retainedBinding } from '../model/stream-rules.ts';
 import type { MasterContext } from './master-context.ts';
 
-/** Stores a topic message that a link has brought for the subscribers alone, if the topic retains its messages. */
+/**
+ * Stores a topic message that a link has brought for the subscribers alone, if the topic retains its messages. Returns
+ * whether it has.
+ */
 export function retainUnstored(
   { options, streams, limits, proposer, changes, state }: MasterContext,
   topic: string,
   timestampMs: number,
   message: NewMessage,
-): void {
-  if (!isNamedTopic(topic) || !retainsMessages(options.policyOf(topic))) return;
+): boolean {
+  if (!isNamedTopic(topic) || !retainsMessages(options.policyOf(topic))) return false;
   // The message cannot wait.
   streams.prepareTopic(topic);
   const queue = retainedQueueName(topic);
   const size = message.headerBlock.length + message.body.length;
-  const hasRoom = limits.refusalOfReceived({ destination: queue, size }) === null;
+  const hasRoom = limits.refusalOfReceived({ destination: queue, size }) === null && streams.logMissed();
   const proposed = changes.proposedFor(queue);
   // If the empty stream is being deleted, it is needed again.
   if (hasRoom && (proposed === 'removal' || (proposed === null && state.declarations.get(queue) === undefined)))
@@ -29,4 +32,5 @@ export function retainUnstored(
   const isStored =
     hasRoom && proposer.propose([enqueueCommand(encodeNotedRoute(queue, topic), timestampMs, message)]) !== null;
   if (!isStored) options.onTopicDrop(topic, 'queue-full', queue);
+  return isStored;
 }

@@ -1,14 +1,18 @@
 import { isNamedTopic, isRetainedQueue, retainedQueueName } from '@lockstep/kernel';
 
-import { retentionCommand } from '../model/commands/streams.ts';
+import { retentionCommand, streamHolesCommand } from '../model/commands/streams.ts';
 import { streamKey } from '../model/declaration-encoding.ts';
 import { retainsMessages } from '../model/destination-policy.ts';
 import { hasFeature } from '../model/features.ts';
 import { decodeRetention, encodeRetention, findLostRetention } from '../model/retention-rules.ts';
 import { isStreamByPolicy, policyStream, retainedBinding } from '../model/stream-rules.ts';
+import { anyStream } from '../state/stream-records.ts';
 import type { StreamRecord } from '../state/stream-records.ts';
 import type { DeclarationChanges } from './declaration-changes.ts';
 import type { MasterPorts } from './master-ports.ts';
+
+/** Holes in one command. If the log refuses it, further ones become a hole in all streams. */
+const missedMax = 100;
 
 /**
  * Makes the records of streams follow the policies: it begins and ends streams, and logs which topics retain messages.
@@ -26,6 +30,8 @@ export class StreamDeclarations {
    * policy may be yet to come, after an import.
    */
   readonly #hadPolicy = new WeakSet<StreamRecord>();
+  /** The places of the holes that the log has yet to accept. */
+  readonly #missed = new Set<string>();
 
   constructor(ports: MasterPorts, changes: DeclarationChanges) {
     this.#ports = ports;
@@ -40,11 +46,35 @@ export class StreamDeclarations {
 
   /** Nothing reports a new feature level, so this part stays listed until then. */
   get hasWork(): boolean {
-    return this.#isOutdated;
+    return this.#isOutdated || this.#missed.size > 0;
   }
 
   flush(): void {
+    this.logMissed();
     this.#logRetention();
+  }
+
+  /**
+   * A message of the topic has reached this broker, but not the streams that collect the topic. `isRetained`: the topic's
+   * own stream has it.
+   */
+  noteMissed(topic: string, isRetained: boolean): void {
+    const { state, options, turns } = this.#ports;
+    const { streams } = state.messages;
+    if (!isNamedTopic(topic) || !hasFeature(options, 'streamRecords')) return;
+    const sources = streams.declared.size === 0 ? [] : [...state.declarations.matching(topic)];
+    const places = sources.map(({ queue }) => queue).filter((queue) => streams.isDeclared(queue));
+    if (!isRetained && retainsMessages(options.policyOf(topic))) places.push(topic);
+    for (const place of places) this.#missed.add(this.#missed.size < missedMax || this.logMissed() ? place : anyStream);
+    if (places.length > 0) turns.add(this);
+  }
+
+  /** False: the log lacks a hole, which later messages of topics must not overtake. */
+  logMissed(): boolean {
+    if (this.#missed.size === 0) return true;
+    if (this.#ports.proposer.propose([streamHolesCommand(this.#missed)]) === null) return false;
+    this.#missed.clear();
+    return true;
   }
 
   /**

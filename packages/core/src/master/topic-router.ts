@@ -61,7 +61,8 @@ export class TopicRouter {
 
   /** See `DeclarationChanges.affectsTopic`. */
   isRouteUncertain(topic: string): boolean {
-    return !this.#collectors.update() || !this.#streams.prepareTopic(topic) || this.#changes.affectsTopic(topic);
+    if (!this.#collectors.update() || !this.#streams.logMissed()) return true;
+    return !this.#streams.prepareTopic(topic) || this.#changes.affectsTopic(topic);
   }
 
   /**

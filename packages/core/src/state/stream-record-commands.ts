@@ -10,6 +10,10 @@ import { beginStreams } from './stream-changes.ts';
 export function applyRecordChange(state: ReplicatedState, position: number, input: ByteReader): void {
   const { streams } = state.messages;
   const text = (): string => decodeText(input.prefixed());
+  const noteHoles = (): void => {
+    if (input.at < input.end) streams.advance(position, null);
+    while (input.at < input.end) streams.noteHole(text(), position);
+  };
   const change = input.byte();
   beginStreams(state);
   switch (change) {
@@ -21,10 +25,10 @@ export function applyRecordChange(state: ReplicatedState, position: number, inpu
       const [host, rules] = [text(), text()];
       if (rules === '') streams.retention.delete(host);
       else streams.retention.set(host, rules);
-      if (input.at < input.end) streams.advance(position, null);
-      while (input.at < input.end) streams.noteHole(text(), position);
-      return;
+      return noteHoles();
     }
+    case recordChange.holes:
+      return noteHoles();
     case recordChange.jump:
       streams.advance(position, null);
       return streams.offsets.jump(text(), position, input.number());

@@ -10,7 +10,7 @@ const endedMax = 10_000;
 const holesMax = 1000;
 
 /** The place of a hole that may be in any stream, because the log has lost an entry or its end. */
-const anyStream = '';
+export const anyStream = '';
 
 /** What the state knows about one stream, apart from its messages. */
 export interface StreamRecord {

@@ -81,6 +81,8 @@ export class Site implements ConnectionPort {
   given: string[] = [];
   /** Those of them that were marked as redelivered, by their index. */
   readonly redelivered: Set<number> = new Set();
+  /** Those that followed a gap. */
+  readonly gaps: Set<number> = new Set();
   /** The last of them. */
   last: Delivery | null = null;
   featureLevel = 4;
@@ -292,6 +294,7 @@ export class Site implements ConnectionPort {
   #give(delivery: Delivery): void {
     const { session, subscription, tag, message } = delivery;
     if (delivery.redelivered) this.redelivered.add(this.given.length);
+    if (delivery.isGap === true) this.gaps.add(this.given.length);
     this.given.push(`${session} ${decoder.decode(message.body)}`);
     this.last = delivery;
     if (session.startsWith('hoarder')) return;

@@ -66,7 +66,7 @@ export function refusalAlarms(refusals: readonly LinkRefusal[]): readonly AlarmC
     about: destination,
     afterMs: refusedMs,
     reason: `broker ${broker} refuses messages of ${destination}, which link ${link} sends: they stay here`,
-    remedy: `the queue or the storage there is probably full: check it on that broker with \`lockstep explain ${destination}\`. The link tries again by itself`,
+    remedy: `the queue or the storage there is probably full, or a message is too large: check it on that broker with \`lockstep explain ${destination}\`. The link tries again by itself`,
   }));
 }
 

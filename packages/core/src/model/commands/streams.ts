@@ -7,7 +7,7 @@ import { commandType, commandVersion } from './format.ts';
 export const streamChange = { begin: 0, time: 1, trim: 2, dropEmpty: 3 } as const;
 
 /** The third byte of a `streamRecords` command. These numbers are stored in logs. */
-export const recordChange = { begin: 0, retention: 1, jump: 2, loss: 3 } as const;
+export const recordChange = { begin: 0, retention: 1, jump: 2, loss: 3, holes: 4 } as const;
 
 /** No broker keeps writing more entries in a millisecond, so no earlier one has reached the offset for the present time. */
 const offsetsPerMs = 250;
@@ -46,6 +46,11 @@ export function retentionCommand(host: string, rules: string, holes: readonly st
 /** Continues the offsets above those that the broker with that origin can have handed out until that time. */
 export function offsetJumpCommand(origin: string, timeMs: number): Uint8Array {
   return recordCommand(recordChange.jump, [origin, unusedOffsetAt(timeMs)]);
+}
+
+/** Adds a hole at each of these places: see `StreamHole`. */
+export function streamHolesCommand(places: Iterable<string>): Uint8Array {
+  return recordCommand(recordChange.holes, [...places]);
 }
 
 /** Adds a hole in all streams. */
