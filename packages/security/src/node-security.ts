@@ -27,7 +27,7 @@ import { PasswordQueue } from './password-queue.ts';
 import type { PasswordHasher, PasswordQueueLimits } from './password-queue.ts';
 import { allPermissions, PermissionRules } from './permission-rules.ts';
 import type { Grantee, UserView } from './permission-rules.ts';
-import { isToken, refused, tooManyLogins, withoutToken, wrongLogin } from './refusals.ts';
+import { isToken, missingLogin, refused, tooManyLogins, withoutToken, wrongLogin } from './refusals.ts';
 import { ANONYMOUS_GROUP, hasLogins } from './security-settings.ts';
 import type { SecuritySettings, UserSettings, VirtualHostSettings } from './security-settings.ts';
 import { levelOfUser } from './user-level.ts';
@@ -347,8 +347,7 @@ export class NodeSecurity implements NodeAccess {
     const inPlace = this.#admitInPlace(policy, claim, from, admitted);
     if (inPlace !== null) answer(inPlace);
     else if (this.#isTokenLogin(claim)) this.external.admitToken(passcode!, answer);
-    else if (login === undefined || passcode === undefined)
-      answer(refused('this broker asks for a login and a passcode'));
+    else if (login === undefined || passcode === undefined) answer(missingLogin(from.certifiedNames !== undefined));
     else if (this.external.hasDirectory && !this.#users.has(login)) {
       const sessionMs = policy.directorySessionMs ?? Infinity;
       return this.external.admitByDirectory({ login, passcode, sessionMs }, from, answer);

@@ -18,6 +18,12 @@ export function refused(why: string): Admission {
   return isUnchecked(why) ? { ...refusal, hint: "The login may be correct. The node's log has the reason." } : refusal;
 }
 
+export function missingLogin(isSecure: boolean): Admission {
+  const refusal = { outcome: 'refused', message: 'CONNECT: this broker asks for a login and a passcode' } as const;
+  const hint = 'A web page can log in with a client certificate only if `origins` of the listener lists the page.';
+  return isSecure ? { ...refusal, hint } : refusal;
+}
+
 /** The same message for an unknown user and a wrong passcode. */
 export function wrongLogin(login: string): Admission {
   return refused(`no user ${shorten(withoutToken(login))} with this passcode`);

@@ -24,6 +24,20 @@ export function allowedOrigins(allowed: readonly string[] | null, anonymous: boo
   return (origin) => origins.has(parseOrigin(origin) ?? '');
 }
 
+/**
+ * Whether the client certificate of a handshake with these headers may log in. A browser presents its user's certificate
+ * for any page, so the page must be one that could also connect without a login. Some libraries send the listener's own
+ * address as their origin, and no page has that one.
+ */
+export function trustsCertificate(
+  allowed: readonly string[] | null,
+  { origin, host }: { readonly origin?: string | undefined; readonly host?: string | undefined },
+): boolean {
+  if (origin === undefined || allowedOrigins(allowed, true)(origin)) return true;
+  const own = host === undefined ? undefined : parseOrigin(`https://${host}`);
+  return own !== undefined && parseOrigin(origin) === own;
+}
+
 function isLocalOrigin(origin: string): boolean {
   if (parseOrigin(origin) === undefined || !URL.canParse(origin)) return false;
   const { hostname } = new URL(origin);

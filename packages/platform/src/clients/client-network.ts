@@ -8,7 +8,7 @@ import { formatAddress, TurnQueue } from '@lockstep/kernel';
 import type { Address, Connection, Listener } from '@lockstep/kernel';
 import type { InputBudget } from '@lockstep/stomp-server';
 
-import { allowedOrigins } from './allowed-origins.ts';
+import { allowedOrigins, trustsCertificate } from './allowed-origins.ts';
 import type { KeepAlive } from '../keep-alive.ts';
 import { toNetworkError } from '../network-errors.ts';
 import { LONGEST_DELAY_MS, NodeClock } from '../node-clock.ts';
@@ -158,8 +158,10 @@ class ClientListener {
             // Users can be added or removed, so this is evaluated for each handshake.
             takesOrigin: (origin) =>
               allowedOrigins(webSocket.origins, webSocket.anonymous || !state().hasUsers)(origin),
-            onOpened: (opened, socket) => {
-              const names = this.#tls === null ? {} : { certifiedNames: certifiedNames(socket as TLSSocket) };
+            onOpened: (opened, socket, headers) => {
+              const readNames = (): readonly string[] =>
+                trustsCertificate(webSocket.origins, headers) ? certifiedNames(socket as TLSSocket) : [];
+              const names = this.#tls === null ? {} : { certifiedNames: readNames() };
               this.#finish(
                 socket,
                 (remote) =>

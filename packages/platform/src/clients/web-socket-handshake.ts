@@ -1,5 +1,5 @@
 import { createServer, STATUS_CODES } from 'node:http';
-import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { IncomingHttpHeaders, IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { WebSocketServer } from 'ws';
 import type { ServerOptions } from 'ws';
@@ -20,7 +20,7 @@ export interface WebSocketHandshakeOptions {
   readonly takesOrigin: (origin: string) => boolean;
   /** Maximum size of a message in bytes. A larger one closes the connection with code 1009. */
   readonly messageBytesMax: number;
-  readonly onOpened: (webSocket: ExplainingWebSocket, socket: Socket) => void;
+  readonly onOpened: (webSocket: ExplainingWebSocket, socket: Socket, headers: IncomingHttpHeaders) => void;
   /** Called after a refusal was sent to the client. Its connection ends. */
   readonly onRefused: (socket: Socket, why: string) => void;
 }
@@ -59,7 +59,7 @@ export class WebSocketHandshake {
         options.onRefused(socket, `pages of ${origin.slice(0, 200)} are not allowed`);
         return sendError(socket, 403, 'Pages of this origin are not allowed here (listeners, origins).');
       }
-      upgrade.handleUpgrade(request, socket, head, (webSocket) => options.onOpened(webSocket, socket));
+      upgrade.handleUpgrade(request, socket, head, (webSocket) => options.onOpened(webSocket, socket, request.headers));
     });
     this.#http.on('clientError', (error, socket) => {
       options.onRefused(socket as Socket, `it does not use HTTP: ${error.message}`);

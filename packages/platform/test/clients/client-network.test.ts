@@ -138,6 +138,22 @@ testInBothPlaces(t, 'a WebSocket over TLS has the names in the client certificat
   t.same(accepted.connection.certifiedNames, ['CN:ann', 'URI:urn:ann']);
 });
 
+testInBothPlaces(t, "a page of another site does not get the browser's client certificate", async (t, openListener) => {
+  const namesFor = async (origins: readonly string[] | null, origin: string): Promise<unknown> => {
+    const layer = { origins, anonymous: false, messageBytesMax: 1000 };
+    const made = await openListener(t, { tls: broker, clientCertificates: 'optional', webSocket: layer });
+    const headers = { host: 'broker.example:61615' };
+    const options = { secure: true, ...client, ...clientCertificate(ann), rejectUnauthorized: false, headers };
+    await once(webSocket(t, made.address, { ...options, origin }), 'open');
+    return (await made.next()).connection.certifiedNames;
+  };
+  const names = ['CN:ann', 'URI:urn:ann'];
+  t.same(await namesFor(null, 'https://other.example'), []);
+  t.same(await namesFor(null, 'https://broker.example'), [], 'another port is another site');
+  t.same(await namesFor(null, 'https://broker.example:61615'), names, 'a library names the listener');
+  t.same(await namesFor(['https://app.example'], 'https://app.example'), names);
+});
+
 /** Sends the bytes in two parts, which are split at `cut`. */
 async function writeInParts(socket: Socket, bytes: Buffer, cut: number): Promise<void> {
   await new Promise((resolve) => socket.write(bytes.subarray(0, cut), resolve));
