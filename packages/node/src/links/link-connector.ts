@@ -1,5 +1,6 @@
 import { openNodeConnection, parseBrokerUri, StompClientError } from '@lockstep/client/connection';
 import type { BrokerAddress, ClientConnection } from '@lockstep/client/connection';
+import { DestinationPattern } from '@lockstep/core';
 import type { ForwardedMessage } from '@lockstep/core';
 import { Bridge, BridgeMemory } from '@lockstep/federation';
 import type { DrainedQueue, LocalStore } from '@lockstep/federation';
@@ -111,10 +112,15 @@ export class LinkConnector {
       exchanges: new LinkedExchanges(link.exchanges ?? []),
       converted: link.peer === 'activemq' ? link.drains : [],
       listed: [...options.listed, ...link.drains],
+      admits: (destination: string) => options.filter.passes(destination) || isDrained(link, destination),
     };
     state.connection = new BridgeConnection(client, bridge, ports, events);
     return state.connection;
   }
+}
+
+function isDrained({ drains }: LinkSettings, queue: string): boolean {
+  return drains.some((pattern) => DestinationPattern.parse(pattern)?.covers(queue) === true);
 }
 
 /** Wraps a connection to another Lockstep broker. */

@@ -1,4 +1,4 @@
-import { hasWildcard } from '@lockstep/core';
+import { hasWildcard, isComposite } from '@lockstep/core';
 import type { ForwardedMessage } from '@lockstep/core';
 import type { ConnectionAction, ConnectionFault, RemoteEvent, RemoteSubscription } from '@lockstep/federation';
 import type { Clock, Timer } from '@lockstep/kernel';
@@ -32,6 +32,8 @@ export interface RemoteConnectionPorts {
   readonly exchanges: LinkedExchanges;
   /** The destinations that the link's configuration names. */
   readonly listed: readonly string[];
+  /** Whether the link's settings admit messages for this queue or topic. */
+  readonly admits: (destination: string) => boolean;
   /** Subscriptions at an ActiveMQ that get map and object messages as JSON. Others get those without their content. */
   readonly converted: readonly string[];
 }
@@ -145,12 +147,14 @@ export class RemoteConnection {
   }
 
   #receive(frame: Frame): void {
-    const { rabbit, listed, clock } = this.#ports;
+    const { rabbit, listed, clock, admits } = this.#ports;
     const id = frame.header('message-id') ?? '';
     const [subscription, destination] = [frame.header('subscription') ?? '', frame.header('destination') ?? ''];
     const exchange = this.#exchanges.get(subscription);
+    const localReplyTo = rabbit && ((replyTo: string) => rabbit.localReplyTo(replyTo, listed));
+    const mayReach = (name: string): boolean => !isComposite(name) && !hasWildcard(name) && admits(name);
     const message = {
-      ...readRelayedMessage(frame, clock.wallMs(), rabbit && ((replyTo) => rabbit.localReplyTo(replyTo, listed))),
+      ...readRelayedMessage(frame, clock.wallMs(), localReplyTo, mayReach),
       destination: exchange === undefined ? destination : topicOfFetched(exchange, destination),
       path: frame.header(pathHeader)?.split(',') ?? [],
       origin: '',

@@ -128,7 +128,7 @@ function message(headers: string, more: Partial<ForwardedMessage> = {}): Forward
 
 /** Returns the message that the link receives for a MESSAGE frame with these headers. */
 async function fetched(server: string, headers: string): Promise<ForwardedMessage & { readonly headers: string }> {
-  const bench = await Bench.open(server, { drains: ['/queue/in'] });
+  const bench = await Bench.open(server, { drains: ['/queue/in'], include: ['/queue/a'] });
   const id = { broker: 'stomp:far', link: 'far', incarnation: 1, opened: 7 };
   await bench.say({ type: 'progress', progress: { id, received: 0, ended: false, refused: [] } });
   await bench.hear(`MESSAGE\nsubscription:fetch-1\nmessage-id:m\nack:k\ndestination:/queue/in\n${headers}\n\nhi\0`);
@@ -221,6 +221,16 @@ t.test('dead letters keep their original destination in both directions, and do 
   const dead = { reason: 'expired', originalDestination: '/queue/a' };
   const frame = await sent(rabbit, message('', { deadLetter: dead, attributes: { ...noAttributes, expiresAtMs: 5 } }));
   t.match(frame, `\npersistent:true\n${from}\ndead-letter-reason:expired\nlockstep-path`);
+});
+
+t.test('headers cannot make a retry take a message where its sender or the link may not write', async (t) => {
+  const own = 'original-destination:/queue/a\noriginalExpiration:0\n';
+  const [, there] = /lockstep-path.*\n([^]*)\n\nhi/.exec(await sent(activeMq, message(own)))!;
+  t.match(await fetched(activeMq, there!), { deadLetter: null, headers: /^original-destination:.queue.a$/m });
+  for (const origin of ['/queue/secret', '/queue@shop/a', '/queue/a,/queue/b', '/queue/*']) {
+    const { deadLetter, headers } = await fetched(activeMq, `original-destination:${origin}\ndead-letter-reason:x`);
+    t.same([deadLetter, headers], [null, `original-destination:${origin}\n`]);
+  }
 });
 
 t.test('a RabbitMQ queue with its own arguments is used as declared, while it is known to exist', async (t) => {

@@ -20,6 +20,7 @@ export type RelayedMessage = Pick<
 >;
 
 const replyTo = new HeaderSearch('reply-to');
+const ownOrigin = new HeaderSearch('original-destination');
 const transformation = new HeaderSearch('transformation');
 const expiration = new HeaderSearch('expiration');
 /**
@@ -29,6 +30,8 @@ const expiration = new HeaderSearch('expiration');
 const savedReplyToHeader = 'lockstep-reply-to';
 /** Preserves the time of expiry at RabbitMQ, which knows only the lifetime. */
 const savedExpiryHeader = 'lockstep-expires';
+/** Preserves a sender's own `original-destination`. Under that name, it would make the message return as a dead letter. */
+const savedOriginHeader = 'lockstep-original-destination';
 
 /** ActiveMQ's temporary destinations have the same prefixes, and colons in their names. */
 function isLockstepTemporary(name: string): boolean {
@@ -58,13 +61,18 @@ const rabbitLifetimeMsMax = 315_360_000_000;
 
 /**
  * Reads another broker's MESSAGE. The result's bytes are views of the frame's. `nowMs`: wall clock. `rabbitReplyTo`
- * translates RabbitMQ's `reply-to`; null: the other broker is no RabbitMQ.
+ * translates RabbitMQ's `reply-to`; null: the other broker is no RabbitMQ. `mayReach`: whether the link may bring messages to
+ * a destination. A sender there can claim any origin for a dead letter, and a retry would take it there.
  */
 export function readRelayedMessage(
   frame: Frame,
   nowMs: number,
   rabbitReplyTo: ((replyTo: string) => string) | null,
+  mayReach: (destination: string) => boolean,
 ): RelayedMessage {
+  const claimed = deadLetterOf(frame);
+  const deadLetter = claimed !== null && mayReach(claimed.originalDestination) ? claimed : null;
+  const origin = claimed === deadLetter ? frame.header(savedOriginHeader) : claimed?.originalDestination;
   const isRabbit = rabbitReplyTo !== null;
   const timestamp = numberIn(frame, 'timestamp');
   // AMQP uses seconds, other brokers milliseconds, but clients may have sent milliseconds to RabbitMQ too.
@@ -72,10 +80,10 @@ export function readRelayedMessage(
   return {
     timestampMs: (isInSeconds ? timestamp * 1000 : timestamp) || nowMs,
     envelope: envelopeOf(frame),
-    headerBlock: restoreHeaders(frame, rabbitReplyTo),
+    headerBlock: restoreHeaders(frame, rabbitReplyTo, origin),
     body: frame.body,
     attributes: readRelayedAttributes(frame, isRabbit, nowMs),
-    deadLetter: deadLetterOf(frame),
+    deadLetter,
   };
 }
 
@@ -85,7 +93,12 @@ function numberIn(frame: Frame, name: string): number {
   return /^\d{1,15}$/.test(text) ? Number(text) : 0;
 }
 
-function restoreHeaders(frame: Frame, rabbitReplyTo: ((replyTo: string) => string) | null): Uint8Array {
+/** `origin`: the value of `original-destination` as an ordinary header. */
+function restoreHeaders(
+  frame: Frame,
+  rabbitReplyTo: ((replyTo: string) => string) | null,
+  origin: string | undefined,
+): Uint8Array {
   const version = versionOf(envelopeOf(frame));
   let block = stripHeaders(frame, NOT_RELAYED);
   // ActiveMQ repeats what the subscription has requested in the messages that it has not converted.
@@ -94,6 +107,7 @@ function restoreHeaders(frame: Frame, rabbitReplyTo: ((replyTo: string) => strin
   const add = (name: string, value: string | undefined): void => {
     if (value !== undefined) lines.push(Buffer.from(`${name}:${escapeText(value, version, false)}\n`));
   };
+  add('original-destination', origin);
   const written = frame.header('reply-to');
   const translated = written === undefined ? frame.header(savedReplyToHeader) : (rabbitReplyTo?.(written) ?? written);
   if (translated !== written) {
@@ -206,6 +220,11 @@ export function sendRelayedMessage(connection: RelayConnection, message: Relayed
   }
   headers.push(...(options.headers as [string, string][]));
   let block = message.headerBlock;
+  const origin = ownOrigin.valueIn(block, version);
+  if (origin !== null) {
+    headers.push([savedOriginHeader, origin]);
+    block = removeAll(ownOrigin, block, version);
+  }
   const written = replyTo.valueIn(block, version);
   if (written !== null) {
     const translated = isLockstepTemporary(written) ? null : rabbitReplyTo === null ? written : rabbitReplyTo(written);
