@@ -49,7 +49,7 @@ export class ExternalAccess implements Access {
   readonly token?: RenewableToken;
   readonly #parts: ExternalAccessParts;
   #identity: ExternalIdentity;
-  /** Renewals take effect in the order of their frames. A refusal ends the session, so none follows it. */
+  /** Renewals take effect in the order of their frames. A session can outlive a refusal, and try again. */
   #lastRenewal: Promise<string | null> = Promise.resolve(null);
   /** The latest renewal, while the issuer is down. The previous token applies until this one has been checked. */
   #uncheckedToken: string | null = null;
@@ -69,9 +69,7 @@ export class ExternalAccess implements Access {
     this.token = {
       watch: (onExpired) => this.#watch(onExpired),
       renew: (token) =>
-        (this.#lastRenewal = this.#lastRenewal.then(
-          async (refusal) => refusal ?? this.#renew(token, await checkToken(token)),
-        )),
+        (this.#lastRenewal = this.#lastRenewal.then(async () => this.#renew(token, await checkToken(token)))),
     };
   }
 
@@ -145,7 +143,7 @@ export class ExternalAccess implements Access {
     });
   }
 
-  /** Returns the reason to refuse the token. An ERROR ends the session, so an issuer that is down is no such reason. */
+  /** Returns the reason to refuse the token. An ERROR can end the session, so an issuer that is down is no such reason. */
   #renew(token: string, next: ExternalIdentity | string | null): string | null {
     this.#uncheckedToken = next === null ? token : null;
     if (next === null) {

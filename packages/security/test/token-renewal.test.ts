@@ -89,3 +89,12 @@ t.test('a renewal that is refused later ends the session', async (t) => {
   await pass(1);
   t.same(endings, ['The renewal of ann has failed: the token is for user bob, and this connection for ann']);
 });
+
+t.test('a session that outlives a refused renewal can renew its token', async (t) => {
+  const { issuer, token, endings, pass } = await startSession();
+  issuer.isDown = false;
+  t.match(await token.renew('bob 120'), 'the token is for user bob');
+  t.equal(await token.renew('ann 120'), null);
+  await pass(119);
+  t.same(endings, []);
+});
