@@ -2,7 +2,7 @@ import { queuePages } from '@lockstep/node';
 import type { QueueStatus } from '@lockstep/core';
 import { hasPrefix, withoutTemporarySecrets } from '@lockstep/kernel';
 import { PageMaker, sortQueueBy, withoutLargestQueues } from '@lockstep/node';
-import type { Alarm, Explanation, LinkView, ListQuery, Page, RowDescription } from '@lockstep/node';
+import type { Alarm, Explanation, LinkView, ListQuery, Page, Reason, RowDescription } from '@lockstep/node';
 import type { Access } from '@lockstep/stomp-server';
 
 import type { AdminNode } from './typed-server.ts';
@@ -74,13 +74,41 @@ export function visibleLinks(access: Access, links: readonly LinkView[]): readon
   });
 }
 
-/** Returns null for a message in a destination that the user may not see. */
+/** Returns null for a message in a destination that the user may not see. Only readers of a queue learn what its messages say. */
 export function visibleExplanation(access: Access, explanation: Explanation): Explanation | null {
-  if (seesAll(access)) return explanation;
-  const { kind, trace, reasons } = explanation;
+  if (access.denies('manage', null) === null) return explanation;
+  const { subject, kind, trace, reasons } = explanation;
   const hasNoDestination = reasons.every(({ code }) => reasonsWithoutDestination.has(code));
-  if (kind === 'message' && !hasNoDestination && (trace === undefined || !sees(access, trace.destination))) return null;
-  return explanation;
+  const queue = kind === 'message' ? trace?.destination : subject;
+  if (!hasNoDestination && !(queue === undefined ? seesAll(access) : sees(access, queue))) return null;
+  const reads = kind !== 'topic' && queue !== undefined && access.denies('read', queue) === null;
+  if (reads) return explanation;
+  return { ...explanation, reasons: reasons.map((reason) => withoutHiddenNames(access, withoutHeaders(reason))) };
+}
+
+/** Removes the values of the message's headers. */
+function withoutHeaders(reason: Reason): Reason {
+  const { error, group, ...rest } = reason;
+  if (typeof error === 'string') return { ...rest, text: reason.text.replace(/\. The consumer reported: [^]*/, '') };
+  if (typeof group !== 'string') return reason;
+  return { ...rest, group: null, text: reason.text.replace(`its group ${group} (`, 'its group (') };
+}
+
+const hiddenName = 'another destination';
+
+/** Hides the origins of dead letters, and a full queue that collects the topic. */
+function withoutHiddenNames(access: Access, reason: Reason): Reason {
+  const causes = reason.code === 'dead-letters' ? (reason['causes'] as readonly Reason[]) : null;
+  const key = reason.code === 'queue-full' ? 'queue' : 'originalDestination';
+  const names = (causes ?? [reason]).map((one) => one[key]).filter((name) => typeof name === 'string');
+  const hidden = new Set(names.filter((name) => !sees(access, name)));
+  if (hidden.size === 0) return reason;
+  const hide = (one: Reason): Reason => (hidden.has(one[key] as string) ? { ...one, [key]: hiddenName } : one);
+  // A name can be the start of another one.
+  let { text } = reason;
+  for (const name of [...hidden].sort((one, other) => other.length - one.length))
+    for (const end of ' ,:') text = text.replaceAll(` ${name}${end}`, ` ${hiddenName}${end}`);
+  return { ...hide(reason), ...(causes && { causes: causes.map(hide) }), text };
 }
 
 /** Reasons that do not reveal where a message is. */

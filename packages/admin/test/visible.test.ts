@@ -62,3 +62,30 @@ t.test('a message in a queue that the user may not see is not explained', async 
   t.ok(visibleExplanation(bob, message('/queue/open', 'no-consumer')));
   t.ok(visibleExplanation(bob, message(null, 'unknown-message')));
 });
+
+t.test('only readers of a queue learn the headers of its messages, and origins that they may not see', async (t) => {
+  const watcher: Access = {
+    ...bob,
+    denies: (action, destination) => (action === 'see' ? bob.denies(action, destination) : bob.denies(action, null)),
+  };
+  const causes = [{ originalDestination: '/queue/secret' }, { originalDestination: '/queue/open' }];
+  const reasons: readonly Reason[] = [
+    { code: 'dead-letters', text: '1 of /queue/secret, rejected; 1 of /queue/open, rejected', causes },
+    {
+      code: 'dead-letter',
+      text: 'from /queue/secret: x. The consumer reported: secret',
+      error: 'secret',
+      ...causes[0],
+    },
+    { code: 'group-held', text: 'its group secret (JMSXGroupID) belongs to x', group: 'secret' },
+    { code: 'queue-full', text: 'SENDs are refused if /queue/secret would get them', queue: '/queue/secret' },
+  ];
+  const about = { by: 'a' as NodeId, confirmed: true, summary: '', reasons };
+  const explanation: Explanation = { subject: '/queue/DLQ', kind: 'queue', ...about };
+  const shown = visibleExplanation(watcher, explanation)!;
+  t.notMatch(JSON.stringify(shown), 'secret');
+  t.equal(shown.reasons[0]!.text, '1 of another destination, rejected; 1 of /queue/open, rejected');
+  t.same(visibleExplanation(bob, explanation), explanation);
+  const ofTopic = visibleExplanation(bob, { subject: '/topic/a', kind: 'topic', ...about, reasons: reasons.slice(3) });
+  t.notMatch(JSON.stringify(ofTopic), 'secret', 'a reader of the topic does not read its queues');
+});

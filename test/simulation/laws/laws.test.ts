@@ -13,7 +13,8 @@ import { shrink } from './shrink.ts';
 const count = isShortRun ? 3 : 70;
 
 t.test('every law holds for every seed', async (t) => {
-  for (let seed = 1; seed <= count; seed++) {
+  // In run 559, a user who may not read the dead letters asks where they are from.
+  for (const seed of [559, ...Array.from({ length: count }, (_, i) => i + 1)]) {
     const [finding] = (await runLawSeed({ seed })).findings;
     t.equal(finding && (await explainFinding(seed, finding)), undefined, `pnpm simulate --laws --seed ${seed}`);
     // Shrinking takes time.

@@ -264,7 +264,7 @@ export class Explainer {
     for (const { queue } of broker.replica.collectorsOf(topic)) {
       const policy = policyOf(queue);
       const reasons = policy.rejectsTopics ? queueLimitReasons(broker.status.describeQueue(queue), policy) : [];
-      if (reasons.length > 0) return reasons;
+      if (reasons.length > 0) return reasons.map((reason) => ({ ...reason, queue }));
     }
     return [];
   }

@@ -5,6 +5,7 @@ import { goneAfterMs } from '../rights/leftovers.ts';
 import { entriesOf, meaningsOf, Rights } from '../rights/reference.ts';
 import { groupOf, linkUser, nodeNames, operator, sections, wildUsers } from '../run.ts';
 import type { BrokerName, Client, Entry, FrameStep, Headers, OrdinaryClients, RequestStep, Run, Step } from '../run.ts';
+import { drawQuestions } from './draw-questions.ts';
 import { SettingsDraw } from './draw-settings.ts';
 import { Swarm } from './swarm.ts';
 import { routeTable } from './tables.ts';
@@ -129,7 +130,11 @@ class RunDraw {
       let left = random.fraction() * total;
       this.#steps.push(choices.find(([weight]) => (left -= weight) < 0)![1]());
     }
-    this.#steps.push({ kind: 'drop', client: null }, { kind: 'produce' });
+    this.#steps.push(
+      ...drawQuestions(this.run, this.#swarm.names),
+      { kind: 'drop', client: null },
+      { kind: 'produce' },
+    );
     if (random.chance(0.5)) return;
     // One user comes back alone, and finds what the others have left.
     this.#steps.push({ kind: 'wait', ms: goneAfterMs + 100 });
@@ -196,7 +201,7 @@ class RunDraw {
     const parameters: Record<string, string> = {};
     for (const [, before = '', key = ''] of route.matchAll(/(?<=(\w+)\/):(\w+)/g))
       parameters[key] = (values[key] ?? values[before] ?? name)();
-    const subject = /explain|policy/.test(route) && { destination: name() };
+    const subject = /explain|policy/.test(route) && { [route.endsWith('explain') ? 'subject' : 'destination']: name() };
     const query: Headers = { ...(host !== '/' && { host }), ...subject };
     const body = route.startsWith('POST') && { body: this.#bodyOf(route, place.broker) };
     this.#swarm.drawn.add(`route ${route}`);

@@ -48,6 +48,13 @@ export function checkDisclosures(scene: Scene): LawCheck {
     }
   };
 
+  const explainsReadDeadLetters = (exchange: Exchange): boolean => {
+    const { answer, host } = exchange;
+    const { subject, trace } = JSON.parse(answer) as { subject: string; trace?: { destination: string } };
+    const reads = isGranted(scene, exchange, (rights) => rights.may('read', host, trace?.destination ?? subject));
+    return reads && answer.includes('"code":"dead-letter');
+  };
+
   const judgeUsers = (exchange: Exchange, own: string): void => {
     const { user, route, answer } = exchange;
     const others = scene.peers.flatMap((peer) => (peer.user === user || own.includes(peer.user) ? [] : peer.user));
@@ -94,6 +101,7 @@ export function checkDisclosures(scene: Scene): LawCheck {
       else if (/\/(?:metrics|connections|links|backlogs)$/.test(route)) return;
       // A message names its origin to all who may read it.
       if (route.endsWith('/messages') && isDone(exchange)) return;
+      if (route.endsWith('/explain') && isDone(exchange) && explainsReadDeadLetters(exchange)) return;
       const all = scene
         .settingsSince(broker, 0)
         .flatMap(({ virtualHosts = [] }) => virtualHosts.map(({ name }) => name));

@@ -1,0 +1,42 @@
+import { SimRandom } from '@lockstep/testkit';
+
+import { Rights } from '../rights/reference.ts';
+import { groupOf, operator, wildUsers } from '../run.ts';
+import type { FrameStep, Run, Step } from '../run.ts';
+
+/**
+ * `explain` says most when queues have messages, consumers and dead letters, which few drawn requests meet. In every third
+ * run, a client therefore rejects a message of each name, and then each user asks about all destinations of its host.
+ * All of them see the queue of dead letters, and one reads it.
+ */
+export function drawQuestions({ seed, clients, settings }: Run, names: readonly string[]): readonly Step[] {
+  if (seed % 3 !== 1) return [];
+  const [client, { broker, node, headers, user: worker }] = new SimRandom(`questions ${seed}`).pick(
+    Object.entries(clients),
+  );
+  const host = headers['host'] ?? '/';
+  const rights = new Rights(settings[broker]!, worker);
+  const frame = (command: FrameStep['command'], more: FrameStep['headers']): Step => {
+    return { kind: 'frame', client, command, headers: more };
+  };
+  const rejections = names
+    .map((name) => `/queue/${name}`)
+    .filter((queue) => rights.may('read', host, queue) && rights.may('write', host, queue))
+    .flatMap((destination) => [
+      frame('SEND', { destination }),
+      frame('SUBSCRIBE', { destination, id: destination, ack: 'client-individual' }),
+      frame('NACK', { id: '{own ack 0}', requeue: 'false' }),
+    ]);
+  const queues = Array.from({ length: 5 }, (_, i) => `{queue ${i}}`);
+  const subjects = [...queues, ...names.map((name) => `/topic/${name}`), '{seen message-id 0 0 1}'];
+  const request = { kind: 'request', broker, node, route: 'GET /api/v1/explain', parameters: {} } as const;
+  const place = host === '/' ? {} : { host };
+  const questions = wildUsers.flatMap((user) =>
+    subjects.map((subject) => ({ ...request, user, query: { ...place, subject } })),
+  );
+  const values = { read: [groupOf(worker)], write: ['*'], admin: [groupOf(operator)] };
+  const body = { section: 'permissions', name: '/queue/ActiveMQ.DLQ', ...place, action: 'set', values };
+  const grant = { ...request, user: operator, route: 'POST /api/v1/settings/entries', query: {}, body };
+  // The first permission would shut everybody out of everything else.
+  return [...(settings[broker]!.permissions ? [grant] : []), ...rejections, ...questions];
+}
