@@ -141,7 +141,12 @@ testInBothPlaces(t, 'a WebSocket over TLS has the names in the client certificat
 testInBothPlaces(t, "a page of another site does not get the browser's client certificate", async (t, openListener) => {
   const namesFor = async (origins: readonly string[] | null, origin: string): Promise<unknown> => {
     const layer = { origins, anonymous: false, messageBytesMax: 1000 };
-    const made = await openListener(t, { tls: broker, clientCertificates: 'optional', webSocket: layer });
+    const made = await openListener(t, {
+      tls: broker,
+      clientCertificates: 'optional',
+      webSocket: layer,
+      hasUsers: true,
+    });
     const headers = { host: 'broker.example:61615' };
     const options = { secure: true, ...client, ...clientCertificate(ann), rejectUnauthorized: false, headers };
     await once(webSocket(t, made.address, { ...options, origin }), 'open');

@@ -74,6 +74,7 @@ export class AcceptedConnection {
 }
 
 export interface ListenerOptions extends Partial<Omit<ListenerLayers, 'isSecure'>> {
+  readonly hasUsers?: boolean;
   readonly tls?: ClientTls;
   readonly keepAlive?: KeepAlive;
   readonly slots?: SocketSlots;
@@ -93,7 +94,7 @@ export function createTransport(t: Test, options: ListenerOptions = {}): TestTra
   const { proxyProtocol = false, clientCertificates = 'none', webSocket = null, handshakeMs = 30_000 } = options;
   const { tls = null, keepAlive = new KeepAlive(), onRefused = () => {}, threads: count = 0 } = options;
   const layers = { proxyProtocol, isSecure: tls !== null, clientCertificates, webSocket, handshakeMs };
-  const state = { tls, hasUsers: false };
+  const state = { tls, hasUsers: options.hasUsers === true };
   if (count === 0) {
     const network = new ClientNetwork(layers, state, { keepAlive }, onRefused);
     return { threads: null, listen: (...args) => network.listen(...args), update: (next) => network.update(next) };
