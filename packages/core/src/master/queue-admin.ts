@@ -111,6 +111,16 @@ export class QueueAdmin {
     return this.#context.state.copies.size > 0;
   }
 
+  /** Counts those of them that will enter this queue. */
+  countCopiesFor(queue: string): number {
+    return this.#context.state.copies.countFor(queue);
+  }
+
+  /** True while a node that has not attached to this master may hold messages of the queue. No operation takes any. */
+  awaitsHolders(queue: string): boolean {
+    return !this.#context.attachments.canDispatch(queue);
+  }
+
   /** Deletes messages permanently. `forced`: also unacknowledged ones, whose acknowledgements then have no effect. */
   drop(
     queue: string,
@@ -200,13 +210,14 @@ export class QueueAdmin {
 
   /**
    * Discards the queue's settings, and the queue itself if it is empty and has no consumers. Without consumers, its
-   * binding to a topic is removed as well, which ends a durable subscription.
+   * binding to a topic is removed as well, which ends a durable subscription. A declaration after `through` stays.
    */
-  forget(queue: string): ProposedAdminWork | null {
+  forget(queue: string, through: number = Infinity): ProposedAdminWork | null {
     const { declarations } = this.#context.state;
     const stored = declarations.get(queue) ?? declarations.streamOf(queue) ?? declarations.expiryOf(queue);
     const hasConsumers = this.#context.dispatcher.countConsumers(queue).consumers > 0;
-    if (stored !== undefined && !hasConsumers && !this.#context.changes.remove(stored)) return null;
+    const isRemoved = stored !== undefined && stored.position <= through && !hasConsumers;
+    if (isRemoved && !this.#context.changes.remove(stored)) return null;
     const out = new ByteWriter(0);
     writeForgetQueue(out, this.#context.names.bytesOf(queue));
     return this.#propose(queue, null, [out]);

@@ -103,6 +103,10 @@ export class QueueService {
       return { done: false, why: 'busy', reason, messages: 0 };
     }
     const { unknownQueue, ...result } = await this.#runSteps(order);
+    if (!result.done && result.messages > 0) {
+      const part = `the request has stopped after at least ${formatQuantity(result.messages, 'message')}`;
+      return { ...result, reason: `${part}: ${result.reason}` };
+    }
     // A queue need not exist any more for its dead letters to return.
     if (unknownQueue === undefined || (order.type === 'retry' && result.messages > 0)) return result;
     const { name, nearest: ofAll } = unknownQueue;

@@ -69,7 +69,10 @@ export class QueueWork {
     for (const check of this.#applyListeners) check();
   }
 
-  /** Continues at `cursor`, or starts if it is null. */
+  /**
+   * Continues at `cursor`. Without one, a request for many messages only gets its first cursor. Any step can then be
+   * repeated, also under another master, without reaching messages that have arrived since.
+   */
   async carryOut(order: QueueAdminRequest, cursor: QueueAdminCursor | null): Promise<QueueAdminStep> {
     const unknownQueue = cursor === null ? this.#findUnknown(order) : null;
     const step = await this.#continue(order, cursor);
@@ -107,7 +110,7 @@ export class QueueWork {
   }
 
   async #continue(order: QueueAdminRequest, cursor: QueueAdminCursor | null): Promise<QueueAdminStep> {
-    const { clock, broker } = this.#ports;
+    const { clock } = this.#ports;
     if (order.type === 'delete' && isWholeHostName(order.queue))
       return this.#runFinalStep((queueAdmin) => queueAdmin.forget(order.queue), 0);
     const refusal = cursor === null ? this.#refusal(order) : null;
@@ -115,14 +118,14 @@ export class QueueWork {
     if (order.type === 'pause' || order.type === 'resume') {
       return this.#runFinalStep((queueAdmin) => queueAdmin.pause(order.queue, order.type === 'pause'), 0);
     }
-    const endMs = clock.monotonicMs() + stepMs;
-    if (cursor === null) await this.#awaitEarlierCommands();
-    if (order.type === 'retry-message' || order.type === 'delete-message') return changeMessage(order, this);
+    if (order.type === 'retry-message' || order.type === 'delete-message') {
+      await this.#awaitEarlierCommands();
+      return changeMessage(order, this);
+    }
+    if (cursor === null) return this.#begin(order);
     this.#turnSinceMs = clock.monotonicMs();
-    const { through, left } = cursor ?? {
-      through: broker.replica.applied,
-      left: order.type === 'move' ? order.count : null,
-    };
+    const endMs = this.#turnSinceMs + stepMs;
+    const { through, left } = cursor;
     let messages = 0;
     let withoutOrigin = 0;
     const progress = (next: QueueAdminCursor | null): QueueAdminStep => ({
@@ -132,7 +135,7 @@ export class QueueWork {
       ...(withoutOrigin === 0 ? {} : { withoutOrigin }),
     });
     for (const queue of await runInTurns(clock, this.#queuesOf(order, cursor))) {
-      for (let from: number | null = queue === cursor?.queue ? cursor.from : 0; from !== null;) {
+      for (let from: number | null = queue === cursor.queue ? cursor.from : 0; from !== null;) {
         const rest = left === null ? null : left - messages;
         if (rest === 0) return { done: true, messages, next: null };
         if (clock.monotonicMs() >= endMs) return progress({ queue, from, through, left: rest });
@@ -144,8 +147,28 @@ export class QueueWork {
         await this.#yieldIfDue();
       }
     }
-    if (order.type !== 'delete') return progress(null);
-    return this.#runFinalStep((queueAdmin) => queueAdmin.forget(order.queue), messages);
+    if (order.type === 'delete')
+      return this.#runFinalStep((queueAdmin) => queueAdmin.forget(order.queue, through), messages);
+    // A repeated step skips the messages whose commands are still in flight.
+    const last = await this.#runFinalStep((queueAdmin) => queueAdmin.inFlight, messages);
+    return last.done ? progress(null) : last;
+  }
+
+  /** Fixes the position of the log at which the request begins, and changes nothing. */
+  async #begin(order: QueueAdminRequest): Promise<QueueAdminStep> {
+    const { broker } = this.#ports;
+    const countArriving = (): number => broker.master?.queueAdmin?.countCopiesFor(order.queue ?? '') ?? 0;
+    const before = countArriving();
+    await this.#awaitEarlierCommands();
+    const arriving = countArriving();
+    // Copies that make no progress may wait for the room that this request frees.
+    if (arriving > 0 && arriving < before) {
+      const reason = `${order.queue} is still getting ${formatQuantity(arriving, 'message')} from an earlier move or import: try again in a moment`;
+      return { done: false, why: 'busy', reason, messages: 0 };
+    }
+    const queue = order.type === 'retry' ? '' : order.queue;
+    const left = order.type === 'move' ? order.count : null;
+    return { done: true, messages: 0, next: { queue, from: 0, through: broker.replica.applied, left } };
   }
 
   #refusal(order: QueueAdminRequest): Failure | null {
@@ -166,12 +189,12 @@ export class QueueWork {
   }
 
   /** The queues that the request concerns, starting with the cursor's. */
-  *#queuesOf(order: QueueAdminRequest, cursor: QueueAdminCursor | null): Steps<readonly string[]> {
+  *#queuesOf(order: QueueAdminRequest, cursor: QueueAdminCursor): Steps<readonly string[]> {
     if (order.type !== 'retry') return order.queue === null ? [] : [order.queue];
     const host = order.queue === null ? (order.host ?? defaultHost) : hostOf(order.queue);
     const names: string[] = [];
     for (const { name, depth } of this.#ports.broker.status.eachQueue()) {
-      if (depth > 0 && hostOf(name) === host && name >= (cursor?.queue ?? '')) names.push(name);
+      if (depth > 0 && hostOf(name) === host && name >= cursor.queue) names.push(name);
       yield 5;
     }
     return yield* sortInSteps(names, compareNames);
@@ -179,13 +202,18 @@ export class QueueWork {
 
   async #runStep(order: QueueAdminRequest, cursor: QueueAdminCursor): Promise<StepResult> {
     const { queue, from, through, left } = cursor;
-    if (order.type === 'move' && order.selector !== null) return this.#moveSelected(order.to, order.selector, cursor);
     const queueAdmin = this.#ports.broker.master?.queueAdmin ?? null;
     if (queueAdmin === null) return notMaster;
     const cameFrom = order.type === 'retry' && order.queue !== null && order.queue !== queue ? order.queue : null;
     const of = order.type !== 'retry' ? 'all' : cameFrom === null ? 'dead' : { cameFrom };
-    const foundMax = Math.min(commandMessagesMax, left ?? Infinity);
+    const selector = order.type === 'move' ? order.selector : null;
+    const foundMax = selector === null ? Math.min(commandMessagesMax, left ?? Infinity) : 1;
     const { positions, next } = queueAdmin.find({ queue, from, through, of, foundMax, seenMax: checkedMessagesMax });
+    if (positions.length > 0 && queueAdmin.awaitsHolders(queue)) {
+      await this.#pause(retryMs);
+      return { messages: 0, next: from };
+    }
+    if (order.type === 'move' && selector !== null) return this.#moveSelected(order.to, selector, cursor);
     const withoutOrigin = order.type === 'retry' ? queueAdmin.countWithoutOrigin(queue, positions) : 0;
     const done = await this.proposeAndWait((now) => {
       if (order.type === 'move') return now.move(queue, positions, order.to);

@@ -202,6 +202,31 @@ t.test('a purge that repeats a step without a reply says that its count may be t
   t.equal(bench.broker.status.describeQueue('/queue/q').depth, 0);
 });
 
+t.test('a move waits while a node that has not attached may hold messages, and says how far it got', async (t) => {
+  const { bench, network, carryOut, send } = await start();
+  await send(12_000);
+  const queueAdmin = bench.broker.master!.queueAdmin!;
+  const move = { type: 'move', queue: '/queue/q', to: '/queue/r', selector: null, count: 11_000 } as const;
+  const depth = (): number => bench.broker.status.describeQueue('/queue/q').depth;
+  let waits = 0;
+  // The second command has to wait for longer than a step, and then no master answers.
+  queueAdmin.awaitsHolders = () => depth() < 12_000 && ++waits > 0;
+  const outcome = await carryOut(move, () => void (waits > 0 && (network.master = null)));
+  t.match(outcome, { done: false, messages: 5000, reason: /^the request has stopped after at least 5000 messages: / });
+  t.equal(depth(), 7000);
+});
+
+t.test('a purge is refused while moved messages are still entering its queue', async (t) => {
+  const { bench, carryOut, send } = await start();
+  await send(1);
+  let arriving = 9;
+  const queueAdmin = bench.broker.master!.queueAdmin!;
+  queueAdmin.countCopiesFor = () => arriving--;
+  t.match(await carryOut({ type: 'purge', queue: '/queue/q' }), { why: 'busy', reason: /still getting 8 messages/ });
+  queueAdmin.countCopiesFor = () => arriving;
+  t.same(await carryOut({ type: 'purge', queue: '/queue/q' }), { done: true, messages: 1 }, 'the copies are stuck');
+});
+
 t.test('a queue is shown with its depth and state, and its messages with headers and truncated bodies', async (t) => {
   const { bench, service, network, carryOut, send } = await start();
   t.equal(await service.queue('/queue/q'), null);

@@ -271,3 +271,19 @@ t.test('a reply is stored only in the host of its connection', async (t) => {
     ['queue@shop', 'remote-temp-queue@shop'],
   );
 });
+
+t.test('a purge that outlasts its master leaves the messages that arrive after it has begun', async (t) => {
+  let latecomers = 0;
+  for (const node of [0, 1, 2]) {
+    const purge = { ...act('DELETE /api/v1/queues/:name/messages'), node: node + 1 };
+    const { said, stage } = await play(t, {
+      nodes: 3,
+      clients: { ann: clientOf('ann') },
+      steps: [...send('ann', '/queue/q', 3), { ...purge, death: { how: 'kill', node, entries: 0 } }],
+    });
+    if (!said.includes('meanwhile')) continue;
+    latecomers++;
+    t.same(depthsOf(stage), { '/queue/q': 1 });
+  }
+  t.ok(latecomers > 0);
+});

@@ -8,6 +8,7 @@ import type { Clients, Contents, Login } from './observer.ts';
 
 export const rules = {
   messages: 'an action removes the messages that it has announced, and no others',
+  position: 'an action leaves the messages that arrive after it has begun',
   connections: 'an action disconnects the clients that it has announced, with the reason',
   logins: 'an action announces whose next CONNECT it refuses or redirects',
   links: 'an action announces the links that it ends',
@@ -50,6 +51,18 @@ export function compareMessages(
     const finding = { rule: rules.messages, shape: `${gone < min ? 'fewer' : 'more'} after ${shape}`, detail };
     report(gone < min ? finding : { ...finding, cause: { steps: [step], subject: name } });
   }
+}
+
+/** For a purge during which a message has arrived. */
+export function comparePurged(pair: readonly [Contents, Contents], name: string, shape: string, report: Report): void {
+  const [old, now] = pair.map(({ queues }) => queues.get(name));
+  const purged = (now?.purged ?? 0) - old!.purged;
+  if (purged > old!.positions.size)
+    report({
+      rule: rules.position,
+      shape,
+      detail: `${name} had ${old!.positions.size} messages, and ${purged} are purged`,
+    });
 }
 
 export function compareHosts({ queues }: Contents, hosts: readonly unknown[], shape: string, report: Report): void {

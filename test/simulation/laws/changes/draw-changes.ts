@@ -117,7 +117,10 @@ class ChangeDraw {
     const how = random.pick(['kill', 'crash'] as const);
     const death = random.chance(0.25) && { death: { how, node: random.below(3), entries: random.below(4) } };
     const place = { broker, node: random.below(3), queue: random.below(100) };
-    return { kind: 'change', ...place, ...this.#action(base, broker), ...death };
+    const action = this.#action(base, broker);
+    // An action on a queue has one or two entries, so a death must come early to interrupt it.
+    const early = action.route.startsWith('DELETE') && { death: { how, node: place.queue, entries: 0 } };
+    return { kind: 'change', ...place, ...action, ...(place.queue % 2 === 0 && early), ...death };
   }
 
   #action(base: Run, broker: BrokerName): Action {

@@ -21,6 +21,7 @@ export interface QueueContents {
   /** Messages that have entered so far, and those that consumers or other brokers have taken. */
   readonly entered: number;
   readonly taken: number;
+  readonly purged: number;
   readonly consumers: number;
   /** Its messages also depend on the connections: it ends with a client, or gets advisories. */
   readonly followsClients: boolean;
@@ -72,7 +73,7 @@ export class Observer {
     for (const { destination, position } of replica.messages())
       positions.set(destination, (positions.get(destination) ?? new Set<number>()).add(position));
     const queues = status.queueStatuses([...positions.keys()]).map(({ name, account, consumers, topic }) => {
-      const { acknowledged = 0, autoAcknowledged = 0, forwarded = 0 } = account?.left ?? {};
+      const { acknowledged = 0, autoAcknowledged = 0, forwarded = 0, purged = 0 } = account?.left ?? {};
       const kind = replica.state.declarations.get(name)?.kind ?? '';
       const endsWithClient = isTemporary(name) || /exclusive|auto-delete/.test(kind);
       const contents = {
@@ -80,6 +81,7 @@ export class Observer {
         positions: positions.get(name)!,
         entered: account?.entered ?? 0,
         taken: acknowledged + autoAcknowledged + forwarded,
+        purged,
         consumers,
         followsClients: endsWithClient || isJobQueue(name) || (topic ?? '').includes('ActiveMQ.'),
       };

@@ -1,5 +1,5 @@
 import type { ChangeResult } from '@lockstep/config';
-import { plainName } from '@lockstep/kernel';
+import { hasHostMark, isNamedQueue, plainName } from '@lockstep/kernel';
 
 import { askAdminPort, urlOf } from '../admin-port.ts';
 import type { Backstage } from '../backstage.ts';
@@ -7,7 +7,15 @@ import type { Finding, LawCheck, Scene } from '../law-check.ts';
 import type { LawPeer } from '../law-peer.ts';
 import { operator } from '../run.ts';
 import type { BrokerName, ChangeStep, Entry, RequestStep } from '../run.ts';
-import { compareAccess, compareConnections, compareHosts, compareMessages, lossesOf, rules } from './compare.ts';
+import {
+  compareAccess,
+  compareConnections,
+  compareHosts,
+  compareMessages,
+  comparePurged,
+  lossesOf,
+  rules,
+} from './compare.ts';
 import type { Announced } from './compare.ts';
 import { Observer } from './observer.ts';
 import type { Clients, Contents, Controls } from './observer.ts';
@@ -19,6 +27,7 @@ const quietMs = 1200;
 /** A node that has not died by then dies after the action. */
 const deathMsMax = 200;
 const deathPollMs = 0.25;
+const latecomerPollMs = 20;
 
 type Request = Pick<RequestStep, 'route'> & Partial<Pick<RequestStep, 'parameters' | 'query' | 'body'>>;
 
@@ -28,6 +37,8 @@ interface Action {
   readonly announced: Announced;
   /** Null: the action has no preview. */
   readonly preview: ChangeResult | null;
+  /** The queue that it purges or deletes. */
+  readonly queue?: string;
 }
 
 const nothing: Announced = () => [0, 0];
@@ -67,7 +78,9 @@ class Operator {
     if (action === null) return;
     const revisionOf = (): number => observer.master.appliedSettings.current.revision;
     const revision = revisionOf();
+    const latecomer = isLeftOut ? null : this.#sendWhenBegun(step, action.queue, contents);
     const status = isLeftOut ? 0 : await this.#carryOut(step, action.request, observer);
+    const hasLatecomer = latecomer?.end() === true;
     await pass(settleMs);
     const after = { contents: observer.contents(), clients: await observer.clients() };
     this.#last = { broker: step.broker, clients: after.clients };
@@ -81,7 +94,11 @@ class Operator {
     const hasCron = this.#controls.peers.some(({ sent }) =>
       sent.some(({ headers }) => 'AMQ_SCHEDULED_CRON' in headers),
     );
-    if (!isBlocked && !hasCron && isSame(earlier, contents) && (preview?.effect.losses.count ?? 0) <= 20) {
+    const isQuiet = !isBlocked && !hasCron && isSame(earlier, contents);
+    if (hasLatecomer) {
+      count('change: with a latecomer');
+      if (isQuiet) comparePurged([contents, after.contents], action.queue!, shape, this.#report);
+    } else if (isQuiet && (preview?.effect.losses.count ?? 0) <= 20) {
       const announced = isDone ? action.announced : partly;
       compareMessages([contents, after.contents], announced, { step: scene.step, shape }, this.#report);
       if (isDone && [...contents.queues.keys()].some((queue) => announced(queue)[0] > 0)) count('change: with a loss');
@@ -112,7 +129,7 @@ class Operator {
       // A purge leaves the messages that consumers hold.
       const announced: Announced = (one) =>
         one === name ? [consumers > 0 ? 0 : positions.size, positions.size] : [0, 0];
-      return { request, announced, preview: null };
+      return { request, announced, preview: null, queue: name };
     }
     if (route.endsWith('/import')) {
       const block = { id: `import ${this.#controls.scene.step}`, number: 0, text: '' };
@@ -129,6 +146,28 @@ class Operator {
     const preview = JSON.parse(answer) as ChangeResult;
     const isChange = preview.differences.length > 0;
     return { request: { route, body }, announced: isChange ? lossesOf(preview.effect) : nothing, preview };
+  }
+
+  /**
+   * Sends a message to the queue as soon as a master has purged some of it, while the operator waits for a node that has
+   * died. `end` returns whether that has happened.
+   */
+  #sendWhenBegun(step: ChangeStep, queue: string | undefined, { queues }: Contents): { end(): boolean } | null {
+    if (queue === undefined || step.death === undefined || !isNamedQueue(queue) || hasHostMark(queue)) return null;
+    const { world, broker, scene, trace } = this.#controls;
+    const { clock } = world.host(`latecomer ${scene.step}`).start();
+    let isSent = false;
+    const watch = (): void => {
+      const master = broker(step.broker).nodes.find((node) => node.broker.isMaster);
+      const purged = master?.broker.status.accountOf(queue)?.left.purged ?? 0;
+      if (purged <= queues.get(queue)!.purged) return void (timer = clock.setTimer(latecomerPollMs, watch));
+      isSent = true;
+      trace(`${operator} sends to ${queue} meanwhile`);
+      const message = { destination: queue, headers: [], body: new Uint8Array() };
+      void master!.services.publisher.publish(message, { host: 'latecomer', port: 1 });
+    };
+    let timer = clock.setTimer(latecomerPollMs, watch);
+    return { end: () => (timer.cancel(), isSent) };
   }
 
   /** A node dies when the log has grown by a number of entries, so that seeds reach each step of the action. */
