@@ -41,11 +41,8 @@ export class BrokerBench {
   import(items: readonly Imported[]): boolean {
     const started = this.#broker.master!.queueAdmin!.beginImport(commandBytesMax)!;
     this.#apply();
-    for (const item of items) {
-      if ('kind' in item) {
-        if (started.declareStream(item) !== null) return false;
-      } else if ('body' in item ? started.add(item) !== 'accepted' : !started.bind(item)) return false;
-    }
+    for (const item of items)
+      if ('body' in item ? started.add(item) !== 'accepted' : started.declare(item) !== null) return false;
     this.#apply();
     if (typeof started.end() !== 'number') return false;
     this.#apply();

@@ -6,7 +6,7 @@ import type { ImportedMessage } from '../model/commands/import-writer.ts';
 import { offsetJumpCommand, streamLossCommand } from '../model/commands/streams.ts';
 import { deadLetterBytesOf } from '../model/dead-letter-reason.ts';
 import type { Binding, Declaration } from '../model/declarations.ts';
-import { isSameDeclaration } from '../model/declaration-encoding.ts';
+import { isSameDeclaration, streamKey } from '../model/declaration-encoding.ts';
 import { hasFeature } from '../model/features.ts';
 import type { ReconciliationOrder } from '../model/recovery.ts';
 import { streamsUnavailable } from '../model/refusals.ts';
@@ -39,7 +39,8 @@ export class MessageImport {
   readonly #context: MasterContext;
   readonly #bound: ReadonlySet<string> | null;
   readonly #writer = new ImportWriter();
-  readonly #declarations: Declaration[] = [];
+  /** The bindings and streams that its end declares. Clients can declare the same queues until then. */
+  readonly #wanted: (ImportedBinding | Declaration<'stream'>)[] = [];
   /** Position of the start entry that began this import. */
   readonly #startPosition: number;
   readonly #commandBytesMax: number;
@@ -115,43 +116,61 @@ export class MessageImport {
     }
   }
 
-  #declareAtEnd(declaration: Declaration): void {
-    this.#declarations.push(declaration);
-    this.#heapBytes += declarationBytesOf(declaration);
-  }
-
-  /** Takes effect just before the messages become visible. Returns false if the queue exists with another binding. */
-  bind({ queue, topic, selector, notFrom, owner }: ImportedBinding): boolean {
-    if (this.#bound?.has(queue) === false) return true;
-    const binding: Declaration = { kind: 'binding', queue, topic, selector, notFrom };
-    const known = this.#context.state.declarations.get(queue);
-    if (known !== undefined && !isSameDeclaration(known, binding)) return false;
-    // The empty stream of a topic may be deleted before the import ends.
-    if (known !== undefined && !isRetainedQueue(queue)) return true;
-    if (owner !== null) this.#declareAtEnd({ kind: 'durable-owner', queue, login: owner });
-    this.#declareAtEnd(binding);
-    return true;
-  }
-
-  /** Like `bind`, for a stream. One that exists keeps its limits. Returns the reason if the queue cannot become one. */
-  declareStream(stream: Declaration<'stream'>): string | null {
-    const { state, options, attachments } = this.#context;
-    const { queue } = stream;
-    if (!hasFeature(options, 'streams')) return streamsUnavailable(queue).message;
-    if (state.messages.streams.isDeclared(queue)) return null;
-    const isUsed = (state.queues.get(queue)?.list.length ?? 0) > 0 || attachments.isUsed(queue);
-    if (isUsed && !isStreamByPolicy(options, queue))
-      return `${queue} is a stream in the export, but a queue in use here`;
-    this.#declareAtEnd(stream);
+  /** Takes effect just before the messages become visible. Returns the reason if the queue cannot get it. */
+  declare(wanted: ImportedBinding | Declaration<'stream'>): string | null {
+    if (!('kind' in wanted) && this.#bound?.has(wanted.queue) === false) return null;
+    const missing = this.#findMissing(wanted);
+    if (typeof missing === 'string') return missing;
+    this.#wanted.push(wanted);
+    for (const declaration of missing) this.#heapBytes += declarationBytesOf(declaration);
     return null;
+  }
+
+  /** Returns the declarations that the state lacks for it, or the conflict. A stream that exists keeps its limits. */
+  #findMissing(wanted: ImportedBinding | Declaration<'stream'>): readonly Declaration[] | string {
+    const { state, options, attachments } = this.#context;
+    const { queue } = wanted;
+    if ('kind' in wanted) {
+      if (!hasFeature(options, 'streams')) return streamsUnavailable(queue).message;
+      if (state.messages.streams.isDeclared(queue)) return [];
+      const isUsed = (state.queues.get(queue)?.list.length ?? 0) > 0 || attachments.isUsed(queue);
+      const isQueue = isUsed && !isStreamByPolicy(options, queue);
+      return isQueue ? `${queue} is a stream in the export, but a queue in use here` : [wanted];
+    }
+    const { topic, selector, notFrom, owner } = wanted;
+    const binding: Declaration = { kind: 'binding', queue, topic, selector, notFrom };
+    const known = state.declarations.get(queue);
+    if (known !== undefined && !isSameDeclaration(known, binding))
+      return `${queue} already exists with another binding`;
+    // The empty stream of a topic may be deleted before the import ends.
+    if (known !== undefined && !isRetainedQueue(queue)) return [];
+    return owner === null ? [binding] : [{ kind: 'durable-owner', queue, login: owner }, binding];
+  }
+
+  /** Null: all are proposed. A conflict is found before the first of them. */
+  #declareWanted(): 'later' | { readonly conflict: string } | null {
+    const { changes } = this.#context;
+    const missing: (readonly Declaration[])[] = [];
+    for (const wanted of this.#wanted) {
+      const { queue } = wanted;
+      if (!isRetainedQueue(queue) && (changes.isInFlight(queue) || changes.isInFlight(streamKey(queue))))
+        return 'later';
+      const found = this.#findMissing(wanted);
+      if (typeof found === 'string') return { conflict: found };
+      missing.push(found);
+    }
+    const refused = missing.findIndex((ofOne) => !ofOne.every((declaration) => changes.declare(declaration)));
+    this.#wanted.splice(0, refused === -1 ? missing.length : refused);
+    return refused === -1 ? null : 'later';
   }
 
   /**
    * Ends the import, which is complete when the returned position is applied. `void`: see `isVoid`. `outdated`: another
-   * reconciliation has ended since the comparison of this one. Other results are those of `add`.
+   * reconciliation has ended since the comparison of this one. `conflict`: see `declare`. Other results are those of
+   * `add`.
    */
-  end(): LogPosition | 'later' | 'void' | 'outdated' | 'too-large' {
-    const { state, proposer, changes } = this.#context;
+  end(): LogPosition | 'later' | 'void' | 'outdated' | 'too-large' | { readonly conflict: string } {
+    const { state, proposer } = this.#context;
     if (!this.isStored) return 'later';
     // Every member would stop at a command that names other parts than the log contains.
     if (this.isVoid || state.transactions.unsequenced.length !== this.#messages) return 'void';
@@ -161,10 +180,8 @@ export class MessageImport {
     const isLocal = state.links.hasLinked && hasFeature(this.#context.options, 'reconciliations');
     this.#command ??= this.#writer.end(this.order === null ? (isLocal ? '' : null) : JSON.stringify(this.order));
     if (this.#command.length > this.#commandBytesMax) return 'too-large';
-    for (let next = this.#declarations[0]; next !== undefined; next = this.#declarations[0]) {
-      if (!changes.declare(next)) return 'later';
-      this.#declarations.shift();
-    }
+    const obstacle = this.#declareWanted();
+    if (obstacle !== null) return obstacle;
     // That broker may have had further messages after its export.
     return proposer.propose(this.#isForeign ? [this.#command, streamLossCommand()] : [this.#command]) ?? 'later';
   }

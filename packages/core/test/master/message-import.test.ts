@@ -1,7 +1,8 @@
 import t from 'tap';
 import type { ImportedMessage, MessageImport } from '../../src/index.ts';
+import { policyStream } from '../../src/model/stream-rules.ts';
 import { ClockBench, day } from '../support/clock-bench.ts';
-import { Bench, deliveries, newMessage, send, subscribe } from '../support/test-bench.ts';
+import { Bench, deliveries, newMessage, send, subscribe, withOptions } from '../support/test-bench.ts';
 
 const bytesMax = 1_000_000;
 
@@ -73,7 +74,7 @@ t.test('an import creates durable subscriptions with their messages and owners',
   const queue = '/dsub/c.n';
   const binding = { queue, topic: '/topic/t', selector: '', notFrom: '' };
   const one = beginImport(bench);
-  t.equal(one.bind({ ...binding, owner: 'ann' }), true);
+  t.equal(one.declare({ ...binding, owner: 'ann' }), null);
   one.add(imported(queue, 'kept', '/topic/t'));
   bench.rest();
   t.same(bench.broker.replica.bindings(), [], 'the binding appears at the end of the import');
@@ -83,10 +84,28 @@ t.test('an import creates durable subscriptions with their messages and owners',
   t.equal(bench.broker.replica.durableOwnerOf(queue), 'ann');
   t.equal(depth(bench, queue), 1);
   t.equal(
-    beginImport(bench).bind({ ...binding, topic: '/topic/other', owner: null }),
-    false,
+    beginImport(bench).declare({ ...binding, topic: '/topic/other', owner: null }),
+    `${queue} already exists with another binding`,
     'the subscription exists with another topic',
   );
+  t.end();
+});
+
+t.test('an import does not replace what clients have declared or used since its line', (t) => {
+  const bench = new Bench();
+  const queue = '/dsub/c.n';
+  const first = beginImport(bench);
+  t.equal(first.declare({ queue, topic: '/topic/old', selector: '', notFrom: '', owner: null }), null);
+  bench.do(withOptions(subscribe('c', 1, '/topic/new', 10), { durableName: 'c.n' }));
+  bench.do(send('p', '/topic/new', 'confirmed'));
+  t.same(first.end(), { conflict: `${queue} already exists with another binding` });
+  bench.rest();
+  t.equal(depth(bench, queue), 1);
+
+  const second = beginImport(bench);
+  t.equal(second.declare(policyStream('/queue/q')), null);
+  bench.do(send('p', '/queue/q', 'work'));
+  t.same(second.end(), { conflict: '/queue/q is a stream in the export, but a queue in use here' });
   t.end();
 });
 

@@ -246,11 +246,8 @@ export class ImportService {
   }
 
   #bind({ messages }: RunningImport, binding: ExportedBinding | ExportedStream): Failure | null {
-    if ('kind' in binding) {
-      const problem = messages.declareStream(binding);
-      return problem === null ? null : refusal(problem);
-    }
-    return messages.bind(binding) ? null : refusal(`${binding.queue} already exists with another binding`);
+    const conflict = messages.declare(binding);
+    return conflict === null ? null : refusal(conflict);
   }
 
   async #add(running: RunningImport, message: ImportedMessage): Promise<Failure | null> {
@@ -287,6 +284,7 @@ export class ImportService {
       return ended !== 'later';
     });
     if (failure !== null) return failure;
+    if (typeof ended === 'object') return refusal(ended.conflict);
     if (ended === 'outdated') return refusal('another reconciliation has ended since the comparison');
     if (typeof ended !== 'number') {
       return ended === 'void'
