@@ -1,11 +1,13 @@
+import type { ListedHost } from '@lockstep/admin';
 import { featureLevels } from '@lockstep/core';
 import { defaultHost, plainName } from '@lockstep/kernel';
 
 import { entriesOf } from '@lockstep/config';
 import type { ChangeResult, SettingsDocument } from '@lockstep/config';
 import { ExportRewriter } from '@lockstep/node';
-import { jsonText } from '@lockstep/platform/program';
+import { CommandError, exitCodes, jsonText } from '@lockstep/platform/program';
 
+import { adminUrlOf, askAdmin } from './admin-client.ts';
 import type { AdminFlags } from './admin-client.ts';
 import { printChange, readSettings, requestChange } from './admin/settings.ts';
 import { BlockSender } from './block-sender.ts';
@@ -52,7 +54,7 @@ export async function importIntoRunning(
   const damages = await checkExport(file, flags, ports);
   const settings = flags.settings === true ? { document: await readExportedSettings(file, damages) } : null;
   // They are checked first and applied last, because they may remove the user who imports.
-  if (settings !== null) await requestChange('/api/v1/settings', settings, flags, { dryRun: true });
+  if (settings !== null) await checkSettings(settings, flags);
 
   // The broker refuses the messages of a host that it does not have.
   const hosts = settings === null ? undefined : await addHosts(settings.document, flags);
@@ -74,15 +76,15 @@ export async function importIntoRunning(
   };
   await eachExportLine(file, importing, take, damages.length === 0 ? null : () => {}, queue !== null, ports);
   importing.end();
-  // Without its policy, the next SEND to a topic would delete the retained messages that the last block makes visible.
-  const policies = settings === null || streamItems === 0 ? undefined : await applyPolicies(settings.document, flags);
+  const policies = settings === null ? undefined : await applyPolicies(settings.document, streamItems > 0, flags);
   if (!quiet && policies?.changed === true) printChange(policies, flags);
   const messages = await blocks.end(rewritten?.end() ?? '');
   if (!quiet)
     ports.print(
       `${formatCount(messages, 'message')} imported into ${queue === null ? 'the broker' : plainName(queue)}`,
     );
-  const change = settings === null ? undefined : await requestChange('/api/v1/settings', settings, flags);
+  const change =
+    settings === null ? undefined : await requestChange('/api/v1/settings', settings, flags).catch(warnOfImported);
   if (quiet) ports.print(jsonText({ file, messages, damages, hosts, policies, settings: change }));
   else if (change !== undefined) printChange(change, flags);
 }
@@ -133,12 +135,43 @@ async function addHosts(document: SettingsDocument, flags: ImportRunningFlags): 
   return requestChange('/api/v1/settings', { document: next }, flags, { baseRevision: revision });
 }
 
-/** Applies the policies of `document`. Logins and permissions stay. */
-async function applyPolicies(document: SettingsDocument, flags: ImportRunningFlags): Promise<ChangeResult | undefined> {
-  const { destinations } = document;
-  if (destinations === undefined) return undefined;
+/** A dry run accepts the removal of a virtual host with messages, and the change itself does not. @throws CommandError */
+async function checkSettings(settings: object, flags: ImportRunningFlags): Promise<void> {
+  const { differences } = await requestChange('/api/v1/settings', settings, flags, { dryRun: true });
+  const removed = differences.filter(({ section, change }) => section === 'virtualHosts' && change === 'removed');
+  if (removed.length === 0) return;
+  const hosts = (await askAdmin(adminUrlOf(flags), 'GET', '/api/v1/hosts')) as readonly ListedHost[];
+  const used = hosts.find(({ name, messages }) => messages > 0 && removed.some((one) => one.name === name));
+  if (used === undefined) return;
+  throw new CommandError(
+    exitCodes.failed,
+    `the settings in the file remove virtual host ${used.name}, which has ${formatCount(used.messages, 'message')}: nothing was imported; omit --settings, or first run \`lockstep hosts remove ${used.name} --force\``,
+  );
+}
+
+/** For a failure after the last block. Other failed imports can be repeated. */
+function warnOfImported(error: unknown): never {
+  if (!(error instanceof CommandError)) throw error;
+  const remedy = "save the field `settings` of the file's first line, and run `lockstep settings apply` with it";
+  throw new CommandError(
+    exitCodes.failed,
+    `${error.message}\nthe messages are imported, and another import would double them: ${remedy}`,
+    error,
+  );
+}
+
+/**
+ * Applies the policies of `document` before the messages become visible. Those that it replaces could destroy them, and
+ * so would the next SEND to a topic whose stream has no policy (`hasStreams`). Logins and permissions stay.
+ */
+async function applyPolicies(
+  { destinations }: SettingsDocument,
+  hasStreams: boolean,
+  flags: ImportRunningFlags,
+): Promise<ChangeResult | undefined> {
   const { document: current, revision } = await readSettings(flags);
-  return requestChange('/api/v1/settings', { document: { ...current, destinations } }, flags, {
-    baseRevision: revision,
-  });
+  if (current['destinations'] === undefined && (destinations === undefined || !hasStreams)) return undefined;
+  const document = { ...current, destinations };
+  // The document can be empty until the last step, which has been checked.
+  return requestChange('/api/v1/settings', { document }, flags, { baseRevision: revision, allowOpen: true });
 }

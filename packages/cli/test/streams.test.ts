@@ -66,3 +66,21 @@ t.test('a restored stream survives a SEND that follows the import at once', asyn
     (JSON.parse((await run(node, 'settings', 'show', '--json')).stdout) as { document: unknown }).document;
   t.same(await document(fresh), await document(old));
 });
+
+t.test('import --settings restores messages under their own policies, and refuses before it imports', async (t) => {
+  const run = (...args: string[]) => lockstep([...args, '--admin', old.admin]);
+  const browse = async (): Promise<string> => (await lockstep(['browse', old.uri, '/queue/r', '--host', '/'])).stdout;
+  await lockstep(['send', old.uri, '/queue/r', 'one', 'two', '--host', '/']);
+  const file = join(directory, 'before.jsonl');
+  await run('backup', file);
+  await run('policies', 'set', '/queue/r', 'maxMessages=1', 'whenFull=drop-oldest');
+  await run('purge', 'r');
+  await run('hosts', 'add', 'later', 'groups=*');
+  await lockstep(['send', old.uri, '/queue/z', 'kept', '--host', 'later']);
+  const restore = () => run('import', file, '--settings', '--only', 'r');
+  t.match(await restore(), { code: 1, stderr: 'remove virtual host later, which has 1 message: nothing was imported' });
+  t.equal(await browse(), '');
+  await run('hosts', 'remove', 'later', '--force');
+  t.match(await restore(), { code: 0 });
+  t.equal(await browse(), 'one\ntwo\n');
+});
