@@ -1,5 +1,5 @@
 import { BLANK, decodeRange, EMPTY, matchesAscii } from './bytes.ts';
-import { unescapeText } from './escaping.ts';
+import { escapeText, unescapeText } from './escaping.ts';
 import { nameBit } from './head-scanner.ts';
 import type { Command } from './command.ts';
 import type { EscapingRule, StompVersion } from './escaping.ts';
@@ -104,6 +104,27 @@ export class Frame {
     return value === '' && this.rule === '1.0' ? undefined : value;
   }
 
+  /**
+   * Returns a value other than `allowed` ones that a receiver could take for this header; undefined: there is none. Some
+   * libraries use the last repetition, or trim names, and a receiver of 1.0 gets no empty header.
+   */
+  findOtherValue(name: string, allowed: (value: string) => boolean): string | undefined {
+    const { bytes, base, lines, hasBackslash } = this.head;
+    for (let i = 0; i < lines.length; i += 3) {
+      const start = base + lines[i]!;
+      const end = base + lines[i + 1]!;
+      if (end - start < name.length) continue;
+      const isNamed =
+        !hasBackslash && isVisible(bytes[start]!) && isVisible(bytes[end - 1]!)
+          ? end - start === name.length && matchesAscii(bytes, start, name)
+          : escapeText(this.#nameAt(i), '1.0', true).trim() === name;
+      if (!isNamed) continue;
+      const value = this.#valueAt(i);
+      if ((value !== '' || this.rule !== '1.0') && !allowed(value)) return value;
+    }
+    return undefined;
+  }
+
   /** All headers, decoded and in order, including repeated ones. Slow: for tools and rare frames. */
   headers(): [name: string, value: string][] {
     const list: [string, string][] = [];
@@ -156,6 +177,10 @@ export class Frame {
     const text = decodeRange(bytes, start, end);
     return this.head.hasBackslash ? unescapeText(text, this.rule) : text;
   }
+}
+
+function isVisible(byte: number): boolean {
+  return byte > BLANK && byte < 0x7f;
 }
 
 function isAscii(text: string): boolean {

@@ -109,8 +109,8 @@ export class SendHandler {
     const { destination } = this.#plan;
     const refused = this.#isJobCommand ? refuseJobCommand(frame, destination) : null;
     if (refused !== null) return refused;
-    const sender = frame.header('user-id');
-    if (sender !== undefined && !access.maySendAs(sender)) return forgedSender(sender, access.user);
+    const sender = frame.findOtherValue('user-id', (name) => access.maySendAs(name));
+    if (sender !== undefined) return forgedSender(sender, access.user);
     const message = this.#readMessage(frame);
     const declared = this.#declared;
     this.#declared = null;

@@ -45,6 +45,20 @@ t.test('a SEND with a user-id other than the login is refused', async () => {
   t.equal(errorOf(sent(null, 'admin')), 'SEND: user-id admin, but the sender is a client without a login');
 });
 
+t.test('so is one that only some receivers would take for its user-id', async () => {
+  const sent = (version: string, lines: string): string[] => {
+    const bench = new SessionBench();
+    bench.access = { ...fullAccess, user: 'ann', maySendAs: (name) => name === 'ann' };
+    bench.client('CONNECT', { 'accept-version': version }).written();
+    return bench.bytes(Buffer.from(`SEND\ndestination:/queue/a\n${lines}\n\n\0`)).written();
+  };
+  const refusal = 'SEND: user-id admin, but the sender is user ann';
+  t.equal(errorOf(sent('1.0', 'user-id:\nuser-id:admin')), refusal);
+  for (const name of ['user-id:ann\nuser-id', 'user-id ', '\tuser-id', 'user-id\u00a0', 'user-id\\c'])
+    t.equal(errorOf(sent('1.2', `${name}:admin`)), refusal, JSON.stringify(name));
+  t.same(sent('1.0', 'user-id:\nuser-id: ann\nuser-ids:admin'), []);
+});
+
 t.test('the envelope records the version, and whether the SEND had a content-length', async () => {
   const envelope = (version: '1.0' | '1.1' | '1.2', headers: Headers): number => {
     const bench = SessionBench.connected(version).client('SEND', { destination: '/queue/a', ...headers }, 'b');
