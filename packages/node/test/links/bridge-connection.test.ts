@@ -233,6 +233,12 @@ t.test('headers cannot make a retry take a message where its sender or the link 
   }
 });
 
+t.test('a message that the subscribers of Q must not get keeps its mark when it returns', async (t) => {
+  const mark = 'x-lockstep-route:withheld\n';
+  const [, there] = /lockstep-path.*\n([^]*)\n\nhi/.exec(await sent(activeMq, message(mark)))!;
+  t.equal((await fetched(activeMq, there!)).headers, mark);
+});
+
 t.test('a RabbitMQ queue with its own arguments is used as declared, while it is known to exist', async (t) => {
   const bench = await Bench.open(rabbit);
   await bench.say(handOver(1, message('')));

@@ -6,8 +6,15 @@ import {
   splitDeadLetterReason,
   withTimestamp,
 } from '@lockstep/core';
-import { bareName, hasBareName, isNamedDestination, isTemporary, resemblesDeadLetterQueue } from '@lockstep/kernel';
-import { escapeText, HeaderSearch, stripHeaders, transcodeHeaderBlock } from '../codec/index.ts';
+import {
+  bareName,
+  hasBareName,
+  isNamedDestination,
+  isTemporary,
+  resemblesDeadLetterQueue,
+  routeHeader,
+} from '@lockstep/kernel';
+import { escapeText, HeaderSearch, markWithheld, stripHeaders, transcodeHeaderBlock } from '../codec/index.ts';
 import { readSendAttributes, NOT_RELAYED } from './attributes.ts';
 import { envelopeOf, hasCountedBody, versionOf } from './message-frame.ts';
 import type { ForwardedMessage, MessageAttributes } from '@lockstep/core';
@@ -101,6 +108,8 @@ function restoreHeaders(
 ): Uint8Array {
   const version = versionOf(envelopeOf(frame));
   let block = stripHeaders(frame, NOT_RELAYED);
+  // The mark only keeps the message from subscribers, so a sender there gains nothing by claiming it.
+  if (frame.header(routeHeader) === 'withheld') block = markWithheld(block);
   // ActiveMQ repeats what the subscription has requested in the messages that it has not converted.
   if (frame.header('transformation') === 'jms-json') block = removeAll(transformation, block, version);
   const lines: Buffer[] = [];
