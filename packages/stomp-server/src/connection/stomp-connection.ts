@@ -142,6 +142,7 @@ export class StompConnection implements SessionEndpoint {
 
   handleEffect(effect: Effect): void {
     if (effect.type === 'contested') return this.#probeClient();
+    if (effect.type === 'deliver') this.#session.followAccess();
     if (effect.type !== 'deliver') this.#output.separate();
     else if (this.#output.isClosed) return;
     else this.#output.beginMessage(effect.subscription);

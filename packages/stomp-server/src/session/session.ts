@@ -69,6 +69,8 @@ export class Session {
   #ending: Ending | null = null;
   /** The token of the first request that the broker has refused; Infinity: it has refused none. */
   #refusedToken = Infinity;
+  /** The generation of the permissions with which its subscriptions were last checked. */
+  #checkedGeneration = 0;
 
   constructor(options: SessionOptions, writer: FrameWriter, broker: SessionBroker, events: SessionEvents) {
     const context = new SessionContext(options, writer, broker, events);
@@ -182,8 +184,14 @@ export class Session {
    * or read a subscribed destination.
    */
   recheckAccess(): void {
+    this.#checkedGeneration = this.context.access.generation;
     const fault = this.findObjection(this.context.access);
     if (fault !== null) this.fail(fault);
+  }
+
+  /** Call it before a delivery. The node tells its sessions of new permissions over several turns, which a message can overtake. */
+  followAccess(): void {
+    if (this.context.access.generation !== this.#checkedGeneration) this.recheckAccess();
   }
 
   /** Returns why the session cannot go on with these permissions; null: it can. */
@@ -423,6 +431,7 @@ export class Session {
     const { revoked } = context.access;
     if (revoked !== null) return this.fail({ message: revoked }, request.receipt);
     this.#phase = OPEN;
+    this.#checkedGeneration = context.access.generation;
     this.#connecting = null;
     context.clientId = request.clientId;
     const limits = context.continuesAfterRefusals ? context.limits : null;

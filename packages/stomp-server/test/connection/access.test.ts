@@ -1,6 +1,6 @@
 import t from 'tap';
 import { fullAccess } from '../../src/access.ts';
-import { errorOf } from '../session/support.ts';
+import { delivery, errorOf } from '../session/support.ts';
 import { ConnectionBench } from './support.ts';
 import type {
   Access,
@@ -264,6 +264,18 @@ t.test('a client that loses its read permission or its account gets an ERROR and
   bench.broker.endpoints.get(bench.broker.session)!.recheckAccess();
   await bench.until(() => other.ended);
   t.equal(errorOf(other.frames), 'ann is no user of this broker any more');
+});
+
+t.test('no message overtakes the check of new permissions', async (t) => {
+  const { bench, access } = await startWithAnn();
+  const reader = await bench.connected();
+  reader.send('SUBSCRIBE\nid:1\ndestination:/queue/a\nreceipt:1\n\n\0');
+  await bench.until(() => reader.frames.length === 2);
+  access.lacking.set('read /queue/a', 'read');
+  access.generation += 1;
+  bench.broker.give(delivery(bench.broker.session, { position: 1 }));
+  await bench.until(() => reader.frames.length === 3);
+  t.match(reader.frames[2], /^ERROR\n[^]*user ann has no read permission/);
 });
 
 t.test('a client whose access is revoked before its CONNECTED is refused', async (t) => {
