@@ -101,6 +101,16 @@ t.test('an earlier consumer of A::Q gets nothing of a topic that its user may no
   t.throws(() => bench.do(send('p', '/topic/A', '1'), send('p', '/topic/A', '2')), /earlier was abandoned/);
 });
 
+t.test('nor does a browser or a reader whose SUBSCRIBE was checked before its node knew the binding', async (t) => {
+  const bench = new Bench({ mayRead: (id) => id !== session('late') });
+  bench.do(subscribeWith('c', '/topic/A::Q,/queue/A::Q', { bindsQualified: true }), unsubscribe('c', 1));
+  bench.do(send('p', '/topic/A', '1'));
+  const browse = (of: string): unknown => deliveries(bench.do(subscribeWith(of, '/queue/A::Q', { browser: true })));
+  t.same([browse('permitted'), browse('late')], [['permitted/1 1'], []]);
+  const answer = bench.do(withOptions(subscribe('late', 2, '/queue/A::Q'), { start: 'first' }));
+  t.match(answer, [{ type: 'reply', refusal: { message: /bound to a topic that the user may not read/ } }]);
+});
+
 t.test('large messages of A::A are read a few at a time for the consumer of a declared queue A', async (t) => {
   const reads: (readonly LogPosition[])[] = [];
   const bench = new Bench({ records: { payload: () => null, read: (positions) => void reads.push(positions) } });

@@ -2,9 +2,18 @@ import { durableQueueOf, qualifiedTopicOf, virtualTopicOf } from '@lockstep/kern
 import { requestDeclaration } from '../model/declaration-encoding.ts';
 import { noConsumerAttributes } from '../model/consumer-attributes.ts';
 import type { ConsumerRequest } from '../protocol/messages.ts';
+import type { EdgeContext } from './edge-context.ts';
 import type { EdgeSession, SubscribedSource } from './edge-session.ts';
 
 type BoundQueue = Pick<ConsumerRequest, 'destination' | 'attributes' | 'binding'> & { readonly topic?: string };
+
+/**
+ * Whether the queue is bound to a topic that the session's client may not read. Another client can bind a queue after a
+ * SUBSCRIBE was checked, or before this node knew it, so ask before the client gets messages.
+ */
+export function isBoundToHiddenTopic({ state, options }: EdgeContext, { id }: EdgeSession, queue: string): boolean {
+  return state.declarations.bindingOf(queue) !== undefined && !options.mayRead(id, queue);
+}
 
 /** Returns the queue behind a subscription that is bound to a topic or declared by the session; null: there is none. */
 export function boundQueueOf(

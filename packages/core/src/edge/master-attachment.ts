@@ -7,6 +7,7 @@ import { Fifo } from '../model/fifo.ts';
 import { overloaded } from '../model/refusals.ts';
 import type { Refusal } from '../model/requests.ts';
 import type { EdgeMessage } from '../protocol/messages.ts';
+import { isBoundToHiddenTopic } from './bound-queue.ts';
 import type { EdgeParts } from './edge-parts.ts';
 import type { EdgeSessions } from './edge-sessions.ts';
 import type { PendingTopicRequest } from './pending-topic-requests.ts';
@@ -250,10 +251,8 @@ export class MasterAttachment {
    */
   #checkAccessAfterBinding(consumer: QueueSubscription | undefined, effects: BrokerEffect[]): void {
     if (consumer?.isOpen !== true || consumer.binding !== null) return;
-    const { state, options } = this.#parts;
     const { destination, session } = consumer;
-    if (state.declarations.bindingOf(destination) === undefined || qualifiedTopicOf(destination) === null) return;
-    if (!options.mayRead(session.id, destination))
+    if (qualifiedTopicOf(destination) !== null && isBoundToHiddenTopic(this.#parts, session, destination))
       this.#sessions.abandon(session, `${destination} is now bound to a topic that its user may not read`, effects);
   }
 

@@ -8,7 +8,7 @@ import { requestDeclaration, scopeAttributes } from '../model/declaration-encodi
 import { hasWildcard } from '../model/destinations/destination-pattern.ts';
 import { badDestination, queueExists, queueLocked, streamRefusal, subscriptionInUse } from '../model/refusals.ts';
 import type { Refusal, Request, Settlement } from '../model/requests.ts';
-import { boundQueueOf } from './bound-queue.ts';
+import { boundQueueOf, isBoundToHiddenTopic } from './bound-queue.ts';
 import { BrowsedQueues } from './browsed-queues.ts';
 import { RetainedReplay } from './retained-replay.ts';
 import { isDestination } from './request-limits.ts';
@@ -380,7 +380,9 @@ export class SessionSubscriptions {
     const { token, subscription, destination } = request;
     const isAllowed = (queue: string): boolean =>
       !this.#parts.state.declarations.isLockedFor(session.owner, queue) &&
-      (queues.includes(queue) || this.#parts.options.mayRead(session.id, queue));
+      (queues.includes(queue)
+        ? !isBoundToHiddenTopic(this.#parts, session, queue)
+        : this.#parts.options.mayRead(session.id, queue));
     const source = new BrowsedQueues(this.#parts, (state) => expandQueues(queues, state), isAllowed);
     return this.#parts.localCopies.add(session, token, request, source, (effects) => {
       effects.push({ type: 'browsed', session: session.id, subscription, destination });

@@ -22,6 +22,7 @@ import type { BrokerOptions } from '../model/options.ts';
 import { isStreamByPolicy, staysStream } from '../model/stream-rules.ts';
 import type { ResumePoint } from '../state/stream-offsets.ts';
 import type { StreamWatcher } from '../state/stream-store.ts';
+import { isBoundToHiddenTopic } from './bound-queue.ts';
 import type { EdgeContext } from './edge-context.ts';
 import type { EdgeSession, SessionSubscribeRequest, SubscribedSource } from './edge-session.ts';
 import type { LocalCopySubscription } from './local-copy-subscription.ts';
@@ -262,7 +263,9 @@ export class StreamReaders implements StreamWatcher {
       while ((ports.state.sequences.get(ports.options.node)?.number ?? 0) < number) yield 'wait';
     }
     while (!ports.state.messages.streams.isEnabled && hasFeature(ports.options, 'streams')) yield 'wait';
-    const refusal = this.#refusalOf(cursor);
+    const refusal = isBoundToHiddenTopic(ports, session, request.destination)
+      ? streamRefusal(request.destination, 'it is bound to a topic that the user may not read')
+      : this.#refusalOf(cursor);
     if (refusal !== null) {
       this.remove(subscription);
       return session.reply(request.token, refusal, this.#effects);
