@@ -28,6 +28,7 @@ permissions:
   - { host: shop, match: /queue/drop.>, read: [bob], write: ['*'] }
   - { host: shop, match: /topic/news, read: ['*'], write: [root], create: [bob] }
   - { host: shop, match: /topic/secret, read: [pay], write: [pay] }
+  - { host: shop, match: /topic/VirtualTopic.secret, read: [pay], write: [pay] }
   - { host: '*', match: '>', read: [root, pay, web], write: [root, pay, web], admin: [root] }
 `;
 const cluster = await ProcessCluster.start({ nodes: isShortRun ? 1 : 3, config, login: 'root:secret' });
@@ -170,6 +171,15 @@ t.test('a pattern brings no message of A::Q to a user who may not read A', async
   );
   const returned = await subscribe(await connect('web', { 'client-id': 'web' }), '/topic/*.x', durable);
   t.same(await receivedUpTo(returned, 'last'), ['last']);
+});
+
+t.test("neither does the pattern in the name of a virtual topic's queue", async (t) => {
+  const web = await subscribe('web', '/queue/Consumer.web.VirtualTopic.*.x');
+  const pay = await subscribe('pay', '/queue/Consumer.pay.VirtualTopic.*.x');
+  await send('pay', '/topic/VirtualTopic.secret::q.x', 'secret');
+  await send('pay', '/topic/VirtualTopic.open::q.x', 'last');
+  t.same(await receivedUpTo(pay, 'last'), ['secret', 'last']);
+  t.same(await receivedUpTo(web, 'last'), ['last']);
 });
 
 t.test('a reader of the stream /queue/A gets A::A', async (t) => {

@@ -134,6 +134,8 @@ class Decision {
     switch (action) {
       case 'read':
         return this.#findOtherOwner() ?? this.#needs('read', [name, ...sources]);
+      case 'readSource':
+        return this.#needs('read', sources);
       case 'share':
         return this.#findOtherOwner() ?? this.#needs('read', origins);
       case 'write':

@@ -14,6 +14,8 @@ export type Action =
   | 'share'
   /** Use the name of this queue as `x-queue-name`. */
   | 'borrowName'
+  /** Get what this queue collects from its virtual topic. */
+  | 'readSource'
   /** Delete a queue, or delete or replace a durable subscription. */
   | 'end'
   /** Purge or pause a queue, or move messages out of it. */

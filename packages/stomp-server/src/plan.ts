@@ -1,7 +1,7 @@
 // The owner of the law of rights (ADR 0034). A frame, or a request to the admin API, first becomes a plan: what it would
 // do to which destinations, after every translation of names. It takes effect only if `findDenied` accepts each line.
-import { splitComposite } from '@lockstep/core';
-import { isNamedTopic, unqualifiedQueueOf } from '@lockstep/kernel';
+import { hasWildcard, splitComposite } from '@lockstep/core';
+import { bareName, isNamedTopic, unqualifiedQueueOf, virtualTopicOf } from '@lockstep/kernel';
 import { explainDenial } from './access.ts';
 import type { Access, Action } from './access.ts';
 
@@ -46,10 +46,16 @@ export function mayRead(access: Access, queue: string): boolean {
 
 /**
  * Whether a message that a pattern has brought must be left out. The plan checks a pattern by its levels, but
- * `/topic/*.x` also matches `/topic/A::q.x`, which needs the permission for `/topic/A`.
+ * `/topic/*.x` also matches `/topic/A::q.x`, which needs the permission for `/topic/A`. So does the pattern in the
+ * name of a virtual topic's queue. `topic`: the one from which the queue `destination` has the message.
  */
-export function isHiddenTopic(access: Access, destination: string): boolean {
-  return destination.includes('::') && isNamedTopic(destination) && !mayRead(access, destination);
+export function isHiddenTopic(access: Access, destination: string, topic: string | null): boolean {
+  if (isNamedTopic(destination)) return destination.includes('::') && !mayRead(access, destination);
+  if (topic === null || !topic.includes('::')) return false;
+  const pattern = virtualTopicOf(destination);
+  if (pattern === null || !hasWildcard(pattern)) return false;
+  const queueOfTopic = destination.slice(0, -bareName(pattern).length) + bareName(topic);
+  return access.denies('readSource', queueOfTopic) !== null;
 }
 
 /** The lines for each `/queue/Q` whose subscribers get a message that enters `/queue/A::Q`. */

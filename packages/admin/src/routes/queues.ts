@@ -2,18 +2,20 @@ import type { FastifyRequest } from 'fastify';
 import { z } from 'zod';
 import { describePolicy, policySchema } from '@lockstep/config';
 import type { PolicyInForce } from '@lockstep/config';
+import { splitComposite } from '@lockstep/core';
 import type { QueueStatus } from '@lockstep/core';
-import { inHost, isTopicBacklog, plainName, queueNamed } from '@lockstep/kernel';
+import { inHost, isDurableQueue, isTopicBacklog, plainName, qualifiedTopicOf, queueNamed } from '@lockstep/kernel';
 import { parseDestination } from '@lockstep/node';
 import type { DestinationPolicies, MessagesPage, QueueAdminView } from '@lockstep/node';
-import { isHiddenTopic } from '@lockstep/stomp-server';
+import { findDenied, isHiddenTopic } from '@lockstep/stomp-server';
+import type { Plan } from '@lockstep/stomp-server';
 
 import { accountSchema } from '../account-schema.ts';
 import type { HostQueue } from '../answer-types.ts';
 import { countSchema, nodeIdSchema, listAnswer, streamList } from '../answers.ts';
 import { refuseCrossOriginRequests } from '../guards.ts';
 import { numberFrom, queueName, textWhere, listQuery, inputOf } from '../inputs.ts';
-import type { TypedServer } from '../typed-server.ts';
+import type { AdminNode, TypedServer } from '../typed-server.ts';
 import { sees, visibleQueues, visibleQueuesPage } from '../visible.ts';
 import { hostOfRequest } from '../hosts/scopes.ts';
 
@@ -183,10 +185,22 @@ export function addQueueRoutes(server: TypedServer, policies: DestinationPolicie
       const { from, since, limit, bytes: bodyBytes } = query;
       const page = await node.services.queueAdmin.page({ queue, from, limit, bodyBytes, ...(since > 0 && { since }) });
       if (page === null) return reply.code(503).send(NO_MASTER);
+      const denied = findDenied(access, await planBoundTopics(node, queue));
+      if (denied !== null)
+        return reply.code(403).send({ reason: `${queue}: it is bound to a topic that the user may not read` });
       const shown = page.messages.filter(
-        ({ headers }) => !isHiddenTopic(access, plainName(headers['destination'] ?? '')),
+        ({ headers }) =>
+          !isHiddenTopic(access, plainName(headers['destination'] ?? ''), headers['original-destination'] ?? null),
       );
       return reply.send({ ...page, messages: shown });
     },
   );
+}
+
+/** The messages come from the master, which may know of a client's binding that this node has not applied yet. */
+async function planBoundTopics({ services }: AdminNode, queue: string): Promise<Plan> {
+  const address = qualifiedTopicOf(queue);
+  const bound = address !== null || isDurableQueue(queue) ? (await services.queueAdmin.queue(queue))?.topic : null;
+  const topics = bound ? splitComposite(bound).filter((topic) => address === null || topic === address) : [];
+  return topics.map((destination) => ({ action: 'read', destination }));
 }

@@ -28,7 +28,7 @@ function takeTags(subscription: Subscription): WrittenMessages {
 
 /** Keeps the messages of some topics from the client: see `isHiddenTopic`. */
 interface HiddenTopics {
-  isHidden(destination: string): boolean;
+  isHidden(destination: string, topic: string | null): boolean;
   /** Settles the message in the client's place. */
   leaveOut(subscription: Subscription, tag: number): void;
 }
@@ -146,7 +146,8 @@ export class Deliveries {
     if (subscription === undefined) return;
     if (subscription.hasUnnamedTopics) {
       const isGap = subscription.owesGap || delivery.isGap === true;
-      const isHidden = this.#hidden.isHidden(plainName(delivery.message.destination));
+      const { destination, topic = null } = delivery.message;
+      const isHidden = this.#hidden.isHidden(plainName(destination), topic);
       subscription.owesGap = isHidden && isGap;
       if (isHidden) return this.#hidden.leaveOut(subscription, delivery.tag);
       if (isGap) delivery = { ...delivery, isGap };

@@ -109,7 +109,7 @@ export class SessionContext {
     );
     this.exchanges = new ExchangeDestinations(exchanges && (() => exchanges(this.broker.host)));
     this.deliveries = new Deliveries(writer, this.temporary, broker, {
-      isHidden: (destination) => isHiddenTopic(this.access, destination),
+      isHidden: (destination, topic) => isHiddenTopic(this.access, destination, topic),
       leaveOut: ({ number, destination, hasEnded }, tag) => {
         if (hasEnded) return;
         const token = this.unanswered.add('SUBSCRIBE', destination, undefined, 0, true);
