@@ -5,12 +5,14 @@ import { connect } from 'node:net';
 import { NodeClock } from '@lockstep/platform';
 import type { NodeSituation } from '@lockstep/security';
 import { fullAccess } from '@lockstep/stomp-server';
-import type { AccessControl, ConnectionOrigin } from '@lockstep/stomp-server';
+import type { Access, AccessControl, ConnectionOrigin } from '@lockstep/stomp-server';
 import { SimWorld } from '@lockstep/testkit';
 import t from 'tap';
 
 import { adminServer } from '../src/admin-server.ts';
 import { AdminAuthenticator } from '../src/login/admin-authenticator.ts';
+import { LoginSessions } from '../src/login/login-sessions.ts';
+import { FakeNode } from './fake-node.ts';
 import { listenAdmin } from './listen-admin.ts';
 
 const authorization = `Basic ${Buffer.from('ann:secret').toString('base64')}`;
@@ -48,10 +50,11 @@ function server(
   access: AccessControl,
   trustedProxies: readonly string[] = [],
   cookie = 'session',
+  node: FakeNode | null = null,
 ): ReturnType<typeof adminServer> {
   const { clock, random } = new SimWorld(1).host('a').start();
   const gate = new AdminAuthenticator({ security: security(access), port: 'admin', cookie, clock, random });
-  return adminServer({ subject: () => null, page: new Map(), gate, trustedProxies });
+  return adminServer({ subject: () => node, page: new Map(), gate, trustedProxies });
 }
 
 t.test('a login is cancelled when its client closes the connection', async (t) => {
@@ -162,3 +165,34 @@ t.test(
     }
   },
 );
+
+t.test('the logins of one user end only sessions of that user', async (t) => {
+  const { clock, random } = new SimWorld(1).host('a').start();
+  const sessions = new LoginSessions(clock, random);
+  const ofAnn = sessions.open({ ...fullAccess, user: 'ann' });
+  const [first, second] = Array.from({ length: 10_000 }, () => sessions.open({ ...fullAccess, user: 'eve' }));
+  t.same(
+    [ofAnn, first!, second!].map((token) => sessions.accessOf(token)?.user),
+    ['ann', undefined, 'eve'],
+  );
+});
+
+t.test('messages need the permission for the topic to which the master knows their queue to be bound', async (t) => {
+  const denies: Access['denies'] = (_action, destination) =>
+    destination === '/topic/secret' ? { permission: 'read', destination } : null;
+  const admit: AccessControl['admit'] = (_claim, _from, answer) => {
+    answer({ outcome: 'admitted', access: { ...fullAccess, denies } });
+    return () => {};
+  };
+  const statusOf = async (name: string, topic: string | null): Promise<number> => {
+    const node = new FakeNode();
+    const [queue] = node.queues();
+    node.queues = () => [{ ...queue!, name, topic }];
+    const url = `/api/v1/queues/${encodeURIComponent(name)}/messages`;
+    return (await server({ admit }, [], 'session', node).inject({ url, headers: { authorization } })).statusCode;
+  };
+  t.equal(await statusOf('/queue/secret::q', '/topic/secret'), 403);
+  t.equal(await statusOf('/dsub/app.main', '/topic/secret'), 403);
+  t.equal(await statusOf('/queue/secret::q', null), 200);
+  t.equal(await statusOf('/queue/collector', '/topic/secret'), 200, 'a policy grants the messages');
+});

@@ -25,8 +25,7 @@ export class LoginSessions {
   /** Starts a session and returns its token. */
   open(access: Access): string {
     const token = Buffer.from(this.#random.bytes(32)).toString('base64url');
-    const [oldest] = this.#sessions.keys();
-    if (this.#sessions.size >= sessionsMax && oldest !== undefined) this.#sessions.delete(oldest);
+    if (this.#sessions.size >= sessionsMax) this.#makeRoom();
     this.#sessions.set(token, { access, usedAtMs: this.#clock.monotonicMs() });
     return token;
   }
@@ -35,6 +34,18 @@ export class LoginSessions {
   accessOf(token: string): Access | null {
     const session = this.#refresh(token);
     return session === null ? null : new SessionAccess(session.access, () => this.#refresh(token) !== null);
+  }
+
+  /** Ends the least recently used session of the user who has the most, so that nobody can log the others out. */
+  #makeRoom(): void {
+    const byUser = new Map<string | null, { readonly oldest: string; count: number }>();
+    let largest = { oldest: '', count: 0 };
+    for (const [token, { access }] of this.#sessions) {
+      let own = byUser.get(access.user);
+      if (own === undefined) byUser.set(access.user, (own = { oldest: token, count: 0 }));
+      if (++own.count > largest.count) largest = own;
+    }
+    this.#sessions.delete(largest.oldest);
   }
 
   #refresh(token: string): LoginSession | null {
