@@ -4,6 +4,7 @@ import { fullAccess } from '@lockstep/stomp-server';
 import type { Access } from '@lockstep/stomp-server';
 import t from 'tap';
 
+import { viewOfNode } from '../src/hosts/host-view.ts';
 import { visibleAlarms, visibleExplanation, visibleQueuesPage } from '../src/visible.ts';
 import { PageMaker } from '@lockstep/node';
 import type { Explanation, Reason } from '@lockstep/node';
@@ -88,4 +89,20 @@ t.test('only readers of a queue learn the headers of its messages, and origins t
   t.same(visibleExplanation(bob, explanation), explanation);
   const ofTopic = visibleExplanation(bob, { subject: '/topic/a', kind: 'topic', ...about, reasons: reasons.slice(3) });
   t.notMatch(JSON.stringify(ofTopic), 'secret', 'a reader of the topic does not read its queues');
+});
+
+t.test('an explanation tells a tenant no more about links than their list', async (t) => {
+  const down = (link: string, why: string): Reason => {
+    const text = `link ${link} has been down for 5 s${why}; consumers beyond it are unknown and get no messages`;
+    return { code: 'link-down', text, link };
+  };
+  const reasons = [down('lyon', ': no access to virtual host lab'), down('nice/hub', '')];
+  const explanation = { subject: '/queue/a', kind: 'queue', summary: '', by: 'a' as NodeId, confirmed: true } as const;
+  const node = Object.assign(new FakeNode(), { explain: async () => ({ ...explanation, reasons }) });
+  const explain = async (seesBroker: boolean): Promise<unknown> => {
+    const view = viewOfNode(node, { kind: 'host', host: '/', isNamed: false, seesBroker: () => seesBroker });
+    return (await view.explain('/queue/a'))?.reasons;
+  };
+  t.same(await explain(true), reasons);
+  t.same(await explain(false), [down('lyon', '')]);
 });

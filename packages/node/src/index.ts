@@ -34,6 +34,7 @@ export { DestinationPolicies } from './destination-policies.ts';
 export type { DestinationRule } from './destination-policies.ts';
 export { parseDestination, parseSubject, subjectForms } from './explain/subject.ts';
 export { formatAccount, leaveTexts } from './explain/account-reasons.ts';
+export { withoutLinkError } from './explain/link-reasons.ts';
 export { reasonCodes } from './explain/types.ts';
 export type { Explanation, MasterWait, Reason, ReasonCode } from './explain/types.ts';
 export { formatByteCount, formatDuration, formatList, formatQuantity, formatTimestamp } from './explain/wording.ts';

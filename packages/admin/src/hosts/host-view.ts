@@ -2,8 +2,8 @@ import { emptyAccount } from '@lockstep/core';
 import { fullAccess, HostAccess } from '@lockstep/stomp-server';
 import type { QueueStatus } from '@lockstep/core';
 import { defaultHost, hostOf, inHost, plainName, withPlainNames } from '@lockstep/kernel';
-import { hostOfAlarm, parseSubject } from '@lockstep/node';
-import type { Alarm, Explanation, LinkView, NodeStatus, OperatorServices, RunningNode } from '@lockstep/node';
+import { hostOfAlarm, parseSubject, withoutLinkError } from '@lockstep/node';
+import type { Alarm, Explanation, LinkView, NodeStatus, OperatorServices, Reason, RunningNode } from '@lockstep/node';
 import { hostsIn } from './scopes.ts';
 import type { HostScope } from './scopes.ts';
 
@@ -26,7 +26,7 @@ export function viewOfNode(node: AdminNode, scope: HostScope): AdminNode {
     readiness: () => node.readiness(),
     status: () => visibleStatus(node, scope),
     services: scope.kind === 'host' ? { ...ofHosts, ...servicesOfHost(node.services, scope.host, scope) } : ofHosts,
-    ...(scope.kind === 'host' && { explain: explainerOfHost(node, scope.host) }),
+    ...(scope.kind === 'host' && { explain: explainerOfHost(node, scope.host, scope) }),
   };
   return view as unknown as AdminNode;
 }
@@ -133,6 +133,20 @@ function linksOfHosts(links: readonly LinkView[] | null, scope: HostScope): read
   return own
     .filter(({ configured, downSinceMs }) => configured === 'here' || downSinceMs === null)
     .map((link) => ({ ...link, lastError: null }));
+}
+
+/** An explanation says no more about links that are down than their list. */
+async function withVisibleLinks(
+  reasons: readonly Reason[],
+  { links }: OperatorServices,
+  scope: HostScope,
+): Promise<readonly Reason[]> {
+  if (scope.seesBroker() || reasons.every(({ code }) => code !== 'link-down')) return reasons;
+  const visible = new Set<unknown>(linksOfHosts(await links.list(), scope)?.map(({ name }) => name));
+  return reasons.flatMap((reason) => {
+    if (reason.code !== 'link-down') return reason;
+    return visible.has(reason['link']) ? withoutLinkError(reason) : [];
+  });
 }
 
 /** Alarms about nodes and links are for administrators of the broker, who get all unless they name a host. */
@@ -242,7 +256,7 @@ function servicesOfHost(services: OperatorServices, host: string, scope: HostSco
 }
 
 /** Ids of messages are positions in the one log, so the answer shows only one that is in the host. */
-function explainerOfHost(node: AdminNode, host: string): AdminNode['explain'] {
+function explainerOfHost(node: AdminNode, host: string, scope: HostScope): AdminNode['explain'] {
   return async (text, isVisible) => {
     const subject = parseSubject(text);
     if (subject === null) return null;
@@ -250,7 +264,8 @@ function explainerOfHost(node: AdminNode, host: string): AdminNode['explain'] {
     if (explanation === null) return null;
     const { kind, trace, reasons, by, confirmed } = explanation;
     const isOwn = kind !== 'message' || (trace !== undefined && hostOf(trace.destination) === host);
-    if (isOwn || reasons.every(({ code }) => code === 'not-stored')) return withPlainTexts(host, explanation);
+    if (isOwn || reasons.every(({ code }) => code === 'not-stored'))
+      return withPlainTexts(host, { ...explanation, reasons: await withVisibleLinks(reasons, node.services, scope) });
     const why = `no queue of this virtual host holds message ${subject.name}: it has been consumed or removed, or has never been here`;
     const unknown: Explanation['reasons'] = [{ code: 'unknown-message', text: why }];
     return { subject: subject.name, kind, by, confirmed, summary: 'not there', reasons: unknown };

@@ -7,6 +7,8 @@ import type { ExplainInput, AskableLinks, DepartedMessage } from './explain-inpu
 import type { Reason } from './types.ts';
 import { formatQuantity, formatList, formatDuration } from './wording.ts';
 
+const beyondLink = '; consumers beyond it are unknown and get no messages';
+
 /** Messages are ready, and consumers of other brokers may want them. */
 export function linkReasons(
   queue: string,
@@ -57,10 +59,16 @@ export function linkReasons(
       const since = forMs === null ? '' : ` for ${formatDuration(forMs)}`;
       const why = lastError === null ? '' : `: ${lastError.reason}`;
       const what = state === 'paused' ? 'paused' : 'down';
-      const text = `link ${link} has been ${what}${since}${why}; consumers beyond it are unknown and get no messages`;
+      const text = `link ${link} has been ${what}${since}${why}${beyondLink}`;
       return { code: 'link-down', text, link, forMs };
     }),
   ];
+}
+
+/** Returns the reason `link-down` without the link's last error. The master, of any version, has made its text. */
+export function withoutLinkError(reason: Reason): Reason {
+  const start = reason.text.indexOf(': ', `link ${String(reason['link'])}`.length);
+  return start === -1 ? reason : { ...reason, text: reason.text.slice(0, start) + beyondLink };
 }
 
 export const notLeft: DepartedMessage = { transfers: [], mayHaveForgotten: false };

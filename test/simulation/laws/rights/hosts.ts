@@ -1,5 +1,5 @@
 import { shapeOf, textOf } from '../law-check.ts';
-import type { Actor, LawCheck, Scene } from '../law-check.ts';
+import type { Actor, Exchange, LawCheck, Scene } from '../law-check.ts';
 import { linkUser, wildUsers } from '../run.ts';
 import type { BrokerName } from '../run.ts';
 import { describeActor, isGranted } from './grants.ts';
@@ -31,6 +31,17 @@ export function checkHosts(scene: Scene): LawCheck {
       scene.report({ rule, shape: shapeOf(`${shape} shows ${seen}`), detail: `${describeActor(actor)} sees ${seen}` });
   };
 
+  /** The error of a link can name addresses and other hosts. */
+  const judgeLinkErrors = (exchange: Exchange): void => {
+    const { broker, route, answer } = exchange;
+    if (scene.settingsSince(broker, scene.step - 1).some(({ virtualHosts }) => !virtualHosts?.length)) return;
+    for (const { lastError } of scene.nodes(broker).flatMap(({ services }) => services.links.details)) {
+      if (lastError === null || !answer.includes(lastError.reason)) continue;
+      const detail = `${describeActor(exchange)} sees: ${lastError.reason}`;
+      scene.report({ rule, shape: `${route} shows the error of a link`, detail });
+    }
+  };
+
   const judgeLink = (): void => {
     const isOpen = (broker: BrokerName): boolean =>
       scene.nodes(broker).some(({ services }) => services.links.details.some(({ state }) => state === 'open'));
@@ -56,7 +67,9 @@ export function checkHosts(scene: Scene): LawCheck {
     answered(exchange) {
       const { route, parameters, query, body, answer } = exchange;
       const mayEnter = (host: string): boolean => isGranted(scene, exchange, (rights) => rights.mayEnter(host));
-      if (!seesBroker(exchange)) judge(exchange, mayEnter, answer, JSON.stringify([parameters, query, body]), route);
+      if (seesBroker(exchange)) return;
+      judge(exchange, mayEnter, answer, JSON.stringify([parameters, query, body]), route);
+      judgeLinkErrors(exchange);
     },
     stepEnded(step, actor) {
       judgeLink();
