@@ -1,3 +1,4 @@
+import { aliasTargetOf } from '@lockstep/kernel';
 import type { Address, Clock, Random } from '@lockstep/kernel';
 import { decideAdmission, isToken } from '@lockstep/security';
 import type { AdminPort, Admitted, EntranceRefusal, NodeSecurity, RequestKind } from '@lockstep/security';
@@ -21,6 +22,8 @@ const waitMs: Readonly<Record<RequestKind, number>> = {
   change: 6000,
 };
 const pollMs = 10;
+/** As the `temporaryOwner` of `Access.denies`: a client of the user that has no temporary destinations. */
+const anyConnection = '';
 
 const noDestinations: Access = {
   ...fullAccess,
@@ -191,7 +194,10 @@ export class AdminAuthenticator {
    */
   explainMissingMoveRight(access: Access, from: string, to: string): string | null {
     // Otherwise the user could read messages in the target queue that they may not read in the source queue.
-    const reads = access.denies('manage', null) !== null && access.denies('read', to) === null;
+    // It is the user's clients that count, because one of them can own an exclusive queue, or consume `A::A` as `A`.
+    const isRead = (queue: string | null): boolean =>
+      queue !== null && access.denies('read', queue, anyConnection) === null;
+    const reads = access.denies('manage', null) !== null && [to, aliasTargetOf(to)].some(isRead);
     const plan: Plan = [
       { action: 'moveTo', destination: to },
       ...planUnqualified('moveTo', to),

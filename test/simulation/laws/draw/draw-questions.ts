@@ -4,16 +4,23 @@ import { Rights } from '../rights/reference.ts';
 import { groupOf, operator, wildUsers } from '../run.ts';
 import type { FrameStep, Run, Step } from '../run.ts';
 
+const declarations: readonly FrameStep['headers'][] = [
+  {},
+  { exclusive: 'true' },
+  { 'auto-delete': 'true' },
+  { 'x-queue-type': 'stream' },
+];
+
 /**
  * `explain` says most when queues have messages, consumers and dead letters, which few drawn requests meet. In every third
  * run, a client therefore rejects a message of each name, and then each user asks about all destinations of its host.
- * All of them see the queue of dead letters, and one reads it.
+ * All of them see the queue of dead letters, and one reads it. Then all may manage it, and each client of the host tries to
+ * move its messages to a queue that the client has declared.
  */
 export function drawQuestions({ seed, clients, settings }: Run, names: readonly string[]): readonly Step[] {
   if (seed % 3 !== 1) return [];
-  const [client, { broker, node, headers, user: worker }] = new SimRandom(`questions ${seed}`).pick(
-    Object.entries(clients),
-  );
+  const random = new SimRandom(`questions ${seed}`);
+  const [client, { broker, node, headers, user: worker }] = random.pick(Object.entries(clients));
   const host = headers['host'] ?? '/';
   const rights = new Rights(settings[broker]!, worker);
   const frame = (command: FrameStep['command'], more: FrameStep['headers']): Step => {
@@ -37,6 +44,22 @@ export function drawQuestions({ seed, clients, settings }: Run, names: readonly 
   const values = { read: [groupOf(worker)], write: ['*'], admin: [groupOf(operator)] };
   const body = { section: 'permissions', name: '/queue/ActiveMQ.DLQ', ...place, action: 'set', values };
   const grant = { ...request, user: operator, route: 'POST /api/v1/settings/entries', query: {}, body };
+  const grantToAll = { ...grant, body: { ...body, values: { ...values, admin: ['*'] } } };
+  const moves = Object.entries(clients).flatMap(([mover, other]): readonly Step[] => {
+    if (other.broker !== broker || (other.headers['host'] ?? '/') !== host) return [];
+    const to = `/queue/${random.pick(names)}.own`;
+    const move = { route: 'POST /api/v1/queues/:name/move', parameters: { name: 'ActiveMQ.DLQ' }, body: { to } };
+    return [
+      {
+        kind: 'frame',
+        client: mover,
+        command: 'SUBSCRIBE',
+        headers: { destination: to, id: to, ...random.pick(declarations) },
+      },
+      { ...request, ...move, user: other.user, query: place },
+    ];
+  });
   // The first permission would shut everybody out of everything else.
-  return [...(settings[broker]!.permissions ? [grant] : []), ...rejections, ...questions];
+  if (!settings[broker]!.permissions) return [...rejections, ...questions];
+  return [grant, ...rejections, ...questions, grantToAll, ...moves];
 }
