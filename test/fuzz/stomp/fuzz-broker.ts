@@ -11,7 +11,7 @@ import type { Delivered } from './grammar.ts';
 type Requested<T extends Request['type']> = Extract<Request, { type: T }>;
 type Answerable = Exclude<
   Request,
-  { type: 'endSession' | 'confirmClient' | 'expedite' | 'expireQueue' | 'beginIndependent' }
+  { type: 'endSession' | 'confirmClient' | 'expedite' | 'expireQueue' | 'beginIndependent' | 'drain' }
 >;
 
 interface Consumer {
@@ -130,7 +130,7 @@ export class FuzzBroker implements BrokerPort {
       return;
     }
     if (request.type === 'confirmClient' || request.type === 'expedite' || request.type === 'expireQueue') return;
-    if (request.type === 'beginIndependent') return;
+    if (request.type === 'beginIndependent' || request.type === 'drain') return;
     check(request.token > client.lastToken, 'tokens ascend');
     client.lastToken = request.token;
     this.#note(client, request);

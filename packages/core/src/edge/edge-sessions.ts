@@ -63,6 +63,7 @@ export class EdgeSessions {
       session = new EdgeSession(request.session, ++this.#lastKey, request.type === 'beginIndependent');
       this.#sessions.set(session.id, session);
     }
+    if (request.type === 'drain') return this.#subscriptions.drain(session, request);
     const isPlainSend = request.type === 'send' && !request.stream && !request.message.attributes?.schedule;
     if (!session.isGated && (isPlainSend || request.type === 'settle')) this.#handle(session, request, effects);
     else this.gate.pass(session, request, effects);
@@ -120,6 +121,7 @@ export class EdgeSessions {
       case 'confirmClient':
         return this.#subscriptions.confirmClient(session);
       case 'beginIndependent':
+      case 'drain':
         return;
       case 'subscribe':
       case 'unsubscribe':

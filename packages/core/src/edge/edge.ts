@@ -102,7 +102,7 @@ export class Edge {
     const { localCopies, consumers, outbox } = this.#parts;
     if (attachment === localAttachment) return localCopies.confirmDelivery(delivery, record);
     const consumer = attachment === this.#attachment.number ? consumers.get(key) : undefined;
-    if (consumer === undefined || !consumer.isOpen) return false;
+    if (consumer === undefined || !consumer.isReceiving) return false;
     if (this.holdsBack) {
       this.#heldBackIn = attachment;
       return false;

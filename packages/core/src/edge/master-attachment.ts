@@ -174,6 +174,7 @@ export class MasterAttachment {
     outbox.begin(true, { type: 'attach', epoch, attachedAt: this.#attachedAt, consumers, topics: interests });
     sequence.resendFrom(this.#completedNumber() + 1);
     this.#answeredByAttachment.push(...this.#parts.unbindings.resendAll((queue) => state.declarations.get(queue)));
+    for (const { consumer: key } of consumers) subscriptions.reportDraining(subscriptions.get(key)!);
     subscriptions.flush();
   }
 
@@ -299,6 +300,7 @@ export class MasterAttachment {
       } else this.#sessions.answer(consumer, message.refusal, effects);
       if (message.refusal !== null) consumers.remove(consumer.key);
       else if (isAuxiliaryKey(consumer.destination)) consumers.end(consumer, 'clean');
+      else consumers.reportDraining(consumer);
     }
   }
 

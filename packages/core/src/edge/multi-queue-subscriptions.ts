@@ -96,15 +96,16 @@ export class MultiQueueSubscriptions {
       consumer.holds(state.queues.get(consumer.destination)?.list, position);
     const longest = how === 'lost' ? subscription.findOldestHolder(isHeld) : undefined;
     subscription.isOpen = false;
-    this.#withPatterns.delete(subscription);
-    for (const pattern of subscription.patterns) {
-      this.#index.delete(pattern, subscription);
-      const left = this.#patterns.get(pattern)! - 1;
-      if (left > 0) this.#patterns.set(pattern, left);
-      else this.#patterns.delete(pattern);
-    }
-    if (this.#patterns.size === 0) state.messages.newlyNonEmpty = null;
+    this.#removePatterns(subscription);
     this.#start(this.#endConsumers(subscription, longest, token));
+  }
+
+  /** Stops the deliveries. `withdrawn`: the tags of messages that the client will never see. */
+  drain(subscription: MultiQueueSubscription, withdrawn: readonly number[]): void {
+    subscription.isDraining = true;
+    for (const [consumer, positions] of subscription.take(withdrawn)) consumer.startDraining(positions);
+    this.#removePatterns(subscription);
+    this.#start(this.#drainConsumers(subscription));
   }
 
   /** The client's read permissions have changed. */
@@ -169,6 +170,17 @@ export class MultiQueueSubscriptions {
 
   get #nonEmpty(): Set<string> | null {
     return this.#context.state.messages.newlyNonEmpty;
+  }
+
+  #removePatterns(subscription: MultiQueueSubscription): void {
+    if (!this.#withPatterns.delete(subscription)) return;
+    for (const pattern of subscription.patterns) {
+      this.#index.delete(pattern, subscription);
+      const left = this.#patterns.get(pattern)! - 1;
+      if (left > 0) this.#patterns.set(pattern, left);
+      else this.#patterns.delete(pattern);
+    }
+    if (this.#patterns.size === 0) this.#context.state.messages.newlyNonEmpty = null;
   }
 
   #start(task: Steps): void {
@@ -258,6 +270,15 @@ export class MultiQueueSubscriptions {
     }
   }
 
+  *#drainConsumers(subscription: MultiQueueSubscription): Steps {
+    for (const consumer of subscription.consumers.values()) {
+      if (!subscription.isOpen) return;
+      if (consumer.isIdle) this.#endConsumer(subscription, consumer, 'clean');
+      else this.#consumers.reportDraining(consumer);
+      yield consumerCost;
+    }
+  }
+
   /** Ends the consumers of empty queues with no message at the client or in flight. */
   *#sweep(subscription: MultiQueueSubscription): Steps {
     const swept = new Set<string>();
@@ -292,7 +313,7 @@ export class MultiQueueSubscriptions {
   /** Returns the cost. */
   #addConsumer(subscription: MultiQueueSubscription, queue: string): number {
     const { consumers, session, request, window } = subscription;
-    if (!subscription.isOpen || consumers.has(queue)) return 1;
+    if (!subscription.isOpen || subscription.isDraining || consumers.has(queue)) return 1;
     if (!this.#mayConsume(subscription, queue)) return checkCost;
     if (this.#context.state.declarations.isLockedFor(session.owner, queue)) return checkCost;
     if (this.#context.state.messages.streams.isDeclared(queue)) return checkCost;

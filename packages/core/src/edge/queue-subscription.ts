@@ -38,6 +38,7 @@ export class QueueSubscription {
   /** The multi-queue subscription to which this consumer belongs; null: it is a subscription of its own. */
   parent: MultiQueueSubscription | null = null;
   #isOpen = true;
+  #isDraining = false;
   /** How the session ended, while a pending transaction still prevents the return of the client's messages. */
   pendingEnd: 'clean' | 'lost' | null = null;
   /** The master knows, or learns with the next attachment, that the subscription has ended. */
@@ -75,6 +76,22 @@ export class QueueSubscription {
 
   close(): void {
     this.#isOpen = false;
+  }
+
+  /** True once the client leaves, and only waits for its messages in transit. */
+  get isDraining(): boolean {
+    return this.#isDraining || this.parent?.isDraining === true;
+  }
+
+  /** True while the master's deliveries are passed on to the client. */
+  get isReceiving(): boolean {
+    return this.isOpen && !this.isDraining;
+  }
+
+  /** `withdrawn`: messages in the ledger that the client will never see. */
+  startDraining(withdrawn: readonly number[]): void {
+    this.#isDraining = true;
+    for (const position of withdrawn) this.ledger.delete(position);
   }
 
   /** True if the client holds no message and nothing waits for the log or the master. */
@@ -142,6 +159,14 @@ export class QueueSubscription {
     return [...this.ledger.keys()].filter((position) => this.holds(list, position));
   }
 
+  /** Like `listHeld`, with the messages whose settlements are outstanding: see `AttachedConsumer`. */
+  listForMaster(list: QueueMessages | undefined): number[] {
+    const held = this.listHeld(list);
+    for (const { positions, counts } of this.outstanding)
+      for (const [i, position] of positions.entries()) if (this.holds(list, position, counts[i])) held.push(position);
+    return held;
+  }
+
   /** Starts a group of settlements, which is outstanding until `complete`. */
   addGroup({ outcome, delayMs, error }: LedgerAction, state: PendingSettlements['state']): PendingSettlements {
     const { key: consumer, destination } = this;
@@ -200,6 +225,8 @@ export class MultiQueueSubscription {
   topic: TopicSubscription | null = null;
   /** False once the subscription has ended. Its consumers receive nothing from then on, and end one by one. */
   isOpen = true;
+  /** See `QueueSubscription.isDraining`. It gets no more consumers. */
+  isDraining = false;
   /** Number of consumers at which idle ones are searched for. */
   sweepAt: number = idleMin;
   /** Unacknowledged messages by tag, in the order in which they were written to the client. */
@@ -217,6 +244,12 @@ export class MultiQueueSubscription {
     this.window = window;
     this.names = new Set(queues.names);
     this.patterns = queues.patterns;
+  }
+
+  /** False while its request waits for the master's answer about a consumer. */
+  get isConfirmed(): boolean {
+    for (const { token } of this.consumers.values()) if (token !== null) return false;
+    return true;
   }
 
   /** Returns the tag for the next message in flight to the client. */

@@ -120,6 +120,13 @@ export class QueueSubscriptions {
     this.#context.turns.add(this);
   }
 
+  /** Tells the master if the consumer is draining. Each master must be told, once it knows the consumer. */
+  reportDraining(consumer: QueueSubscription): void {
+    if (!consumer.isDraining || consumer.hasLeft) return;
+    const held = consumer.listForMaster(this.#context.state.queues.get(consumer.destination)?.list);
+    this.#context.outbox.send({ type: 'drain', consumer: consumer.key, held });
+  }
+
   get hasWork(): boolean {
     return this.#ended.length > 0;
   }
@@ -189,13 +196,9 @@ export class QueueSubscriptions {
       }
       consumer.isEndConfirmed = false;
       consumer.voidUnwritten();
-      const list = this.#context.state.queues.get(destination)?.list;
-      const held = consumer.listHeld(list);
-      for (const { positions, counts } of consumer.outstanding)
-        for (const [i, position] of positions.entries())
-          if (consumer.holds(list, position, counts[i])) held.push(position);
+      const held = consumer.listForMaster(this.#context.state.queues.get(destination)?.list);
       const heldInMemory = [...consumer.ledger.keys()].filter(isInMemory);
-      const [messages, window] = hasLeft ? [0, 0] : [prefetchMessages, consumer.window];
+      const [messages, window] = hasLeft || consumer.isDraining ? [0, 0] : [prefetchMessages, consumer.window];
       const request = { destination, prefetchMessages: messages, prefetchBytes, window, attributes, binding };
       listed.push({ consumer: key, ...request, held, heldInMemory });
       if (hasLeft) this.#ended.push(consumer);
@@ -217,7 +220,7 @@ export class QueueSubscriptions {
         consumer = this.#byKey.get(key);
         list = consumer === undefined ? undefined : this.#context.state.queues.get(consumer.destination)?.list;
       }
-      if (consumer === undefined || !consumer.isOpen) continue;
+      if (consumer === undefined || !consumer.isReceiving) continue;
       const position = positions[i]! as StoredDelivery['position'];
       const size = sizes[i]!;
       const { deliveryCount, redelivered } = unpackDelivery(counts[i]!);

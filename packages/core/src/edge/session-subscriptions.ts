@@ -264,6 +264,21 @@ export class SessionSubscriptions {
     }
   }
 
+  /** Ignores a subscription that the master has not confirmed: an attachment would confirm it without its binding. */
+  drain(session: EdgeSession, { subscription: number, withdrawn }: Extract<Request, { type: 'drain' }>): void {
+    if (!hasFeature(this.#parts.options, 'drainingConsumers')) return;
+    const subscription = this.of(session).get(number);
+    if (subscription?.kind === 'queue' && subscription.token === null) {
+      this.#forgetBare(subscription);
+      subscription.startDraining(withdrawn);
+      this.#parts.consumers.reportDraining(subscription);
+    } else if (subscription?.kind === 'multi-queue' && subscription.isConfirmed) {
+      this.#forgetBare(subscription);
+      this.#parts.multiQueue.drain(subscription, withdrawn);
+      this.#sendPatternInterest(subscription, null);
+    }
+  }
+
   /** Settles messages. True: some of the settlements go through the log. */
   settle(session: EdgeSession, settlement: Settlement): boolean {
     const subscription = this.of(session).get(settlement.subscription);

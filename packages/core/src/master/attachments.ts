@@ -126,6 +126,12 @@ export class Attachments {
     if (attachedNode.remove(consumer)) this.#marks.scheduleCheck(attachedNode, consumer.queue.queue.name);
   }
 
+  /** See `Dispatcher.drain`. */
+  drain(attachedNode: AttachedNode, key: ConsumerKey, held: readonly number[]): void {
+    const consumer = attachedNode.consumers.get(key);
+    if (consumer !== undefined) this.#dispatcher.drain(consumer, held);
+  }
+
   /** See `QueueDispatch.release`. */
   release(attachedNode: AttachedNode, { type, consumer: key, positions }: Release): void {
     const consumer = attachedNode.consumers.get(key);

@@ -60,6 +60,9 @@ export class NodeMessageHandler {
         return 'accepted';
       case 'unsubscribe':
         return this.#unsubscribe(connection, attachedNode, message.consumer);
+      case 'drain':
+        this.#context.attachments.drain(attachedNode, message.consumer, message.held);
+        return 'accepted';
       case 'ownerConnected': {
         const owner = attachedNode.consumers.get(message.consumer);
         if (owner !== undefined) this.clientIds.confirmOwner(owner);

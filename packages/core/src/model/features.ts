@@ -72,6 +72,8 @@ export const featureLevels = {
   independentRequests: 6,
   /** A settlement can have the consumer's error, which a dead letter keeps. */
   deadLetterErrors: 6,
+  /** A node tells the master of a leaving consumer that only waits for its messages in transit. */
+  drainingConsumers: 6,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -164,6 +164,17 @@ export type Request =
     }
   /** Returns the subscription's unacknowledged messages to their old places at once. No delivery is counted. */
   | { readonly type: 'unsubscribe'; readonly session: SessionId; readonly token: number; readonly subscription: number }
+  /**
+   * The client of a subscription with `ack:auto` leaves, and gets no more messages. It keeps those in transit until
+   * `unsubscribe` or `endSession`. `withdrawn`: the tags of messages that it will never see, which return unmarked.
+   * It overtakes the session's waiting requests, and has no effect without the feature `drainingConsumers`.
+   */
+  | {
+      readonly type: 'drain';
+      readonly session: SessionId;
+      readonly subscription: number;
+      readonly withdrawn: readonly number[];
+    }
   /** Deletes the durable subscription with its messages. Succeeds if it does not exist. */
   | {
       readonly type: 'endDurable';

@@ -53,7 +53,7 @@ export interface ConsumerRequest {
 /**
  * A consumer with its unacknowledged messages. They include every message that was written to its client and is
  * unsettled in the node's applied state, also if a settlement is in flight. A consumer that only waits for its last
- * settlements has no `prefetchMessages`; its `unsubscribe` follows.
+ * settlements has no `prefetchMessages`; its `unsubscribe` or `drain` follows.
  */
 export interface AttachedConsumer extends ConsumerRequest {
   readonly held: readonly number[];
@@ -129,6 +129,11 @@ export type NodeMessage =
     }
   | ({ readonly type: 'subscribe' } & ConsumerRequest)
   | { readonly type: 'unsubscribe'; readonly consumer: ConsumerKey }
+  /**
+   * The consumer has `ack:auto` and leaves. It receives nothing more, and keeps only `held` (as in `AttachedConsumer`)
+   * until its `unsubscribe`. Its other messages have not left the node. Needs feature level 6.
+   */
+  | { readonly type: 'drain'; readonly consumer: ConsumerKey; readonly held: readonly number[] }
   /**
    * Unbinds the queue from all topics and deletes its messages. `number`: the node's own number of this request, which
    * `unbound` repeats.

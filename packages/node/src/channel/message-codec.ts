@@ -193,6 +193,7 @@ const fromNode = codecOf<Exclude<NodeMessage, Attach>>({
   refusedSession: [77, { session: number }],
   receipted: [85, { session: number, number }],
   withdraw: [78, { consumer: number, positions: numbers }],
+  drain: [95, { consumer: number, held: numbers }],
 });
 
 const fromMaster = codecOf<MasterMessage>({

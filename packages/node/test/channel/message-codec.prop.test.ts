@@ -126,6 +126,7 @@ const nodeMessage: fc.Arbitrary<NodeMessage> = fc.oneof(
   objectOf({ type: typed('sync'), number: natural }),
   objectOf({ type: typed('expedite') }),
   objectOf({ type: typed('askAccepted') }),
+  objectOf({ type: typed('drain'), consumer: natural, held: naturals }),
   objectOf({ type: typed('refusalsConfirmed'), number: natural }),
   objectOf({ type: typed('refusedSession'), session: natural }),
   objectOf({ type: typed('receipted'), session: natural, number: natural }),

@@ -73,6 +73,7 @@ const fromNode: readonly [NodeMessage, string][] = [
   [{ type: 'refusedSession', session: 1 }, '4d01'],
   [{ type: 'receipted', session: 1, number: 2 }, '550102'],
   [{ type: 'withdraw', consumer: 1, positions: [2] }, '4e010102'],
+  [{ type: 'drain', consumer: 1, held: [2] }, '5f010102'],
 ];
 const fromMaster: readonly [MasterMessage, string][] = [
   [

@@ -98,6 +98,7 @@ export class OutputQueue {
         for (const one of written) {
           assert(one.subscription === owner, 'a withdrawn segment holds the messages of its owner only');
           owner.unsentMessages -= one.tags.length;
+          for (const tag of one.tags) owner.withdrawnTags.push(tag);
           this.#session.context.deliveries.unrepeatable -= one.tags.length;
         }
         assert(owner.unsentMessages >= 0, 'a withdrawn message was counted as unsent');

@@ -104,6 +104,7 @@ export class HostBroker implements SessionBroker {
       case 'registerOwner':
         return { ...request, host };
       case 'unsubscribe':
+      case 'drain':
       case 'settle':
       case 'expedite':
       case 'beginIndependent':

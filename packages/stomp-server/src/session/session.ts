@@ -329,6 +329,7 @@ export class Session {
     const { isAdmitting } = this;
     this.settlements.submitAcks();
     this.#close(FINISHING);
+    this.subscribing.drainAll();
     this.#ending = ending;
     // A client that is being admitted can only have requested its client-id, which it no longer needs.
     if (isAdmitting) this.finishNow();

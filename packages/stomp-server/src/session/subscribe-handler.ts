@@ -219,6 +219,12 @@ export class SubscribeHandler {
       this.#endSubscription(subscription, undefined);
   }
 
+  /** The session is finishing, and has withdrawn its waiting messages. */
+  drainAll(): void {
+    const { awaitsOutput } = this;
+    for (const subscription of this.#context.deliveries.all()) this.#drain(subscription, awaitsOutput);
+  }
+
   /** Submits the waiting UNSUBSCRIBE requests: `all`, or those whose messages have been `sent`. */
   submitUnsubscribes(which: 'all' | 'sent'): void {
     for (const [subscription, receipt] of this.#unsubscribing) {
@@ -283,9 +289,22 @@ export class SubscribeHandler {
     this.#replySubscriptions.delete(destination);
     this.#durableNames.delete(subscription);
     this.#asked.delete(subscription);
+    this.#drain(subscription, subscription.awaitsOutput);
     if (!subscription.awaitsOutput) return this.#submitUnsubscribe(subscription, receipt);
     this.#unsubscribing.set(subscription, receipt);
     this.#context.events.onUnsubscribeWaiting?.();
+  }
+
+  /**
+   * Gives a leaving subscription's messages to other consumers, except those in transit. Its end would do so later
+   * (`isEndDelayed`), and mark the withdrawn ones as redelivered.
+   */
+  #drain(subscription: Subscription, isEndDelayed: boolean): void {
+    const { mode, source, isDraining, number, withdrawnTags: withdrawn } = subscription;
+    if (mode !== 'auto' || source === 'copies' || isDraining || (!isEndDelayed && withdrawn.length === 0)) return;
+    subscription.isDraining = true;
+    subscription.withdrawnTags = [];
+    this.#context.broker.submit({ type: 'drain', session: this.#context.id, subscription: number, withdrawn });
   }
 
   #submitUnsubscribe(subscription: Subscription, receipt: string | undefined): void {

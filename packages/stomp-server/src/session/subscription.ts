@@ -63,6 +63,10 @@ export class Subscription {
   unsubmittedTags: number[] = [];
   /** Messages with `ack:auto` that have been written, and may still be sent. */
   unsentMessages = 0;
+  /** With `ack:auto`: the tags of the messages that were withdrawn from the output, until the broker is told. */
+  withdrawnTags: number[] = [];
+  /** The broker has been told that the client leaves. */
+  isDraining = false;
   /** The broker has been told of its end, and takes no more settlements. */
   hasEnded = false;
   /** The client has subscribed to topics and consumes the queue that collects them, so MESSAGE names the topic. */

@@ -208,6 +208,8 @@ export function summary(request: Request): string {
       return `subscribe ${request.subscription} ${request.destination} ${request.prefetchMessages} ${request.prefetchBytes}`;
     case 'unsubscribe':
       return `unsubscribe ${request.subscription}`;
+    case 'drain':
+      return `drain ${request.subscription}`;
     case 'settle': {
       const { subscription, outcome, tags } = request.settlement;
       return `settle ${subscription} ${outcome} ${tags.join(',')}`;

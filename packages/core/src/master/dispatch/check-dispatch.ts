@@ -14,7 +14,7 @@ export function checkDispatch(queue: Queue, dispatch: QueueDispatch | undefined)
   const { list } = queue;
   const held = new Map<number, { messages: number; bytes: number }>();
   for (const { holderId } of dispatch?.consumers ?? []) held.set(holderId, { messages: 0, bytes: 0 });
-  const groups: number[] = [];
+  const groups = new Map<number, number>();
   let [inFlight, inFlightBytes, unreadable] = [0, 0, 0];
   for (let from = 0; list.findFrom(from); from = list.position + 1) {
     const { holder, size, group } = list;
@@ -22,7 +22,7 @@ export function checkDispatch(queue: Queue, dispatch: QueueDispatch | undefined)
     inFlight++;
     inFlightBytes += size;
     if (holder === setAside) unreadable++;
-    else if (group !== 0) groups.push(group);
+    else if (group !== 0) groups.set(list.position, group);
     if (holder === setAside || isSettling(holder)) continue;
     const amount = held.get(holder);
     assert(amount !== undefined, 'a message is held by no consumer of its queue');

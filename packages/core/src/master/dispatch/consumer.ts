@@ -35,7 +35,7 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   /** Identifies the consumer in `QueueMessages.holder`: see `nextHolderId`. */
   readonly holderId: number;
   readonly window: PrefetchWindow;
-  /** Only those of a link's consumer change: see `QueueDispatch.update`. */
+  /** Only those of a link's consumer and of a draining one change: see `QueueDispatch.update`. */
   attributes: ConsumerAttributes;
   /** Shared with all consumers of the queue that have the same selector. */
   readonly view: SelectorView;

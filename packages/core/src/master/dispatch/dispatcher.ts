@@ -33,6 +33,12 @@ import { DispatchBudget } from './dispatch-budget.ts';
 /** Messages that a master delivers in one turn of the event loop, to the clients of all nodes. */
 const deliveriesPerTurn = 500;
 
+/**
+ * How long the successor of a draining consumer waits. A client that reads or closes its socket is gone by then, so that
+ * the messages stay in order. The node may wait an hour for the others.
+ */
+const handOverMs = 5000;
+
 /** The selector of a link's consumer is this prefix and the link's name. No client's selector starts with it. */
 export const linkSelectorPrefix = '\0';
 
@@ -162,6 +168,17 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
       this.changedDestinations?.add(consumer.queue.queue.name);
       this.publishConsumerEvent(consumer, 'stopped');
     }
+  }
+
+  /** Stops the deliveries to a consumer with `ack:auto` that leaves, and takes back all its messages but `held`. */
+  drain(consumer: DispatchConsumer, held: readonly number[]): void {
+    const { queue } = consumer;
+    consumer.isClosing = true;
+    queue.setServed(consumer, false);
+    queue.releaseOthers(consumer, new Set(held));
+    this.changedDestinations?.add(queue.queue.name);
+    if (consumer.window.messages === 0) queue.handOver(consumer);
+    else this.timers.after(handOverMs, () => queue.handOver(consumer));
   }
 
   /** Offers the message to linked brokers again at that time. */

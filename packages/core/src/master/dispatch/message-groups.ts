@@ -37,6 +37,8 @@ export class MessageGroups {
   readonly #ports: MessageGroupsPorts;
   readonly #groups = new Map<number, MessageGroup>();
   readonly #shares = new GroupAssignments();
+  /** Positions of the messages in flight that no group counts: see `exclude`. */
+  readonly #excluded = new Set<number>();
 
   constructor(ports: MessageGroupsPorts) {
     this.#ports = ports;
@@ -115,7 +117,7 @@ export class MessageGroups {
   /** Notes that the message found by the list is being returned. */
   noteReturning(): void {
     const { group, position } = this.#ports.list;
-    this.#groups.get(keyWithoutFlag(group))?.returning.add(position);
+    if (!this.#excluded.has(position)) this.#groups.get(keyWithoutFlag(group))?.returning.add(position);
   }
 
   /** Notes that the return has ended: the message is ready again or stays with its consumer. Returns its group. */
@@ -132,12 +134,20 @@ export class MessageGroups {
 
   /** Notes that the message found by the list is no longer in flight. The list's position does not change. */
   endInFlight(): void {
+    if (this.#excluded.size > 0 && this.#excluded.delete(this.#ports.list.position)) return;
     const group = this.endReturning();
     if (group === undefined || --group.inFlight > 0) return;
     const { owner, nextOwner } = group;
     const stays = owner !== null && !owner.isServedLast && this.#ports.isActive(owner);
     if (nextOwner !== null) this.#assign(group, nextOwner);
     else if (!stays || group.isClosed || group.isWanted) this.#forget(group);
+  }
+
+  /** The message found by the list stays in flight, but its group does not wait for it. */
+  exclude(): void {
+    const { position } = this.#ports.list;
+    this.endInFlight();
+    this.#excluded.add(position);
   }
 
   /** Gives a newly served consumer its fair share of the groups; it owns those without in-flight messages at once. */
@@ -199,10 +209,14 @@ export class MessageGroups {
     return reserved;
   }
 
-  /** For `checkDispatch`. `inFlight`: the group of each message that is in flight and not set aside. */
-  checkInFlight(inFlight: readonly number[]): void {
+  /** For `checkDispatch`. `inFlight`: the group of each message that is in flight and not set aside, by position. */
+  checkInFlight(inFlight: ReadonlyMap<number, number>): void {
+    for (const position of this.#excluded) assert(inFlight.has(position), 'an excluded message is not in flight');
     const counts = new Map<number, number>();
-    for (const key of inFlight.map(keyWithoutFlag)) counts.set(key, (counts.get(key) ?? 0) + 1);
+    for (const [position, value] of inFlight) {
+      const key = keyWithoutFlag(value);
+      if (!this.#excluded.has(position)) counts.set(key, (counts.get(key) ?? 0) + 1);
+    }
     for (const [key, count] of counts)
       assert(this.#groups.get(key)?.inFlight === count, 'a group miscounts its messages in flight');
     for (const group of this.#groups.values()) {

@@ -118,6 +118,11 @@ export class MessagePicker<T extends InspectionClient> {
     if (this.#list.group !== 0) this.#groups?.endInFlight();
   }
 
+  /** See `MessageGroups.exclude`. */
+  excludeFromGroup(): void {
+    if (this.#list.group !== 0) this.#groups?.exclude();
+  }
+
   /** Notes that the consumer is served from now on. */
   addConsumer(consumer: Consumer): void {
     this.#groups?.addConsumer(consumer);
@@ -150,8 +155,8 @@ export class MessagePicker<T extends InspectionClient> {
   }
 
   /** See `MessageGroups.checkInFlight`. */
-  checkGroups(inFlight: readonly number[]): void {
-    assert(this.#groups !== null || inFlight.length === 0, 'a message of an unknown group is in flight');
+  checkGroups(inFlight: ReadonlyMap<number, number>): void {
+    assert(this.#groups !== null || inFlight.size === 0, 'a message of an unknown group is in flight');
     this.#groups?.checkInFlight(inFlight);
   }
 

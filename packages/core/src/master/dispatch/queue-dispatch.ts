@@ -115,7 +115,7 @@ export class QueueDispatch implements QueueListener {
     this.exclusive.add(consumer);
   }
 
-  /** Gives a link's consumer a new rank, and offers it all messages again. It keeps its groups. */
+  /** Gives the consumer a new rank, and offers it all messages again. It keeps its groups. */
   update(consumer: Consumer, attributes: ConsumerAttributes): void {
     const wasExclusive = consumer.attributes.exclusive;
     this.exclusive.remove(consumer);
@@ -148,11 +148,7 @@ export class QueueDispatch implements QueueListener {
   replaceUnacknowledged(consumer: Consumer, positions: readonly number[]): void {
     const { list } = this.queue;
     const reported = new Set(positions);
-    for (const position of consumer.unacknowledged(list)) {
-      if (reported.has(position) || !list.find(position)) continue;
-      consumer.window.remove(list.size);
-      this.#makeReady();
-    }
+    this.releaseOthers(consumer, reported);
     for (const position of reported) {
       if (!list.find(position) || list.holder !== 0) continue;
       this.#noteInFlight(consumer);
@@ -160,6 +156,25 @@ export class QueueDispatch implements QueueListener {
     }
     consumer.lastReported = this.#context.lastDelivery;
     this.#listIfReady(consumer);
+  }
+
+  /** Makes the consumer's unacknowledged messages ready again, except the `kept` ones. */
+  releaseOthers(consumer: Consumer, kept: ReadonlySet<number>): void {
+    const { list } = this.queue;
+    for (const position of consumer.unacknowledged(list)) {
+      if (kept.has(position) || !list.find(position)) continue;
+      consumer.window.remove(list.size);
+      this.#makeReady();
+    }
+  }
+
+  /** Lets others take a draining consumer's place as the exclusive consumer, and its groups. It keeps its messages. */
+  handOver(consumer: Consumer): void {
+    if (consumer.isGone) return;
+    const { list } = this.queue;
+    for (const position of consumer.unacknowledged(list)) if (list.find(position)) this.picker.excludeFromGroup();
+    if (consumer.attributes.exclusive) this.update(consumer, { ...consumer.attributes, exclusive: false });
+    if (this.hasWork) this.#context.wake(this);
   }
 
   /**
