@@ -97,11 +97,8 @@ export class NodeMessageHandler {
       case 'askAccepted':
         this.#reportAccepted(connection, attachedNode);
         return 'accepted';
-      case 'sync': {
-        const applied = Math.max(this.#context.state.applied, this.#context.proposer.answeredThrough);
-        connection.send({ type: 'synced', number: message.number, applied });
-        return 'accepted';
-      }
+      case 'sync':
+        return this.#answerSync(connection, message.number);
       case 'skip':
         this.receiver.skip(attachedNode, message.number);
         return 'accepted';
@@ -118,6 +115,12 @@ export class NodeMessageHandler {
     if (isTopic(message.topic)) this.#context.advisories.updateInterest(connection, message);
     else this.#context.topicDispatcher.updateInterest(connection, message);
     connection.send({ type: 'interested', topic: message.topic });
+    return 'accepted';
+  }
+
+  #answerSync(connection: EdgeConnection, number: number): ProposalAcceptance {
+    const applied = Math.max(this.#context.state.applied, this.#context.proposer.answeredThrough);
+    connection.send({ type: 'synced', number, applied });
     return 'accepted';
   }
 
