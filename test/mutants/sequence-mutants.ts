@@ -64,7 +64,13 @@ export const sequenceMutants: readonly Mutant[] = [
   {
     name: 'an attachment omits messages that were acknowledged above the applied position',
     trial,
-    edits: [{ file: `${core}/edge/queue-subscriptions.js`, from: 'of consumer.outstanding)', to: 'of [])' }],
+    edits: [
+      {
+        file: `${core}/edge/queue-subscription.js`,
+        from: 'positions, counts } of this.outstanding)',
+        to: 'positions, counts } of [])',
+      },
+    ],
   },
   {
     name: 'a queue starts before all nodes that may hold its messages have attached',
