@@ -60,6 +60,18 @@ t.test('a connection counts as a producer of the 1,000 destinations that it used
   ]);
 });
 
+t.test('long destinations displace the older ones of their connection sooner', async (t) => {
+  const bench = new Bench({ checksInvariants: false });
+  bench.do(subscribe('m', 1, `${prefix}Producer.Queue.q`));
+  bench.do(send('p', '/queue/q', '1'));
+  // The broker refuses these names, which costs less time.
+  const lists = Array.from({ length: 140 }, (_, i) => send('p', `/topic/${i}`.padEnd(60_000, 'x'), ''));
+  t.same(advisories(bench.do(...lists)), ['Producer.Queue.q: stopped p 0 local']);
+  bench.do(end('p', 'clean'));
+  const again = bench.do(send('o', '/queue/q', '2'), send('o', '/queue/r', '3'));
+  t.same(advisories(again), ['Producer.Queue.q: started o 1 local'], 'an ended connection frees its memory');
+});
+
 t.test('advisories report created and deleted queues and topics, but not advisory topics', async (t) => {
   const bench = new Bench();
   bench.do(subscribe('m', 1, `${prefix}>`), subscribe('m', 2, `${prefix}Consumer.Topic.>`));

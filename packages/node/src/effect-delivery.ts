@@ -41,6 +41,9 @@ export const defaultStoredDeliveriesOptions: StoredDeliveriesOptions = {
 /** Maximum for one call of `readPayloads`, so that the first records need not wait for all later ones. */
 const readBytesMax = 512 * 1024;
 
+/** The unsettled deliveries are counted whenever they can have grown by this part of their limit. */
+const uncountedShare = 1 / 16;
+
 const unreadableReasons = {
   lost: 'its record is damaged on this node and on every member that could be asked',
   gone: 'the log has removed its record',
@@ -78,6 +81,8 @@ export class EffectDelivery {
   readonly #outboxesToFlush = new Set<SessionOutbox>();
   #batch = new Batch();
   #isStopping = false;
+  /** Effects since the unsettled deliveries were counted. */
+  #uncounted = 0;
 
   constructor(parts: EffectDeliveryParts, options: StoredDeliveriesOptions = defaultStoredDeliveriesOptions) {
     this.#parts = parts;
@@ -95,6 +100,25 @@ export class EffectDelivery {
       else this.#passOrQueue(outbox, effect);
     }
     if (this.#activeOutboxes.size > 0) this.#advanceAll();
+    this.#uncounted += effects.length;
+    if (this.#uncounted > uncountedShare * this.#parts.broker.edge.deliveriesMax) this.#limitUnsettled();
+  }
+
+  /** Closes the sessions with the most unsettled deliveries until the node has room for the others. */
+  #limitUnsettled(): void {
+    this.#uncounted = 0;
+    const { broker, sessions, wake } = this.#parts;
+    let excess = -broker.edge.deliveriesMax;
+    for (const { unsettled } of sessions.outboxes.values()) excess += unsettled;
+    if (excess <= 0) return;
+    const effects: BrokerEffect[] = [];
+    for (const { session, unsettled } of [...sessions.outboxes.values()].sort((a, b) => b.unsettled - a.unsettled)) {
+      if (excess <= 0) break;
+      broker.edge.closeOverloaded(session, unsettled, effects);
+      excess -= unsettled;
+    }
+    this.deliver(effects);
+    wake();
   }
 
   /** The node stops: messages of queues that have not been passed on stay there. */

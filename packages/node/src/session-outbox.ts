@@ -54,6 +54,11 @@ export class SessionOutbox implements WatchedSession {
     return this.#head < this.#queue.length;
   }
 
+  /** The effects that wait here, and the messages that the client has not settled. */
+  get unsettled(): number {
+    return this.#queue.length - this.#head + (this.endpoint.unacknowledged ?? 0);
+  }
+
   push(effect: SessionEffect): void {
     this.#queue.push({ effect, record: null });
   }

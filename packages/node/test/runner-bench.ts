@@ -21,6 +21,7 @@ export class Endpoint implements SessionEndpoint {
   /** Whether the client has stopped reading. */
   stalled = false;
   unsentBytes = 0;
+  unacknowledged = 0;
   isReceiving = true;
   readonly client = '127.0.0.1:5000';
   readonly user = null;

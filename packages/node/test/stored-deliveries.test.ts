@@ -261,3 +261,24 @@ t.test('a client that leaves, and any client of a node that stops, gets no more 
     t.same(endpoint.seen, ['r1']);
   }
 });
+
+t.test('a node with too many unsettled deliveries closes the sessions with the most', async (t) => {
+  const bench = await RunnerBench.start(1e9, {}, { heapBytesMax: 1024 * kib, checksInvariants: false });
+  const endpoints = Object.entries({ few: 30_000, most: 40_000, reader: 0 }).map(([name, unacknowledged]) => {
+    const endpoint = Object.assign(bench.attach(name), { unacknowledged });
+    bench.subscribe(name, 1, 10_000, name === 'reader' ? '/queue/q' : '/queue/empty');
+    return endpoint;
+  });
+  const closed = (): boolean[] => endpoints.map(({ effects }) => effects.at(-1)?.type === 'closeSession');
+  // The deliveries of the reader wait for their records.
+  bench.inMemory = () => false;
+  const sendAll = async (count: number, from: number): Promise<void> => {
+    for (let token = from; token < from + count; token++) bench.send('p', token);
+    await bench.commitAll();
+  };
+  await sendAll(2500, 1);
+  t.same(closed(), [false, false, false]);
+  await sendAll(5000, 2501);
+  t.same(closed(), [false, true, false]);
+  t.match(endpoints[1]!.effects.at(-1), { message: /too many unacknowledged messages.* has 40000/ });
+});

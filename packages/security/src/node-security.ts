@@ -407,7 +407,8 @@ export class NodeSecurity implements NodeAccess {
     if (decideFromCache()) return null;
     const hash = (password === null ? undefined : parsePasswordHash(password)) ?? UNKNOWN_USER_HASH;
     const withdraw = this.#queue.add(from.remote.host, {
-      login,
+      // The queue remembers the names of failed logins, which can be as long as a frame's headers.
+      login: this.#hasher.fingerprint(login, ''),
       isLeaving: () => from.isLeaving?.() === true,
       answerFromCache: decideFromCache,
       check: (done) =>

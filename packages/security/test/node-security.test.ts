@@ -1,3 +1,7 @@
+import { createHash } from 'node:crypto';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+
 import type { Access, Admission, ConnectCredentials, Permission } from '@lockstep/stomp-server';
 import { SimWorld } from '@lockstep/testkit';
 import t from 'tap';
@@ -488,4 +492,19 @@ t.test('an operator has admin or watch in a host of theirs, for more than their 
     t.ok(isOperator(more), JSON.stringify(more));
   for (const more of [{}, { host: 'lab', admin: ['ops'] }, { match: '/queue/user.{user}', admin: ['*'] }])
     t.notOk(isOperator(more), JSON.stringify(more));
+});
+
+t.test('failed logins do not leave their names in memory', async (t) => {
+  setFlagsFromString('--expose-gc');
+  const collect = runInNewContext('gc') as () => void;
+  const measure = (): number => (collect(), process.memoryUsage().heapUsed);
+  const bench = new Bench();
+  bench.hasher.fingerprint = (login, password) => createHash('sha256').update(`${login} ${password}`).digest('hex');
+  const before = measure();
+  for (let i = 0; i < 500; i++) {
+    const login = Buffer.alloc(60_000, `${i} `).toString();
+    bench.result({ login, passcode: 'wrong' }, { host: `h${i % 50}` });
+  }
+  t.ok(measure() - before < 10_000_000, 'the names have 30 MB');
+  t.equal(bench.hasher.total, 500);
 });

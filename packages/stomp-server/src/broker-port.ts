@@ -30,6 +30,8 @@ export interface SessionEndpoint {
   readonly groups?: readonly string[];
   /** Output that the client has not accepted yet. */
   readonly unsentBytes: number;
+  /** Messages that the client has got and not settled; absent: none. */
+  readonly unacknowledged?: number;
   /** False once the client has said that it leaves, or its connection is closing: it gets no more messages. */
   readonly isReceiving: boolean;
   /** The broker accepts requests again. Called after `BrokerPort.callWhenAccepting`. */

@@ -80,3 +80,14 @@ t.test('x-expires reaches the broker for queues and durable subscriptions', asyn
   t.equal(declare('SUBSCRIBE', { 'x-expires': 'soon' }).error, 'SUBSCRIBE: bad x-expires: soon');
   t.equal(declare('SEND', { 'x-expires': 'soon' }).error, undefined, "it is the application's header");
 });
+
+t.test('the x-expires of each queue counts as input in flight, also in a transaction', async (t) => {
+  const list = { destination: '/queue/a,/queue/b,/queue/c', 'x-expires': '900' };
+  const bench = SessionBench.connected('1.2').client('BEGIN', { transaction: 't' });
+  const { unanswered } = bench.session.context;
+  bench.client('SEND', { ...list, transaction: 't' }).client('ABORT', { transaction: 't' });
+  t.equal(unanswered.bytes, 3 * 4096);
+  t.match(bench.requests().at(-1), { queue: '/queue/c', pacingToken: Number });
+  bench.client('SEND', list);
+  t.ok(unanswered.bytes >= 6 * 4096);
+});

@@ -8,6 +8,11 @@ import type { NodeOutbox } from './node-outbox.ts';
  * another queue, for as long as it stays connected.
  */
 const destinationsMax = 1000;
+/** Memory for those of all sessions. Beyond it, each new destination of a session replaces its older ones. */
+const bytesMax = 16 * 1024 * 1024;
+const bytesPerName = 160;
+
+const bytesOf = (to: string): number => 2 * to.length + bytesPerName * splitComposite(to).length;
 
 /**
  * Tells the master of this node's events for advisories, as long as there are subscribers. Tracks which sessions
@@ -17,6 +22,7 @@ export class AdvisoryEvents {
   readonly #outbox: NodeOutbox;
   readonly #bySession = new Map<SessionId, Set<string>>();
   readonly #counts = new Map<string, number>();
+  #bytes = 0;
   #isEnabled = false;
 
   constructor(outbox: NodeOutbox) {
@@ -33,6 +39,7 @@ export class AdvisoryEvents {
     if (on) return;
     this.#bySession.clear();
     this.#counts.clear();
+    this.#bytes = 0;
   }
 
   publish(event: AdvisoryEvent): void {
@@ -47,10 +54,11 @@ export class AdvisoryEvents {
     if (isKnown) return;
     this.#bySession.set(session, destinations);
     this.#countAll(session, to, 'started');
-    if (destinations.size <= destinationsMax) return;
-    const [unused] = destinations;
-    destinations.delete(unused!);
-    this.#countAll(session, unused!, 'stopped');
+    for (const unused of destinations) {
+      if (unused === to || (destinations.size <= destinationsMax && this.#bytes <= bytesMax)) return;
+      destinations.delete(unused);
+      this.#countAll(session, unused, 'stopped');
+    }
   }
 
   endSession(session: SessionId): void {
@@ -61,6 +69,7 @@ export class AdvisoryEvents {
   }
 
   #countAll(session: SessionId, to: string, event: 'started' | 'stopped'): void {
+    this.#bytes += event === 'started' ? bytesOf(to) : -bytesOf(to);
     for (const destination of splitComposite(to)) this.#countProducer(session, destination, event);
   }
 

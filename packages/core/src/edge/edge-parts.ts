@@ -60,7 +60,7 @@ export class EdgeParts implements EdgeContext {
     this.names = names;
     this.state = state;
     this.turns = new TurnList(options.checksInvariants);
-    this.subscriptionRoom = new SubscriptionRoom(options);
+    this.subscriptionRoom = new SubscriptionRoom(options, () => this.state);
     this.topics = new TopicFanOut(this, closeSlow);
     this.readers = new StreamReaders(this);
     this.localCopies.onRemoved = (subscription) => this.readers.remove(subscription);

@@ -212,6 +212,12 @@ export class EdgeSessions {
     this.#close(consumer.session, 'slow-consumer', message, effects);
   }
 
+  /** See `Edge.closeOverloaded`. */
+  closeOverloaded(id: SessionId, deliveries: number, effects: BrokerEffect[]): void {
+    const message = `this node has too many unacknowledged messages for its heap, and this connection has ${deliveries}: lower prefetch-count`;
+    this.#close(id, 'slow-consumer', message, effects);
+  }
+
   /** Ends a session without an ERROR, because the outcome of its requests is unknown. */
   abandon(session: EdgeSession, reason: string, effects: BrokerEffect[]): void {
     this.#endByBroker({ type: 'abandonSession', session: session.id, reason }, session, effects);

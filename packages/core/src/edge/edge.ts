@@ -87,6 +87,16 @@ export class Edge {
     return true;
   }
 
+  /** See `SubscriptionRoom.deliveriesMax`. The caller counts them, because it keeps most of their memory. */
+  get deliveriesMax(): number {
+    return this.#parts.subscriptionRoom.deliveriesMax;
+  }
+
+  /** Ends a session with that many unsettled deliveries, to get below `deliveriesMax`. Another turn must follow. */
+  closeOverloaded(session: SessionId, deliveries: number, effects: BrokerEffect[]): void {
+    this.#sessions.closeOverloaded(session, deliveries, effects);
+  }
+
   /** The permissions of the session's client have changed: see `BrokerOptions.mayRead`. */
   recheckAccess(session: SessionId): void {
     this.#sessions.recheckAccess(session);

@@ -99,6 +99,10 @@ export class RequestGate {
       const { recheck, ...checked } = request;
       if (recheck !== undefined) return this.#recheck(session, checked, recheck);
     }
+    if (request.type === 'expireQueue' && request.pacingToken !== undefined) {
+      const { pacingToken } = request;
+      this.#parts.localCopies.whenSynced((later) => session.reply(pacingToken, null, later));
+    }
     if (request.type === 'expireQueue' && this.#mayBeRefused(request))
       return this.#awaitExpiry(session, request, effects);
     const needed = isStreamRequest(request) ? this.#findNeeded(request) : null;

@@ -92,7 +92,9 @@ export class SessionSubscriptions {
     const parts = splitComposite(destination);
     if (!parts.every(isDestination)) return badDestination(destination);
     if (this.of(session).has(subscription)) return subscriptionInUse(subscription);
-    const refusal = subscriptionRoom.admit(session, request) ?? this.#add(session, request, parts);
+    const prefetchMessages = Math.min(request.prefetchMessages, subscriptionRoom.windowMessagesMax);
+    const refusal =
+      subscriptionRoom.admit(session, request) ?? this.#add(session, { ...request, prefetchMessages }, parts);
     if (refusal !== null) subscriptionRoom.release(session, subscription);
     return refusal;
   }
@@ -165,6 +167,7 @@ export class SessionSubscriptions {
     this.#forgetBare(consumer);
     if (parent === null) this.of(session).delete(consumer.subscription);
     else parent.consumers.delete(destination);
+    this.#parts.subscriptionRoom.releaseMatch(consumer);
     const isOwn = this.#parts.state.declarations.exclusiveOf(destination)?.owner === session.owner;
     if (session.declared?.get(destination)?.kind === 'exclusive' && !isOwn) session.declared.delete(destination);
     else this.#endDeclaration(session, destination);

@@ -1,10 +1,13 @@
 import { hostOf, isTopic } from '@lockstep/kernel';
 
 import { splitComposite } from '../model/destinations/composite.ts';
+import { hasWildcard } from '../model/destinations/destination-pattern.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import { storeFull } from '../model/refusals.ts';
 import type { Refusal } from '../model/requests.ts';
 import type { ConsumerRequest } from '../protocol/messages.ts';
+import { levelBytesOf } from '../state/costs.ts';
+import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { EdgeSession, SessionSubscribeRequest } from './edge-session.ts';
 
 /** The room, as a part of `BrokerOptions.heapBytesMax`, and its minimum. */
@@ -22,6 +25,15 @@ const prices = {
   match: { atNode: 1024, atMaster: 1024 },
 } as const;
 const bytesPerSelectorCharacter = 16;
+/** A browser of a pattern lists the names of its queues. */
+const bytesPerBrowsedQueue = 48;
+/** A delivery that is not settled, in the ledgers of the session, the node and the master. */
+const deliveryBytes = 360;
+/** Deliveries get what the state and the subscriptions leave of `heapBytesMax`, and at least this part of it. */
+const deliveryShareMin = 1 / 6;
+/** A window may take this part of that minimum, so that a worker always fits. No number in a header is reduced. */
+const windowShare = 0.9;
+const windowMessagesMin = 65_535;
 
 type Match = Pick<ConsumerRequest, 'destination' | 'attributes'>;
 
@@ -42,6 +54,8 @@ interface SessionCharges {
  */
 export class SubscriptionRoom {
   readonly #options: BrokerOptions;
+  /** A snapshot replaces the state. */
+  readonly #state: () => ReplicatedState;
   readonly #bySession = new Map<EdgeSession, SessionCharges>();
   readonly #bytesByHost = new Map<string, number>();
   #subscribedBytes = 0;
@@ -49,8 +63,21 @@ export class SubscriptionRoom {
   readonly #matchesByQueue = new Map<string, number>();
   #matchSelectorCharacters = 0;
 
-  constructor(options: BrokerOptions) {
+  constructor(options: BrokerOptions, state: () => ReplicatedState) {
     this.#options = options;
+    this.#state = state;
+  }
+
+  /** The largest prefetch window, in messages. */
+  get windowMessagesMax(): number {
+    const bytes = windowShare * deliveryShareMin * this.#options.heapBytesMax;
+    return Math.max(windowMessagesMin, Math.floor(bytes / deliveryBytes));
+  }
+
+  /** How many unsettled deliveries all subscriptions together may have. Their windows add up to far more. */
+  get deliveriesMax(): number {
+    const used = this.#state().costs.all.heapBytes + this.#subscribedBytes + this.#matchedBytes;
+    return Math.max(this.windowMessagesMax / windowShare, (this.#options.heapBytesMax - used) / deliveryBytes);
   }
 
   /** Takes the room for a subscription, or returns why there is none. */
@@ -116,14 +143,17 @@ export class SubscriptionRoom {
     return ownBytes + addedBytes <= ownerShare * (capacity - ofOthers);
   }
 
-  #priceOf({ destination, attributes, idLength = 0 }: SessionSubscribeRequest): number {
+  #priceOf({ destination, attributes, options, idLength = 0 }: SessionSubscribeRequest): number {
     const [parts, nodes] = [splitComposite(destination), this.#nodes];
     const topics = parts.filter(isTopic).length;
     const queues = parts.length - topics;
     // The master compiles a selector for each queue, and the node once for all topics.
     const selectors = queues * nodes + Math.sign(topics);
+    const browsed = options?.browser === true && parts.some(hasWildcard) ? this.#state().queues.size : 0;
     return (
       subscriptionBytes +
+      browsed * bytesPerBrowsedQueue +
+      (1 + nodes) * levelBytesOf(parts) +
       2 * idLength +
       (2 + nodes) * destination.length +
       topics * (prices.topic.atNode + nodes * prices.topic.atMaster) +

@@ -4,6 +4,8 @@ import { memoryBytesOf, memoryOverheadBytes } from '../state/costs.ts';
 
 /** The part of `BrokerOptions.heapBytesMax` for the objects of the messages. Their bytes are outside the heap. */
 const objectShare = 1 / 6;
+/** The place of a message in the list of one subscription, which has spare room. */
+const placeBytes = 12;
 /** The memory always suffices for this many full backlogs, and has at least this size. */
 const backlogsMin = 2;
 const memoryBytesMin = 16 * 1024 * 1024;
@@ -15,11 +17,12 @@ export interface SharedTopicMessage {
   holders: number;
 }
 
-/** Counts the topic messages that this node keeps for its subscriptions, each of them once. */
+/** Counts the topic messages that this node keeps for its subscriptions, each of them once, and their places. */
 export class TopicMemory {
   readonly #options: BrokerOptions;
   #messages = 0;
   #bytes = 0;
+  #places = 0;
 
   constructor(options: BrokerOptions) {
     this.#options = options;
@@ -27,24 +30,27 @@ export class TopicMemory {
 
   /** The part of the bound that is in use. */
   get fullness(): number {
-    return this.shareOf(this.#messages, this.#bytes);
+    return this.shareOf(this.#messages, this.#bytes, this.#places);
   }
 
   /** Returns the part of the bound that these messages take. `bytes`: see `memoryBytesOf`. */
-  shareOf(messages: number, bytes: number): number {
+  shareOf(messages: number, bytes: number, places: number = messages): number {
     const { heapBytesMax, topicBacklogBytesMax, messageBytesMax } = this.#options;
     const bytesMin = Math.max(memoryBytesMin, backlogsMin * topicBacklogBytesMax);
-    const ofObjects = (messages * memoryOverheadBytes) / Math.max(bytesMin, objectShare * heapBytesMax);
+    const objectBytes = messages * memoryOverheadBytes + places * placeBytes;
+    const ofObjects = objectBytes / Math.max(bytesMin, objectShare * heapBytesMax);
     return Math.max(ofObjects, bytes / Math.max(bytesMin + backlogsMin * messageBytesMax, heapBytesMax));
   }
 
   hold(shared: SharedTopicMessage): void {
+    this.#places++;
     if (shared.holders++ > 0) return;
     this.#messages++;
     this.#bytes += memoryBytesOf(shared.message);
   }
 
   release(shared: SharedTopicMessage): void {
+    this.#places--;
     if (--shared.holders > 0) return;
     this.#messages--;
     this.#bytes -= memoryBytesOf(shared.message);

@@ -199,6 +199,8 @@ export type Request =
       readonly onlyIfNew: boolean;
       /** Its SEND is part of a transaction, so no `send` follows that could get its refusal. */
       readonly isInTransaction?: boolean;
+      /** Gets a reply once the master has the earlier requests, so that a session can limit those in flight. */
+      readonly pacingToken?: number;
     }
   /**
    * Removes the messages that wait for their first delay from the queues that `mayWrite` accepts. It is answered after

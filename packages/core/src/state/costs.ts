@@ -4,6 +4,7 @@ import { encodeText } from '@lockstep/kernel';
 import { isTopicSource } from '../model/declarations.ts';
 import type { Declaration } from '../model/declarations.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
+import { hasWildcard } from '../model/destinations/destination-pattern.ts';
 
 /**
  * Approximate size of a message in the log besides its header block and body. Counting it limits empty messages too.
@@ -46,12 +47,24 @@ export function indexBytesOf(messages: number, queues: number): number {
   return messages * messageIndexBytes + queues * queueIndexBytes;
 }
 
+/** A level of a pattern in a `DestinationIndex`. The price of a name includes the first ones, which many patterns share. */
+const levelBytes = 256;
+const includedLevels = 3;
+
+/** Approximate memory in bytes for the levels of the patterns among these destinations, in one index. */
+export function levelBytesOf(destinations: readonly string[]): number {
+  let levels = 0;
+  for (const one of destinations) if (hasWildcard(one)) levels += Math.max(0, one.split('.').length - includedLevels);
+  return levels * levelBytes;
+}
+
 /** Approximate memory in bytes for a declaration with its entries in indexes, and for its compiled selector. */
 export function declarationBytesOf(declaration: Declaration): number {
   const bytes = 768 + 2 * declaration.queue.length;
   if (!isTopicSource(declaration)) return bytes;
   const { topic, selector } = declaration;
-  return bytes + 256 * splitComposite(topic).length + 2 * topic.length + 16 * selector.length;
+  const topics = splitComposite(topic);
+  return bytes + 256 * topics.length + levelBytesOf(topics) + 2 * topic.length + 16 * selector.length;
 }
 
 /** Approximate memory in bytes for a remembered duplicate id of that many bytes. */

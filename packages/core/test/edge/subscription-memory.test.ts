@@ -2,7 +2,19 @@ import t from 'tap';
 
 import { defaultPolicy } from '../../src/index.ts';
 import type { BrokerOptions, Effect } from '../../src/index.ts';
-import { Bench, deliveries, end, replies, send, settle, subscribe, tags, unsubscribe } from '../support/test-bench.ts';
+import {
+  Bench,
+  deliveries,
+  end,
+  replies,
+  send,
+  session,
+  settle,
+  subscribe,
+  tags,
+  unsubscribe,
+  withOptions,
+} from '../support/test-bench.ts';
 
 /** Subscriptions get 16 MiB, and so do the objects of topic messages. */
 const smallHeap: Partial<BrokerOptions> = {
@@ -84,4 +96,38 @@ t.test('settled topic messages take no room, and one that is left out can be set
     bench.do(settle('c', 1, 'ack', tags(effects)));
   }
   t.match(deliveries(bench.do(settle('c', 1, 'requeue', first))), [/^c\/1 first again/]);
+});
+
+t.test('each level of a pattern has its price, also in a durable subscription', async (t) => {
+  const deep = (i: number): string => `/topic/t${i}.${'a.'.repeat(400)}*`;
+  const accepted = (effects: readonly Effect[]): number => replies(effects).filter((reply) => reply === 'a').length;
+  const count = accepted(new Bench(smallHeap).do(...times(100, (i) => subscribe('a', i + 1, deep(i)))));
+  t.ok(count > 55 && count < 70, `${count} take 200 KB each`);
+  const bench = new Bench(smallHeap);
+  bench.do(withOptions(subscribe('a', 1, deep(0)), { durableName: 'n' }));
+  t.ok(bench.broker.replica.state.costs.declarations.heapBytes > 400 * 240);
+});
+
+t.test('a browser of a pattern pays for the names of the queues', async (t) => {
+  const bench = new Bench(smallHeap);
+  bench.do(...times(1000, (i) => send('p', `/queue/q.${i}`, '1')));
+  const browsers = times(260, (i) => withOptions(subscribe('a', i + 1, '/queue/none.*', 1), { browser: true }));
+  t.equal(replies(bench.do(...browsers)).filter((reply) => reply === 'a').length, 247);
+});
+
+t.test('a shared topic message takes a place in each of its subscriptions', async (t) => {
+  const bench = new Bench(smallHeap);
+  bench.do(...times(1000, (i) => subscribe('stuck', i + 1, '/topic/t', 1)));
+  const sendAll = (count: number): Effect[] => bench.do(...times(count, () => send('p', '/topic/t', 'x')));
+  t.same(closed(sendAll(1300)), []);
+  t.same(closed(sendAll(100)), ['stuck slow-consumer']);
+  bench.do(subscribe('late', 1, '/topic/t', 1));
+  t.same(closed(sendAll(200)), [], 'its places are free');
+});
+
+t.test('an expiry with a token is answered, also if its queue exists', async (t) => {
+  const bench = new Bench(smallHeap);
+  const expiry = { type: 'expireQueue', session: session('p'), queue: '/queue/q', unusedMs: 9000 } as const;
+  for (const pacingToken of [1001, 1002])
+    t.same(replies(bench.do({ ...expiry, onlyIfNew: true, isInTransaction: true, pacingToken })), ['p']);
 });

@@ -210,6 +210,10 @@ export class StompConnection implements SessionEndpoint {
     return this.#output.unsentBytes;
   }
 
+  get unacknowledged(): number {
+    return this.#session.context.deliveries.byAckId.size;
+  }
+
   flush(): void {
     this.#flushOutput();
     // Replies may have made capacity for more requests.

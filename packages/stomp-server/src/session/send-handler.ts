@@ -41,6 +41,9 @@ import type { TemporaryNames } from './temporary-destinations.ts';
 /** No permissions have this generation, so the destination is resolved again. */
 const NOT_CACHED = -1;
 
+/** Approximate memory for the `x-expires` of one queue on its way to the master. It counts like a message in flight. */
+const EXPIRY_BYTES = 4096;
+
 const REPLY_TO = new HeaderSearch('reply-to');
 const unlimitedStream: StreamLimits = { ageMs: 0, bytesMax: 0 };
 
@@ -129,7 +132,8 @@ export class SendHandler {
     if (this.#isJobCommand && jobsDeletedBy(message) === 'all') return this.#removeAll(message, receipt, bytes);
     const stream = declared && this.#submitExpiries(declared, false);
     const canWait = receipt === undefined;
-    const token = this.#context.unanswered.add('SEND', destination, receipt, bytes, canWait);
+    const bytesInFlight = declared === null ? bytes : bytes + declared.expiries.length * EXPIRY_BYTES;
+    const token = this.#context.unanswered.add('SEND', destination, receipt, bytesInFlight, canWait);
     const { id: session, broker } = this.#context;
     if (stream === null) broker.submit({ type: 'send', session, token, destination, message, canWait });
     else broker.submit({ type: 'send', session, token, destination, message, canWait, stream });
@@ -138,8 +142,15 @@ export class SendHandler {
 
   /** Returns the stream, whose declaration travels with a request of its own or with the message. */
   #submitExpiries({ expiries, stream }: DeclarationPlan, isInTransaction: boolean): DeclarationPlan['stream'] {
-    for (const request of expiries)
-      this.#context.broker.submit(isInTransaction ? { ...request, isInTransaction } : request);
+    const { broker, unanswered } = this.#context;
+    for (const request of expiries) {
+      if (!isInTransaction) broker.submit(request);
+      else if (request !== expiries.at(-1)) broker.submit({ ...request, isInTransaction });
+      else {
+        const pacingToken = unanswered.add('SEND', request.queue, undefined, expiries.length * EXPIRY_BYTES);
+        broker.submit({ ...request, isInTransaction, pacingToken });
+      }
+    }
     return stream;
   }
 
