@@ -87,6 +87,16 @@ export class Edge {
     return true;
   }
 
+  /** See `SubscriptionRoom.deliveriesMax`. The caller counts them, because it keeps most of their memory. */
+  get deliveriesMax(): number {
+    return this.#parts.subscriptionRoom.deliveriesMax;
+  }
+
+  /** Ends a session with that many unsettled deliveries, to get below `deliveriesMax`. Another turn must follow. */
+  closeOverloaded(session: SessionId, deliveries: number, effects: BrokerEffect[]): void {
+    this.#sessions.closeOverloaded(session, deliveries, effects);
+  }
+
   /** The permissions of the session's client have changed: see `BrokerOptions.mayRead`. */
   recheckAccess(session: SessionId): void {
     this.#sessions.recheckAccess(session);
@@ -102,7 +112,7 @@ export class Edge {
     const { localCopies, consumers, outbox } = this.#parts;
     if (attachment === localAttachment) return localCopies.confirmDelivery(delivery, record);
     const consumer = attachment === this.#attachment.number ? consumers.get(key) : undefined;
-    if (consumer === undefined || !consumer.isOpen) return false;
+    if (consumer === undefined || !consumer.isReceiving) return false;
     if (this.holdsBack) {
       this.#heldBackIn = attachment;
       return false;

@@ -92,7 +92,9 @@ export class SessionSubscriptions {
     const parts = splitComposite(destination);
     if (!parts.every(isDestination)) return badDestination(destination);
     if (this.of(session).has(subscription)) return subscriptionInUse(subscription);
-    const refusal = subscriptionRoom.admit(session, request) ?? this.#add(session, request, parts);
+    const prefetchMessages = Math.min(request.prefetchMessages, subscriptionRoom.windowMessagesMax);
+    const refusal =
+      subscriptionRoom.admit(session, request) ?? this.#add(session, { ...request, prefetchMessages }, parts);
     if (refusal !== null) subscriptionRoom.release(session, subscription);
     return refusal;
   }
@@ -165,6 +167,7 @@ export class SessionSubscriptions {
     this.#forgetBare(consumer);
     if (parent === null) this.of(session).delete(consumer.subscription);
     else parent.consumers.delete(destination);
+    this.#parts.subscriptionRoom.releaseMatch(consumer);
     const isOwn = this.#parts.state.declarations.exclusiveOf(destination)?.owner === session.owner;
     if (session.declared?.get(destination)?.kind === 'exclusive' && !isOwn) session.declared.delete(destination);
     else this.#endDeclaration(session, destination);
@@ -270,6 +273,21 @@ export class SessionSubscriptions {
         this.#endDeclaration(session, subscription.destination);
         return subscribeToken;
       }
+    }
+  }
+
+  /** Ignores a subscription that the master has not confirmed: an attachment would confirm it without its binding. */
+  drain(session: EdgeSession, { subscription: number, withdrawn }: Extract<Request, { type: 'drain' }>): void {
+    if (!hasFeature(this.#parts.options, 'drainingConsumers')) return;
+    const subscription = this.of(session).get(number);
+    if (subscription?.kind === 'queue' && subscription.token === null) {
+      this.#forgetBare(subscription);
+      subscription.startDraining(withdrawn);
+      this.#parts.consumers.reportDraining(subscription);
+    } else if (subscription?.kind === 'multi-queue' && subscription.isConfirmed) {
+      this.#forgetBare(subscription);
+      this.#parts.multiQueue.drain(subscription, withdrawn);
+      this.#sendPatternInterest(subscription, null);
     }
   }
 
