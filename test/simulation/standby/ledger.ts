@@ -50,6 +50,10 @@ export interface Subscription {
   readonly after: number;
   /** `asked`: its end has no RECEIPT yet. */
   ended: Fact | 'asked' | null;
+  /** The messages that its consumer has seen, and left there. */
+  readonly seen: Map<number, Fact>;
+  /** The messages that were being sent again while its consumer made it again. Nothing tells which came first. */
+  readonly overlapping: Set<number>;
 }
 
 export interface Delivery {
@@ -127,7 +131,9 @@ export class Ledger {
     const placeOf = (one: Delivery): string => `${one.destination} ${one.id}`;
     const isSame = earlier.some((one) => placeOf(one) === placeOf(delivery));
     const placesIn = (all: readonly Delivery[]): number => new Set([...all, delivery].map(placeOf)).size;
-    if (placesIn(earlier.filter((one) => one.era === era)) > copies && !(this.isRestored && isResent))
+    const { overlapping } = this.subscriptions.find(({ name }) => name === delivery.subscription) ?? {};
+    const mayRepeat = isResent && (this.isRestored || overlapping?.has(number) === true);
+    if (placesIn(earlier.filter((one) => one.era === era)) > copies && !mayRepeat)
       this.#violate('each message is in the broker once', detail);
     if (!isSame && delivery.destination === '/queue/kept') this.#inOrder.push(delivery);
     if (channel.kind === 'last value') this.#lastValues.set(channel, this.messages[number]!);
@@ -150,6 +156,10 @@ export class Ledger {
     }
     const owed = this.messages.filter(({ confirmed, isExcused }) => confirmed?.state === 'kept' && !isExcused);
     const missing = owed.flatMap((message) => this.#findMissing(message));
+    for (const { name, ended, created, seen } of this.subscriptions)
+      for (const [number, { state }] of ended === null && created.state === 'kept' ? seen : [])
+        if (state === 'kept' && !this.messages[number]!.isExcused && !this.#deliveries.has(`${number} ${name}`))
+          missing.push(`${this.#describe(number)}, seen in ${name}`);
     if (missing.length > 0) this.#violate('no confirmed message is lost', missing.slice(0, 5).join('; '));
     for (const newest of new Map(owed.map((message) => [message.channel, message])).values())
       if (newest.channel.kind === 'last value') this.#checkLastValue(newest);

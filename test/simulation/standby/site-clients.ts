@@ -4,7 +4,7 @@ import type { SimProcess, SimRandom } from '@lockstep/testkit';
 
 import { bodyText, SimClient } from '../sim-client.ts';
 import { Ledger } from './ledger.ts';
-import type { Channel, Delivery, Fact, SentMessage } from './ledger.ts';
+import type { Channel, Delivery, Fact, SentMessage, Subscription } from './ledger.ts';
 import type { TwoSites } from './two-sites.ts';
 
 type Headers = Readonly<Record<string, string>>;
@@ -25,6 +25,7 @@ const channels = {
   history: { destination: '/topic/history', kind: 'stream' },
   last: { destination: '/topic/last', kind: 'last value' },
   news: { destination: news, kind: 'subscriptions' },
+  laterNews: { destination: news, kind: 'subscriptions', headers: { AMQ_SCHEDULED_DELAY: '400' } },
 } as const satisfies Record<string, Channel>;
 
 /** The producer tries another node after this time without a RECEIPT. */
@@ -66,7 +67,11 @@ export class SiteClients {
 
   /** Whether messages enter queues at times of their own. */
   get hasJobs(): boolean {
-    return this.#uses(channels.delayed) || this.#uses(channels.repeated);
+    return this.#channels.some(({ headers = {} }) => 'AMQ_SCHEDULED_DELAY' in headers);
+  }
+
+  get #hasSubscriptions(): boolean {
+    return this.#channels.some(({ kind }) => kind === 'subscriptions');
   }
 
   /** The highest commit index of the present era. Read it before a site is lost, whose nodes know it best. */
@@ -80,18 +85,20 @@ export class SiteClients {
     // A delayed message needs its stream to exist.
     if (this.#uses(channels.delayed))
       await this.#request('SUBSCRIBE', { destination: channels.stream.destination, ...declaration });
-    if (this.#uses(channels.news)) for (let i = 0; i < 2; i++) await this.#subscribe();
+    if (this.#hasSubscriptions) for (let i = 0; i < 2; i++) await this.#subscribe();
     if (this.#uses(channels.consumed)) this.#consume(channels.consumed.destination);
     if (this.#uses(channels.rejected)) this.#reject();
     this.#produce();
   }
 
-  /** Sometimes begins or ends a durable subscription, or moves the dead letters. Needs a site that serves. */
+  /** Sometimes begins, repeats or ends a durable subscription, or moves the dead letters. Needs a site that serves. */
   async act(): Promise<void> {
     const { subscriptions } = this.ledger;
     const open = subscriptions.filter(({ created, ended }) => ended === null && created.state === 'kept');
-    if (this.#uses(channels.news) && this.#random.chance(0.7)) {
-      if (open.length === 0 || this.#random.chance(0.5)) return this.#subscribe();
+    const undone = subscriptions.findLast(({ created, ended }) => ended === null && created.state === 'saved');
+    if (undone !== undefined && this.#random.chance(0.5)) return this.#subscribeAgain(undone);
+    if (this.#hasSubscriptions && this.#random.chance(0.7)) {
+      if (open.length === 0 || this.#random.chance(0.5)) return this.#watch(await this.#subscribe());
       const subscription = Object.assign(this.#random.pick(open), { ended: 'asked' as Fact | 'asked' });
       const { name } = subscription;
       subscription.ended = await this.#request('UNSUBSCRIBE', { 'activemq.subscriptionName': name }, name);
@@ -173,11 +180,35 @@ export class SiteClients {
     return facts[0]!;
   }
 
-  async #subscribe(): Promise<void> {
+  async #subscribe(): Promise<Subscription> {
     const { subscriptions, messages } = this.ledger;
     const name = `s${subscriptions.length}x`;
     const created = await this.#request('SUBSCRIBE', { destination: news, 'activemq.subscriptionName': name }, name);
-    subscriptions.push({ name, created, after: messages.length, ended: null });
+    subscriptions.push({ name, created, after: messages.length, ended: null, seen: new Map(), overlapping: new Set() });
+    return subscriptions.at(-1)!;
+  }
+
+  /** As a consumer does that has failed over to a site without its subscription. */
+  async #subscribeAgain({ name, overlapping }: Subscription): Promise<void> {
+    const open = [...this.#unconfirmed.values()].flat();
+    await this.#request('SUBSCRIBE', { destination: news, 'activemq.subscriptionName': name }, name);
+    for (const { number, isResent } of open) if (isResent) overlapping.add(number);
+  }
+
+  /** Receives the messages of a subscription for a while, and acknowledges none. */
+  async #watch({ name, created, seen }: Subscription): Promise<void> {
+    const headers = { id: '0', destination: news, ack: 'client', 'activemq.subscriptionName': name };
+    const client = this.#connect(
+      name,
+      (open) => open.send('SUBSCRIBE', Object.entries(headers)),
+      (_client, frame, era) => {
+        if (frame.command !== 'MESSAGE') return;
+        const { number, low } = this.ledger.messages[Number(bodyText(frame).split(' ')[0])]!;
+        seen.set(number, this.#confirm(era, Math.min(low, created.low)));
+      },
+    );
+    await this.#sites.pass(300);
+    client.stop();
   }
 
   #produce(): void {

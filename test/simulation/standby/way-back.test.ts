@@ -300,6 +300,62 @@ t.test('old messages do not displace newer ones from a queue that drops its olde
   t.same(await drill.take('/queue/three'), ['new0', 'new1', 'old2*']);
 });
 
+t.test('nor do they displace one that comes during the import', async (t) => {
+  const drill = await Drill.open();
+  const { sites, operator } = drill;
+  sites.cutLine();
+  await drill.say(...sends('/queue/three', numbered('old', 2)));
+  const files = await drill.takeOver();
+  const { say, client } = await drill.connect(drill.master);
+  await operator.run(operator.desk, (ports) => {
+    const post: typeof ports.post = async (path, body, answerMs) => {
+      if ('number' in body && body.number === 0) {
+        say(sends('/queue/three', numbered('new', 2)));
+        await sites.world.simulation.sleep(100);
+      }
+      return ports.post(path, body, answerMs);
+    };
+    return reconcile(files, { yes: true }, { ...ports, post });
+  });
+  client.stop();
+  t.same(await drill.take('/queue/three'), ['new0', 'new1', 'old1*']);
+});
+
+t.test('the run of a job comes back for a subscription that the run at the broker has missed', async (t) => {
+  const drill = await Drill.open();
+  const end: Frame = ['UNSUBSCRIBE', { id: 'remade', 'activemq.subscriptionName': 'remade' }];
+  await drill.say(durable('remade'));
+  await drill.say(...sends('/topic/news', ['run'], { AMQ_SCHEDULED_DELAY: '1500' }));
+  drill.sites.cutLine();
+  await drill.say(end);
+  await drill.say(...['remade', 'new', 'repeated'].map(durable));
+  await drill.sites.pass(1500);
+  const files = await drill.takeOver();
+  await drill.sites.pass(300);
+  t.same(await drill.say(durable('repeated')), []);
+  t.match((await drill.reconcile(files)).text, /^2 messages imported/);
+  t.same(await drill.say(durable('remade')), ['run']);
+  for (const name of ['new', 'repeated']) t.same(await drill.say(durable(name)), ['run*']);
+});
+
+t.test('a subscription that is made again gets a second SEND once, and no message from before its end', async (t) => {
+  const drill = await Drill.open();
+  const send = sends('/topic/news', ['resent'], { 'duplicate-id': 'x' });
+  await drill.say(durable('ended'));
+  drill.sites.cutLine();
+  await drill.say(durable('early'), durable('late'));
+  await drill.say(...send, ...sends('/topic/news', ['old']));
+  const files = await drill.takeOver();
+  await drill.say(['UNSUBSCRIBE', { id: 'ended', 'activemq.subscriptionName': 'ended' }]);
+  await drill.say(durable('ended'), durable('early'));
+  await drill.say(...send);
+  await drill.say(durable('late'));
+  await drill.reconcile(files);
+  t.same(await drill.say(durable('early')), ['resent', 'old*']);
+  t.same(await drill.say(durable('late')), ['resent*', 'old*']);
+  t.same(await drill.say(durable('ended')), ['resent']);
+});
+
 t.test('a retained message comes once from a witness alone, and then from all nodes', async (t) => {
   const drill = await Drill.open({ sizes: [3, 1], hasWitnesses: true });
   drill.sites.cutLine();
@@ -370,15 +426,13 @@ for (const order of ['together', 'first site first', 'second site first'] as con
     t.same(await drill.take('/queue/q'), ['first site*', 'second site*']);
   });
 
-/** The broker `far` has a link to whichever site serves. */
-async function openLinkedDrill(): Promise<Drill> {
-  const drill = await Drill.open({ acceptsLinks: true });
-  const { sites } = drill;
-  const process = sites.world.host('far').start();
+/** Starts a broker that has a link to whichever site serves. */
+async function startLinked({ sites }: Drill, name: string): Promise<void> {
+  const process = sites.world.host(name).start();
   const scenario = drawScenario(process.random, 1);
   const plan = {
-    name: 'far-sim',
-    from: 'far',
+    name: `${name}-sim`,
+    from: name,
     to: 'sim',
     duplex: true,
     include: ['>'],
@@ -389,44 +443,76 @@ async function openLinkedDrill(): Promise<Drill> {
   const far = await sites.settle(
     'the linked broker',
     BrokerNode.start({
-      ...nodeOptions('far', ['far' as NodeId], process, process.disk, silentLogger, true, scenario),
-      broker: 'far' as BrokerId,
+      ...nodeOptions(name, [name as NodeId], process, process.disk, silentLogger, true, scenario),
+      broker: name as BrokerId,
       links: { settings: [{ ...link, uri: 'failover:(tcp://a:61613,tcp://d:61613)' }] },
     }),
   );
   await sites.until('the link', () => far!.services.links.details.some(({ state }) => state === 'open'));
-  return drill;
 }
 
-t.test('messages for a linked broker wait until it has asked the new master for them', async (t) => {
-  const drill = await openLinkedDrill();
-  const { sites } = drill;
+/** Makes a durable subscription at a linked broker, and returns what it receives. */
+async function subscribeAt(drill: Drill, name: string): Promise<readonly string[]> {
   const received: string[] = [];
+  (await drill.connect({ id: name as NodeId }, received)).say([durable(name)]);
+  await drill.sites.pass(500);
+  return received;
+}
+
+t.test('messages wait for the linked broker that lacked them, in order, and go to no other', async (t) => {
+  const drill = await Drill.open({ acceptsLinks: true });
+  const { sites } = drill;
   sites.cutLine();
-  (await drill.connect({ id: 'far' as NodeId }, received)).say([durable('far')]);
-  await sites.pass(500);
+  for (const name of ['near', 'far']) await startLinked(drill, name);
+  const [near, far] = [await subscribeAt(drill, 'near'), await subscribeAt(drill, 'far')];
   for (const node of ['a', 'd']) sites.world.wires.cut('far', node);
-  await drill.say(...sends('/topic/news', ['n'], { persistent: 'true' }));
-  const [file] = await drill.takeOver();
-  t.match(
-    (await drill.reconcile([file!])).error,
-    /nothing was imported: .* for linked brokers, and none asks for them/,
-  );
-  t.match((await drill.reconcile([file!], { partial: true })).text, /left out: 1 message of \/topic\/news/);
+  await drill.say(...sends('/topic/news', ['in transfer'], { persistent: 'true' }));
+  sites.world.wires.breakConnections('far', 'a');
+  await sites.pass(500);
+  await drill.say(...sends('/topic/news', ['waiting'], { persistent: 'true' }));
+  const files = await drill.takeOver();
+  sites.world.wires.cut('far', 'd');
+  t.match((await drill.reconcile(files)).text, /^2 messages imported/);
+  await sites.pass(5000);
   sites.world.wires.heal('far', 'd');
-  await sites.pass(20_000);
-  t.match((await drill.reconcile([file!])).text, /^1 message imported/);
+  await sites.until('the messages', () => far.length >= 2);
+  t.same(far, ['in transfer*', 'waiting*']);
+  t.same(near, ['in transfer', 'waiting']);
+});
+
+t.test('a backup brings the messages that wait for a linked broker to a new broker', async (t) => {
+  const drill = await Drill.open({ sizes: [1, 0], acceptsLinks: true });
+  const { sites, operator, master } = drill;
+  await startLinked(drill, 'far');
+  const received = await subscribeAt(drill, 'far');
+  sites.world.wires.cut('far', 'a');
+  await drill.say(...sends('/topic/news', ['n'], { persistent: 'true' }));
+  const backUp = async (): Promise<string> => {
+    let text = '';
+    for await (const block of (await sites.master!.services.backups.begin())!.blocks) text += block.text;
+    return text;
+  };
+  const file = await operator.keep('backup.jsonl', (await sites.settle('the backup', backUp()))!);
+  sites.kill(master);
+  master.host.replaceDisk();
+  sites.start(master);
+  await sites.until('a new broker', () => (sites.master?.log.level ?? 0) >= 6);
+  t.match((await drill.import(file)).text, /^1 message imported/);
+  await drill.say(...sends('/queue/filler', ['x'.repeat(20_000)]));
+  t.ok(sites.master!.log.raft!.snapshotIndex > 0);
+  sites.kill(master);
+  sites.start(master);
+  sites.world.wires.healAll();
   await sites.until('the message', () => received.length > 0);
   t.same(received, ['n*']);
 });
 
 t.test('a linked broker gets once what waited for it, however many subscriptions get the message here', async (t) => {
-  const drill = await openLinkedDrill();
+  const drill = await Drill.open({ acceptsLinks: true });
   const { sites } = drill;
-  const received: string[] = [];
-  (await drill.connect({ id: 'far' as NodeId }, received)).say([durable('far')]);
+  await startLinked(drill, 'far');
+  const received = await subscribeAt(drill, 'far');
   await drill.say(durable('one'), durable('two'));
-  await sites.pass(500);
   sites.cutLine();
   sites.world.wires.cut('far', 'a');
   await drill.say(...sends('/topic/news', ['n'], { persistent: 'true' }));

@@ -47,6 +47,7 @@ export function systemPorts(): OfflinePorts {
 export class SingleMemberLog {
   readonly #replica = new Replica();
   readonly #clock: Clock;
+  readonly #broker: string;
   readonly #writer = new ImportWriter();
   #log: ReplicatedLog | null = null;
   #isLeader = false;
@@ -59,7 +60,8 @@ export class SingleMemberLog {
   /** The import has the messages of another broker. */
   #isForeign = false;
 
-  private constructor(clock: Clock) {
+  private constructor(clock: Clock, broker: string) {
+    this.#broker = broker;
     this.#clock = clock;
   }
 
@@ -70,7 +72,7 @@ export class SingleMemberLog {
     ports: OfflinePorts = systemPorts(),
     isRepairing = false,
   ): Promise<SingleMemberLog> {
-    const singleLog = new SingleMemberLog(ports.clock);
+    const singleLog = new SingleMemberLog(ports.clock, broker);
     const id = node as NodeId;
     singleLog.#log = await ReplicatedLog.open({
       broker,
@@ -182,14 +184,25 @@ export class SingleMemberLog {
 
   /** Returns null when the caller can continue at once. */
   add(message: ImportedMessage): Promise<void> | null {
+    if (message.forLinks !== undefined && !this.#mayKeepForLinks)
+      return this.#prepareLinks().then(async () => void (await this.add(message)));
     this.#messages++;
     return this.#propose(this.#writer.message(message));
   }
 
+  get #mayKeepForLinks(): boolean {
+    return this.#replica.hasLinked && this.#log!.level >= featureLevels.reconciliations;
+  }
+
+  async #prepareLinks(): Promise<void> {
+    await this.#waitForLevel(featureLevels.reconciliations);
+    await this.#propose(this.#writer.linkIdentity(this.#broker, this.#clock.wallMs()));
+    await this.#waitUntil(() => this.#replica.applied >= this.#proposed);
+  }
+
   /** Resolves when the whole import is committed and applied. */
   async endImport(): Promise<void> {
-    const isLocal = this.#replica.hasLinked && this.#log!.level >= featureLevels.reconciliations;
-    await this.#propose(this.#writer.end(isLocal ? '' : null));
+    await this.#propose(this.#writer.end(this.#mayKeepForLinks ? '' : null));
     // That broker may have had further messages after its export.
     if (this.#isForeign) await this.#propose(streamLossCommand());
     await this.#waitUntil(() => this.#replica.applied >= this.#proposed);

@@ -5,6 +5,7 @@ import { isNamedTopic, isRetainedQueue, isTemporary } from '@lockstep/kernel';
 import type { BrokerView } from './broker-view.ts';
 import { entryIdAt, includes, joinAncestors, KnownLog, sharedEnd } from './compare-logs.ts';
 import type { EntryId, Lineage, SharedEnd } from './compare-logs.ts';
+import { MissedRuns } from './missed-runs.ts';
 import type { OldLog } from './old-log.ts';
 
 /** A message of an old log that the broker has never had. */
@@ -78,7 +79,9 @@ export class MissingMessages {
     });
     const hasHad = (position: number): boolean =>
       [own, ...others].some((known) => known.has(entryIdAt(log.head, position)));
-    const { messages, unreadable, positions } = await this.#select(log, { own, others, imported, isExact }, shared);
+    const runs = new MissedRuns(this.#broker, log, lineage, own, shared.position);
+    const had = { own, others, runs, imported, isExact };
+    const { messages, unreadable, positions } = await this.#select(log, had, shared);
     const { state } = log.replica;
     const lacking = toLacking(state, [...unreadable, ...log.abandoned], positions);
     const extent = {
@@ -122,9 +125,10 @@ export class MissingMessages {
     {
       own,
       others,
+      runs,
       imported,
       isExact,
-    }: { own: KnownLog; others: readonly KnownLog[]; imported: Ranges; isExact: boolean },
+    }: { own: KnownLog; others: readonly KnownLog[]; runs: MissedRuns; imported: Ranges; isExact: boolean },
     shared: SharedEnd,
   ): Promise<{ messages: readonly MissingMessage[]; unreadable: readonly number[]; positions: readonly number[] }> {
     const { replica } = log;
@@ -147,10 +151,14 @@ export class MissingMessages {
         const lineage = await log.lineageOf(position, entry);
         const record = entry?.command ?? null;
         const doubt = isExact ? false : this.#findDoubt(log, lineage, record, shared.position);
-        if (mayBeOwn && doubt === false && own.hasMessage(lineage)) continue;
+        const job = record === null ? 0 : await runs.findJob(live, record, lineage);
+        // A log that has only the job lacks a run that the broker has not repeated for this queue.
+        const origins = lineage.filter((one) => one.position !== job);
+        const has = (known: KnownLog): boolean => known.hasMessage(origins) && (job === 0 || !known.isHole(job));
+        if (mayBeOwn && doubt === false && has(own)) continue;
         const isBoundIn = (known: KnownLog): boolean =>
           isBoundHere || isRetainedQueue(destination) || !known.isHole(bound);
-        if (others.some((known) => known.hasMessage(lineage) && isBoundIn(known))) continue;
+        if (others.some((known) => has(known) && isBoundIn(known))) continue;
         if (await isImportedAt(log, lineage, imported)) continue;
         if (record === null) unreadable.push(position);
         else {

@@ -1,6 +1,6 @@
-import { readMessage } from '@lockstep/core';
-import type { FurtherSend } from '@lockstep/core';
-import { hostOf, isRetainedQueue, isTopicBacklog, isNamedTopic, plainName } from '@lockstep/kernel';
+import { readMessage, toRanges } from '@lockstep/core';
+import type { FurtherSend, ReconciliationOrder } from '@lockstep/core';
+import { endsWithConsumers, hostOf, isDurableQueue, isRetainedQueue, isTopicBacklog } from '@lockstep/kernel';
 import { topicMatcher } from '@lockstep/node';
 import type { BrokerQueueFacts, ExportedBinding, ExportedStream } from '@lockstep/node';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
@@ -14,7 +14,6 @@ export const reasons = {
   ended: 'the queue or subscription has ended since',
   changed: 'the subscription has changed since',
   hostRemoved: 'the virtual host has been removed since',
-  notAskedFor: 'no linked broker asks for them',
   notRetained: 'the topic does not retain messages',
   displaced: 'newer messages have taken their place',
 } as const;
@@ -48,14 +47,11 @@ export class ImportPlan {
   readonly leftOut: Map<string, Map<OmissionReason, number>> = new Map();
   readonly #displaced: FurtherSend[] = [];
   readonly #broker: BrokerView;
-  readonly #isPartial: boolean;
   readonly #rooms = new Map<string, Room>();
   /** The time of the SEND that has each duplicate id in this import. */
   readonly #sendsById = new Map<string, number>();
 
-  /** `isPartial`: the operator gives up the messages that no linked broker asks for. */
-  constructor(broker: BrokerView, isPartial: boolean) {
-    this.#isPartial = isPartial;
+  constructor(broker: BrokerView) {
     this.#broker = broker;
   }
 
@@ -82,6 +78,17 @@ export class ImportPlan {
     }
     this.messages = [...messages.flatMap(({ live }) => chosen.get(live) ?? []), ...this.messages];
     this.#noteDisplaced(difference, [...chosen.values()]);
+  }
+
+  get rooms(): ReconciliationOrder['rooms'] {
+    const numbers = new Map<string, number[]>();
+    for (const [queue, { messages }] of this.#rooms) if (messages !== Infinity) numbers.set(queue, []);
+    for (const [number, { live }] of this.messages.entries()) numbers.get(live.destination)?.push(number);
+    return Array.from(numbers, ([queue, all]) => ({
+      queue,
+      spare: this.#rooms.get(queue)!.messages,
+      messages: toRanges(all),
+    }));
   }
 
   /** See `ReconciliationOrder.furtherSends`. */
@@ -138,47 +145,42 @@ export class ImportPlan {
     const queues = [...new Set(identified.map(({ live }) => live.destination))];
     const facts = await this.#broker.ask(shared, 'queues', queues);
     const { declarations } = log.replica.state;
-    // A queue that was bound after the shared entry has missed the second SEND.
-    const missed = new Set(
-      queues.filter(
-        (queue, i) =>
-          declarations.bindingOf(queue) &&
-          !isRetainedQueue(queue) &&
-          (facts[i]!.binding?.position ?? Infinity) > shared,
-      ),
-    );
-    const resent = new Set<PlannedMessage>();
+    const boundMs = new Map<string, number>();
+    for (const [i, queue] of queues.entries()) {
+      const { position = Infinity, usedMs = Infinity } = facts[i]!.binding ?? {};
+      if (declarations.bindingOf(queue) && !isRetainedQueue(queue) && position > shared) boundMs.set(queue, usedMs);
+    }
+    const resent = new Map<PlannedMessage, number>();
     for (const [i, message] of identified.entries()) {
       const { destination, id, timestampMs } = ids[i]!;
       const key = `${destination}\n${id}`;
       const otherMs = this.#sendsById.get(key) ?? timestampMs;
       const isRepeated =
         otherMs !== timestampMs && Math.abs(otherMs - timestampMs) <= this.#broker.basis.duplicateLimits.ageMs;
-      if (answers[i] || isRepeated) resent.add(message);
+      const resentMs = answers[i] ?? (isRepeated ? 0 : null);
+      if (resentMs !== null) resent.set(message, resentMs);
       else this.#sendsById.set(key, timestampMs);
     }
     return planned.flatMap((message) => {
-      if (!resent.has(message)) return [message];
-      if (missed.has(message.live.destination)) return [{ ...message, sentTo: null }];
+      const resentMs = resent.get(message);
+      if (resentMs === undefined) return [message];
+      // A queue that was bound later has missed the second SEND.
+      if ((boundMs.get(message.live.destination) ?? -1) >= resentMs) return [{ ...message, sentTo: null }];
       this.#leaveOut(message.live.destination, 'resent', 1);
       return [];
     });
   }
 
   /** Plans the binding and the stream of a queue. Returns the reason if it gets no messages. */
-  #declare({ log: { replica }, hasHad }: LogDifference, queue: string, facts: BrokerQueueFacts): OmissionReason | null {
+  #declare(
+    { log: { replica }, shared, hasHad }: LogDifference,
+    queue: string,
+    facts: BrokerQueueFacts,
+  ): OmissionReason | null {
     if (facts.isHostRemoved) return 'hostRemoved';
     if (!facts.hasHost) {
       const remedy = 'add it with `lockstep hosts add`, and run the command again';
       const text = `the logs have messages or subscriptions of the virtual host ${hostOf(queue)}, which the broker lacks`;
-      throw new CommandError(exitCodes.failed, `nothing was imported: ${text}; ${remedy}`);
-    }
-    if (isNamedTopic(queue) && !facts.isUsed) {
-      if (this.#isPartial) return 'notAskedFor';
-      // The broker hears of a subscription from after the shared entry only when its link is up.
-      const text = `the logs have messages of ${plainName(queue)} for linked brokers, and none asks for them`;
-      const remedy =
-        'run the command again when `lockstep links` shows the links up, or give these messages up with `--partial`';
       throw new CommandError(exitCodes.failed, `nothing was imported: ${text}; ${remedy}`);
     }
     if (isRetainedQueue(queue) && !facts.retains) return 'notRetained';
@@ -196,6 +198,10 @@ export class ImportPlan {
       // A change at the broker has removed the messages. A change at the lost site is undone, and they stay.
       const isSame = present?.topic === topic && present.selector === selector && present.notFrom === notFrom;
       if (present !== null && !isSame && hasHad(binding.position)) return 'changed';
+      // A client has ended it and made it again. A takeover itself ends one that lasts as long as its consumers.
+      const isRemade =
+        binding.position <= shared && hasHad(binding.position) && (facts.binding?.position ?? 0) > shared;
+      if (isRemade && isDurableQueue(queue) && !endsWithConsumers(queue)) return 'ended';
       this.bindings.set(queue, present ?? old);
       // The broker deletes the binding of a topic's stream while that is empty.
       if (present === null || isRetainedQueue(queue)) this.newBindings.add(queue);

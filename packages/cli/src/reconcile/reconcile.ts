@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 
 import { featureLevels, toRanges } from '@lockstep/core';
 import type { LogExtent, ReconciliationOrder } from '@lockstep/core';
-import { DiskError, isNamedTopic } from '@lockstep/kernel';
+import { DiskError } from '@lockstep/kernel';
 import { exportMessage, ExportRewriter } from '@lockstep/node';
 import { CommandError, exitCodes, fileErrorText, jsonText } from '@lockstep/platform/program';
 
@@ -25,7 +25,6 @@ import type { SavedLog } from './saved-log.ts';
 export interface ReconcileFlags {
   readonly yes?: boolean;
   readonly json?: boolean;
-  readonly partial?: boolean;
   readonly host?: string;
   /** For logs of which the broker does not know where they part from its own. */
   readonly fromEntry?: string;
@@ -52,7 +51,7 @@ export async function reconcile(sources: readonly string[], flags: ReconcileFlag
   ports.print(flags.json === true ? jsonText(report) : describeReport(report));
 }
 
-interface Options extends Pick<ReconcileFlags, 'yes' | 'json' | 'partial'> {
+interface Options extends Pick<ReconcileFlags, 'yes' | 'json'> {
   readonly fromEntry: number | null;
   /** What a file says about its first entry does not count: only a broker that has replaced its cluster is compared. */
   readonly isForSuccessors?: boolean;
@@ -70,7 +69,7 @@ export async function reconcileWith(
     for (const source of new Set(sources.map((one) => resolve(one))))
       logs.push(await openSource(source, options, ports));
     const missing = new MissingMessages(broker);
-    const plan = new ImportPlan(broker, options.partial === true);
+    const plan = new ImportPlan(broker);
     const differences: LogDifference[] = [];
     for (const head of logs.toSorted(byLatestEnd)) {
       const log = new OldLog(
@@ -150,8 +149,7 @@ async function importPlan(
       await blocks.add(lines.rewrite(declaration));
     for (const [number, { log, live }] of plan.messages.entries()) {
       const message = exportMessage(live, (await log.read(live.position))!.command!, topics)!;
-      const isForLinks = isNamedTopic(live.destination);
-      await blocks.add(lines.rewrite(isForLinks ? { ...message, isForLinks } : message));
+      await blocks.add(lines.rewrite(message));
       bar.update(number, plan.messages.length);
     }
     return await blocks.end(lines.end());
@@ -166,9 +164,7 @@ async function importPlan(
 
 function orderOf({ basis }: BrokerView, plan: ImportPlan, logs: readonly LogExtent[]): ReconciliationOrder {
   const identified = new Map<string, number[]>();
-  const lastValues: [string, number][] = [];
-  for (const [number, { live, send, sentTo, isLastValue }] of plan.messages.entries()) {
-    if (isLastValue) lastValues.push([live.destination, number]);
+  for (const [number, { send, sentTo }] of plan.messages.entries()) {
     if (sentTo === null || send!.isOfJob) continue;
     if (!identified.has(sentTo)) identified.set(sentTo, []);
     identified.get(sentTo)!.push(number);
@@ -179,7 +175,7 @@ function orderOf({ basis }: BrokerView, plan: ImportPlan, logs: readonly LogExte
     logs,
     bound: [...plan.newBindings],
     identified: Array.from(identified, ([destination, numbers]) => [destination, toRanges(numbers)]),
-    lastValues,
+    rooms: plan.rooms,
     furtherSends: plan.furtherSends,
   };
 }

@@ -29,7 +29,7 @@ export interface ReconcileReport {
   /** Subscriptions and streams that were made at the lost site. */
   readonly declared: readonly { readonly host: string; readonly queue: string }[];
   readonly leftOut: readonly (ReconcileReport['queues'][number] & { readonly reason: OmissionReason })[];
-  /** Among the messages in `queues`, those that came by another way during the import, or that no linked broker asks for. */
+  /** Among the messages in `queues`, those that came by another way during the import, or whose places newer ones took. */
   readonly outdated: number;
   /** Among the messages in `queues`, those that the broker may have had. */
   readonly doubtful: number;

@@ -23,10 +23,16 @@ export interface ComparisonQuery {
   readonly topics: readonly string[];
 }
 
+/** Since when the broker has a declaration. It was made at `usedMs`, or earlier if a policy watches its use. */
+interface DeclaredSince {
+  readonly position: number;
+  readonly usedMs: number;
+}
+
 export interface QueueFacts {
-  readonly binding: (Binding & { readonly owner: string | null; readonly position: number }) | null;
+  readonly binding: (Binding & DeclaredSince & { readonly owner: string | null }) | null;
   readonly isStream: boolean;
-  /** It has messages or consumers. For a topic: a linked broker asks for its messages. */
+  /** It has messages or consumers. */
   readonly isUsed: boolean;
   /** Its virtual host has been removed since the shared entry, and may have been added again. */
   readonly isHostRemoved: boolean;
@@ -42,12 +48,12 @@ export interface QueueFacts {
 
 export interface ComparisonAnswers {
   readonly queues: readonly QueueFacts[];
-  /** Whether another SEND has used the id. */
-  readonly ids: readonly boolean[];
+  /** When another SEND has used the id; null: none has. */
+  readonly ids: readonly (number | null)[];
   /** Whether the queue has the message. */
   readonly messages: readonly boolean[];
   /** The bindings and collectors of each topic. */
-  readonly topics: readonly (readonly { readonly declaration: Declaration; readonly position: number }[])[];
+  readonly topics: readonly (readonly (DeclaredSince & { readonly declaration: Declaration })[])[];
 }
 
 /** What the broker knows about its past. */
@@ -69,10 +75,12 @@ export function answerComparison(context: MasterContext, query: ComparisonQuery)
   const { queues, duplicateIds, declarations } = context.state;
   return {
     queues: query.queues.map((name) => describeQueue(context, name, query.shared)),
-    ids: query.ids.map((id) => duplicateIds.isResent(id)),
+    ids: query.ids.map((id) => duplicateIds.findResent(id)),
     messages: query.messages.map(({ queue, position }) => queues.get(queue)?.list.find(position) === true),
     topics: query.topics.map((topic) =>
-      Array.from(declarations.matching(topic), (declaration) => ({ declaration, position: declaration.position })),
+      Array.from(declarations.matching(topic), (declaration) => {
+        return { declaration, position: declaration.position, usedMs: declaration.usedMs };
+      }),
     ),
   };
 }
@@ -106,9 +114,10 @@ function describeQueue(context: MasterContext, name: string, shared: number): Qu
             notFrom: bound.notFrom,
             owner,
             position: bound.position,
+            usedMs: bound.usedMs,
           },
     isStream,
-    isUsed: isNamedTopic(name) ? state.links.needsStored(name, true) : length > 0 || attachments.isUsed(name),
+    isUsed: length > 0 || attachments.isUsed(name),
     isHostRemoved: (state.hostRemovals.get(hostOf(name)) ?? 0) > shared,
     retains: retainsMessages(policy),
     keepsOnlyLast: retained === 1,

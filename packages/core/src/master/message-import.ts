@@ -106,10 +106,10 @@ export class MessageImport {
     return 'accepted';
   }
 
-  #countHeap({ queue, isForLinks, attributes, deadLetter }: ImportedMessage): void {
+  #countHeap({ queue, forLinks, attributes, deadLetter }: ImportedMessage): void {
     this.#heapBytes += importedHeapBytesOf(attributes) + deadLetterBytesOf(deadLetter?.reason ?? '');
     if (isJobQueue(queue)) this.#heapBytes += jobHeapBytes;
-    if (isForLinks === true) this.#heapBytes += unqueuedHeapBytes;
+    if (forLinks !== undefined) this.#heapBytes += unqueuedHeapBytes;
     else if (!this.#opened.has(queue) && (this.#context.state.queues.get(queue)?.list.length ?? 0) === 0) {
       this.#opened.add(queue);
       this.#heapBytes += queueHeapBytes;

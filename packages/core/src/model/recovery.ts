@@ -91,10 +91,19 @@ export interface ReconciliationOrder {
   readonly bound: readonly string[];
   /** Messages whose duplicate ids count, with the destinations to which they were sent. */
   readonly identified: readonly (readonly [destination: string, messages: Ranges])[];
-  /** Messages that are dropped if their stream or queue has got one since `comparedAt`, because it keeps only the last one. */
-  readonly lastValues: readonly (readonly [stream: string, message: number])[];
+  readonly rooms: readonly ImportRoom[];
   /** SENDs whose duplicate ids count, although no message carries them: jobs and their runs, and displaced values. */
   readonly furtherSends: readonly FurtherSend[];
+}
+
+/**
+ * A stream or queue that drops its oldest messages. Those that it has got since `comparedAt` fill the `spare` places, and
+ * then take the places of the first of `messages`.
+ */
+interface ImportRoom {
+  readonly queue: string;
+  readonly spare: number;
+  readonly messages: Ranges;
 }
 
 export interface FurtherSend {
@@ -136,7 +145,7 @@ export const isReconciliationOrder: JsonCheck<ReconciliationOrder> = withFields<
   ),
   bound: arrayOf(isText),
   identified: arrayOf(pairOf(isText, isCountPairs)),
-  lastValues: arrayOf(pairOf(isText, isCount)),
+  rooms: arrayOf(withFields<ImportRoom>({ queue: isText, spare: isCount, messages: isCountPairs })),
   furtherSends: arrayOf(
     withFields<FurtherSend>({ destination: isText, id: isText, timestampMs: isCount, messages: arrayOf(isCount) }),
   ),

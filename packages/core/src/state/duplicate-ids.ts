@@ -84,10 +84,10 @@ export class DuplicateIds {
     return this.#isRecent(this.#lastUseOf(known), known.timestampMs);
   }
 
-  /** True if another SEND than this one has used the id. */
-  isResent(known: StoredDuplicateId): boolean {
+  /** Returns the time of another SEND than this one that has used the id; null: none has. */
+  findResent(known: StoredDuplicateId): number | null {
     const usedMs = this.#lastUseOf(known);
-    return this.#isRecent(usedMs, known.timestampMs) && usedMs !== known.timestampMs;
+    return this.#isRecent(usedMs, known.timestampMs) && usedMs !== known.timestampMs ? usedMs : null;
   }
 
   /** Lists the ids in no particular order, each with its latest use. */

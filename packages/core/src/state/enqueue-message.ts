@@ -12,7 +12,7 @@ const noNames: readonly string[] = [];
 
 /**
  * Adds a new message to its queue, or to each queue of a composite destination or topic, and to the brokers with demand
- * for the topic, unless it `isLocal`. False: nobody receives it.
+ * for the topic, unless `brokers` names them. False: nobody receives it.
  */
 export function enqueueMessage(
   state: ReplicatedState,
@@ -23,7 +23,7 @@ export function enqueueMessage(
   counts: number,
   traits: MessageTraits | null,
   timestampMs: number,
-  isLocal = false,
+  brokers?: readonly string[],
 ): boolean {
   const known = state.queues.get(destination);
   if (known?.isTemporary === false && !(known.isStream && state.messages.streams.isLate(position))) {
@@ -39,7 +39,7 @@ export function enqueueMessage(
     const queues = forward === null ? splitComposite(destination) : noNames;
     return enqueueInto(state, queues, forward, priority, position, size, counts, traits, timestampMs, false);
   }
-  const forward = isLocal ? null : forwardOf(state, readRouteTopic(destination), position, size);
+  const forward = forwardOf(state, readRouteTopic(destination), position, size, brokers);
   // The queues of a topic treat all its messages alike.
   const flags = counts & ~nonPersistentFlag;
   return enqueueInto(
@@ -126,8 +126,9 @@ function forwardOf(
   topic: string,
   position: LogPosition,
   size: number,
+  brokers: readonly string[] = links.brokersFor(topic),
 ): PendingForward | null {
-  const to = links.assignNumbers(topic);
+  const to = links.assignNumbers(brokers);
   if (to.length === 0) return null;
   return { topic, position, size, origin: links.origin, path: noNames, arrivedMs: 0, to };
 }

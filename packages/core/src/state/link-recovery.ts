@@ -76,15 +76,17 @@ export class LinkRecovery {
     return this.#unforwarded;
   }
 
-  /** The topic messages that the state keeps for other brokers, each once. */
+  /** The topic messages that the state keeps for other brokers, each once, in the order of the log. */
   *topicMessages(): Iterable<LiveMessage> {
     const { forwards, bound } = this.#state.links;
-    const all = new Map(Array.from(forwards.values(), (forward) => [forward.position, forward]));
-    for (const { series } of bound.values())
-      for (const { forward } of series.items())
-        if (forward !== null && forward.to.length > 0) all.set(forward.position, forward);
-    for (const { position, topic, size } of all.values())
-      yield { position, destination: topic, size, count: 0, deadLetter: null, notBeforeMs: 0 };
+    const copies = [...bound.values()].flatMap(({ series }) => [...series.items()]);
+    const all = [...forwards.values(), ...copies.flatMap(({ forward }) => (forward?.to.length ? [forward] : []))];
+    const byPosition = new Map<number, LiveMessage>();
+    for (const { position, topic: destination, size, to } of all.sort((one, other) => one.position - other.position)) {
+      const forLinks = [...new Set([...(byPosition.get(position)?.forLinks ?? []), ...to.map(([broker]) => broker)])];
+      byPosition.set(position, { position, destination, size, count: 0, deadLetter: null, notBeforeMs: 0, forLinks });
+    }
+    yield* byPosition.values();
   }
 
   lose(position: number): void {

@@ -15,6 +15,8 @@ export interface LiveMessage extends MessageReference {
   readonly count: number;
   /** The message must not be delivered before this time; 0: no restriction. */
   readonly notBeforeMs: number;
+  /** If `destination` is a topic: the linked brokers that have not confirmed the message. */
+  readonly forLinks?: readonly string[];
 }
 
 /**

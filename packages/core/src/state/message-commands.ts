@@ -10,7 +10,7 @@ import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { readSettlements } from '../model/commands/settlements-reader.ts';
 import { readContentSize } from '../model/commands/sequenced-message-reader.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
-import { encodeEmptyRoute, readRouteTopic } from '../model/destinations/topic-route.ts';
+import { readRouteBrokers, readRouteTopic } from '../model/destinations/topic-route.ts';
 import type { ReconciliationOrder } from '../model/recovery.ts';
 import { addJob, isJob } from '../schedule/job.ts';
 import { committedTopicIdsMax, duplicateKey, unknownOriginal } from './duplicate-ids.ts';
@@ -157,12 +157,13 @@ export class MessageCommands {
     const enqueueNext = (deliveries: number, traits: MessageTraits | null): void => {
       const part = parts[next++]!;
       if (end?.admits(next - 1, part) === false) return this.#state.messages.release(part.position);
-      const isForLinks = part.destination === encodeEmptyRoute(readRouteTopic(part.destination));
       const { links } = this.#state;
+      const named = links.hasLinked ? readRouteBrokers(part.destination) : [];
+      const brokers = named.filter((broker) => broker !== links.self.broker);
       // A consumer or a linked broker may have had the message from the lost site.
-      if (end !== null && isForLinks) links.doubtfulThrough = Math.max(links.doubtfulThrough, part.position);
+      if (brokers.length > 0) links.doubtfulThrough = Math.max(links.doubtfulThrough, part.position);
       const isMarked = end !== null && !isRetainedQueue(splitComposite(part.destination).at(-1)!);
-      if (this.#enqueuePart(part, deliveries + (isMarked ? returnedFlag : 0), traits, isLocal && !isForLinks))
+      if (this.#enqueuePart(part, deliveries + (isMarked ? returnedFlag : 0), traits, isLocal ? brokers : undefined))
         end?.count();
     };
     while (input.at < input.end) {
@@ -191,8 +192,13 @@ export class MessageCommands {
     return isJob(destination, attributes) || splitComposite(destination).some((queue) => streams.isDeclared(queue));
   }
 
-  /** False: nobody receives it. */
-  #enqueuePart(part: TransactionPart, deliveries: number, traits: MessageTraits | null, isLocal = false): boolean {
+  /** False: nobody receives it. `brokers`: see `enqueueMessage`. */
+  #enqueuePart(
+    part: TransactionPart,
+    deliveries: number,
+    traits: MessageTraits | null,
+    brokers?: readonly string[],
+  ): boolean {
     const { destination, position, size, timestampMs, attributes } = part;
     const { messages } = this.#state;
     if (attributes !== null && this.#isJob(destination, attributes)) {
@@ -201,7 +207,7 @@ export class MessageCommands {
     }
     const priority = attributes?.priority ?? defaultPriority;
     const counts = deliveries + flagsOf(attributes);
-    if (enqueueMessage(this.#state, destination, priority, position, size, counts, traits, timestampMs, isLocal))
+    if (enqueueMessage(this.#state, destination, priority, position, size, counts, traits, timestampMs, brokers))
       return true;
     messages.release(position);
     this.#lost.addUnkept(position);

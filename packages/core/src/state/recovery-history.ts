@@ -34,35 +34,38 @@ export function noteSuccession(
   state.recoveries = { ...state.recoveries, successions };
 }
 
+function* eachNumber(ranges: Ranges, max: number): Generator<number, void> {
+  for (const [first, last] of ranges) for (let number = first; number <= Math.min(last, max); number++) yield number;
+}
+
 /** Decides about the messages of a reconciliation when it ends, because clients have gone on since the comparison. */
 export class ReconciliationEnd {
   readonly #state: ReplicatedState;
   readonly #order: ReconciliationOrder;
   readonly #sentTo = new Map<number, string>();
-  readonly #lastValues: ReadonlyMap<number, string>;
-  readonly #resent = new Set<number>();
+  readonly #lastValues = new Set<number>();
+  readonly #needless = new Set<number>();
   #messages = 0;
 
   constructor(state: ReplicatedState, order: ReconciliationOrder, parts: number) {
     this.#state = state;
     this.#order = order;
-    this.#lastValues = new Map(order.lastValues.map(([stream, number]) => [number, stream]));
+    for (const { queue, spare, messages } of order.rooms) {
+      const numbers = [...eachNumber(messages, parts)];
+      const { list } = state.queues.get(queue) ?? {};
+      const newer = (list?.length ? list.countFrom(order.comparedAt + 1) : 0) + state.copies.countFor(queue);
+      for (const number of numbers.slice(0, Math.max(0, newer - spare))) this.#needless.add(number);
+      if (spare === 0 && numbers.length === 1) this.#lastValues.add(numbers[0]!);
+    }
     for (const [destination, ranges] of order.identified)
-      for (const [first, last] of ranges)
-        for (let number = first; number <= Math.min(last, parts); number++) this.#sentTo.set(number, destination);
+      for (const number of eachNumber(ranges, parts)) this.#sentTo.set(number, destination);
     for (const { messages, ...send } of order.furtherSends)
-      if (!this.#admitsSend(send)) for (const number of messages) this.#resent.add(number);
+      if (!this.#admitsSend(send)) for (const number of messages) this.#needless.add(number);
   }
 
-  /** False: its producer has sent it again, or its stream has a newer value. */
+  /** False: its producer has sent it again, or a newer message has taken its place. */
   admits(number: number, { attributes, timestampMs }: TransactionPart): boolean {
-    const { queues, copies } = this.#state;
-    if (this.#resent.has(number)) return false;
-    const stream = this.#lastValues.get(number);
-    if (stream !== undefined) {
-      const hasNewer = queues.get(stream)?.list.findFrom(this.#order.comparedAt + 1) === true;
-      if (hasNewer || copies.countFor(stream) > 0) return false;
-    }
+    if (this.#needless.has(number)) return false;
     const destination = this.#sentTo.get(number);
     const id = attributes?.duplicateId ?? '';
     return destination === undefined || id === '' || this.#admitsSend({ destination, id, timestampMs });
@@ -71,7 +74,7 @@ export class ReconciliationEnd {
   #admitsSend(sent: StoredDuplicateId): boolean {
     const { duplicateIds } = this.#state;
     // The other messages of its SEND have made the id known, with the same time.
-    return duplicateIds.admit(sent) || !duplicateIds.isResent(sent);
+    return duplicateIds.admit(sent) || duplicateIds.findResent(sent) === null;
   }
 
   /** Whether later messages for its stream must wait for its copy. */

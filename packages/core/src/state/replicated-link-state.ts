@@ -197,8 +197,8 @@ export class ReplicatedLinkState {
   }
 
   /** Assigns the next number of each broker that must receive a message published here. */
-  assignNumbers(destination: string): readonly ForwardingTarget[] {
-    return this.brokersFor(destination).map((broker): ForwardingTarget => {
+  assignNumbers(brokers: readonly string[]): readonly ForwardingTarget[] {
+    return brokers.map((broker): ForwardingTarget => {
       const number = (this.numbers.get(broker) ?? 0) + 1;
       this.numbers.set(broker, number);
       return [broker, number + this.numberOffset];

@@ -71,7 +71,7 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
   const backups = new BackupService({ ...common, id: options.broker });
   const storeBytesMax = options.journal.hardLimitBytes ?? Infinity;
   const settings = new SettingsService({ ...common, applied });
-  const { imports, comparisons } = createImportServices(parts, common.hasHost, settings);
+  const { imports, comparisons } = createImportServices(parts, linking, common.hasHost, settings);
   const queueAdmin = new QueueService(common);
   const jobs = new JobService(common);
   const ofHosts = { ...common, ...linking, log: options.log };
@@ -111,10 +111,12 @@ function serveTopicDrops({ requests, topicDrops }: NodeParts): OperatorServices[
 
 function createImportServices(
   { options, log, broker, requests }: NodeParts,
+  { nodeLinks }: NodeLinking,
   hasHost: (host: string) => boolean,
   settings: SettingsService,
 ): Pick<AdminServices, 'imports' | 'comparisons'> {
   const imports = new ImportService({
+    openLinks: () => nodeLinks.open(),
     clock: options.clock,
     broker,
     requests,

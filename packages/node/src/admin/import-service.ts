@@ -10,6 +10,8 @@ import type { NodeRequests } from '../requests/node-requests.ts';
 import type { ImportBlock, ImportOutcome } from './types.ts';
 
 export interface ImportServicePorts {
+  /** See `NodeLinks.open`. */
+  readonly openLinks: () => void;
   /** The feature level in use. */
   readonly level: () => number;
   readonly clusterId: () => string | null;
@@ -221,6 +223,7 @@ export class ImportService {
       if (hasHostMark(one.queue)) running.hosts.add(hostOf(one.queue));
       const failure =
         this.#findMissingHost(running) ??
+        ('forLinks' in one ? await this.#prepareLinks(running) : null) ??
         ('body' in one ? await this.#add(running, one) : this.#bind(running, one)) ??
         this.#checkHeap(running);
       if (failure !== null) return failure;
@@ -248,6 +251,16 @@ export class ImportService {
   #bind({ messages }: RunningImport, binding: ExportedBinding | ExportedStream): Failure | null {
     const conflict = messages.declare(binding);
     return conflict === null ? null : refusal(conflict);
+  }
+
+  async #prepareLinks(running: RunningImport): Promise<Failure | null> {
+    const { level, broker, openLinks } = this.#ports;
+    if (level() < featureLevels.reconciliations)
+      return refusal(
+        `messages for linked brokers need feature level ${featureLevels.reconciliations}: upgrade and start all members first`,
+      );
+    if (!broker.replica.state.links.hasLinked) openLinks();
+    return this.#until(running, () => broker.replica.state.links.hasLinked);
   }
 
   async #add(running: RunningImport, message: ImportedMessage): Promise<Failure | null> {

@@ -27,7 +27,15 @@ export interface ExportSource {
   /** Its state must not change during the export. */
   readonly replica: Pick<
     Replica,
-    'messages' | 'bindings' | 'streams' | 'durableOwnerOf' | 'settings' | 'usesVirtualHosts' | 'offsets'
+    | 'messages'
+    | 'state'
+    | 'linkRecovery'
+    | 'bindings'
+    | 'streams'
+    | 'durableOwnerOf'
+    | 'settings'
+    | 'usesVirtualHosts'
+    | 'offsets'
   >;
   /** Id of the logical broker. */
   readonly id: string;
@@ -59,7 +67,7 @@ export async function* exportBlocks({ replica, id, read, log }: ExportSource): A
   yield block([log === undefined ? head : withLogVersion(head), ...streams, ...bindings, ''].join('\n'));
   const backlogs = replica.bindings().filter(({ queue }) => isTopicBacklog(queue));
   const boundTopics = new Map(backlogs.map(({ queue, topic }) => [queue, topic]));
-  for (const batch of batches(replica.messages())) {
+  for (const batch of batches(exportedMessages(replica))) {
     const records = await read(batch.map(({ position }) => position));
     const lines = batch.flatMap((live, i) => {
       const record = records[i] ?? null;
@@ -71,6 +79,14 @@ export async function* exportBlocks({ replica, id, read, log }: ExportSource): A
   }
   for await (const text of log ?? []) yield block(text);
   yield { text: `${endLine(messages, hash.digest('hex'))}\n`, messages };
+}
+
+/** The messages of all queues, and then those of topics that wait for linked brokers. */
+function* exportedMessages(replica: ExportSource['replica']): Generator<LiveMessage, void> {
+  yield* replica.messages();
+  // Below feature level 6, the file must be readable for earlier versions.
+  if (!replica.state.messages.streams.hasOrigin) return;
+  for (const live of replica.linkRecovery.topicMessages()) if (isSingleTopic(live.destination)) yield live;
 }
 
 /** Null: no import could take the message. `boundTopics`: the topics of the queues that keep messages of topics. */
@@ -133,6 +149,9 @@ function toImportedMessage(
   const { destination: queue, count, deadLetter, notBeforeMs } = live;
   const topic = isTopicBacklog(queue) ? importableTopic(destination, boundTopics.get(queue) ?? destination) : null;
   const message = { queue, topic, timestampMs, count, deadLetter, envelope, headerBlock, body, attributes };
+  const { forLinks } = live;
+  if (forLinks !== undefined)
+    return { ...message, forLinks, attributes: attributes && { ...attributes, schedule: null } };
   const schedule = attributes?.schedule ?? null;
   if (!isJobQueue(queue) || schedule === null)
     return { ...message, ...originalTopicOf(live, record, stored.topic ?? null) };

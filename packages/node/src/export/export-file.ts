@@ -44,7 +44,7 @@ import type { ExportedStream } from './export-streams.ts';
  * fields:
  * - `topic` if its queue keeps it for a subscriber of that topic;
  * - `originalTopic` if it is a dead letter or in the queue of a virtual topic, and was sent to that topic;
- * - `forLinks` in a reconciliation, if `queue` is a topic whose message linked brokers had not confirmed;
+ * - `forLinks` if `queue` is a topic, with the linked brokers that had not confirmed the message;
  * - `attributes` with those attributes that its sender set;
  * - `deliveries` with the number of unsuccessful deliveries;
  * - `deadLetter` ({reason, originalDestination}) if it is a dead letter.
@@ -120,7 +120,7 @@ export function messageLine(message: ImportedMessage): string {
     queue,
     ...(topic === null ? {} : { topic }),
     ...(originalTopic === undefined ? {} : { originalTopic }),
-    ...(message.isForLinks && { forLinks: true }),
+    ...(message.forLinks && { forLinks: message.forLinks }),
     timestamp: timestampMs,
     ...(count === 0 ? {} : { deliveries: count }),
     ...(deadLetter === null ? {} : { deadLetter }),
@@ -205,12 +205,19 @@ function findDestinationProblem(sentTo: string, isScheduled: boolean): string | 
     : '`queue` must be a list of /queue/NAME';
 }
 
+function isBrokerList(value: unknown): value is readonly string[] {
+  const isName = (name: unknown): boolean => typeof name === 'string' && /^[^\s,/][^\s,]{0,254}$/.test(name);
+  return Array.isArray(value) && value.length > 0 && value.every(isName);
+}
+
 /** Returns the message, or a description of the problem. `soleTopics`: of durable subscriptions to a single topic. */
 function parseMessage(fields: Fields, soleTopics: ReadonlyMap<string, string>): ImportedMessage | string {
-  const { queue, topic = null, timestamp, deliveries = 0, envelope } = fields;
+  const { queue, topic = null, timestamp, deliveries = 0, envelope, forLinks } = fields;
   // A scheduled message may be sent to a topic.
   const isScheduled = typeof fields['attributes'] === 'object' && Object.hasOwn(fields['attributes'] ?? {}, 'schedule');
-  const isForLinks = fields['forLinks'] === true && isSingleTopic(queue) && !isScheduled;
+  const isForLinks = isBrokerList(forLinks) && isSingleTopic(queue) && !isScheduled;
+  if (forLinks !== undefined && !isForLinks)
+    return '`forLinks` must be a list of brokers, for a message of one topic without a schedule';
   const isQueue =
     typeof queue === 'string' && (isExportedQueue(queue) || ((isScheduled || isForLinks) && isOneTopic(queue)));
   if (!isQueue) return '`queue` must be /queue/NAME';
@@ -246,7 +253,7 @@ function parseMessage(fields: Fields, soleTopics: ReadonlyMap<string, string>): 
   return {
     queue,
     topic: sentTo,
-    ...(isForLinks && { isForLinks }),
+    ...(isForLinks && { forLinks: [...new Set(forLinks)] }),
     ...(originalTopic === undefined || isJob || isForLinks || queue.includes(',') ? {} : { originalTopic }),
     timestampMs: timestamp,
     count: deliveries,

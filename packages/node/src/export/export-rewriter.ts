@@ -12,7 +12,8 @@ import type { ExportedStream } from './export-streams.ts';
  * an ordinary message.
  */
 export function redirectMessage(message: ImportedMessage, queue: string): ImportedMessage {
-  return { ...message, queue, topic: null, count: 0, deadLetter: null };
+  const { forLinks: _brokers, ...content } = message;
+  return { ...content, queue, topic: null, count: 0, deadLetter: null };
 }
 
 /** Writes an export with the messages of another one. */

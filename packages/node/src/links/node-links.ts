@@ -215,6 +215,12 @@ export class NodeLinks implements ConnectionPort {
     this.#ports.wake();
   }
 
+  /** Lets a master that has never had a link keep messages for other brokers, as soon as `hasLinked` is true. */
+  open(): void {
+    this.#isOpening = true;
+    this.#ports.wake();
+  }
+
   /** A master with links has work in each turn of the event loop in which anything has happened. */
   get hasWork(): boolean {
     return this.#isInUse || (this.#ports.isMaster() && (this.#settings.size > 0 || this.#ports.hasLinked()));

@@ -23,6 +23,7 @@ class Bench {
   constructor(heapBytesMax = Infinity) {
     this.lead();
     this.service = new ImportService({
+      openLinks() {},
       hasHost: () => true,
       takeAnnouncedHosts: () => [],
       level: () => Infinity,

@@ -3,9 +3,11 @@ import { ByteWriter } from './byte-writer.ts';
 import { writeEnqueue, writeImportEnd, writeMastershipStart } from './encoder.ts';
 import type { ImportedHistory } from './encoder.ts';
 import { commandType } from './format.ts';
+import { linkCommand } from './links.ts';
+import { nextIncarnation } from '../../links/series-id.ts';
 import type { Binding, Declaration } from '../declarations.ts';
 import { writeBind } from './declarations.ts';
-import { encodeEmptyRoute, encodeNotedRoute, encodeSingleQueueRoute } from '../destinations/topic-route.ts';
+import { encodeLinksRoute, encodeNotedRoute, encodeSingleQueueRoute } from '../destinations/topic-route.ts';
 import type { Message } from '../effects.ts';
 import type { NewMessage } from '../requests.ts';
 
@@ -19,8 +21,8 @@ export interface ImportedMessage extends NewMessage {
   readonly topic: string | null;
   /** The topic to which it was sent, if it is a dead letter or in the queue of a virtual topic. Not for jobs. */
   readonly originalTopic?: string;
-  /** `queue` is a topic, and only the linked brokers that ask for it get the message. */
-  readonly isForLinks?: true;
+  /** `queue` is a topic, and only these linked brokers get the message. It needs feature level 6, and `hasLinked`. */
+  readonly forLinks?: readonly string[];
   readonly timestampMs: number;
   /** Number of counted deliveries. */
   readonly count: number;
@@ -61,6 +63,11 @@ export class ImportWriter {
     return this.#declare(stream, wallMs);
   }
 
+  /** Lets a broker that has never had a link keep messages for others. It has no effect on any other broker. */
+  linkIdentity(broker: string, wallMs: number): Uint8Array {
+    return linkCommand({ type: 'setIncarnation', after: 0, self: { broker, incarnation: nextIncarnation(0, wallMs) } });
+  }
+
   #declare(declaration: Declaration, wallMs: number): Uint8Array {
     this.#out.clear();
     writeBind(this.#out, declaration, wallMs);
@@ -69,7 +76,7 @@ export class ImportWriter {
 
   message(message: ImportedMessage): Uint8Array {
     const { queue, topic, originalTopic, timestampMs, count, deadLetter } = message;
-    const plain = message.isForLinks === true ? encodeEmptyRoute(queue) : queue;
+    const plain = message.forLinks === undefined ? queue : encodeLinksRoute(queue, message.forLinks);
     const direct = originalTopic === undefined ? plain : encodeNotedRoute(queue, originalTopic);
     const part = this.#partCount++;
     if (count > 0 || deadLetter !== null) this.#histories.push({ part, count, deadLetter });

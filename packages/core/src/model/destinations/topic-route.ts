@@ -23,6 +23,17 @@ export function encodeEmptyRoute(topic: string): string {
   return joinComposite([topic, exclusionMark]);
 }
 
+/** Encodes an imported message that no queue receives, but these linked brokers: `TOPIC,!,paris,rome`. */
+export function encodeLinksRoute(topic: string, brokers: readonly string[]): string {
+  return joinComposite([topic, exclusionMark, ...brokers]);
+}
+
+/** Returns the brokers in a route of `encodeLinksRoute`; none: it is another route. */
+export function readRouteBrokers(route: string): readonly string[] {
+  const [, mark, ...names] = splitComposite(route);
+  return mark === exclusionMark ? names.filter((name) => !name.startsWith('/')) : [];
+}
+
 /** Begins the name of a temporary queue that never has an owner, so that replicas of every version skip it. */
 const topicNotePrefix = temporaryName('queue', 0, topicNamed(''));
 
