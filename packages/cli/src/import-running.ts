@@ -102,7 +102,12 @@ async function importMissing(
   const report =
     broker === null || isDamaged
       ? null
-      : await reconcileWith(broker, [file], { yes: true, json, fromEntry: null, isForSuccessors: true }, ports);
+      : await reconcileWith(
+          broker,
+          [file],
+          { yes: true, json, partial: partial === true, fromEntry: null, isForSuccessors: true },
+          ports,
+        );
   if (report === null || typeof report === 'string') {
     const why = isDamaged
       ? 'it is damaged'

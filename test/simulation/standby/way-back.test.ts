@@ -356,6 +356,23 @@ t.test('a subscription that is made again gets a second SEND once, and no messag
   t.same(await drill.say(durable('ended')), ['resent']);
 });
 
+t.test(
+  'the messages of a subscription that has changed its topic at the lost site wait for its consumer',
+  async (t) => {
+    const drill = await Drill.open();
+    await drill.take('/topic/former', { 'activemq.subscriptionName': 's' });
+    drill.sites.cutLine();
+    await drill.say(durable('s'));
+    await drill.say(...sends('/topic/news', ['n']));
+    const files = await drill.takeOver();
+    t.match((await drill.reconcile(files)).error, /changed \/dsub\/c.s to \/topic\/news.*let its consumer subscribe/);
+    t.match((await drill.reconcile(files, { partial: true })).text, 'left out: 1 message of /dsub/c.s');
+    await drill.say(durable('s'));
+    await drill.reconcile(files);
+    t.same(await drill.say(durable('s')), ['n*']);
+  },
+);
+
 t.test('a retained message comes once from a witness alone, and then from all nodes', async (t) => {
   const drill = await Drill.open({ sizes: [3, 1], hasWitnesses: true });
   drill.sites.cutLine();
@@ -470,14 +487,33 @@ t.test('messages wait for the linked broker that lacked them, in order, and go t
   sites.world.wires.breakConnections('far', 'a');
   await sites.pass(500);
   await drill.say(...sends('/topic/news', ['waiting'], { persistent: 'true' }));
+  await drill.say(...sends('/queue/filler', ['x'.repeat(20_000)]));
   const files = await drill.takeOver();
   sites.world.wires.cut('far', 'd');
-  t.match((await drill.reconcile(files)).text, /^2 messages imported/);
+  t.match((await drill.reconcile(files)).text, /for linked brokers: 2 messages/);
   await sites.pass(5000);
   sites.world.wires.heal('far', 'd');
   await sites.until('the messages', () => far.length >= 2);
   t.same(far, ['in transfer*', 'waiting*']);
   t.same(near, ['in transfer', 'waiting']);
+});
+
+t.test('the run of a job comes back for a linked broker that has subscribed at the lost site', async (t) => {
+  const drill = await Drill.open({ acceptsLinks: true, logSizes: { snapshotBytes: 1 << 20 } });
+  const { sites } = drill;
+  for (const name of ['near', 'far']) await startLinked(drill, name);
+  const near = await subscribeAt(drill, 'near');
+  await drill.say(...sends('/topic/news', ['run'], { AMQ_SCHEDULED_DELAY: '1500' }));
+  sites.cutLine();
+  const far = await subscribeAt(drill, 'far');
+  for (const name of ['near', 'far']) for (const node of ['a', 'd']) sites.world.wires.cut(name, node);
+  await sites.pass(1500);
+  for (const name of ['near', 'far']) sites.world.wires.breakConnections(name, 'a');
+  await drill.reconcile(await drill.takeOver());
+  await drill.say(...sends('/topic/news', ['last'], { persistent: 'true' }));
+  await sites.until('the messages', () => near.includes('last') && far.length > 0);
+  t.same(far.filter((body) => body !== 'last'), ['run*']);
+  t.same(near, ['run', 'last']);
 });
 
 t.test('a backup brings the messages that wait for a linked broker to a new broker', async (t) => {

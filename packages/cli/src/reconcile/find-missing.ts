@@ -1,5 +1,5 @@
 import { isInRanges, openParts, partEpochOf, readMessage, toLacking, toRanges } from '@lockstep/core';
-import type { LiveMessage, LogExtent, Ranges } from '@lockstep/core';
+import type { LiveMessage, LogExtent, Ranges, RemoteInterest } from '@lockstep/core';
 import { isNamedTopic, isRetainedQueue, isTemporary } from '@lockstep/kernel';
 
 import type { BrokerView } from './broker-view.ts';
@@ -68,7 +68,11 @@ export class MissingMessages {
     if (this.#known.some((known) => includes(known, reach))) return null;
     const shared = sharedEnd(lineage, this.#broker.lineage)!;
     const open: Set<number>[] = [];
-    await log.replay(this.#broker, shared.position, () => void open.push(new Set(openParts(log.replica.state))));
+    let interests: readonly RemoteInterest[] | null = null;
+    await log.replay(this.#broker, shared.position, () => {
+      open.push(new Set(openParts(log.replica.state)));
+      interests = [...log.replica.state.links.interests.all()];
+    });
     const ownLacking = this.#broker.basis.successions.map(({ lacking }) => lacking);
     const own = new KnownLog(shared, null, [...ownLacking, ...open.map((parts) => toRanges(parts))]);
     const isExact = open.length > 0 || this.#recordsOpenParts(log, shared);
@@ -79,7 +83,7 @@ export class MissingMessages {
     });
     const hasHad = (position: number): boolean =>
       [own, ...others].some((known) => known.has(entryIdAt(log.head, position)));
-    const runs = new MissedRuns(this.#broker, log, lineage, own, shared.position);
+    const runs = new MissedRuns(this.#broker, log, lineage, own, shared.position, interests);
     const had = { own, others, runs, imported, isExact };
     const { messages, unreadable, positions } = await this.#select(log, had, shared);
     const { state } = log.replica;
@@ -151,7 +155,8 @@ export class MissingMessages {
         const lineage = await log.lineageOf(position, entry);
         const record = entry?.command ?? null;
         const doubt = isExact ? false : this.#findDoubt(log, lineage, record, shared.position);
-        const job = record === null ? 0 : await runs.findJob(live, record, lineage);
+        const run = record === null ? null : await runs.find(live, record, lineage);
+        const job = run?.job ?? 0;
         // A log that has only the job lacks a run that the broker has not repeated for this queue.
         const origins = lineage.filter((one) => one.position !== job);
         const has = (known: KnownLog): boolean => known.hasMessage(origins) && (job === 0 || !known.isHole(job));
@@ -164,7 +169,7 @@ export class MissingMessages {
         else {
           const { timestampMs } = readMessage(record, live);
           const send = await readSend(log, live, record, lineage);
-          messages.push({ log, live, timestampMs, send, isDoubtful: doubt === 'maybe' });
+          messages.push({ log, live: run?.live ?? live, timestampMs, send, isDoubtful: doubt === 'maybe' });
         }
       }
     }

@@ -1,6 +1,13 @@
 import { readMessage, toRanges } from '@lockstep/core';
 import type { FurtherSend, ReconciliationOrder } from '@lockstep/core';
-import { endsWithConsumers, hostOf, isDurableQueue, isRetainedQueue, isTopicBacklog } from '@lockstep/kernel';
+import {
+  endsWithConsumers,
+  hostOf,
+  isDurableQueue,
+  isRetainedQueue,
+  isTopicBacklog,
+  plainName,
+} from '@lockstep/kernel';
 import { topicMatcher } from '@lockstep/node';
 import type { BrokerQueueFacts, ExportedBinding, ExportedStream } from '@lockstep/node';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
@@ -47,11 +54,14 @@ export class ImportPlan {
   readonly leftOut: Map<string, Map<OmissionReason, number>> = new Map();
   readonly #displaced: FurtherSend[] = [];
   readonly #broker: BrokerView;
+  readonly #isPartial: boolean;
   readonly #rooms = new Map<string, Room>();
   /** The time of the SEND that has each duplicate id in this import. */
   readonly #sendsById = new Map<string, number>();
 
-  constructor(broker: BrokerView) {
+  /** `isPartial`: the operator gives up the messages of a subscription whose change the broker lacks. */
+  constructor(broker: BrokerView, isPartial: boolean) {
+    this.#isPartial = isPartial;
     this.#broker = broker;
   }
 
@@ -74,6 +84,8 @@ export class ImportPlan {
       const reason = this.#declare(difference, queue, facts[i]!);
       if (reason !== null) this.#leaveOut(queue, reason, all.length);
       const matching = reason === null ? await this.#matchBinding(queue, all) : [];
+      const isUnchangedHere = (facts[i]!.binding?.position ?? Infinity) <= shared;
+      if (reason === null && matching.length < all.length && isUnchangedHere) this.#requirePartial(difference, queue);
       for (const message of this.#fit(queue, matching, facts[i]!, shared)) chosen.set(message.live, message);
     }
     this.messages = [...messages.flatMap(({ live }) => chosen.get(live) ?? []), ...this.messages];
@@ -209,6 +221,15 @@ export class ImportPlan {
     if (stream !== undefined && !hasHad(stream.position) && !facts.isStream && !facts.isUsed)
       this.newStreams.set(queue, stream);
     return null;
+  }
+
+  /** No later run would bring the messages that the lost site has collected from another topic. @throws CommandError */
+  #requirePartial({ log }: LogDifference, queue: string): void {
+    const topic = log.replica.state.declarations.bindingOf(queue)?.topic;
+    if (this.#isPartial || topic === undefined || !isDurableQueue(queue)) return;
+    const text = `the lost site has changed ${plainName(queue)} to ${plainName(topic)}, and the broker lacks that change`;
+    const remedy = 'let its consumer subscribe and run the command again, or give these messages up with `--partial`';
+    throw new CommandError(exitCodes.failed, `nothing was imported: ${text}; ${remedy}`);
   }
 
   /** Leaves out the messages of topics to which the queue is not bound at the broker. */

@@ -1,6 +1,7 @@
 import { readMessage } from '@lockstep/core';
-import type { LiveMessage } from '@lockstep/core';
+import type { LiveMessage, RemoteInterest } from '@lockstep/core';
 import { isNamedTopic, isRetainedQueue } from '@lockstep/kernel';
+import { topicMatcher } from '@lockstep/node';
 import type { BrokerAnswers } from '@lockstep/node';
 
 import type { BrokerView } from './broker-view.ts';
@@ -11,9 +12,16 @@ import type { OldLog } from './old-log.ts';
 /** A log from which the broker has entries, and the position at which it has got them. */
 type Source = readonly [log: KnownLog, since: number];
 
+interface MissedRun {
+  /** The position of its job. */
+  readonly job: number;
+  /** With only those linked brokers that lack it. */
+  readonly live: LiveMessage;
+}
+
 /**
  * The broker repeats the runs of the jobs that it has from an old log. Such a run of a topic misses the subscriptions that
- * the old log has made later.
+ * the old log has made later, here or at linked brokers.
  */
 export class MissedRuns {
   readonly #broker: BrokerView;
@@ -21,9 +29,19 @@ export class MissedRuns {
   readonly #shared: number;
   readonly #sources: readonly Source[];
   readonly #declared = new Map<string, BrokerAnswers['topics'][number]>();
+  /** What linked brokers asked for at the shared entry; null: a snapshot hides it. */
+  readonly #interests: readonly RemoteInterest[] | null;
 
   /** `own`: the broker's log, which has the entries of `log` up to `shared`. */
-  constructor(broker: BrokerView, log: OldLog, cluster: Lineage, own: KnownLog, shared: number) {
+  constructor(
+    broker: BrokerView,
+    log: OldLog,
+    cluster: Lineage,
+    own: KnownLog,
+    shared: number,
+    interests: readonly RemoteInterest[] | null,
+  ) {
+    this.#interests = interests;
     this.#broker = broker;
     this.#log = log;
     this.#shared = shared;
@@ -36,26 +54,32 @@ export class MissedRuns {
     this.#sources = [[own, shared], ...reconciled];
   }
 
-  /** Returns the position of the message's job if the broker's own run has missed the message's queue; else 0. */
-  async findJob(live: LiveMessage, record: Uint8Array, lineage: readonly EntryId[]): Promise<number> {
-    if (lineage.length === 1) return 0;
+  /** Null: the message is no run of a job, or the broker's own run has reached its queue or its linked brokers. */
+  async find(live: LiveMessage, record: Uint8Array, lineage: readonly EntryId[]): Promise<MissedRun | null> {
+    if (lineage.length === 1) return null;
     const queue = live.deadLetter?.originalDestination ?? live.destination;
     const message = readMessage(record, { position: live.position, destination: queue, deadLetter: null });
     const topic = message.topic ?? message.destination;
     const job = lineage.find(({ position }) => position === message.job);
     const source = job && this.#sources.find(([known]) => known.has(job));
     // The broker binds the stream of a topic whenever that gets a message.
-    if (job === undefined || source === undefined || !isNamedTopic(topic) || isRetainedQueue(queue)) return 0;
+    if (job === undefined || source === undefined || !isNamedTopic(topic) || isRetainedQueue(queue)) return null;
     const [known, since] = source;
+    if (live.forLinks !== undefined) {
+      if (this.#interests === null || since !== this.#shared) return null;
+      const asking = this.#interests.filter(({ destination }) => topicMatcher(destination)(topic));
+      const forLinks = live.forLinks.filter((name) => asking.every(({ broker }) => broker !== name));
+      return forLinks.length === 0 ? null : { job: job.position, live: { ...live, forLinks } };
+    }
     const { head, replica } = this.#log;
     const old = [...replica.state.declarations.matching(topic)].filter((one) => one.queue === queue);
-    if (old.length === 0 || old.some(({ position }) => known.has(entryIdAt(head, position)))) return 0;
+    if (old.length === 0 || old.some(({ position }) => known.has(entryIdAt(head, position)))) return null;
     if (!this.#declared.has(topic))
       this.#declared.set(topic, (await this.#broker.ask(this.#shared, 'topics', [topic]))[0]!);
     // The broker runs a job as soon as it has it, but not before its time.
     const isReached = this.#declared
       .get(topic)!
       .some((one) => one.declaration.queue === queue && (one.position <= since || one.usedMs < message.timestampMs));
-    return isReached ? 0 : job.position;
+    return isReached ? null : { job: job.position, live };
   }
 }

@@ -25,6 +25,7 @@ import type { SavedLog } from './saved-log.ts';
 export interface ReconcileFlags {
   readonly yes?: boolean;
   readonly json?: boolean;
+  readonly partial?: boolean;
   readonly host?: string;
   /** For logs of which the broker does not know where they part from its own. */
   readonly fromEntry?: string;
@@ -51,7 +52,7 @@ export async function reconcile(sources: readonly string[], flags: ReconcileFlag
   ports.print(flags.json === true ? jsonText(report) : describeReport(report));
 }
 
-interface Options extends Pick<ReconcileFlags, 'yes' | 'json'> {
+interface Options extends Pick<ReconcileFlags, 'yes' | 'json' | 'partial'> {
   readonly fromEntry: number | null;
   /** What a file says about its first entry does not count: only a broker that has replaced its cluster is compared. */
   readonly isForSuccessors?: boolean;
@@ -69,7 +70,7 @@ export async function reconcileWith(
     for (const source of new Set(sources.map((one) => resolve(one))))
       logs.push(await openSource(source, options, ports));
     const missing = new MissingMessages(broker);
-    const plan = new ImportPlan(broker);
+    const plan = new ImportPlan(broker, options.partial === true);
     const differences: LogDifference[] = [];
     for (const head of logs.toSorted(byLatestEnd)) {
       const log = new OldLog(
