@@ -512,8 +512,11 @@ t.test('the run of a job comes back for a linked broker that has subscribed at t
   await drill.reconcile(await drill.takeOver());
   await drill.say(...sends('/topic/news', ['last'], { persistent: 'true' }));
   await sites.until('the messages', () => near.includes('last') && far.length > 0);
-  t.same(far.filter((body) => body !== 'last'), ['run*']);
-  t.same(near, ['run', 'last']);
+  t.same(
+    far.filter((body) => body !== 'last'),
+    ['run*'],
+  );
+  t.same(near, ['run*', 'last']);
 });
 
 t.test('a backup brings the messages that wait for a linked broker to a new broker', async (t) => {
