@@ -12,8 +12,9 @@ import type { ExportedStream } from './export-streams.ts';
  * an ordinary message.
  */
 export function redirectMessage(message: ImportedMessage, queue: string): ImportedMessage {
-  const { forLinks: _brokers, ...content } = message;
-  return { ...content, queue, topic: null, count: 0, deadLetter: null };
+  const redirected = { ...message, queue, topic: null, count: 0, deadLetter: null };
+  delete redirected.forLinks;
+  return redirected;
 }
 
 /** Writes an export with the messages of another one. */
