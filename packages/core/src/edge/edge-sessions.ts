@@ -64,6 +64,7 @@ export class EdgeSessions {
       session = new EdgeSession(request.session, ++this.#lastKey, request.type === 'beginIndependent');
       this.#sessions.set(session.id, session);
     }
+    if (request.type === 'drain') return this.#subscriptions.drain(session, request);
     const isPlainSend = request.type === 'send' && !request.stream && !request.message.attributes?.schedule;
     if (!session.isGated && (isPlainSend || request.type === 'settle')) this.#handle(session, request, effects);
     else this.gate.pass(session, request, effects);
@@ -121,6 +122,7 @@ export class EdgeSessions {
       case 'confirmClient':
         return this.#subscriptions.confirmClient(session);
       case 'beginIndependent':
+      case 'drain':
         return;
       case 'subscribe':
       case 'unsubscribe':
@@ -210,6 +212,12 @@ export class EdgeSessions {
     const held = backlogBytes > 0 ? `${backlogBytes} bytes` : `${unsettled} unacknowledged messages`;
     const message = `${held} wait for the subscription to ${destination}: it does not keep up`;
     this.#close(consumer.session, 'slow-consumer', message, effects);
+  }
+
+  /** See `Edge.closeOverloaded`. */
+  closeOverloaded(id: SessionId, deliveries: number, effects: BrokerEffect[]): void {
+    const message = `this node has too many unacknowledged messages for its heap, and this connection has ${deliveries}: lower prefetch-count`;
+    this.#close(id, 'slow-consumer', message, effects);
   }
 
   /** Ends a session without an ERROR, because the outcome of its requests is unknown. */
