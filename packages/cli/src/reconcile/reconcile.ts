@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 
 import { featureLevels, toRanges } from '@lockstep/core';
 import type { LogExtent, ReconciliationOrder } from '@lockstep/core';
-import { DiskError, isNamedTopic } from '@lockstep/kernel';
+import { DiskError } from '@lockstep/kernel';
 import { exportMessage, ExportRewriter } from '@lockstep/node';
 import { CommandError, exitCodes, fileErrorText, jsonText } from '@lockstep/platform/program';
 
@@ -150,8 +150,7 @@ async function importPlan(
       await blocks.add(lines.rewrite(declaration));
     for (const [number, { log, live }] of plan.messages.entries()) {
       const message = exportMessage(live, (await log.read(live.position))!.command!, topics)!;
-      const isForLinks = isNamedTopic(live.destination);
-      await blocks.add(lines.rewrite(isForLinks ? { ...message, isForLinks } : message));
+      await blocks.add(lines.rewrite(message));
       bar.update(number, plan.messages.length);
     }
     return await blocks.end(lines.end());
@@ -166,9 +165,7 @@ async function importPlan(
 
 function orderOf({ basis }: BrokerView, plan: ImportPlan, logs: readonly LogExtent[]): ReconciliationOrder {
   const identified = new Map<string, number[]>();
-  const lastValues: [string, number][] = [];
-  for (const [number, { live, send, sentTo, isLastValue }] of plan.messages.entries()) {
-    if (isLastValue) lastValues.push([live.destination, number]);
+  for (const [number, { send, sentTo }] of plan.messages.entries()) {
     if (sentTo === null || send!.isOfJob) continue;
     if (!identified.has(sentTo)) identified.set(sentTo, []);
     identified.get(sentTo)!.push(number);
@@ -179,7 +176,7 @@ function orderOf({ basis }: BrokerView, plan: ImportPlan, logs: readonly LogExte
     logs,
     bound: [...plan.newBindings],
     identified: Array.from(identified, ([destination, numbers]) => [destination, toRanges(numbers)]),
-    lastValues,
+    rooms: plan.rooms,
     furtherSends: plan.furtherSends,
   };
 }
