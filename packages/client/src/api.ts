@@ -91,6 +91,13 @@ export interface SendAllOptions {
   readonly signal?: AbortSignal;
 }
 
+/** Where a reader continues: see `ReceivedMessage.resumeFrom`. It is plain data, which a program can store as JSON. */
+export interface StreamPlace {
+  readonly offset: number;
+  /** Identifies the broker to which the offset belongs; null: it has not said. */
+  readonly origin: string | null;
+}
+
 export interface SubscribeOptions {
   /**
    * - `client-individual` (default): each message is acknowledged with `message.ack()`
@@ -104,11 +111,11 @@ export interface SubscribeOptions {
    */
   readonly prefetch?: number | null;
   /**
-   * Reads a stream, or the retained messages of topics, from there: an offset, a time, or one of the words. After a
+   * Reads a stream, or the retained messages of topics, from there: see `ReadOptions.from`. After a
    * fail-over, a reader continues behind the last message that the program has got. The program must
    * acknowledge the messages to get more than `prefetch` of them; `StompClient.read` does that for it.
    */
-  readonly from?: 'first' | 'last' | 'next' | number | Date;
+  readonly from?: 'first' | 'last' | 'next' | number | Date | StreamPlace;
   /** Further headers of SUBSCRIBE, such as `selector`. */
   readonly headers?: HeaderValues;
   /**
@@ -119,8 +126,8 @@ export interface SubscribeOptions {
 }
 
 export interface ReadOptions extends Pick<SubscribeOptions, 'headers'> {
-  /** An offset, a time, or one of the words. Default `next`: only new messages. */
-  readonly from?: 'first' | 'last' | 'next' | number | Date;
+  /** A message's `resumeFrom`, an offset, a time, or one of the words. Default `next`: only new messages. */
+  readonly from?: 'first' | 'last' | 'next' | number | Date | StreamPlace;
   /** Maximum number of messages that wait in the client for the program. Default 100. */
   readonly prefetch?: number;
   /** Ends the iteration, without an error. */
@@ -197,8 +204,13 @@ export interface ReceivedMessage<Data = unknown> {
   readonly redelivered: boolean;
   /** 1, plus the number of failed deliveries that Lockstep has counted. */
   readonly attempt: number;
-  /** The place of the message in its stream; null if it is not from one. `from: offset + 1` continues behind it. */
+  /** The place of the message in its stream; null if it is not from one. */
   readonly offset: number | null;
+  /**
+   * As `from`, it continues behind this message. Unlike `offset + 1`, it leads to a gap at a broker that was set up anew.
+   * Null if the message is not from a stream.
+   */
+  readonly resumeFrom: StreamPlace | null;
   /** Whether the reader of a stream may have missed messages before this one. */
   readonly gap: boolean;
   /** The body as UTF-8. */

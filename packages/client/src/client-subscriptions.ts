@@ -4,7 +4,7 @@ import { readOffset } from './incoming-message.ts';
 import { toHeaderList } from './outgoing-message.ts';
 import { MessageStream } from './message-stream.ts';
 import { abortable, checkNotAborted, onAbort } from './abort.ts';
-import type { SubscribeOptions } from './api.ts';
+import type { StreamPlace, SubscribeOptions } from './api.ts';
 import type { HeaderList, OutgoingFrame } from './connection/client-connection.ts';
 import type { ReceivedFrame } from './connection/client-parser.ts';
 import type { ClientClock, ClientTimer } from './connection/streams.ts';
@@ -186,24 +186,31 @@ function subscribeHeaders(call: string, id: string, destination: string, options
     ['destination', destination],
     ['ack', ack],
     ...limits.map((name) => [name, String(prefetch)] as const),
-    ...(options.from === undefined ? [] : [[OFFSET, formatStart(call, options.from)] as const]),
+    ...(options.from === undefined ? [] : startHeaders(call, options.from)),
     ...given,
   ];
 }
 
 /** @throws StompClientError `misuse` */
-function formatStart(call: string, from: NonNullable<SubscribeOptions['from']>): string {
-  if (from === 'first' || from === 'last' || from === 'next') return from;
-  if (Number.isSafeInteger(from) && (from as number) >= 0) return `offset=${from as number}`;
+function startHeaders(call: string, from: NonNullable<SubscribeOptions['from']>): HeaderList {
+  if (from === 'first' || from === 'last' || from === 'next') return [[OFFSET, from]];
+  const { offset, origin = null } = typeof from === 'number' ? { offset: from } : ((from as StreamPlace | null) ?? {});
+  if (offset !== undefined && Number.isSafeInteger(offset) && offset >= 0 && typeof (origin ?? '') === 'string')
+    return placeHeaders({ offset, origin });
   const ms = (from as Partial<Date> | null)?.getTime?.() ?? NaN;
-  if (ms >= 0) return `timestamp=${Math.floor(ms / 1000)}`;
-  throw new StompClientError('misuse', `${call}: from must be 'first', 'last', 'next', an offset or a Date`);
+  if (ms >= 0) return [[OFFSET, `timestamp=${Math.floor(ms / 1000)}`]];
+  const allowed = "'first', 'last', 'next', an offset or a Date, or the resumeFrom of a message";
+  throw new StompClientError('misuse', `${call}: from must be ${allowed}`);
 }
 
 /** With the origin, a broker that was set up anew does not take the offset for one of its own. */
+function placeHeaders({ offset, origin }: StreamPlace): HeaderList {
+  return [[OFFSET, `offset=${offset}`], ...(origin === null ? [] : [[ORIGIN, origin] as const])];
+}
+
 function resumeAt(subscribe: OutgoingFrame, { nextOffset, origin }: MessageStream): OutgoingFrame {
   if (nextOffset === null) return subscribe;
-  const place: HeaderList = [[OFFSET, `offset=${nextOffset}`], ...(origin === null ? [] : [[ORIGIN, origin] as const])];
+  const place = placeHeaders({ offset: nextOffset, origin });
   const others = subscribe.headers.filter(([name]) => !place.some(([replaced]) => replaced === name));
   return { ...subscribe, headers: [...others, ...place] };
 }

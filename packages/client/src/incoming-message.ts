@@ -4,7 +4,7 @@ import { errorHeader, formatDelay, NO_HEADERS, toHeaderList } from './outgoing-m
 import type { BrokerAbilities } from './broker-abilities.ts';
 import type { HeaderList } from './connection/client-connection.ts';
 import type { ReceivedFrame } from './connection/client-parser.ts';
-import type { NackOptions, ReceivedMessage } from './api.ts';
+import type { NackOptions, ReceivedMessage, StreamPlace } from './api.ts';
 
 /** Acknowledges messages over the connection that delivered them. */
 export interface MessageSettler {
@@ -17,6 +17,8 @@ export interface SourceSubscription {
   readonly id: string;
   /** True if the subscription reads a stream. */
   readonly isReader: boolean;
+  /** The broker of the current connection's offsets. Its RECEIPT can follow the first messages. */
+  readonly sender?: { readonly origin: string | null };
 }
 
 const HEAD_BYTES = 512;
@@ -26,6 +28,7 @@ const utf8 = new TextDecoder();
 export class IncomingMessage implements ReceivedMessage {
   readonly #frame: ReceivedFrame;
   readonly #settler: MessageSettler;
+  readonly #sender: SourceSubscription['sender'];
   #headers: ReadonlyMap<string, string> | null = null;
   #settled: Promise<boolean> | null = null;
   readonly source: SourceSubscription;
@@ -39,6 +42,7 @@ export class IncomingMessage implements ReceivedMessage {
   constructor(frame: ReceivedFrame, source: SourceSubscription, epoch: number, settler: MessageSettler) {
     this.#frame = frame;
     this.source = source;
+    this.#sender = source.sender;
     this.epoch = epoch;
     this.#settler = settler;
   }
@@ -80,9 +84,14 @@ export class IncomingMessage implements ReceivedMessage {
     return (this.#settler.broker.isLockstep && Number(this.#frame.header('delivery-count'))) || 1;
   }
 
-  /** Outside of a stream, this header and the next one are those of a sender. */
+  /** Outside of a stream, this header and `gap` are those of a sender. */
   get offset(): number | null {
     return this.source.isReader ? readOffset(this.#frame) : null;
+  }
+
+  get resumeFrom(): StreamPlace | null {
+    const { offset } = this;
+    return offset === null ? null : { offset: offset + 1, origin: this.#sender?.origin ?? null };
   }
 
   get gap(): boolean {

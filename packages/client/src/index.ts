@@ -25,6 +25,7 @@ export type {
   SendAllOptions,
   SendOptions,
   StompClient,
+  StreamPlace,
   SubscribeOptions,
   WorkOptions,
 } from './api.ts';

@@ -36,7 +36,7 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   /** The broker to which `nextOffset` belongs; null: it has not said. */
   origin: string | null = null;
   /** The same for the offsets of the current connection, and whether `nextOffset` is one of them. */
-  #newOrigin: string | null = null;
+  sender: { origin: string | null } = { origin: null };
   #hasNewOffset = false;
   readonly #ack: AcknowledgedBy;
   readonly #clock: ClientClock;
@@ -83,7 +83,7 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   /** The broker has confirmed the subscription. Its first messages may have come before. */
   handleReceipt(offset: number | null, origin: string | null, isGap: boolean): void {
     this.isReader ||= offset !== null;
-    this.#newOrigin = origin;
+    this.sender.origin = origin ?? this.origin;
     // The same request leads to the same gap again, which the program has yet to see.
     if (isGap) return;
     this.nextOffset ??= offset;
@@ -104,8 +104,8 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   /** The connection is gone. The broker delivers unacknowledged messages again, so the unread ones are discarded. */
   handleLoss(): void {
     if (this.#ack !== 'auto') this.#discardUnread();
-    if (this.#hasNewOffset) this.origin = this.#newOrigin ?? this.origin;
-    [this.#newOrigin, this.#hasNewOffset] = [null, false];
+    if (this.#hasNewOffset) this.origin = this.sender.origin;
+    [this.sender, this.#hasNewOffset] = [{ origin: this.origin }, false];
     this.#takenCount = 0;
     this.#settledCount = 0;
     this.#unsubscribeIfSettled();

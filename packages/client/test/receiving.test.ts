@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import type { ClientSubscription, ReceivedMessage } from '../src/api.ts';
+import type { ClientSubscription, ReceivedMessage, StreamPlace } from '../src/api.ts';
 import type { FailoverClient } from '../src/failover-client.ts';
 import { ClientBench, codeOf, FAILOVER } from './support.ts';
 import type { ScriptedBroker } from './support.ts';
@@ -222,6 +222,12 @@ t.test('a reader resumes with the origin of its offset, and takes a new one only
   t.same(await resume(), ['offset=48', 'old']);
   t.same(await resume(), ['offset=48', 'old'], 'the program has not seen the gap yet');
   broker.session.deliver(idAt(broker), '5', 'first', { 'x-stream-offset': '5', gap: 'true' });
-  await next(bench, messages);
+  const message = await next(bench, messages);
+  receipt = { 'x-stream-offset': '6', 'x-stream-origin': 'third' };
   t.same(await resume(), ['offset=6', 'new']);
+
+  const from = JSON.parse(JSON.stringify(message.resumeFrom)) as StreamPlace;
+  await bench.run(() => client.subscribe('/queue/a', { from }));
+  const headers = ['x-stream-offset', 'x-stream-origin'].map((name) => broker.frames.at(-1)!.header(name));
+  t.same(headers, ['offset=6', 'new'], 'a later reader names the broker that has sent the message');
 });
