@@ -1,7 +1,7 @@
 import t from 'tap';
 
 import { defaultPolicy, discardCommand, lostCommand } from '../src/index.ts';
-import type { DestinationPolicy } from '../src/index.ts';
+import type { Collector, DestinationPolicy } from '../src/index.ts';
 import { got, offsets, read, restart, sendAll, startOf, topics, unlimited, write } from './support/stream-readers.ts';
 import { Bench, send, settle, tags } from './support/test-bench.ts';
 
@@ -99,6 +99,25 @@ t.test('the first reader binds the stream of a virtual topic, also if a message 
     t.equal(got(bench.do({ ...read(queue, 'first'), ...declaration })), 'direct');
     t.equal(got(bench.do(send('p', '/topic/VirtualTopic.x', 'collected'))), 'collected');
   }
+});
+
+t.test('a stream that stops collecting a topic has a gap before and behind the messages that it misses', async (t) => {
+  let collectors: readonly Collector[] = [];
+  const bench = new Bench({ collectors: () => collectors, featureLevel: () => 6 });
+  const collect = (...names: readonly string[]): void => {
+    collectors = names.map((topic) => ({ queue: '/queue/s', topic, selector: '' }));
+    bench.broker.master!.updateCollectors();
+    bench.rest();
+  };
+  bench.do(write('1'));
+  collect('/topic/t');
+  bench.do(...sendAll('/topic/t', '2'));
+  collect();
+  bench.do(...sendAll('/topic/t', '3'), write('4'), write('5'), ...sendAll('/topic/t', '6'));
+  restart(bench);
+  collect('/topic/t');
+  bench.do(...sendAll('/topic/t', '7 8'));
+  t.equal(got(bench.do(read('/queue/s', 'first'))), '1 2 !4 5 !7 8');
 });
 
 t.test('a reader of a pattern goes on when the message of a paused stream is removed', async (t) => {

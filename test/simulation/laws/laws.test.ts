@@ -25,7 +25,8 @@ t.test('every law holds for every seed', async (t) => {
 t.test('readers hear of every gap', async (t) => {
   // In run 86, a reader of a pattern comes from a broker that was set up anew.
   // In run 3, a message makes the queue of a virtual topic a stream before its first reader comes.
-  for (const seed of [86, ...Array.from({ length: isShortRun ? 3 : 40 }, (_, i) => i + 1)])
+  // In run 13, a stream stops collecting its topic.
+  for (const seed of [86, 13, ...Array.from({ length: isShortRun ? 3 : 40 }, (_, i) => i + 1)])
     t.same((await judge(drawGapRun(seed))).findings, [], `run ${seed}`);
 });
 

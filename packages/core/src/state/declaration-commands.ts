@@ -10,7 +10,15 @@ import type { Declaration } from '../model/declarations.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import type { Stored } from './declarations.ts';
 import type { ReplicatedState } from './replicated-state.ts';
-import { addStream, beginStreams, endRetention, recordStream, removeStream, trimStream } from './stream-changes.ts';
+import {
+  addStream,
+  beginStreams,
+  endRetention,
+  noteCollectorChange,
+  recordStream,
+  removeStream,
+  trimStream,
+} from './stream-changes.ts';
 
 /** Far more than are removed within the day that a history lasts. */
 const hostRemovalsMax = 10_000;
@@ -31,6 +39,7 @@ export function applyBind(state: ReplicatedState, names: DestinationNames, posit
   state.declarations.set(declaration, position, usedMs);
   recordStream(state, declaration, position);
   if (declaration.kind === 'stream') addStream(state, declaration.queue, usedMs);
+  else if (declaration.kind === 'collector') noteCollectorChange(state, declaration.queue, true);
 }
 
 /** Applies `unbind`, whose type has been read. */
@@ -41,6 +50,7 @@ export function applyUnbind(state: ReplicatedState, names: DestinationNames, inp
   removeDeclaration(state, known);
   if (known.kind === 'stream') removeStream(state, known.queue);
   else if (known.kind === 'binding' && isRetainedQueue(known.queue)) endRetention(state, known.queue);
+  else if (known.kind === 'collector') noteCollectorChange(state, known.queue, false);
 }
 
 /** Removes what remains of a virtual host after its queues, so that a later host of that name starts empty. */

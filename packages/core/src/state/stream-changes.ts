@@ -95,6 +95,20 @@ export function endRetention({ messages: { streams }, applied }: ReplicatedState
   streams.watcher?.onChanged(queue);
 }
 
+/**
+ * The queue has stopped collecting a topic, so its readers miss the next messages. Or it begins to (`isAdded`), and may have
+ * done so before: the hole then follows the last of them.
+ */
+export function noteCollectorChange(
+  { messages: { streams }, applied }: ReplicatedState,
+  queue: string,
+  isAdded: boolean,
+): void {
+  if (!streams.hasOrigin || !streams.isDeclared(queue) || (isAdded && streams.records.isComplete(queue))) return;
+  streams.advance(applied, null);
+  streams.noteHole(queue, applied);
+}
+
 /** Removes the messages up to that position. */
 export function trimStream(
   { queues, messages }: ReplicatedState,

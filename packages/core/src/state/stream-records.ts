@@ -134,6 +134,11 @@ export class StreamRecords {
     return this.shared.lapsed > 0 || this.#holes.some(({ place }) => isTopic(place) && overlap(place, topics));
   }
 
+  /** True if the stream has neither removed a message nor a hole of its own. */
+  isComplete(queue: string): boolean {
+    return this.knownRemovedThrough(queue) === 0 && !this.#holes.some(({ place }) => place === queue);
+  }
+
   /** The highest position at which the stream, or an earlier one of its name, has removed a message, apart from holes. */
   knownRemovedThrough(queue: string): number {
     return Math.max(this.#records.get(queue)?.removedThrough ?? 0, this.#ended.get(queue) ?? 0);

@@ -135,7 +135,7 @@ class GapActors implements LawCheck {
         to[style === 'moved' ? 0 : i % to.length]!,
         colours[timeline.messages.length % 3 ? 0 : 1]!,
       ];
-      const index = timeline.add(name, colour);
+      const index = timeline.add(name, colour, style === 'moved' ? name : addressOf(name));
       const more = { ...headersOf[style], ...(style === 'declaring' && { 'x-queue-type': 'stream' }) };
       const headers = { destination: style === 'moved' ? source : addressOf(name), colour, ...more };
       peer.send('SEND', isWhole ? headers : { ...headers, receipt: 'r' }, String(index));
@@ -158,9 +158,7 @@ class GapActors implements LawCheck {
     const wallMs = this.#stage.broker('paris').member(0).process.clock.wallMs();
     peer?.send('SUBSCRIBE', { ...reader.subscribe(wallMs), receipt: 'r' });
     const isReading = peer !== null && (await this.#untilReceipts(peer, 1)) > 0;
-    const { streams, collecting } = this.#timeline.memory;
-    if (isReading && queues.includes(plan.destination))
-      for (const names of [streams, collecting]) names.add(plan.destination);
+    if (isReading && queues.includes(plan.destination)) this.#timeline.noteReader(plan.destination);
     if (!isReading) peer?.close();
     return isReading;
   }
@@ -199,6 +197,7 @@ class GapActors implements LawCheck {
   async #finish(): Promise<void> {
     this.#isFinishing = true;
     await this.#operator.setPolicies(lastPolicies);
+    this.#timeline.memory.collecting.delete(queues[0]!);
     const names = [...queues, ...topics];
     // Each destination gets both colours.
     await this.#send(names, 3 * names.length, 'plain', true);

@@ -5,7 +5,7 @@ import { SettingsDraw } from '../draw/draw-settings.ts';
 import { Swarm } from '../draw/swarm.ts';
 import { groupOf, operator } from '../run.ts';
 import type { Entry, Run, Step } from '../run.ts';
-import { colours, queues, topics } from './steps.ts';
+import { colours, queues, sourceTopics, topics } from './steps.ts';
 import type { GapAction, ReaderPlan, SendStyle } from './steps.ts';
 
 const styles: readonly SendStyle[] = ['transaction', 'declaring', 'expiring', 'delayed', 'moved'];
@@ -76,7 +76,30 @@ export function drawGapRun(seed: number): Run {
     'act' in step ? { kind: 'streams', ...step, node: random.below(3) } : step,
   );
   const paris = { ...(virtualHosts.length > 0 && { virtualHosts }), destinations: policies(0.9) };
-  return { seed, law: 'gaps', nodes, file: {}, settings: { paris }, clients: {}, steps };
+  const all = withCollector(new SimRandom(`collectors ${seed}`), paris.destinations, steps);
+  return { seed, law: 'gaps', nodes, file: {}, settings: { paris }, clients: {}, steps: all };
+}
+
+/** In some runs, the first queue stays a stream, and begins and stops to collect its topic. */
+function withCollector(random: SimRandom, first: readonly Entry[], steps: readonly Step[]): readonly Step[] {
+  if (random.chance(0.65)) return steps;
+  const match = queues[0]!;
+  let [others, collects] = [first, false];
+  const policies = (node: number): Step => {
+    const own = { host: '*', match, stream: true, ...(collects && { topics: [sourceTopics[match]] }) };
+    const destinations = [own, ...others.filter((entry) => entry['match'] !== match)];
+    return { kind: 'streams', act: 'policies', body: { destinations }, node };
+  };
+  return steps.flatMap((step): readonly Step[] => {
+    if (step.kind !== 'streams') return [step];
+    if (step.act === 'policies') {
+      others = step.body.destinations ?? [];
+      return [policies(step.node)];
+    }
+    if (step.act !== 'send' || !step.to.includes(match) || random.chance(0.4)) return [step];
+    collects = !collects;
+    return [policies(step.node), step];
+  });
 }
 
 function drawReader(random: SimRandom, name: string, names: readonly string[]): ReaderPlan {

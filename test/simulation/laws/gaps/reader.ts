@@ -1,6 +1,6 @@
 import type { Finding, Message } from '../law-check.ts';
 import type { Headers } from '../run.ts';
-import { matches } from './steps.ts';
+import { matches, queues } from './steps.ts';
 import type { ReaderPlan } from './steps.ts';
 import type { Timeline } from './timeline.ts';
 
@@ -105,8 +105,10 @@ export class Reader {
     return this.#timeline.messages.slice(0, end).flatMap(({ destination, isOwed, lapsedFrom }, index) => {
       if (index <= this.#last || !isOwed || !this.#selects(index)) return [];
       if (index < this.#owedFrom && !this.#begun.has(destination)) return [];
-      // A pattern covers only the topics that retain messages. Its reader is told once that a topic has stopped.
-      const isUncovered = lapsedFrom !== null && destination !== this.plan.destination;
+      // A pattern covers only the topics that retain messages. Its reader is told once that a topic has stopped, and so
+      // is the reader of a queue that has stopped collecting one.
+      const isUncovered =
+        lapsedFrom !== null && (destination !== this.plan.destination || queues.includes(destination));
       return isUncovered && lapsedFrom <= Math.max(this.#lastGap, this.#owedFrom) ? [] : [index];
     });
   }

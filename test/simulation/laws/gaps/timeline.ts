@@ -9,7 +9,7 @@ export interface Sent {
   isOrdered: boolean;
   /** False: it expires or has no RECEIPT, or its destination had never been a stream. */
   isOwed: boolean;
-  /** For a topic that does not retain it: the index of the first message since the topic lost its retention. */
+  /** For a topic that does not retain it, or whose queue does not collect it: the index of the first message since then. */
   readonly lapsedFrom: number | null;
 }
 
@@ -17,7 +17,7 @@ export interface Sent {
 interface Memory {
   /** The destinations that have been streams. */
   readonly streams: Set<string>;
-  /** The queues that have had a reader since they were last deleted. */
+  /** The queues that have collected their topics as streams since they were last deleted. */
   readonly collecting: Set<string>;
   /** A backup of an earlier broker has been imported. */
   isRestored: boolean;
@@ -54,16 +54,25 @@ export class Timeline {
       // An ordinary queue can be deleted for being idle.
       this.memory.collecting.delete(queue);
     }
+    const queue = queues[0]!;
+    if (this.#policyOf(queue)['topics'] !== undefined) this.#lapsedFrom.delete(queue);
+    else if (!this.#lapsedFrom.has(queue)) this.#lapsedFrom.set(queue, this.messages.length);
   }
 
-  /** True if the queue must get the messages of its topic, if it has one. */
+  /** A reader has subscribed to the queue. */
+  noteReader(queue: string): void {
+    this.memory.streams.add(queue);
+    if (!this.#lapsedFrom.has(queue)) this.memory.collecting.add(queue);
+  }
+
+  /** True if the queue's readers must get the messages of its topic, or a gap. */
   collects(queue: string): boolean {
     return this.memory.collecting.has(queue);
   }
 
-  /** Adds a message that is not confirmed yet, and returns its index. */
-  add(destination: string, colour: string): number {
-    const lapsedFrom = this.#lapsedFrom.get(destination) ?? null;
+  /** Adds a message that is not confirmed yet, and returns its index. `address`: the destination of its SEND. */
+  add(destination: string, colour: string, address: string = destination): number {
+    const lapsedFrom = queues.includes(address) ? null : (this.#lapsedFrom.get(destination) ?? null);
     return this.messages.push({ destination, colour, isOrdered: false, isOwed: false, lapsedFrom }) - 1;
   }
 
@@ -72,6 +81,8 @@ export class Timeline {
     const message = this.messages[index]!;
     const { destination } = message;
     if (declares || this.#isStreamByPolicy(destination)) this.memory.streams.add(destination);
+    if (destination === queues[0] && this.#isStreamByPolicy(destination) && !this.#lapsedFrom.has(destination))
+      this.memory.collecting.add(destination);
     message.isOrdered = true;
     message.isOwed =
       this.memory.streams.has(destination) && !expires && this.#policyOf(destination)['timeToLive'] === undefined;
