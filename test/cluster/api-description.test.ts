@@ -90,6 +90,7 @@ const sampleRequests: readonly (readonly [operation: string, path?: string | und
   ['POST /api/v1/links/{name}/resume', '/api/v1/links/far/resume'],
   ['POST /api/v1/links/{name}/release', '/api/v1/links/far/release'],
   ['DELETE /api/v1/backlogs/{broker}', '/api/v1/backlogs/lost'],
+  ['DELETE /api/v1/backlogs/{broker}/oversized', '/api/v1/backlogs/lost/oversized'],
   ['DELETE /api/v1/connections/{id}', '/api/v1/connections/none'],
   ['POST /api/v1/settings', undefined, { document: { destinations: [{ match: '/queue/x', maxMessages: 1 }] } }],
   ['POST /api/v1/settings', undefined, { document: {}, baseRevision: 0 }],

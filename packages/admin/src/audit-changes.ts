@@ -41,6 +41,7 @@ export const auditedActions: Readonly<Record<string, string>> = {
   'POST /api/v1/links/:name/resume': 'resume-link',
   'POST /api/v1/links/:name/release': 'release-link',
   'DELETE /api/v1/backlogs/:broker': 'discard-backlog',
+  'DELETE /api/v1/backlogs/:broker/oversized': 'discard-oversized',
   'POST /api/v1/members': 'add-member',
   'DELETE /api/v1/members/:id': 'remove-member',
   'POST /api/v1/members/:id/promote': 'promote-member',

@@ -301,6 +301,10 @@ export class FakeNode implements RunningNode {
         ? { done: true, messages: backlog.messages }
         : { done: false, why: 'not-found', reason: 'nothing is kept for it' };
     },
+    discardOversized: async (broker) => {
+      this.asked.push(`discard oversized ${broker}`);
+      return { done: true, messages: 1 };
+    },
   };
   readonly links: OperatorServices['links'] = {
     details: [link],

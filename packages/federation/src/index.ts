@@ -33,6 +33,7 @@ export type {
   BrokerLink,
   BrokerLinksOptions,
   LinkRefusal,
+  OversizedMessages,
   ConnectionPort,
   RemoteCapacity,
   LostDemand,

@@ -113,7 +113,7 @@ export interface OperatorServices {
   /** Links with other brokers. */
   readonly links: Pick<LinkService, 'list' | 'execute' | 'details' | 'reload'>;
   /** Messages that are kept for other brokers. */
-  readonly backlogs: Pick<BacklogService, 'list' | 'discard'>;
+  readonly backlogs: Pick<BacklogService, 'list' | 'discard' | 'discardOversized'>;
 }
 
 export interface BoundListener {

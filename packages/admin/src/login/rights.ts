@@ -68,6 +68,7 @@ export const rights: Readonly<Record<string, Right>> = {
   'POST /api/v1/links/:name/resume': 'administer',
   'POST /api/v1/links/:name/release': 'administer',
   'DELETE /api/v1/backlogs/:broker': 'administer',
+  'DELETE /api/v1/backlogs/:broker/oversized': 'administer',
   'POST /api/v1/members': 'administer',
   'DELETE /api/v1/members/:id': 'administer',
   'POST /api/v1/members/:id/promote': 'administer',

@@ -74,6 +74,12 @@ const discard = {
   answers: { 200: queueAdminDone },
 };
 
+const discardOversized = {
+  summary: 'Delete the messages of topics that are too large to reach a linked broker',
+  params: inputOf({ broker: z.string().meta({ description: 'Id of the broker in the alarm link-refused' }) }),
+  answers: { 200: queueAdminDone },
+};
+
 /** Adds the routes for links, and for what is kept for brokers that are away. Every node asks the master. */
 export function addLinkRoutes(server: TypedServer): void {
   server.get('/api/v1/links', { schema: listLinks }, async ({ access, node }, reply) => {
@@ -99,5 +105,12 @@ export function addLinkRoutes(server: TypedServer): void {
   const options = { preValidation: refuseCrossOriginRequests, schema: discard };
   server.delete('/api/v1/backlogs/:broker', options, async ({ params: { broker }, node }, reply) =>
     sendOutcome(reply, await node.services.backlogs.discard(broker), 409),
+  );
+  // Earlier versions would ignore a parameter of the route above, and delete everything.
+  server.delete(
+    '/api/v1/backlogs/:broker/oversized',
+    { ...options, schema: discardOversized },
+    async ({ params: { broker }, node }, reply) =>
+      sendOutcome(reply, await node.services.backlogs.discardOversized(broker), 409),
   );
 }

@@ -77,10 +77,14 @@ async function readBacklogs(url: AdminUrl): Promise<readonly RemoteBacklogView[]
 }
 
 /** @throws CommandError */
-export async function discardBacklog(broker: string, flags: AdminFlags): Promise<void> {
-  const path = `/api/v1/backlogs/${encodeURIComponent(broker)}`;
+export async function discardBacklog(
+  broker: string,
+  flags: AdminFlags & { readonly oversized?: boolean },
+): Promise<void> {
+  const path = `/api/v1/backlogs/${encodeURIComponent(broker)}${flags.oversized === true ? '/oversized' : ''}`;
   const outcome = (await askAdmin(adminUrlOf(flags), 'DELETE', path)) as Extract<DiscardOutcome, { done: true }>;
-  const deleted = `${formatQuantity(outcome.messages, 'message')} for broker ${broker} ${outcome.messages === 1 ? 'is' : 'are'} deleted, and its subscriptions here have ended`;
+  const ended = flags.oversized === true ? '' : ', and its subscriptions here have ended';
+  const deleted = `${formatQuantity(outcome.messages, 'message')} for broker ${broker} ${outcome.messages === 1 ? 'is' : 'are'} deleted${ended}`;
   printText(flags.json === true ? jsonText(outcome) : deleted);
 }
 

@@ -94,6 +94,8 @@ export interface LocalCapacity {
 export interface TopicForward extends Omit<OfferedMessage, 'selects'> {
   readonly position: number;
   readonly to: readonly string[];
+  /** It has returned, because the next broker refuses this very message. */
+  readonly isOversized?: boolean;
 }
 
 /** The topic messages for other brokers. They come in their order if both methods are called in turn. */
@@ -120,13 +122,19 @@ export interface BacklogRemoval {
   advance(): boolean;
 }
 
+/** The messages of one virtual host, or those at some positions of the log. */
+export interface BacklogPart {
+  readonly host?: string;
+  readonly positions?: readonly number[];
+}
+
 export interface BacklogPort {
   /** The backlogs of all other brokers, connected or not. */
   list(): readonly RemoteBacklog[];
   /** Log position of the broker's first message; null: it has none. */
   firstPosition(broker: string): LogPosition | null;
-  /** Deletes the broker's backlog, or its part in one virtual host. Its interests must have ended, or it continues to grow. */
-  remove(broker: string, host?: string): BacklogRemoval;
+  /** Deletes the broker's backlog, or a part of it. Unless its interests have ended, it continues to grow. */
+  remove(broker: string, part?: BacklogPart): BacklogRemoval;
 }
 
 /**

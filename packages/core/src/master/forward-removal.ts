@@ -5,7 +5,7 @@ import { removalSeriesOf } from '../links/series-id.ts';
 import type { PendingForward } from '../state/pending-forwards.ts';
 import { hostOf } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
-import type { BacklogRemoval, BacklogPort, RemoteBacklog } from '../links/link-port.ts';
+import type { BacklogPart, BacklogRemoval, BacklogPort, RemoteBacklog } from '../links/link-port.ts';
 import type { MasterPorts } from './master-ports.ts';
 
 /** Messages removed by one command. */
@@ -32,11 +32,12 @@ export class ForwardRemoval {
   /** Position of the last proposed command. */
   #proposed = 0;
 
-  constructor(broker: string, ports: MasterPorts, host?: string) {
+  constructor(broker: string, ports: MasterPorts, { host, positions }: BacklogPart = {}) {
     this.#ports = ports;
     this.#broker = broker;
     this.#host = host;
-    this.#rest = ports.state.links.forwards.values();
+    const { forwards } = ports.state.links;
+    this.#rest = (positions?.flatMap((position) => forwards.get(position) ?? []) ?? forwards).values();
   }
 
   /** Removes the next messages. Returns true once none is left; otherwise call it again in a later turn. */
@@ -104,7 +105,7 @@ export class RemoteBacklogs implements BacklogPort {
     return null;
   }
 
-  remove(broker: string, host?: string): BacklogRemoval {
-    return new ForwardRemoval(broker, this.#ports, host);
+  remove(broker: string, part?: BacklogPart): BacklogRemoval {
+    return new ForwardRemoval(broker, this.#ports, part);
   }
 }

@@ -62,8 +62,16 @@ export class OutgoingTopicMessages implements TopicMessageSource {
     const through = this.#unstored.peek()?.after ?? Infinity;
     const taken: TopicForward[] = [];
     while (this.forwards.size > 0 && this.forwards.peek()!.position <= through) {
-      const { topic: destination, position, size: bytes, arrivedMs, path, to } = this.forwards.shift()!;
-      taken.push({ destination, position, bytes, arrivedMs, path, to: to.map(([broker]) => broker) });
+      const {
+        topic: destination,
+        position,
+        size: bytes,
+        arrivedMs,
+        path,
+        to,
+        isOversized = false,
+      } = this.forwards.shift()!;
+      taken.push({ destination, position, bytes, arrivedMs, path, to: to.map(([broker]) => broker), isOversized });
     }
     return taken;
   }

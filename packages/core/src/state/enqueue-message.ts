@@ -105,13 +105,13 @@ function withTimeToLive(traits: MessageTraits | null, timestampMs: number, lifeM
 }
 
 /** Adds a pending forward, which keeps its record like a queue. */
-export function addForward({ links, messages }: ReplicatedState, forward: PendingForward): void {
+export function addForward({ links, messages }: ReplicatedState, forward: PendingForward, isOversized = false): void {
   const { position, size, to } = forward;
   // It has only filled a gap in the series of a repaired broker.
   if (to.length === 0) return;
   const known = links.forwards.get(position);
   if (known === undefined) messages.retainShared(position, size);
-  links.changes?.forwards.push(forward);
+  links.changes?.forwards.push(isOversized ? { ...forward, isOversized } : forward);
   links.forwards.set(known === undefined ? forward : { ...known, to: [...known.to, ...to] });
 }
 

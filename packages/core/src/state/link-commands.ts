@@ -260,7 +260,8 @@ export class LinkCommands {
       const mayBeDelivered = isDoubtful && reason === null;
       if (mayBeDelivered && item.forward !== null)
         this.#links.doubtfulThrough = Math.max(this.#links.doubtfulThrough, item.position);
-      if (item.forward !== null && !rerouted.has(item) && reason !== 'gone') addForward(this.#state, item.forward);
+      if (item.forward !== null && !rerouted.has(item) && reason !== 'gone')
+        addForward(this.#state, item.forward, reason === 'message');
       else if (item.place !== null && reason !== 'gone') {
         this.#putBack(mayBeDelivered ? asRedelivered(item) : item, reason);
         continue;

@@ -18,6 +18,8 @@ export interface PendingForward {
   /** When it arrived by a link; 0: it was published here. */
   readonly arrivedMs: number;
   readonly to: readonly ForwardingTarget[];
+  /** See `TopicForward`. Only `LinkChanges` has it, and the state does not. */
+  readonly isOversized?: boolean;
 }
 
 const nothing: Readonly<MessageAmount> = { messages: 0, bytes: 0 };

@@ -369,9 +369,6 @@ export class Link<M> implements LinkCapacity {
       const destination = series.at(number)?.destination;
       if (destination === undefined) continue;
       if (reasons.get(number) === 'destination') this.#refusedDestinations.suspend(destination, this.#nowMs);
-      // A topic's message cannot become a dead letter, so nothing else would slow its repetitions down.
-      else if (reasons.get(number) === 'message' && isTopic(destination))
-        this.#refusedDestinations.suspend(destination, this.#nowMs, this.#options.refusalPause.ms);
       // No credit tells when the queue of a topic has room, so its pause must not grow while it accepts messages.
       else if (!reasons.has(number) && isTopic(destination)) this.#refusedDestinations.resume(destination);
     }

@@ -37,11 +37,11 @@ export class RefusedDestinations {
     this.#delay = delay;
   }
 
-  suspend(destination: string, nowMs: number, msMax: number = this.#delay.msMax): void {
+  suspend(destination: string, nowMs: number): void {
     const before = this.#suspended.get(destination);
     // Of several messages that were in flight together, only the first refusal counts.
     if (before !== undefined && before.untilMs > nowMs) return void (before.refusedMs = nowMs);
-    const ms = Math.max(this.#delay.ms, Math.min((before?.ms ?? 0) * 2, msMax));
+    const ms = Math.max(this.#delay.ms, Math.min((before?.ms ?? 0) * 2, this.#delay.msMax));
     this.#suspended.set(destination, { ms, untilMs: nowMs + ms, refusedMs: nowMs, hasEnded: false });
     this.dueMs = Math.min(this.dueMs, nowMs + ms);
   }

@@ -5,7 +5,7 @@ import type { Link } from '../link/link.ts';
 import type { InterestSynchronizer } from '../routing/interest-synchronizer.ts';
 import type { TopicForwards } from './topic-forwards.ts';
 
-/** What other brokers miss while they can't be reached. */
+/** What other brokers miss while they can't be reached, or because it is too large to reach them. */
 export class AwayBrokers {
   readonly #port: LinkPort;
   readonly #links: ReadonlyMap<string, Link<ForwardedMessage>>;
@@ -55,8 +55,18 @@ export class AwayBrokers {
     const { backlogs } = this.#port;
     this.#removals = backlogs
       .list()
-      .flatMap(({ broker, messages }) => (messages > 0 ? [backlogs.remove(broker, host)] : []));
+      .flatMap(({ broker, messages }) => (messages > 0 ? [backlogs.remove(broker, { host })] : []));
     this.advance();
+  }
+
+  /** Deletes the messages that are too large to reach the broker, and returns their number. Null: try again later. */
+  discardOversized(broker: string): number | null {
+    const { oversized } = this.#forwards;
+    if (this.#removals.length > 0 || oversized.isTrying(broker)) return null;
+    const positions = oversized.remove((one) => one === broker);
+    if (positions.length > 0) this.#removals = [this.#port.backlogs.remove(broker, { positions })];
+    this.advance();
+    return positions.length;
   }
 
   /** Continues the deletion of messages. Call it once in each turn. */

@@ -25,6 +25,7 @@ import type {
   BrokerLinksOptions,
   ConnectionPort,
   LinkRefusal,
+  OversizedMessages,
   RemoteCapacity,
   LostDemand,
 } from './broker-links.ts';
@@ -192,6 +193,10 @@ export class MasterLinks {
     return linkRefusals(this.#links, this.#port.now());
   }
 
+  get oversized(): readonly OversizedMessages[] {
+    return this.#forwards.oversized.list();
+  }
+
   /** Other brokers that had demand in this mastership, and have withdrawn it or can't be reached. */
   lostDemand(queue: string): readonly LostDemand[] {
     const routes = this.#demand.lostRoutesFor(queue);
@@ -207,6 +212,11 @@ export class MasterLinks {
   discardBacklog(broker: string): boolean {
     // Changes of interests take effect in the order of their proposals.
     return this.#proposals.length === 0 && this.#away.discard(broker);
+  }
+
+  /** See `AwayBrokers.discardOversized`. */
+  discardOversized(broker: string): number | null {
+    return this.#away.discardOversized(broker);
   }
 
   /** See `AwayBrokers.discardHost`. */
@@ -291,7 +301,7 @@ export class MasterLinks {
   }
 
   #bindTopics(added: readonly TopicForward[]): void {
-    this.#forwards.add(added);
+    this.#forwards.add(added, this.#port.now());
     for (const [link, messages] of this.#forwards.assignToLinks(this.#port.now())) {
       this.#propose(() => this.#port.propose({ type: 'bindTopic', link, messages }));
       this.#links.get(link)!.keepTransientsBehind();

@@ -3,6 +3,7 @@ import { assert, hostOf } from '@lockstep/kernel';
 
 import type { Link } from '../link/link.ts';
 import type { MessageRouter } from '../routing/message-router.ts';
+import { OversizedForwards } from './oversized-forwards.ts';
 
 /** Assigned messages are removed from a queue when there are more than this. */
 const assignedMax = 1024;
@@ -25,19 +26,29 @@ export class TopicForwards<M> {
   readonly #router: MessageRouter;
   readonly #links: ReadonlyMap<string, Link<M>>;
   readonly #queues = new Map<string, ForwardQueue>();
+  readonly oversized: OversizedForwards = new OversizedForwards();
   /** When a waiting message may return to a broker that it has passed; Infinity: none waits for that. */
-  nextMs: number = Infinity;
+  #returnMs = Infinity;
 
   constructor(router: MessageRouter, links: ReadonlyMap<string, Link<M>>) {
     this.#router = router;
     this.#links = links;
   }
 
-  /** Messages that return from a link get their old place. */
-  add(messages: readonly TopicForward[]): void {
+  /** When `assignToLinks` is due even if nothing happens; Infinity: never. */
+  get nextMs(): number {
+    return Math.min(this.#returnMs, this.oversized.dueMs);
+  }
+
+  /** Messages that return from a link get their old place, unless they are oversized. */
+  add(messages: readonly TopicForward[], nowMs: number): void {
     const unordered = new Set<ForwardQueue>();
     for (const message of messages) {
       for (const broker of message.to) {
+        if (message.isOversized === true) {
+          this.oversized.add(message, broker, nowMs);
+          continue;
+        }
         const key = `${message.destination} ${broker} ${message.path.join()}`;
         const queue = this.#queues.get(key);
         if (queue === undefined) this.#queues.set(key, { key, broker, messages: [message], head: 0 });
@@ -57,17 +68,21 @@ export class TopicForwards<M> {
   /** Drops the messages for that broker. */
   remove(broker: string): void {
     for (const [key, queue] of this.#queues) if (queue.broker === broker) this.#queues.delete(key);
+    this.oversized.remove((one) => one === broker);
   }
 
   /** Drops the messages of that virtual host. */
   removeHost(host: string): void {
     for (const [key, { messages }] of this.#queues)
       if (hostOf(messages[0]!.destination) === host) this.#queues.delete(key);
+    this.oversized.remove((_, destination) => hostOf(destination) === host);
   }
 
   /** Assigns messages to the links that have capacity now. Each link gets them in the order of the log. */
   assignToLinks(nowMs: number): ReadonlyMap<string, readonly TopicBinding[]> {
-    this.nextMs = Infinity;
+    this.#returnMs = Infinity;
+    const due = this.oversized.takeDue(nowMs);
+    if (due.length > 0) this.add(due, nowMs);
     const assigned = new Map<string, TopicBinding[]>();
     // The queue with the oldest message comes last. A queue that has to wait drops out.
     const open = [...this.#queues.values()].sort((left, right) => positionOf(right) - positionOf(left));
@@ -99,7 +114,7 @@ export class TopicForwards<M> {
     return false;
   }
 
-  /** Assigns the message with which all these queues begin. Returns the brokers to which a link takes it. */
+  /** Assigns the message with which all these queues begin. Returns the brokers whose next messages may follow. */
   #assignFirst(
     queues: readonly ForwardQueue[],
     nowMs: number,
@@ -107,9 +122,10 @@ export class TopicForwards<M> {
   ): readonly string[] {
     const message = queues[0]!.messages[queues[0]!.head]!;
     const brokers = queues.map(({ broker }) => broker);
-    const { byLink, nextMs } = this.#router.routeTopicMessage(message, brokers, nowMs);
-    this.nextMs = Math.min(this.nextMs, nextMs);
-    let reached: readonly string[] = noBrokers;
+    const { byLink, nextMs, tooLargeFor = noBrokers } = this.#router.routeTopicMessage(message, brokers, nowMs);
+    this.#returnMs = Math.min(this.#returnMs, nextMs);
+    for (const broker of tooLargeFor) this.oversized.add(message, broker, nowMs);
+    let reached = tooLargeFor;
     for (const [link, to] of byLink) {
       this.#links.get(link)!.reserve(null, message.bytes, nowMs);
       const binding = { position: message.position, to };

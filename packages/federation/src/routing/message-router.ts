@@ -62,6 +62,8 @@ export interface TopicRoutes {
   readonly byLink: ReadonlyMap<string, readonly string[]>;
   /** When the message may return over a link that has capacity; Infinity: it does not wait for that. */
   readonly nextMs: number;
+  /** The brokers whose link takes smaller messages of the topic, but not this one. Absent: there are none. */
+  readonly tooLargeFor?: readonly string[];
 }
 
 /**
@@ -129,8 +131,11 @@ export class MessageRouter {
   routeTopicMessage(message: RoutedMessage, brokers: Iterable<string>, nowMs: number): TopicRoutes {
     const byLink = new Map<string, string[]>();
     let nextMs = Infinity;
+    let tooLargeFor: string[] | undefined;
     for (const broker of brokers) {
       const link = this.#linkTo(message, broker, nowMs);
+      if (link === undefined && this.#linkTo({ ...message, bytes: 0 }, broker, nowMs) !== undefined)
+        (tooLargeFor ??= []).push(broker);
       if (link === undefined || link.windowAvailable(nowMs) <= 0) continue;
       const allowedMs = this.earliestReturnMs(message, link.peer);
       const sameLink = byLink.get(link.name);
@@ -138,7 +143,7 @@ export class MessageRouter {
       else if (sameLink === undefined) byLink.set(link.name, [broker]);
       else sameLink.push(broker);
     }
-    return { byLink, nextMs };
+    return tooLargeFor === undefined ? { byLink, nextMs } : { byLink, nextMs, tooLargeFor };
   }
 
   /**

@@ -1,16 +1,21 @@
 // Topics that retain messages get them from other brokers, too.
 import t from 'tap';
 
+import type { BrokerLink } from '../../src/index.ts';
 import { Net } from './sites.ts';
 
 const messageBytesMax = 1000;
 
-function link(retained: number, isAnnounced: boolean): { net: Net; depth: () => number } {
+function link(
+  retained: number,
+  isAnnounced: boolean,
+  options: Partial<BrokerLink> = {},
+): { net: Net; depth: () => number } {
   const net = new Net('a', 'b');
   net.at('b').featureLevel = 6;
   Object.assign(net.at('b').options, { messageBytesMax });
   net.at('b').replace();
-  net.link('a', 'b');
+  net.link('a', 'b', options);
   net.run();
   const b = net.at('b');
   b.policies.set('/topic/x.y', { retained });
@@ -78,4 +83,60 @@ t.test('a message that is too large is one gap in each stream of its topic, and 
     ['1 !3 4', '1 !3 4'],
   );
   t.ok(b.applied - applied < 30, 'each repetition waits for a pause');
+});
+
+const large = (mark: string): string => mark.repeat(messageBytesMax);
+
+t.test(
+  'oversized messages delay no others, are reported all the time, and pass when the limit is raised',
+  async (t) => {
+    const { net } = link(999, true, { inFlightMax: 2 });
+    const [a, b] = [net.at('a'), net.at('b')];
+    read(net, '/topic/x.y');
+    for (const mark of 'pqr') a.publish('/topic/x.y', large(mark));
+    const counts = new Set<number | undefined>();
+    const { applied } = b;
+    for (let i = 1; i <= 20; i++) {
+      a.publish('/topic/x.y', String(i));
+      net.run(10);
+      t.equal(b.given.length, i);
+      net.run(490);
+      counts.add(a.links!.oversized[0]?.messages);
+    }
+    t.same([...counts], [3]);
+    t.ok(b.applied - applied < 35, 'one of them is tried at growing intervals');
+    Object.assign(b.options, { messageBytesMax: 9 * messageBytesMax });
+    b.replace();
+    net.run(12_000);
+    b.given = [];
+    const bodies = read(net, '/topic/x.y')().split(' ');
+    t.same(
+      bodies
+        .slice(20)
+        .map((body) => body[0])
+        .toSorted(),
+      ['p', 'q', 'r'],
+    );
+    t.same([a.links!.oversized, a.broker.replica.state.links.forwards.size], [[], 0]);
+  },
+);
+
+t.test("a message beyond the link's messageBytes holds up no others, and can be deleted alone", async (t) => {
+  const { net } = link(9, true, { messageBytesMax });
+  const a = net.at('a');
+  const got = read(net, '/topic/x.y');
+  for (const body of ['1', large('x'), '3']) a.publish('/topic/x.y', body);
+  net.run();
+  t.equal(got(), '1 3');
+  a.replace();
+  net.run();
+  t.match(a.links!.oversized, [{ destination: '/topic/x.y', broker: 'b', messages: 1 }]);
+  a.links!.notify('a-b', { type: 'pause' });
+  a.publish('/topic/x.y', '4');
+  net.run(20);
+  t.equal(a.links!.discardOversized('b'), 1);
+  net.run();
+  a.links!.notify('a-b', { type: 'resume' });
+  net.run();
+  t.same([got(), a.links!.oversized, a.broker.replica.state.links.forwards.size], ['1 3 4', [], 0]);
 });

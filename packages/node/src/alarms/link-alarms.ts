@@ -1,5 +1,5 @@
 import type { RemoteBacklog } from '@lockstep/core';
-import type { LinkRefusal } from '@lockstep/federation';
+import type { LinkRefusal, OversizedMessages } from '@lockstep/federation';
 
 import { formatByteCount, formatQuantity } from '../explain/wording.ts';
 import { describeObstacle } from '../links/link-obstacle.ts';
@@ -66,7 +66,19 @@ export function refusalAlarms(refusals: readonly LinkRefusal[]): readonly AlarmC
     about: destination,
     afterMs: refusedMs,
     reason: `broker ${broker} refuses messages of ${destination}, which link ${link} sends: they stay here`,
-    remedy: `the queue or the storage there is probably full, or a message is too large: check it on that broker with \`lockstep explain ${destination}\`. The link tries again by itself`,
+    remedy: `the queue or the storage there is probably full: check it on that broker with \`lockstep explain ${destination}\`. The link tries again by itself`,
+  }));
+}
+
+/** Alarms for messages of topics that stay here while later ones pass. */
+export function oversizeAlarms(oversized: readonly OversizedMessages[]): readonly AlarmCondition[] {
+  return oversized.map(({ destination, broker, messages, bytesMax }) => ({
+    code: 'link-refused',
+    severity: 'warning',
+    about: destination,
+    afterMs: refusedMs,
+    reason: `${formatQuantity(messages, 'message')} of ${destination} (up to ${formatByteCount(bytesMax)}) ${messages === 1 ? 'is' : 'are'} too large to reach broker ${broker}: such messages stay here, and later ones overtake them`,
+    remedy: `raise \`limits.bodyBytes\` on the next broker, or \`messageBytes\` of the link, which tries again by itself. Or delete the messages with \`lockstep links discard ${broker} --oversized\``,
   }));
 }
 

@@ -1,5 +1,6 @@
 import { readMessage } from '@lockstep/core';
 import type { RemoteBacklog } from '@lockstep/core';
+import type { OversizedMessages } from '@lockstep/federation';
 
 import type { LinkedNode } from './link-listener.ts';
 import type { DiscardOutcome, RemoteBacklogView } from './link-views.ts';
@@ -12,7 +13,7 @@ const noLeader: DiscardOutcome = {
     'no master that can delete these messages has answered: check the master and its version with `lockstep status`',
 };
 
-/** Shows and deletes what is kept for brokers that are away, on whichever node operators ask. The master answers. */
+/** Shows and deletes what is kept for other brokers, on whichever node operators ask. The master answers. */
 export class BacklogService {
   readonly #node: LinkedNode;
   readonly #links: NodeLinks;
@@ -22,11 +23,17 @@ export class BacklogService {
     this.#links = links;
     node.requests.listBacklogs.serve(() => this.#views());
     node.requests.discardBacklog.serve((broker) => this.#discard(broker));
+    node.requests.discardOversized.serve((broker) => this.#discardOversized(broker));
   }
 
   /** The backlogs as this node knows them. Only the master knows any. */
   get local(): readonly RemoteBacklog[] {
     return this.#links.awayBacklogs;
+  }
+
+  /** The messages of topics that are too large to reach other brokers. Only the master knows any. */
+  get oversized(): readonly OversizedMessages[] {
+    return this.#links.oversized;
   }
 
   /** null: no master has answered. */
@@ -37,6 +44,11 @@ export class BacklogService {
   /** Deletes the messages that are kept for a broker, and ends its subscriptions. */
   async discard(broker: string): Promise<DiscardOutcome> {
     return (await this.#node.requests.discardBacklog.ask(broker)).reply ?? noLeader;
+  }
+
+  /** Deletes only the messages that are too large to reach the broker. */
+  async discardOversized(broker: string): Promise<DiscardOutcome> {
+    return (await this.#node.requests.discardOversized.ask(broker)).reply ?? noLeader;
   }
 
   #views(): Promise<readonly RemoteBacklogView[]> {
@@ -52,6 +64,16 @@ export class BacklogService {
     const [record] = await log.readPayloads([position]);
     if (!(record instanceof Uint8Array)) return null;
     return readMessage(record, { position, destination: '', deadLetter: null }).timestampMs;
+  }
+
+  #discardOversized(broker: string): DiscardOutcome {
+    if (!this.oversized.some((one) => one.broker === broker)) {
+      const reason = `no message is known to be too large for a broker ${broker.slice(0, 200)}: the alarm link-refused names these brokers`;
+      return { done: false, why: 'not-found', reason };
+    }
+    const messages = this.#links.discardOversized(broker);
+    if (messages !== null) return { done: true, messages };
+    return { done: false, why: 'refused', reason: 'the links are sending or deleting messages now; try again' };
   }
 
   #discard(broker: string): DiscardOutcome {

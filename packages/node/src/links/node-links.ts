@@ -9,6 +9,7 @@ import type {
   LinkDetails,
   LinkMessage,
   LinkRefusal,
+  OversizedMessages,
   LostDemand,
   LinkInput,
   MasterLinks,
@@ -141,6 +142,10 @@ export class NodeLinks implements ConnectionPort {
     );
   }
 
+  get oversized(): readonly OversizedMessages[] {
+    return this.#links?.oversized ?? [];
+  }
+
   get obstacles(): readonly LinkObstacle[] {
     return this.#ports.bridges.obstacles.map((one) => ({
       ...one,
@@ -163,6 +168,12 @@ export class NodeLinks implements ConnectionPort {
     const done = this.#links?.discardBacklog(broker) ?? false;
     this.#ports.wake();
     return done;
+  }
+
+  /** See `MasterLinks.discardOversized`. */
+  discardOversized(broker: string): number | null {
+    this.#ports.wake();
+    return this.#links?.discardOversized(broker) ?? null;
   }
 
   /** See `MasterLinks.discardHost`. */

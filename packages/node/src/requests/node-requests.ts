@@ -194,6 +194,10 @@ export class NodeRequests extends RequestRouter {
     valueAt('backlogs.discard', isText),
     check.isDiscardOutcome,
   );
+  readonly discardOversized: MasterRequest<[broker: string], DiscardOutcome> = this.toMaster(
+    valueAt('backlogs.discardOversized', isText),
+    check.isDiscardOutcome,
+  );
 
   // Explanations
 

@@ -8,7 +8,7 @@ import { ClockAlarms, clockDifferenceAlarms } from '../alarms/clock-alarms.ts';
 import { createWaitingClientsCheck, SubscriberAlarms } from '../alarms/client-alarms.ts';
 import { LargestQueues } from '../alarms/largest-queues.ts';
 import { diskAlarms, createClientLimitChecks, storeAlarms } from '../alarms/limit-alarms.ts';
-import { backlogAlarms, linkAlarms, obstacleAlarms, refusalAlarms } from '../alarms/link-alarms.ts';
+import { backlogAlarms, linkAlarms, obstacleAlarms, oversizeAlarms, refusalAlarms } from '../alarms/link-alarms.ts';
 import { memberAlarms } from '../alarms/member-alarms.ts';
 import { QueueAlarms } from '../alarms/queue-alarms.ts';
 import { UserAlarms } from '../alarms/user-alarms.ts';
@@ -112,6 +112,7 @@ function createAlarms(parts: NodeParts, { links, backlogs }: NodeLinking, explai
       () => accounts.check(),
       () => linkAlarms(links.local),
       () => backlogAlarms(backlogs.local),
+      () => oversizeAlarms(backlogs.oversized),
       () => refusalAlarms(links.refusals),
       () => obstacleAlarms(links.obstacles),
       ...createStallChecks(parts, explainer),

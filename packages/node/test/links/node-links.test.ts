@@ -83,6 +83,10 @@ class FakeLinks implements BrokerLinks {
   }
   readonly awayBacklogs = [];
   readonly refusals = [];
+  readonly oversized = [];
+  discardOversized(): number {
+    return 0;
+  }
   discardBacklog(): boolean {
     return true;
   }

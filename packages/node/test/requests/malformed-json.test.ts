@@ -161,6 +161,7 @@ const uses: Partial<Record<keyof typeof wireSamples, (services: BrokerNode['serv
   commandLink: ({ links }) => links.execute({ type: 'pause', link: 'hub' }),
   listBacklogs: ({ backlogs }) => backlogs.list(),
   discardBacklog: ({ backlogs }) => backlogs.discard('lyon'),
+  discardOversized: ({ backlogs }) => backlogs.discardOversized('lyon'),
   explain: ({ explainer }) => explainer.explain('q'),
   alarms: ({ alarms }) => alarms.list(),
   figures: ({ overview }) => overview.versions(),
