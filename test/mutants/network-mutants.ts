@@ -116,7 +116,7 @@ export const networkMutants: readonly NetworkMutant[] = [
   ),
   broken('topic copies that return from a series are deleted', outages, {
     file: commands,
-    from: 'addForward(this.#state, item.forward);',
+    from: "addForward(this.#state, item.forward, reason === 'message');",
     to: ';',
   }),
   broken(
