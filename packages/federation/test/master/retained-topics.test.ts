@@ -113,7 +113,7 @@ t.test(
     t.same(
       bodies
         .slice(20)
-        .map((body) => body[0])
+        .map((body) => body.charAt(0))
         .toSorted(),
       ['p', 'q', 'r'],
     );
