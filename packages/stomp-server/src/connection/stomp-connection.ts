@@ -142,6 +142,7 @@ export class StompConnection implements SessionEndpoint {
 
   handleEffect(effect: Effect): void {
     if (effect.type === 'contested') return this.#probeClient();
+    if (effect.type === 'deliver') this.#session.followAccess();
     if (effect.type !== 'deliver') this.#output.separate();
     else if (this.#output.isClosed) return;
     else this.#output.beginMessage(effect.subscription);
@@ -208,6 +209,10 @@ export class StompConnection implements SessionEndpoint {
 
   get unsentBytes(): number {
     return this.#output.unsentBytes;
+  }
+
+  get unacknowledged(): number {
+    return this.#session.context.deliveries.byAckId.size;
   }
 
   flush(): void {
