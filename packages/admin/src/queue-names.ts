@@ -12,6 +12,7 @@ import {
   withDefaultKind,
 } from '@lockstep/kernel';
 import { parseDestination } from '@lockstep/node';
+import { isSubscribableName } from '@lockstep/stomp-server';
 
 /**
  * ActiveMQ creates a queue with such a name when a link subscribes to the pattern. Its messages can come here, and an
@@ -38,7 +39,7 @@ export function parseQueueName(text: string): string | null {
 export function parseTargetQueue(text: string): string | null {
   const queue = parseQueueName(text);
   if (queue === null || !isNamedQueue(queue) || isComposite(queue) || hasWildcard(queue)) return null;
-  return Buffer.byteLength(bareName(queue)) <= bareNameBytesMax ? queue : null;
+  return isSubscribableName(queue) && Buffer.byteLength(bareName(queue)) <= bareNameBytesMax ? queue : null;
 }
 
 /** Returns the canonical name of a topic, with or without `/topic/`, or null. */

@@ -14,3 +14,12 @@ t.test('an operator names one queue, never several', (t) => {
   }
   t.end();
 });
+
+t.test('messages move only to a name that a SUBSCRIBE takes as it is', (t) => {
+  for (const name of ['x?consumer.prefetchSize=1', 'x ', 'x\u00A0', 'x.#.y', '#.y']) {
+    t.equal(parseTargetQueue(name), null, name);
+    t.equal(parseQueueName(name), `/queue/${name}`, 'an operator can empty such a queue');
+  }
+  for (const name of ['x?y=1', 'x y', 'x#.y', 'x.#']) t.equal(parseTargetQueue(name), `/queue/${name}`);
+  t.end();
+});

@@ -109,7 +109,7 @@ t.test('a running broker imports messages into one queue, and those of a damaged
 
 t.test('an import into something else than one queue is refused', async (t) => {
   for (const name of ['', '/topic/a', 'a,b', 'a.*', '/dsub/a', 'é'.repeat(128)]) {
-    const stderr = `lockstep: --queue: '${name}': must be one queue, such as orders or /queue/orders, with a name of at most 255 bytes\n`;
+    const stderr = `lockstep: --queue: '${name}': must be one queue, such as orders or /queue/orders, with a name of at most 255 bytes, without options, wildcards or a blank at the end\n`;
     for (const data of [[], ['data']]) {
       t.match(await lockstep(['import', ...data, 'backup.jsonl', '--queue', name]), { code: 2, stderr });
     }

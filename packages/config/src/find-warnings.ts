@@ -14,6 +14,7 @@ import {
   virtualTopicQueueName,
 } from '@lockstep/kernel';
 import { hasLogins, isRabbitMqHash, isRuleOfBroker, USER_PLACEHOLDER } from '@lockstep/security';
+import { isSubscribableName } from '@lockstep/stomp-server';
 
 import { formatProblem } from './config-error.ts';
 import type { ConfigPath, ConfigProblem } from './config-error.ts';
@@ -52,6 +53,7 @@ export function findWarnings(file: YamlFile | null, values: ConfigValues, merged
     }
   }
   warnings.push(...findPlainPlaceholders(values, merged), ...findUnusedIdleTimes(values, merged));
+  warnings.push(...findUnreachableQueues(values, merged));
   const weakHashes = describeRabbitMqHashes(values.users ?? []);
   if (weakHashes !== null)
     warnings.push({ where: merged.origin(['users']), key: 'users', given: null, allowed: weakHashes });
@@ -86,6 +88,15 @@ function findUnusedIdleTimes({ destinations = [] }: ConfigValues, merged: Merged
       ? 'has no effect without a time: set `deleteIdle`'
       : 'has no effect on plain queues: add `deleteIdleQueues: true` to delete them with their messages';
     return [{ where: merged.origin(path), key: path.join('.'), given: null, allowed }];
+  });
+}
+
+function findUnreachableQueues({ destinations = [] }: ConfigValues, merged: MergedSources): ConfigProblem[] {
+  return destinations.flatMap(({ deadLetterQueue }, index) => {
+    if (isSubscribableName(deadLetterQueue)) return [];
+    const path = ['destinations', index, 'deadLetterQueue'];
+    const allowed = 'no client can subscribe to this name: remove its options or its level #';
+    return [{ where: merged.origin(path), key: path.join('.'), given: `'${deadLetterQueue}'`, allowed }];
   });
 }
 

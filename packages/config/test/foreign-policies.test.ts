@@ -35,6 +35,7 @@ t.test('keys that cannot work together are reported', async (t) => {
   t.match(errorsOf({ maxMessages: 3, countUnacknowledged: false }), [/needs another `whenFull`/]);
   t.match(warningsOf({ match: '/queue/a', deleteIdle: '1h' }), [/has no effect on plain queues/]);
   t.match(warningsOf({ match: '/queue/a', deleteIdleQueues: true }), [/has no effect without a time/]);
+  t.match(warningsOf({ match: '/queue/a', deadLetterQueue: 'a.#.b' }), [/no client can subscribe to this name/]);
   t.same(warningsOf({ match: '/queue/>', deleteIdle: '1h' }), []);
 });
 

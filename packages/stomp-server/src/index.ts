@@ -39,6 +39,7 @@ export { BudgetShare, InputBudget } from './input-budget.ts';
 export type { DestinationFigures, NamedFigures, StatisticsSource } from './statistics-source.ts';
 export type { BrokerIdentity } from './session/connect.ts';
 export { advisoryMessage } from './session/advisory-message.ts';
+export { isSubscribableName } from './session/destination.ts';
 export { messageHeaders } from './session/message-frame.ts';
 export { readRelayedMessage, sendRelayedMessage } from './session/relayed-message.ts';
 export type { RelayedMessage, RelayOptions } from './session/relayed-message.ts';

@@ -19,7 +19,7 @@ const answers = { 200: queueAdminDone };
 
 const target = valueKey(
   textKey('a queue'),
-  'NAME or /queue/NAME of one queue, at most 255 bytes',
+  'NAME or /queue/NAME of one queue, at most 255 bytes, without options, wildcards or a blank at the end',
   'Target queue',
   (value) => parseTargetQueue(String(value)) ?? undefined,
 );

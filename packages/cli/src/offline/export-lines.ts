@@ -23,7 +23,7 @@ export function readTargetQueue({ queue, host = defaultHost }: ItemFlags): strin
   if (name !== null) return inHost(host, name);
   throw new CommandError(
     exitCodes.usage,
-    `--queue: '${queue}': must be one queue, such as orders or /queue/orders, with a name of at most 255 bytes`,
+    `--queue: '${queue}': must be one queue, such as orders or /queue/orders, with a name of at most 255 bytes, without options, wildcards or a blank at the end`,
   );
 }
 

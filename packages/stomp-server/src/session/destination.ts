@@ -194,6 +194,11 @@ export function toSendDestination(parts: readonly string[]): string {
  */
 const OPTIONS = /\?((?:consumer|producer|jms)\.[^=&?]+=[^&?]*(?:&(?:consumer|producer|jms)\.[^=&?]+=[^&?]*)*)$/;
 
+/** False if a SUBSCRIBE with this name of a queue is refused or reaches another one, because a part of it is syntax. */
+export function isSubscribableName(queue: string): boolean {
+  return withoutOptions(queue.trim()) === queue && !/(?:^|\.)#\./.test(bareName(queue));
+}
+
 /** The destination without its options. */
 function withoutOptions(written: string): string {
   return written.includes('?') ? written.replace(OPTIONS, '') : written;
