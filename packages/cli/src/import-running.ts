@@ -11,7 +11,7 @@ import { adminUrlOf, askAdmin } from './admin-client.ts';
 import type { AdminFlags } from './admin-client.ts';
 import { printChange, readSettings, requestChange } from './admin/settings.ts';
 import { BlockSender } from './block-sender.ts';
-import { checkExport, readExportedSettings } from './offline/check-export.ts';
+import { checkExport, readExportedSettings, refuseHostRemoval } from './offline/check-export.ts';
 import type { CheckExportFlags } from './offline/check-export.ts';
 import { commandPorts } from './offline/command-ports.ts';
 import type { CommandPorts } from './offline/command-ports.ts';
@@ -142,11 +142,7 @@ async function checkSettings(settings: object, flags: ImportRunningFlags): Promi
   if (removed.length === 0) return;
   const hosts = (await askAdmin(adminUrlOf(flags), 'GET', '/api/v1/hosts')) as readonly ListedHost[];
   const used = hosts.find(({ name, messages }) => messages > 0 && removed.some((one) => one.name === name));
-  if (used === undefined) return;
-  throw new CommandError(
-    exitCodes.failed,
-    `the settings in the file remove virtual host ${used.name}, which has ${formatCount(used.messages, 'message')}: nothing was imported; omit --settings, or first run \`lockstep hosts remove ${used.name} --force\``,
-  );
+  if (used !== undefined) throw refuseHostRemoval(used.name, used.messages);
 }
 
 /** For a failure after the last block. Other failed imports can be repeated. */

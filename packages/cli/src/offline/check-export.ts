@@ -106,6 +106,14 @@ export async function readExportedSettings(file: string, damages: readonly Expor
   return settings;
 }
 
+/** For exported settings that lack a virtual host with messages. */
+export function refuseHostRemoval(host: string, messages: number): CommandError {
+  return new CommandError(
+    exitCodes.failed,
+    `the settings in the file remove virtual host ${host}, which has ${formatCount(messages, 'message')}: nothing was imported; omit --settings, or first run \`lockstep hosts remove ${host} --force\``,
+  );
+}
+
 /** Reads the first line of an intact export. */
 async function findSettings(file: string, machine: MachinePorts): Promise<SettingsDocument | null> {
   for await (const line of readLines(machine.read(file).chunks)) {

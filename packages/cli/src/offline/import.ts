@@ -14,7 +14,7 @@ import { claimDataDirectory, readDataOwner } from '@lockstep/server';
 import type { DataOwner } from '@lockstep/server';
 
 import { requireKnownFormats, requireStoppedNode, resolveDataDirectory } from './offline-data.ts';
-import { checkExport, readExportedSettings } from './check-export.ts';
+import { checkExport, readExportedSettings, refuseHostRemoval } from './check-export.ts';
 import type { CheckExportFlags } from './check-export.ts';
 import { eachExportLine, readExportOrigin, readItemFilter, readTargetQueue } from './export-lines.ts';
 import type { ExportedItem } from './export-lines.ts';
@@ -86,6 +86,15 @@ function requireHost(host: string, settings: SettingsDocument, removing: readonl
   throw new CommandError(exitCodes.failed, `nothing was imported: ${explainMissingHost(host)}`);
 }
 
+/** No client or command could reach the messages of a host that the settings remove. @throws CommandError */
+function requireUsedHosts(log: SingleMemberLog, settings: SettingsDocument): void {
+  const hostsOf = (document: SettingsDocument): string[] =>
+    entriesOf(document, 'virtualHosts').map(({ name }) => String(name));
+  const kept = new Set(hostsOf(settings));
+  const host = hostsOf(log.settings).find((name) => !kept.has(name) && log.countMessagesOf(name) > 0);
+  if (host !== undefined) throw refuseHostRemoval(host, log.countMessagesOf(host));
+}
+
 /** Passes the log of the data directory to `add`, and returns the number of messages that it has imported. */
 async function storeMessages(
   disk: Disk,
@@ -101,6 +110,7 @@ async function storeMessages(
     const openings = settings === null || allowOpen ? [] : findOpenings({ ...change, after: settings });
     if (openings.length > 0)
       throw new CommandError(exitCodes.failed, `nothing was imported: ${explainOpenings(openings)}`);
+    if (settings !== null) requireUsedHosts(log, settings);
     await log.beginImport();
     await add(log);
     await log.endImport();

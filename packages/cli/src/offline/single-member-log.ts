@@ -114,6 +114,11 @@ export class SingleMemberLog {
     return this.#replica.removingHosts;
   }
 
+  /** Counts the messages and jobs of a virtual host. */
+  countMessagesOf(host: string): number {
+    return this.#replica.usageOf(host).messages;
+  }
+
   /** The latest revision of the broker's settings. */
   get settings(): SettingsDocument {
     return JSON.parse(this.#replica.settings.at(-1)?.document ?? '{}') as SettingsDocument;

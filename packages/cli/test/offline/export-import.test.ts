@@ -180,6 +180,12 @@ t.test('messages of a virtual host that is missing or being removed are refused'
   t.match(await load('blog'), { code: 1, stderr: /nothing was imported: .*blog/ });
   t.equal((await exportedMessages(t, data)).length, 10);
   t.match(await load('lab'), { code: 0, stdout: /^2 messages imported/ });
+  const withoutLab = join(directory, 'settings');
+  writeFileSync(withoutLab, fileOf([], { ...exportHead, settings: { virtualHosts: [{ name: 'blog' }] } }));
+  t.match(await lockstep(['import', data, withoutLab, '--settings']), {
+    code: 1,
+    stderr: /remove virtual host lab, which has 1 message: nothing was imported/,
+  });
 });
 
 t.test('an export that an editor has saved again can be imported', async (t) => {
