@@ -80,7 +80,7 @@ export async function changeSettings(
       author: request.author ?? '',
       changes: summarizeDifferences(plan.differences),
       document,
-      ...(areRecorded && { addedHosts, removedHosts }),
+      ...(areRecorded && { addedHosts, removedHosts, keepsMessages: request.force !== true }),
     });
     if (outcome.done) {
       const warnings = [...plan.warnings, ...(await finishRemovals(hostRemovals, removedHosts, areRecorded))];

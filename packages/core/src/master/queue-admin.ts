@@ -195,6 +195,12 @@ export class QueueAdmin {
     return through === null ? null : { messages: 0, through };
   }
 
+  /** Refuses further messages for these hosts, until the returned function is called and all proposals so far are applied. */
+  closeHosts(hosts: readonly string[]): () => void {
+    const endAt = this.#context.limits.closedHosts.close(hosts);
+    return () => endAt(this.#context.proposer.position);
+  }
+
   /** Takes the host out of `Replica.removingHosts`. */
   endHostRemoval(host: string): ProposedAdminWork | null {
     const through = this.#context.proposer.propose([hostRemovedCommand(host)]);

@@ -53,8 +53,15 @@ export function queueFull(destination: string, limit: string): Refusal {
 
 /** `limit`: the host's limit, at most 45 bytes. */
 export function hostFull(host: string, limit: string): Refusal {
-  const name = host.length <= nameLengthMax ? host : `${host.slice(0, nameLengthMax - 3)}...`;
-  return { code: 'host-full', message: `virtual host ${name} is full (${limit}); try again later` };
+  return { code: 'host-full', message: `virtual host ${shortenHost(host)} is full (${limit}); try again later` };
+}
+
+export function hostClosed(host: string, code: 'host-full' | 'overloaded'): Refusal {
+  return { code, message: `virtual host ${shortenHost(host)} is being removed` };
+}
+
+function shortenHost(host: string): string {
+  return host.length <= nameLengthMax ? host : `${host.slice(0, nameLengthMax - 3)}...`;
 }
 
 export function overloaded(destination: string): Refusal {

@@ -43,7 +43,8 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
   const { options, log, broker, requests, runner, appliedSettings: applied } = parts;
   const { node, clock } = options;
   const pager = new Pager(clock);
-  const work = new QueueWork({ clock, broker, records: log, filterOf: messageFilter });
+  const hasHost = (host: string): boolean => options.access?.virtualHosts?.has(host) === true;
+  const work = new QueueWork({ clock, broker, records: log, filterOf: messageFilter, hasHost });
   const common = {
     node,
     clock,
@@ -58,7 +59,7 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
     disk: () => log.disk.usage,
     wake: () => runner.wake(),
     level: () => log.level,
-    hasHost: (host: string) => options.access?.virtualHosts?.has(host) === true,
+    hasHost,
   };
   const clients = new ClientService({
     ...common,
@@ -70,12 +71,16 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
   });
   const backups = new BackupService({ ...common, id: options.broker });
   const storeBytesMax = options.journal.hardLimitBytes ?? Infinity;
-  const settings = new SettingsService({ ...common, applied });
-  const { imports, comparisons } = createImportServices(parts, common.hasHost, settings);
   const queueAdmin = new QueueService(common);
   const jobs = new JobService(common);
   const ofHosts = { ...common, ...linking, log: options.log };
   const hostRemovals = new HostRemovals({ ...ofHosts, queueAdmin, jobs, clients });
+  const settings = new SettingsService({
+    ...common,
+    applied,
+    countMessages: (host) => hostRemovals.countMessages(host),
+  });
+  const { imports, comparisons } = createImportServices(parts, hasHost, settings);
   return {
     work,
     clients,

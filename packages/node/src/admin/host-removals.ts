@@ -35,6 +35,7 @@ const roundsMax = 10;
 const deletedAtOnceMax = 16;
 const retryMs = 1000;
 const pollMs = 20;
+const deletion = { type: 'delete', forced: true, ofRemovedHost: true } as const;
 
 /**
  * Deletes the contents of virtual hosts that a revision of the settings has removed. The replicated state lists these
@@ -89,7 +90,7 @@ export class HostRemovals {
       await this.#pause(closingCheckMs);
     for (let round = 0; round < roundsMax && goesOn(); round++) {
       // It is committed behind the messages in flight, so the lists below include them.
-      const { done } = await queueAdmin.carryOut({ type: 'delete', queue: wholeHostName(host), forced: true });
+      const { done } = await queueAdmin.carryOut({ ...deletion, queue: wholeHostName(host) });
       if (!done) return false;
       const scheduled = await jobs.list(host);
       await inBatches(scheduled, goesOn, ({ id }) => jobs.remove(id, host));
@@ -132,7 +133,7 @@ export class HostRemovals {
   async #deleteQueue(queue: string): Promise<void> {
     const { broker, links, queueAdmin } = this.#ports;
     for (const { link } of broker.status.describeQueue(queue).bound) await links.execute({ type: 'release', link });
-    await queueAdmin.carryOut({ type: 'delete', queue, forced: true });
+    await queueAdmin.carryOut({ ...deletion, queue });
   }
 
   /** Call it when entries are applied or mastership changes, as long as the state lists a host. */

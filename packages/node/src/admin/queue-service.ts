@@ -107,6 +107,11 @@ export class QueueService {
       const part = `the request has stopped after at least ${formatQuantity(result.messages, 'message')}`;
       return { ...result, reason: `${part}: ${result.reason}` };
     }
+    const bound = result.done && result.warning === undefined ? this.#countBound(order) : 0;
+    if (result.done && bound > 0) {
+      const left = `left ${formatQuantity(bound, 'message')} on the way to another broker`;
+      return { ...result, warning: `${left}: \`lockstep links release\` returns those of a link that is down` };
+    }
     // A queue need not exist any more for its dead letters to return.
     if (unknownQueue === undefined || (order.type === 'retry' && result.messages > 0)) return result;
     const { name, nearest: ofAll } = unknownQueue;
@@ -117,6 +122,13 @@ export class QueueService {
     const hint = nearest === null ? '' : `; did you mean ${nearest}?`;
     if (result.done) return { ...result, warning: `${name} was unknown: it had no messages and no consumers${hint}` };
     return result.why === 'not-found' ? { ...result, reason: result.reason + hint } : result;
+  }
+
+  /** Counts the messages that a request to empty a queue cannot reach, because they are bound to links. */
+  #countBound(order: QueueAdminRequest): number {
+    const takesAll = order.type === 'move' && order.selector === null && order.count === null;
+    if (order.type !== 'purge' && order.type !== 'delete' && !takesAll) return 0;
+    return this.#ports.broker.status.describeQueue(order.queue).bound.reduce((sum, { messages }) => sum + messages, 0);
   }
 
   /** The master knows the consumers of a queue, but only their own nodes know the readers of a stream. */

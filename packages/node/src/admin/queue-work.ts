@@ -20,6 +20,8 @@ export interface QueueWorkPorts {
   readonly records: Pick<DeliveryRecordSource, 'readPayloads'>;
   /** Compiles a selector that has been validated before. */
   readonly filterOf: (selector: string) => MessageFilter;
+  /** Whether the settings in force at this node have the virtual host. */
+  readonly hasHost: (host: string) => boolean;
 }
 
 /** Duration of one request to the master. The requester then gets the progress and asks for the next part. */
@@ -110,7 +112,10 @@ export class QueueWork {
   }
 
   async #continue(order: QueueAdminRequest, cursor: QueueAdminCursor | null): Promise<QueueAdminStep> {
-    const { clock } = this.#ports;
+    const { clock, hasHost } = this.#ports;
+    // The sender may have stalled while another master finished the removal.
+    if (order.type === 'delete' && order.ofRemovedHost === true && hasHost(hostOf(order.queue)))
+      return { done: false, why: 'refused', reason: `the virtual host of ${order.queue} exists`, messages: 0 };
     if (order.type === 'delete' && isWholeHostName(order.queue))
       return this.#runFinalStep((queueAdmin) => queueAdmin.forget(order.queue), 0);
     const refusal = cursor === null ? this.#refusal(order) : null;

@@ -1,5 +1,5 @@
 import { featureLevels } from '@lockstep/core';
-import type { Replica, SettingsRevision } from '@lockstep/core';
+import type { Mastership, Replica, SettingsRevision } from '@lockstep/core';
 import type { Clock, NodeId } from '@lockstep/kernel';
 
 import type { AppliedSettings, SettingsCheck } from '../applied-settings.ts';
@@ -20,15 +20,18 @@ export interface SettingsAnswer<Value> {
 export type SettingsOutcome =
   /** `pending`: members that have not confirmed the revision. They get it with the log. */
   | { readonly done: true; readonly pending: readonly NodeId[] }
-  /** `outdated`: another change has taken the number of the revision. */
+  /** `outdated`: another change has taken the number of the revision, or its virtual hosts have changed. */
   | { readonly done: false; readonly why: 'outdated' | 'no-leader' | 'unknown'; readonly reason: string };
 
 export interface SettingsServicePorts extends AskingNode {
   readonly clock: Clock;
   readonly applied: AppliedSettings;
   readonly replica: Pick<Replica, 'removingHosts'>;
+  readonly broker: { readonly master: Pick<Mastership, 'queueAdmin'> | null };
   readonly isMaster: () => boolean;
   readonly work: Pick<QueueWork, 'proposeAndWait'>;
+  /** See `HostRemovals.countMessages`. */
+  readonly countMessages: (host: string) => Promise<number>;
   /** The feature level in use. */
   readonly level: () => number;
 }
@@ -139,16 +142,45 @@ export class SettingsService {
   }
 
   /** On the master. Declines if the outcome is unknown. */
-  async #add({ addedHosts = [], removedHosts, ...added }: NewRevision): Promise<boolean | Declined> {
-    const { applied, work, level, replica } = this.#ports;
+  async #add({
+    addedHosts = [],
+    removedHosts = [],
+    keepsMessages,
+    ...added
+  }: NewRevision): Promise<boolean | Declined> {
+    const { applied, level, replica } = this.#ports;
     if (added.revision === applied.current.revision + 1 && level() >= featureLevels.settings) {
       // The node that asks may not know of the removal yet.
       if (addedHosts.some((host) => replica.removingHosts.includes(host))) return false;
-      const outcome = await work.proposeAndWait((admin) => admin.addSettings(added, removedHosts));
-      if (typeof outcome !== 'number') return declined;
+      if (!(await this.#propose(added, removedHosts, keepsMessages === true))) return declined;
     }
     const [found] = this.#find(added.revision);
     return found?.atMs === added.atMs && found.author === added.author && found.document === added.document;
+  }
+
+  /**
+   * Proposes the revision, unless it would delete messages that must be kept. False: the outcome is unknown. The hosts
+   * accept no messages from the count on, so none arrives between it and the revision, or behind that.
+   */
+  async #propose(
+    revision: SettingsRevision,
+    removedHosts: readonly string[],
+    keepsMessages: boolean,
+  ): Promise<boolean> {
+    const { work, broker, countMessages } = this.#ports;
+    const closing = broker.master?.queueAdmin ?? null;
+    if (closing === null) return false;
+    const reopen = closing.closeHosts(removedHosts);
+    try {
+      for (const host of keepsMessages ? removedHosts : []) {
+        if (typeof (await work.proposeAndWait((admin) => admin.inFlight)) !== 'number') return false;
+        if ((await countMessages(host)) > 0) return true;
+      }
+      if (broker.master?.queueAdmin !== closing) return false;
+      return typeof (await work.proposeAndWait((admin) => admin.addSettings(revision, removedHosts))) === 'number';
+    } finally {
+      reopen();
+    }
   }
 
   #check(document: string): readonly SettingsCheck[] {

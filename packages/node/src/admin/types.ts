@@ -22,8 +22,8 @@ export type QueueAdminRequest =
   | { readonly type: 'retry'; readonly queue: string | null; readonly host?: string }
   | MessageRequest
   | { readonly type: 'pause' | 'resume'; readonly queue: string }
-  /** Deletes the queue with all its messages. `forced`: even if it has consumers. */
-  | { readonly type: 'delete'; readonly queue: string; readonly forced: boolean };
+  /** Deletes the queue with all its messages. `forced`: even if it has consumers. `ofRemovedHost`: not if its host exists. */
+  | { readonly type: 'delete'; readonly queue: string; readonly forced: boolean; readonly ofRemovedHost?: boolean };
 
 /** Returns one dead letter to its original queue, or deletes one message. Earlier versions decline these types. */
 export interface MessageRequest {
@@ -43,7 +43,7 @@ export interface QueueAdminRefusal {
 }
 
 export type QueueAdminResult =
-  /** `warning`: the request names a queue that the master did not know, a retry has left dead letters, or the count may be too low. */
+  /** `warning`: the request names a queue that the master did not know, it has left messages, or the count may be too low. */
   { readonly done: true; readonly messages: number; readonly warning?: string } | QueueAdminRefusal;
 
 /** The response to `GET /api/v1/queues/{name}`. */
@@ -272,4 +272,6 @@ export type SettingsChange = Omit<SettingsRevision, 'document'>;
 export interface NewRevision extends SettingsRevision {
   readonly addedHosts?: readonly string[];
   readonly removedHosts?: readonly string[];
+  /** The master refuses the revision if one of `removedHosts` has messages. */
+  readonly keepsMessages?: boolean;
 }

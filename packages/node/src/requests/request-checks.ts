@@ -109,7 +109,7 @@ const isQueueOrder: Readonly<Record<admin.QueueAdminRequest['type'], JsonCheck<u
   'delete-message': withFields({ queue: isQueueName, id: isCount }),
   pause: withFields({ queue: isQueueName }),
   resume: withFields({ queue: isQueueName }),
-  delete: withFields({ queue: isQueueName, forced: isFlag }),
+  delete: withFields({ queue: isQueueName, forced: isFlag, ofRemovedHost: orAbsent(isFlag) }),
 };
 const isCursor = withFields<admin.QueueAdminCursor>({
   queue: isText,
@@ -233,6 +233,7 @@ export const isNewRevision: JsonCheck<admin.NewRevision> = withFields<admin.NewR
   document: isText,
   addedHosts: orAbsent(isTexts),
   removedHosts: orAbsent(isTexts),
+  keepsMessages: orAbsent(isFlag),
 });
 export const isSettingsCheck: JsonCheck<SettingsCheck> = withFields<SettingsCheck>({
   node: isNodeId,

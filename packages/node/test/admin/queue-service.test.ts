@@ -23,7 +23,7 @@ async function start(): Promise<Set> {
   const { broker } = bench;
   const { clock } = bench.world.host('care').start();
   const network = new RequestNetwork();
-  const work = new QueueWork({ clock, broker, records: bench, filterOf: messageFilter });
+  const work = new QueueWork({ clock, broker, records: bench, filterOf: messageFilter, hasHost: () => false });
   const service = new QueueService({
     node: 'a' as NodeId,
     clock,

@@ -1,4 +1,5 @@
 /** Single cases of the law of changes. The operator of each run also compares the preview with what happens. */
+import { fullAccess, HostAccess } from '@lockstep/stomp-server';
 import t from 'tap';
 import type { Test } from 'tap';
 
@@ -159,6 +160,10 @@ t.test('the removal of a host takes back the messages that are bound to its link
   void services.publisher.publish(publication, { host: 'clients', port: 1 }, open);
   t.ok(await simulation.runUntil(() => broker.status.describeQueue('/queue@shop/q').bound.length > 0, 1000));
   stage.world.host('rome1').crash();
+  const deleted = await simulation.run(() =>
+    services.queueAdmin.carryOut({ type: 'delete', queue: '/queue@shop/q', forced: true }),
+  );
+  t.match(deleted, { done: true, messages: 0, warning: /^left 1 message on the way to another broker/ });
   const { current } = appliedSettings;
   const document = JSON.stringify({
     ...(JSON.parse(current.document) as Entry),
@@ -168,6 +173,43 @@ t.test('the removal of a host takes back the messages that are bound to its link
   await simulation.run(() => services.settings.add({ ...current, revision: 2, document, removedHosts: ['shop'] }));
   t.ok(await simulation.run(() => services.hostRemovals.waitFor('shop', 5000)));
   t.same([...broker.replica.messages()], []);
+});
+
+t.test('without force, a host is removed only if none of its late messages is confirmed', async (t) => {
+  const outcomes = new Set<boolean>();
+  for (const queue of [1, 62, 98]) {
+    const removal = { ...edit('remove', 'virtualHosts', 'shop', {}, { force: false }), queue };
+    const { said } = await play(t, { nodes: 3, virtualHosts: [shop], clients: {}, steps: [removal] });
+    outcomes.add(/< 409 virtual host shop has/.test(said));
+  }
+  t.equal(outcomes.size, 2);
+});
+
+t.test('a master that stalls during a removal leaves a later host of that name alone', async (t) => {
+  const steps = send('ann', '/queue/q');
+  const clients = { ann: clientOf('ann', 'shop') };
+  const { stage } = await play(t, { nodes: 3, virtualHosts: [shop], clients, steps });
+  const { simulation } = stage.world;
+  const stalled = stage.nodes('paris').find(({ broker }) => broker.isMaster)!;
+  const { services, appliedSettings, broker } = stage.nodes('paris').find((node) => node !== stalled)!;
+  const process = stage.world.host(stalled.status().node).processes.at(-1)!;
+  const { queueAdmin } = stalled.services;
+  const carryOut = queueAdmin.carryOut.bind(queueAdmin);
+  queueAdmin.carryOut = (order) => {
+    if (order.queue === '/queue@shop/q') process.pause();
+    return carryOut(order);
+  };
+  const { current } = appliedSettings;
+  const document = JSON.stringify({ ...(JSON.parse(current.document) as Entry), virtualHosts: undefined });
+  await simulation.run(() => services.settings.add({ ...current, revision: 2, document, removedHosts: ['shop'] }));
+  t.ok(await simulation.run(() => services.hostRemovals.waitFor('shop', 30_000)));
+  await simulation.run(() => services.settings.add({ ...current, revision: 3, addedHosts: ['shop'] }));
+  const message = { destination: '/queue/q', headers: [], body: new Uint8Array() };
+  const access = new HostAccess(fullAccess, 'shop');
+  await simulation.run(() => services.publisher.publish(message, { host: 'clients', port: 1 }, access));
+  process.resume();
+  await simulation.runUntil(() => false, 3000);
+  t.equal(broker.replica.usageOf('shop').messages, 1);
 });
 
 t.test('an import for a missing host is refused', async (t) => {

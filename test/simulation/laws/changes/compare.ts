@@ -9,6 +9,7 @@ import type { Clients, Contents, Login } from './observer.ts';
 export const rules = {
   messages: 'an action removes the messages that it has announced, and no others',
   position: 'an action leaves the messages that arrive after it has begun',
+  force: 'without force, the removal of a virtual host deletes no confirmed message',
   connections: 'an action disconnects the clients that it has announced, with the reason',
   logins: 'an action announces whose next CONNECT it refuses or redirects',
   links: 'an action announces the links that it ends',

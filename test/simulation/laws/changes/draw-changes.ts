@@ -120,7 +120,9 @@ class ChangeDraw {
     const action = this.#action(base, broker);
     // An action on a queue has one or two entries, so a death must come early to interrupt it.
     const early = action.route.startsWith('DELETE') && { death: { how, node: place.queue, entries: 0 } };
-    return { kind: 'change', ...place, ...action, ...(place.queue % 2 === 0 && early), ...death };
+    const isRemoval = action.body?.['section'] === 'virtualHosts' && action.body['action'] === 'remove';
+    const unforced = isRemoval && place.node === 1 && { body: { ...action.body, force: false } };
+    return { kind: 'change', ...place, ...action, ...unforced, ...(place.queue % 2 === 0 && early), ...death };
   }
 
   #action(base: Run, broker: BrokerName): Action {

@@ -1,5 +1,6 @@
 import type { ChangeResult } from '@lockstep/config';
 import { hasHostMark, isNamedQueue, plainName } from '@lockstep/kernel';
+import { fullAccess, HostAccess } from '@lockstep/stomp-server';
 
 import { askAdminPort, urlOf } from '../admin-port.ts';
 import type { Backstage } from '../backstage.ts';
@@ -28,6 +29,7 @@ const quietMs = 1200;
 const deathMsMax = 200;
 const deathPollMs = 0.25;
 const latecomerPollMs = 20;
+const lateMessages = 20;
 
 type Request = Pick<RequestStep, 'route'> & Partial<Pick<RequestStep, 'parameters' | 'query' | 'body'>>;
 
@@ -74,11 +76,14 @@ class Operator {
     await pass(quietMs);
     const contents = observer.contents();
     const isBlocked = this.#controls.peers.some(isWaiting);
+    const beganMs = this.#controls.world.simulation.nowMs;
     const action = await this.#prepare(step, contents);
     if (action === null) return;
+    const previewMs = this.#controls.world.simulation.nowMs - beganMs;
     const revisionOf = (): number => observer.master.appliedSettings.current.revision;
     const revision = revisionOf();
     const latecomer = isLeftOut ? null : this.#sendWhenBegun(step, action.queue, contents);
+    const countConfirmed = isLeftOut ? () => 0 : this.#sendToRemovedHosts(step, action, previewMs);
     const status = isLeftOut ? 0 : await this.#carryOut(step, action.request, observer);
     const hasLatecomer = latecomer?.end() === true;
     await pass(settleMs);
@@ -90,11 +95,13 @@ class Operator {
     const partly: Announced = (queue) => [0, status === 0 && preview === null ? action.announced(queue)[1] : 0];
     const shape = describeAction(step);
     count(`change: ${isDone ? 'done' : 'not done'}${step.death ? ', with a death' : ''}`);
+    if (isDone && countConfirmed() > 0)
+      this.#report({ rule: rules.force, shape, detail: `${countConfirmed()} late messages are confirmed` });
     // A cron job can send a message at any time, which may also expire during the action.
     const hasCron = this.#controls.peers.some(({ sent }) =>
       sent.some(({ headers }) => 'AMQ_SCHEDULED_CRON' in headers),
     );
-    const isQuiet = !isBlocked && !hasCron && isSame(earlier, contents);
+    const isQuiet = !isBlocked && !hasCron && countConfirmed() === 0 && isSame(earlier, contents);
     if (hasLatecomer) {
       count('change: with a latecomer');
       if (isQuiet) comparePurged([contents, after.contents], action.queue!, shape, this.#report);
@@ -168,6 +175,31 @@ class Operator {
     };
     let timer = clock.setTimer(latecomerPollMs, watch);
     return { end: () => (timer.cancel(), isSent) };
+  }
+
+  /**
+   * Sends messages to the virtual hosts that a change without `force` removes, from about the end of its checks on, which
+   * take as long as the preview. The returned function counts those that are confirmed.
+   */
+  #sendToRemovedHosts(step: ChangeStep, { preview }: Action, previewMs: number): () => number {
+    const { world, broker, scene, count } = this.#controls;
+    const differences = step.body?.['force'] === true ? [] : (preview?.differences ?? []);
+    const removed = differences.filter(({ section, change }) => section === 'virtualHosts' && change === 'removed');
+    let confirmed = 0;
+    for (const { name } of removed) {
+      count('change: with a late producer');
+      const { clock } = world.host(`producer ${scene.step} ${name}`).start();
+      const send = async (): Promise<void> => {
+        const { node } = broker(step.broker).member(step.queue);
+        if (node?.services.hosts.list().some((host) => host.name === name) !== true) return;
+        const message = { destination: '/queue/late', headers: [], body: new Uint8Array() };
+        const access = new HostAccess(fullAccess, name!);
+        if ((await node.services.publisher.publish(message, { host: 'latecomer', port: 1 }, access)).done) confirmed++;
+      };
+      for (let i = 0; i < lateMessages; i++)
+        clock.setTimer(previewMs * (0.5 + step.queue / 100 + i / lateMessages), () => void send());
+    }
+    return () => confirmed;
   }
 
   /** A node dies when the log has grown by a number of entries, so that seeds reach each step of the action. */

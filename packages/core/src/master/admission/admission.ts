@@ -7,13 +7,14 @@ import type { Declaration } from '../../model/declarations.ts';
 import { readRouteTopic } from '../../model/destinations/topic-route.ts';
 import { hasFeature } from '../../model/features.ts';
 import type { BrokerOptions, DiskRoom } from '../../model/options.ts';
-import { badDestination, hostFull, storeFull, tooLarge } from '../../model/refusals.ts';
+import { badDestination, hostClosed, hostFull, storeFull, tooLarge } from '../../model/refusals.ts';
 import type { Refusal } from '../../model/requests.ts';
 import { isStreamByPolicy } from '../../model/stream-rules.ts';
 import type { Cost, CostAccount } from '../../state/cost-account.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
 import { boundedResources, boundOf, limitNameOf, streamShare } from './bounds.ts';
 import type { Owner, Resource } from './bounds.ts';
+import { ClosedHosts } from './closed-hosts.ts';
 import { Credit } from './credit.ts';
 import { NetCost } from './net-cost.ts';
 import type { PricingPorts } from './net-cost.ts';
@@ -49,6 +50,7 @@ export interface Fullness {
  */
 export class CostAdmission {
   readonly queues: QueueLimits;
+  readonly closedHosts: ClosedHosts;
   readonly reservations: Reservations = new Reservations();
   readonly #state: ReplicatedState;
   readonly #options: BrokerOptions;
@@ -69,7 +71,8 @@ export class CostAdmission {
   ) {
     this.#state = state;
     this.#options = options;
-    this.#pricing = { state, options, opening: this.reservations.opening, isDeclaring };
+    this.closedHosts = new ClosedHosts(state);
+    this.#pricing = { state, options, opening: this.reservations.opening, isDeclaring, closedHosts: this.closedHosts };
     this.#ofExchanges = new Credit(this.#pricing);
     this.#ofJobs = new Credit(this.#pricing);
     this.#refused = new ReachedBounds(options.monotonicMs);
@@ -236,6 +239,8 @@ export class CostAdmission {
 
   /** `received`: the other broker keeps a refused message, so queues that make clients wait refuse it too. */
   #refusalOf(cost: NetCost, kind: 'request' | 'batch' | 'received'): Refusal | null {
+    // Links treat it as a full host, and keep their messages.
+    if (cost.closedHost !== null) return hostClosed(cost.closedHost, kind === 'received' ? 'host-full' : 'overloaded');
     const bound = this.#findBound(cost, kind !== 'batch');
     if (bound === null) return cost.queues === null ? null : this.queues.refusalOf(cost.queues, kind === 'received');
     if (kind !== 'batch') this.#refused.note(bound);

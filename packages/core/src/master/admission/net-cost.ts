@@ -31,6 +31,7 @@ export interface PricingPorts {
   readonly opening: ReadonlySet<string>;
   /** Whether a declaration with that key is in flight. */
   readonly isDeclaring: (key: string) => boolean;
+  readonly closedHosts: { has(host: string): boolean };
 }
 
 /** The part of a `NetCost` for a virtual host with `maxBytes`. */
@@ -52,6 +53,8 @@ export class NetCost {
   queues: QueueAmounts | null = null;
   /** The empty queues that get messages. */
   opened: Set<string> | null = null;
+  /** A virtual host that would get messages, and accepts none. */
+  closedHost: string | null = null;
   /** The destination that a refusal names, and the same for the streams. */
   destination = '';
   streamDestination = '';
@@ -69,7 +72,7 @@ export class NetCost {
 
   /** Adds `count` messages with that destination and those attributes. `size`: of all together. */
   addMessages({ destination, size, attributes = null }: SequencedMessage, count: number = 1): this {
-    const { state, options } = this.#ports;
+    const { state, options, closedHosts } = this.#ports;
     // The name of an existing queue is no topic and no list, and need not be read.
     const known = state.queues.get(destination);
     const isOfTopic = known === undefined && isTopic(destination);
@@ -77,7 +80,9 @@ export class NetCost {
     const waits =
       Boolean(attributes?.schedule) &&
       (isJob(destination, attributes) || receivers.some((queue) => state.messages.streams.isDeclared(queue)));
-    const host = known?.isHosted === false ? null : this.#hostOf(destination);
+    const isHosted = known?.isHosted ?? hasHostMark(destination);
+    if (isHosted && closedHosts.has(hostOf(destination))) this.closedHost = hostOf(destination);
+    const host = isHosted ? this.#hostOf(destination) : null;
     const before = host?.bytes ?? 0;
     let recordBytes = 0;
     this.destination ||= destination;
