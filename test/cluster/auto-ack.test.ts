@@ -97,6 +97,20 @@ t.test('a consumer that reads on after DISCONNECT gets the receipt, and each mes
   t.same([findMissing(COUNT, consumer.numbers, rest), consumer.numbers.length + rest.length], [[], COUNT]);
 });
 
+t.test('a WebSocket that leaves and does not read keeps only its messages in transit', async (t) => {
+  const [consumer, queue] = await stalledConsumer('web-socket');
+  const successor = await NumberedClient.open(cluster, master, 'stream');
+  await successor.ask(`SUBSCRIBE\nid:0\ndestination:${queue}`);
+  consumer.say('DISCONNECT\nreceipt:bye\n\n\0');
+  await until('the last message', () => successor.numbers.includes(COUNT - 1));
+  consumer.resume();
+  await until('the receipt', () => consumer.receipts.includes('bye'));
+  await successor.ask('UNSUBSCRIBE\nid:0');
+  const lists = [consumer.numbers, successor.numbers, await drain(queue)];
+  t.same([findMissing(COUNT, ...lists), lists.flat().length], [[], COUNT]);
+  successor.socket.destroy();
+});
+
 t.test('consumers that read only after their node has stopped lose nothing', async (t) => {
   const stalled = [await stalledConsumer('stream'), await stalledConsumer('web-socket')];
   await cluster.kill(threadedSlave, 'SIGTERM');

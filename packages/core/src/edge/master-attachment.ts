@@ -7,6 +7,7 @@ import { Fifo } from '../model/fifo.ts';
 import { overloaded } from '../model/refusals.ts';
 import type { Refusal } from '../model/requests.ts';
 import type { EdgeMessage } from '../protocol/messages.ts';
+import { isBoundToHiddenTopic } from './bound-queue.ts';
 import type { EdgeParts } from './edge-parts.ts';
 import type { EdgeSessions } from './edge-sessions.ts';
 import type { PendingTopicRequest } from './pending-topic-requests.ts';
@@ -174,6 +175,7 @@ export class MasterAttachment {
     outbox.begin(true, { type: 'attach', epoch, attachedAt: this.#attachedAt, consumers, topics: interests });
     sequence.resendFrom(this.#completedNumber() + 1);
     this.#answeredByAttachment.push(...this.#parts.unbindings.resendAll((queue) => state.declarations.get(queue)));
+    for (const { consumer: key } of consumers) subscriptions.reportDraining(subscriptions.get(key)!);
     subscriptions.flush();
   }
 
@@ -250,10 +252,8 @@ export class MasterAttachment {
    */
   #checkAccessAfterBinding(consumer: QueueSubscription | undefined, effects: BrokerEffect[]): void {
     if (consumer?.isOpen !== true || consumer.binding !== null) return;
-    const { state, options } = this.#parts;
     const { destination, session } = consumer;
-    if (state.declarations.bindingOf(destination) === undefined || qualifiedTopicOf(destination) === null) return;
-    if (!options.mayRead(session.id, destination))
+    if (qualifiedTopicOf(destination) !== null && isBoundToHiddenTopic(this.#parts, session, destination))
       this.#sessions.abandon(session, `${destination} is now bound to a topic that its user may not read`, effects);
   }
 
@@ -299,6 +299,7 @@ export class MasterAttachment {
       } else this.#sessions.answer(consumer, message.refusal, effects);
       if (message.refusal !== null) consumers.remove(consumer.key);
       else if (isAuxiliaryKey(consumer.destination)) consumers.end(consumer, 'clean');
+      else consumers.reportDraining(consumer);
     }
   }
 

@@ -174,7 +174,7 @@ function waitingReasons(
     return [unknownDestinationReason(name, nearest)];
   }
   if (ready === 0) return [];
-  if (consumers.length === 0) {
+  if (consumers.every(({ state }) => state === 'leaving')) {
     if (input.links.remoteDemand(name).length + input.links.lostDemand(name).length > 0) return [];
     const barred = dispatch.isBarredFromNamed
       ? `. The subscription with x-queue-name:${bareName(plainName(name))} does not get its messages, because the permissions for its topic differ from those for the queue; to pass them on, set \`subscribeByName\` in the policy of the queue`
