@@ -155,3 +155,11 @@ t.test('a full queue is reported once each time it fills up', async (t) => {
   bench.do(send('p', '/queue/q', '1'));
   t.same(advisories(bench.do(send('p', '/queue/q', '2'))), ['FULL.Queue.q: messages 2 2 drop-oldest']);
 });
+
+t.test('in a list, a wildcard in the first level brings no advisories either', async (t) => {
+  const bench = new Bench();
+  bench.do(subscribe('m', 1, `/topic/>,${prefix}Producer.Queue.q`));
+  t.same(advisories(bench.do(send('p', '/queue/other', '1'), send('p', '/queue/q', '2'))), [
+    'Producer.Queue.q: started p 1 local',
+  ]);
+});

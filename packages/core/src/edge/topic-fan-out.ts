@@ -19,6 +19,8 @@ export class TopicFanOut {
   /** Consumers by the topic name or pattern to which they have subscribed. */
   readonly #topics = new Map<string, Set<TopicSubscription>>();
   readonly #index = new DestinationIndex<TopicSubscription>();
+  /** Only the names and patterns that bring advisories. The others need no permission for them. */
+  readonly #advisoryIndex = new DestinationIndex<TopicSubscription>();
   readonly #filters: TopicFilters;
   readonly #memory: TopicMemory;
   /** Number of published messages. */
@@ -47,6 +49,7 @@ export class TopicFanOut {
       if (consumers === undefined) this.#topics.set(part, new Set([consumer]));
       else consumers.add(consumer);
       this.#index.add(part, consumer);
+      if (matchesAdvisories(part)) this.#advisoryIndex.add(part, consumer);
     }
     return consumer;
   }
@@ -58,6 +61,7 @@ export class TopicFanOut {
       const consumers = this.#topics.get(part);
       consumers?.delete(consumer);
       this.#index.delete(part, consumer);
+      if (matchesAdvisories(part)) this.#advisoryIndex.delete(part, consumer);
       if (consumers?.size === 0) this.#topics.delete(part);
     }
   }
@@ -86,11 +90,9 @@ export class TopicFanOut {
   publish(message: Message, ownNumber: number, from: SessionKey): void {
     this.#round++;
     const shared = { message, holders: 0 };
-    const isAdvisory = isAdvisoryTopic(message.destination);
-    for (const consumer of this.#index.find(message.destination)) {
-      if (ownNumber <= consumer.after || (isAdvisory && !splitComposite(consumer.destination).some(matchesAdvisories)))
-        continue;
-      if (!consumer.accepts(message, from, this.#round)) continue;
+    const index = isAdvisoryTopic(message.destination) ? this.#advisoryIndex : this.#index;
+    for (const consumer of index.find(message.destination)) {
+      if (ownNumber <= consumer.after || !consumer.accepts(message, from, this.#round)) continue;
       consumer.publish(shared, this.#context.options.topicBacklogBytesMax);
       this.wake(consumer);
     }
@@ -176,6 +178,7 @@ export class TopicFanOut {
     for (const consumers of this.#topics.values()) for (const consumer of consumers) consumer.end(false);
     this.#topics.clear();
     this.#index.clear();
+    this.#advisoryIndex.clear();
     this.#filters.clear();
   }
 

@@ -1,4 +1,5 @@
 import { checkDocument, ConfigError } from '@lockstep/config';
+import { advisoryTopicName } from '@lockstep/kernel';
 
 import { meaningsOf } from '../rights/reference.ts';
 import { stompPort } from '../law-node.ts';
@@ -31,7 +32,10 @@ export class SettingsDraw {
     );
     // With a few exceptions from a general permission, a way around one of them has an effect.
     const everybody = random.chance(0.6) && { read: ['*'], write: ['*'] };
+    // The manual advises such an entry, and patterns pass it.
+    const closesAdvisories = this.#swarm.forms.includes('advisory') && random.chance(0.6);
     const permissions = [
+      ...(closesAdvisories ? [{ host: '*', match: advisoryTopicName('>'), read: [groupOf(operator)] }] : []),
       ...many('permissions', [1, 2, 3, 5]).flatMap((entry) => this.#withEntryForOthers(entry)),
       ...ofAll.map((host) => ({ ...this.entry('permissions'), host, match: '>', ...everybody })),
     ];

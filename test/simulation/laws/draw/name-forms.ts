@@ -88,7 +88,14 @@ export const nameForms: Readonly<Record<string, NameForm>> = {
   },
   advisory: {
     send: [topicNamed('$A'), queueNamed('$A')],
-    subscribe: [advisoryTopicName('>'), advisoryTopicName('Consumer', queueNamed('$A')), '/topic/ActiveMQ.>'],
+    subscribe: [
+      advisoryTopicName('>'),
+      advisoryTopicName('Consumer', queueNamed('$A')),
+      '/topic/ActiveMQ.>',
+      // In a list, the permission for one part must not open what another part matches.
+      '/topic/>,/topic/ActiveMQ.$A',
+      `/topic/*.Advisory.>,${advisoryTopicName('Consumer', queueNamed('$A'))}`,
+    ],
   },
   request: {
     send: ['/queue/ActiveMQ.Statistics.Destination.$A', 'ActiveMQ.Statistics.Destination.>', artemisManagementQueue],

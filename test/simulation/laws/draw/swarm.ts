@@ -15,7 +15,7 @@ export class Swarm {
   readonly hosts: readonly string[];
   /** The names of the drawn entries of the tables, such as `header ttl`. */
   readonly drawn: Set<string> = new Set();
-  readonly #forms: readonly string[];
+  readonly forms: readonly string[];
   /** Each with the one or two values that the seed gives it. */
   readonly #headers = new Map<HeaderEntry, readonly string[]>();
   readonly #headerChance: number;
@@ -27,12 +27,12 @@ export class Swarm {
     this.random = random;
     this.names = this.some(allNames, random.pick([1, 2, 2, 3]));
     this.hosts = random.chance(0.4) ? ['shop', 'blog'] : [];
-    this.#forms = forms ?? [
+    this.forms = forms ?? [
       ...this.some(['queue', 'topic'], random.pick([1, 2])),
       ...this.some(Object.keys(nameForms), random.pick([1, 2, 3])),
     ];
     this.#headerChance = random.pick([0.2, 0.35, 0.5]);
-    const wanted = this.#forms.flatMap((form) => nameForms[form]!.headers ?? []);
+    const wanted = this.forms.flatMap((form) => nameForms[form]!.headers ?? []);
     for (const [name, value] of wanted.map((header) => header.split(':'))) {
       for (const entry of headerTable.filter(({ names }) => names[0] === name && random.chance(0.8))) {
         this.#favoured.add(entry);
@@ -52,7 +52,7 @@ export class Swarm {
   }
 
   destination(command: 'SEND' | 'SUBSCRIBE'): string {
-    const name = this.random.pick(this.#forms);
+    const name = this.random.pick(this.forms);
     const { send, subscribe = send }: NameForm = nameForms[name]!;
     this.drawn.add(`form ${name}`);
     return this.random.pick(command === 'SEND' ? send : subscribe).replace(/\$[A-Z]/g, (variable) => {
