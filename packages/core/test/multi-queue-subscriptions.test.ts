@@ -1,6 +1,7 @@
 import t from 'tap';
 import { defaultBrokerOptions } from '../src/index.ts';
 import type { Effect, Request } from '../src/index.ts';
+import { defaultPolicy } from '../src/model/destination-policy.ts';
 import { Cluster } from './support/features/cluster.ts';
 import {
   Bench,
@@ -210,6 +211,24 @@ t.test('a subscription to a pattern skips queues that its client may not read', 
   bench.broker.edge.recheckAccess(session('c'));
   t.same(places(bench.do()).toSorted(), ['a.secret secret 1', 'a.secret secret 2']);
   t.same(places(sent('3')), ['a.secret secret 3']);
+});
+
+t.test('no message overtakes the check of new permissions', async (t) => {
+  let hidden = '';
+  const bench = new Bench({ mayRead: (_session, queue) => queue !== hidden });
+  bench.do(subscribe('c', 1, '/queue/a.*'));
+  t.same(places(bench.do(send('p', '/queue/a.secret', '1'))), ['a.secret 1']);
+  hidden = '/queue/a.secret';
+  bench.broker.edge.noteAccessChange();
+  t.same(places(bench.do(send('p', '/queue/a.secret', '2'))), []);
+  t.same(places(bench.do(subscribe('d', 1, '/queue/a.secret'))), ['a.secret 1', 'a.secret 2']);
+});
+
+t.test('new permissions keep the consumers that have the ackTimeout of a policy', async (t) => {
+  const bench = new Bench({ policyOf: () => ({ ...defaultPolicy, ackTimeoutMs: 60_000 }) });
+  bench.do({ ...subscribe('c', 1, '/queue/a,/queue/b'), attributes: null, acknowledges: true } as UnsentRequest);
+  bench.broker.edge.recheckAccess(session('c'));
+  t.same(places(bench.do(send('p', '/queue/a', '1'))), ['a 1']);
 });
 
 t.test('a pattern on a slave gets the non-persistent messages of more queues than it keeps idle', async (t) => {

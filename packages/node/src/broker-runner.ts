@@ -325,6 +325,7 @@ export class BrokerRunner implements BrokerPort {
   /** The permissions of users have changed. Each session is told in this turn or in one of the next. */
   accessChanged(): void {
     const { outboxes } = this.sessions;
+    this.#broker.edge.noteAccessChange();
     for (const { session, endpoint } of outboxes.values()) {
       this.#options.turns.runClose(() => {
         if (outboxes.has(session)) endpoint.recheckAccess();

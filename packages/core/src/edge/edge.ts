@@ -97,6 +97,11 @@ export class Edge {
     this.#sessions.closeOverloaded(session, deliveries, effects);
   }
 
+  /** Permissions have changed. Call it at once; `recheckAccess` for each session can follow in later turns. */
+  noteAccessChange(): void {
+    this.#parts.multiQueue.noteAccessChange();
+  }
+
   /** The permissions of the session's client have changed: see `BrokerOptions.mayRead`. */
   recheckAccess(session: SessionId): void {
     this.#sessions.recheckAccess(session);
@@ -109,10 +114,10 @@ export class Edge {
    */
   confirmDelivery(delivery: StoredDelivery, record: Uint8Array): boolean {
     const { attachment, consumer: key, priority, position, expiresAtMs, deliveryCount } = delivery;
-    const { localCopies, consumers, outbox } = this.#parts;
+    const { localCopies, consumers, multiQueue, outbox } = this.#parts;
     if (attachment === localAttachment) return localCopies.confirmDelivery(delivery, record);
     const consumer = attachment === this.#attachment.number ? consumers.get(key) : undefined;
-    if (consumer === undefined || !consumer.isReceiving) return false;
+    if (consumer === undefined || !consumer.isReceiving || !multiQueue.confirmAccess(consumer)) return false;
     if (this.holdsBack) {
       this.#heldBackIn = attachment;
       return false;

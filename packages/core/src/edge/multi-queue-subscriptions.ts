@@ -42,6 +42,8 @@ export class MultiQueueSubscriptions {
   /** Subscriptions that have found no room for a consumer. They would miss its queue, so their sessions end. */
   readonly #outOfRoom = new Set<MultiQueueSubscription>();
   #lastWindow = 0;
+  /** The consumers that have been checked since the permissions last changed. */
+  #checked = new WeakSet<QueueSubscription>();
   /** Unfinished tasks, which take turns. */
   #tasks = new Fifo<Steps>();
   #isAddingConsumers = false;
@@ -114,6 +116,23 @@ export class MultiQueueSubscriptions {
     for (const [consumer, positions] of subscription.take(withdrawn)) consumer.startDraining(positions);
     this.#removePatterns(subscription);
     this.#start(this.#drainConsumers(subscription));
+  }
+
+  /** See `Edge.noteAccessChange`. */
+  noteAccessChange(): void {
+    this.#checked = new WeakSet();
+  }
+
+  /** Call it before a delivery, which can overtake the steps of `recheckAccess`. False: the consumer has ended. */
+  confirmAccess(consumer: QueueSubscription): boolean {
+    const { parent } = consumer;
+    if (parent === null || !parent.isOpen || this.#checked.has(consumer)) return true;
+    this.#checked.add(consumer);
+    if (this.#isKept(parent, consumer)) return true;
+    this.#endConsumer(parent, consumer, 'clean');
+    // It may only need another selector.
+    this.addQueues(parent, [consumer.destination]);
+    return false;
   }
 
   /** The client's read permissions have changed. */
@@ -261,13 +280,18 @@ export class MultiQueueSubscriptions {
   }
 
   *#followAccess(subscription: MultiQueueSubscription): Steps {
-    for (const [queue, consumer] of subscription.consumers) {
+    for (const consumer of subscription.consumers.values()) {
       if (!subscription.isOpen) return;
-      const isSame = this.#attributesFor(subscription, queue)?.selector === consumer.attributes?.selector;
-      const isKept = this.#mayConsume(subscription, queue) && (isSame || consumer.binding !== null);
-      yield isKept ? checkCost : this.#endConsumer(subscription, consumer, 'clean');
+      yield this.#isKept(subscription, consumer) ? checkCost : this.#endConsumer(subscription, consumer, 'clean');
     }
     if (subscription.patterns.length > 0) yield* this.#addMatching(subscription);
+  }
+
+  #isKept(subscription: MultiQueueSubscription, { destination, attributes, binding }: QueueSubscription): boolean {
+    const wanted = this.#attributesFor(subscription, destination);
+    // A policy's `ackTimeout` gives attributes to a consumer that has asked for none.
+    const isSame = wanted !== undefined && (wanted?.selector ?? '') === (attributes?.selector ?? '');
+    return this.#mayConsume(subscription, destination) && (isSame || binding !== null);
   }
 
   *#endConsumers(
