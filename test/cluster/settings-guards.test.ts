@@ -173,7 +173,7 @@ t.test('a file that overrides a change is named, and has an alarm until it is ti
   await until('the alarm to end', async () => (await alarmsOf('settings-overridden')) === '');
 });
 
-t.test('a witness that lists a removed user is named', async (t) => {
+t.test('a witness that lists a removed user is named, and applies the permissions of the broker', async (t) => {
   t.match(await post('settings', { document: { users: [shop] } }), done);
   const file = join(cluster.directory, 'witness.yaml');
   await writeFile(file, configOf({ users: [rescue, shop] }));
@@ -182,4 +182,13 @@ t.test('a witness that lists a removed user is named', async (t) => {
   const removal = { section: 'users', name: 'shop', action: 'remove', dryRun: true };
   const named = '"overrides":[{"node":"w","users":["shop"],"keys":[]}]';
   await until('the witness to be named', async () => (await post('settings/entries', removal)).includes(named));
+
+  const statusAtWitness = async (user: string, path: string): Promise<number> => {
+    const headers = { authorization: `Basic ${btoa(`${user}:secret`)}` };
+    return (await fetch(`http://127.0.0.1:${w.adminPort}/api/v1/${path}`, { headers })).status;
+  };
+  await until('the witness to serve', async () => (await statusAtWitness('shop', 'settings')) === 200);
+  t.match(await post('settings', { document: { users: [shop], permissions } }), done);
+  for (const path of ['settings', 'queues/orders/messages'])
+    t.same([await statusAtWitness('shop', path), await statusAtWitness('rescue', path)], [403, 200], path);
 });

@@ -79,6 +79,26 @@ t.test('a login is cancelled when its client closes the connection', async (t) =
   t.pass('the passcode is no longer checked');
 });
 
+t.test('a request is refused if its user loses the right while the body arrives', async (t) => {
+  for (const loss of [{ revoked: 'removed' }, { denies: () => ({ permission: 'admin', destination: null }) }]) {
+    const access = { ...fullAccess };
+    const admin = server(
+      {
+        admit(_claim, _from, answer) {
+          answer({ outcome: 'admitted', access });
+          return () => {};
+        },
+      },
+      [],
+      'session',
+      new FakeNode(),
+    );
+    admin.addHook('preParsing', async () => void Object.assign(access, loss));
+    const request = { method: 'POST', url: '/api/v1/clocks', headers: { authorization }, payload: {} } as const;
+    t.equal((await admin.inject(request)).statusCode, 403);
+  }
+});
+
 t.test('a forwarded client address is used only if a trusted proxy sends it', async (t) => {
   const from: ConnectionOrigin[] = [];
   const access: AccessControl = {

@@ -25,6 +25,11 @@ const pollMs = 10;
 /** As the `temporaryOwner` of `Access.denies`: a client of the user that has no temporary destinations. */
 const anyConnection = '';
 
+const withoutPermissions: EntranceRefusal = {
+  cause: 'not-ready',
+  reason: 'no master has told this witness the permissions: check the broker with `lockstep status`',
+};
+
 const noDestinations: Access = {
   ...fullAccess,
   denies: (_action, destination) => ({ permission: 'read', destination }),
@@ -45,6 +50,8 @@ export interface AdminAuthenticatorOptions {
     | 'isOperator'
   > & { readonly recent: Pick<NodeSecurity['recent'], 'noteMonitor'> };
   readonly port: AdminPort;
+  /** For a witness: puts the permissions of the broker's settings in force. False: no master has answered. */
+  readonly fetchPermissions?: () => Promise<boolean>;
   /** Whether users without `admin` or `watch` are refused. Absent: they are not. */
   readonly isForOperators?: boolean;
   /**
@@ -108,6 +115,27 @@ export class AdminAuthenticator {
     }
     const admitted = this.#decide(request);
     return typeof admitted === 'string' ? null : admitted;
+  }
+
+  /**
+   * A witness gets no settings with the log, but passes requests on to the master, so it asks for the permissions
+   * first. `needsMaster`: the request is refused without an answer; others get the permissions that it last knew.
+   */
+  async learnPermissions(request: RequestKind, needsMaster: boolean): Promise<EntranceRefusal | null> {
+    const { clock, fetchPermissions, security } = this.#options;
+    if (fetchPermissions === undefined || !security.situation.hasLogins || this.isOpen) return null;
+    const endMs = clock.monotonicMs() + waitMs[request];
+    for (;;) {
+      const isKnown = await new Promise<boolean>((resolve, reject) => {
+        const timer = clock.setTimer(Math.max(0, endMs - clock.monotonicMs()), () => resolve(false));
+        void fetchPermissions()
+          .then(resolve, reject)
+          .finally(() => timer.cancel());
+      });
+      if (isKnown || !needsMaster) return null;
+      if (clock.monotonicMs() >= endMs) return withoutPermissions;
+      await new Promise<void>((resolve) => void clock.setTimer(pollMs, resolve));
+    }
   }
 
   /** A node that is catching up is about to know better who may come in, so a request that it could serve waits, too. */
@@ -185,7 +213,14 @@ export class AdminAuthenticator {
       return null;
     if (right === 'administer') return explainRefusal(access, 'manage', null);
     // The route itself refuses an invalid destination.
-    return destination === null ? null : explainRefusal(access, right, destination);
+    if (destination === null) return null;
+    return explainRefusal(access, right, destination) ?? (right === 'read' ? this.#explainUnknownSource(access) : null);
+  }
+
+  /** The right to read a queue depends on its topics and its owner, which a witness does not know. */
+  #explainUnknownSource(access: Access): string | null {
+    if (!this.security.situation.isWitness || access.denies('manage', null) === null) return null;
+    return 'a witness shows messages only to administrators of the broker: use another node';
   }
 
   /**
@@ -203,7 +238,7 @@ export class AdminAuthenticator {
       ...planUnqualified('moveTo', to),
       ...(reads ? [{ action: 'read', destination: from } as const] : []),
     ];
-    return findDenied(access, plan)?.reason ?? null;
+    return findDenied(access, plan)?.reason ?? (reads ? this.#explainUnknownSource(access) : null);
   }
 
   /** It is revoked when the node learns more, because an event stream would outlast the time without logins. */

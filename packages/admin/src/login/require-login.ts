@@ -1,6 +1,7 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { z } from 'zod';
 import type { Address } from '@lockstep/kernel';
+import type { EntranceRefusal, RequestKind } from '@lockstep/security';
 import { remoteOf as socketRemote } from '@lockstep/platform';
 import { isUnchecked } from '@lockstep/security';
 import { fullAccess } from '@lockstep/stomp-server';
@@ -86,7 +87,7 @@ export function requireLogin(server: TypedServer, gate: AdminAuthenticator | nul
     const { url } = request.routeOptions;
     const right = url === undefined ? 'open' : rightFor(request.method, url);
     const kind = right === 'open' ? null : kindOfRequest(request.method, url!);
-    const closed = gate === null || kind === null ? null : await gate.findRefusal(kind);
+    const closed = gate === null || kind === null ? null : await findRefusal(gate, kind, url!);
     request.isGuarded = gate !== null && !gate.isOpen;
     if (right === 'open') return undefined;
     const confine = (): FastifyReply | undefined => {
@@ -117,14 +118,23 @@ export function requireLogin(server: TypedServer, gate: AdminAuthenticator | nul
     const refusal = gate.explainMissingRight(request.access, right, destinationIn(request));
     return refusal === null ? undefined : reply.code(403).send({ reason: refusal });
   });
-  // The target queue is in the body, which is parsed only here.
+  // A client can hold back its body while it loses its rights. The target of a move is known only here, too.
   server.addHook('preHandler', async (request, reply) => {
+    const { access, method, routeOptions } = request;
+    const right = routeOptions.url === undefined ? 'open' : rightFor(method, routeOptions.url);
+    if (gate === null || right === 'open' || right === 'look') return undefined;
     const [from, to] = [destinationIn(request), targetIn(request)];
-    if (gate === null || from === null || to === null) return undefined;
-    const refusal = gate.explainMissingMoveRight(request.access, from, to);
+    const refusal =
+      access.revoked ??
+      gate.explainMissingRight(access, right, from) ??
+      (from === null || to === null ? null : gate.explainMissingMoveRight(access, from, to));
     return refusal === null ? undefined : reply.code(403).send({ reason: refusal });
   });
   addSessionRoutes(server, gate);
+}
+
+async function findRefusal(gate: AdminAuthenticator, kind: RequestKind, url: string): Promise<EntranceRefusal | null> {
+  return (await gate.findRefusal(kind)) ?? gate.learnPermissions(kind, kind === 'change' || readsPrivateData(url));
 }
 
 function addSessionRoutes(server: TypedServer, gate: AdminAuthenticator | null): void {

@@ -42,6 +42,7 @@ import type { AdminPortOptions, AdminServerImport } from './open-admin.ts';
 import { lookupAlarms, processAlarms } from './process-alarms.ts';
 import { Reloader } from './reload.ts';
 import type { ReloadOptions } from './reload.ts';
+import { followPermissions } from './witness-permissions.ts';
 
 /** Long enough for a greeting from a site that has taken over, with TLS on a line of 200 ms for a round trip. */
 const foundingWaitMs = 1000;
@@ -168,7 +169,7 @@ export class NodeInstance {
     await this.#openAdmin(
       { keepAlive, slots: slots.admin, createServer: createAdminServer },
       {
-        gate: new AdminAuthenticator({ ...gateOptions(settings), security, clock, random }),
+        gate: new AdminAuthenticator({ ...gateOptions(settings), ...this.#witnessOptions(), security, clock, random }),
         security,
         policies: destinations,
         exchanges: (host) => (this.reloader.exchangeNames ?? exchangeNames).of(host),
@@ -209,6 +210,11 @@ export class NodeInstance {
     node.appliedSettings.follow(reloader);
     const admin = settings.admin && { host: settings.admin.host, port: this.#admin!.port };
     return { settings, node, admin };
+  }
+
+  #witnessOptions(): Pick<AdminAuthenticatorOptions, 'fetchPermissions'> {
+    if (this.settings.cluster.witness !== true) return {};
+    return { fetchPermissions: followPermissions(() => this.#node, this.reloader) };
   }
 
   async #watchOverrides(disk: Disk): Promise<AlarmCheck> {
