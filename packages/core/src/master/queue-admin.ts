@@ -19,7 +19,7 @@ import type { MasterContext } from './master-context.ts';
 /** Selects messages, in the order in which they were sent. */
 export interface MessageSearch {
   readonly queue: string;
-  /** First and last position, both included. */
+  /** First and last position, both included. Messages that have entered the queue after `through` are left out. */
   readonly from: number;
   readonly through: number;
   /** `dead`: only dead letters; a name: only dead letters from that queue. */
@@ -66,6 +66,7 @@ export class QueueAdmin {
 
   find({ queue, from, through, of, foundMax, seenMax }: MessageSearch): MessageSearchResult {
     const list = this.#context.state.queues.get(queue)?.list;
+    const late = this.findLateArrivals(queue, through);
     const positions: number[] = [];
     let next = from;
     for (let examined = 0; list?.findFrom(next) === true && list.position <= through; examined++) {
@@ -76,9 +77,23 @@ export class QueueAdmin {
       const isSelected =
         of === 'all' ||
         (deadLetter !== null && (of === 'dead' || withoutBroker(deadLetter.originalDestination) === of.cameFrom));
-      if (isSelected) positions.push(position);
+      if (isSelected && !late.has(position)) positions.push(position);
     }
     return { positions, next: null };
+  }
+
+  /** See `LateArrivals.after`. */
+  findLateArrivals(queue: string, through: number): ReadonlySet<number> {
+    const { queues, messages } = this.#context.state;
+    const found = queues.get(queue);
+    return found === undefined ? new Set() : messages.lateArrivals.after(found, through);
+  }
+
+  /** False: `find` may return messages that have entered the queue after that position. */
+  knowsLateArrivals(queue: string, through: number): boolean {
+    const { queues, messages } = this.#context.state;
+    const found = queues.get(queue);
+    return found === undefined || messages.lateArrivals.knowsAll(found, through);
   }
 
   /** Returns up to `max` messages from that position on, in the order in which they were sent. */

@@ -167,6 +167,7 @@ export class StateSnapshotReader {
     const applied = input.number();
     const mastershipStart = { position: input.number(), wallMs: input.number() };
     this.#state.applied = applied;
+    this.#state.messages.lateArrivals.knownAfter = applied;
     this.#state.mastershipStart = mastershipStart;
     this.#state.loggedMs = mastershipStart.wallMs;
     this.#state.duplicateIds.limit({ idsMax: input.number(), ageMs: input.number() });

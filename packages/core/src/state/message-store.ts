@@ -3,6 +3,7 @@ import type { LogPosition } from '@lockstep/kernel';
 
 import type { LiveRecords } from '../model/live-records.ts';
 import type { QueueEpochs } from './queue-messages.ts';
+import { LateArrivals } from './late-arrivals.ts';
 import { sharedFlag } from './message-chunk.ts';
 import type { MessageTraits } from './message-traits.ts';
 import { QualifiedQueues } from './qualified-queues.ts';
@@ -81,6 +82,7 @@ export class MessageStore {
   readonly queues: ReadonlyMap<string, Queue>;
   readonly accounts: QueueAccounts;
   readonly costs: CostAccount = new CostAccount();
+  readonly lateArrivals: LateArrivals;
   readonly #onRareChange: () => void;
   readonly #counts = new LiveCounts();
   readonly #shared = new SharedRecords();
@@ -105,9 +107,10 @@ export class MessageStore {
   /** Tells the master that an empty queue, whose messages may be meant for another one, gets a message. */
   onPossibleAliasFilled: ((queue: string) => void) | null = null;
 
-  /** See `ReplicatedState.onRareChange`. */
-  constructor(accounts: QueueAccounts, onRareChange: () => void) {
+  /** See `ReplicatedState.onRareChange` and `ReplicatedState.applied`. */
+  constructor(accounts: QueueAccounts, onRareChange: () => void, applied: () => number) {
     this.accounts = accounts;
+    this.lateArrivals = new LateArrivals(applied);
     this.#onRareChange = onRareChange;
     this.directory = new QueueDirectory(this.#epochs, this.changes, this.costs, (queue) => {
       queue.isStream = this.streams.isStream(queue.name);
@@ -159,6 +162,7 @@ export class MessageStore {
     if (traits !== null && traits.expiresAtMs !== 0) this.#countExpiring(queue, 1);
     this.changes.note(queue);
     queue.add(priority, position, size, counts, traits);
+    if (this.lateArrivals.isImporting) this.lateArrivals.add(queue, position);
     this.grownQueues?.add(queue);
     if (queue.isStream) this.streams.count(queue, 1);
   }

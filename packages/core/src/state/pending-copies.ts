@@ -60,9 +60,10 @@ export class PendingCopies {
     if (queue.isStream && this.#messages.streams.isEnabled) {
       if ((place.counts & sharedFlag) === 0) this.#messages.retainShared(position, size);
       this.add({ ...message, place: { ...place, counts: place.counts | sharedFlag } });
-    } else if (!queue.list.find(position))
+    } else if (!queue.list.find(position)) {
       this.#messages.add(queue, place.priority, position, size, place.counts, place.traits);
-    else if (this.isEnabled) this.add(message);
+      this.#messages.lateArrivals.add(queue, position);
+    } else if (this.isEnabled) this.add(message);
     else this.#messages.releaseShared(position, size);
   }
 

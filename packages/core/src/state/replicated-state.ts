@@ -38,7 +38,11 @@ export class ReplicatedState {
     isKept: (queue) => this.#isKept(queue),
     onFirstDestroyed: (queue, reason) => this.onFirstDestroyed?.(queue, reason),
   });
-  readonly messages: MessageStore = new MessageStore(this.accounts, () => this.onRareChange?.());
+  readonly messages: MessageStore = new MessageStore(
+    this.accounts,
+    () => this.onRareChange?.(),
+    () => this.applied,
+  );
   readonly costs: CostAccount = this.messages.costs;
   readonly declarations: Declarations = new Declarations(this.costs, (queue) => {
     this.messages.changes.noteName(queue);

@@ -95,7 +95,9 @@ export class StateCommands {
         return this.#messages.endTransaction(null, position, input) !== null;
       case commandType.importEnd:
       case commandType.localImportEnd:
+        state.messages.lateArrivals.isImporting = true;
         this.#messages.endImport(position, input, type === commandType.localImportEnd);
+        state.messages.lateArrivals.isImporting = false;
         return true;
       case commandType.startMastership:
         this.#startMastership(position, input);

@@ -1,6 +1,14 @@
 import type { Mastership, MessageFilter, ProposedAdminWork, QueueAdmin, Replica, StatusReader } from '@lockstep/core';
 import { readMessage } from '@lockstep/core';
-import { compareNames, defaultHost, hostOf, isWholeHostName, runInTurns, sortInSteps } from '@lockstep/kernel';
+import {
+  compareNames,
+  defaultHost,
+  hostOf,
+  isJobQueue,
+  isWholeHostName,
+  runInTurns,
+  sortInSteps,
+} from '@lockstep/kernel';
 import type { Clock, Steps } from '@lockstep/kernel';
 
 import { findSimilarName } from '../explain/queue-reasons.ts';
@@ -177,6 +185,11 @@ export class QueueWork {
   }
 
   #refusal(order: QueueAdminRequest): Failure | null {
+    // No list shows this queue, so nobody would see why the jobs have stopped.
+    if ((order.type === 'pause' || order.type === 'move') && isJobQueue(order.queue)) {
+      const reason = `${order.queue} holds the scheduled jobs, and is no queue to ${order.type}: \`lockstep jobs\` lists and deletes them`;
+      return { done: false, why: 'refused', reason };
+    }
     if (order.type === 'pause' || order.type === 'resume' || order.queue === null) return null;
     const { known, paused, dispatch } = this.#ports.broker.status.describeQueue(order.queue);
     if (dispatch === null) return notMaster;
@@ -214,6 +227,11 @@ export class QueueWork {
     const selector = order.type === 'move' ? order.selector : null;
     const foundMax = selector === null ? Math.min(commandMessagesMax, left ?? Infinity) : 1;
     const { positions, next } = queueAdmin.find({ queue, from, through, of, foundMax, seenMax: checkedMessagesMax });
+    const destroys = order.type === 'purge' || order.type === 'delete';
+    if (destroys && positions.length > 0 && !queueAdmin.knowsLateArrivals(queue, through)) {
+      const reason = `the master cannot tell which messages have entered ${queue} since the request began: check the queue and try again`;
+      return { done: false, why: 'busy', reason };
+    }
     if (positions.length > 0 && queueAdmin.awaitsHolders(queue)) {
       await this.#pause(retryMs);
       return { messages: 0, next: from };
@@ -246,7 +264,8 @@ export class QueueWork {
     });
     const last = checked.at(-1);
     if (last === undefined) return { messages: 0, next: null };
-    const ready = checked.filter(({ state }) => state === 'ready');
+    const late = broker.master?.queueAdmin?.findLateArrivals(queue, through);
+    const ready = checked.filter(({ state, position }) => state === 'ready' && late?.has(position) !== true);
     const found = await records.readPayloads(ready.map(({ position }) => position));
     const filter = filterOf(selector);
     const matching = ready.filter((one, i) => {

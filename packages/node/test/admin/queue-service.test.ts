@@ -73,6 +73,61 @@ t.test('a long queue is purged by several commands, and messages that arrive mea
   t.ok(longest < 64 * 1024);
 });
 
+/** Moves the message of /queue/other to /queue/q in the first step of an operation. Returns its position. */
+function moveOnceBegun(bench: RunnerBench): number {
+  const queueAdmin = bench.broker.master!.queueAdmin!;
+  const late = queueAdmin.browse('/queue/other', 0, 1)[0]!.position;
+  const find = queueAdmin.find.bind(queueAdmin);
+  queueAdmin.find = (search) => {
+    queueAdmin.move('/queue/other', [late], '/queue/q');
+    return find(search);
+  };
+  return late;
+}
+
+t.test('older messages that enter a queue during an operation stay', async (t) => {
+  const move = { type: 'move', queue: '/queue/q', to: '/queue/r', count: null } as const;
+  for (const request of [
+    { type: 'purge', queue: '/queue/q' },
+    { type: 'delete', queue: '/queue/q', forced: false },
+    { ...move, selector: null },
+    { ...move, selector: 'colour IS NULL' },
+  ] as const) {
+    const { bench, carryOut, send } = await start();
+    const messages = 'selector' in request && request.selector !== null ? 600 : 5100;
+    await send(messages);
+    await send(1, '', '/queue/other');
+    const late = moveOnceBegun(bench);
+    const outcome = await carryOut(request, () => bench.reads.shift()?.answer());
+    t.same(outcome, { done: true, messages });
+    t.match(bench.broker.master!.queueAdmin!.browse('/queue/q', 0, 9), [{ position: late }]);
+  }
+});
+
+t.test('a purge stops if the master has forgotten which messages have entered since it began', async (t) => {
+  const { bench, carryOut, send } = await start();
+  await send(5100);
+  await send(1, '', '/queue/other');
+  const { messages } = bench.broker.replica.state;
+  const { lateArrivals } = messages;
+  const add = lateArrivals.add.bind(lateArrivals);
+  lateArrivals.add = (queue, position) => {
+    add(queue, position);
+    for (let i = 0; i < 65_536; i++) add(messages.queue('/queue/other'), i);
+  };
+  moveOnceBegun(bench);
+  const outcome = await carryOut({ type: 'purge', queue: '/queue/q' });
+  t.match(outcome, { done: false, messages: 5000, reason: /^the request has stopped .* cannot tell which messages/ });
+});
+
+t.test('the queue of the jobs is neither paused nor moved, but can be resumed', async (t) => {
+  const { carryOut } = await start();
+  const queue = '/scheduled/jobs';
+  t.match(await carryOut({ type: 'pause', queue }), { why: 'refused', reason: /holds the scheduled jobs/ });
+  t.match(await carryOut({ type: 'move', queue, to: '/queue/q', selector: null, count: null }), { why: 'refused' });
+  t.match(await carryOut({ type: 'resume', queue }), { done: true });
+});
+
 t.test('a move takes the oldest messages that match its selector, up to its count', async (t) => {
   const { bench, carryOut, send } = await start();
   for (const colour of ['red', 'blue', 'red', 'red']) await send(1, colour);

@@ -315,17 +315,18 @@ t.test('a reply is stored only in the host of its connection', async (t) => {
 });
 
 t.test('a purge that outlasts its master leaves the messages that arrive after it has begun', async (t) => {
-  let latecomers = 0;
-  for (const node of [0, 1, 2]) {
-    const purge = { ...act('DELETE /api/v1/queues/:name/messages'), node: node + 1 };
+  const latecomers = new Set<number>();
+  // `queue` decides whether the latecomer is sent or moved.
+  for (const [node, queue] of [0, 1, 2].flatMap((one) => [[one, 0] as const, [one, 2] as const])) {
+    const purge = { ...act('DELETE /api/v1/queues/:name/messages'), node: node + 1, queue };
     const { said, stage } = await play(t, {
       nodes: 3,
       clients: { ann: clientOf('ann') },
       steps: [...send('ann', '/queue/q', 3), { ...purge, death: { how: 'kill', node, entries: 0 } }],
     });
     if (!said.includes('meanwhile')) continue;
-    latecomers++;
+    latecomers.add(queue);
     t.same(depthsOf(stage), { '/queue/q': 1 });
   }
-  t.ok(latecomers > 0);
+  t.equal(latecomers.size, 2);
 });

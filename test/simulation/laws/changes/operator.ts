@@ -30,6 +30,8 @@ const deathMsMax = 200;
 const deathPollMs = 0.25;
 const latecomerPollMs = 20;
 const lateMessages = 20;
+/** Holds messages that are older than an action, and enter its queue after it has begun. */
+const waitingRoom = '/queue/latecomers';
 
 type Request = Pick<RequestStep, 'route'> & Partial<Pick<RequestStep, 'parameters' | 'query' | 'body'>>;
 
@@ -70,6 +72,10 @@ class Operator {
     if (!this.#backups.has(step.broker)) {
       await pass(settleMs);
       this.#backups.set(step.broker, (await this.#ask(step, { route: 'GET /api/v1/backup' })).answer);
+    }
+    if (hasOldLatecomer(step)) {
+      void sendEmpty(observer.master, waitingRoom);
+      await pass(settleMs);
     }
     const earlier = observer.contents();
     const clients = this.#last?.broker === step.broker ? this.#last.clients : await observer.clients();
@@ -128,7 +134,9 @@ class Operator {
   async #prepare(step: ChangeStep, { queues }: Contents): Promise<Action | null> {
     const { route, query } = step;
     if (route.startsWith('DELETE')) {
-      const names = [...queues.keys()].filter((name) => !queues.get(name)!.followsClients).toSorted();
+      const names = [...queues.keys()]
+        .filter((one) => one !== waitingRoom && !queues.get(one)!.followsClients)
+        .toSorted();
       const name = names[step.queue % names.length];
       if (name === undefined) return null;
       const { host, positions, consumers } = queues.get(name)!;
@@ -156,7 +164,7 @@ class Operator {
   }
 
   /**
-   * Sends a message to the queue as soon as a master has purged some of it, while the operator waits for a node that has
+   * Sends or moves a message to the queue as soon as a master has purged some of it, while the operator waits for a node that has
    * died. `end` returns whether that has happened.
    */
   #sendWhenBegun(step: ChangeStep, queue: string | undefined, { queues }: Contents): { end(): boolean } | null {
@@ -170,8 +178,8 @@ class Operator {
       if (purged <= queues.get(queue)!.purged) return void (timer = clock.setTimer(latecomerPollMs, watch));
       isSent = true;
       trace(`${operator} sends to ${queue} meanwhile`);
-      const message = { destination: queue, headers: [], body: new Uint8Array() };
-      void master!.services.publisher.publish(message, { host: 'latecomer', port: 1 });
+      const move = { type: 'move', queue: waitingRoom, to: queue, selector: null, count: null } as const;
+      void (hasOldLatecomer(step) ? master!.services.queueAdmin.carryOut(move) : sendEmpty(master!, queue));
     };
     let timer = clock.setTimer(latecomerPollMs, watch);
     return { end: () => (timer.cancel(), isSent) };
@@ -234,6 +242,16 @@ class Operator {
     trace(`  ${operator} < ${outcome.status} ${texts.join('; ')}`);
     return outcome;
   }
+}
+
+/** A moved message keeps its position in the log, as a dead letter does. */
+function hasOldLatecomer({ route, death, queue }: ChangeStep): boolean {
+  return route.startsWith('DELETE') && death !== undefined && queue % 4 === 2;
+}
+
+function sendEmpty({ services }: Observer['master'], destination: string): Promise<unknown> {
+  const message = { destination, headers: [], body: new Uint8Array() };
+  return services.publisher.publish(message, { host: 'latecomer', port: 1 });
 }
 
 function describeAction({ route, body, death }: ChangeStep): string {
