@@ -44,10 +44,11 @@ t.test('the queue page can send, pause, resume, move, purge and delete', async (
   await page.getByText('/queue/idle is resumed.').waitFor();
 
   await opened.press('Move…');
-  await page.getByLabel('To queue').fill('other');
+  await page.getByLabel('To queue').fill('order');
   await page.getByLabel('Only those that match').fill("colour = 'red'");
-  t.equal((await opened.confirm('Move')).told, '1 message moved from /queue/idle to other.');
-  t.equal(await depthOf('other'), 1);
+  t.equal((await opened.confirm('Move')).told, '1 message moved from /queue/idle to order.');
+  await page.getByText(/^Warning: .queue.order was unknown.*did you mean .queue.orders/).waitFor();
+  t.equal(await depthOf('order'), 1);
 
   await page.locator('.figures div', { hasText: /^Ready1$/ }).waitFor();
   await opened.press('Purge…');
@@ -56,11 +57,11 @@ t.test('the queue page can send, pause, resume, move, purge and delete', async (
   t.equal(purged.told, '1 message purged from /queue/idle.');
   t.equal(await depthOf('idle'), 0);
 
-  await opened.go('queue/other');
+  await opened.go('queue/order');
   await opened.press('Delete…');
   const deleted = await opened.confirm('Delete');
   t.match(deleted.warned, /1 message will be deleted with it\. This cannot be undone/);
-  t.equal(deleted.told, '/queue/other is deleted.');
+  t.equal(deleted.told, '/queue/order is deleted.');
   await page.getByRole('heading', { name: 'Queues', exact: true }).waitFor();
 });
 

@@ -8,11 +8,13 @@ import { openDialog } from '../../parts/dialog.tsx';
 import { Field, fieldText } from '../../parts/field.tsx';
 import { notify } from '../../parts/notices.tsx';
 import { go } from '../../route.ts';
+import { hasHosts } from '../../virtual-host.ts';
 import { refreshAll } from '../../api/polled-resource.ts';
 
-/** Sends the request, and returns the number of affected messages. */
+/** Sends the request, shows its warning, and returns the number of affected messages. */
 async function order(method: Method, path: string, body: object = {}): Promise<number> {
   const { value } = await ask<QueueAdminResult>(method, path, body);
+  if (value.done && value.warning !== undefined) notify(`Warning: ${value.warning}`);
   return value.messages;
 }
 
@@ -23,7 +25,7 @@ export function queuePath(queue: string): string {
 export function confirmRetryAll(): void {
   openDialog({
     title: 'Retry all dead letters',
-    text: 'Every dead letter of this broker returns to its original queue and is delivered again.',
+    text: `Every dead letter of this ${hasHosts() ? 'virtual host' : 'broker'} returns to its original queue and is delivered again.`,
     action: 'Retry all',
     carryOut: async () => `${countText(await order('POST', 'api/v1/retry'), 'dead letter')} moved back.`,
   });

@@ -8,6 +8,7 @@ import { refreshAll } from '../../api/polled-resource.ts';
 import { refreshHosts, refreshSession } from '../../console-session.ts';
 import { listText } from '../../format.ts';
 import { ActionDialog, showDialog } from '../../parts/dialog.tsx';
+import { notify } from '../../parts/notices.tsx';
 import { Sentence } from '../../parts/sentence.tsx';
 import { Harm, PolicyChangeList, ReviewGroup } from './effect-details.tsx';
 
@@ -71,6 +72,8 @@ function ChangeDialog(options: ChangeOptions): JSX.Element {
     const consent = { allowOpen: form.has('allowOpen'), force: form.has('force') };
     const made = review?.body === JSON.stringify(body) ? await send({ ...body, ...consent }, false) : null;
     if (made !== null) {
+      for (const warning of made.warnings)
+        if (!review?.result.warnings.includes(warning)) notify(`Warning: ${warning}`);
       void refreshSession();
       void refreshHosts();
       return describeResult(made);
