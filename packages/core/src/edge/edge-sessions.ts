@@ -4,7 +4,7 @@ import type { SessionId } from '@lockstep/kernel';
 import type { BrokerEffect } from '../model/effects.ts';
 import { RecentSet } from '../model/recent-set.ts';
 import { predecessorRefused, notUnacknowledged, overloaded } from '../model/refusals.ts';
-import type { NewMessage, Refusal, Request } from '../model/requests.ts';
+import type { Refusal, Request } from '../model/requests.ts';
 import type { TransactionPart } from '../state/proposal-sequence-state.ts';
 import { ownerEntry } from '../state/temporary-queues.ts';
 import { isComposite } from '../model/destinations/composite.ts';
@@ -16,7 +16,7 @@ import { EdgeSession, withPositions } from './edge-session.ts';
 import type { PendingTopicSend, UnloggedStep } from './edge-session.ts';
 import { RequestGate } from './request-gate.ts';
 import { RequestLimits } from './request-limits.ts';
-import { isStoredTopic, splitSends, storedTopicsVersion } from './send-routing.ts';
+import { isStoredTopic, needsNoDisk, splitSends, storedTopicsVersion } from './send-routing.ts';
 import type { Sent, TopicPublication } from './send-routing.ts';
 import { SessionSubscriptions } from './session-subscriptions.ts';
 import type { SessionSubscription } from './session-subscriptions.ts';
@@ -476,9 +476,4 @@ export class EdgeSessions {
   ): void {
     this.#parts.consumers.completeSettlements(number, groups, accepted, (ended) => this.answer(ended, null, effects));
   }
-}
-
-/** A duplicate id and a schedule promise something beyond the message, which the disks must keep. */
-function needsNoDisk({ attributes }: NewMessage): boolean {
-  return attributes?.persistence === 'no' && attributes.duplicateId === '' && attributes.schedule === null;
 }

@@ -78,3 +78,8 @@ export function splitSends(
   }
   return { toLog, toTopics };
 }
+
+/** A duplicate id and a schedule promise something beyond the message, which the disks must keep. */
+export function needsNoDisk({ attributes }: NewMessage): boolean {
+  return attributes?.persistence === 'no' && attributes.duplicateId === '' && attributes.schedule === null;
+}
