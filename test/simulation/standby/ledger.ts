@@ -45,6 +45,8 @@ export interface SentMessage {
 
 export interface Subscription {
   readonly name: string;
+  /** Its topic and selector, which admit all messages. A change deletes its messages, and counts as its creation. */
+  readonly headers: Readonly<Record<string, string>>;
   readonly created: Fact;
   /** It collects the messages with higher numbers. */
   readonly after: number;

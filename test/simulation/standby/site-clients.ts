@@ -91,7 +91,7 @@ export class SiteClients {
     this.#produce();
   }
 
-  /** Sometimes begins, repeats or ends a durable subscription, or moves the dead letters. Needs a site that serves. */
+  /** Sometimes begins, repeats, changes or ends a durable subscription, or moves the dead letters. Needs a site that serves. */
   async act(): Promise<void> {
     const { subscriptions } = this.ledger;
     const open = subscriptions.filter(({ created, ended }) => ended === null && created.state === 'kept');
@@ -99,6 +99,7 @@ export class SiteClients {
     if (undone !== undefined && this.#random.chance(0.5)) return this.#subscribeAgain(undone);
     if (this.#hasSubscriptions && this.#random.chance(0.7)) {
       if (open.length === 0 || this.#random.chance(0.5)) return this.#watch(await this.#subscribe());
+      if (this.#random.chance(0.5)) return this.#watch(await this.#subscribe(this.#random.pick(open)));
       const subscription = Object.assign(this.#random.pick(open), { ended: 'asked' as Fact | 'asked' });
       const { name } = subscription;
       subscription.ended = await this.#request('UNSUBSCRIBE', { 'activemq.subscriptionName': name }, name);
@@ -107,6 +108,11 @@ export class SiteClients {
     const mark = this.#host === 'shop' ? '@shop' : '';
     const move = { type: 'move', queue: `/queue${mark}/ActiveMQ.DLQ`, to: `/queue${mark}/moved` } as const;
     void this.#sites.master?.services.queueAdmin.carryOut({ ...move, selector: null, count: null });
+  }
+
+  /** The consumers of the subscriptions that a disaster has undone come back. */
+  async returnToSubscriptions(): Promise<void> {
+    for (const one of this.ledger.subscriptions) if (one.created.wasUndone) await this.#subscribeAgain(one);
   }
 
   /** Reads everything that the broker has, and compares it with the ledger. */
@@ -120,7 +126,7 @@ export class SiteClients {
     for (const channel of [channels.repeated, channels.newest])
       if (this.#uses(channel)) later.push(channel.destination);
     for (const queue of [channels.kept.destination, '/queue/ActiveMQ.DLQ', ...later]) this.#consume(queue);
-    for (const { name } of ledger.subscriptions) this.#consume(news, { 'activemq.subscriptionName': name }, name);
+    for (const { name, headers } of ledger.subscriptions) this.#consume(news, headers, name);
     const count = (areStreams: boolean): number => {
       const { replica } = sites.master!.broker;
       const messages = [...replica.messages()].filter((one) => replica.isStream(one.destination) === areStreams);
@@ -180,27 +186,35 @@ export class SiteClients {
     return facts[0]!;
   }
 
-  async #subscribe(): Promise<Subscription> {
+  async #subscribe(changed: Subscription | null = null): Promise<Subscription> {
     const { subscriptions, messages } = this.ledger;
-    const name = `s${subscriptions.length}x`;
-    const created = await this.#request('SUBSCRIBE', { destination: news, 'activemq.subscriptionName': name }, name);
-    subscriptions.push({ name, created, after: messages.length, ended: null, seen: new Map(), overlapping: new Set() });
-    return subscriptions.at(-1)!;
+    const i = changed === null ? subscriptions.length : subscriptions.indexOf(changed);
+    const name = `s${i}x`;
+    const unique = `other${this.ledger.counts.receipts}`;
+    const changes = [{ selector: `${unique} IS NULL` }, { destination: `${news},/topic/${unique}` }];
+    const headers = {
+      destination: news,
+      'activemq.subscriptionName': name,
+      ...(changed && this.#random.pick(changes)),
+    };
+    const created = await this.#request('SUBSCRIBE', headers, name);
+    const overlapping = changed?.overlapping ?? new Set();
+    subscriptions[i] = { name, headers, created, after: messages.length, ended: null, seen: new Map(), overlapping };
+    return subscriptions[i];
   }
 
   /** As a consumer does that has failed over to a site without its subscription. */
-  async #subscribeAgain({ name, overlapping }: Subscription): Promise<void> {
+  async #subscribeAgain({ name, headers, overlapping }: Subscription): Promise<void> {
     const open = [...this.#unconfirmed.values()].flat();
-    await this.#request('SUBSCRIBE', { destination: news, 'activemq.subscriptionName': name }, name);
+    await this.#request('SUBSCRIBE', headers, name);
     for (const { number, isResent } of open) if (isResent) overlapping.add(number);
   }
 
   /** Receives the messages of a subscription for a while, and acknowledges none. */
-  async #watch({ name, created, seen }: Subscription): Promise<void> {
-    const headers = { id: '0', destination: news, ack: 'client', 'activemq.subscriptionName': name };
+  async #watch({ name, headers, created, seen }: Subscription): Promise<void> {
     const client = this.#connect(
       name,
-      (open) => open.send('SUBSCRIBE', Object.entries(headers)),
+      (open) => open.send('SUBSCRIBE', Object.entries({ id: '0', ack: 'client', ...headers })),
       (_client, frame, era) => {
         if (frame.command !== 'MESSAGE') return;
         const { number, low } = this.ledger.messages[Number(bodyText(frame).split(' ')[0])]!;

@@ -373,6 +373,22 @@ t.test(
   },
 );
 
+t.test('so do those that the broker could keep, because the returning consumer would delete them', async (t) => {
+  for (const change of [{ selector: 'kind IS NULL' }, { destination: '/topic/>' }]) {
+    const drill = await Drill.open();
+    const take = (): Promise<unknown> => drill.take('/topic/news', { 'activemq.subscriptionName': 's', ...change });
+    await drill.say(durable('s'));
+    drill.sites.cutLine();
+    await take();
+    await drill.say(...sends('/topic/news', ['n']));
+    const files = await drill.takeOver();
+    t.match((await drill.reconcile(files)).error, /changed \/dsub\/c.s.*let its consumer subscribe/);
+    await take();
+    await drill.reconcile(files);
+    t.same(await take(), ['n*']);
+  }
+});
+
 t.test('a retained message comes once from a witness alone, and then from all nodes', async (t) => {
   const drill = await Drill.open({ sizes: [3, 1], hasWitnesses: true });
   drill.sites.cutLine();
@@ -444,7 +460,7 @@ for (const order of ['together', 'first site first', 'second site first'] as con
   });
 
 /** Starts a broker that has a link to whichever site serves. */
-async function startLinked({ sites }: Drill, name: string): Promise<void> {
+async function startLinked({ sites }: Drill, name: string): Promise<BrokerNode> {
   const process = sites.world.host(name).start();
   const scenario = drawScenario(process.random, 1);
   const plan = {
@@ -466,6 +482,16 @@ async function startLinked({ sites }: Drill, name: string): Promise<void> {
     }),
   );
   await sites.until('the link', () => far!.services.links.details.some(({ state }) => state === 'open'));
+  return far!;
+}
+
+async function backUp({ sites }: Drill, node: BrokerNode): Promise<string> {
+  const read = async (): Promise<string> => {
+    let text = '';
+    for await (const block of (await node.services.backups.begin())!.blocks) text += block.text;
+    return text;
+  };
+  return (await sites.settle('the backup', read()))!;
 }
 
 /** Makes a durable subscription at a linked broker, and returns what it receives. */
@@ -526,12 +552,7 @@ t.test('a backup brings the messages that wait for a linked broker to a new brok
   const received = await subscribeAt(drill, 'far');
   sites.world.wires.cut('far', 'a');
   await drill.say(...sends('/topic/news', ['n'], { persistent: 'true' }));
-  const backUp = async (): Promise<string> => {
-    let text = '';
-    for await (const block of (await sites.master!.services.backups.begin())!.blocks) text += block.text;
-    return text;
-  };
-  const file = await operator.keep('backup.jsonl', (await sites.settle('the backup', backUp()))!);
+  const file = await operator.keep('backup.jsonl', await backUp(drill, sites.master!));
   sites.kill(master);
   master.host.replaceDisk();
   sites.start(master);
@@ -544,6 +565,21 @@ t.test('a backup brings the messages that wait for a linked broker to a new brok
   sites.world.wires.healAll();
   await sites.until('the message', () => received.length > 0);
   t.same(received, ['n*']);
+});
+
+t.test('the subscriptions of a broker get the imported messages that waited for this very broker', async (t) => {
+  const drill = await Drill.open({ sizes: [1, 0], acceptsLinks: true });
+  const { sites, operator } = drill;
+  const far = await startLinked(drill, 'far');
+  const take = (name: string, selector: string): Promise<unknown> =>
+    drill.take('/topic/news', { 'activemq.subscriptionName': name, selector });
+  for (const kind of ['a', 'b']) await take(kind, `kind = '${kind}'`);
+  const { say } = await drill.connect({ id: 'far' as NodeId });
+  await sites.pass(500);
+  sites.world.wires.cut('far', 'a');
+  await sites.until('the RECEIPT', say(sends('/topic/news', ['n'], { persistent: 'true', kind: 'a' })));
+  t.match((await drill.import(await operator.keep('far.jsonl', await backUp(drill, far)))).text, /^1 message imported/);
+  t.same([await take('a', "kind = 'a'"), await take('b', "kind = 'b'")], [['n'], []]);
 });
 
 t.test('a linked broker gets once what waited for it, however many subscriptions get the message here', async (t) => {

@@ -130,13 +130,15 @@ export class WayBack {
   }
 
   async #repeat(command: Command, host = this.#run.operator.desk): Promise<{ text: string; isFirst: boolean }> {
-    const { operator, sites } = this.#run;
+    const { operator, sites, clients } = this.#run;
     for (let tries = 0; ; tries++) {
       const { text, error, isKilled } = await operator.attempt(host, command);
       if (error === null && !isKilled) return { text, isFirst: tries === 0 };
       if (error === null) continue;
-      if (!passingFailure.test(error) || tries > triesMax)
+      const needsConsumer = error.includes('let its consumer subscribe');
+      if (!(needsConsumer || passingFailure.test(error)) || tries > triesMax)
         throw new InvariantViolation('the advised commands work', error);
+      if (needsConsumer) await clients.returnToSubscriptions();
       await sites.pass(100);
       await sites.until('a master', () => sites.master !== null);
     }

@@ -132,7 +132,7 @@ function addStandbyCommands(program: Command, members: Command): void {
     .argument('<source...>', 'files of `lockstep members rejoin`, or data directories of stopped nodes')
     .option('--yes', 'import the messages; without this option, only show them')
     .option('--from-entry <number>', 'first entry that the broker lacks, for logs that no takeover has replaced')
-    .option('--partial', 'give up the messages of subscriptions whose topic was changed only at the lost site')
+    .option('--partial', 'give up the messages of subscriptions that were changed only at the lost site')
     .action(async (sources: string[], flags: ReconcileFlags & AdminFlags) => {
       const { commandPorts } = await import('../offline/command-ports.ts');
       await (await import('../reconcile/reconcile.ts')).reconcile(sources, flags, commandPorts(flags));

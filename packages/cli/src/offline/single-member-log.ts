@@ -14,7 +14,7 @@ import {
   streamLossCommand,
 } from '@lockstep/core';
 import type { ImportedMessage, SettingsRevision } from '@lockstep/core';
-import { isRetainedQueue, silentLogger } from '@lockstep/kernel';
+import { isRetainedQueue, plainName, silentLogger } from '@lockstep/kernel';
 import type { Clock, Disk, Network, NodeId, Random } from '@lockstep/kernel';
 import { createRecoveryMachine, entryBytesMax } from '@lockstep/node';
 import type { ExportedBinding, ExportedStream, RecoveryLosses } from '@lockstep/node';
@@ -182,8 +182,16 @@ export class SingleMemberLog {
     await this.#propose(beginStreamsCommand());
   }
 
-  /** Returns null when the caller can continue at once. */
+  /**
+   * Returns null when the caller can continue at once.
+   * @throws CommandError when the message waits for this very broker: only a master applies the selectors of a topic
+   */
   add(message: ImportedMessage): Promise<void> | null {
+    if (message.forLinks?.includes(this.#broker) === true) {
+      const text = `a message of ${plainName(message.queue)} waits for the subscriptions of this very broker`;
+      const remedy = 'start the node, and import into the running broker with `lockstep import FILE`';
+      throw new CommandError(exitCodes.failed, `nothing was imported: ${text}; ${remedy}`);
+    }
     if (message.forLinks !== undefined && !this.#mayKeepForLinks)
       return this.#prepareLinks().then(async () => void (await this.add(message)));
     this.#messages++;

@@ -42,6 +42,10 @@ interface Room {
   bytes: number;
 }
 
+function isSameBinding(one: Omit<ExportedBinding, 'owner'>, other: Omit<ExportedBinding, 'owner'>): boolean {
+  return one.topic === other.topic && one.selector === other.selector && one.notFrom === other.notFrom;
+}
+
 /** Selects the missing messages that nothing at the broker has outdated since, and the declarations that they need. */
 export class ImportPlan {
   /** In the order of the import. */
@@ -84,8 +88,7 @@ export class ImportPlan {
       const reason = this.#declare(difference, queue, facts[i]!);
       if (reason !== null) this.#leaveOut(queue, reason, all.length);
       const matching = reason === null ? await this.#matchBinding(queue, all) : [];
-      const isUnchangedHere = (facts[i]!.binding?.position ?? Infinity) <= shared;
-      if (reason === null && matching.length < all.length && isUnchangedHere) this.#requirePartial(difference, queue);
+      if (reason === null && all.length > 0) this.#requireChange(difference, queue, facts[i]!);
       for (const message of this.#fit(queue, matching, facts[i]!, shared)) chosen.set(message.live, message);
     }
     this.messages = [...messages.flatMap(({ live }) => chosen.get(live) ?? []), ...this.messages];
@@ -208,8 +211,7 @@ export class ImportPlan {
       if (present !== null && present.owner !== null && old.owner !== null && present.owner !== old.owner)
         return 'changed';
       // A change at the broker has removed the messages. A change at the lost site is undone, and they stay.
-      const isSame = present?.topic === topic && present.selector === selector && present.notFrom === notFrom;
-      if (present !== null && !isSame && hasHad(binding.position)) return 'changed';
+      if (present !== null && !isSameBinding(present, old) && hasHad(binding.position)) return 'changed';
       // A client has ended it and made it again. A takeover itself ends one that lasts as long as its consumers.
       const isRemade =
         binding.position <= shared && hasHad(binding.position) && (facts.binding?.position ?? 0) > shared;
@@ -223,11 +225,16 @@ export class ImportPlan {
     return null;
   }
 
-  /** No later run would bring the messages that the lost site has collected from another topic. @throws CommandError */
-  #requirePartial({ log }: LogDifference, queue: string): void {
-    const topic = log.replica.state.declarations.bindingOf(queue)?.topic;
-    if (this.#isPartial || topic === undefined || !isDurableQueue(queue)) return;
-    const text = `the lost site has changed ${plainName(queue)} to ${plainName(topic)}, and the broker lacks that change`;
+  /**
+   * A consumer that has changed its subscription at the lost site repeats the change here, which deletes the messages.
+   * No later run would bring them again. @throws CommandError
+   */
+  #requireChange({ log, shared }: LogDifference, queue: string, { binding }: BrokerQueueFacts): void {
+    const old = log.replica.state.declarations.bindingOf(queue);
+    if (this.#isPartial || old === undefined || !isDurableQueue(queue)) return;
+    if (binding === null || binding.position > shared || isSameBinding(binding, old)) return;
+    const change = old.topic === binding.topic ? '' : ` to ${plainName(old.topic)}`;
+    const text = `the lost site has changed ${plainName(queue)}${change}, and the broker lacks that change`;
     const remedy = 'let its consumer subscribe and run the command again, or give these messages up with `--partial`';
     throw new CommandError(exitCodes.failed, `nothing was imported: ${text}; ${remedy}`);
   }

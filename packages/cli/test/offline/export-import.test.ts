@@ -182,6 +182,12 @@ t.test('messages of a virtual host that is missing or being removed are refused'
   t.match(await load('lab'), { code: 0, stdout: /^2 messages imported/ });
 });
 
+t.test('a message that waits for this very broker is refused', async (t) => {
+  const directory = t.testdir({ file: fileOf([{ ...lines[1], queue: '/topic/t', forLinks: ['hub'] }]) });
+  const result = await lockstep(['import', join(directory, 'data'), join(directory, 'file'), '--broker', 'hub']);
+  t.match(result, { code: 1, stderr: /nothing was imported: .*\/topic\/t waits for .*into the running broker/ });
+});
+
 t.test('an export that an editor has saved again can be imported', async (t) => {
   const whole = fileOf(lines);
   const windows = `\uFEFF${whole.replaceAll('\n', '\r\n')}`;

@@ -18,6 +18,7 @@ import {
   queueHeapBytes,
   unqueuedHeapBytes,
 } from '../state/costs.ts';
+import { boundQueues } from '../state/enqueue-message.ts';
 import type { MasterContext } from './master-context.ts';
 
 /** A queue with its binding to topics. */
@@ -95,7 +96,11 @@ export class MessageImport {
    */
   add(message: ImportedMessage): 'accepted' | 'later' | 'too-large' {
     const { proposer } = this.#context;
-    this.#command ??= this.#writer.message(message);
+    if (this.#command === null) {
+      const ownQueues = this.#findOwnQueues(message);
+      if (ownQueues === null) return 'later';
+      this.#command = this.#writer.message(message, ownQueues);
+    }
     if (this.#command.length > this.#commandBytesMax) return 'too-large';
     const position = this.#separateOffsets() ? proposer.propose([this.#command]) : null;
     if (position === null) return 'later';
@@ -104,6 +109,18 @@ export class MessageImport {
     this.#last = position;
     this.#countHeap(message);
     return 'accepted';
+  }
+
+  /** A message that has waited for this very broker is routed as if a link had brought it. Null: ask again later. */
+  #findOwnQueues(message: ImportedMessage): readonly string[] | null {
+    const { state, router } = this.#context;
+    const { queue: topic, forLinks } = message;
+    if (forLinks?.includes(state.links.self.broker) !== true) return [];
+    if (router.isRouteUncertain(topic)) return null;
+    const route = router.route(topic, { ...message, position: 0, volatileId: null, destination: topic }, '');
+    router.reportMissed();
+    // The route names its queues, because the subscriptions that the import brings have their own messages.
+    return route === null ? [] : boundQueues(state, route);
   }
 
   #countHeap({ queue, forLinks, attributes, deadLetter }: ImportedMessage): void {

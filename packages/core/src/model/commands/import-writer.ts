@@ -74,9 +74,10 @@ export class ImportWriter {
     return this.#written();
   }
 
-  message(message: ImportedMessage): Uint8Array {
+  /** `ownQueues`: those that get a message whose `forLinks` names this very broker. */
+  message(message: ImportedMessage, ownQueues: readonly string[] = []): Uint8Array {
     const { queue, topic, originalTopic, timestampMs, count, deadLetter } = message;
-    const plain = message.forLinks === undefined ? queue : encodeLinksRoute(queue, message.forLinks);
+    const plain = message.forLinks === undefined ? queue : encodeLinksRoute(queue, message.forLinks, ownQueues);
     const direct = originalTopic === undefined ? plain : encodeNotedRoute(queue, originalTopic);
     const part = this.#partCount++;
     if (count > 0 || deadLetter !== null) this.#histories.push({ part, count, deadLetter });

@@ -23,9 +23,9 @@ export function encodeEmptyRoute(topic: string): string {
   return joinComposite([topic, exclusionMark]);
 }
 
-/** Encodes an imported message that no queue receives, but these linked brokers: `TOPIC,!,paris,rome`. */
-export function encodeLinksRoute(topic: string, brokers: readonly string[]): string {
-  return joinComposite([topic, exclusionMark, ...brokers]);
+/** Encodes an imported message that only these linked brokers and queues receive: `TOPIC,!,paris,rome`. */
+export function encodeLinksRoute(topic: string, brokers: readonly string[], queues: readonly string[]): string {
+  return joinComposite([topic, exclusionMark, ...brokers, ...queues]);
 }
 
 /** Returns the brokers in a route of `encodeLinksRoute`; none: it is another route. */
