@@ -221,6 +221,7 @@ t.test('no message overtakes the check of new permissions', async (t) => {
   hidden = '/queue/a.secret';
   bench.broker.edge.noteAccessChange();
   t.same(places(bench.do(send('p', '/queue/a.secret', '2'))), []);
+  bench.do();
   t.same(places(bench.do(subscribe('d', 1, '/queue/a.secret'))), ['a.secret 1', 'a.secret 2']);
 });
 
