@@ -117,7 +117,7 @@ export class Ledger {
 
   deliver(delivery: Delivery): void {
     const { number, id, era, isMarked } = delivery;
-    const { channel, isResent } = this.messages[number]!;
+    const { channel, confirmed, isResent } = this.messages[number]!;
     const { copies = 1 } = channel;
     const key = `${number} ${delivery.subscription}`;
     const earlier = this.#deliveries.get(key) ?? [];
@@ -137,6 +137,10 @@ export class Ledger {
       this.#violate('each message is in the broker once', detail);
     if (!isSame && delivery.destination === '/queue/kept') this.#inOrder.push(delivery);
     if (channel.kind === 'last value') this.#lastValues.set(channel, this.messages[number]!);
+    // A reader at the lost site may have had it. A delayed message can come back as a job, which nobody has read.
+    const isBack = confirmed?.wasUndone === true && !isResent && !this.isRestored;
+    if (channel.kind === 'stream' && isBack && !isMarked && channel.headers?.['AMQ_SCHEDULED_DELAY'] === undefined)
+      this.#violate('repeated deliveries are marked', detail);
     if (channel.kind !== 'queue' || (!isSame && placesIn(earlier) <= copies)) return;
     this.counts.repeats++;
     if (this.isRestored) return;

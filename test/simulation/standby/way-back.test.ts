@@ -382,7 +382,7 @@ t.test('a retained message comes once from a witness alone, and then from all no
   await drill.say(...sends('/topic/history', ['new']));
   t.match((await drill.reconcile(files.slice(2))).text, /retained: 1 message\n.*that none of these nodes has/);
   await drill.reconcile(files);
-  t.same(await drill.take('/topic/history', { 'x-stream-offset': 'first' }), ['new', 'second', 'first']);
+  t.same(await drill.take('/topic/history', { 'x-stream-offset': 'first' }), ['new', 'second*', 'first*']);
 });
 
 t.test('a delayed message comes back although a witness alone had only the run of its job', async (t) => {
@@ -397,7 +397,7 @@ t.test('a delayed message comes back although a witness alone had only the run o
   const files = await drill.takeOver();
   t.match((await drill.reconcile(files.slice(2))).text, /^0 messages imported.*that none of these nodes has/s);
   await drill.reconcile(files);
-  t.same(await drill.take('/queue/s', read), ['delayed']);
+  t.same(await drill.take('/queue/s', read), ['delayed*']);
 });
 
 t.test('copies, dead letters and runs of jobs that the broker makes itself do not come back', async (t) => {

@@ -171,7 +171,10 @@ export class StreamCursor implements CopySource, Replay, LaggingReader {
     if (expiresAtMs !== 0 && expiresAtMs <= options.wallMs()) return 2;
     this.#isCostDue = isOld;
     const destination = queue.name;
-    return { position, destination, deadLetter, size, priority, expiresAtMs, redelivered: false, deliveryCount: 1 };
+    // A message from a lost site has a new offset, so only its mark shows a repetition. A takeover also marks the older ones.
+    const redelivered =
+      position > (state.recoveries.successions[0]?.position ?? Infinity) && queue.list.found.isReturned;
+    return { position, destination, deadLetter, size, priority, expiresAtMs, redelivered, deliveryCount: 1 };
   }
 
   /** Returns the stream whose list has found the next message, null at the end, or the cost of a step without a result. */

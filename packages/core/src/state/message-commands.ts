@@ -1,4 +1,4 @@
-import { assert, decodeText, encodeText, isRetainedQueue, isTopic } from '@lockstep/kernel';
+import { assert, decodeText, encodeText, isTopic } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
 import { defaultPriority } from '../model/attributes.ts';
@@ -160,11 +160,10 @@ export class MessageCommands {
       const { links } = this.#state;
       const named = links.hasLinked ? readRouteBrokers(part.destination) : [];
       const brokers = named.filter((broker) => broker !== links.self.broker);
-      // A consumer or a linked broker may have had the message from the lost site.
+      // A consumer, a reader or a linked broker may have had the message from the lost site.
       if (brokers.length > 0) links.doubtfulThrough = Math.max(links.doubtfulThrough, part.position);
-      const isMarked = end !== null && !isRetainedQueue(splitComposite(part.destination).at(-1)!);
-      if (this.#enqueuePart(part, deliveries + (isMarked ? returnedFlag : 0), traits, isLocal ? brokers : undefined))
-        end?.count();
+      const mark = end === null ? 0 : returnedFlag;
+      if (this.#enqueuePart(part, deliveries + mark, traits, isLocal ? brokers : undefined)) end?.count();
     };
     while (input.at < input.end) {
       const part = next + input.number();

@@ -157,6 +157,11 @@ export class MessageList {
     return (this.#chunk.counts[this.#slot]! & (deliveriesMax | returnedFlag)) !== 0;
   }
 
+  /** See `setReturned`. */
+  get isReturned(): boolean {
+    return (this.#chunk.counts[this.#slot]! & returnedFlag) !== 0;
+  }
+
   /** True if its record is, or was, in other queues as well. */
   get isShared(): boolean {
     return (this.#chunk.counts[this.#slot]! & sharedFlag) !== 0;
