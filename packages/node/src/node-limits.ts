@@ -45,6 +45,9 @@ const uncommittedBytesMax = 256 * mebibyte;
 const unsentBytesMax = 64 * mebibyte;
 /** The rest of the heap is for connections, caches and garbage. */
 const stateHeapShare = 0.6;
+/** The part of the heap for the demand of linked brokers, and its minimum. */
+const demandHeapShare = 0.2;
+const demandBytesMin = 16 * mebibyte;
 
 export interface NodeLimits {
   readonly broker: Pick<
@@ -54,6 +57,8 @@ export interface NodeLimits {
   readonly channel: ChannelLimits;
   readonly log: Pick<ReplicatedLogSettings, 'payloadBytesMax' | 'uncommittedBytesMax'>;
   readonly windowBytes: number;
+  /** See `MasterLinksOptions.demandBytesMax`. */
+  readonly demandBytesMax: number;
 }
 
 /**
@@ -84,6 +89,7 @@ export function nodeLimits(limits: LimitOptions): NodeLimits {
     channel: { frameBytesMax: channelFrameBytesMax, unsentBytesMax },
     log: { payloadBytesMax: entryBytesMax, uncommittedBytesMax },
     windowBytes,
+    demandBytesMax: Math.max(demandBytesMin, demandHeapShare * (limits.heapBytes ?? Infinity)),
   };
 }
 

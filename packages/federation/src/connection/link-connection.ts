@@ -4,8 +4,10 @@ import type { Connection } from '@lockstep/kernel';
 import { FrameParser, FrameWriter, StompError, writeError } from '@lockstep/stomp-server/codec';
 import type { CodecLimits, Frame } from '@lockstep/stomp-server/codec';
 
+import { parsedBytesOf } from '../demand/demand-room.ts';
+import { faultTexts } from '../link/link-fault.ts';
 import type { LinkMessage } from '../link/messages.ts';
-import { readTransferNumber, readLinkMessage, writeLinkMessage } from './link-frames.ts';
+import { isControlFrame, readTransferNumber, readLinkMessage, writeLinkMessage } from './link-frames.ts';
 import type { LinkCommandName } from './link-frames.ts';
 
 const mebibyte = 1024 * 1024;
@@ -50,6 +52,7 @@ export class LinkConnection {
   readonly #connection: Connection;
   readonly #command: LinkCommandName;
   readonly #events: LinkConnectionEvents;
+  readonly #demandBytesMax: number;
   readonly #parser = new FrameParser(linkFrameLimits);
   readonly #writer: FrameWriter;
   #beats: LinkHeartBeats | null = null;
@@ -58,11 +61,17 @@ export class LinkConnection {
   /** Frames wait for `pull`. */
   #isWaiting = false;
 
-  /** Starts the connection. */
-  constructor(connection: Connection, command: LinkCommandName, events: LinkConnectionEvents) {
+  /** Starts the connection. `demandBytesMax`: see `MasterLinksOptions`. */
+  constructor(
+    connection: Connection,
+    command: LinkCommandName,
+    events: LinkConnectionEvents,
+    demandBytesMax: number = Infinity,
+  ) {
     this.#connection = connection;
     this.#command = command;
     this.#events = events;
+    this.#demandBytesMax = demandBytesMax;
     this.#writer = new FrameWriter({ frameEnd: connection.writeMessage === undefined ? 'nul-lf' : 'nul' });
     this.#writer.version = '1.2';
     this.#parser.version = '1.2';
@@ -145,7 +154,7 @@ export class LinkConnection {
       }
     } catch (error) {
       if (!(error instanceof StompError)) throw error;
-      this.#refuse(`invalid STOMP: ${error.message}`, null);
+      this.#refuse(`the remote broker sent invalid STOMP: ${error.message}`, null);
     }
   }
 
@@ -166,13 +175,16 @@ export class LinkConnection {
       const reason = text === undefined ? 'the remote broker sent an ERROR' : `the remote broker says: ${text}`;
       return this.#abort(reason, Number.isSafeInteger(refused) ? refused : null);
     }
+    // The first announcement has all demand in one frame.
+    if (isControlFrame(frame) && parsedBytesOf(frame.body) > this.#demandBytesMax)
+      return this.#refuse(faultTexts['too-much-demand'], null);
     const message = frame.command === 'SEND' || frame.command === 'MESSAGE' ? readLinkMessage(frame) : null;
-    if (message === null) this.#refuse(`an unexpected ${frame.command} frame`, readTransferNumber(frame));
+    if (message === null)
+      this.#refuse(`the remote broker sent an unexpected ${frame.command} frame`, readTransferNumber(frame));
     else this.#events.message(message);
   }
 
-  #refuse(problem: string, refused: number | null): void {
-    const reason = `the remote broker sent ${problem}`;
+  #refuse(reason: string, refused: number | null): void {
     this.close(reason, refused);
     this.#events.lost(reason, null);
   }

@@ -74,11 +74,16 @@ function writeCarried(writer: FrameWriter, carried: ForwardedMessage): void {
   );
 }
 
+/** Whether the frame's body is JSON for the link itself. */
+export function isControlFrame(frame: Frame): boolean {
+  return frame.header('destination') === controlDestination;
+}
+
 /**
  * Reads what `writeLinkMessage` wrote. The message's bytes are views into the frame. Returns null for any other frame.
  */
 export function readLinkMessage(frame: Frame): LinkMessage<ForwardedMessage> | null {
-  if (frame.header('destination') === controlDestination) {
+  if (isControlFrame(frame)) {
     const text = decodeTextStrictly(frame.body);
     return text === null ? null : readControl(text);
   }

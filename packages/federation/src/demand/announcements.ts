@@ -1,6 +1,8 @@
 import type { DemandAnnouncement, BrokerAnnouncement, DemandRoute } from './demand-route.ts';
 import { compareStamps } from '@lockstep/core';
 import type { FoundRoute } from './best-routes.ts';
+import { RouteCost } from './demand-room.ts';
+import type { DemandUsage } from './demand-room.ts';
 import { comparePaths } from './demand-route.ts';
 
 type RouteOf = (broker: string, destination: string) => DemandRoute | undefined;
@@ -9,18 +11,19 @@ type RouteOf = (broker: string, destination: string) => DemandRoute | undefined;
 export class Announcements {
   /** By broker, then destination. */
   readonly #announced = new Map<string, Map<string, DemandRoute>>();
-  readonly #changes = new Map<string, Set<string>>();
+  /** With the last route that each has had since the previous announcement. */
+  #changes = new Map<string, Map<string, DemandRoute | undefined>>();
   #hasAnnounced = false;
 
   get hasChanges(): boolean {
     return !this.#hasAnnounced || this.#changes.size > 0;
   }
 
-  /** Marks a route that may have changed. */
-  markChanged(broker: string, destination: string): void {
+  /** Marks a route that may have changed. `route`: the new one, if there is one. */
+  markChanged(broker: string, destination: string, route?: DemandRoute): void {
     const destinations = this.#changes.get(broker);
-    if (destinations === undefined) this.#changes.set(broker, new Set([destination]));
-    else destinations.add(destination);
+    if (destinations === undefined) this.#changes.set(broker, new Map([[destination, route]]));
+    else destinations.set(destination, route ?? destinations.get(destination));
   }
 
   /**
@@ -31,22 +34,33 @@ export class Announcements {
     const isComplete = !this.#hasAnnounced;
     this.#hasAnnounced = true;
     const brokers: BrokerAnnouncement[] = [];
-    for (const [broker, destinations] of this.#changes) {
+    const changes = this.#changes;
+    this.#changes = new Map();
+    for (const [broker, destinations] of changes) {
       const announcement = this.#announceBroker(broker, destinations, routeOf);
       if (announcement.set.length > 0 || announcement.unset.length > 0) brokers.push(announcement);
     }
-    this.#changes.clear();
     return isComplete || brokers.length > 0 ? { isComplete, brokers } : null;
   }
 
-  #announceBroker(broker: string, destinations: ReadonlySet<string>, routeOf: RouteOf): BrokerAnnouncement {
+  #announceBroker(
+    broker: string,
+    destinations: ReadonlyMap<string, DemandRoute | undefined>,
+    routeOf: RouteOf,
+  ): BrokerAnnouncement {
     const announced = this.#announced.get(broker) ?? new Map<string, DemandRoute>();
     this.#announced.set(broker, announced);
     const set: DemandRoute[] = [];
     const unset: string[] = [];
-    for (const destination of destinations) {
-      const route = routeOf(broker, destination);
-      if (route === announced.get(destination)) continue;
+    for (const [destination, last] of destinations) {
+      const known = announced.get(destination);
+      let route = routeOf(broker, destination);
+      if (route === known) continue;
+      if (route === undefined && known?.want !== null && last?.want === null) {
+        // The route is forgotten before its end was announced. Without the end, the neighbour would keep its interest.
+        route = { ...last, path: known!.path };
+        this.markChanged(broker, destination);
+      }
       if (route === undefined) {
         announced.delete(destination);
         unset.push(destination);
@@ -64,11 +78,35 @@ export class Announcements {
 export class AnnouncedRoutes {
   /** By link, broker and destination. */
   readonly #byLink = new Map<string, Map<string, Map<string, DemandRoute>>>();
+  readonly #costs = new Map<string, RouteCost>();
+
+  /** Measures the routes of a broker with that many open links, and an announcement that it has not applied. */
+  measure(
+    link: string,
+    { isComplete, brokers }: DemandAnnouncement,
+    mayUse: (route: DemandRoute) => boolean,
+    links: number,
+  ): DemandUsage {
+    const change = new RouteCost();
+    for (const { broker, set, unset } of brokers) {
+      const known = isComplete ? undefined : this.#byLink.get(link)?.get(broker);
+      for (const destination of unset) change.add(known?.get(destination), -1);
+      for (const route of set) {
+        change.add(known?.get(route.destination), -1);
+        if (mayUse(route)) change.add(route, 1);
+      }
+    }
+    let all = 0;
+    for (const cost of this.#costs.values()) all += cost.bytesWith(links);
+    const own = this.#costs.get(link)?.bytesWith(links) ?? 0;
+    return { all, own, added: change.bytesWith(links) - (isComplete ? own : 0) };
+  }
 
   /** Drops all routes that were announced over that link. Returns their destinations by broker. */
   removeLink(link: string): ReadonlyMap<string, readonly string[]> {
     const before = this.#byLink.get(link) ?? new Map<string, Map<string, DemandRoute>>();
     this.#byLink.delete(link);
+    this.#costs.delete(link);
     return new Map([...before].map(([broker, routes]) => [broker, [...routes.keys()]]));
   }
 
@@ -82,11 +120,16 @@ export class AnnouncedRoutes {
     this.#byLink.set(link, brokers);
     const routes = brokers.get(broker) ?? new Map<string, DemandRoute>();
     brokers.set(broker, routes);
-    for (const destination of unset) routes.delete(destination);
-    for (const route of set) {
-      if (mayUse(route)) routes.set(route.destination, route);
-      else routes.delete(route.destination);
-    }
+    const cost = this.#costs.get(link) ?? new RouteCost();
+    this.#costs.set(link, cost);
+    const replace = (destination: string, route: DemandRoute | undefined): void => {
+      cost.add(routes.get(destination), -1);
+      cost.add(route, 1);
+      if (route === undefined) routes.delete(destination);
+      else routes.set(destination, route);
+    };
+    for (const destination of unset) replace(destination, undefined);
+    for (const route of set) replace(route.destination, mayUse(route) ? route : undefined);
     if (routes.size === 0) brokers.delete(broker);
   }
 

@@ -4,6 +4,7 @@ import { assert, hostOf, isNamedTopic, plainName, temporaryDestinationDemand } f
 import { BestRoutes, LostRoutes } from './best-routes.ts';
 import type { FoundRoute } from './best-routes.ts';
 import { AnnouncedRoutes, Announcements } from './announcements.ts';
+import type { DemandUsage } from './demand-room.ts';
 import type { LinkFilter } from './link-filter.ts';
 import { isPresence, isSameDemand, presenceDestination, presenceIn } from './demand-route.ts';
 import type { DemandAnnouncement, DemandRoute, BrokerDemand, ExclusiveClaim, FormerClaims } from './demand-route.ts';
@@ -21,7 +22,8 @@ export interface NetworkDemandOptions {
 interface Neighbour {
   readonly peer: string;
   readonly filter: LinkFilter;
-  readonly announcements: Announcements;
+  /** null: the neighbour gets none. */
+  readonly announcements: Announcements | null;
 }
 
 /** A destination for which another broker's demand has changed. */
@@ -103,12 +105,13 @@ export class NetworkDemand {
     this.#markChanged(this.#options.broker, earliest!);
   }
 
-  /** Adds a link that has connected. It has received and sent no announcements yet. */
-  openLink(link: string, peer: string, filter: LinkFilter): void {
+  /** Adds a link that has connected. It has received and sent no announcements yet. `announces`: it will send some. */
+  openLink(link: string, peer: string, filter: LinkFilter, announces: boolean = true): void {
     this.closeLink(link);
     this.setDemand(presenceIn(filter.host), presence);
-    const announcements = new Announcements();
+    const announcements = announces ? new Announcements() : null;
     this.#neighbours.set(link, { peer, filter, announcements });
+    if (announcements === null) return;
     for (const { broker, route } of this.#best.all()) announcements.markChanged(broker, route.destination);
     for (const destination of this.#localRoutes.keys()) announcements.markChanged(this.#options.broker, destination);
   }
@@ -121,14 +124,10 @@ export class NetworkDemand {
 
   /** Applies an announcement from the remote end of the link. */
   applyAnnouncement(link: string, { isComplete, brokers }: DemandAnnouncement): void {
-    const filter = this.#neighbours.get(link)?.filter;
-    if (filter === undefined) return;
+    if (!this.#neighbours.has(link)) return;
     if (isComplete)
       for (const [broker, destinations] of this.#announced.removeLink(link)) this.#updateBest(broker, destinations);
-    const mayUse = ({ path, destination }: DemandRoute): boolean =>
-      path.length <= this.#options.networkTtl &&
-      this.isRouteAround(path, this.#options.broker) &&
-      isAnnounced(destination, filter);
+    const mayUse = (route: DemandRoute): boolean => this.mayUse(link, route);
     for (const announcement of brokers) {
       const { broker, set, unset } = announcement;
       if (broker === this.#options.broker) continue;
@@ -137,10 +136,26 @@ export class NetworkDemand {
     }
   }
 
+  /** Whether this broker keeps the route if it is announced over that open link. */
+  mayUse(link: string, { path, destination }: DemandRoute): boolean {
+    return (
+      path.length <= this.#options.networkTtl &&
+      this.isRouteAround(path, this.#options.broker) &&
+      isAnnounced(destination, this.#neighbours.get(link)!.filter)
+    );
+  }
+
+  /** The memory for the routes to other brokers, before an announcement over that open link is applied. */
+  measure(link: string, announcement: DemandAnnouncement): DemandUsage {
+    return this.#announced.measure(link, announcement, (route) => this.mayUse(link, route), this.#neighbours.size);
+  }
+
   /** The next announcement for the remote end of the link; null: nothing has changed. The first one is complete. */
   nextAnnouncement(link: string): DemandAnnouncement | null {
     const neighbour = this.#neighbours.get(link)!;
-    return neighbour.announcements.next((broker, destination) => this.#routeFor(neighbour, broker, destination));
+    return (
+      neighbour.announcements?.next((broker, destination) => this.#routeFor(neighbour, broker, destination)) ?? null
+    );
   }
 
   hasNeighbour(link: string): boolean {
@@ -149,7 +164,7 @@ export class NetworkDemand {
 
   /** Whether an announcement for the link is due. */
   hasAnnouncement(link: string): boolean {
-    return this.#neighbours.get(link)?.announcements.hasChanges ?? false;
+    return this.#neighbours.get(link)?.announcements?.hasChanges ?? false;
   }
 
   /** Other brokers with demand for messages of this destination, with the best route to each. */
@@ -279,7 +294,7 @@ export class NetworkDemand {
 
   #setLocalRoute(route: DemandRoute): void {
     this.#localRoutes.set(route.destination, route);
-    this.#markChanged(this.#options.broker, route.destination);
+    this.#markChanged(this.#options.broker, route.destination, route);
   }
 
   #updateBest(broker: string, destinations: readonly string[]): void {
@@ -293,12 +308,12 @@ export class NetworkDemand {
       const brokers = this.#changes.get(destination);
       if (brokers === undefined) this.#changes.set(destination, new Set([broker]));
       else brokers.add(broker);
-      this.#markChanged(broker, destination);
+      this.#markChanged(broker, destination, best?.route);
     }
   }
 
-  #markChanged(broker: string, destination: string): void {
-    for (const { announcements } of this.#neighbours.values()) announcements.markChanged(broker, destination);
+  #markChanged(broker: string, destination: string, route?: DemandRoute): void {
+    for (const { announcements } of this.#neighbours.values()) announcements?.markChanged(broker, destination, route);
   }
 
   /** The route as announced to that neighbour; undefined: the neighbour does not learn about it. */

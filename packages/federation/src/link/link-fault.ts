@@ -27,6 +27,8 @@ export type LinkFault =
    * release`.
    */
   | 'bound-to-another'
+  /** This broker has no memory for the demand that the remote broker announces. */
+  | 'too-much-demand'
   /** The remote side violates the link protocol. */
   | 'protocol';
 
@@ -41,6 +43,8 @@ export const faultTexts: Readonly<Record<LinkFault, string>> = {
     'this broker has lost the record of messages that it had transferred: it was started with an old copy of its data; stop it, and run `lockstep recover`',
   'bound-to-another':
     'messages wait for a different broker than the one that answers: connect the link to that broker, or return the messages to their queues with `lockstep links release`',
+  'too-much-demand':
+    "the subscriptions behind the link exceed their share of the heap at the broker that reports this: end some, narrow the link's `include`, or give that broker a larger heap",
   protocol: 'the remote broker violates the link protocol: check that both brokers run compatible versions',
 };
 

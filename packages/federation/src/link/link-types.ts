@@ -1,5 +1,6 @@
 import type { LinkedBroker } from '@lockstep/core';
 
+import type { DemandAnnouncement } from '../demand/demand-route.ts';
 import type { LinkFilter } from '../demand/link-filter.ts';
 import type { AvailableCredit } from './link-credit.ts';
 import type { ReceivingStore } from './incoming-messages.ts';
@@ -48,6 +49,8 @@ export interface LinkStore<M> extends SendingStore, ReceivingStore<M> {
   availableCredit(all: boolean): Iterable<AvailableCredit>;
   /** Whether topic messages are bound to the link that have not taken another route yet, and there is one. */
   canReroute(): boolean;
+  /** Whether the broker has the memory for this announcement of the remote broker. */
+  hasRoomFor(announcement: DemandAnnouncement): boolean;
   /** Whether another link is connected to a broker with the same id and a different incarnation. */
   isTwin(peer: LinkedBroker): boolean;
 }

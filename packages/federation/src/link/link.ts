@@ -343,7 +343,7 @@ export class Link<M> implements LinkCapacity {
     this.#isRerouting = false;
     this.#nextAnnouncementMs = nowMs;
     if (hello.formerClaims !== undefined) this.#demand.restoreClaims(hello.formerClaims);
-    this.#demand.openLink(this.name, hello.broker, this.#options.filter);
+    this.#demand.openLink(this.name, hello.broker, this.#options.filter, this.#announcesDemand);
     this.#announceDemand(nowMs, out);
     return undefined;
   }
@@ -382,6 +382,7 @@ export class Link<M> implements LinkCapacity {
   ): LinkFault | null {
     switch (message.type) {
       case 'demand':
+        if (!this.#store.hasRoomFor(message.announcement)) return 'too-much-demand';
         this.#demand.applyAnnouncement(this.name, message.announcement);
         // Only the complete demand shows whether the messages bound to the link are still wanted.
         if (message.announcement.isComplete && this.#options.sends) this.#outgoing.start(peer, out);

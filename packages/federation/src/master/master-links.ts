@@ -12,6 +12,7 @@ import type { Random } from '@lockstep/kernel';
 import { markWithheld } from '@lockstep/stomp-server/codec';
 
 import { isTopicDemand, NetworkDemand } from '../demand/network-demand.ts';
+import { fitsDemand } from '../demand/demand-room.ts';
 import { isPresence } from '../demand/demand-route.ts';
 import type { LinkAction } from '../link/messages.ts';
 import { Link } from '../link/link.ts';
@@ -43,6 +44,8 @@ export interface MasterLinksOptions extends BrokerLinksOptions {
   /** This logical broker's id. */
   readonly broker: string;
   readonly random: Random;
+  /** Maximum memory for the demand of other brokers. */
+  readonly demandBytesMax: number;
 }
 
 type Input = LinkInput<ForwardedMessage>;
@@ -66,6 +69,7 @@ export class MasterLinks {
   /** Proposals that the log has not accepted yet, in order. */
   readonly #proposals: (() => boolean)[] = [];
   readonly #startedMs: number;
+  readonly #demandBytesMax: number;
   /** The dispatcher may have messages for links. */
   #isFlushDue = false;
   #isOutdated = false;
@@ -86,6 +90,7 @@ export class MasterLinks {
     this.#random = random;
     this.#connections = connections;
     this.#startedMs = port.now();
+    this.#demandBytesMax = options.demandBytesMax;
     const demand = new NetworkDemand({ ...self, mastership: port.startPosition, networkTtl });
     this.#demand = demand;
     this.#router = new MessageRouter(demand, this.#links, replayDelay);
@@ -139,6 +144,8 @@ export class MasterLinks {
     // The remote broker has given up the previous connection, even if this side has not noticed.
     if (input.type === 'connected' && (state === 'open' || state === 'greeting'))
       this.#step(name, { type: 'disconnected', reason: 'replaced by a new connection', refused: null });
+    // An announcement may remove the ended routes of the previous one, and is measured against its interests.
+    if (input.type === 'received' && input.message.type === 'demand') this.#applyRemoteDemand();
     this.#step(name, input);
     if (input.type !== 'received') return;
     const { message } = input;
@@ -330,6 +337,12 @@ export class MasterLinks {
         return this.#creditWatch.availableFor(name, this.#links.get(name)!.peer);
       },
       canReroute: () => this.#forwards.canReroute(port, name),
+      hasRoomFor: (announcement) =>
+        fitsDemand(
+          this.#demandBytesMax,
+          this.#demand.measure(name, announcement),
+          this.#interests.measure(name, announcement),
+        ),
       isTwin: ({ broker, incarnation }) =>
         [...this.#links.values()].some(
           (other) => other.name !== name && other.peer === broker && other.peerIncarnation !== incarnation,

@@ -2,6 +2,9 @@ import { compareStamps, RemoteInterests } from '@lockstep/core';
 import type { InterestChange, RemoteInterest } from '@lockstep/core';
 import { assert, hostOf } from '@lockstep/kernel';
 
+import { interestBytesOf } from '../demand/demand-room.ts';
+import type { DemandUsage } from '../demand/demand-room.ts';
+import type { DemandAnnouncement } from '../demand/demand-route.ts';
 import { isTopicDemand } from '../demand/network-demand.ts';
 import type { NetworkDemand, DemandChange } from '../demand/network-demand.ts';
 
@@ -14,6 +17,7 @@ export class InterestSynchronizer {
   readonly #demand: NetworkDemand;
   /** The interests as they will be once all returned changes are in the log. */
   readonly #interests = new RemoteInterests();
+  readonly #bytesByBroker = new Map<string, number>();
   readonly #holdMs: number;
   /** Since when interests have had no route; by destination, then broker. */
   readonly #unreachableSince = new Map<string, Map<string, number>>();
@@ -28,6 +32,7 @@ export class InterestSynchronizer {
     this.#holdMs = holdMs;
     for (const interest of interests) {
       this.#interests.set(interest);
+      this.#count(interest.destination, interest.broker, 1);
       this.#markUnreachable(interest.destination, interest.broker, nowMs);
     }
   }
@@ -53,6 +58,22 @@ export class InterestSynchronizer {
     }
     if (nowMs >= this.#nextMs) this.#endExpired(nowMs, changes);
     return changes;
+  }
+
+  /** Like `NetworkDemand.measure`, for the interests. Those of the brokers in the announcement are the link's own. */
+  measure(link: string, { brokers }: DemandAnnouncement): DemandUsage {
+    let [all, own, added] = [0, 0, 0];
+    for (const bytes of this.#bytesByBroker.values()) all += bytes;
+    for (const { broker, set } of brokers) {
+      own += this.#bytesByBroker.get(broker) ?? 0;
+      for (const route of set) {
+        const { destination, want } = route;
+        const isNew = want !== null && this.#interests.get(destination, broker) === undefined;
+        if (isNew && isTopicDemand(destination) && this.#demand.mayUse(link, route))
+          added += interestBytesOf(destination);
+      }
+    }
+    return { all, own, added };
   }
 
   /**
@@ -95,7 +116,6 @@ export class InterestSynchronizer {
         if (this.hasExpired(interest, nowMs - sinceMs)) changes.push(this.#end(destination, broker));
         else if (!interest.durable) this.#nextMs = Math.min(this.#nextMs, sinceMs + this.#holdMs);
       }
-      if (brokers.size === 0) this.#unreachableSince.delete(destination);
     }
   }
 
@@ -117,20 +137,33 @@ export class InterestSynchronizer {
     const { since, want } = route;
     const order = known === undefined ? 1 : compareStamps(since, known.since);
     // Also after an outdated announcement: that of a bridge is ordered by a clock, which may have been set back.
-    if (want !== null) this.#unreachableSince.get(destination)?.delete(broker);
+    if (want !== null) this.#markReachable(destination, broker);
     // An outdated announcement that took a longer path.
     if (order < 0) return null;
     if (want === null) return known === undefined ? null : this.#end(destination, broker);
     if (order === 0 && known!.durable === want.durable) return null;
     const interest = { destination, broker, since, durable: want.durable };
     this.#interests.set(interest);
+    if (known === undefined) this.#count(destination, broker, 1);
     return { destination, broker, interest };
   }
 
   #end(destination: string, broker: string): InterestChange {
-    this.#unreachableSince.get(destination)?.delete(broker);
+    this.#markReachable(destination, broker);
+    this.#count(destination, broker, -1);
     this.#interests.delete(destination, broker);
     return { destination, broker, interest: null };
+  }
+
+  #count(destination: string, broker: string, sign: 1 | -1): void {
+    const bytes = (this.#bytesByBroker.get(broker) ?? 0) + sign * interestBytesOf(destination);
+    if (bytes === 0) this.#bytesByBroker.delete(broker);
+    else this.#bytesByBroker.set(broker, bytes);
+  }
+
+  #markReachable(destination: string, broker: string): void {
+    const brokers = this.#unreachableSince.get(destination);
+    if (brokers?.delete(broker) === true && brokers.size === 0) this.#unreachableSince.delete(destination);
   }
 
   #markUnreachable(destination: string, broker: string, nowMs: number): void {

@@ -59,6 +59,7 @@ export class Side {
           },
         ],
         canReroute: () => false,
+        hasRoomFor: () => true,
         isTwin: () => this.isTwin,
       },
       new SimRandom(1),

@@ -86,6 +86,8 @@ export class Site implements ConnectionPort {
   /** The last of them. */
   last: Delivery | null = null;
   featureLevel = 4;
+  /** A change takes effect with the next mastership. */
+  demandBytesMax: number = Infinity;
   collectors: readonly Collector[] = [];
   broker: Broker;
   links: MasterLinks | null = null;
@@ -255,7 +257,7 @@ export class Site implements ConnectionPort {
     const port = this.broker.master!.links;
     if (port !== null && this.links === null) {
       const options = { broker: this.name, random, networkTtl: 8, replayDelay: { ms: 100, msMax: 5000 } };
-      this.links = MasterLinks.open(port, { ...options, holdMs: 600_000 }, this);
+      this.links = MasterLinks.open(port, { ...options, holdMs: 600_000, demandBytesMax: this.demandBytesMax }, this);
       for (const plan of this.plans) this.links?.add(plan);
     }
     this.links?.processTurn();

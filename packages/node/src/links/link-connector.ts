@@ -5,7 +5,7 @@ import type { ForwardedMessage } from '@lockstep/core';
 import { Bridge, BridgeMemory } from '@lockstep/federation';
 import type { DrainedQueue, LocalStore } from '@lockstep/federation';
 import { ResumedConnection, formatAddress, NetworkError } from '@lockstep/kernel';
-import type { Clock, Connection, Random } from '@lockstep/kernel';
+import type { Connection, Random } from '@lockstep/kernel';
 
 import type { BrokerNodeOptions } from '../node-options.ts';
 import { BridgeConnection } from './bridge-connection.ts';
@@ -13,14 +13,13 @@ import type { LinkObstacle } from './link-obstacle.ts';
 import { bridgeOptions } from './link-options.ts';
 import type { LinkSettings } from './link-settings.ts';
 import { openLinkConnection, heartBeatMs } from './link-transport.ts';
-import type { EstablishedTransport, LinkTransportEvents } from './link-transport.ts';
+import type { LinkWirePorts, EstablishedTransport, LinkTransportEvents } from './link-transport.ts';
 import { LinkedExchanges } from './linked-exchanges.ts';
 import { RabbitQueues } from './rabbit-queues.ts';
 
-export interface LinkConnectorPorts {
+export interface LinkConnectorPorts extends LinkWirePorts {
   /** This logical broker's id. */
   readonly broker: string;
-  readonly clock: Clock;
   /** `address`: the only one to try. */
   readonly dial: (link: LinkSettings, address?: BrokerAddress) => Promise<ClientConnection>;
   readonly storeOf: (link: string, host?: string) => LocalStore;
@@ -65,7 +64,7 @@ export class LinkConnector {
     const client = await dial(link);
     if (link.peer === 'lockstep') {
       const resumed = client.release((stream) => new ResumedConnection(stream, clock));
-      return wrapLockstepConnection(resumed, clock);
+      return wrapLockstepConnection(resumed, this.#ports);
     }
     return { open: (events) => this.#openBridge(link, client, events), discard: () => client.destroy() };
   }
@@ -124,9 +123,9 @@ function isDrained({ drains }: LinkSettings, queue: string): boolean {
 }
 
 /** Wraps a connection to another Lockstep broker. */
-export function wrapLockstepConnection(connection: Connection, clock: Clock): EstablishedTransport {
+export function wrapLockstepConnection(connection: Connection, ports: LinkWirePorts): EstablishedTransport {
   return {
-    open: (events) => openLinkConnection(connection, true, clock, events),
+    open: (events) => openLinkConnection(connection, true, ports, events),
     discard: () => {
       connection.start({ data() {}, drain() {}, end() {}, close() {} });
       connection.destroy();

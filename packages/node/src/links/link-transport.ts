@@ -35,20 +35,31 @@ export interface EstablishedTransport {
  */
 export const heartBeatMs = 5000;
 
+export interface LinkWirePorts {
+  readonly clock: Clock;
+  /** See `MasterLinksOptions.demandBytesMax`. Absent: no limit. */
+  readonly demandBytesMax?: number;
+}
+
 /** Opens a link on a connection that has completed its handshake. `connects`: this side has connected. */
 export function openLinkConnection(
   connection: Connection,
   connects: boolean,
-  clock: Clock,
+  { clock, demandBytesMax }: LinkWirePorts,
   events: LinkTransportEvents,
   relayed?: (host: string) => void,
 ): LinkConnection {
-  const wire: LinkConnection = new LinkConnection(connection, connects ? 'SEND' : 'MESSAGE', {
-    message: (message) => events.message(wire, message),
-    relayed,
-    more: () => clock.atTurnEnd(() => wire.pull()),
-    lost: (reason, refused) => events.lost(wire, reason, refused),
-  });
+  const wire: LinkConnection = new LinkConnection(
+    connection,
+    connects ? 'SEND' : 'MESSAGE',
+    {
+      message: (message) => events.message(wire, message),
+      relayed,
+      more: () => clock.atTurnEnd(() => wire.pull()),
+      lost: (reason, refused) => events.lost(wire, reason, refused),
+    },
+    demandBytesMax,
+  );
   wire.heartBeats = new HeartBeats({ sendMs: heartBeatMs, receiveMs: heartBeatMs }, clock, {
     sendHeartBeat: () => wire.sendHeartBeat(),
     onSilent: (silentMs) => wire.abort(`the remote broker has sent nothing for ${Math.round(silentMs)} ms`),

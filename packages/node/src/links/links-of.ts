@@ -4,6 +4,7 @@ import type { Broker } from '@lockstep/core';
 import { absentLinks, MasterLinks } from '@lockstep/federation';
 import type { LocalStore } from '@lockstep/federation';
 
+import { nodeLimits } from '../node-limits.ts';
 import { BacklogService } from './backlog-service.ts';
 import { dialLink, LinkConnector } from './link-connector.ts';
 import { LinkService } from './link-service.ts';
@@ -22,7 +23,9 @@ export interface NodeLinking {
 export function createNodeLinking(node: LinkedNode): NodeLinking {
   const { options, broker, runner } = node;
   const { clock, random, log: logger, checksInvariants = false } = options;
+  const { demandBytesMax } = nodeLimits(options.limits);
   const connector = new LinkConnector({
+    demandBytesMax,
     broker: options.broker,
     clock,
     dial: (link, address) => dialLink(link, options, address),
@@ -33,10 +36,14 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
   const links: NodeLinks = new NodeLinks(options.links?.settings ?? [], {
     broker: options.broker,
     clock,
+    demandBytesMax,
     logger,
     open: (networkOptions, connections) => {
       const port = broker.master?.links ?? null;
-      return port && MasterLinks.open(port, { ...networkOptions, broker: options.broker, random }, connections);
+      return (
+        port &&
+        MasterLinks.open(port, { ...networkOptions, broker: options.broker, random, demandBytesMax }, connections)
+      );
     },
     absentLinks: () => {
       const { master } = broker;

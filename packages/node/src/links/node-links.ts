@@ -15,13 +15,13 @@ import type {
   MasterLinks,
 } from '@lockstep/federation';
 import { assert, defaultHost, inHost } from '@lockstep/kernel';
-import type { Clock, Connection, Logger, Timer } from '@lockstep/kernel';
+import type { Connection, Logger, Timer } from '@lockstep/kernel';
 
 import { compareLinks, describeEndedLinks } from './link-changes.ts';
 import type { LinkConnector } from './link-connector.ts';
 import type { LinkObstacle } from './link-obstacle.ts';
 import type { LinkSettings } from './link-settings.ts';
-import type { LinkTransport, LinkTransportEvents, EstablishedTransport } from './link-transport.ts';
+import type { LinkTransport, LinkTransportEvents, LinkWirePorts, EstablishedTransport } from './link-transport.ts';
 import { incomingLinkOptions, networkOptions, outgoingLinkOptions, withFilter } from './link-options.ts';
 import { WakeTimer } from '../wake-timer.ts';
 import { LinkLogger } from './link-logger.ts';
@@ -33,10 +33,9 @@ import { HostTransport, otherHost } from './host-transport.ts';
 /** The public members of `MasterLinks`. */
 export type BrokerLinks = Pick<MasterLinks, keyof MasterLinks>;
 
-export interface NodeLinksPorts {
+export interface NodeLinksPorts extends LinkWirePorts {
   /** This logical broker's id. */
   readonly broker: string;
-  readonly clock: Clock;
   readonly logger: Logger;
   readonly isMaster: () => boolean;
   /** The links of this mastership; null: see `MasterLinks.open`. */
@@ -220,7 +219,7 @@ export class NodeLinks implements ConnectionPort {
     const { clock } = this.#ports;
     const relayed = host === null ? (named: string) => void (link.host = named) : undefined;
     const link = new HostTransport(host ?? defaultHost, clock, this.#events, (events) =>
-      openLinkConnection(connection, false, clock, events, relayed),
+      openLinkConnection(connection, false, this.#ports, events, relayed),
     );
     this.#unnamed.set(link, null);
     this.#ports.wake();

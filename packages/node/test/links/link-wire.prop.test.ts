@@ -248,3 +248,20 @@ t.test('the sender learns whose reason an ERROR gives, and which transfer could 
   connection.break();
   t.strictSame(lost, [['the remote broker says: no', 17]]);
 });
+
+t.test('an announcement that is too large for the heap is refused unread', async (t) => {
+  const connection = new FakeConnection();
+  const events: string[] = [];
+  void new LinkConnection(
+    connection,
+    'MESSAGE',
+    { message: ({ type }) => events.push(type), more() {}, lost: (reason) => events.push(reason) },
+    10_000,
+  );
+  for (const count of [100, 200]) {
+    const brokers = [{ broker: 'a', ways: [], unset: Array.from({ length: count }, () => '/queue/q') }];
+    const body = JSON.stringify({ type: 'demand', advert: { whole: false, brokers } });
+    connection.receive(Buffer.from(`SEND\ndestination:/link\n\n${body}\0`));
+  }
+  t.match(events, ['demand', /share of the heap/]);
+});

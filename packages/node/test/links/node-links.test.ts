@@ -139,7 +139,7 @@ class Bench {
       dial: async () => {
         const result = this.dials.shift() ?? new Error('nobody is there');
         if (result instanceof Error) throw result;
-        return wrapLockstepConnection(result, frozenClock);
+        return wrapLockstepConnection(result, { clock: frozenClock });
       },
       advise: (event) => void this.advisories.push(event),
       idOfTransfer: () => null,

@@ -1,0 +1,67 @@
+import { hasWildcard } from '@lockstep/core';
+import { isTopic } from '@lockstep/kernel';
+
+import type { DemandRoute } from './demand-route.ts';
+
+/** A link may take this part of what the others leave, so that a new link still fits. */
+const linkShare = 0.8;
+
+/** Approximate memory in bytes. Each open link has an entry for a route, and credit for that of a queue. */
+const routeBytes = 512;
+const bytesPerLink = { topic: 64, queue: 320 } as const;
+const interestBytes = 640;
+const bytesPerLevel = 32;
+const bytesPerSelectorCharacter = 16;
+
+/** The memory for some routes. */
+export class RouteCost {
+  #bytes = 0;
+  #bytesPerLink = 0;
+
+  add(route: DemandRoute | undefined, sign: 1 | -1): void {
+    if (route === undefined) return;
+    const { destination, want } = route;
+    const characters = want?.selectors?.reduce((sum, selector) => sum + selector.length, 0) ?? 0;
+    this.#bytes += sign * (routeBytes + nameBytesOf(destination) + characters * bytesPerSelectorCharacter);
+    this.#bytesPerLink += sign * (isTopic(destination) ? bytesPerLink.topic : bytesPerLink.queue);
+  }
+
+  /** Returns the bytes in a broker with that many open links. */
+  bytesWith(links: number): number {
+    return this.#bytes + links * this.#bytesPerLink;
+  }
+}
+
+/** The memory for an interest, in the replicated state and in the master's copy. */
+export function interestBytesOf(destination: string): number {
+  return interestBytes + nameBytesOf(destination);
+}
+
+/** Memory in bytes for the demand of other brokers. */
+export interface DemandUsage {
+  readonly all: number;
+  /** The part of the link that makes an announcement. */
+  readonly own: number;
+  /** What the announcement would add; negative if it frees memory. */
+  readonly added: number;
+}
+
+/** Whether a broker with `bytesMax` for the demand of others accepts an announcement. */
+export function fitsDemand(bytesMax: number, ...parts: readonly DemandUsage[]): boolean {
+  const sum = (key: keyof DemandUsage): number => parts.reduce((bytes, part) => bytes + part[key], 0);
+  const [all, own, added] = [sum('all'), sum('own'), sum('added')];
+  return added <= 0 || own + added <= linkShare * (bytesMax - (all - own));
+}
+
+/** Approximate memory in bytes to parse that JSON, in which a comma follows most values. */
+export function parsedBytesOf(json: Uint8Array): number {
+  const comma = 0x2c;
+  let values = 0;
+  for (const byte of json) if (byte === comma) values++;
+  return 2 * json.length + 48 * values;
+}
+
+/** A pattern is also kept as a list of its levels. */
+function nameBytesOf(destination: string): number {
+  return 2 * destination.length + (hasWildcard(destination) ? bytesPerLevel * destination.split('.').length : 0);
+}
