@@ -72,6 +72,7 @@ export class Broker {
     // All timestamps use the logical broker's time.
     const shared = {
       ...options,
+      borrowedHeapBytes: () => this.edge.borrowedHeapBytes,
       wallMs: () => time.now(),
       policyOf: (destination: string) => policyOf(destination, options, replica),
     };

@@ -92,6 +92,11 @@ export class Edge {
     return this.#parts.subscriptionRoom.deliveriesMax;
   }
 
+  /** See `SubscriptionRoom.borrowedBytes`. */
+  get borrowedHeapBytes(): number {
+    return this.#parts.subscriptionRoom.borrowedBytes;
+  }
+
   /** Ends a session with that many unsettled deliveries, to get below `deliveriesMax`. Another turn must follow. */
   closeOverloaded(session: SessionId, deliveries: number, effects: BrokerEffect[]): void {
     this.#sessions.closeOverloaded(session, deliveries, effects);

@@ -155,13 +155,14 @@ export class MultiQueueSubscriptions {
   dropIdleBeforeAttachment(): void {
     for (const subscription of this.#withPatterns) {
       if (subscription.consumers.size <= idleMin) continue;
+      const dropped: QueueSubscription[] = [];
       for (const consumer of subscription.consumers.values()) {
         if (!consumer.isIdle || subscription.names.has(consumer.destination)) continue;
         subscription.consumers.delete(consumer.destination);
-        this.#context.subscriptionRoom.releaseMatch(consumer);
         this.#consumers.remove(consumer.key);
+        dropped.push(consumer);
       }
-      this.#tasks.push(this.#addMatching(subscription));
+      this.#tasks.push(this.#replaceDropped(subscription, dropped));
     }
   }
 
@@ -218,6 +219,14 @@ export class MultiQueueSubscriptions {
       this.#awaitsMaster = true;
       return this.#localCopies.whenSynced(() => (this.#awaitsMaster = false));
     }
+  }
+
+  *#replaceDropped(subscription: MultiQueueSubscription, dropped: QueueSubscription[]): Steps {
+    for (let consumer = dropped.pop(); consumer !== undefined; consumer = dropped.pop()) {
+      this.#context.subscriptionRoom.releaseMatch(consumer);
+      yield 2 * checkCost;
+    }
+    yield* this.#addMatching(subscription);
   }
 
   *#addMatching(subscription: MultiQueueSubscription): Steps {

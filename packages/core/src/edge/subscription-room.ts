@@ -13,6 +13,14 @@ import type { EdgeSession, SessionSubscribeRequest } from './edge-session.ts';
 /** The room, as a part of `BrokerOptions.heapBytesMax`, and its minimum. */
 const roomShare = 0.5;
 const roomBytesMin = 16 * 1024 * 1024;
+/**
+ * The state and the subscriptions cannot both have their whole share. The state gives up what subscriptions take beyond
+ * the first part, and leaves them the second. The difference is for the workers of a full broker.
+ */
+const unborrowedShare = 1 / 6;
+const besideStateShare = 1 / 4;
+/** The master sees only its own subscriptions. An owner this small fits also at a node that has more of them. */
+const smallOwnerBytes = 64 * 1024;
 /** An owner may take this part of what the others leave, so that workers can still subscribe. */
 const ownerShare = 0.8;
 
@@ -42,6 +50,12 @@ interface Charge {
   readonly host: string;
 }
 
+/** `further`: the matches of queues that have one already. */
+interface MatchCounts {
+  further: number;
+  selectorCharacters: number;
+}
+
 interface SessionCharges {
   bytes: number;
   readonly bySubscription: Map<number, Charge>;
@@ -50,7 +64,7 @@ interface SessionCharges {
 /**
  * Bounds the memory for the subscriptions of this node's clients. The limits of a connection do not: they multiply, and
  * so do the queues of a list or a pattern. The owners are each session, each virtual host with `maxBytes`, and the
- * *matches* together: the consumers of queues that a subscription does not name.
+ * *matches* of each host together: the consumers of queues that a subscription does not name.
  */
 export class SubscriptionRoom {
   readonly #options: BrokerOptions;
@@ -61,7 +75,8 @@ export class SubscriptionRoom {
   #subscribedBytes = 0;
   readonly #matches = new Set<Match>();
   readonly #matchesByQueue = new Map<string, number>();
-  #matchSelectorCharacters = 0;
+  readonly #matchCounts: MatchCounts = { further: 0, selectorCharacters: 0 };
+  readonly #matchCountsByHost = new Map<string, MatchCounts>();
 
   constructor(options: BrokerOptions, state: () => ReplicatedState) {
     this.#options = options;
@@ -80,13 +95,18 @@ export class SubscriptionRoom {
     return Math.max(this.windowMessagesMax / windowShare, (this.#options.heapBytesMax - used) / deliveryBytes);
   }
 
+  /** The part of `heapBytesMax` that the state must leave to the subscriptions. */
+  get borrowedBytes(): number {
+    const unborrowed = Math.max(roomBytesMin, unborrowedShare * this.#options.heapBytesMax);
+    return Math.max(0, this.#subscribedBytes + this.#matchedBytes - unborrowed);
+  }
+
   /** Takes the room for a subscription, or returns why there is none. */
   admit(session: EdgeSession, request: SessionSubscribeRequest): Refusal | null {
     const { subscription, destination } = request;
     const [bytes, host] = [this.#priceOf(request), hostOf(destination)];
     const charges = this.#bySession.get(session) ?? { bytes: 0, bySubscription: new Map<number, Charge>() };
-    const ofHost = this.#bytesByHost.get(host) ?? 0;
-    if (!this.#fits(this.#options.hostBytesMax(host) === Infinity ? charges.bytes : ofHost, bytes))
+    if (!this.#fits(this.#bytesOfLimited(host) ?? charges.bytes, bytes))
       return storeFull(destination, "subscriptions take their share of this node's heap");
     charges.bySubscription.set(subscription, { bytes, host });
     this.#bySession.set(session, charges);
@@ -111,8 +131,13 @@ export class SubscriptionRoom {
 
   /** The first match of a queue costs only its selector, so that one worker can drain all queues that the broker admits. */
   hasRoomForMatch(queue: string, selector: string): boolean {
-    const bytes = this.#priceOfMatches(Number(this.#matchesByQueue.has(queue)), selector.length);
-    return bytes === 0 || this.#fits(this.#matchedBytes, bytes);
+    const bytes = this.#priceOfMatches({
+      further: Number(this.#matchesByQueue.has(queue)),
+      selectorCharacters: selector.length,
+    });
+    if (bytes === 0) return true;
+    const host = hostOf(queue);
+    return this.#fits(this.#bytesOfLimited(host) ?? this.#priceOfMatches(this.#matchCountsByHost.get(host)), bytes);
   }
 
   addMatch(consumer: Match): void {
@@ -134,11 +159,20 @@ export class SubscriptionRoom {
   }
 
   get #matchedBytes(): number {
-    return this.#priceOfMatches(this.#matches.size - this.#matchesByQueue.size, this.#matchSelectorCharacters);
+    return this.#priceOfMatches(this.#matchCounts);
+  }
+
+  /** The subscriptions and matches of a host with `maxBytes`; null: it has no limit. */
+  #bytesOfLimited(host: string): number | null {
+    if (this.#options.hostBytesMax(host) === Infinity) return null;
+    return (this.#bytesByHost.get(host) ?? 0) + this.#priceOfMatches(this.#matchCountsByHost.get(host));
   }
 
   #fits(ownBytes: number, addedBytes: number): boolean {
-    const capacity = Math.max(roomBytesMin, roomShare * this.#options.heapBytesMax);
+    const { heapBytesMax } = this.#options;
+    const stateBytes = ownBytes + addedBytes <= smallOwnerBytes ? 0 : this.#state().costs.all.heapBytes;
+    const left = Math.max(0, heapBytesMax - stateBytes) + besideStateShare * heapBytesMax;
+    const capacity = Math.max(roomBytesMin, Math.min(roomShare * heapBytesMax, left));
     const ofOthers = this.#subscribedBytes + this.#matchedBytes - ownBytes;
     return ownBytes + addedBytes <= ownerShare * (capacity - ofOthers);
   }
@@ -162,7 +196,9 @@ export class SubscriptionRoom {
     );
   }
 
-  #priceOfMatches(count: number, selectorCharacters: number): number {
+  #priceOfMatches(counts: MatchCounts | undefined): number {
+    if (counts === undefined) return 0;
+    const { further: count, selectorCharacters } = counts;
     const { atNode, atMaster } = prices.match;
     return count * atNode + this.#nodes * (count * atMaster + selectorCharacters * bytesPerSelectorCharacter);
   }
@@ -174,8 +210,19 @@ export class SubscriptionRoom {
   }
 
   #countMatch({ destination, attributes }: Match, sign: 1 | -1): void {
+    const queuesBefore = this.#matchesByQueue.size;
     addTo(this.#matchesByQueue, destination, sign);
-    this.#matchSelectorCharacters += sign * (attributes?.selector.length ?? 0);
+    const further = this.#matchesByQueue.size === queuesBefore ? sign : 0;
+    const characters = sign * (attributes?.selector.length ?? 0);
+    if (further === 0 && characters === 0) return;
+    const host = hostOf(destination);
+    const ofHost = this.#matchCountsByHost.get(host) ?? { further: 0, selectorCharacters: 0 };
+    for (const counts of [this.#matchCounts, ofHost]) {
+      counts.further += further;
+      counts.selectorCharacters += characters;
+    }
+    if (ofHost.further === 0 && ofHost.selectorCharacters === 0) this.#matchCountsByHost.delete(host);
+    else this.#matchCountsByHost.set(host, ofHost);
   }
 }
 

@@ -100,6 +100,8 @@ export interface BrokerOptions {
   readonly indexBytesMax: number;
   /** Maximum memory for queues, declarations and the other objects that `Cost.heapBytes` counts. */
   readonly heapBytesMax: number;
+  /** The part of it that the subscriptions of this node have taken. `Broker` provides it to the master. */
+  readonly borrowedHeapBytes: () => number;
   /** Returns a new object after each measurement of the disk. */
   readonly diskRoom: () => DiskRoom;
   /**
@@ -162,6 +164,7 @@ export const defaultBrokerOptions: BrokerOptions = {
   storeBytesMax: 1024 * 1024 * 1024,
   indexBytesMax: 1024 * 1024 * 1024,
   heapBytesMax: Infinity,
+  borrowedHeapBytes: () => 0,
   diskRoom: () => unknownDiskRoom,
   sendsRefused: () => null,
   servingNodes: () => [],

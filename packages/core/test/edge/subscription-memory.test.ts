@@ -131,3 +131,29 @@ t.test('an expiry with a token is answered, also if its queue exists', async (t)
   for (const pacingToken of [1001, 1002])
     t.same(replies(bench.do({ ...expiry, onlyIfNew: true, isInTransaction: true, pacingToken })), ['p']);
 });
+
+t.test('the patterns of a host with a limit leave room for the workers of other hosts', async (t) => {
+  const bench = new Bench({ ...smallHeap, hostBytesMax: (host) => (host === 'shop' ? 1e9 : Infinity) });
+  bench.do(...times(100, (i) => send('p', `/queue@shop/q.${i}`, '1')));
+  bench.do(subscribe('w1', 1, '/queue/q.*'), subscribe('w2', 1, '/queue/q.*'));
+  const effects = times(70, (i) => bench.do(subscribe(`s${i}`, 1, '/queue@shop/q.*', 1))).flat();
+  t.ok(closed(effects).length > 0, 'the host has reached its share');
+  t.same(closed(bench.do(...times(300, (i) => send('p', `/queue/q.${i}`, '1')))), []);
+});
+
+t.test('the state and the subscriptions do not both get their whole share', async (t) => {
+  const heapBytesMax = 120 * 1024 * 1024;
+  const fillSubscriptions = (bench: Bench): number =>
+    ['a', 'b', 'c'].reduce((n, of) => n + fill(bench, of, '/topic/t'), 0);
+  const first = new Bench({ ...smallHeap, heapBytesMax });
+  first.broker.replica.state.costs.all.heapBytes += 0.8 * heapBytesMax;
+  t.same(replies(first.do(send('p', '/queue/a', '1'))), ['p']);
+  t.ok(fillSubscriptions(first) < 110, 'the state leaves them 54 MiB');
+  t.match(replies(first.do(send('p', '/queue/b', '1'))), [/^p .*full/]);
+  const second = new Bench({ ...smallHeap, heapBytesMax });
+  t.ok(fillSubscriptions(second) > 110, 'their whole share is 60 MiB');
+  // As at a slave, whose subscriptions the master does not count.
+  second.broker.replica.state.costs.all.heapBytes += heapBytesMax;
+  t.equal(fill(second, 'd', '/topic/t'), 0);
+  t.same(replies(second.do(subscribe('w', 1, '/queue/a'))), ['w'], 'a worker fits');
+});

@@ -23,7 +23,7 @@ export const boundedResources: Readonly<Record<Owner['kind'], readonly Resource[
 
 function capacityOf(options: BrokerOptions, resource: Resource): number {
   if (resource === 'indexBytes') return options.indexBytesMax;
-  if (resource === 'heapBytes') return options.heapBytesMax;
+  if (resource === 'heapBytes') return options.heapBytesMax - options.borrowedHeapBytes();
   return Math.min(options.storeBytesMax, options.diskRoom().capacityBytes);
 }
 
