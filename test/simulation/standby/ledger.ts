@@ -140,7 +140,8 @@ export class Ledger {
     if (!isSame && delivery.destination === '/queue/kept') this.#inOrder.push(delivery);
     if (channel.kind === 'last value') this.#lastValues.set(channel, this.messages[number]!);
     // A reader at the lost site may have had it. A delayed message can come back as a job, which nobody has read.
-    const isBack = confirmed?.wasUndone === true && !isResent && !this.isRestored;
+    // The id tells an imported message from one that the standby site had without the ledger's knowledge.
+    const isBack = confirmed?.wasUndone === true && Number(id) > confirmed.low && !isResent && !this.isRestored;
     if (channel.kind === 'stream' && isBack && !isMarked && channel.headers?.['AMQ_SCHEDULED_DELAY'] === undefined)
       this.#violate('repeated deliveries are marked', detail);
     if (channel.kind !== 'queue' || (!isSame && placesIn(earlier) <= copies)) return;

@@ -260,7 +260,7 @@ t.test('a producer that repeats its last values after the import leaves the last
   await drill.say(...values);
   t.match((await drill.reconcile(await drill.takeOver())).text, /^1 message imported/);
   await drill.say(...values);
-  t.same(await drill.take('/topic/last', { 'x-stream-offset': 'first' }), ['v2']);
+  t.same(await drill.take('/topic/last', { 'x-stream-offset': 'first' }), ['v2*']);
 });
 
 for (const isBefore of [true, false])
