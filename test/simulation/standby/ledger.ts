@@ -141,7 +141,8 @@ export class Ledger {
     if (channel.kind === 'last value') this.#lastValues.set(channel, this.messages[number]!);
     // A reader at the lost site may have had it. A delayed message can come back as a job, which nobody has read.
     // The id tells an imported message from one that the standby site had without the ledger's knowledge.
-    const isBack = confirmed?.wasUndone === true && Number(id) > confirmed.low && !isResent && !this.isRestored;
+    const isImported = confirmed?.wasUndone === true && confirmed.state === 'kept' && Number(id) > confirmed.low;
+    const isBack = isImported && !isResent && !this.isRestored;
     if (channel.kind === 'stream' && isBack && !isMarked && channel.headers?.['AMQ_SCHEDULED_DELAY'] === undefined)
       this.#violate('repeated deliveries are marked', detail);
     if (channel.kind !== 'queue' || (!isSame && placesIn(earlier) <= copies)) return;

@@ -1,4 +1,4 @@
-import { importIntoRunning, reconcile, rejoinDisk } from '@lockstep/cli/offline';
+import { importIntoRunning, reconcile, recoverDisk, rejoinDisk } from '@lockstep/cli/offline';
 import { decodeText, silentLogger } from '@lockstep/kernel';
 import type { BrokerId, NodeId } from '@lockstep/kernel';
 import { BrokerNode } from '@lockstep/node';
@@ -147,6 +147,39 @@ t.test('the confirmed messages come back, and not those of the longer log that w
   t.equal((await drill.reconcile(files)).text, '0 messages imported from the logs of a, b and c\n');
   for (const file of files) t.match((await drill.import(file)).text, /^0 messages imported into the broker\n/);
   t.equal(lastIndex(), after, 'a repetition writes nothing');
+  t.same(await drill.take('/queue/q'), marked(numbered('m', 20)));
+});
+
+t.test('compacted messages of a later term come back, although the log has forgotten where it began', async (t) => {
+  const drill = await Drill.open({ sizes: [3, 0] });
+  const { sites, operator, master: stale } = drill;
+  const { say, client } = await drill.connect(stale);
+  for (const { id } of sites.active) if (id !== stale.id) sites.world.wires.cut(stale.id, id);
+  say(sends('/queue/other', numbered('unconfirmed', 100)));
+  await sites.pass(100);
+  client.stop();
+  sites.kill(stale);
+  await drill.say(...sends('/queue/q', numbered('m', 20)), ...sends('/queue/filler', ['x'.repeat(20_000)]));
+  await drill.take('/queue/filler');
+  const later = drill.master;
+  for (const one of sites.active) sites.kill(one);
+  sites.active = [stale];
+  const recovered = await operator.require('recover', stale.host, ({ print }, { disk, clock, random, network }) =>
+    recoverDisk(dataDirectory, { yes: true }, { disk, clock, random, network, print, keep: async () => {} }),
+  );
+  sites.start(stale);
+  await sites.until('a master', () => sites.master !== null);
+  const fromEntry = `${Number(/its log ends at entry (\d+)/.exec(recovered)![1]) + 1}`;
+  await operator.require('rejoin', later.host, async (ports, { disk }) => {
+    await disk.remove('committed');
+    await rejoinDisk(dataDirectory, `${dataDirectory}/later.jsonl`, { fromEntry }, ports, (change) => change(disk));
+  });
+  const file = await operator.keep('later.jsonl', later.host.device.contentOf('later.jsonl'));
+  t.match((await drill.reconcile([file])).text, /still missing: 20 messages .*`lockstep reconcile DATA\/replaced-…`/);
+  const folder = later.host.device.list('.').find((name) => name.startsWith('replaced-'));
+  await operator.require('reconcile', later.host, (ports) =>
+    reconcile([`${dataDirectory}/${folder}`], { yes: true }, ports),
+  );
   t.same(await drill.take('/queue/q'), marked(numbered('m', 20)));
 });
 

@@ -115,8 +115,9 @@ export class KnownLog {
     return this.#extent !== null && isInRanges(this.#extent.holes, position);
   }
 
-  #reaches({ position, termMin, termMax }: EntryId): boolean {
-    if (position > this.#shared.position || termMin > this.#shared.term) return false;
+  /** An entry that may be of a later term counts as one. Only its record can tell, if it still has one. */
+  #reaches({ position, termMax }: EntryId): boolean {
+    if (position > this.#shared.position || termMax > this.#shared.term) return false;
     return this.#extent === null || reaches(this.#extent, position, termMax);
   }
 }

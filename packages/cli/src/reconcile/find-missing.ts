@@ -147,10 +147,11 @@ export class MissingMessages {
         if (isTemporary(destination) || declarations.exclusiveOf(destination) !== undefined) continue;
         // A log without the entry that made a subscription has not seen its messages.
         const bound = declarations.bindingOf(destination)?.position ?? 0;
-        const isBoundHere = own.has(entryIdAt(log.head, bound));
+        // If the term of that entry is uncertain, those of the messages decide.
+        const binding = entryIdAt(log.head, bound);
+        const isBoundHere = own.has({ ...binding, termMax: binding.termMin });
         const mayBeOwn = isBoundHere || bound > shared.position || isRetainedQueue(destination);
-        const id = entryIdAt(log.head, position);
-        if (mayBeOwn && isExact && id.termMax <= shared.term && own.has(id)) continue;
+        if (mayBeOwn && isExact && own.has(entryIdAt(log.head, position))) continue;
         const entry = await log.read(position);
         const lineage = await log.lineageOf(position, entry);
         const record = entry?.command ?? null;
