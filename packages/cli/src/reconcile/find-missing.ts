@@ -1,6 +1,7 @@
 import { isInRanges, openParts, partEpochOf, readMessage, toLacking, toRanges } from '@lockstep/core';
 import type { LiveMessage, LogExtent, Ranges, RemoteInterest } from '@lockstep/core';
 import { isNamedTopic, isRetainedQueue, isTemporary } from '@lockstep/kernel';
+import { messageHeaders } from '@lockstep/stomp-server';
 
 import type { BrokerView } from './broker-view.ts';
 import { entryIdAt, includes, joinAncestors, KnownLog, sharedEnd } from './compare-logs.ts';
@@ -220,7 +221,16 @@ async function readSend(
     const repeats = schedule !== null && (schedule.repeat > 0 || schedule.cron !== '');
     return { id, timestampMs, isOfJob: i > 0 || repeats };
   }
-  return null;
+  return lineage.length === 1 ? null : readSendOfRun(log, live, own);
+}
+
+/** The record of a job may be compacted. Its runs have its headers, and the state remembers the time of its SEND. */
+function readSendOfRun({ replica }: OldLog, live: LiveMessage, record: Uint8Array): MissingMessage['send'] {
+  const run = readMessage(record, live);
+  const [, id] = messageHeaders(run, false, 1).find(([name]) => name === 'duplicate-id') ?? [];
+  if (id === undefined || (run.job ?? 0) === 0) return null;
+  const use = { destination: run.topic ?? run.destination, id, timestampMs: run.timestampMs };
+  return { id, timestampMs: replica.state.duplicateIds.findResent(use) ?? run.timestampMs, isOfJob: true };
 }
 
 /** Whether the message stems from one of these imports. Clients have sent other messages in between. */
