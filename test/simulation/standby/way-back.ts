@@ -4,7 +4,7 @@ import type { SimHost } from '@lockstep/testkit';
 
 import { InvariantViolation } from '../invariants.ts';
 import { dataDirectory } from './operator.ts';
-import type { Command } from './operator.ts';
+import type { Command, Output } from './operator.ts';
 import type { StandbyRun } from './standby-run.ts';
 import type { SiteNode } from './two-sites.ts';
 
@@ -49,9 +49,13 @@ export class WayBack {
     const flags = fromEntry === null ? {} : { fromEntry: `${fromEntry}` };
     const name = `saved-${this.#files.length}.jsonl`;
     const before = host.device.list('.');
-    const { text, error } = await operator.run(host, (ports, { disk }) =>
-      rejoinDisk(dataDirectory, `${dataDirectory}/${name}`, flags, ports, (change) => change(disk)),
-    );
+    const run = (partial: boolean): Promise<Output> =>
+      operator.run(host, (ports, { disk }) =>
+        rejoinDisk(dataDirectory, `${dataDirectory}/${name}`, { ...flags, partial }, ports, (change) => change(disk)),
+      );
+    const first = await run(false);
+    // A node may lack records of a snapshot that it has just installed.
+    const { text, error } = first.error?.includes('`--partial` exports the others') === true ? await run(true) : first;
     if (!`${text} ${error}`.includes('`lockstep reconcile FILE...`'))
       throw new InvariantViolation('the advised commands work', `rejoin: ${error}`);
     const content = host.device.contentOf(name);
