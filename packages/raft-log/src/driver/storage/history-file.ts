@@ -175,8 +175,8 @@ export class HistoryFile implements History {
     await this.#file.write([lastBlock, ...rest], 0);
     [this.#writtenLast, this.#writtenStarts] = [last, starts];
     if (fsync === 'never' || this.#isStopped) return;
-    // After a snapshot, nothing else tells where a term began.
-    if (rest.length > 0) return this.#sync();
+    // After a snapshot, nothing else tells where one term ended and the next began.
+    if (rest.length > 0 && starts.some(({ previousTerm }) => previousTerm > 0)) return this.#sync();
     this.#syncTimer ??= clock.setTimer(syncEveryMs, () => {
       this.#syncTimer = null;
       this.#enqueue(() => this.#sync());
