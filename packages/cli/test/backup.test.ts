@@ -9,7 +9,7 @@ import { adminServer } from '@lockstep/admin/server';
 import { FakeNode, listenAdmin } from '@lockstep/admin/testing';
 
 import { lockstep } from './lockstep.ts';
-import { lockstepProgram, REAL, started } from './program.ts';
+import { directoryForNodes, lockstepProgram, REAL, started } from './program.ts';
 
 t.test('an interrupted backup reports the reason and leaves no file', async (t) => {
   const server = adminServer({ subject: () => new FakeNode(), page: new Map() });
@@ -24,7 +24,7 @@ t.test('an interrupted backup reports the reason and leaves no file', async (t) 
 });
 
 t.test('commands that write a file to standard output write nothing else to it', async (t) => {
-  const directory = t.testdir();
+  const directory = directoryForNodes(t);
   const ports = ['--stomp', '127.0.0.1:0', '--admin', '127.0.0.1:0'];
   const node = started(['start', '--data', join(directory, 'data'), ...ports]);
   t.teardown(async () => {
@@ -51,7 +51,7 @@ t.test('commands that write a file to standard output write nothing else to it',
 });
 
 t.test('a running broker imports messages into one queue, and those of a damaged file', async (t) => {
-  const directory = t.testdir();
+  const directory = directoryForNodes(t);
   const ports = ['--stomp', '127.0.0.1:0', '--admin', '127.0.0.1:0'];
   const node = started(['start', '--data', join(directory, 'data'), ...ports]);
   t.teardown(async () => {

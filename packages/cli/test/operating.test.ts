@@ -11,7 +11,7 @@ import { FakeNode, listenAdmin } from '@lockstep/admin/testing';
 
 import { closedPort } from './closed-port.ts';
 import { lockstep } from './lockstep.ts';
-import { started } from './program.ts';
+import { directoryForNodes, started } from './program.ts';
 
 t.test('clocks shows the time of all nodes and sets that of the broker, if necessary with --force', async (t) => {
   const node = new FakeNode();
@@ -54,7 +54,11 @@ links:
   - { name: lyon, uri: 'tcp://${far}', login: bridge, passcode: of-the-link }
   - { name: nice, uri: 'tcp://bridge:in-the-uri@${far}' }
 `;
-  const directory = t.testdir({ 'lockstep.yaml': config, 'cluster.secret': 'of-the-cluster-0123', passcode: 'test' });
+  const directory = directoryForNodes(t, {
+    'lockstep.yaml': config,
+    'cluster.secret': 'of-the-cluster-0123',
+    passcode: 'test',
+  });
   const node = started(['start', '--config', join(directory, 'lockstep.yaml'), '--data', join(directory, 'data')]);
   t.teardown(async () => {
     node.child.kill('SIGKILL');
@@ -91,7 +95,7 @@ t.test('bash completes commands, subcommands and options', async (t) => {
 });
 
 t.test('bench reports the number of messages and their latencies', async (t) => {
-  const node = started(['start', '--data', join(t.testdir(), 'data'), '--stomp', '127.0.0.1:0']);
+  const node = started(['start', '--data', join(directoryForNodes(t), 'data'), '--stomp', '127.0.0.1:0']);
   t.teardown(async () => {
     node.child.kill('SIGKILL');
     await node.ended;

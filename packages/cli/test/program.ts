@@ -3,6 +3,8 @@ import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
+import type { Test } from 'tap';
+
 export type Line = Readonly<Record<string, unknown>>;
 
 export interface Ended {
@@ -64,6 +66,13 @@ export class Program {
     if (!this.#seen.has(message)) this.#seen.set(message, line);
     this.#waiting.get(message)?.(line);
   }
+}
+
+/** Like `t.testdir`, but the directory is removed after the test's teardowns, which end the nodes that write to it. */
+export function directoryForNodes(t: Test, content: Readonly<Record<string, string>> = {}): string {
+  // Tap runs the two in the order of their first use.
+  t.teardown(() => {});
+  return t.testdir(content);
 }
 
 /** Starts the real program. */

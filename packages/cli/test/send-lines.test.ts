@@ -1,10 +1,13 @@
 import t from 'tap';
 
 import { lockstep } from './lockstep.ts';
-import { started } from './program.ts';
+import { directoryForNodes, started } from './program.ts';
 
-const node = started(['start', '--data', t.testdir(), '--stomp', '127.0.0.1:0']);
-t.teardown(() => node.child.kill('SIGKILL'));
+const node = started(['start', '--data', directoryForNodes(t), '--stomp', '127.0.0.1:0']);
+t.teardown(async () => {
+  node.child.kill('SIGKILL');
+  await node.ended;
+});
 const uri = `tcp://${String((await node.serving())['stomp'])}`;
 
 t.test('send --lines sends each line when it arrives', async (t) => {

@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import t from 'tap';
 
 import { lockstep } from './lockstep.ts';
-import { started } from './program.ts';
+import { directoryForNodes, started } from './program.ts';
 
-const directory = t.testdir();
+const directory = directoryForNodes(t);
 
 async function startNode(name: string): Promise<{ uri: string; admin: string }> {
   const node = started(['start', '--data', join(directory, name), '--stomp', '127.0.0.1:0', '--admin', '127.0.0.1:0']);
