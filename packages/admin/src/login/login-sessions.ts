@@ -36,7 +36,7 @@ export class LoginSessions {
     return session === null ? null : new SessionAccess(session.access, () => this.#refresh(token) !== null);
   }
 
-  /** Ends the least recently used session of the user who has the most, so that nobody can log the others out. */
+  /** Evicts the least recently used session of the user with the most sessions, so one user cannot evict all others. */
   #makeRoom(): void {
     const byUser = new Map<string | null, { readonly oldest: string; count: number }>();
     let largest = { oldest: '', count: 0 };
