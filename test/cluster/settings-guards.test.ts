@@ -191,4 +191,9 @@ t.test('a witness that lists a removed user is named, and applies the permission
   t.match(await post('settings', { document: { users: [shop], permissions } }), done);
   for (const path of ['settings', 'queues/orders/messages'])
     t.same([await statusAtWitness('shop', path), await statusAtWitness('rescue', path)], [403, 200], path);
+  const backup = await fetch(`http://127.0.0.1:${w.adminPort}/api/v1/backup`, {
+    headers: { authorization: `Basic ${btoa('rescue:secret')}` },
+  });
+  t.not(backup.headers.get('lockstep-from'), 'w', 'another node makes the backup for a witness');
+  t.match(await backup.text(), /^\{"lockstep":"export".*\n\{"lockstep":"end".*\n$/s);
 });

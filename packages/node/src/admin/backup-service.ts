@@ -22,6 +22,8 @@ export interface BackupServicePorts extends AskingNode {
   readonly id: string;
   readonly records: Pick<ReplicatedLog, 'readPayloads' | 'pinRecords'>;
   readonly isMaster: () => boolean;
+  /** A witness has no messages, so another node makes the copy. */
+  readonly isWitness: boolean;
 }
 
 interface BackupInProgress {
@@ -53,18 +55,18 @@ export class BackupService {
 
   /** Returns null if there is no master, because then nobody knows what has been acknowledged. */
   async begin(): Promise<Backup | null> {
-    const { node, requests } = this.#ports;
+    const { node, requests, isMaster, isWitness } = this.#ports;
     const { reply: applied, failure } = await requests.appliedPosition.ask();
     if (failure !== undefined) return null;
-    const slave = this.#ports.isMaster() ? this.#bestSlave() : null;
-    if (slave === null) return { from: node, blocks: backupCopy(this.#ports, applied) };
-    return { from: slave, blocks: this.#copyFrom(slave, applied) };
+    const other = isMaster() || isWitness ? this.#bestOtherVoter() : null;
+    if (other !== null) return { from: other, blocks: this.#copyFrom(other, applied) };
+    return isWitness ? null : { from: node, blocks: backupCopy(this.#ports, applied) };
   }
 
-  #bestSlave(): NodeId | null {
+  #bestOtherVoter(): NodeId | null {
     const { node, members } = this.#ports;
-    const slaves = members().filter(({ id, part, alive }) => id !== node && part === 'voter' && alive);
-    const [best] = slaves.toSorted((a, b) => (a.lag ?? Infinity) - (b.lag ?? Infinity));
+    const voters = members().filter(({ id, part, alive }) => id !== node && part === 'voter' && alive);
+    const [best] = voters.toSorted((a, b) => (a.lag ?? Infinity) - (b.lag ?? Infinity));
     return best?.id ?? null;
   }
 

@@ -69,7 +69,7 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
     close: (session) => runner.sessions.close(session),
     forgetLogins: (user) => options.access?.external?.forgetLogins(user),
   });
-  const backups = new BackupService({ ...common, id: options.broker });
+  const backups = new BackupService({ ...common, id: options.broker, isWitness: options.cluster.witness === true });
   const storeBytesMax = options.journal.hardLimitBytes ?? Infinity;
   const queueAdmin = new QueueService(common);
   const jobs = new JobService(common);
