@@ -77,6 +77,7 @@ export {
   parseReplyQueueAddress,
   queueOfNamedSubscription,
   replyQueueAddress,
+  isIndividualDeadLetterQueue,
   resemblesDeadLetterQueue,
   resolveAlias,
   routingKeyOf,
