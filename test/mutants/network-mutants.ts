@@ -76,7 +76,7 @@ export const networkMutants: readonly NetworkMutant[] = [
       masterLinks,
       opening,
       `for (const { broker } of [...port.interests()])
-        this.#interests.endAll(broker, (changes) => port.propose({ type: 'interests', changes }));`,
+        this.#interests.endAll(broker, (changes) => port.propose({ type: 'interests', changes }), () => true);`,
     ),
   ),
   broken('a link that is down ends the interests behind it', outages, {

@@ -157,6 +157,7 @@ export { ReceivedSeries } from './links/received-series.ts';
 export type { TransferRefusal, RefusedNumber, SeriesProgress } from './links/received-series.ts';
 export { ReceivedNumbers } from './links/received-numbers.ts';
 export type { NumberRange } from './links/received-numbers.ts';
+export { idInHost, isHostedId, seriesInHost, seriesWithoutHost } from './links/hosted-ids.ts';
 export { compareSeries, seriesLane } from './links/series-id.ts';
 export type { LinkedBroker, SeriesId } from './links/series-id.ts';
 export { compareStamps, RemoteInterests } from './links/remote-interests.ts';

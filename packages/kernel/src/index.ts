@@ -141,6 +141,7 @@ export {
   defaultHost,
   everyHost,
   hasHostMark,
+  hostMarkOf,
   hostOf,
   hostOption,
   inHost,

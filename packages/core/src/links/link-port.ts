@@ -122,15 +122,15 @@ export interface BacklogRemoval {
   advance(): boolean;
 }
 
-/** The messages of one virtual host, or those at some positions of the log. */
+/** The messages of some virtual hosts, or those at some positions of the log. */
 export interface BacklogPart {
-  readonly host?: string;
+  readonly hasHost?: (host: string) => boolean;
   readonly positions?: readonly number[];
 }
 
 export interface BacklogPort {
-  /** The backlogs of all other brokers, connected or not. */
-  list(): readonly RemoteBacklog[];
+  /** The backlogs of other brokers, in the virtual hosts for which `counts` is true. */
+  list(counts: (broker: string, host: string) => boolean): readonly RemoteBacklog[];
   /** Log position of the broker's first message; null: it has none. */
   firstPosition(broker: string): LogPosition | null;
   /** Deletes the broker's backlog, or a part of it. Unless its interests have ended, it continues to grow. */
@@ -156,6 +156,8 @@ export interface LinkPort {
   renewIncarnation(known: number): boolean;
   /** True if every node has reported its clients' demand or was given up. */
   readonly isComplete: boolean;
+  /** True if the state keeps the series and numbers of other brokers by virtual host, as it does from feature level 6. */
+  readonly separatesHosts: boolean;
 
   bound(link: string): BoundSeries<BoundCopy> | null;
   /** Returns the number up to which messages bound to the link were also sent by other links. */

@@ -17,6 +17,8 @@ export interface SeriesId {
 export interface LinkedBroker {
   readonly broker: string;
   readonly incarnation: number;
+  /** Only for the receiver of a series: `hostMarkOf` the link's virtual host. Absent: the default host, or unknown. */
+  readonly hostMark?: string;
 }
 
 /** Two restores of one backup get the same incarnation only if their clocks differ by a multiple of this. */

@@ -19,8 +19,7 @@ const messagesMax = 4000;
 export class ForwardRemoval {
   readonly #ports: MasterPorts;
   readonly #broker: string;
-  /** Undefined: all virtual hosts. */
-  readonly #host: string | undefined;
+  readonly #hasHost: (host: string) => boolean;
   /**
    * The entry that opened the first series. Later messages stay: the broker may have returned. 0: there is none yet.
    */
@@ -32,10 +31,10 @@ export class ForwardRemoval {
   /** Position of the last proposed command. */
   #proposed = 0;
 
-  constructor(broker: string, ports: MasterPorts, { host, positions }: BacklogPart = {}) {
+  constructor(broker: string, ports: MasterPorts, { hasHost = () => true, positions }: BacklogPart = {}) {
     this.#ports = ports;
     this.#broker = broker;
-    this.#host = host;
+    this.#hasHost = hasHost;
     const { forwards } = ports.state.links;
     this.#rest = (positions?.flatMap((position) => forwards.get(position) ?? []) ?? forwards).values();
   }
@@ -66,7 +65,7 @@ export class ForwardRemoval {
     while (this.#next.length < messagesMax) {
       const forward = this.#rest.next().value;
       if (forward === undefined) return;
-      if (this.#host !== undefined && hostOf(forward.topic) !== this.#host) continue;
+      if (!this.#hasHost(hostOf(forward.topic))) continue;
       const isForBroker = forward.to.some(([broker]) => broker === this.#broker);
       if (isForBroker && forward.position < this.#endPosition) this.#next.push({ position: forward.position, to });
     }
@@ -88,15 +87,21 @@ export class RemoteBacklogs implements BacklogPort {
     this.#ports = ports;
   }
 
-  list(): readonly RemoteBacklog[] {
+  list(counts: (broker: string, host: string) => boolean): readonly RemoteBacklog[] {
     const { interests, forwards } = this.#ports.state.links;
-    const subscriptions = new Map([...forwards.brokers()].map((broker) => [broker, 0]));
-    for (const { broker, durable } of interests.all())
-      if (durable) subscriptions.set(broker, (subscriptions.get(broker) ?? 0) + 1);
-    return [...subscriptions].map(([broker, durableSubscriptions]) => {
-      const { messages, bytes } = forwards.amountFor(broker);
-      return { broker, durableSubscriptions, messages, bytes };
-    });
+    const found = new Map<string, { broker: string; durableSubscriptions: number; messages: number; bytes: number }>();
+    const add = (broker: string, subscriptions: number, messages: number, bytes: number): void => {
+      const sum = found.get(broker) ?? { broker, durableSubscriptions: 0, messages: 0, bytes: 0 };
+      sum.durableSubscriptions += subscriptions;
+      sum.messages += messages;
+      sum.bytes += bytes;
+      found.set(broker, sum);
+    };
+    for (const [host, amounts] of forwards.amountsByHost)
+      for (const [broker, { messages, bytes }] of amounts) if (counts(broker, host)) add(broker, 0, messages, bytes);
+    for (const { broker, destination, durable } of interests.all())
+      if (durable && counts(broker, hostOf(destination))) add(broker, 1, 0, 0);
+    return [...found.values()];
   }
 
   firstPosition(broker: string): LogPosition | null {

@@ -124,6 +124,10 @@ export class MasterLinkPort implements LinkPort {
     return this.#context.attachments.awaited.length === 0;
   }
 
+  get separatesHosts(): boolean {
+    return this.#state.links.separatesHosts;
+  }
+
   bound(link: string): BoundSeries<BoundCopy> | null {
     return this.#state.links.bound.get(link)?.series ?? null;
   }

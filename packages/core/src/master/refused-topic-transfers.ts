@@ -21,7 +21,7 @@ export class RefusedTopicTransfers {
   readonly #ports: Ports;
   /** The messages that their sender has to transfer again, by lane and topic. */
   readonly #refused = new Map<string, Refused>();
-  /** The messages that are too large, by their origins and their numbers there. */
+  /** The messages that are too large, by their topics, origins and numbers. */
   readonly #overtaken = new RecentSet<string>(overtakenMax);
 
   constructor(ports: Ports) {
@@ -32,7 +32,8 @@ export class RefusedTopicTransfers {
   noteOvertaken({ message: { destination, origin, to } }: Transfer): void {
     const { state, streams } = this.#ports;
     const mine = to.find(([broker]) => broker === state.links.self.broker);
-    if (mine !== undefined && this.#overtaken.add(`${origin} ${mine[1]}`)) streams.noteMissed(destination, false);
+    if (mine !== undefined && this.#overtaken.add(`${destination} ${origin} ${mine[1]}`))
+      streams.noteMissed(destination, false);
   }
 
   /** `route`: the queues that select the message. */

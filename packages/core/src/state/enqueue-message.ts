@@ -128,7 +128,7 @@ function forwardOf(
   size: number,
   brokers: readonly string[] = links.brokersFor(topic),
 ): PendingForward | null {
-  const to = links.assignNumbers(brokers);
-  if (to.length === 0) return null;
-  return { topic, position, size, origin: links.origin, path: noNames, arrivedMs: 0, to };
+  if (brokers.length === 0) return null;
+  const { origin, to } = links.assignNumbers(topic, brokers);
+  return { topic, position, size, origin, path: noNames, arrivedMs: 0, to };
 }

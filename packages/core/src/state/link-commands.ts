@@ -11,9 +11,10 @@ import { readRouteTopic } from '../model/destinations/topic-route.ts';
 import { BoundSeries } from '../links/bound-series.ts';
 import type { ReleasedMessages } from '../links/bound-series.ts';
 import type { DeliveryHistory, ForwardingTarget } from '../links/forwarded-message.ts';
+import { seriesWithoutHost } from '../links/hosted-ids.ts';
 import { ReceivedSeries } from '../links/received-series.ts';
 import type { TransferRefusal } from '../links/received-series.ts';
-import { isRemovalSeries, seriesLane } from '../links/series-id.ts';
+import { compareSeries, isRemovalSeries, seriesLane } from '../links/series-id.ts';
 import type { SeriesId } from '../links/series-id.ts';
 import type { BoundCopy, BoundLink, ReplicatedLinkState } from './replicated-link-state.ts';
 import { asRedelivered, isGap, LinkRecovery } from './link-recovery.ts';
@@ -89,9 +90,11 @@ export class LinkCommands {
         this.#reroute(entry.series);
         break;
       case 'beginReceived':
+        this.#adoptProgress(entry.series);
         this.#findReceived(entry.series).begin(entry.series);
         break;
       case 'endReceived':
+        this.#adoptProgress(entry.series);
         this.#findReceived(entry.series).end(entry.series);
         break;
       case 'bind':
@@ -131,7 +134,7 @@ export class LinkCommands {
     }
     const self = this.#links.self.broker || this.recovery.broker;
     const mine = routing.to.find(([broker]) => broker === self);
-    const isNew = mine !== undefined && this.#links.noteSeen(routing.origin, mine[1]);
+    const isNew = mine !== undefined && this.#links.noteSeen(destination, routing.origin, mine[1]);
     const to = routing.to.filter((addressee) => addressee !== mine);
     const forward = to.length === 0 ? null : { ...routing, topic: readRouteTopic(destination), position, size, to };
     const queues = isTopic(destination) ? boundQueues(this.#state, destination) : [destination];
@@ -170,6 +173,22 @@ export class LinkCommands {
       isTopic(destination),
     );
     if (isKept) this.#state.messages.retain(position);
+  }
+
+  /**
+   * A series that has begun in another virtual host, or before the hosts were separated, keeps its progress and ends.
+   * The sender then opens a new one. The other host's series stays as it is, because the sender may be a stranger.
+   */
+  #adoptProgress(id: SeriesId): void {
+    const { received, separatesHosts } = this.#links;
+    const own = received.get(seriesLane(id))?.progress.id;
+    if (!separatesHosts || (own !== undefined && compareSeries(own, id) >= 0)) return;
+    const lane = seriesLane(seriesWithoutHost(id));
+    // The order of the map differs between replicas.
+    const [latest] = Array.from(received.values(), ({ progress }) => progress)
+      .filter((one) => compareSeries(one.id, id) === 0 && seriesLane(seriesWithoutHost(one.id)) === lane)
+      .sort((one, other) => other.received - one.received || (seriesLane(one.id) < seriesLane(other.id) ? -1 : 1));
+    if (latest !== undefined) this.#links.addReceived(new ReceivedSeries({ ...latest, id, ended: true }));
   }
 
   #findReceived(id: SeriesId): ReceivedSeries {

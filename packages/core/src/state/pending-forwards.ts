@@ -1,5 +1,6 @@
 import { addAmount, subtractAmount } from '../model/destinations/queue-amounts.ts';
-import type { MessageAmount, QueueAmounts } from '../model/destinations/queue-amounts.ts';
+import type { QueueAmounts } from '../model/destinations/queue-amounts.ts';
+import { hostOf } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import type { ForwardingTarget } from '../links/forwarded-message.ts';
 import type { CostAccount } from './cost-account.ts';
@@ -22,12 +23,10 @@ export interface PendingForward {
   readonly isOversized?: boolean;
 }
 
-const nothing: Readonly<MessageAmount> = { messages: 0, bytes: 0 };
-
 /** The messages that other brokers have not received yet, by log position. Counts them for each broker. */
 export class PendingForwards {
   readonly #byPosition = new Map<number, PendingForward>();
-  readonly #amounts: QueueAmounts = new Map();
+  readonly #amounts = new Map<string, QueueAmounts>();
   readonly #costs: CostAccount;
 
   constructor(costs: CostAccount) {
@@ -48,7 +47,10 @@ export class PendingForwards {
     this.#subtract(this.#byPosition.get(position));
     this.#byPosition.set(position, forward);
     this.#costs.addUnqueued(forward.topic, 1, size);
-    for (const [broker] of to) addAmount(this.#amounts, broker, 1, size);
+    const host = hostOf(forward.topic);
+    const amounts: QueueAmounts = this.#amounts.get(host) ?? new Map();
+    this.#amounts.set(host, amounts);
+    for (const [broker] of to) addAmount(amounts, broker, 1, size);
   }
 
   delete(position: number): void {
@@ -61,19 +63,15 @@ export class PendingForwards {
     return this.#byPosition.values();
   }
 
-  /** Brokers that messages wait for. */
-  brokers(): IterableIterator<string> {
-    return this.#amounts.keys();
-  }
-
-  /** The messages that wait for a broker. */
-  amountFor(broker: string): Readonly<MessageAmount> {
-    return this.#amounts.get(broker) ?? nothing;
+  /** The messages that wait for each broker, by virtual host. */
+  get amountsByHost(): ReadonlyMap<string, QueueAmounts> {
+    return this.#amounts;
   }
 
   #subtract(forward: PendingForward | undefined): void {
     if (forward === undefined) return;
     this.#costs.addUnqueued(forward.topic, -1, forward.size);
-    for (const [broker] of forward.to) subtractAmount(this.#amounts, broker, forward.size);
+    const amounts = this.#amounts.get(hostOf(forward.topic))!;
+    for (const [broker] of forward.to) subtractAmount(amounts, broker, forward.size);
   }
 }

@@ -1,7 +1,8 @@
-import { homeBrokerOf, hostOf, inHostOf, isTemporary, temporaryDestinationDemand } from '@lockstep/kernel';
+import { homeBrokerOf, hostMarkOf, hostOf, inHostOf, isTemporary, temporaryDestinationDemand } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import type { ForwardingTarget } from '../links/forwarded-message.ts';
 import type { BoundSeries } from '../links/bound-series.ts';
+import { idInHost, isHostedId, keyInHost } from '../links/hosted-ids.ts';
 import { TransferHistory } from '../links/transfer-history.ts';
 import type { InterestChange } from '../links/link-command.ts';
 import type { ReceivedSeries } from '../links/received-series.ts';
@@ -95,9 +96,9 @@ export class ReplicatedLinkState {
   readonly bound: Map<string, BoundLink> = new Map();
   /** By `seriesLane`. */
   readonly received: Map<string, ReceivedSeries> = new Map();
-  /** By origin. */
+  /** By origin and virtual host. */
   readonly seen: Map<string, ReceivedNumbers> = new Map();
-  /** The last number assigned for each broker. */
+  /** The last number assigned for each broker in each virtual host. */
   readonly numbers: Map<string, number> = new Map();
   readonly forwards: PendingForwards;
   readonly interests: RemoteInterests = new RemoteInterests();
@@ -118,8 +119,16 @@ export class ReplicatedLinkState {
   /** Added to the numbers that this broker assigns to topic messages. 0, except in a damaged log (`LinkRecovery`). */
   numberOffset = 0;
 
-  constructor(costs: CostAccount) {
+  readonly #separatesHosts: () => boolean;
+
+  constructor(costs: CostAccount, separatesHosts: () => boolean) {
+    this.#separatesHosts = separatesHosts;
     this.forwards = new PendingForwards(costs);
+  }
+
+  /** See `LinkPort.separatesHosts`. */
+  get separatesHosts(): boolean {
+    return this.#separatesHosts();
   }
 
   /** Continues the history of `earlier`, which this state replaces. It comes from a snapshot made at `applied`. */
@@ -196,19 +205,27 @@ export class ReplicatedLinkState {
     this.received.set(seriesLane(series.progress.id), series);
   }
 
-  /** Assigns the next number of each broker that must receive a message published here. */
-  assignNumbers(brokers: readonly string[]): readonly ForwardingTarget[] {
-    return brokers.map((broker): ForwardingTarget => {
-      const number = (this.numbers.get(broker) ?? 0) + 1;
-      this.numbers.set(broker, number);
+  /**
+   * Assigns the next number of each broker that must receive a message published here. Each virtual host counts by
+   * itself, under an origin of its own, so that the numbers in a receiver's host have no gaps.
+   */
+  assignNumbers(topic: string, brokers: readonly string[]): Pick<PendingForward, 'origin' | 'to'> {
+    const host = this.separatesHosts ? hostOf(topic) : null;
+    const to = brokers.map((broker): ForwardingTarget => {
+      const key = host === null ? broker : keyInHost(broker, host);
+      const number = (this.numbers.get(key) ?? 0) + 1;
+      this.numbers.set(key, number);
       return [broker, number + this.numberOffset];
     });
+    return { origin: host === null ? this.#origin : this.#origin + hostMarkOf(host).replace('@', '/'), to };
   }
 
   /** False: this broker has already received the message. */
-  noteSeen(origin: string, number: number): boolean {
-    const seen = this.seen.get(origin) ?? new ReceivedNumbers();
-    this.seen.set(origin, seen);
+  noteSeen(topic: string, origin: string, number: number): boolean {
+    const key = this.separatesHosts ? idInHost(origin, hostOf(topic)) : origin;
+    // The numbers from before the hosts were separated count for each of them, and no link can add to those.
+    const seen = this.seen.get(key) ?? new ReceivedNumbers(isHostedId(origin) ? [] : this.seen.get(origin)?.ranges);
+    this.seen.set(key, seen);
     return seen.add(number);
   }
 

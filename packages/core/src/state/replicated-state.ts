@@ -48,7 +48,8 @@ export class ReplicatedState {
     this.messages.changes.noteName(queue);
     this.onRareChange?.();
   });
-  readonly links: ReplicatedLinkState = new ReplicatedLinkState(this.costs);
+  /** The origin of the offsets marks the place in the log at which feature level 6 begins. */
+  readonly links: ReplicatedLinkState = new ReplicatedLinkState(this.costs, () => this.messages.streams.hasOrigin);
   readonly proposalSequences: ProposalSequences = new ProposalSequences();
   /** All queue objects, including empty ones. */
   readonly queues: ReadonlyMap<string, Queue> = this.messages.queues;

@@ -4,7 +4,8 @@ import type { Test } from 'tap';
 import { lostCommand } from '../../src/model/commands/encoder.ts';
 import { linkCommand, receiveMessageCommand } from '../../src/model/commands/links.ts';
 import type { LinkEntry } from '../../src/model/commands/links.ts';
-import { Broker } from '../../src/index.ts';
+import { beginRecordsCommand } from '../../src/model/commands/streams.ts';
+import { Broker, seriesInHost, seriesLane } from '../../src/index.ts';
 import type { ForwardedMessage, TransferRefusal, RefusedNumber, SeriesId } from '../../src/index.ts';
 import { Bench, deliveries, newMessage, send, settle, subscribe, tags } from '../support/test-bench.ts';
 
@@ -283,4 +284,24 @@ t.test('a noted number that no message has used is free again for the later mess
   t.same(deliveries(bench.do(subscribe('c', 1, '/queue/q'))), ['c/1 2']);
   t.same([...bench.records.positions], [second]);
   bench.check(t);
+});
+
+t.test('what was received before the virtual hosts were separated is not accepted again', async (t) => {
+  const bench = new LinkedBench();
+  const { links } = bench.broker.replica.state;
+  bench.takeOver(1, { destination: '/topic@shop/t', origin: 'b/3', to: [['a', 1]] });
+  t.notOk(links.separatesHosts);
+  bench.log.propose([beginRecordsCommand('x')]);
+  const series = seriesInHost(receivedSeries, 'shop');
+  bench.enter(
+    { type: 'beginReceived', series },
+    { type: 'openSeries', link: 'm', peer: { ...peer, hostMark: '@shop' } },
+  );
+  t.same(links.received.get(seriesLane(series))?.progress, { id: series, received: 1, ended: true, refused: [] });
+  t.same(links.bound.get('m')?.series.peer, { ...peer, hostMark: '@shop' });
+  bench.check(t);
+  t.same(
+    [1, 2].map((number) => links.noteSeen('/topic@shop/t', 'b/3', number)),
+    [false, true],
+  );
 });

@@ -252,10 +252,10 @@ export class NetworkDemand {
     }
   }
 
-  /** Whether the links of any virtual host lead to that broker. */
-  reaches(broker: string): boolean {
+  /** The virtual hosts whose links lead to that broker. */
+  reachedIn(broker: string): ReadonlySet<string> {
     const hosts = new Set([...this.#neighbours.values()].map(({ filter }) => filter.host));
-    return [...hosts].some((host) => this.findRoute(presenceIn(host), broker) !== undefined);
+    return new Set([...hosts].filter((host) => this.findRoute(presenceIn(host), broker) !== undefined));
   }
 
   /** Routes to all other brokers. */

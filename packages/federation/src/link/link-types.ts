@@ -51,7 +51,9 @@ export interface LinkStore<M> extends SendingStore, ReceivingStore<M> {
   canReroute(): boolean;
   /** Whether the broker has the memory for this announcement of the remote broker. */
   hasRoomFor(announcement: DemandAnnouncement): boolean;
-  /** Whether another link is connected to a broker with the same id and a different incarnation. */
+  /** Returns the remote broker as the link's series records it. */
+  receiverOf(hello: LinkedBroker): LinkedBroker;
+  /** Whether another link of the virtual host is connected to a broker with the same id and a different incarnation. */
   isTwin(peer: LinkedBroker): boolean;
 }
 

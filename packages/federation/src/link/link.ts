@@ -1,3 +1,4 @@
+import { isHostedId } from '@lockstep/core';
 import type { RefusedNumber } from '@lockstep/core';
 import { assert, isTopic } from '@lockstep/kernel';
 import type { Random } from '@lockstep/kernel';
@@ -331,9 +332,9 @@ export class Link<M> implements LinkCapacity {
   }
 
   #acceptHello(hello: LinkHello, nowMs: number, out: LinkAction<M>[]): void {
-    const peer = { broker: hello.broker, incarnation: hello.incarnation };
+    if (isHostedId(hello.broker)) return this.#fail('protocol', nowMs, out);
     if (hello.broker === this.#options.self.broker) return this.#fail('same-id', nowMs, out);
-    if (this.#store.isTwin(peer)) return this.#fail('twin', nowMs, out);
+    if (this.#store.isTwin(hello)) return this.#fail('twin', nowMs, out);
     this.#peer = hello;
     this.#lastPeer = hello.broker;
     this.#state = 'open';
@@ -385,7 +386,8 @@ export class Link<M> implements LinkCapacity {
         if (!this.#store.hasRoomFor(message.announcement)) return 'too-much-demand';
         this.#demand.applyAnnouncement(this.name, message.announcement);
         // Only the complete demand shows whether the messages bound to the link are still wanted.
-        if (message.announcement.isComplete && this.#options.sends) this.#outgoing.start(peer, out);
+        if (message.announcement.isComplete && this.#options.sends)
+          this.#outgoing.start(this.#store.receiverOf(peer), out);
         return null;
       case 'grant':
         for (const [creditKey, limit] of message.limits) {

@@ -27,8 +27,8 @@ export interface SendingStore {
    * sent.
    */
   isWanted(message: BoundMessage): boolean;
-  /** The latest incarnation of that broker whose demand or series the log knows; 0: none. */
-  latestIncarnation(broker: string): number;
+  /** The latest incarnation of that broker whose demand or series the log knows in the link's host; 0: none. */
+  latestIncarnation(peer: LinkedBroker): number;
 }
 
 /** A message that ends the connection this many times counts as refused by the remote broker. */
@@ -129,7 +129,7 @@ export class OutgoingMessages<M> {
     } else if (this.#phase === 'starting' || this.#phase === 'opening') {
       this.#phase = this.mustEnd(series, this.#peer) ? 'ending' : 'asking';
       const type = this.#phase === 'ending' ? 'end' : 'begin';
-      const laterIncarnation = this.#store.latestIncarnation(this.#peer.broker);
+      const laterIncarnation = this.#store.latestIncarnation(this.#peer);
       const later = laterIncarnation > this.#peer.incarnation ? { laterIncarnation } : {};
       out.push({ type: 'send', message: { type, series: series.id, ...later } });
     } else if (this.#phase === 'open') this.#sendBound(series, out);
@@ -143,6 +143,7 @@ export class OutgoingMessages<M> {
     const isSame =
       series.id.incarnation === this.#self.incarnation &&
       series.peer.broker === peer.broker &&
+      series.peer.hostMark === peer.hostMark &&
       series.peer.incarnation === peer.incarnation;
     if (!isSame || this.#failures.times >= failuresMax) return true;
     for (const message of series.items()) if (!this.#store.isWanted(message)) return true;

@@ -1,5 +1,6 @@
 import type { BacklogRemoval, ForwardedMessage, LinkPort, RemoteBacklog } from '@lockstep/core';
 
+import { presenceIn } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
 import type { Link } from '../link/link.ts';
 import type { InterestSynchronizer } from '../routing/interest-synchronizer.ts';
@@ -28,20 +29,23 @@ export class AwayBrokers {
     this.#forwards = forwards;
   }
 
-  /** The backlogs of brokers that can't be reached, directly or over other brokers. */
+  /** What waits for brokers in the virtual hosts in which they can't be reached, directly or over other brokers. */
   get backlogs(): readonly RemoteBacklog[] {
-    return this.#port.backlogs.list().filter(({ broker }) => !this.#demand.reaches(broker));
+    return this.#port.backlogs.list((broker, host) => this.#demand.findRoute(presenceIn(host), broker) === undefined);
   }
 
   /**
-   * Ends the broker's interests and deletes its messages. If it returns, its interests begin anew. Returns false if the
-   * log accepts no proposals now.
+   * Ends the interests and deletes the messages that `backlogs` counts for the broker. If it returns, its interests
+   * begin anew. Returns false if the log accepts no proposals now.
    */
   discard(broker: string): boolean {
-    if (!this.#interests.endAll(broker, (changes) => this.#port.propose({ type: 'interests', changes }))) return false;
+    const reached = this.#demand.reachedIn(broker);
+    const hasHost = (host: string): boolean => !reached.has(host);
+    if (!this.#interests.endAll(broker, (changes) => this.#port.propose({ type: 'interests', changes }), hasHost))
+      return false;
     this.#unbind(broker);
-    this.#forwards.remove(broker);
-    this.#removals = [...this.#removals, this.#port.backlogs.remove(broker)];
+    this.#forwards.remove(broker, hasHost);
+    this.#removals = [...this.#removals, this.#port.backlogs.remove(broker, { hasHost })];
     this.advance();
     return true;
   }
@@ -53,9 +57,10 @@ export class AwayBrokers {
     if (!this.#interests.endHost(host, (changes) => this.#port.propose({ type: 'interests', changes }))) return;
     this.#forwards.removeHost(host);
     const { backlogs } = this.#port;
+    const hasHost = (one: string): boolean => one === host;
     this.#removals = backlogs
-      .list()
-      .flatMap(({ broker, messages }) => (messages > 0 ? [backlogs.remove(broker, { host })] : []));
+      .list((_, one) => hasHost(one))
+      .flatMap(({ broker, messages }) => (messages > 0 ? [backlogs.remove(broker, { hasHost })] : []));
     this.advance();
   }
 

@@ -1,7 +1,9 @@
-import type { LinkPort, ForwardedMessage } from '@lockstep/core';
+import { idInHost, isHostedId, seriesWithoutHost } from '@lockstep/core';
+import type { LinkedBroker, LinkPort, ForwardedMessage, SeriesId } from '@lockstep/core';
+import { defaultHost, hostMarkOf, hostOf } from '@lockstep/kernel';
 
 import type { NetworkDemand } from '../demand/network-demand.ts';
-import type { LinkDetails } from '../link/link-types.ts';
+import type { LinkDetails, LinkStore } from '../link/link-types.ts';
 import type { Link } from '../link/link.ts';
 import type { LinkRefusal, RemoteCapacity } from './broker-links.ts';
 
@@ -21,6 +23,12 @@ export function isIncomingLink(name: string): boolean {
   return name.includes(separator);
 }
 
+/** Returns the name of the link that has brought a series, if the other broker opens it. */
+export function linkOfReceived(port: LinkPort, id: SeriesId, isKnown: (link: string) => boolean): string {
+  const hosted = isHostedId(id.link) ? incomingLinkName(id) : idInHost(incomingLinkName(id), defaultHost);
+  return isKnown(hosted) || port.bound(hosted) !== null ? hosted : incomingLinkName(seriesWithoutHost(id));
+}
+
 /**
  * Links that have not been opened in this mastership: those of other brokers that have not connected, and removed ones
  * to which messages are bound. `sinceMs`: when the mastership began.
@@ -34,7 +42,7 @@ export function absentLinks(
   for (const name of port.boundLinks()) if (isIncomingLink(name) || (port.bound(name)?.size ?? 0) > 0) names.add(name);
   for (const { id, ended } of port.receivedSeries())
     // The other series came over this broker's own links, or over those to other products.
-    if (!ended && !isIncomingLink(id.link) && !id.broker.includes(':')) names.add(incomingLinkName(id));
+    if (!ended && !isIncomingLink(id.link) && !id.broker.includes(':')) names.add(linkOfReceived(port, id, isKnown));
   return [...names]
     .filter((name) => !isKnown(name))
     .map((name) => {
@@ -88,10 +96,31 @@ export function linkRefusals(links: Links, nowMs: number): readonly LinkRefusal[
   );
 }
 
-/** See `SendingStore.latestIncarnation`. */
-export function latestIncarnation(port: LinkPort, link: string, broker: string): number {
-  const peer = port.bound(link)?.peer;
-  let latest = peer?.broker === broker ? peer.incarnation : 0;
-  for (const interest of port.interests()) if (interest.broker === broker) latest = Math.max(latest, interest.since[0]);
-  return latest;
+/** The part of a `LinkStore` about the remote broker, whose id counts only within the link's virtual host. */
+export function peerStore(
+  port: LinkPort,
+  links: Links,
+  link: string,
+  hostOfLink: (link: string) => string,
+): Pick<LinkStore<ForwardedMessage>, 'receiverOf' | 'latestIncarnation' | 'isTwin'> {
+  const host = hostOfLink(link);
+  const isRival = ({ name }: { name: string }): boolean =>
+    name !== link && (!port.separatesHosts || hostOfLink(name) === host);
+  return {
+    receiverOf: ({ broker, incarnation }) =>
+      port.separatesHosts && host !== defaultHost
+        ? { broker, incarnation, hostMark: hostMarkOf(host) }
+        : { broker, incarnation },
+    latestIncarnation: ({ broker, hostMark }: LinkedBroker) => {
+      const peer = port.bound(link)?.peer;
+      let latest = peer?.broker === broker && peer.hostMark === hostMark ? peer.incarnation : 0;
+      for (const { broker: owner, destination, since } of port.interests())
+        if (owner === broker && hostOf(destination) === host) latest = Math.max(latest, since[0]);
+      return latest;
+    },
+    isTwin: ({ broker, incarnation }) =>
+      [...links.values()].some(
+        (other) => other.peer === broker && other.peerIncarnation !== incarnation && isRival(other),
+      ),
+  };
 }

@@ -19,7 +19,14 @@ import { Link } from '../link/link.ts';
 import type { LinkDetails, LinkInput, LinkStore } from '../link/link-types.ts';
 import { InterestSynchronizer } from '../routing/interest-synchronizer.ts';
 import { MessageRouter } from '../routing/message-router.ts';
-import { absentLinks, isIncomingLink, latestIncarnation, linkRefusals, remoteCapacityFor } from './link-status.ts';
+import {
+  absentLinks,
+  isIncomingLink,
+  linkOfReceived,
+  linkRefusals,
+  peerStore,
+  remoteCapacityFor,
+} from './link-status.ts';
 import { AwayBrokers } from './away-brokers.ts';
 import type {
   BrokerLink,
@@ -46,6 +53,8 @@ export interface MasterLinksOptions extends BrokerLinksOptions {
   readonly random: Random;
   /** Maximum memory for the demand of other brokers. */
   readonly demandBytesMax: number;
+  /** Decides whether a link of that virtual host may `renew` the incarnation now, and returns the result. */
+  readonly renewals: { pace(host: string, renew: () => boolean): boolean };
 }
 
 type Input = LinkInput<ForwardedMessage>;
@@ -54,7 +63,6 @@ type Input = LinkInput<ForwardedMessage>;
 export class MasterLinks {
   readonly #port: LinkPort;
   readonly #self: LinkedBroker;
-  readonly #random: Random;
   readonly #connections: ConnectionPort;
   readonly #linkOptions = new Map<string, BrokerLink>();
   readonly #links = new Map<string, Link<ForwardedMessage>>();
@@ -69,7 +77,7 @@ export class MasterLinks {
   /** Proposals that the log has not accepted yet, in order. */
   readonly #proposals: (() => boolean)[] = [];
   readonly #startedMs: number;
-  readonly #demandBytesMax: number;
+  readonly #options: MasterLinksOptions;
   /** The dispatcher may have messages for links. */
   #isFlushDue = false;
   #isOutdated = false;
@@ -84,13 +92,12 @@ export class MasterLinks {
   }
 
   private constructor(port: LinkPort, self: LinkedBroker, options: MasterLinksOptions, connections: ConnectionPort) {
-    const { networkTtl, replayDelay, holdMs, random } = options;
+    const { networkTtl, replayDelay, holdMs } = options;
     this.#port = port;
     this.#self = self;
-    this.#random = random;
     this.#connections = connections;
     this.#startedMs = port.now();
-    this.#demandBytesMax = options.demandBytesMax;
+    this.#options = options;
     const demand = new NetworkDemand({ ...self, mastership: port.startPosition, networkTtl });
     this.#demand = demand;
     this.#router = new MessageRouter(demand, this.#links, replayDelay);
@@ -119,7 +126,7 @@ export class MasterLinks {
     this.#outboxes.set(name, new LinkOutbox(name, this.#port, (message) => this.#connections.send(name, message)));
     const store = this.#storeFor(name);
     const linkOptions = { ...options, self: this.#self, checksInvariants: this.#port.checksInvariants };
-    this.#links.set(name, new Link(linkOptions, this.#demand, store, this.#random, this.#port.now()));
+    this.#links.set(name, new Link(linkOptions, this.#demand, store, this.#options.random, this.#port.now()));
     const { host } = options.filter;
     if (host !== defaultHost) this.#demand.setDemand(inHost(host, temporaryDestinationDemand), temporaryDemand);
     this.#announceStatics(options);
@@ -243,8 +250,9 @@ export class MasterLinks {
     }
     if (!isIncomingLink(link)) return true;
     // The other broker may have removed the link. If not, it opens new series when it connects.
-    const received = this.#port.received(link);
-    if (received?.ended === false) this.#port.propose({ type: 'endReceived', series: received.id });
+    for (const { id, ended } of this.#port.receivedSeries())
+      if (!ended && linkOfReceived(this.#port, id, (name) => this.#links.has(name)) === link)
+        this.#port.propose({ type: 'endReceived', series: id });
     this.remove(link, 'an operator has released the link');
     return true;
   }
@@ -324,28 +332,28 @@ export class MasterLinks {
     this.#isFlushDue = true;
   }
 
+  #hostOf(link: string): string {
+    return this.#linkOptions.get(link)!.filter.host;
+  }
+
   #storeFor(name: string): LinkStore<ForwardedMessage> {
     const port = this.#port;
     return {
       bound: () => port.bound(name),
       received: (lane) => port.received(lane),
       isWanted: ({ destination }) => isAddressed(destination) || this.#router.isWanted(destination, name),
-      latestIncarnation: (broker) => latestIncarnation(port, name, broker),
+      ...peerStore(port, this.#links, name, (link) => this.#hostOf(link)),
       refusalFor: (message) => port.refusalOf(message),
       availableCredit: (all) => {
-        if (all) this.#creditWatch.open(name, this.#linkOptions.get(name)!.filter.host);
+        if (all) this.#creditWatch.open(name, this.#hostOf(name));
         return this.#creditWatch.availableFor(name, this.#links.get(name)!.peer);
       },
       canReroute: () => this.#forwards.canReroute(port, name),
       hasRoomFor: (announcement) =>
         fitsDemand(
-          this.#demandBytesMax,
+          this.#options.demandBytesMax,
           this.#demand.measure(name, announcement),
           this.#interests.measure(name, announcement),
-        ),
-      isTwin: ({ broker, incarnation }) =>
-        [...this.#links.values()].some(
-          (other) => other.name !== name && other.peer === broker && other.peerIncarnation !== incarnation,
         ),
     };
   }
@@ -382,8 +390,10 @@ export class MasterLinks {
         break;
       }
       case 'renewIncarnation':
-        // If the log accepts nothing now, the link asks again after its next connection.
-        this.#isOutdated ||= this.#port.renewIncarnation(action.known);
+        // If nothing happens now, the link asks again after its next connection.
+        this.#isOutdated ||= this.#options.renewals.pace(this.#hostOf(name), () =>
+          this.#port.renewIncarnation(action.known),
+        );
         break;
       case 'passOn':
         this.#forwardTransient(this.#withinFilter(name, action.message));

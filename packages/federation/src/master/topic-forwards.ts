@@ -65,10 +65,12 @@ export class TopicForwards<M> {
     }
   }
 
-  /** Drops the messages for that broker. */
-  remove(broker: string): void {
-    for (const [key, queue] of this.#queues) if (queue.broker === broker) this.#queues.delete(key);
-    this.oversized.remove((one) => one === broker);
+  /** Drops the messages for that broker in some virtual hosts. */
+  remove(broker: string, hasHost: (host: string) => boolean): void {
+    const isDropped = (one: string, destination: string): boolean => one === broker && hasHost(hostOf(destination));
+    for (const [key, queue] of this.#queues)
+      if (isDropped(queue.broker, queue.messages[0]!.destination)) this.#queues.delete(key);
+    this.oversized.remove(isDropped);
   }
 
   /** Drops the messages of that virtual host. */

@@ -77,11 +77,15 @@ export class InterestSynchronizer {
   }
 
   /**
-   * Ends all interests of a broker that never returns, if `propose` can write the changes to the log. Returns its
-   * result.
+   * Ends the interests of a broker that never returns to some virtual hosts, if `propose` can write the changes to the
+   * log. Returns its result.
    */
-  endAll(broker: string, propose: (changes: readonly InterestChange[]) => boolean): boolean {
-    return this.#endWhere((interest) => interest.broker === broker, propose);
+  endAll(
+    broker: string,
+    propose: (changes: readonly InterestChange[]) => boolean,
+    hasHost: (host: string) => boolean,
+  ): boolean {
+    return this.#endWhere((one) => one.broker === broker && hasHost(hostOf(one.destination)), propose);
   }
 
   /** Like `endAll`, for the interests of all brokers in a virtual host. */

@@ -60,6 +60,7 @@ export class Side {
         ],
         canReroute: () => false,
         hasRoomFor: () => true,
+        receiverOf: ({ broker, incarnation }) => ({ broker, incarnation }),
         isTwin: () => this.isTwin,
       },
       new SimRandom(1),

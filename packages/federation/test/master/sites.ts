@@ -38,6 +38,8 @@ const random: Random = {
   fork: () => random,
 };
 
+const renewals = { pace: (_host: string, renew: () => boolean): boolean => renew() };
+
 export const plainLink: BrokerLink = {
   name: '',
   connects: true,
@@ -256,7 +258,7 @@ export class Site implements ConnectionPort {
     this.#realise(effects);
     const port = this.broker.master!.links;
     if (port !== null && this.links === null) {
-      const options = { broker: this.name, random, networkTtl: 8, replayDelay: { ms: 100, msMax: 5000 } };
+      const options = { broker: this.name, random, renewals, networkTtl: 8, replayDelay: { ms: 100, msMax: 5000 } };
       this.links = MasterLinks.open(port, { ...options, holdMs: 600_000, demandBytesMax: this.demandBytesMax }, this);
       for (const plan of this.plans) this.links?.add(plan);
     }

@@ -32,7 +32,7 @@ export function hasHostMark(name: string): boolean {
 }
 
 /** Each byte of a special character becomes `_` and two hexadecimal digits, so that a mark has no separator or wildcard. */
-function markOf(host: string): string {
+export function hostMarkOf(host: string): string {
   if (host === defaultHost) return '';
   const escape = (text: string): string =>
     Array.from(encodeText(text), (byte) => `_${byte.toString(16).padStart(2, '0')}`).join('');
@@ -67,7 +67,7 @@ function withMarks(mark: string, name: string): string {
 
 /** Returns the canonical name in that host. A mark in `name` is replaced, so the result is never in another host. */
 export function inHost(host: string, name: string): string {
-  return withMarks(markOf(host), name);
+  return withMarks(hostMarkOf(host), name);
 }
 
 /** Puts a name that is derived from `origin` into the host of `origin`. */
@@ -86,7 +86,7 @@ const markedKinds = /(\/(?:(?:remote-temp-)?(?:queue|topic)|dsub|retained|client
 /** Makes the names of that host in a sentence plain. */
 export function withPlainNames(host: string, text: string): string {
   if (host === defaultHost) return text;
-  const mark = markOf(host);
+  const mark = hostMarkOf(host);
   return text.replace(markedKinds, (whole, kind: string, found: string) => (found === mark ? kind : whole));
 }
 

@@ -1,4 +1,4 @@
-import { splitComposite } from '@lockstep/core';
+import { seriesInHost, seriesWithoutHost, splitComposite } from '@lockstep/core';
 import type { ForwardedMessage } from '@lockstep/core';
 import { isPresence, presenceDestination, presenceIn } from '@lockstep/federation';
 import type { LinkMessage } from '@lockstep/federation';
@@ -12,29 +12,38 @@ type Rename = (name: string) => string;
 export const otherHost =
   'messages of another virtual host wait for this link: restore its host, or return them with `lockstep links release`';
 const withoutKind = 'the destination of a message has no prefix such as /queue/: check the broker that has sent it';
+const levelChange = 'the feature level has changed: the link connects again';
 const foreignName = 'the link was about to announce a destination of another virtual host: report this as a bug';
+
+export interface HostTransportPorts {
+  readonly clock: Clock;
+  /** See `LinkPort.separatesHosts`. */
+  readonly separatesHosts: () => boolean;
+}
 
 /**
  * The connection of a link as its virtual host sees it. Names are plain on the wire, and each one that arrives is put
- * into the host. The other broker can therefore reach no other host, and need not know of hosts.
+ * into the host, as are the other broker's series. It can therefore reach no other host, and need not know of hosts.
  */
 export class HostTransport implements LinkTransport {
   /** For a connection that a slave relays, it is set before the first message. */
   host: string;
-  readonly #clock: Clock;
+  readonly #ports: HostTransportPorts;
   readonly #events: LinkTransportEvents;
   readonly #inner: LinkTransport;
+  /** Fixed at the first message, because a series can change its key only when it is begun or ended. */
+  #separatesHosts: boolean | null = null;
   #isClosed = false;
   #isBroken = false;
 
   constructor(
     host: string,
-    clock: Clock,
+    ports: HostTransportPorts,
     events: LinkTransportEvents,
     open: (events: LinkTransportEvents) => LinkTransport,
   ) {
     this.host = host;
-    this.#clock = clock;
+    this.#ports = ports;
     this.#events = events;
     this.#inner = open({
       message: (_end, message) => this.#receive(renameAll(withoutForeignCredit(message), this.#toCanonical)),
@@ -56,7 +65,7 @@ export class HostTransport implements LinkTransport {
   send(message: Message): void {
     if (this.#isBroken) return;
     if (!('message' in message)) {
-      const plain = renameAll(message, this.#toPlain);
+      const plain = renameAll(this.#separatesHosts === true ? withStatedSeries(message) : message, this.#toPlain);
       return this.#isBroken ? undefined : this.#inner.send(plain);
     }
     // The link's filter keeps other hosts out, but a message may have been bound before the link changed its host.
@@ -77,17 +86,37 @@ export class HostTransport implements LinkTransport {
     // A name without a kind can't have a mark, and would belong to the default host.
     const names = 'message' in message && this.host !== defaultHost ? splitComposite(message.message.destination) : [];
     if (names.some((name) => hostOf(name) !== this.host)) this.#break(withoutKind);
-    if (!this.#isBroken) this.#events.message(this, message);
+    const separatesHosts = this.#ports.separatesHosts();
+    if (this.#separatesHosts === null || this.host === defaultHost) this.#separatesHosts = separatesHosts;
+    if (this.#separatesHosts !== separatesHosts) this.#break(levelChange);
+    if (!this.#isBroken) this.#events.message(this, separatesHosts ? withHostedSeries(message, this.host) : message);
   }
 
   #break(reason: string): void {
     this.#isBroken = true;
-    this.#clock.atNextTurn(() => {
+    this.#ports.clock.atNextTurn(() => {
       if (this.#isClosed) return;
       this.close(reason);
       this.#events.lost(this, reason, null);
     });
   }
+}
+
+/** Puts the series into the host if it is the sender's own. Replies name a series of the broker that gets them. */
+function withHostedSeries(message: Message, host: string): Message {
+  if (!('series' in message) || message.type === 'ended' || message.type === 'located') return message;
+  const series = seriesInHost(message.series, host);
+  return series === message.series ? message : { ...message, series };
+}
+
+/** Reverses `withHostedSeries` in a reply. */
+function withStatedSeries(message: Message): Message {
+  if (message.type === 'located') return { ...message, series: seriesWithoutHost(message.series) };
+  if (!('progress' in message)) return message;
+  const progress = { ...message.progress, id: seriesWithoutHost(message.progress.id) };
+  return 'series' in message
+    ? { ...message, progress, series: seriesWithoutHost(message.series) }
+    : { ...message, progress };
 }
 
 /** Over a link of its default host, a broker of version 0.4.0 also grants and closes the credit of its other hosts. */

@@ -1,5 +1,5 @@
-import { defaultHost, plainName } from '@lockstep/kernel';
-import { bridgeWindowBytes, incomingLinkName, LinkFilter } from '@lockstep/federation';
+import { plainName } from '@lockstep/kernel';
+import { bridgeWindowBytes, LinkFilter } from '@lockstep/federation';
 import type { BridgeOptions, BrokerLink, BrokerLinksOptions, LinkFilterOptions, LinkHello } from '@lockstep/federation';
 
 import type { LinkSettings } from './link-settings.ts';
@@ -107,13 +107,13 @@ export function withFilter(hello: LinkHello, link: LinkSettings | undefined): Li
 /**
  * Options of the local end of a link that another broker has opened. That broker decides about directions and filters.
  */
-export function incomingLinkOptions(hello: LinkHello, host: string = defaultHost): BrokerLink {
+export function incomingLinkOptions(name: string, hello: LinkHello, host: string): BrokerLink {
   return {
     ...commonLinkOptions,
     inFlightMax,
     bytesPerSecondMax: Infinity,
     messageBytesMax: Infinity,
-    name: incomingLinkName(hello),
+    name,
     connects: false,
     sends: hello.takes,
     takes: hello.sends,

@@ -11,6 +11,7 @@ import { LinkService } from './link-service.ts';
 import { LinkListener } from './link-listener.ts';
 import type { LinkedNode } from './link-listener.ts';
 import { NodeLinks } from './node-links.ts';
+import { RenewalPacer } from './renewal-pacer.ts';
 
 /** A node's part in the network of brokers. */
 export interface NodeLinking {
@@ -33,6 +34,7 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
     now: () => broker.master?.links?.now() ?? clock.wallMs(),
     checksInvariants,
   });
+  const renewals = new RenewalPacer(clock);
   const links: NodeLinks = new NodeLinks(options.links?.settings ?? [], {
     broker: options.broker,
     clock,
@@ -42,7 +44,11 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
       const port = broker.master?.links ?? null;
       return (
         port &&
-        MasterLinks.open(port, { ...networkOptions, broker: options.broker, random, demandBytesMax }, connections)
+        MasterLinks.open(
+          port,
+          { ...networkOptions, broker: options.broker, random, demandBytesMax, renewals },
+          connections,
+        )
       );
     },
     absentLinks: () => {
@@ -51,6 +57,8 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
     },
     isMaster: () => broker.isMaster,
     hasLinked: () => broker.replica.hasLinked,
+    separatesHosts: () => broker.replica.state.links.separatesHosts,
+    hasSeries: (link) => broker.replica.state.links.bound.has(link),
     hostOfBound: (link) => {
       // A message that a repair has lost has no destination.
       for (const { destination } of broker.master?.links?.bound(link)?.items() ?? [])

@@ -1,5 +1,5 @@
 import type { AdvisoryEvent, ForwardedMessage, RemoteBacklog, SeriesId } from '@lockstep/core';
-import { faultTexts, incomingLinkName } from '@lockstep/federation';
+import { faultTexts } from '@lockstep/federation';
 import type {
   BrokerLink,
   BrokerLinksOptions,
@@ -28,12 +28,14 @@ import { LinkLogger } from './link-logger.ts';
 import { MessageLocator } from './message-locator.ts';
 import type { MessageLocatorPorts } from './message-locator.ts';
 import { openLinkConnection } from './link-transport.ts';
-import { HostTransport, otherHost } from './host-transport.ts';
+import { HostTransport } from './host-transport.ts';
+import { IncomingNames } from './incoming-names.ts';
+import type { IncomingNamesPorts } from './incoming-names.ts';
 
 /** The public members of `MasterLinks`. */
 export type BrokerLinks = Pick<MasterLinks, keyof MasterLinks>;
 
-export interface NodeLinksPorts extends LinkWirePorts {
+export interface NodeLinksPorts extends LinkWirePorts, IncomingNamesPorts {
   /** This logical broker's id. */
   readonly broker: string;
   readonly logger: Logger;
@@ -44,8 +46,6 @@ export interface NodeLinksPorts extends LinkWirePorts {
   readonly absentLinks: () => readonly LinkDetails[];
   /** Whether this broker has had links. Then other brokers may still have demand or wait for messages. */
   readonly hasLinked: () => boolean;
-  /** The virtual host of the messages that are bound to the link; null: none are. */
-  readonly hostOfBound: (link: string) => string | null;
   /** Connects to the remote broker. Rejects with an error whose message is for operators. */
   readonly dial: (link: LinkSettings) => Promise<EstablishedTransport>;
   /** What the bridges to other products know. */
@@ -92,9 +92,7 @@ export class NodeLinks implements ConnectionPort {
   readonly #unnamed = new Map<LinkTransport, LinkHello | null>();
   /** Links that other brokers have opened, each with its directions and filter. */
   readonly #incomingDirections = new Map<string, string>();
-  /** Incarnation of the broker that last opened each of these links. */
-  readonly #incarnations = new Map<string, number>();
-  readonly #incomingHosts = new Map<string, string>();
+  readonly #incomingNames: IncomingNames;
   /** Attempts to connect, by link. Only the latest attempt counts. */
   readonly #attempts = new Map<string, number>();
   readonly #events: LinkTransportEvents = {
@@ -107,6 +105,7 @@ export class NodeLinks implements ConnectionPort {
   constructor(settings: readonly LinkSettings[], ports: NodeLinksPorts) {
     this.#settings = byName(settings);
     this.#ports = ports;
+    this.#incomingNames = new IncomingNames(ports, (link) => this.#connections.has(link));
     this.#turnTimer = new WakeTimer(ports.clock, () => ports.wake());
     this.#locator = new MessageLocator({
       clock: ports.clock,
@@ -154,7 +153,7 @@ export class NodeLinks implements ConnectionPort {
 
   /** The virtual host that the link serves here. */
   hostOf(link: string): string {
-    return this.#settings.get(link)?.localHost ?? this.#incomingHosts.get(link) ?? defaultHost;
+    return this.#settings.get(link)?.localHost ?? this.#incomingNames.hostOf(link) ?? defaultHost;
   }
 
   /** See `MasterLinks.awayBacklogs`. */
@@ -216,9 +215,8 @@ export class NodeLinks implements ConnectionPort {
    * `host`: the virtual host that has admitted it; null: the slave names it in the first frame.
    */
   accept(connection: Connection, host: string | null = defaultHost): void {
-    const { clock } = this.#ports;
     const relayed = host === null ? (named: string) => void (link.host = named) : undefined;
-    const link = new HostTransport(host ?? defaultHost, clock, this.#events, (events) =>
+    const link = new HostTransport(host ?? defaultHost, this.#ports, this.#events, (events) =>
       openLinkConnection(connection, false, this.#ports, events, relayed),
     );
     this.#unnamed.set(link, null);
@@ -283,6 +281,7 @@ export class NodeLinks implements ConnectionPort {
   release(name: string): boolean {
     const done = this.#links?.release(name) ?? false;
     if (done) this.#incomingDirections.delete(name);
+    if (done) this.#incomingNames.release(name);
     this.#ports.wake();
     return done;
   }
@@ -299,10 +298,7 @@ export class NodeLinks implements ConnectionPort {
       (reached) => {
         if (!isCurrent()) return reached.discard();
         const { localHost = defaultHost } = link;
-        this.#attach(
-          name,
-          new HostTransport(localHost, this.#ports.clock, this.#events, (events) => reached.open(events)),
-        );
+        this.#attach(name, new HostTransport(localHost, this.#ports, this.#events, (events) => reached.open(events)));
       },
       (error: unknown) => {
         const reason = error instanceof Error ? error.message : String(error);
@@ -401,29 +397,19 @@ export class NodeLinks implements ConnectionPort {
 
   #openIncomingLink(connection: LinkTransport, hello: LinkHello, links: BrokerLinks): void {
     this.#unnamed.delete(connection);
-    const name = incomingLinkName(hello);
-    const directions = JSON.stringify([hello.sends, hello.takes, hello.filter, hostOfLink(connection)]);
+    const host = hostOfLink(connection);
+    const claim = this.#incomingNames.claim(hello, host);
+    if ('refusal' in claim) return connection.close(claim.refusal);
+    const { name } = claim;
+    const directions = JSON.stringify([hello.sends, hello.takes, hello.filter, host]);
     const previous = this.#connections.get(name);
-    if (
-      previous !== undefined &&
-      (this.#incarnations.get(name) !== hello.incarnation || hostOfLink(previous) !== hostOfLink(connection))
-    ) {
-      // Another broker with a copied configuration: it must not take the messages of the one that is connected.
-      connection.close(faultTexts.twin);
-      return;
-    }
-    // Any broker can claim the name of a link. One of another host must not confirm the messages that are bound to it.
-    if ((this.#ports.hostOfBound(name) ?? hostOfLink(connection)) !== hostOfLink(connection))
-      return connection.close(otherHost);
-    this.#incarnations.set(name, hello.incarnation);
-    this.#incomingHosts.set(name, hostOfLink(connection));
     if (previous !== undefined) {
       this.#connections.delete(name);
       links.notify(name, { type: 'disconnected', reason: 'replaced by a new connection', refused: null });
       previous.close('replaced by a new connection');
     }
     if (this.#incomingDirections.get(name) !== directions) {
-      this.#addLink(incomingLinkOptions(hello, hostOfLink(connection)), links);
+      this.#addLink(incomingLinkOptions(name, hello, host), links);
       this.#incomingDirections.set(name, directions);
     }
     this.#attach(name, connection);

@@ -116,6 +116,7 @@ class Bench {
   port: ConnectionPort | null = null;
   canOpen = true;
   hostOfBound: string | null = null;
+  separatesHosts = false;
   #isMaster = false;
 
   constructor(settings: readonly LinkSettings[]) {
@@ -135,6 +136,8 @@ class Bench {
       isMaster: () => this.#isMaster,
       absentLinks: () => [{ name: 'absent' } as never],
       hasLinked: () => false,
+      separatesHosts: () => this.separatesHosts,
+      hasSeries: () => false,
       hostOfBound: () => this.hostOfBound,
       dial: async () => {
         const result = this.dials.shift() ?? new Error('nobody is there');
@@ -267,6 +270,12 @@ t.test('a broker of another virtual host cannot claim a link to which messages a
   bench.links.accept(owner, 'shop');
   owner.receive(saidHello);
   t.equal(bench.calls.length, 3);
+  bench.separatesHosts = true;
+  const later = new FakeConnection();
+  owner.break();
+  bench.links.accept(later, 'blog');
+  later.receive(saidHello);
+  t.equal(bench.calls.at(-1), 'lyon/hub@blog: hello', 'from feature level 6, it gets a link of its own');
 });
 
 t.test('a reload starts new links, ends removed links and keeps unchanged links', async (t) => {

@@ -1,6 +1,7 @@
 import { assert } from '@lockstep/kernel';
 import type { DeliveryHistory, ForwardingTarget } from '../../links/forwarded-message.ts';
 import type { TransferRefusal, RefusedNumber } from '../../links/received-series.ts';
+import { idWithoutHost } from '../../links/hosted-ids.ts';
 import type { LinkedBroker, SeriesId } from '../../links/series-id.ts';
 import type { ByteReader } from './byte-reader.ts';
 import type { ByteWriter } from './byte-writer.ts';
@@ -33,13 +34,15 @@ export function readList<T>(input: ByteReader, read: () => T): readonly T[] {
   return Array.from({ length: input.number() }, read);
 }
 
-export function writePeer(out: ByteWriter, { broker, incarnation }: LinkedBroker): void {
-  writeText(out, broker);
+export function writePeer(out: ByteWriter, { broker, incarnation, hostMark = '' }: LinkedBroker): void {
+  writeText(out, broker + hostMark);
   out.number(incarnation);
 }
 
 export function readPeer(input: ByteReader): LinkedBroker {
-  return { broker: readText(input), incarnation: input.number() };
+  const [text, incarnation] = [readText(input), input.number()];
+  const broker = idWithoutHost(text);
+  return broker === text ? { broker, incarnation } : { broker, incarnation, hostMark: text.slice(broker.length) };
 }
 
 export function writeSeries(out: ByteWriter, { broker, link, incarnation, opened }: SeriesId): void {

@@ -1,0 +1,38 @@
+// A linked broker states its own id, series and numbers, and brokers of different virtual hosts may state the same. So
+// the keys under which this broker keeps them end with the host of the link: docs/internals/federation.md.
+import { defaultHost, hostMarkOf } from '@lockstep/kernel';
+
+import type { SeriesId } from './series-id.ts';
+
+const separator = '@';
+
+/** No two pairs of an id and a host have the same result, whatever the id contains. */
+export function idInHost(id: string, host: string): string {
+  return id + (hostMarkOf(host) || separator);
+}
+
+/** Whether the text can be a result of `idInHost`. The id of a broker cannot. */
+export function isHostedId(id: string): boolean {
+  return id.includes(separator);
+}
+
+/** Reverses `idInHost`. */
+export function idWithoutHost(id: string): string {
+  return isHostedId(id) ? id.slice(0, id.lastIndexOf(separator)) : id;
+}
+
+/** Like `idInHost`, but the default host keeps the keys of earlier versions. */
+export function keyInHost(id: string, host: string): string {
+  return host === defaultHost && !isHostedId(id) ? id : idInHost(id, host);
+}
+
+/** Returns a series of another broker as this one stores it. */
+export function seriesInHost(id: SeriesId, host: string): SeriesId {
+  const link = keyInHost(id.link, host);
+  return link === id.link ? id : { ...id, link };
+}
+
+/** Reverses `seriesInHost`. */
+export function seriesWithoutHost(id: SeriesId): SeriesId {
+  return isHostedId(id.link) ? { ...id, link: idWithoutHost(id.link) } : id;
+}

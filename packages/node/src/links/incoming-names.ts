@@ -1,0 +1,64 @@
+import { idInHost, isHostedId } from '@lockstep/core';
+import { faultTexts, incomingLinkName } from '@lockstep/federation';
+import type { LinkHello } from '@lockstep/federation';
+
+import { otherHost } from './host-transport.ts';
+
+export interface IncomingNamesPorts {
+  /** See `LinkPort.separatesHosts`. */
+  readonly separatesHosts: () => boolean;
+  /** Whether the link has a series, with or without messages. */
+  readonly hasSeries: (link: string) => boolean;
+  /** The virtual host of the messages that are bound to the link; null: none are. */
+  readonly hostOfBound: (link: string) => string | null;
+}
+
+/**
+ * Names the links that other brokers open. Any broker can state any id, so a link whose name another virtual host uses
+ * gets its own host after the name.
+ */
+export class IncomingNames {
+  readonly #ports: IncomingNamesPorts;
+  readonly #isConnected: (link: string) => boolean;
+  /** The broker that last opened each link. */
+  readonly #owners = new Map<string, { readonly host: string; readonly incarnation: number }>();
+
+  constructor(ports: IncomingNamesPorts, isConnected: (link: string) => boolean) {
+    this.#ports = ports;
+    this.#isConnected = isConnected;
+  }
+
+  hostOf(link: string): string | undefined {
+    return this.#owners.get(link)?.host;
+  }
+
+  release(link: string): void {
+    this.#owners.delete(link);
+  }
+
+  /** Returns the name of the link that the hello opens in that host, or the reason to refuse it. */
+  claim(hello: LinkHello, host: string): { readonly name: string } | { readonly refusal: string } {
+    const { incarnation } = hello;
+    const name = this.#choose(hello, host);
+    const owner = this.#owners.get(name);
+    // Another broker with a copied configuration must not take the messages of the one that is connected.
+    if (this.#isConnected(name) && (owner?.incarnation !== incarnation || owner.host !== host))
+      return { refusal: faultTexts.twin };
+    if ((this.#ports.hostOfBound(name) ?? host) !== host) return { refusal: otherHost };
+    this.#owners.set(name, { host, incarnation });
+    return { name };
+  }
+
+  #choose(hello: LinkHello, host: string): string {
+    const { separatesHosts, hasSeries, hostOfBound } = this.#ports;
+    const plain = incomingLinkName(hello);
+    if (!separatesHosts()) return plain;
+    const hosted = idInHost(plain, host);
+    if (isHostedId(plain) || this.#owners.has(hosted) || hasSeries(hosted)) return hosted;
+    const owner = this.#owners.get(plain);
+    // A broker that changes the host of its link keeps the name.
+    const hasMoved = owner?.incarnation === hello.incarnation && !this.#isConnected(plain);
+    const usedBy = hostOfBound(plain) ?? (hasMoved ? undefined : owner?.host) ?? host;
+    return usedBy === host ? plain : hosted;
+  }
+}
