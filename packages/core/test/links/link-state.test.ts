@@ -6,7 +6,7 @@ import { linkCommand, receiveMessageCommand } from '../../src/model/commands/lin
 import type { LinkEntry } from '../../src/model/commands/links.ts';
 import { beginRecordsCommand } from '../../src/model/commands/streams.ts';
 import { Broker, seriesInHost, seriesLane } from '../../src/index.ts';
-import type { ForwardedMessage, TransferRefusal, RefusedNumber, SeriesId } from '../../src/index.ts';
+import type { BrokerOptions, ForwardedMessage, TransferRefusal, RefusedNumber, SeriesId } from '../../src/index.ts';
 import { Bench, deliveries, newMessage, send, settle, subscribe, tags } from '../support/test-bench.ts';
 
 const here = { broker: 'a', incarnation: 7 };
@@ -17,8 +17,8 @@ const receivedSeries: SeriesId = { ...peer, link: 'l', opened: 5 };
 class LinkedBench extends Bench {
   readonly series: SeriesId;
 
-  constructor() {
-    super();
+  constructor(options: Partial<BrokerOptions> = {}) {
+    super(options);
     this.enter({ type: 'setIncarnation', after: 0, self: here }, { type: 'openSeries', link: 'l', peer });
     this.series = { ...here, link: 'l', opened: this.applied };
   }
@@ -287,7 +287,7 @@ t.test('a noted number that no message has used is free again for the later mess
 });
 
 t.test('what was received before the virtual hosts were separated is not accepted again', async (t) => {
-  const bench = new LinkedBench();
+  const bench = new LinkedBench({ featureLevel: () => 5 });
   const { links } = bench.broker.replica.state;
   bench.takeOver(1, { destination: '/topic@shop/t', origin: 'b/3', to: [['a', 1]] });
   t.notOk(links.separatesHosts);

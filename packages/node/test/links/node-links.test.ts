@@ -138,7 +138,7 @@ class Bench {
       hasLinked: () => false,
       separatesHosts: () => this.separatesHosts,
       hasSeries: () => false,
-      hostOfBound: () => this.hostOfBound,
+      hostOfBound: (name) => (name === 'lyon/hub' ? this.hostOfBound : null),
       dial: async () => {
         const result = this.dials.shift() ?? new Error('nobody is there');
         if (result instanceof Error) throw result;
