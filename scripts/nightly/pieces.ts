@@ -41,12 +41,13 @@ const nodeVersions = ['20', '22', '24', '26'];
 const propertySeeds = 10;
 const conversions = { seeds: 80, batch: 20 };
 const fuzzing = { seeds: 10_000, batch: 2000 };
+/** A process needs some hundred thousand events until its code is optimised, so a batch lasts minutes. */
 const simulations = [
-  { flags: [], seeds: 5000, batch: 25 },
-  { flags: ['--federation'], seeds: 1000, batch: 10 },
-  { flags: ['--laws'], seeds: 2000, batch: 50 },
-  { flags: ['--standby'], seeds: 1000, batch: 50 },
-  { flags: ['--steady'], seeds: 100, batch: 20 },
+  { flags: [], seeds: 5000, batch: 100 },
+  { flags: ['--federation'], seeds: 1000, batch: 50 },
+  { flags: ['--laws'], seeds: 2000, batch: 250 },
+  { flags: ['--standby'], seeds: 1000, batch: 250 },
+  { flags: ['--steady'], seeds: 100, batch: 50 },
 ];
 
 /** Returns the first seed of each batch. */
