@@ -1,7 +1,11 @@
 import type { LogPosition } from '@lockstep/kernel';
 import t from 'tap';
+import { defaultPolicy } from '../src/index.ts';
+import type { Message, RecordPort } from '../src/index.ts';
+import { depthOf, restart, write } from './support/stream-readers.ts';
 import {
   Bench,
+  bodyOf,
   deliveries,
   newMessage,
   replies,
@@ -126,4 +130,61 @@ t.test('large messages of A::A are read a few at a time for the consumer of a de
   }
   t.equal(Math.max(...reads.map(({ length }) => length)), 2);
   t.equal(bench.broker.status.describeQueue('/queue/A').depth, 5);
+});
+
+const alias = '/queue/s::s';
+
+t.test('a message of A::A reaches the new stream A without a pause, also under another master', async (t) => {
+  // The master changes after each number of commands, and last when all are applied.
+  for (let [count, isLast] = [1, false]; !isLast; count++) {
+    const bench = new Bench();
+    bench.do(send('p', alias, '1'));
+    bench.ask(write('2'));
+    for (let i = 0; i < count; i++) bench.apply(1);
+    isLast = bench.applied === bench.log.commands.length;
+    if (!isLast) bench.changeMaster();
+    bench.rest();
+    t.same([depthOf(bench, alias), depthOf(bench, '/queue/s')], [0, 2]);
+  }
+});
+
+t.test('a message of A::A reaches a stream that only a policy asks for', async (t) => {
+  let policy = defaultPolicy;
+  const bench = new Bench({
+    policyOf: (name) => (name === '/queue/s' ? policy : defaultPolicy),
+    hasStreamPolicies: () => policy.isStream,
+  });
+  bench.do(send('p', alias, '1'));
+  policy = { ...defaultPolicy, isStream: true };
+  restart(bench);
+  t.same([depthOf(bench, alias), depthOf(bench, '/queue/s')], [0, 1]);
+});
+
+t.test('an older message that enters A::A behind one that must stay reaches the stream', async (t) => {
+  const filterOf = () => ({ matches: (message: Message) => bodyOf(message) !== 'withheld' }) as never;
+  const bench = new Bench({ filterOf });
+  bench.do(write('1'));
+  bench.do(send('p', '/queue/other', 'older'), send('p', alias, 'withheld'));
+  const admin = bench.broker.master!.queueAdmin!;
+  admin.move('/queue/other', [admin.browse('/queue/other', 0, 1)[0]!.position], alias);
+  bench.pass(3000);
+  t.same([depthOf(bench, alias), depthOf(bench, '/queue/s')], [1, 2]);
+});
+
+t.test('a message of A::A that could not be read is tried again', async (t) => {
+  let isReadable = true;
+  const reads: LogPosition[] = [];
+  const records: RecordPort = {
+    payload: (position) => (isReadable ? bench.log.record(position)! : null),
+    read: (positions) => void reads.push(...positions),
+  };
+  const bench: Bench = new Bench({ records });
+  bench.do(write('1'));
+  isReadable = false;
+  bench.do(send('p', alias, '2'));
+  bench.broker.master!.recordsRead(reads, [null]);
+  bench.rest();
+  isReadable = true;
+  bench.pass(3000);
+  t.same([reads.length, depthOf(bench, '/queue/s')], [1, 2]);
 });

@@ -8,10 +8,11 @@ import { hostAccess } from '../features/virtual-hosts.ts';
 import { ScriptedCluster } from './scripted-cluster.ts';
 
 const rule = destinationKey.parse({ match: '/queue/same.>', subscribeByName: true }) as unknown as DestinationRule;
+const barred = new Set(['/queue/barred']);
 const sim = await ScriptedCluster.start((options) => ({
   ...options,
   destinations: new DestinationPolicies([rule]),
-  access: { ...hostAccess, mayJoin: (queue) => queue !== '/queue/barred' },
+  access: { ...hostAccess, mayJoin: (queue) => !barred.has(queue) },
 }));
 const [master, one, other] = sim.nodes;
 const producer = await sim.connect(other);
@@ -118,6 +119,12 @@ await t.test('a queue says so if the permissions keep its messages from the subs
   t.match(await reasonOf('barred'), /x-queue-name:barred does not get .* set `subscribeByName`/);
   t.match(await reasonOf('lonely'), /has no consumer: start one$/);
   t.same(client.bodies, []);
+  const worker = await sim.connect(other);
+  await sim.request(worker, 'SUBSCRIBE', { id: '0', destination: '/queue/barred', ack: 'client' });
+  await sim.until("the queue's own consumer has the message", () => worker.bodies.length === 1);
+  await sim.request(worker, 'DISCONNECT', {});
+  barred.clear();
+  await sim.until('the subscription has the message, with the permissions', () => client.bodies.length === 1);
 });
 
 await t.test('messages wait for an absent subscriber, also under the next master', async (t) => {

@@ -1,4 +1,4 @@
-import { durableQueueOf, isNamedQueue, virtualTopicOf } from '@lockstep/kernel';
+import { aliasTargetOf, durableQueueOf, isNamedQueue, virtualTopicOf } from '@lockstep/kernel';
 
 import { requestDeclaration, scopeAttributes } from '../model/declaration-encoding.ts';
 import type { Declaration } from '../model/declarations.ts';
@@ -40,13 +40,15 @@ interface Gate {
 /**
  * Makes a session's requests take effect in their order where the master needs several steps for one of them: it holds
  * back the later ones while the session creates or deletes a durable subscription, declares a queue or a stream,
- * or starts to read or browse. A request with a `recheck` waits here until the node has caught up, a SEND while its
+ * starts to read or browse, or leaves a queue of `AliasForwarder`. A request with a `recheck` waits here until the node has caught up, a SEND while its
  * `x-expires` could be refused, and the `x-expires` of a SUBSCRIBE until that is answered.
  */
 export class RequestGate {
   readonly #parts: EdgeParts;
   readonly #sessions: GatedSessions;
   readonly #gates = new WeakMap<EdgeSession, Gate>();
+  /** The numbers of the subscriptions to queues whose messages the master moves on when their last consumer leaves. */
+  readonly #ofAliases = new WeakMap<EdgeSession, Set<number>>();
   /** With the refusal of the gate's `first` request. */
   #opened: (readonly [EdgeSession, Refusal | null])[] = [];
 
@@ -107,7 +109,10 @@ export class RequestGate {
       return this.#awaitExpiry(session, request, effects);
     const needed = isStreamRequest(request) ? this.#findNeeded(request) : null;
     if (needed === null) {
+      if (request.type === 'subscribe') this.#noteAlias(session, request);
       if (request.type === 'subscribe' && this.#readsStream(request)) this.#close(session, request.token, null);
+      else if (request.type === 'unsubscribe' && this.#ofAliases.get(session)?.delete(request.subscription) === true)
+        this.#close(session, request.token, request.type);
       else if ('token' in request && isOvertakable(session, request)) this.#close(session, request.token, request.type);
       this.#sessions.handle(session, request, effects);
     } else if ('code' in needed) this.#refuse(session, request, needed, effects);
@@ -128,6 +133,12 @@ export class RequestGate {
     if (type === 'settle' || type === 'expedite' || type === 'endSession') return true;
     if (type !== changing || ('recheck' in request && request.recheck !== undefined)) return false;
     return type !== 'subscribe' || (this.#findNeeded(request) === null && !this.#readsStream(request));
+  }
+
+  #noteAlias(session: EdgeSession, { destination, subscription }: Extract<Request, { type: 'subscribe' }>): void {
+    const { named } = this.#parts.state.declarations;
+    if (splitComposite(destination).some((queue) => aliasTargetOf(queue) !== null || named.has(queue)))
+      this.#ofAliases.set(session, (this.#ofAliases.get(session) ?? new Set<number>()).add(subscription));
   }
 
   #readsStream(request: Extract<Request, { type: 'subscribe' }>): boolean {

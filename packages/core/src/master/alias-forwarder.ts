@@ -5,6 +5,8 @@ import type { Message } from '../model/effects.ts';
 import { readMessage } from '../model/read-message.ts';
 import { isStreamByPolicy } from '../model/stream-rules.ts';
 import type { Queue } from '../state/queue.ts';
+import { replacesOldest } from '../state/stream-growth.ts';
+import { streamShare } from './admission/bounds.ts';
 import type { MasterContext } from './master-context.ts';
 import { MasterRecordReader } from './master-record-reader.ts';
 import type { QueueAdmin } from './queue-admin.ts';
@@ -42,9 +44,13 @@ export class AliasForwarder {
   readonly #waiting = new Map<string, number>();
   /** Those of the waiting queues whose records are being read. */
   readonly #reading = new Map<string, number>();
+  /** The first message of each queue that could not be read. The next retry begins there. */
+  readonly #unreadable = new Map<string, number>();
   #isTimerSet = false;
-  /** The last move. The limits of its target count its messages once it is applied. */
+  /** The last move or settlement to wait for. The limits of a target count the moved messages once they are applied. */
   #proposed = 0;
+  /** The queue whose move waits for returned messages. A consumer that comes meanwhile does not stop it. */
+  #interrupted: string | null = null;
 
   constructor(context: MasterContext, admin: QueueAdmin, isWantedRemotely: (queue: string) => boolean) {
     this.#context = context;
@@ -53,10 +59,13 @@ export class AliasForwarder {
     this.#records = new MasterRecordReader(context.options.records);
     const { messages, declarations } = context.state;
     this.#noteAll();
-    declarations.onNamed = (name) => this.#examine(name, 0);
-    messages.onPossibleAliasFilled = (name) => {
-      if (messages.qualified.aliases.has(name) || declarations.named.has(name)) this.#examine(name, 0);
-    };
+    declarations.onForwardingTarget = messages.onPossibleAliasFilled = (name) => this.noteChange(name);
+    messages.lateArrivals.onAdded = (name, position) => this.noteChange(name, position);
+  }
+
+  /** Messages of the queue, from that position on, may have become ready to move. Other queues are ignored. */
+  noteChange(name: string, from: number = 0): void {
+    if (this.#isSource(name)) this.#examine(name, from);
   }
 
   /** The policies have changed, and may select messages that were passed over. */
@@ -74,8 +83,8 @@ export class AliasForwarder {
   }
 
   close(): void {
-    this.#context.state.messages.onPossibleAliasFilled = null;
-    this.#context.state.declarations.onNamed = null;
+    const { messages, declarations } = this.#context.state;
+    declarations.onForwardingTarget = messages.onPossibleAliasFilled = messages.lateArrivals.onAdded = null;
   }
 
   get hasWork(): boolean {
@@ -103,14 +112,19 @@ export class AliasForwarder {
   flush(mayDispatch: boolean): void {
     const { state, timers } = this.#context;
     if (!mayDispatch || state.applied < this.#proposed) return;
+    const interrupted = this.#interrupted;
+    this.#interrupted = null;
     let examined = 0;
     for (const [name, from] of this.#due) {
       if (examined++ === queuesPerTurn) return void timers.after(0, () => {});
       this.#due.delete(name);
       const [queue, alias] = [state.queues.get(name), aliasTargetOf(name)];
-      if (queue === undefined || queue.list.length === 0) continue;
-      if (alias === null && !state.declarations.named.has(name)) continue;
-      const forwarding = this.#isUnused(queue) ? (alias === null ? this.#toNamed(name) : this.#toAlias(alias)) : null;
+      if (!queue?.list.length || !this.#isSource(name)) {
+        this.#unreadable.delete(name);
+        continue;
+      }
+      const isFree = (name === interrupted || !this.#hasClients(name)) && this.#mayMoveFrom(queue);
+      const forwarding = isFree ? (alias === null ? this.#toNamed(name) : this.#toAlias(alias)) : null;
       if (forwarding !== null) {
         this.#forward(queue, forwarding, from);
         if (this.#due.size > 0) timers.after(0, () => {});
@@ -120,10 +134,15 @@ export class AliasForwarder {
     }
   }
 
-  #isUnused({ name, paused }: Queue): boolean {
+  #isSource(name: string): boolean {
+    const { messages, declarations } = this.#context.state;
+    return messages.qualified.aliases.has(name) || declarations.named.has(name);
+  }
+
+  #mayMoveFrom({ name, paused }: Queue): boolean {
     const { state, dispatcher } = this.#context;
     if (paused || this.#isStream(name) || !dispatcher.canDispatch(name)) return false;
-    return !this.#hasClients(name) && !this.#isWantedRemotely(name) && !state.declarations.isLockedFor('', name);
+    return !this.#isWantedRemotely(name) && !state.declarations.isLockedFor('', name);
   }
 
   #hasClients(queue: string): boolean {
@@ -131,7 +150,10 @@ export class AliasForwarder {
   }
 
   #isStream(queue: string): boolean {
-    return this.#context.state.messages.streams.isDeclared(queue);
+    const { state, options } = this.#context;
+    // A policy's stream is declared only when it has a message.
+    const { streams } = state.messages;
+    return streams.isDeclared(queue) || (streams.isEnabled && isStreamByPolicy(options, queue));
   }
 
   #toAlias(target: string): Forwarding | null {
@@ -170,7 +192,7 @@ export class AliasForwarder {
   }
 
   #forward({ name, list }: Queue, { target, selects }: Forwarding, from: number): void {
-    const { limits, dispatcher } = this.#context;
+    const { limits, dispatcher, proposer } = this.#context;
     const room = limits.queues.countFree(target);
     const search = { queue: name, from, through: Infinity, of: 'all', seenMax: messagesPerTurn } as const;
     const found = this.#admin.find({ ...search, foundMax: Math.min(room, messagesPerTurn) });
@@ -182,7 +204,7 @@ export class AliasForwarder {
       return i === 0 || bytes <= bytesPerTurn;
     });
     const chosen: number[] = [];
-    let next = from;
+    let [next, isSettling] = [from, false];
     for (const [i, position] of positions.entries()) {
       const record = this.#records.take(position);
       if (record === null) {
@@ -193,20 +215,36 @@ export class AliasForwarder {
       list.find(position);
       // A consumer that has left may still return this message, and later ones must not overtake it.
       const { state } = dispatcher.findHolder(list);
-      if (state === 'held' || state === 'settling') break;
+      isSettling = state === 'settling';
+      if (isSettling || state === 'held') break;
+      if ((record === undefined || state === 'set-aside') && !this.#unreadable.has(name))
+        this.#unreadable.set(name, position);
       const reference = { position, destination: name, deadLetter: list.deadLetter };
-      if (record !== undefined && selects(readMessage(record, reference))) chosen.push(position);
+      const isSelected = record !== undefined && selects(readMessage(record, reference));
+      if (isSelected && this.#lacksRoom(target, list.size)) break;
+      if (isSelected) chosen.push(position);
       next = position + 1;
     }
     const moved = this.#admin.move(name, chosen, target);
-    this.#proposed = moved?.through ?? 0;
-    if (moved === null || next === from) this.#retryLater(name, from);
+    // The settlements of a new consumer must not prolong the move.
+    const awaitsSettlement = isSettling && proposer.position > this.#context.state.applied && !this.#hasClients(name);
+    if (awaitsSettlement) this.#interrupted = name;
+    this.#proposed = awaitsSettlement ? proposer.position : (moved?.through ?? 0);
+    if (moved === null || (next === from && !awaitsSettlement)) this.#retryLater(name, from);
     else this.#examine(name, next);
   }
 
+  /** A move passes no admission, so it must not take the streams beyond their share. */
+  #lacksRoom(target: string, size: number): boolean {
+    const { state, options, limits } = this.#context;
+    if (!this.#isStream(target)) return false;
+    const { messages, bytes } = limits.streamExcess(streamShare);
+    return messages + bytes > 0 && !replacesOldest(state, options, target, size);
+  }
+
   #examine(name: string, from: number): void {
+    this.#due.set(name, Math.min(from, this.#due.get(name) ?? from, this.#waiting.get(name) ?? from));
     this.#waiting.delete(name);
-    this.#due.set(name, from);
     this.#context.turns.add(this);
   }
 
@@ -219,7 +257,8 @@ export class AliasForwarder {
       let count = 0;
       for (const [one, position] of this.#waiting) {
         if (count++ === retriedMax) return this.#retryLater(one, position);
-        this.#examine(one, position);
+        this.#examine(one, Math.min(position, this.#unreadable.get(one) ?? position));
+        this.#unreadable.delete(one);
       }
     });
   }

@@ -102,6 +102,7 @@ export class Mastership {
     dispatcher.onUnsubscribed = (queue) => {
       idle.noteUse(queue);
       this.idleQueues.noteUse(queue);
+      this.#aliases.noteChange(queue);
     };
     turns.setOrder(
       [

@@ -1,4 +1,4 @@
-import { assert, queueOfNamedSubscription } from '@lockstep/kernel';
+import { assert, queueOfNamedSubscription, selfQualifiedName } from '@lockstep/kernel';
 
 import { declarationKey, endedTopicOf, expiryKey, streamKey } from '../model/declaration-encoding.ts';
 import { isTopicSource } from '../model/declarations.ts';
@@ -33,8 +33,8 @@ export class Declarations {
   readonly #durableOwners = new Map<string, Set<Stored<'durable-owner'>>>();
   /** The bindings that `x-queue-name` has made, by `queueOfNamedSubscription`. */
   readonly #named = new Map<string, Set<Stored<'binding'>>>();
-  /** Tells the master that the subscriptions with the name of this queue have changed. */
-  onNamed: ((queue: string) => void) | null = null;
+  /** Tells the master that the messages of this queue may be meant for another stream or subscription than before. */
+  onForwardingTarget: ((queue: string) => void) | null = null;
   #exclusiveCount = 0;
   #setCount = 0;
   /** The position of the last entry of `#byKey`; Infinity: the entries are not in the order of their positions. */
@@ -184,7 +184,10 @@ export class Declarations {
     if (stored.kind === 'collector') addTo(this.#collectors, stored.queue, stored);
     this.#timesToLive.delete(stored.queue);
     if (stored.kind === 'durable-owner') addTo(this.#durableOwners, stored.queue, stored);
-    if (stored.kind === 'stream') this.#streams.add(stored.queue);
+    if (stored.kind === 'stream') {
+      this.#streams.add(stored.queue);
+      this.onForwardingTarget?.(selfQualifiedName(stored.queue));
+    }
     if (stored.kind === 'exclusive') {
       this.#exclusive.add(stored);
       this.#exclusiveCount++;
@@ -218,7 +221,7 @@ export class Declarations {
     const queue = queueOfNamedSubscription(binding.queue, binding.topic);
     if (queue === null) return;
     change(this.#named, queue, binding);
-    this.onNamed?.(queue);
+    this.onForwardingTarget?.(queue);
   }
 
   /** For `checkState`: each index has the current declarations of its kinds, and no others. */

@@ -14,6 +14,8 @@ export class LateArrivals {
   isImporting = false;
   /** The position of the snapshot from which the state was read. */
   knownAfter = 0;
+  /** Tells the master of each such message. */
+  onAdded: ((queue: string, position: number) => void) | null = null;
   readonly #applied: () => number;
   // A ring, in three columns.
   readonly #arrivedAt: number[] = [];
@@ -27,12 +29,13 @@ export class LateArrivals {
     this.#applied = applied;
   }
 
-  add({ hash }: Queue, position: number): void {
+  add({ hash, name }: Queue, position: number): void {
     const i = this.#count++ % arrivalsMax;
     if (this.#count > arrivalsMax) this.#forgottenThrough.set(this.#queueHashes[i]! % bucketCount, this.#arrivedAt[i]!);
     this.#arrivedAt[i] = this.#applied();
     this.#queueHashes[i] = hash;
     this.#positions[i] = position;
+    this.onAdded?.(name, position);
   }
 
   /** The positions of the messages that have entered the queue after that position of the log. See `knowsAll`. */

@@ -4,21 +4,37 @@ import { judge } from '../judge.ts';
 import type { FrameStep, Headers, Step } from '../run.ts';
 import { drawOrderRun } from './draw-order.ts';
 
+const clients = { ann1: { user: 'ann', broker: 'rome', node: 0, headers: {} } } as const;
+
+function frame(command: FrameStep['command'], headers: Headers): Step {
+  return { kind: 'frame', client: 'ann1', command, headers };
+}
+
 t.test('a SUBSCRIBE does not overtake the deletion of its durable subscription', async (t) => {
-  const frame = (command: FrameStep['command'], headers: Headers): Step => ({
-    kind: 'frame',
-    client: 'ann1',
-    command,
-    headers,
-  });
   const durable = { id: '1', destination: '/topic/a', durable: 'true', 'auto-delete': 'false', ack: 'client' };
   const [subscribe, send] = [frame('SUBSCRIBE', durable), frame('SEND', { destination: '/topic/a' })];
   const pause: Step = { kind: 'wait', ms: 100 };
   const steps = [subscribe, send, pause, frame('UNSUBSCRIBE', durable), send, subscribe, send];
-  const clients = { ann1: { user: 'ann', broker: 'rome', node: 0, headers: {} } } as const;
   const { findings, stage } = await judge({ ...drawOrderRun(1), nodes: 1, isOpen: true, clients, steps });
   t.same(findings, []);
   t.equal(stage.seen['burst'], 2);
+});
+
+t.test('a message leaves A::A for the new stream A as soon as it has no consumer, also in a burst', async (t) => {
+  const send = frame('SEND', { destination: 'a::a' });
+  const declare = frame('SEND', { destination: '/queue/a', 'x-queue-type': 'stream' });
+  const subscribe = frame('SUBSCRIBE', { id: '1', destination: '/queue/a::a', ack: 'client' });
+  const unsubscribe = frame('UNSUBSCRIBE', { id: '1' });
+  for (const steps of [
+    [send, declare, subscribe],
+    [send, subscribe, declare, unsubscribe],
+    [send, subscribe, declare, unsubscribe, subscribe],
+  ]) {
+    for (const nodes of [1, 3] as const) {
+      const { findings, stage } = await judge({ ...drawOrderRun(1), nodes, isOpen: true, clients, steps });
+      t.same([findings, stage.queues('paris').after!.get('/queue/a')?.depth], [[], 2]);
+    }
+  }
 });
 
 t.test('a burst of frames has the effect of the single frames', async (t) => {

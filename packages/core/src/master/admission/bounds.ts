@@ -1,10 +1,14 @@
+import type { MessageAmount } from '../../model/destinations/queue-amounts.ts';
 import type { BrokerOptions } from '../../model/options.ts';
 import type { Cost } from '../../state/cost-account.ts';
+import { indexBytesOf } from '../../state/costs.ts';
 
 /** Streams together may take this share of the store, the index and the heap, so that queues keep the rest. */
 export const streamShare = 0.5;
 /** The share at which topics with `retain` alone are refused. Earlier versions let them take everything. */
 export const retainShare = 0.8;
+/** The share at which dead letters displace messages of their streams. No SEND can bring the streams that far. */
+export const deadLetterShare = 0.9;
 
 /** The owners of `CostAccount`, with what their bounds depend on. */
 export type Owner =
@@ -43,6 +47,16 @@ export function boundOf(options: BrokerOptions, owner: Owner, resource: Resource
   // Small hosts together get one half, and a large one is not stopped long before its `maxBytes`.
   const equalPart = capacity / 2 / Math.max(1, options.limitedHostCount());
   return Math.min(Math.max(equalPart, owner.maxBytes), left / 2);
+}
+
+/**
+ * Returns what the streams have beyond that share of the index (`messages`) and of the store (`bytes`). This bounds
+ * what enters them without admission. It does not depend on the queues, which could otherwise push messages out of streams.
+ */
+export function streamExcessOf(options: BrokerOptions, streams: Cost, share: number): MessageAmount {
+  const excessOf = (resource: Resource): number =>
+    Math.max(0, streams[resource] - share * capacityOf(options, resource));
+  return { messages: excessOf('indexBytes') / indexBytesOf(1, 0), bytes: excessOf('storeBytes') };
 }
 
 /** Names the limit from which the bounds of a resource are derived, for people. */
