@@ -99,6 +99,10 @@ t.test('one node with client threads', async (t) => {
     await until('the alarm', async () =>
       (await ask(node, 'ann', 'GET', '/api/v1/alarms?host=tiny')).text.includes('host-full'),
     );
+    const file = join(cluster.directory, 'tiny');
+    await lockstep(node, 'backup', file);
+    const imported = await lockstep(node, 'import', file, '--host', 'tiny');
+    t.match(imported, /^1 message imported.*\n.*virtual host tiny has .*, more than its maxBytes of .*refuses SENDs/);
     await second!.subscribe('/queue/q');
     await until('room', async () => Object.keys(await depths(node, 'tiny')).length === 0);
     t.equal(await second!.send('/queue/other', 'x'.repeat(100)), 'RECEIPT');

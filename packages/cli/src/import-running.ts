@@ -5,7 +5,7 @@ import { defaultHost, plainName } from '@lockstep/kernel';
 import { entriesOf } from '@lockstep/config';
 import type { ChangeResult, SettingsDocument } from '@lockstep/config';
 import { ExportRewriter } from '@lockstep/node';
-import { CommandError, exitCodes, jsonText } from '@lockstep/platform/program';
+import { CommandError, exitCodes, jsonText, printError } from '@lockstep/platform/program';
 
 import { adminUrlOf, askAdmin } from './admin-client.ts';
 import type { AdminFlags } from './admin-client.ts';
@@ -24,7 +24,7 @@ import {
 } from './offline/export-lines.ts';
 import type { ExportedItem } from './offline/export-lines.ts';
 import { ProgressBar } from './offline/progress-bar.ts';
-import { formatCount } from './offline/texts.ts';
+import { describeFullHost, formatCount } from './offline/texts.ts';
 import { BrokerView } from './reconcile/broker-view.ts';
 import { hasLog } from './reconcile/log-file.ts';
 import { reconcileWith } from './reconcile/reconcile.ts';
@@ -87,6 +87,15 @@ export async function importIntoRunning(
     settings === null ? undefined : await requestChange('/api/v1/settings', settings, flags).catch(warnOfImported);
   if (quiet) ports.print(jsonText({ file, messages, damages, hosts, policies, settings: change }));
   else if (change !== undefined) printChange(change, flags);
+}
+
+/** Call it after an import, which no `maxBytes` stops, because a restore must be whole. */
+export async function warnOfFullHosts(flags: ImportRunningFlags): Promise<void> {
+  // The import has succeeded, and an error would invite its repetition. Its settings may have removed this user.
+  const hosts = (await askAdmin(adminUrlOf(flags), 'GET', '/api/v1/hosts').catch(() => [])) as readonly ListedHost[];
+  for (const { name, bytes, maxBytes } of hosts)
+    if (maxBytes > 0 && bytes > maxBytes && name === (flags.host ?? name))
+      printError(describeFullHost(name, bytes, maxBytes));
 }
 
 /** Reconciles the file of `members rejoin`. False: it cannot be compared with this broker. */

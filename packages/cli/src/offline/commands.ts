@@ -60,8 +60,9 @@ export function addOfflineCommands(program: Command): void {
     .option('--json', 'print one line of JSON')
     .action(async (data: string, file: string | undefined, flags: ImportFlags & AdminFlags) => {
       if (file === undefined) {
-        const { importIntoRunning } = await import('../import-running.ts');
-        return importIntoRunning(data, flags);
+        const { importIntoRunning, warnOfFullHosts } = await import('../import-running.ts');
+        await importIntoRunning(data, flags);
+        return warnOfFullHosts(flags);
       }
       const { importMessages } = await import('./import.ts');
       await importMessages(data, file, flags);

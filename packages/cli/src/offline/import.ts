@@ -1,13 +1,13 @@
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 
-import { entriesOf, explainOpenings, findOpenings } from '@lockstep/config';
+import { entriesOf, explainOpenings, findOpenings, parseBytes } from '@lockstep/config';
 import type { SettingsDocument } from '@lockstep/config';
 import { defaultHost, DiskError, hostOf } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
 import { explainMissingHost, redirectMessage, writeSettingsFile } from '@lockstep/node';
 import { NodeDisk } from '@lockstep/platform';
-import { CommandError, exitCodes, fileErrorText, jsonText, printText } from '@lockstep/platform/program';
+import { CommandError, exitCodes, fileErrorText, jsonText, printError, printText } from '@lockstep/platform/program';
 import { CorruptionError } from '@lockstep/raft-log';
 import { surveyData } from '@lockstep/raft-log/offline';
 import { claimDataDirectory, readDataOwner } from '@lockstep/server';
@@ -20,7 +20,7 @@ import { eachExportLine, readExportOrigin, readItemFilter, readTargetQueue } fro
 import type { ExportedItem } from './export-lines.ts';
 import { SingleMemberLog } from './single-member-log.ts';
 import { ProgressBar } from './progress-bar.ts';
-import { formatCount } from './texts.ts';
+import { describeFullHost, formatCount } from './texts.ts';
 
 export interface ImportFlags extends CheckExportFlags {
   /** For a new directory. */
@@ -95,6 +95,14 @@ function requireUsedHosts(log: SingleMemberLog, settings: SettingsDocument): voi
   if (host !== undefined) throw refuseHostRemoval(host, log.countMessagesOf(host));
 }
 
+/** No `maxBytes` stops an import, because a restore must be whole. */
+function warnOfHostLimits(log: SingleMemberLog, settings: SettingsDocument): void {
+  for (const { name, maxBytes } of entriesOf(settings, 'virtualHosts')) {
+    const [bytes, limit = 0] = [log.countBytesOf(String(name)), parseBytes(maxBytes)];
+    if (limit > 0 && bytes > limit) printError(describeFullHost(String(name), bytes, limit));
+  }
+}
+
 /** Passes the log of the data directory to `add`, and returns the number of messages that it has imported. */
 async function storeMessages(
   disk: Disk,
@@ -116,6 +124,7 @@ async function storeMessages(
     await log.endImport();
     // The node decides by this file whether it may listen beyond loopback.
     if (settings !== null) await writeSettingsFile(disk, await log.addSettings(settings));
+    warnOfHostLimits(log, settings ?? log.settings);
     return log.messages;
   } finally {
     await log.close();

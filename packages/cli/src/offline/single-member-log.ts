@@ -121,6 +121,11 @@ export class SingleMemberLog {
     return this.#replica.usageOf(host).messages;
   }
 
+  /** What the `maxBytes` of a virtual host limits. */
+  countBytesOf(host: string): number {
+    return this.#replica.usageOf(host).bytes;
+  }
+
   /** The latest revision of the broker's settings. */
   get settings(): SettingsDocument {
     return JSON.parse(this.#replica.settings.at(-1)?.document ?? '{}') as SettingsDocument;

@@ -42,3 +42,7 @@ export function formatBytes(bytes: number): string {
   }
   return `${unit === 0 || value >= 100 ? Math.round(value) : value.toFixed(1)} ${units[unit]}`;
 }
+
+export function describeFullHost(host: string, bytes: number, maxBytes: number): string {
+  return `virtual host ${host} has ${formatBytes(bytes)}, more than its maxBytes of ${formatBytes(maxBytes)}, and refuses SENDs: consume its messages, or raise the limit with \`lockstep hosts set\``;
+}

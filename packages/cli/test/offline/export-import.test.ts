@@ -169,6 +169,17 @@ t.test('an interrupted import adds no messages and can be repeated', async (t) =
   t.equal((await exportedMessages(t, data)).length, 4);
 });
 
+t.test('an import passes the maxBytes of a virtual host, and says so', async (t) => {
+  const virtualHosts = [{ name: 'lab', maxBytes: '1KiB' }, { name: 'shop', maxBytes: '1MiB' }, { name: 'blog' }];
+  const messages = virtualHosts.map(({ name }) => ({ host: name, ...lines[0], body: 'x'.repeat(2000) }));
+  const directory = t.testdir({ file: fileOf(messages, { ...exportHead, version: 2, settings: { virtualHosts } }) });
+  t.match(await lockstep(['import', join(directory, 'data'), join(directory, 'file'), '--settings']), {
+    code: 0,
+    stdout: /^3 messages and the settings imported/,
+    stderr: /^virtual host lab has .*, more than its maxBytes of .*\n$/,
+  });
+});
+
 t.test('messages of a virtual host that is missing or being removed are refused', async (t) => {
   const fileFor = (host: string): string => fileOf([lines[1]!, { host, ...lines[1] }], { ...exportHead, version: 2 });
   const directory = t.testdir({ shop: fileFor('shop'), blog: fileFor('blog'), lab: fileFor('lab') });
