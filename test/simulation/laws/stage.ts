@@ -87,6 +87,10 @@ export class Stage implements Scene {
     return this.#brokers.get(broker)!.queues;
   }
 
+  broker(name: BrokerName): LawBroker {
+    return this.#brokers.get(name)!;
+  }
+
   nodes(broker: BrokerName): readonly BrokerNode[] {
     return this.#brokers.get(broker)!.nodes;
   }

@@ -74,16 +74,20 @@ export async function changeSettings(
     const revision = latest.revision + 1;
     const { hostRemovals } = node.services;
     const { areRecorded } = hostRemovals;
+    const keepsMessages = request.force !== true;
     const outcome = await node.services.settings.add({
       revision,
       atMs: Math.floor(ports.clock.wallMs()),
       author: request.author ?? '',
       changes: summarizeDifferences(plan.differences),
       document,
-      ...(areRecorded && { addedHosts, removedHosts, keepsMessages: request.force !== true }),
+      ...(areRecorded && { addedHosts, removedHosts, keepsMessages }),
     });
     if (outcome.done) {
-      const warnings = [...plan.warnings, ...(await finishRemovals(hostRemovals, removedHosts, areRecorded))];
+      const warnings = [
+        ...plan.warnings,
+        ...(await finishRemovals(hostRemovals, removedHosts, areRecorded, keepsMessages)),
+      ];
       return { done: true, revision, changed: true, ...plan, warnings, pending: outcome.pending };
     }
     if (outcome.why !== 'outdated' || attempt === attemptsMax) throw new SettingsRefusal(outcome.why, outcome.reason);

@@ -55,10 +55,16 @@ export async function finishRemovals(
   removals: Removals,
   hosts: readonly string[],
   areRecorded: boolean,
+  keepsMessages: boolean,
 ): Promise<string[]> {
   const warnings = hosts.map(async (host) => {
     if (areRecorded) return (await removals.waitFor(host, ownRemovalMs)) ? [] : [await describeRemoval(removals, host)];
-    if (await removals.deleteContents(host)) return [];
+    if (await removals.deleteContents(host, { keepsMessages })) return [];
+    const late = keepsMessages ? await removals.countMessages(host) : 0;
+    if (late > 0)
+      return [
+        `virtual host ${host} has received ${formatQuantity(late, 'message')} during its removal, so the broker keeps its queues: add the host again, and consume them or remove it with --force`,
+      ];
     return [`some queues of virtual host ${host} could not be deleted: add the host, and remove it again`];
   });
   return (await Promise.all(warnings)).flat();

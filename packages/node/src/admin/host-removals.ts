@@ -82,8 +82,14 @@ export class HostRemovals {
     return true;
   }
 
-  /** Deletes all that the log holds of a removed host. False: some of it remains. Works on any node. */
-  async deleteContents(host: string, isWanted: () => boolean = () => true): Promise<boolean> {
+  /**
+   * Deletes all that the log holds of a removed host. False: some of it remains. Works on any node. `keepsMessages`: it stops
+   * if the host has any. Unless the removal is recorded, the master accepts them until the last connection is closed.
+   */
+  async deleteContents(
+    host: string,
+    { keepsMessages = false, isWanted = () => true }: { keepsMessages?: boolean; isWanted?: () => boolean } = {},
+  ): Promise<boolean> {
     const { queueAdmin, jobs, clients } = this.#ports;
     const goesOn = (): boolean => !this.#isClosed && !this.#ports.hasHost(host) && isWanted();
     for (let i = 0; i < closingChecksMax && (await clients.all('connections', '', [host])).items.length > 0; i++)
@@ -93,8 +99,10 @@ export class HostRemovals {
       const { done } = await queueAdmin.carryOut({ ...deletion, queue: wholeHostName(host) });
       if (!done) return false;
       const scheduled = await jobs.list(host);
+      if (keepsMessages && scheduled.length > 0) return false;
       await inBatches(scheduled, goesOn, ({ id }) => jobs.remove(id, host));
       const queues = await this.#findQueues(host, round === 0);
+      if (keepsMessages && (await this.countMessages(host)) > 0) return false;
       const hadBacklog = goesOn() && (await this.#discardBacklog(host));
       if (scheduled.length + queues.size === 0 && !hadBacklog) return true;
       await inBatches([...queues], goesOn, (queue) => this.#deleteQueue(queue));
@@ -153,7 +161,7 @@ export class HostRemovals {
     // The log is still applying entries.
     for (await this.#pause(0); isWanted(); await this.#pause(retryMs)) {
       // A node's file can have the host, and a repair can lose the end of an earlier removal. Its messages then stay.
-      if (!hasHost(host) && !(await this.deleteContents(host, isWanted))) continue;
+      if (!hasHost(host) && !(await this.deleteContents(host, { isWanted }))) continue;
       if (this.#isClosed) return;
       if (typeof (await work.proposeAndWait((admin) => admin.endHostRemoval(host))) !== 'number') continue;
       log.info(`the removal of virtual host ${host} has ended`, { host });
