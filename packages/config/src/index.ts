@@ -8,9 +8,17 @@ export { destinationKey } from './destination-schema.ts';
 export { exchangeKey } from './exchange-schema.ts';
 export { configurationDocument } from './documentation.ts';
 export { configJsonSchema } from './json-schema.ts';
-export { idAllowed, idKey, idPattern, parseAddress, reachableAddressKey, textKey, valueKey } from './leaves.ts';
+export {
+  idAllowed,
+  idKey,
+  idPattern,
+  parseAddress,
+  parseBytes,
+  reachableAddressKey,
+  textKey,
+  valueKey,
+} from './leaves.ts';
 export { link } from './link-schema.ts';
-export { parseBytes } from './leaves.ts';
 export { checkDocument, loadConfig } from './load-config.ts';
 export type { ListenerSettings, LoginFile, NodeSettings } from './load-config.ts';
 export { hostOfUrl } from './login-schema.ts';

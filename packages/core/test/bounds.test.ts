@@ -3,7 +3,7 @@ import t from 'tap';
 
 import { defaultPolicy, indexBytesOf } from '../src/index.ts';
 import type { BrokerOptions, Effect, RecordPort } from '../src/index.ts';
-import { depthOf, got, hour, offsets, read, refusalOf, restart, topics, write } from './support/stream-readers.ts';
+import { depthOf, got, hour, refusalOf, restart, topics, write } from './support/stream-readers.ts';
 import {
   Bench,
   deliveries,
@@ -63,59 +63,6 @@ t.test('streams get half of a disk that has no configured limit', async (t) => {
   t.equal(refusalOf(effects), '/topic/t: streams take 50% of the disk; try again later');
   t.equal(countReceipts(effects), 50);
   t.same(replies(bench.do(sendBytes('q', '/queue/q', 40 * kibibyte))), ['q']);
-});
-
-const deadLetterStream: Partial<BrokerOptions> = {
-  policyOf: (name) => ({ ...defaultPolicy, isStream: name === '/queue/dead', deadLetterQueue: '/queue/dead' }),
-  hasStreamPolicies: () => true,
-};
-
-/** Returns the number of receipts. */
-function makeDeadLetters(bench: Bench, count: number): number {
-  const effects = bench.do(...times(count, () => sendBytes('p', '/queue/q', 960)));
-  bench.do(settle('c', 1, 'dead-letter', tags(effects)));
-  return countReceipts(effects);
-}
-
-t.test('dead letters displace the oldest ones of their stream before they take the room of the queues', async (t) => {
-  for (const options of [{ storeBytesMax: 100_000 }, { indexBytesMax: indexBytesOf(1000, 0) }]) {
-    const bench = new Bench({ ...deadLetterStream, ...options });
-    bench.do(subscribe('c', 1, '/queue/q'));
-    makeDeadLetters(bench, 1);
-    const [first] = offsets(bench.do(read('/queue/dead', 'first')));
-    t.same(new Set(times(125, () => makeDeadLetters(bench, 8))), new Set([8]));
-    const { storeBytes, indexBytes } = bench.broker.replica.state.costs.streams;
-    const share = 'storeBytesMax' in options ? storeBytes / options.storeBytesMax : indexBytes / options.indexBytesMax;
-    t.ok(share > 0.88 && share <= 0.9, `the stream has ${share} of the limit`);
-    t.equal(bench.broker.status.accountOf('/queue/dead')!.left.displaced + depthOf(bench, '/queue/dead'), 1001);
-    t.equal(got(bench.do(read('/queue/dead', { offset: first! + 1 }, 1)))[0], '!');
-  }
-});
-
-t.test('a stream beyond a lowered limit loses only as much as dead letters add', async (t) => {
-  let capacityBytes = mebibyte;
-  const bench = new Bench({ ...deadLetterStream, diskRoom: () => ({ capacityBytes, spareBytes: 0 }) });
-  bench.do(subscribe('c', 1, '/queue/q'));
-  makeDeadLetters(bench, 50);
-  capacityBytes = 10 * kibibyte;
-  bench.changeMaster();
-  bench.pass(2000);
-  t.equal(makeDeadLetters(bench, 3), 3);
-  t.equal(depthOf(bench, '/queue/dead'), 50);
-});
-
-t.test('imported dead letters displace nothing', async (t) => {
-  const bench = new Bench({ ...deadLetterStream, storeBytesMax: 10 * kibibyte });
-  bench.do(sendBytes('p', '/queue/dead', 1));
-  const running = bench.broker.master!.queueAdmin!.beginImport(mebibyte)!;
-  const deadLetter = { reason: 'rejected', originalDestination: '/queue/q' } as const;
-  const message = { ...messageOf(960), queue: '/queue/dead', topic: null, timestampMs: 1, count: 1, deadLetter };
-  for (let i = 0; i < 10; i++) running.add(message);
-  // The imported messages need new positions behind this one.
-  bench.do(sendBytes('p', '/queue/dead', 1));
-  running.end();
-  bench.pass(1000);
-  t.equal(depthOf(bench, '/queue/dead'), 12);
 });
 
 t.test('messages for A::A wait in that queue while the streams have their share', async (t) => {

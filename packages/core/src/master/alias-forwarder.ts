@@ -6,7 +6,6 @@ import { readMessage } from '../model/read-message.ts';
 import { isStreamByPolicy } from '../model/stream-rules.ts';
 import type { Queue } from '../state/queue.ts';
 import { replacesOldest } from '../state/stream-growth.ts';
-import { streamShare } from './admission/bounds.ts';
 import type { MasterContext } from './master-context.ts';
 import { MasterRecordReader } from './master-record-reader.ts';
 import type { QueueAdmin } from './queue-admin.ts';
@@ -237,9 +236,7 @@ export class AliasForwarder {
   /** A move passes no admission, so it must not take the streams beyond their share. */
   #lacksRoom(target: string, size: number): boolean {
     const { state, options, limits } = this.#context;
-    if (!this.#isStream(target)) return false;
-    const { messages, bytes } = limits.streamExcess(streamShare);
-    return messages + bytes > 0 && !replacesOldest(state, options, target, size);
+    return this.#isStream(target) && limits.areStreamsFull && !replacesOldest(state, options, target, size);
   }
 
   #examine(name: string, from: number): void {

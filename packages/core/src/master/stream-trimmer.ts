@@ -2,13 +2,9 @@ import { isRetainedQueue } from '@lockstep/kernel';
 
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { writeTrim } from '../model/commands/streams.ts';
-import { addAmount } from '../model/destinations/queue-amounts.ts';
-import type { QueueAmounts } from '../model/destinations/queue-amounts.ts';
 import { isStreamByPolicy } from '../model/stream-rules.ts';
-import { overheadBytesOf } from '../state/costs.ts';
 import type { Queue } from '../state/queue.ts';
 import { DueTimes } from '../time/due-times.ts';
-import { deadLetterShare } from './admission/bounds.ts';
 import { findFirstNewer, findStreamExcess } from './excess.ts';
 import type { MasterContext } from './master-context.ts';
 import { settlementWaitMs } from './proposer.ts';
@@ -23,19 +19,10 @@ const examinedPerRun = 1000;
 const removedAtOnceMax = 4000;
 const proposedAtOnceMax = 16_000;
 
-interface Excess {
-  readonly positions: readonly number[];
-  /** Of their records in the store. */
-  readonly bytes: number;
-  readonly reason: 'expired' | 'displaced';
-}
-
 /**
  * Keeps streams within their limits, wherever their messages came from, and deletes the empty streams of topics. It
  * examines a stream when it has changed and when its oldest message gets too old, and all streams only for a new master or
  * new policies. `StreamDeclarations` sees each of them first.
- *
- * Nothing refuses a dead letter. Beyond `deadLetterShare`, it displaces the oldest messages of its own stream.
  */
 export class StreamTrimmer {
   readonly #context: MasterContext;
@@ -46,8 +33,6 @@ export class StreamTrimmer {
   #unexamined: Iterator<string> | null = null;
   /** Topics' streams that were empty at the last look. */
   readonly #empty = new Set<string>();
-  /** By how much dead letters have made each stream grow since it was last within its limits. */
-  readonly #deadLetters: QueueAmounts = new Map();
   /** Position of the last proposed command. */
   #through = 0;
   /** Messages that have entered streams since then. */
@@ -62,14 +47,12 @@ export class StreamTrimmer {
       if (isAdded) this.#added++;
       this.#examineSoon(queue);
     };
-    context.state.messages.streams.onDeadLetter = (queue, size) =>
-      addAmount(this.#deadLetters, queue, 1, size + overheadBytesOf(queue));
     this.examineAll();
   }
 
   close(): void {
     const { messages } = this.#context.state;
-    messages.streams.onActivity = messages.streams.onDeadLetter = messages.onQueueFilled = null;
+    messages.streams.onActivity = messages.onQueueFilled = null;
   }
 
   /** The policies have changed. */
@@ -118,7 +101,6 @@ export class StreamTrimmer {
   #trimDue(): void {
     const { state, names, proposer, settlements, streams, timers } = this.#context;
     const commands: Uint8Array[] = [];
-    const trimmed = new Map<string, Excess>();
     const before = proposer.position;
     // Producers can add any number of messages in one round trip.
     const costMax = proposedAtOnceMax + this.#added;
@@ -128,12 +110,9 @@ export class StreamTrimmer {
       if (!streams.followPolicy(name)) this.#due.add(name);
       const queue = state.queues.get(name);
       const excess = !queue ? null : cost < costMax ? this.#findExcess(queue, costMax - cost) : undefined;
-      if (excess === null) {
-        if (state.copies.countFor(name) === 0) this.#deadLetters.delete(name);
-        this.#later.set(name, this.#nextLookMs(name, queue));
-      } else this.#due.add(name);
+      if (excess === null) this.#later.set(name, this.#nextLookMs(name, queue));
+      else this.#due.add(name);
       if (!excess) continue;
-      if (this.#deadLetters.has(name)) trimmed.set(name, excess);
       const { positions, reason } = excess;
       cost += positions.length;
       for (let from = 0; from < positions.length; from += removedAtOnceMax) {
@@ -147,8 +126,7 @@ export class StreamTrimmer {
     }
     // A small change shares the disk write of the next message.
     const waitMs = cost < removedAtOnceMax ? settlementWaitMs : 0;
-    if (commands.length > 0 && proposer.propose(commands, waitMs) !== null)
-      for (const [name, { positions, bytes }] of trimmed) addAmount(this.#deadLetters, name, -positions.length, -bytes);
+    if (commands.length > 0) proposer.propose(commands, waitMs);
     if (proposer.position > before) this.#through = proposer.position;
     // The rest of a long list needs a turn, too.
     else if (this.hasWork) timers.after(this.#due.size > 0 ? tickMs / 10 : pauseMs, () => {});
@@ -195,36 +173,17 @@ export class StreamTrimmer {
   }
 
   /** Returns up to `max` of the oldest messages that exceed a limit; null: none does. The newest fits every size. */
-  #findExcess(queue: Queue, max: number): Excess | null {
+  #findExcess(queue: Queue, max: number): { positions: number[]; reason: 'expired' | 'displaced' } | null {
     const { name, list } = queue;
     if (!queue.isStream || !list.findFrom(0)) return null;
     const policy = this.#context.options.policyOf(name);
     const newer = findFirstNewer(this.#context.state.messages.streams, queue, policy, this.#context.now());
     const isOld = list.position < newer;
     const positions: number[] = [];
-    let bytes = 0;
     for (const limit of findStreamExcess(queue, policy, newer, { messages: list.length, bytes: queue.bytes })) {
       if (positions.length >= max || isOld !== (limit === 'retainFor')) break;
       positions.push(list.position);
-      bytes += list.size + queue.overheadBytes;
     }
-    if (positions.length === 0) return this.#findDisplaced(queue, max);
-    return { positions, bytes, reason: isOld ? 'expired' : 'displaced' };
-  }
-
-  /** A stream gives up only what its dead letters have added, so other streams and lower limits take nothing from it. */
-  #findDisplaced({ name, list, overheadBytes }: Queue, max: number): Excess | null {
-    const added = this.#deadLetters.get(name);
-    if (added === undefined) return null;
-    const excess = this.#context.limits.streamExcess(deadLetterShare);
-    const [count, size] = [Math.min(added.messages, excess.messages), Math.min(added.bytes, excess.bytes)];
-    const positions: number[] = [];
-    let bytes = 0;
-    while ((positions.length < count || bytes < size) && positions.length < Math.min(max, list.length)) {
-      list.findFrom((positions.at(-1) ?? 0) + 1);
-      positions.push(list.position);
-      bytes += list.size + overheadBytes;
-    }
-    return positions.length === 0 ? null : { positions, bytes, reason: 'displaced' };
+    return positions.length === 0 ? null : { positions, reason: isOld ? 'expired' : 'displaced' };
   }
 }

@@ -108,7 +108,6 @@ export class Settler implements SettlementSink {
     const traits = { ...noTraits, deadLetter: queue.deadLetter(dead.reason), group };
     this.#messages.removeFound(queue, 'deadLettered');
     this.#messages.accounts.enter(dead.to);
-    if (this.#messages.streams.isDeclared(dead.to)) this.#messages.streams.onDeadLetter?.(dead.to, size);
     this.#copies.enqueue({ destination: dead.to, position, size, place: { priority, counts, traits } });
   }
 }

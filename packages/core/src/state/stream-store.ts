@@ -50,8 +50,6 @@ export class StreamStore {
   watcher: StreamWatcher | null = null;
   /** Called on the master when a stream begins, ends, gets a message (`isAdded`) or loses its last one. */
   onActivity: ((queue: string, isAdded: boolean) => void) | null = null;
-  /** Called on the master when a message becomes a dead letter for a stream. It enters as one of `PendingCopies`. */
-  onDeadLetter: ((queue: string, size: number) => void) | null = null;
 
   /** False: members may run a version that does not know `offsets`, `retention` and the marks that came with them. */
   get hasOrigin(): boolean {

@@ -4,7 +4,6 @@ import type { DestinationNames } from '../../model/commands/destination-names.ts
 import { SequencedMessageReader } from '../../model/commands/sequenced-message-reader.ts';
 import type { SequencedMessage } from '../../model/commands/sequenced-message-reader.ts';
 import type { Declaration } from '../../model/declarations.ts';
-import type { MessageAmount } from '../../model/destinations/queue-amounts.ts';
 import { readRouteTopic } from '../../model/destinations/topic-route.ts';
 import { hasFeature } from '../../model/features.ts';
 import type { BrokerOptions, DiskRoom } from '../../model/options.ts';
@@ -13,7 +12,7 @@ import type { Refusal } from '../../model/requests.ts';
 import { isStreamByPolicy } from '../../model/stream-rules.ts';
 import type { Cost, CostAccount } from '../../state/cost-account.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
-import { boundedResources, boundOf, limitNameOf, streamExcessOf, streamShare } from './bounds.ts';
+import { boundedResources, boundOf, exceedsStreamShare, limitNameOf, streamShare } from './bounds.ts';
 import type { Owner, Resource } from './bounds.ts';
 import { ClosedHosts } from './closed-hosts.ts';
 import { Credit } from './credit.ts';
@@ -207,9 +206,8 @@ export class CostAdmission {
     return this.#state.costs.all.storeBytes >= this.#options.storeBytesMax || this.#options.sendsRefused() !== null;
   }
 
-  /** See `streamExcessOf`. */
-  streamExcess(share: number): MessageAmount {
-    return streamExcessOf(this.#options, this.#state.costs.streams, share);
+  get areStreamsFull(): boolean {
+    return exceedsStreamShare(this.#options, this.#state.costs.streams);
   }
 
   /** The part of its bound that the fullest owner has of the heap. */

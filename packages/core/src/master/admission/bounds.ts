@@ -1,14 +1,10 @@
-import type { MessageAmount } from '../../model/destinations/queue-amounts.ts';
 import type { BrokerOptions } from '../../model/options.ts';
 import type { Cost } from '../../state/cost-account.ts';
-import { indexBytesOf } from '../../state/costs.ts';
 
 /** Streams together may take this share of the store, the index and the heap, so that queues keep the rest. */
 export const streamShare = 0.5;
 /** The share at which topics with `retain` alone are refused. Earlier versions let them take everything. */
 export const retainShare = 0.8;
-/** The share at which dead letters displace messages of their streams. No SEND can bring the streams that far. */
-export const deadLetterShare = 0.9;
 
 /** The owners of `CostAccount`, with what their bounds depend on. */
 export type Owner =
@@ -49,14 +45,9 @@ export function boundOf(options: BrokerOptions, owner: Owner, resource: Resource
   return Math.min(Math.max(equalPart, owner.maxBytes), left / 2);
 }
 
-/**
- * Returns what the streams have beyond that share of the index (`messages`) and of the store (`bytes`). This bounds
- * what enters them without admission. It does not depend on the queues, which could otherwise push messages out of streams.
- */
-export function streamExcessOf(options: BrokerOptions, streams: Cost, share: number): MessageAmount {
-  const excessOf = (resource: Resource): number =>
-    Math.max(0, streams[resource] - share * capacityOf(options, resource));
-  return { messages: excessOf('indexBytes') / indexBytesOf(1, 0), bytes: excessOf('storeBytes') };
+/** Bounds what enters streams without admission. */
+export function exceedsStreamShare(options: BrokerOptions, streams: Cost): boolean {
+  return (['indexBytes', 'storeBytes'] as const).some((one) => streams[one] > streamShare * capacityOf(options, one));
 }
 
 /** Names the limit from which the bounds of a resource are derived, for people. */
