@@ -65,6 +65,17 @@ t.test('streams get half of a disk that has no configured limit', async (t) => {
   t.same(replies(bench.do(sendBytes('q', '/queue/q', 40 * kibibyte))), ['q']);
 });
 
+t.test('messages for A::A wait in that queue while the streams have their share', async (t) => {
+  let capacityBytes = 100 * kibibyte;
+  const bench = new Bench({ diskRoom: () => ({ capacityBytes, spareBytes: 0 }) });
+  bench.do(write('first'));
+  for (let i = 0; i < 80; i++) bench.do(sendBytes('p', '/queue/s::s', kibibyte));
+  t.ok(depthOf(bench, '/queue/s::s') >= 30);
+  capacityBytes = mebibyte;
+  bench.pass(1000);
+  t.equal(depthOf(bench, '/queue/s'), 81);
+});
+
 t.test('the name of a queue counts in the store, because each record contains it', async (t) => {
   const bench = new Bench({ storeBytesMax: 10 * kibibyte });
   t.equal(countReceipts(bench.do(...times(200, () => sendBytes('p', `/queue/${'n'.repeat(217)}`, 0)))), 40);

@@ -12,7 +12,7 @@ import type { Refusal } from '../../model/requests.ts';
 import { isStreamByPolicy } from '../../model/stream-rules.ts';
 import type { Cost, CostAccount } from '../../state/cost-account.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
-import { boundedResources, boundOf, limitNameOf, streamShare } from './bounds.ts';
+import { boundedResources, boundOf, exceedsStreamShare, limitNameOf, streamShare } from './bounds.ts';
 import type { Owner, Resource } from './bounds.ts';
 import { ClosedHosts } from './closed-hosts.ts';
 import { Credit } from './credit.ts';
@@ -204,6 +204,10 @@ export class CostAdmission {
   /** True if the store accepts no message that makes it grow. */
   get isStoreFull(): boolean {
     return this.#state.costs.all.storeBytes >= this.#options.storeBytesMax || this.#options.sendsRefused() !== null;
+  }
+
+  get areStreamsFull(): boolean {
+    return exceedsStreamShare(this.#options, this.#state.costs.streams);
   }
 
   /** The part of its bound that the fullest owner has of the heap. */
