@@ -25,24 +25,12 @@ t.test('dead letters of ActiveMQ keep their original destination, and `retry` re
   const { headers } = await rejecting.frame('MESSAGE');
   rejecting.say(`NACK\nid:${headers['ack']}\n\n\0UNSUBSCRIBE\nid:1\nreceipt:gone\n\n\0`);
   await rejecting.receipt('gone');
-  const local = await LinkedLockstep.start(t, remote, { drain: ['/queue/ActiveMQ.DLQ'], trustDeadLetters: true });
+  const local = await LinkedLockstep.start(t, remote, { drain: ['/queue/ActiveMQ.DLQ'] });
   await local.untilDepth('/queue/ActiveMQ.DLQ', 1);
   await local.run('retry', '/queue/ActiveMQ.DLQ');
   const here = await Collector.of(await local.client(), '/queue/poison');
   await until('the message', () => here.messages.length > 0);
   t.same(here.bodies, ['dead']);
-});
-
-t.test('a sender at ActiveMQ cannot choose where `retry` takes its dead letter', async (t) => {
-  const sender = await client(t, remote);
-  sender.say('SEND\ndestination:/queue/own\npersistent:true\noriginal-destination:/queue/secret\n\nforged\0');
-  sender.say('SUBSCRIBE\nid:1\ndestination:/queue/own\nack:client-individual\n\n\0');
-  const { headers } = await sender.frame('MESSAGE');
-  sender.say(`NACK\nid:${headers['ack']}\n\n\0UNSUBSCRIBE\nid:1\nreceipt:gone\n\n\0`);
-  await sender.receipt('gone');
-  const local = await LinkedLockstep.start(t, remote, { drain: ['/queue/ActiveMQ.DLQ'] });
-  await local.untilDepth('/queue/ActiveMQ.DLQ', 1);
-  t.match(await local.run('retry', '/queue/ActiveMQ.DLQ'), /\b0 dead letters/);
 });
 
 testLinksWith(remote);

@@ -37,7 +37,6 @@ export interface LinkValues {
   readonly exclude: readonly string[];
   readonly static: readonly string[];
   readonly drain: readonly string[];
-  readonly trustDeadLetters?: boolean | undefined;
   readonly networkTTL: number;
   readonly preferLocal: boolean;
   readonly login?: string | undefined;
@@ -104,9 +103,6 @@ export const link: z.ZodObject = sectionKey('', {
   drain: patterns(
     'Queues of the other broker (`peer: stomp` or `activemq`) whose messages all come here, even without consumers here. None of them goes back.',
   ).prefault([]),
-  trustDeadLetters: flagKey(
-    'Believe the original destination that a dead letter from another product states, so that `lockstep retry` returns it there. Any sender there can state one. Default: `false`.',
-  ).optional(),
   networkTTL: countKey(
     'Maximum distance of a consumer, in brokers, to which messages are forwarded. The highest value of all links applies.',
   ).prefault(8),
@@ -174,7 +170,6 @@ export function linkSettings(
     preferLocal,
     statics: values.static,
     drains: values.drain,
-    ...(values.trustDeadLetters === true && { trustsDeadLetters: true }),
     networkTtl: values.networkTTL,
     login: values.login ?? null,
     passcode: values.passcode ?? null,

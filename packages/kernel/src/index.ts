@@ -77,7 +77,6 @@ export {
   parseReplyQueueAddress,
   queueOfNamedSubscription,
   replyQueueAddress,
-  isIndividualDeadLetterQueue,
   resemblesDeadLetterQueue,
   resolveAlias,
   routingKeyOf,

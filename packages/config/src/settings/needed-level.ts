@@ -47,11 +47,6 @@ const newerValues: readonly NewerValue[] = [
     (document) => hostedSections.some((key) => entriesOf(document, key).some((entry) => 'host' in entry)),
   ],
   ['virtualHosts', '`localHost`', (document) => entriesOf(document, 'links').some((entry) => 'localHost' in entry)],
-  [
-    'trustedDeadLetters',
-    '`trustDeadLetters`',
-    (document) => entriesOf(document, 'links').some((entry) => 'trustDeadLetters' in entry),
-  ],
   ['issuerKeys', '`oidc.keysFile`', ({ oidc }) => getIn(oidc, ['keysFile']) !== undefined],
   [
     'issuerKeys',

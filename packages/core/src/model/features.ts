@@ -74,8 +74,6 @@ export const featureLevels = {
   deadLetterErrors: 6,
   /** A node tells the master of a leaving consumer that only waits for its messages in transit. */
   drainingConsumers: 6,
-  /** Links have `trustDeadLetters`. */
-  trustedDeadLetters: 6,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

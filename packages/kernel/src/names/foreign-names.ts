@@ -146,8 +146,3 @@ export const activeMqDeadLetterPrefix = 'ActiveMQ.DLQ.Queue.';
 export function resemblesDeadLetterQueue(name: string): boolean {
   return /\bDLQ\b/.test(name);
 }
-
-/** True if `queue` has one of the usual names of ActiveMQ for the dead letters of `origin` alone. */
-export function isIndividualDeadLetterQueue(queue: string, origin: string): boolean {
-  return queue.replace(/^\/queue\/(?:ActiveMQ\.DLQ\.Queue|DLQ)\./, '/queue/') === origin && queue !== origin;
-}

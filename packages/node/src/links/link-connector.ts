@@ -1,10 +1,10 @@
 import { openNodeConnection, parseBrokerUri, StompClientError } from '@lockstep/client/connection';
 import type { BrokerAddress, ClientConnection } from '@lockstep/client/connection';
-import { DestinationPattern, hasWildcard, isComposite } from '@lockstep/core';
+import { DestinationPattern } from '@lockstep/core';
 import type { ForwardedMessage } from '@lockstep/core';
 import { Bridge, BridgeMemory } from '@lockstep/federation';
 import type { DrainedQueue, LocalStore } from '@lockstep/federation';
-import { ResumedConnection, formatAddress, isIndividualDeadLetterQueue, NetworkError } from '@lockstep/kernel';
+import { ResumedConnection, formatAddress, NetworkError } from '@lockstep/kernel';
 import type { Connection, Random } from '@lockstep/kernel';
 
 import type { BrokerNodeOptions } from '../node-options.ts';
@@ -111,11 +111,7 @@ export class LinkConnector {
       exchanges: new LinkedExchanges(link.exchanges ?? []),
       converted: link.peer === 'activemq' ? link.drains : [],
       listed: [...options.listed, ...link.drains],
-      believesOrigin: (origin: string, queue: string) =>
-        (link.trustsDeadLetters === true || isIndividualDeadLetterQueue(queue, origin)) &&
-        !isComposite(origin) &&
-        !hasWildcard(origin) &&
-        (options.filter.passes(origin) || isDrained(link, origin)),
+      admits: (destination: string) => options.filter.passes(destination) || isDrained(link, destination),
     };
     state.connection = new BridgeConnection(client, bridge, ports, events);
     return state.connection;

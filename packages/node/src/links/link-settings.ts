@@ -26,8 +26,6 @@ export interface LinkSettings {
   readonly statics: readonly string[];
   /** Queues of the other broker whose messages come here unasked. */
   readonly drains: readonly string[];
-  /** The operator believes the origins that dead letters from another product state. Absent: false. */
-  readonly trustsDeadLetters?: boolean;
   readonly networkTtl: number;
   readonly preferLocal: boolean;
   readonly login: string | null;

@@ -1,4 +1,4 @@
-import { hasWildcard } from '@lockstep/core';
+import { hasWildcard, isComposite } from '@lockstep/core';
 import type { ForwardedMessage } from '@lockstep/core';
 import type { ConnectionAction, ConnectionFault, RemoteEvent, RemoteSubscription } from '@lockstep/federation';
 import type { Clock, Timer } from '@lockstep/kernel';
@@ -32,8 +32,8 @@ export interface RemoteConnectionPorts {
   readonly exchanges: LinkedExchanges;
   /** The destinations that the link's configuration names. */
   readonly listed: readonly string[];
-  /** Whether a message of that queue counts as a dead letter from the origin that its headers state. */
-  readonly believesOrigin: (origin: string, queue: string) => boolean;
+  /** Whether the link's settings admit messages for this queue or topic. */
+  readonly admits: (destination: string) => boolean;
   /** Subscriptions at an ActiveMQ that get map and object messages as JSON. Others get those without their content. */
   readonly converted: readonly string[];
 }
@@ -52,8 +52,6 @@ export class RemoteConnection {
   readonly #unconfirmed = new Set<string>();
   /** The subscriptions to exchanges, by their ids. They end with the connection. */
   readonly #exchanges = new Map<string, LinkedExchange>();
-  /** The destinations of the subscriptions without a wildcard, by their ids. */
-  readonly #names = new Map<string, string>();
   #disconnectTimer: Timer | null = null;
   #isOver = false;
 
@@ -88,7 +86,6 @@ export class RemoteConnection {
         this.#subscribe(client, action.subscription);
         break;
       case 'unsubscribe':
-        this.#names.delete(action.subscription);
         client.write('UNSUBSCRIBE', [['id', action.subscription]]);
         break;
       case 'acknowledge':
@@ -150,16 +147,14 @@ export class RemoteConnection {
   }
 
   #receive(frame: Frame): void {
-    const { rabbit, listed, clock, believesOrigin } = this.#ports;
+    const { rabbit, listed, clock, admits } = this.#ports;
     const id = frame.header('message-id') ?? '';
     const [subscription, destination] = [frame.header('subscription') ?? '', frame.header('destination') ?? ''];
     const exchange = this.#exchanges.get(subscription);
     const localReplyTo = rabbit && ((replyTo: string) => rabbit.localReplyTo(replyTo, listed));
-    // RabbitMQ's `destination` is the publisher's routing key.
-    const isBelieved = (origin: string): boolean =>
-      believesOrigin(origin, this.#names.get(subscription) ?? destination);
+    const mayReach = (name: string): boolean => !isComposite(name) && !hasWildcard(name) && admits(name);
     const message = {
-      ...readRelayedMessage(frame, clock.wallMs(), localReplyTo, isBelieved),
+      ...readRelayedMessage(frame, clock.wallMs(), localReplyTo, mayReach),
       destination: exchange === undefined ? destination : topicOfFetched(exchange, destination),
       path: frame.header(pathHeader)?.split(',') ?? [],
       origin: '',
@@ -212,7 +207,6 @@ export class RemoteConnection {
     if (!hasWildcard(destination)) {
       headers.push(['receipt', id]);
       this.#unconfirmed.add(id);
-      this.#names.set(id, destination);
     }
     client.write('SUBSCRIBE', headers);
   }

@@ -15,7 +15,6 @@ const nowMs = 1_790_000_000_000;
 const series = { broker: 'paris', link: 'far', incarnation: 1, opened: 1 };
 const rabbit = 'server:RabbitMQ/3.10.8';
 const activeMq = 'server:ActiveMQ/5.17.2';
-const trusting = { trustsDeadLetters: true };
 const settings: LinkSettings = {
   name: 'far',
   peer: 'stomp',
@@ -128,15 +127,11 @@ function message(headers: string, more: Partial<ForwardedMessage> = {}): Forward
 }
 
 /** Returns the message that the link receives for a MESSAGE frame with these headers. */
-async function fetched(
-  server: string,
-  headers: string,
-  link: Partial<LinkSettings> = {},
-): Promise<ForwardedMessage & { readonly headers: string }> {
-  const bench = await Bench.open(server, { drains: ['/queue/in'], include: ['/queue/a'], ...link });
+async function fetched(server: string, headers: string): Promise<ForwardedMessage & { readonly headers: string }> {
+  const bench = await Bench.open(server, { drains: ['/queue/in'], include: ['/queue/a'] });
   const id = { broker: 'stomp:far', link: 'far', incarnation: 1, opened: 7 };
   await bench.say({ type: 'progress', progress: { id, received: 0, ended: false, refused: [] } });
-  await bench.hear(`MESSAGE\nsubscription:fetch-1\nmessage-id:m\nack:k\ndestination:/queue/DLQ.a\n${headers}\n\nhi\0`);
+  await bench.hear(`MESSAGE\nsubscription:fetch-1\nmessage-id:m\nack:k\ndestination:/queue/in\n${headers}\n\nhi\0`);
   const [came] = bench.said.flatMap((said) => (said.type === 'handOver' ? [said.message] : []));
   return { ...came!, headers: Buffer.from(came!.headerBlock).toString() };
 }
@@ -220,7 +215,7 @@ t.test('dead letters keep their original destination in both directions, and do 
     [`${from}\ndead-letter-reason:rejected\ndead-letter-error:why`, 'rejected; error: why'],
     ['original-destination:/topic/VirtualTopic.a', null],
   ] as const) {
-    const { deadLetter } = await fetched(activeMq, headers, trusting);
+    const { deadLetter } = await fetched(activeMq, headers);
     t.same(deadLetter, reason && { reason, originalDestination: '/queue/a' });
   }
   const dead = { reason: 'expired', originalDestination: '/queue/a' };
@@ -231,27 +226,11 @@ t.test('dead letters keep their original destination in both directions, and do 
 t.test('headers cannot make a retry take a message where its sender or the link may not write', async (t) => {
   const own = 'original-destination:/queue/a\noriginalExpiration:0\n';
   const [, there] = /lockstep-path.*\n([^]*)\n\nhi/.exec(await sent(activeMq, message(own)))!;
-  t.match(await fetched(activeMq, there!, trusting), { deadLetter: null, headers: /^original-destination:.queue.a$/m });
+  t.match(await fetched(activeMq, there!), { deadLetter: null, headers: /^original-destination:.queue.a$/m });
   for (const origin of ['/queue/secret', '/queue@shop/a', '/queue/a,/queue/b', '/queue/*']) {
-    const { deadLetter, headers } = await fetched(
-      activeMq,
-      `original-destination:${origin}\ndead-letter-reason:x`,
-      trusting,
-    );
+    const { deadLetter, headers } = await fetched(activeMq, `original-destination:${origin}\ndead-letter-reason:x`);
     t.same([deadLetter, headers], [null, `original-destination:${origin}\n`]);
   }
-});
-
-t.test('without trustDeadLetters, only the name of its queue shows where a dead letter comes from', async (t) => {
-  const claim = 'original-destination:/queue/a\ndead-letter-reason:x';
-  for (const server of [activeMq, rabbit])
-    for (const queue of ['/queue/in', '/queue/ActiveMQ.DLQ', '/queue/DLQ.b', '/queue/own.DLQ.a', '/queue/a'])
-      t.match(await fetched(server, claim, { drains: [queue] }), {
-        deadLetter: null,
-        headers: /^original-destination:.queue.a\n$/,
-      });
-  for (const queue of ['/queue/DLQ.a', '/queue/ActiveMQ.DLQ.Queue.a'])
-    t.match(await fetched(activeMq, claim, { drains: [queue] }), { deadLetter: { originalDestination: '/queue/a' } });
 });
 
 t.test('a message that the subscribers of Q must not get keeps its mark when it returns', async (t) => {

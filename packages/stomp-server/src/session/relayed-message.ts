@@ -68,17 +68,17 @@ const rabbitLifetimeMsMax = 315_360_000_000;
 
 /**
  * Reads another broker's MESSAGE. The result's bytes are views of the frame's. `nowMs`: wall clock. `rabbitReplyTo`
- * translates RabbitMQ's `reply-to`; null: the other broker is no RabbitMQ. A sender there can claim any origin for
- * a dead letter, and a retry would take it there. So the message is an ordinary one unless `isBelieved` accepts that.
+ * translates RabbitMQ's `reply-to`; null: the other broker is no RabbitMQ. `mayReach`: whether the link may bring messages to
+ * a destination. A sender there can claim any origin for a dead letter, and a retry would take it there.
  */
 export function readRelayedMessage(
   frame: Frame,
   nowMs: number,
   rabbitReplyTo: ((replyTo: string) => string) | null,
-  isBelieved: (origin: string) => boolean,
+  mayReach: (destination: string) => boolean,
 ): RelayedMessage {
   const claimed = deadLetterOf(frame);
-  const deadLetter = claimed !== null && isBelieved(claimed.originalDestination) ? claimed : null;
+  const deadLetter = claimed !== null && mayReach(claimed.originalDestination) ? claimed : null;
   const origin = claimed === deadLetter ? frame.header(savedOriginHeader) : claimed?.originalDestination;
   const isRabbit = rabbitReplyTo !== null;
   const timestamp = numberIn(frame, 'timestamp');

@@ -26,7 +26,6 @@ export const neverDrawn: Readonly<Record<string, string>> = {
   'header receipt': 'every frame has one',
   'links.peer': 'the other broker is a Lockstep',
   'links.drain': 'it needs a broker of another kind',
-  'links.trustDeadLetters': 'it needs a broker of another kind',
   'links.tls': 'the simulated network has no TLS',
   'route GET /api/v1/events': 'its answer does not end',
   'route GET /api/nodes': 'it reads the real process, so its duration differs from run to run',
