@@ -47,6 +47,7 @@ export interface ClientConnectionEvents<Parsed> {
   closed(error: StompClientError): void;
 }
 
+const LF = 0x0a;
 const RECEIPT = encodeUtf8('receipt');
 
 /** A client's connection to a broker, established by CONNECT, which sends and receives frames. */
@@ -297,16 +298,20 @@ export class ClientConnection<Parsed extends ReceivedFrame = Frame> {
         this.#writer.heartBeat();
         this.#flush();
       },
-      onSilent: () =>
-        this.#fail(
-          new StompClientError('lost', `${describeEndpoint(this.broker.address)} stopped sending heart-beats`),
-        ),
+      onSilent: () => {
+        const what =
+          this.#parser.isMidFrame === true
+            ? 'stopped within a frame, whose content-length may be wrong'
+            : 'stopped sending heart-beats';
+        this.#fail(new StompClientError('lost', `${describeEndpoint(this.broker.address)} ${what}`));
+      },
     });
   }
 
   #handleData(chunk: Uint8Array): void {
     if (this.#successor !== null) return this.#successor.data(chunk);
-    this.#heartBeats?.noteReceived();
+    // A `content-length` that is too large makes the heart-beats part of a body, which would take hours to fill.
+    if (chunk.length > 1 || chunk[0] !== LF || this.#parser.isMidFrame !== true) this.#heartBeats?.noteReceived();
     this.#parser.feed(chunk);
     try {
       for (let frame = this.#parser.next(); frame !== null; frame = this.#parser.next()) this.#events.frame(frame);

@@ -9,6 +9,8 @@ export type ReceivedFrame = Pick<Frame, 'command' | 'body' | 'bodyLength' | 'hea
 /** Splits a byte stream into frames. After `feed`, the caller calls `next` until that returns null. */
 export interface FrameSource<Parsed extends ReceivedFrame> {
   version: StompVersion;
+  /** After `next` has returned null: a frame is incomplete. Absent: unknown. */
+  readonly isMidFrame?: boolean;
   feed(chunk: Uint8Array): void;
   /** @throws StompError */
   next(): Parsed | null;

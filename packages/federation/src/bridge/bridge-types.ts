@@ -12,6 +12,8 @@ export interface RemoteDelivery<M> {
   readonly ack: string;
   /** Identifies the message across redeliveries, if the remote broker has such an id. */
   readonly id: string;
+  /** Tells apart messages with the same `id`, which a JMS property `message-id` can set to anything. */
+  readonly digest: string;
   /** The remote broker has delivered it before and counts the deliveries, so it may drop the message at some count. */
   readonly isCounted: boolean;
   /** `path` as in the message's own header, without the remote broker; `origin` and `to` are empty. */
@@ -113,6 +115,8 @@ type ObstacleKind =
   | 'too-large'
   /** A topic's message was too large for this broker, and a topic keeps nothing. */
   | 'missed'
+  /** Some name a destination that the subscribed pattern does not cover, so their real one is unknown. */
+  | 'unknown-destination'
   /** One can't be stored, and the remote broker might drop it if it were fetched again. */
   | 'stopped'
   /** The remote broker refuses or ends the subscription. */

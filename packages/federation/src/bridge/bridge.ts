@@ -1,4 +1,4 @@
-import { hasWildcard } from '@lockstep/core';
+import { DestinationPattern, hasWildcard, isComposite } from '@lockstep/core';
 
 import { LinkFilter } from '../demand/link-filter.ts';
 import { isTopicDemand } from '../demand/network-demand.ts';
@@ -288,10 +288,12 @@ export class Bridge<M extends BridgedMessage> {
     const subscribed = this.#subscriptions.destinationOf(received.subscription);
     // The remote broker takes the message back when the subscription has ended.
     if (subscribed === undefined) return;
-    const { broker, peer, memory } = this.#options;
+    const { broker, peer, memory, product } = this.#options;
     const { path } = received.message;
     // RabbitMQ's `destination` names the exchange and routing key of the publisher, not the queue.
     const destination = hasWildcard(subscribed) ? received.message.destination : subscribed;
+    if (product === 'activemq' && destination !== subscribed && !mayComeFrom(subscribed, destination))
+      return this.#subscriptions.skipUnknown(received, nowMs, out);
     const delivery = { ...received, message: { ...received.message, destination, path: [...path, peer] } };
     const isUnwanted = isTopicDemand(destination) && (path.includes(broker) || this.#targetsOf(delivery).length === 0);
     if (isUnwanted || memory.stored.has(idOf(delivery))) this.#subscriptions.acknowledge(delivery, out);
@@ -348,6 +350,15 @@ export class Bridge<M extends BridgedMessage> {
 }
 
 /** Copies of one message in several queues have the same id. */
-function idOf({ id, message }: RemoteDelivery<BridgedMessage>): string {
-  return `${message.destination} ${id}`;
+function idOf({ id, digest, message }: RemoteDelivery<BridgedMessage>): string {
+  return `${message.destination} ${id} ${digest}`;
+}
+
+/**
+ * Whether ActiveMQ delivers messages of this destination to a subscription with this pattern. If not, a JMS property
+ * has replaced the header `destination`. ActiveMQ ignores the levels after a `>`.
+ */
+function mayComeFrom(pattern: string, destination: string): boolean {
+  const effective = pattern.replace(/(?<=[./]>)\..*/s, '');
+  return !isComposite(destination) && DestinationPattern.parse(effective)?.covers(destination) === true;
 }

@@ -1,4 +1,4 @@
-import { assert } from '@lockstep/kernel';
+import { assert, escapeControls } from '@lockstep/kernel';
 
 import { isTopicDemand } from '../demand/network-demand.ts';
 import type { BridgedMessage, BridgeObstacle, LocalStore, RemoteDelivery } from './bridge-types.ts';
@@ -8,6 +8,8 @@ import { messageSize } from './fetched-messages.ts';
 const checkMs = { min: 10, max: 500 };
 /** How long a missed topic message is reported. */
 const missedMs = 60_000;
+/** How much of a sender's text an obstacle shows. */
+const shownLengthMax = 60;
 
 interface FullDestination {
   readonly cause: string;
@@ -37,6 +39,8 @@ export class HeldMessages<M extends BridgedMessage> {
   #refused: RemoteDelivery<M>[] = [];
   #notBeforeMs = 0;
   readonly #tooLarge = new Map<string, TooLarge>();
+  /** The last message whose destination is unknown. */
+  #unknown: { readonly obstacle: BridgeObstacle; readonly untilMs: number } | null = null;
   /** Destinations without room for their waiting messages. */
   readonly full: Map<string, FullDestination> = new Map();
   /** Transfers without a reply. */
@@ -69,7 +73,15 @@ export class HeldMessages<M extends BridgedMessage> {
       if (!isTopicDemand(destination)) found.push({ destination, kind: 'too-large', cause: all });
       else if (nowMs - lastMs < missedMs) found.push({ destination, kind: 'missed', cause: all });
     }
+    if (this.#unknown !== null && nowMs < this.#unknown.untilMs) found.push(this.#unknown.obstacle);
     return found;
+  }
+
+  /** Keeps only the fact that a message names a destination outside the subscription's pattern. */
+  noteUnknown(pattern: string, { message }: RemoteDelivery<M>, nowMs: number): void {
+    const cause = `the last one names "${escapeControls(message.destination.slice(0, shownLengthMax))}"`;
+    const untilMs = isTopicDemand(pattern) ? nowMs + missedMs : Infinity;
+    this.#unknown = { obstacle: { destination: pattern, kind: 'unknown-destination', cause }, untilMs };
   }
 
   /** Returns false if the message is too large and of a topic, which keeps nothing: the caller acknowledges it. */

@@ -130,6 +130,16 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     if (!subscription.held.add(delivery, nowMs)) this.acknowledge(delivery, out);
   }
 
+  /**
+   * Reports a message of an open subscription whose destination is unknown, and leaves it unacknowledged. That of a
+   * topic is acknowledged, because a topic keeps nothing.
+   */
+  skipUnknown(delivery: RemoteDelivery<M>, nowMs: number, out: BridgeAction<M>[]): void {
+    const { destination, held } = this.#byId.get(delivery.subscription)!;
+    held.noteUnknown(destination, delivery, nowMs);
+    if (isTopicDemand(destination)) this.acknowledge(delivery, out);
+  }
+
   acknowledge(delivery: RemoteDelivery<M>, out: BridgeAction<M>[]): void {
     const { connection, state } = this.#byId.get(delivery.subscription)!;
     if (state !== 'closed') out.push({ type: 'acknowledge', connection, delivery });

@@ -1,5 +1,7 @@
 import t from 'tap';
 
+import type { BridgeAction } from '../../src/index.ts';
+import type { Mail } from '../link/bench-store.ts';
 import { BridgeBench, mail } from './bridge-bench.ts';
 
 const wanted = { credit: 10, durable: false, selectors: null };
@@ -133,5 +135,24 @@ t.test('the bridge sends a selector to the remote broker only if that broker sup
     bench.runUntilIdle();
     t.same(bench.remote.subscribed, [`/queue/q 5${told}`]);
   }
+  t.end();
+});
+
+t.test('a message of a topic pattern with an unknown destination is acknowledged, and reported for a minute', (t) => {
+  const bench = new BridgeBench({ product: 'activemq', reportsConsumers: true, listed: [] });
+  bench.near.demand.setDemand('/topic/trips.>.late', { credit: null, durable: false, selectors: null });
+  bench.connect();
+  bench.runUntilIdle();
+  const actionsFor = (destination: string): readonly string[] => {
+    const message = mail('m', destination);
+    const delivery = { subscription: 'fetch-1', ack: 'm', id: 'm', digest: '', isCounted: false, message, bytes: 1 };
+    const actions: BridgeAction<Mail>[] = [];
+    bench.bridge!.handleRemoteEvent({ type: 'message', delivery }, bench.near.nowMs, actions);
+    return actions.map(({ type }) => type);
+  };
+  t.same([actionsFor('/topic/trips.a'), bench.obstacles], [['acknowledge'], []], 'ActiveMQ ignores levels after `>`');
+  t.same([actionsFor('Paris'), bench.obstacles], [['acknowledge'], ['unknown-destination /topic/trips.>.late']]);
+  bench.wait(60_000);
+  t.same(bench.obstacles, []);
   t.end();
 });

@@ -181,7 +181,7 @@ export class RemoteBroker {
   #give(subscription: string, { number, mail: message, returns }: Stored): void {
     const id = `ID:${number}`;
     const isCounted = returns > 0 && this.deliveryLimit < Infinity;
-    const delivery = { subscription, ack: id, id, isCounted, message, bytes: sizeOf(message) };
+    const delivery = { subscription, ack: id, id, digest: '', isCounted, message, bytes: sizeOf(message) };
     this.outbox.push({ type: 'message', delivery });
   }
 

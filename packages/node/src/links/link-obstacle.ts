@@ -1,4 +1,5 @@
 import type { BridgeObstacle } from '@lockstep/federation';
+import { isTopic } from '@lockstep/kernel';
 
 /** Why a link to another product leaves messages where they are. */
 export interface LinkObstacle extends BridgeObstacle {
@@ -31,6 +32,11 @@ export function describeObstacle(obstacle: LinkObstacle): { isOutgoing: boolean;
       );
     case 'missed':
       return incoming(`could not deliver messages of ${destination} here, because they are too large`, raiseLimit);
+    case 'unknown-destination':
+      return incoming(
+        `${isTopic(destination) ? `could not deliver messages of ${destination} here` : `leaves messages of ${destination} at the other broker`}, because their JMS property \`destination\` hides where they were sent`,
+        'replace the pattern by names, in `drain` or in the subscriptions here; or let the sender rename the property',
+      );
     case 'stopped':
       return incoming(
         `has stopped fetching ${destination}: it has messages that are too large or unreadable, and the other broker may drop those if they are fetched again`,

@@ -1,3 +1,5 @@
+import { crc32 } from 'node:zlib';
+
 import { hasWildcard, isComposite } from '@lockstep/core';
 import type { ForwardedMessage } from '@lockstep/core';
 import type { ConnectionAction, ConnectionFault, RemoteEvent, RemoteSubscription } from '@lockstep/federation';
@@ -164,6 +166,7 @@ export class RemoteConnection {
       subscription,
       ack: frame.header('ack') ?? id,
       id,
+      digest: rabbit === null ? digestOf(frame, message.headerBlock) : '',
       // RabbitMQ's quorum queues set this header.
       isCounted: frame.header('redelivered') === 'true' && Number(frame.header('x-delivery-count')) > 0,
       message,
@@ -226,6 +229,12 @@ export class RemoteConnection {
     this.#client?.destroy();
     this.#report({ type: 'closed', connection: this.#id, reason, fault });
   }
+}
+
+/** The same for each delivery of a message. ActiveMQ may change the order of the headers when it adds `redelivered`. */
+function digestOf(frame: Frame, headerBlock: Uint8Array): string {
+  const headers = Buffer.from(headerBlock).toString('latin1').split('\n').sort().join('\n');
+  return `${frame.header('timestamp') ?? ''} ${crc32(headers)} ${crc32(frame.body)}`;
 }
 
 /** Time after which a connection is closed even if the remote broker has not closed it. */

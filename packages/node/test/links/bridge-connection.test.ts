@@ -44,10 +44,15 @@ class Bench {
   readonly connector: LinkConnector;
   monotonicMs = 0;
   readonly #turnEnd: (() => void)[] = [];
+  readonly #timers = new Set<{ readonly dueMs: number; readonly callback: () => void }>();
   readonly #clock: Clock = {
     wallMs: () => nowMs,
     monotonicMs: () => this.monotonicMs,
-    setTimer: () => ({ cancel() {} }),
+    setTimer: (delayMs, callback) => {
+      const timer = { dueMs: this.monotonicMs + delayMs, callback };
+      this.#timers.add(timer);
+      return { cancel: () => void this.#timers.delete(timer) };
+    },
     atTurnEnd: (callback) => void this.#turnEnd.push(callback),
     atNextTurn: (callback) => void this.#turnEnd.push(callback),
   };
@@ -63,7 +68,7 @@ class Bench {
         clock,
         login: null,
         passcode: null,
-        heartBeatMs: 0,
+        heartBeatMs: 5000,
         connectTimeoutMs: 1000,
       });
       await Promise.resolve();
@@ -92,6 +97,26 @@ class Bench {
     await bench.say({ type: 'begin', series });
     bench.said.length = 0;
     return bench;
+  }
+
+  /** Opens a link that is ready to store the messages of its subscription `fetch-1`. */
+  static async fetching(server: string, link: Partial<LinkSettings>): Promise<Bench> {
+    const bench = await Bench.open(server, link);
+    const id = { broker: `${link.peer ?? 'stomp'}:far`, link: 'far', incarnation: 1, opened: 7 };
+    await bench.say({ type: 'progress', progress: { id, received: 0, ended: false, refused: [] } });
+    return bench;
+  }
+
+  /** The messages that the link has received. */
+  get fetched(): readonly ForwardedMessage[] {
+    return this.said.flatMap((said) => (said.type === 'handOver' ? [said.message] : []));
+  }
+
+  async wait(ms: number): Promise<void> {
+    this.monotonicMs += ms;
+    for (const timer of [...this.#timers].filter(({ dueMs }) => dueMs <= this.monotonicMs))
+      if (this.#timers.delete(timer)) timer.callback();
+    await this.#turn();
   }
 
   async hear(text: string): Promise<void> {
@@ -128,11 +153,9 @@ function message(headers: string, more: Partial<ForwardedMessage> = {}): Forward
 
 /** Returns the message that the link receives for a MESSAGE frame with these headers. */
 async function fetched(server: string, headers: string): Promise<ForwardedMessage & { readonly headers: string }> {
-  const bench = await Bench.open(server, { drains: ['/queue/in'], include: ['/queue/a'] });
-  const id = { broker: 'stomp:far', link: 'far', incarnation: 1, opened: 7 };
-  await bench.say({ type: 'progress', progress: { id, received: 0, ended: false, refused: [] } });
+  const bench = await Bench.fetching(server, { drains: ['/queue/in'], include: ['/queue/a'] });
   await bench.hear(`MESSAGE\nsubscription:fetch-1\nmessage-id:m\nack:k\ndestination:/queue/in\n${headers}\n\nhi\0`);
-  const [came] = bench.said.flatMap((said) => (said.type === 'handOver' ? [said.message] : []));
+  const [came] = bench.fetched;
   return { ...came!, headers: Buffer.from(came!.headerBlock).toString() };
 }
 
@@ -178,6 +201,7 @@ t.test('a message expires when it would have at the other broker, as far as its 
     [rabbit, 'ttl:64\nexpires:5', null],
     [activeMq, `expires:${nowMs + 9}\nttl:1`, 9],
     [activeMq, 'expires:0\nttl:1', null],
+    [activeMq, 'expires:20271231', null],
   ] as const) {
     const { attributes } = await fetched(server, headers);
     t.equal(attributes?.expiresAtMs ?? 0, inMs === null ? 0 : nowMs + inMs, headers);
@@ -300,4 +324,64 @@ t.test('an ActiveMQ that closes the connection at the subscription to its adviso
   for (const { connections } of [without, complete]) connections[0]!.break();
   t.match(without.lost, [/ lost at the subscription .* lacks XStream: add `xstream.jar`/]);
   t.match(complete.lost, [/ lost$/]);
+});
+
+/** A text message as ActiveMQ 5.17 sends it. JMS properties replace its headers, except `subscription` and `ack`. */
+function jmsMessage(ack: string, properties: Readonly<Record<string, string>>, body: string = 'hi'): string {
+  const own = { expires: '0', destination: '/queue/trips.a', priority: '4', 'message-id': `ID\\capp\\c${ack}` };
+  const headers = { ...own, persistent: 'true', timestamp: nowMs, ...properties, ack, subscription: 'fetch-1' };
+  const lines = Object.entries(headers).map(([name, value]) => `${name}:${value}\n`);
+  return `MESSAGE\n${lines.join('')}\n${body}\0\n`;
+}
+
+function acknowledgedIn(frames: string): readonly string[] {
+  return [...frames.matchAll(/^ACK\nid:(.*)/gm)].map(([, id]) => id!);
+}
+
+t.test('a message whose JMS property `destination` is outside the drained pattern stays at ActiveMQ', async (t) => {
+  for (const destination of ['Paris', '', '/queue/secret', '/topic/trips.a', '/queue/trips.a,/queue/secret']) {
+    const bench = await Bench.fetching(activeMq, { peer: 'activemq', drains: ['/queue/trips.>'] });
+    await bench.hear(jmsMessage('1', { destination }) + jmsMessage('2', {}));
+    await bench.say({ type: 'taken', upTo: 2, refused: [] });
+    t.same([bench.fetched.map((one) => one.destination), acknowledgedIn(bench.wrote())], [['/queue/trips.a'], ['2']]);
+    await bench.wait(3_600_000);
+    const cause = `the last one names "${destination}"`;
+    t.same(bench.connector.obstacles, [
+      { link: 'far', destination: '/queue/trips.>', kind: 'unknown-destination', cause },
+    ]);
+  }
+  const byName = await Bench.fetching(activeMq, { peer: 'activemq', drains: ['/queue/trips.a'] });
+  await byName.hear(jmsMessage('1', { destination: 'Paris' }));
+  t.match([byName.fetched, byName.connector.obstacles], [[{ destination: '/queue/trips.a' }], { length: 0 }]);
+});
+
+t.test('messages with the same JMS property `message-id` are no duplicates, but a redelivery is', async (t) => {
+  const bench = await Bench.fetching(activeMq, { peer: 'activemq', drains: ['/queue/trips.a'] });
+  const same = { 'message-id': '42' };
+  await bench.hear(jmsMessage('1', { ...same, from: 'Lyon', to: 'Paris' }));
+  await bench.say({ type: 'taken', upTo: 1, refused: [] });
+  await bench.hear(
+    jmsMessage('2', { ...same, from: 'Lyon', to: 'Paris' }, 'ho') +
+      jmsMessage('3', { ...same, from: 'Nice', to: 'Paris' }) +
+      jmsMessage('4', { ...same, from: 'Lyon', to: 'Paris', timestamp: String(nowMs + 1) }) +
+      jmsMessage('5', { ...same, to: 'Paris', from: 'Lyon', redelivered: 'true' }),
+  );
+  t.same([bench.fetched.length, acknowledgedIn(bench.wrote())], [4, ['1', '5']]);
+});
+
+t.test('a JMS property `content-length` that is too large is reported, although heart-beats arrive', async (t) => {
+  const server = `${activeMq}\nheart-beat:5000,5000`;
+  const bench = await Bench.fetching(server, { peer: 'activemq', drains: ['/queue/trips.a'] });
+  const beat = async (): Promise<void> => {
+    for (let i = 0; i < 3; i++) {
+      for (const connection of bench.connections) connection.receive(Buffer.from('\n'));
+      await bench.wait(4000);
+    }
+  };
+  await beat();
+  t.same(bench.connector.obstacles, []);
+  await bench.hear(jmsMessage('1', { 'content-length': '5000' }));
+  await beat();
+  t.match(bench.connector.obstacles, [{ kind: 'not-subscribed', cause: /content-length may be wrong/ }]);
+  t.same([bench.fetched, bench.lost], [[], []]);
 });

@@ -144,7 +144,8 @@ function readRelayedAttributes(frame: Frame, isRabbit: boolean, nowMs: number): 
   });
   const attributes = read === null || 'message' in read ? null : read;
   const expiresAtMs = isRabbit ? rabbitExpiryOf(frame, nowMs) : numberIn(frame, 'expires');
-  if (expiresAtMs !== 0) return { ...(attributes ?? noAttributes), expiresAtMs };
+  // No broker delivers a message that expired decades ago, so a smaller number is a JMS property of that name.
+  if (expiresAtMs > unixSecondsMax) return { ...(attributes ?? noAttributes), expiresAtMs };
   return withTimestamp(attributes, nowMs, Infinity);
 }
 
