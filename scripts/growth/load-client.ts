@@ -55,6 +55,7 @@ export class LoadClient {
   }
 
   #fail(error: Error): void {
-    this.#waiting?.reject((this.#failure ??= error));
+    this.#failure ??= error;
+    this.#waiting?.reject(this.#failure);
   }
 }

@@ -6,6 +6,8 @@ import { isMainThread } from 'node:worker_threads';
 export interface Answers {
   /** Bytes of heap and buffers after a collection. */
   readonly memory: number;
+  /** The same without the buffers. */
+  readonly heap: number;
   /**
    * The longest turn, and the longest pause for a collection, since the last such question. The first one starts the meter,
    * which itself takes CPU time.
@@ -41,6 +43,10 @@ const answers: { readonly [Question in keyof Answers]: () => Answers[Question] }
     globalThis.gc!();
     const { heapUsed, external } = process.memoryUsage();
     return heapUsed + external;
+  },
+  heap() {
+    globalThis.gc!();
+    return process.memoryUsage().heapUsed;
   },
   turns() {
     const none = { wallMs: 0, cpuMs: 0, collectionMs: 0 };

@@ -39,7 +39,7 @@ const commands = ['packages/cli/build/test', 'packages/broker/build/test'];
 const chaos = ['test/build/chaos/gate.test.js', 'scripts/build/endurance/short-run.test.js'];
 
 /** Minutes of real nodes that grow and lie idle. */
-const growth = 'scripts/build/growth/growth.test.js';
+const growth = ['growth', 'full-heap'].map((name) => `scripts/build/growth/${name}.test.js`);
 
 /** It has the gate's numbers of seeds. */
 const furtherSeeds = 'test/build/simulation/further-seeds.test.js';
@@ -53,7 +53,7 @@ const sharing = {
 /** Without tests that start programs, and without random searches in code that does not use Node's own modules. */
 const inProcess = {
   folders: ['packages/*/build/test', 'scripts/build'],
-  without: [...commands, '.prop.test.js', ...chaos, growth],
+  without: [...commands, '.prop.test.js', ...chaos, ...growth],
   fileSecondsMax: 600,
   env: { SHORT_RUN: '1' },
 };
@@ -85,7 +85,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
       'test/build/simulation',
     ],
     files: ['test/build/deploy/manifests.test.js'],
-    without: [...chaos, growth, furtherSeeds, 'test/build/simulation/steady'],
+    without: [...chaos, ...growth, furtherSeeds, 'test/build/simulation/steady'],
     slowest: named('simulation', 'seeds', 'headers/header-matrix'),
     ...sharing,
     startsProgram: commands,
@@ -191,7 +191,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
     env: { TEST_CLIENT_THREADS: '2' },
   }),
   // Nightly. It judges CPU times and memory, which other tests hardly affect.
-  { name: 'growth', folders: [], files: [growth], startsProgram: [growth], fileSecondsMax: 3600, env: {} },
+  { name: 'growth', folders: [], files: growth, startsProgram: growth, fileSecondsMax: 3600, env: {} },
   {
     name: 'chaos',
     folders: [],

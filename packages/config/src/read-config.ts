@@ -41,8 +41,8 @@ export function readSecretFile(path: string, source: string): Buffer {
   throw new CommandError(exitCodes.usage, `${source}: the file that it names does not exist`);
 }
 
-/** The heap of a node without clients and messages. */
-const programHeapBytes = 32 * 2 ** 20;
+/** The heap of a node without clients and messages, and with full caches of names. */
+const programHeapBytes = 48 * 2 ** 20;
 
 /** Returns the memory of the machine or container, and the heap that the program itself leaves. */
 export function measureMemory(): { readonly memoryBytes: number; readonly heapBytes: number } {

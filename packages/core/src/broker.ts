@@ -72,7 +72,7 @@ export class Broker {
     // All timestamps use the logical broker's time.
     const shared = {
       ...options,
-      borrowedHeapBytes: () => this.edge.borrowedHeapBytes,
+      borrowedHeapBytes: () => this.edge.heap.lentBytes,
       wallMs: () => time.now(),
       policyOf: (destination: string) => policyOf(destination, options, replica),
     };
@@ -84,6 +84,7 @@ export class Broker {
       ...shared,
       onMasterTime: (timeMs) => time.setFromMaster(timeMs),
     });
+    this.edge.heap.measure('remoteSubscriptions', () => this.#master?.remoteSubscriptionBytes ?? 0);
     const timers = new Timers(monotonicMs);
     this.#masterOptions = { options: shared, names, timers, expired: new ExpiredCounts() };
     const isUpToDate = (): boolean => this.isMaster || this.edge.isAccepting;

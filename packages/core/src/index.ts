@@ -88,6 +88,13 @@ export type { LiveMessage } from './state/live-messages.ts';
 export { ImportWriter } from './model/commands/import-writer.ts';
 export type { MessageImport } from './master/message-import.ts';
 export type { ImportedMessage } from './model/commands/import-writer.ts';
+export {
+  connectionHeapBytes,
+  deliveryHeapBytes,
+  reservedHeapBytes,
+  stateHeapShare,
+} from './model/heap-account.ts';
+export type { HeapAccount, HeapUsage } from './model/heap-account.ts';
 export { defaultBrokerOptions } from './model/options.ts';
 export type { BrokerOptions } from './model/options.ts';
 export { localAttachment } from './edge/local-copy-subscription.ts';

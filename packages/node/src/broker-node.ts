@@ -117,6 +117,7 @@ export class BrokerNode implements RunningNode {
       level: () => this.log.level,
     });
     this.#clients = new ClientServer(options, {
+      heap: this.#broker.edge.heap,
       hostLimits: this.#hostLimits,
       runner: this.#runner,
       turns,

@@ -1,3 +1,5 @@
+import { connectionHeapBytes } from '@lockstep/core';
+import type { HeapAccount } from '@lockstep/core';
 import type { Connection, Random, Timer } from '@lockstep/kernel';
 import type { ReplicatedLogStatus } from '@lockstep/raft-log';
 import {
@@ -30,6 +32,7 @@ const excessWaitMs = 1500;
 
 export interface ClientServerParts {
   readonly runner: BrokerRunner;
+  readonly heap: HeapAccount;
   readonly turns: InputScheduler;
   readonly hostLimits: HostLimits;
   readonly sessionIds: SessionIds;
@@ -74,8 +77,12 @@ export class ClientServer {
     this.#parts = parts;
     this.#hasMaster = !this.#closesPorts;
     const { network, clock, log, listeners, limits, access } = options;
-    this.connections = new ConnectionCount(limits.connections);
+    const { heap, runner } = parts;
+    const fitting = (): number => Math.floor(heap.roomFor('connections') / connectionHeapBytes);
+    this.connections = new ConnectionCount(limits.connections, fitting);
     this.budget = new InputBudget(limits.halfSentBytes);
+    this.budget.onHeapGrown = () => runner.wake();
+    heap.measure('frames', () => this.budget.heapBytes);
     this.producers = new BlockedProducers(clock, log);
     this.#heartBeatTimers = new GroupedTimers(clock);
     this.#secrets = options.random.fork('temporary destinations');

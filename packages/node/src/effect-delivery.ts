@@ -1,4 +1,4 @@
-import { localAttachment, toDelivery } from '@lockstep/core';
+import { connectionHeapBytes, deliveryHeapBytes, localAttachment, toDelivery } from '@lockstep/core';
 import type { BrokerEffect, Effect, SlowSubscriber, StoredDelivery } from '@lockstep/core';
 import type { LogPosition } from '@lockstep/kernel';
 import type { PayloadRead } from '@lockstep/raft-log';
@@ -41,8 +41,12 @@ export const defaultStoredDeliveriesOptions: StoredDeliveriesOptions = {
 /** Maximum for one call of `readPayloads`, so that the first records need not wait for all later ones. */
 const readBytesMax = 512 * 1024;
 
-/** The unsettled deliveries are counted whenever they can have grown by this part of their limit. */
-const uncountedShare = 1 / 16;
+/**
+ * The unsettled deliveries are counted whenever they can have taken this part of the free heap, but not before they can
+ * have grown by the second part of their reserve.
+ */
+const uncountedShare = 1 / 4;
+const uncountedShareMin = 1 / 16;
 
 const unreadableReasons = {
   lost: 'its record is damaged on this node and on every member that could be asked',
@@ -81,16 +85,33 @@ export class EffectDelivery {
   readonly #outboxesToFlush = new Set<SessionOutbox>();
   #batch = new Batch();
   #isStopping = false;
-  /** Effects since the unsettled deliveries were counted. */
-  #uncounted = 0;
+  /** The heap for the unsettled deliveries when they were counted, and the most that they can have gained since. */
+  #countedBytes = 0;
+  #uncountedBytes = 0;
+  /** The free heap after the last relief, if that was not enough. */
+  #shortBytes = 0;
 
   constructor(parts: EffectDeliveryParts, options: StoredDeliveriesOptions = defaultStoredDeliveriesOptions) {
     this.#parts = parts;
     this.#options = options;
+    const { heap } = parts.broker.edge;
+    heap.measure('deliveries', () => this.#countedBytes);
+    heap.measure('connections', () => parts.sessions.outboxes.size * connectionHeapBytes);
   }
 
   /** Passes on the effects, and the messages whose records have been read. The sessions may produce new effects. */
   deliver(effects: readonly BrokerEffect[]): void {
+    this.#passAll(effects);
+    this.#uncountedBytes += effects.length * deliveryHeapBytes;
+    const { heap } = this.#parts.broker.edge;
+    const free = heap.freeBytes;
+    const step = uncountedShareMin * heap.reservedFor('deliveries');
+    if (free > this.#shortBytes) this.#shortBytes = Math.min(0, free);
+    if (this.#uncountedBytes > Math.max(step, uncountedShare * free) || free < this.#shortBytes - step)
+      this.#relieveHeap();
+  }
+
+  #passAll(effects: readonly BrokerEffect[]): void {
     for (const effect of effects) {
       const outbox = this.#parts.sessions.outboxes.get(effect.session);
       if (effect.type === 'slowSubscriber') this.#reportSlowSubscriber(effect, outbox);
@@ -100,24 +121,31 @@ export class EffectDelivery {
       else this.#passOrQueue(outbox, effect);
     }
     if (this.#activeOutboxes.size > 0) this.#advanceAll();
-    this.#uncounted += effects.length;
-    if (this.#uncounted > uncountedShare * this.#parts.broker.edge.deliveriesMax) this.#limitUnsettled();
   }
 
-  /** Closes the sessions with the most unsettled deliveries until the node has room for the others. */
-  #limitUnsettled(): void {
-    this.#uncounted = 0;
+  #countDeliveries(): void {
+    const { broker, sessions } = this.#parts;
+    [this.#countedBytes, this.#uncountedBytes] = [0, 0];
+    for (const { unsettled } of sessions.outboxes.values()) this.#countedBytes += unsettled * deliveryHeapBytes;
+    this.#shortBytes = Math.min(0, broker.edge.heap.freeBytes);
+  }
+
+  /** Closes the sessions that take the most until the heap has room for the others. */
+  #relieveHeap(): void {
     const { broker, sessions, wake } = this.#parts;
-    let excess = -broker.edge.deliveriesMax;
-    for (const { unsettled } of sessions.outboxes.values()) excess += unsettled;
-    if (excess <= 0) return;
+    this.#countDeliveries();
+    if (this.#shortBytes === 0) return;
     const effects: BrokerEffect[] = [];
-    for (const { session, unsettled } of [...sessions.outboxes.values()].sort((a, b) => b.unsettled - a.unsettled)) {
-      if (excess <= 0) break;
-      broker.edge.closeOverloaded(session, unsettled, effects);
-      excess -= unsettled;
-    }
-    this.deliver(effects);
+    broker.edge.limitTopicMemory(effects);
+    this.#passAll(effects.splice(0));
+    this.#countDeliveries();
+    const clients = Array.from(sessions.outboxes.values(), ({ session, unsettled, endpoint }) => {
+      const [deliveries, frames] = [unsettled * deliveryHeapBytes, endpoint.frameHeapBytes ?? 0];
+      return { session, usage: { connections: connectionHeapBytes, deliveries, frames } };
+    });
+    broker.edge.relieveHeap(clients, effects);
+    this.#passAll(effects);
+    this.#countDeliveries();
     wake();
   }
 

@@ -1,3 +1,4 @@
+import { reservedHeapBytes, stateHeapShare } from '@lockstep/core';
 import type { BrokerOptions } from '@lockstep/core';
 import { linkFrameLimits } from '@lockstep/federation';
 import { assert } from '@lockstep/kernel';
@@ -43,11 +44,6 @@ const windowBytes = 32 * mebibyte;
 const uncommittedBytesMax = 256 * mebibyte;
 /** A node that receives the master's messages too slowly loses its channel. */
 const unsentBytesMax = 64 * mebibyte;
-/** The rest of the heap is for connections, caches and garbage. */
-const stateHeapShare = 0.6;
-/** The part of the heap for the demand of linked brokers, and its minimum. */
-const demandHeapShare = 0.2;
-const demandBytesMin = 16 * mebibyte;
 
 export interface NodeLimits {
   readonly broker: Pick<
@@ -69,6 +65,7 @@ export function nodeLimits(limits: LimitOptions): NodeLimits {
   const ownMessageBytesMax = limits.headerBytes + limits.bodyBytes;
   // Twice, because the destinations of many small messages take about as much space again.
   const ownRequestBytesMax = Math.min(requestBytesMax, Math.max(requestBytesMin, 2 * limits.transactionBytes));
+  const heapBytesMax = stateHeapShare * (limits.heapBytes ?? Infinity);
   assert(ownMessageBytesMax <= messageBytesMax, 'the largest frame fits into an entry of the log');
   assert(ownMessageBytesMax <= ownRequestBytesMax, 'the largest frame fits into a request');
   assert(ownRequestBytesMax < channelFrameBytesMax, 'the largest request fits into a message between nodes');
@@ -84,12 +81,12 @@ export function nodeLimits(limits: LimitOptions): NodeLimits {
       // A client may send this much before the node stops reading from it, plus one more request.
       waitingBytesMax: defaultFlowOptions.unansweredBytes + ownRequestBytesMax,
       indexBytesMax: limits.indexBytes,
-      heapBytesMax: stateHeapShare * (limits.heapBytes ?? Infinity),
+      heapBytesMax,
     },
     channel: { frameBytesMax: channelFrameBytesMax, unsentBytesMax },
     log: { payloadBytesMax: entryBytesMax, uncommittedBytesMax },
     windowBytes,
-    demandBytesMax: Math.max(demandBytesMin, demandHeapShare * (limits.heapBytes ?? Infinity)),
+    demandBytesMax: reservedHeapBytes('demand', heapBytesMax),
   };
 }
 

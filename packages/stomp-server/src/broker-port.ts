@@ -32,6 +32,8 @@ export interface SessionEndpoint {
   readonly unsentBytes: number;
   /** Messages that the client has got and not settled; absent: none. */
   readonly unacknowledged?: number;
+  /** Its part of `InputBudget.heapBytes`; absent: none. */
+  readonly frameHeapBytes?: number;
   /** False once the client has said that it leaves, or its connection is closing: it gets no more messages. */
   readonly isReceiving: boolean;
   /** The broker accepts requests again. Called after `BrokerPort.callWhenAccepting`. */

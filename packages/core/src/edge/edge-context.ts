@@ -1,6 +1,7 @@
 import type { TurnBudget, TurnList } from '@lockstep/kernel';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import type { BrokerEffect } from '../model/effects.ts';
+import type { HeapAccount } from '../model/heap-account.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { NodeOutbox } from './node-outbox.ts';
@@ -23,5 +24,6 @@ export interface EdgeContext {
   /** Messages that clients may still receive in this turn of the event loop. */
   readonly turnBudget: TurnBudget;
   readonly mergeRoom: MergeRoom;
+  readonly heap: HeapAccount;
   readonly subscriptionRoom: SubscriptionRoom;
 }

@@ -2,6 +2,7 @@ import { TurnBudget, TurnList } from '@lockstep/kernel';
 
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import type { BrokerEffect } from '../model/effects.ts';
+import { HeapAccount } from '../model/heap-account.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import { AdvisoryEvents } from './advisory-events.ts';
 import { BareSubscriptions } from './bare-subscriptions.ts';
@@ -34,6 +35,7 @@ export class EdgeParts implements EdgeContext {
   readonly turns: TurnList<BrokerEffect[]>;
   readonly turnBudget: TurnBudget = new TurnBudget(deliveriesPerTurn);
   readonly mergeRoom: MergeRoom = new MergeRoom(() => this.state.messages.streams.filled.size);
+  readonly heap: HeapAccount;
   readonly subscriptionRoom: SubscriptionRoom;
   readonly sequence: ProposalSequence = new ProposalSequence(this);
   readonly settlements: SettlementBatch = new SettlementBatch(this, this.sequence);
@@ -60,7 +62,8 @@ export class EdgeParts implements EdgeContext {
     this.names = names;
     this.state = state;
     this.turns = new TurnList(options.checksInvariants);
-    this.subscriptionRoom = new SubscriptionRoom(options, () => this.state);
+    this.heap = new HeapAccount(options.heapBytesMax, () => this.state.costs.all.heapBytes);
+    this.subscriptionRoom = new SubscriptionRoom(options, this.heap, () => this.state);
     this.topics = new TopicFanOut(this, closeSlow);
     this.readers = new StreamReaders(this);
     this.localCopies.onRemoved = (subscription) => this.readers.remove(subscription);

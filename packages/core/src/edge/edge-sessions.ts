@@ -214,10 +214,10 @@ export class EdgeSessions {
     this.#close(consumer.session, 'slow-consumer', message, effects);
   }
 
-  /** See `Edge.closeOverloaded`. */
-  closeOverloaded(id: SessionId, deliveries: number, effects: BrokerEffect[]): void {
-    const message = `this node has too many unacknowledged messages for its heap, and this connection has ${deliveries}: lower prefetch-count`;
-    this.#close(id, 'slow-consumer', message, effects);
+  /** See `Edge.relieveHeap`. The session need not have made a request. */
+  closeOverloaded(id: SessionId, reason: Pick<CloseSession, 'code' | 'message'>, effects: BrokerEffect[]): void {
+    const session = this.#sessions.get(id) ?? new EdgeSession(id, ++this.#lastKey, false);
+    this.#endByBroker({ type: 'closeSession', session: id, ...reason }, session, effects);
   }
 
   /** Ends a session without an ERROR, because the outcome of its requests is unknown. */

@@ -8,7 +8,7 @@ import type { BrokerEffect, StoredDelivery } from '../model/effects.ts';
 import { hasFeature } from '../model/features.ts';
 import type { Feature } from '../model/features.ts';
 import type { BrokerOptions } from '../model/options.ts';
-import { notUnacknowledged, overloaded } from '../model/refusals.ts';
+import { heapFull, notUnacknowledged, overloaded } from '../model/refusals.ts';
 import type { Refusal, Request } from '../model/requests.ts';
 import type {
   DestinationSendStatus,
@@ -19,6 +19,7 @@ import type {
 } from '../model/status.ts';
 import { isSameDeclaration, requestedDeclaration } from '../model/declaration-encoding.ts';
 import type { TransactionPart } from '../state/proposal-sequence-state.ts';
+import type { HeapAccount, HeapUsage } from '../model/heap-account.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { MasterMessage, NodeMessage } from '../protocol/messages.ts';
 import { boundQueueOf } from './bound-queue.ts';
@@ -87,19 +88,25 @@ export class Edge {
     return true;
   }
 
-  /** See `SubscriptionRoom.deliveriesMax`. The caller counts them, because it keeps most of their memory. */
-  get deliveriesMax(): number {
-    return this.#parts.subscriptionRoom.deliveriesMax;
+  /** The caller measures the uses that it keeps itself: connections, deliveries and frames. */
+  get heap(): HeapAccount {
+    return this.#parts.heap;
   }
 
-  /** See `SubscriptionRoom.borrowedBytes`. */
-  get borrowedHeapBytes(): number {
-    return this.#parts.subscriptionRoom.borrowedBytes;
+  /** See `TopicFanOut.limitMemory`. Another turn must follow. */
+  limitTopicMemory(effects: BrokerEffect[]): void {
+    this.#parts.topics.limitMemory(effects);
   }
 
-  /** Ends a session with that many unsettled deliveries, to get below `deliveriesMax`. Another turn must follow. */
-  closeOverloaded(session: SessionId, deliveries: number, effects: BrokerEffect[]): void {
-    this.#sessions.closeOverloaded(session, deliveries, effects);
+  /**
+   * Closes the sessions of `HeapAccount.chooseToClose`. `clients`: all sessions, the oldest first, with what
+   * the caller keeps for them. Another turn must follow.
+   */
+  relieveHeap(clients: readonly { session: SessionId; usage: HeapUsage }[], effects: BrokerEffect[]): void {
+    const { heap, subscriptionRoom } = this.#parts;
+    const subscribed = subscriptionRoom.bytesBySession();
+    for (const { session, usage } of clients) usage.subscriptions = subscribed.get(session) ?? 0;
+    for (const { session, usage } of heap.chooseToClose(clients)) this.#sessions.closeOverloaded(session, heapFull(usage), effects);
   }
 
   /** Permissions have changed. Call it at once; `recheckAccess` for each session can follow in later turns. */

@@ -1,49 +1,31 @@
 import { hostOf, isTopic } from '@lockstep/kernel';
+import type { SessionId } from '@lockstep/kernel';
 
 import { splitComposite } from '../model/destinations/composite.ts';
 import { hasWildcard } from '../model/destinations/destination-pattern.ts';
+import { deliveryHeapBytes } from '../model/heap-account.ts';
+import type { HeapAccount } from '../model/heap-account.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import { storeFull } from '../model/refusals.ts';
 import type { Refusal } from '../model/requests.ts';
 import type { ConsumerRequest } from '../protocol/messages.ts';
-import { levelBytesOf } from '../state/costs.ts';
+import { bytesPerSelectorCharacter, levelBytesOf, subscriptionPrices as prices } from '../state/costs.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { EdgeSession, SessionSubscribeRequest } from './edge-session.ts';
 
-/** The room, as a part of `BrokerOptions.heapBytesMax`, and its minimum. */
-const roomShare = 0.5;
-const roomBytesMin = 16 * 1024 * 1024;
-/**
- * The state and the subscriptions cannot both have their whole share. The state gives up what subscriptions take beyond
- * the first part, and leaves them the second. The difference is for the workers of a full broker.
- */
-const unborrowedShare = 1 / 6;
-const besideStateShare = 1 / 4;
-/** The master sees only its own subscriptions. An owner this small fits also at a node that has more of them. */
+/** An owner this small fits also in a full heap, so that a worker displaces the client that has the most. */
 const smallOwnerBytes = 64 * 1024;
 /** An owner may take this part of what the others leave, so that workers can still subscribe. */
 const ownerShare = 0.8;
 
 /** Approximate memory in bytes. The master keeps its part for the clients of all nodes. */
 const subscriptionBytes = 2048;
-const prices = {
-  topic: { atNode: 512, atMaster: 256 },
-  queue: { atNode: 1024, atMaster: 3072 },
-  /** The account of the state has the queue itself. */
-  match: { atNode: 1024, atMaster: 1024 },
-} as const;
-const bytesPerSelectorCharacter = 16;
 /** A browser of a pattern lists the names of its queues. */
 const bytesPerBrowsedQueue = 48;
-/** A delivery that is not settled, in the ledgers of the session, the node and the master. */
-const deliveryBytes = 360;
-/** Deliveries get what the state and the subscriptions leave of `heapBytesMax`, and at least this part of it. */
-const deliveryShareMin = 1 / 6;
-/** A window may take this part of that minimum, so that a worker always fits. No number in a header is reduced. */
+/** A window may take this part of the reserve for deliveries, so that a worker always fits. */
 const windowShare = 0.9;
-const windowMessagesMin = 65_535;
 
-type Match = Pick<ConsumerRequest, 'destination' | 'attributes'>;
+type Match = Pick<ConsumerRequest, 'destination' | 'attributes'> & { readonly session: EdgeSession };
 
 interface Charge {
   readonly bytes: number;
@@ -68,6 +50,7 @@ interface SessionCharges {
  */
 export class SubscriptionRoom {
   readonly #options: BrokerOptions;
+  readonly #heap: HeapAccount;
   /** A snapshot replaces the state. */
   readonly #state: () => ReplicatedState;
   readonly #bySession = new Map<EdgeSession, SessionCharges>();
@@ -78,27 +61,27 @@ export class SubscriptionRoom {
   readonly #matchCounts: MatchCounts = { further: 0, selectorCharacters: 0 };
   readonly #matchCountsByHost = new Map<string, MatchCounts>();
 
-  constructor(options: BrokerOptions, state: () => ReplicatedState) {
+  constructor(options: BrokerOptions, heap: HeapAccount, state: () => ReplicatedState) {
     this.#options = options;
+    this.#heap = heap;
     this.#state = state;
+    heap.measure('subscriptions', () => this.#subscribedBytes + this.#matchedBytes);
   }
 
   /** The largest prefetch window, in messages. */
   get windowMessagesMax(): number {
-    const bytes = windowShare * deliveryShareMin * this.#options.heapBytesMax;
-    return Math.max(windowMessagesMin, Math.floor(bytes / deliveryBytes));
+    return Math.floor((windowShare * this.#heap.reservedFor('deliveries')) / deliveryHeapBytes);
   }
 
-  /** How many unsettled deliveries all subscriptions together may have. Their windows add up to far more. */
-  get deliveriesMax(): number {
-    const used = this.#state().costs.all.heapBytes + this.#subscribedBytes + this.#matchedBytes;
-    return Math.max(this.windowMessagesMax / windowShare, (this.#options.heapBytesMax - used) / deliveryBytes);
-  }
-
-  /** The part of `heapBytesMax` that the state must leave to the subscriptions. */
-  get borrowedBytes(): number {
-    const unborrowed = Math.max(roomBytesMin, unborrowedShare * this.#options.heapBytesMax);
-    return Math.max(0, this.#subscribedBytes + this.#matchedBytes - unborrowed);
+  /** The bytes of each session's subscriptions and matches. The matches of a queue divide their price. */
+  bytesBySession(): ReadonlyMap<SessionId, number> {
+    const sums = new Map<SessionId, number>();
+    for (const [{ id }, { bytes }] of this.#bySession) sums.set(id, bytes);
+    for (const { session, destination, attributes } of this.#matches) {
+      const further = 1 - 1 / this.#matchesByQueue.get(destination)!;
+      addTo(sums, session.id, this.#priceOfMatches({ further, selectorCharacters: attributes?.selector.length ?? 0 }));
+    }
+    return sums;
   }
 
   /** Takes the room for a subscription, or returns why there is none. */
@@ -169,10 +152,8 @@ export class SubscriptionRoom {
   }
 
   #fits(ownBytes: number, addedBytes: number): boolean {
-    const { heapBytesMax } = this.#options;
-    const stateBytes = ownBytes + addedBytes <= smallOwnerBytes ? 0 : this.#state().costs.all.heapBytes;
-    const left = Math.max(0, heapBytesMax - stateBytes) + besideStateShare * heapBytesMax;
-    const capacity = Math.max(roomBytesMin, Math.min(roomShare * heapBytesMax, left));
+    const isSmall = ownBytes + addedBytes <= smallOwnerBytes;
+    const capacity = isSmall ? this.#heap.maxFor('subscriptions') : this.#heap.roomFor('subscriptions');
     const ofOthers = this.#subscribedBytes + this.#matchedBytes - ownBytes;
     return ownBytes + addedBytes <= ownerShare * (capacity - ofOthers);
   }
@@ -197,7 +178,7 @@ export class SubscriptionRoom {
   }
 
   #priceOfMatches(counts: MatchCounts | undefined): number {
-    if (counts === undefined) return 0;
+    if (counts === undefined || counts.further + counts.selectorCharacters === 0) return 0;
     const { further: count, selectorCharacters } = counts;
     const { atNode, atMaster } = prices.match;
     return count * atNode + this.#nodes * (count * atMaster + selectorCharacters * bytesPerSelectorCharacter);
@@ -226,7 +207,7 @@ export class SubscriptionRoom {
   }
 }
 
-function addTo(sums: Map<string, number>, key: string, added: number): void {
+function addTo<Key>(sums: Map<Key, number>, key: Key, added: number): void {
   const sum = (sums.get(key) ?? 0) + added;
   if (sum === 0) sums.delete(key);
   else sums.set(key, sum);

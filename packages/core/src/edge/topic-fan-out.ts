@@ -34,7 +34,7 @@ export class TopicFanOut {
   constructor(context: EdgeContext, closeSlow: (consumer: TopicSubscription, effects: BrokerEffect[]) => void) {
     this.#context = context;
     this.#closeSlow = closeSlow;
-    this.#memory = new TopicMemory(context.options);
+    this.#memory = new TopicMemory(context.options, context.heap);
     this.#filters = new TopicFilters(context.options.filterOf);
   }
 
@@ -130,6 +130,11 @@ export class TopicFanOut {
     }
     const slow = behind.filter((one) => this.#limitBacklog(one, options.topicBacklogBytesMax, effects));
     for (const consumer of slow) this.#disconnect(consumer, effects);
+    this.limitMemory(effects);
+  }
+
+  /** The bound can shrink without a new message, when other uses of the heap grow. */
+  limitMemory(effects: BrokerEffect[]): void {
     if (this.#memory.fullness > 1) this.#relieveMemory(effects);
   }
 

@@ -1,3 +1,4 @@
+import { bytesPerSelectorCharacter, subscriptionPrices } from '../state/costs.ts';
 import type { Steps } from '@lockstep/kernel';
 import type { ConsumerNode } from './dispatch/consumer.ts';
 import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
@@ -31,6 +32,8 @@ export class AttachedNode implements ConsumerNode {
   /** By session, the last command that has its RECEIPT from an earlier master. Emptied when the node detaches. */
   readonly receipted: Map<SessionKey, number> = new Map();
   readonly consumers: Map<ConsumerKey, DispatchConsumer> = new Map();
+  /** Approximate memory for `consumers`. */
+  consumerBytes = 0;
   /** Number of the node's consumers by queue. */
   readonly queues: Map<string, number> = new Map();
   /** Marks in flight by queue: their number, and the value of the last one. */
@@ -56,13 +59,16 @@ export class AttachedNode implements ConsumerNode {
 
   add(consumer: DispatchConsumer): void {
     this.consumers.set(consumer.key, consumer);
-    const { name } = consumer.queue.queue;
+    const { name, list } = consumer.queue.queue;
     this.queues.set(name, (this.queues.get(name) ?? 0) + 1);
+    const { atMaster } = subscriptionPrices[list.length === 0 ? 'queue' : 'match'];
+    consumer.heapBytes = atMaster + name.length + bytesPerSelectorCharacter * consumer.attributes.selector.length;
+    this.consumerBytes += consumer.heapBytes;
   }
 
   /** Returns true if it was the node's last consumer of the queue. */
   remove(consumer: DispatchConsumer): boolean {
-    this.consumers.delete(consumer.key);
+    if (this.consumers.delete(consumer.key)) this.consumerBytes -= consumer.heapBytes;
     const { name } = consumer.queue.queue;
     const left = (this.queues.get(name) ?? 1) - 1;
     if (left > 0) this.queues.set(name, left);

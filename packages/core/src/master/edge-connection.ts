@@ -17,6 +17,8 @@ export class EdgeConnection {
   #messages: MasterMessage[] = [];
   /** Number of its clients' subscriptions by topic or queue pattern. */
   readonly topics: Map<string, number> = new Map();
+  /** Approximate memory for `topics`. */
+  topicBytes = 0;
   /** Its topics when it was last attached. Other brokers keep sending their messages until its lease expires. */
   readonly formerTopics: Set<string> = new Set();
 
@@ -52,6 +54,7 @@ export class EdgeConnection {
     this.#messages = [];
     while (this.waiting.shift() !== undefined);
     this.topics.clear();
+    this.topicBytes = 0;
   }
 }
 
@@ -66,6 +69,14 @@ export class EdgeConnections extends Map<string, EdgeConnection> {
 
   isAttached(node: string): boolean {
     return (this.get(node)?.attachedNode ?? null) !== null;
+  }
+
+  /** Returns the approximate memory for the subscriptions of the other nodes. */
+  subscriptionBytesBeside(own: string): number {
+    let bytes = 0;
+    for (const { node, topicBytes, lastAttachedNode } of this.values())
+      if (node !== own) bytes += topicBytes + (lastAttachedNode?.consumerBytes ?? 0);
+    return bytes;
   }
 
   /** Returns the number of nodes that get the message. */

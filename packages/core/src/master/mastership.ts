@@ -150,6 +150,10 @@ export class Mastership {
     return (this.#links ??= new MasterLinkPort(this.#context, startPosition, () => this.timekeeping.steadyMs));
   }
 
+  get remoteSubscriptionBytes(): number {
+    return this.#context.connections.subscriptionBytesBeside(this.#context.options.node);
+  }
+
   /** Nodes that have not attached to this master, and may hold messages or have subscribers to other brokers' topics. */
   get awaitedNodes(): readonly string[] {
     return this.#context.attachments.awaited;

@@ -1,6 +1,7 @@
 import { matchesAdvisories } from '@lockstep/kernel';
 import { DestinationIndex } from '../model/destinations/destination-index.ts';
 import type { Publication, TopicInterest } from '../protocol/messages.ts';
+import { levelBytesOf, subscriptionPrices } from '../state/costs.ts';
 import type { EarlyPublications } from './early-publications.ts';
 import type { OutgoingTopicMessages } from './outgoing-topic-messages.ts';
 import type { EdgeConnection } from './edge-connection.ts';
@@ -29,6 +30,8 @@ export class TopicDispatcher {
     if (consumers > 0) connection.topics.set(topic, consumers);
     else connection.topics.delete(topic);
     if (consumers > 0 === isKnown) return;
+    const bytes = subscriptionPrices.topic.atMaster + topic.length + levelBytesOf([topic]);
+    connection.topicBytes += isKnown ? -bytes : bytes;
     if (consumers > 0) this.#connections.add(topic, connection);
     else this.#connections.delete(topic, connection);
     if (matchesAdvisories(topic)) this.#advisorySubscriptions += consumers > 0 ? 1 : -1;

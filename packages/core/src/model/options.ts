@@ -98,9 +98,9 @@ export interface BrokerOptions {
    * never are.
    */
   readonly indexBytesMax: number;
-  /** Maximum memory for queues, declarations and the other objects that `Cost.heapBytes` counts. */
+  /** Maximum memory for queues, declarations and the other objects that `Cost.heapBytes` counts: see `stateHeapShare`. */
   readonly heapBytesMax: number;
-  /** The part of it that the subscriptions of this node have taken. `Broker` provides it to the master. */
+  /** The part of it that the clients of this node have taken (`HeapAccount.lentBytes`). `Broker` provides it to the master. */
   readonly borrowedHeapBytes: () => number;
   /** Returns a new object after each measurement of the disk. */
   readonly diskRoom: () => DiskRoom;

@@ -1,6 +1,8 @@
 import { plainName } from '@lockstep/kernel';
 import { parseClientDestination } from './destinations/client-id.ts';
 import { withoutRoute } from './destinations/topic-route.ts';
+import { connectionHeapBytes, deliveryHeapBytes } from './heap-account.ts';
+import type { HeapUsage } from './heap-account.ts';
 import type { Refusal } from './requests.ts';
 
 /**
@@ -141,4 +143,21 @@ export function notUnacknowledged(): Refusal {
     code: 'no-such-message',
     message: 'the transaction acknowledges a message that this session no longer holds; nothing of it was done',
   };
+}
+
+/** Says why a node that is short of heap closes a connection, by the largest part of its usage. */
+export function heapFull(usage: HeapUsage): { readonly code: 'slow-consumer' | 'refused'; readonly message: string } {
+  const { deliveries = 0, frames = 0, subscriptions = 0 } = usage;
+  const most = Math.max(deliveries, frames, subscriptions, connectionHeapBytes);
+  if (most === deliveries) {
+    const message = `this node has too many unacknowledged messages for its heap, and this connection has ${deliveries / deliveryHeapBytes}: lower prefetch-count`;
+    return { code: 'slow-consumer', message };
+  }
+  const [what, remedy] =
+    most === frames
+      ? ['open transactions and waiting frames', 'commit sooner, wait for receipts']
+      : most === subscriptions
+        ? ['subscriptions', 'end some']
+        : ['connections', 'use another node'];
+  return { code: 'refused', message: `${what} take their share of this node's heap: ${remedy}, or enlarge the heap` };
 }

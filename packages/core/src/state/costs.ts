@@ -58,13 +58,22 @@ export function levelBytesOf(destinations: readonly string[]): number {
   return levels * levelBytes;
 }
 
+/** Approximate memory in bytes for each destination of a subscription, at its node and at the master. */
+export const subscriptionPrices = {
+  topic: { atNode: 512, atMaster: 256 },
+  queue: { atNode: 1024, atMaster: 3072 },
+  /** The account of the state has the queue itself. */
+  match: { atNode: 1024, atMaster: 1024 },
+} as const;
+export const bytesPerSelectorCharacter = 16;
+
 /** Approximate memory in bytes for a declaration with its entries in indexes, and for its compiled selector. */
 export function declarationBytesOf(declaration: Declaration): number {
   const bytes = 768 + 2 * declaration.queue.length;
   if (!isTopicSource(declaration)) return bytes;
   const { topic, selector } = declaration;
   const topics = splitComposite(topic);
-  return bytes + 256 * topics.length + levelBytesOf(topics) + 2 * topic.length + 16 * selector.length;
+  return bytes + 256 * topics.length + levelBytesOf(topics) + 2 * topic.length + bytesPerSelectorCharacter * selector.length;
 }
 
 /** Approximate memory in bytes for a remembered duplicate id of that many bytes. */

@@ -105,6 +105,17 @@ export interface ClientLimitCounters {
   readonly budget: InputBudget;
 }
 
+function describeConnectionLimit(reached: number, configured: number): { reason: string; remedy: string } {
+  const [cause, last] =
+    reached < configured
+      ? [`the node's heap has room for ${reached} connections`, 'enlarge the heap (NODE_OPTIONS=--max-old-space-size=MIB)']
+      : [`the node has reached limits.connections (${configured})`, 'raise limits.connections'];
+  return {
+    reason: `clients were refused: ${cause}`,
+    remedy: `stop clients that leave connections open, connect some clients to other nodes, or ${last}`,
+  };
+}
+
 /** Alarms for limits that all clients of this node share. Once one is reached, further clients are refused. */
 export function createClientLimitChecks(
   clock: Clock,
@@ -119,9 +130,7 @@ export function createClientLimitChecks(
         code: 'connections-full',
         severity: 'critical',
         about: null,
-        reason: `clients were refused: the node has reached limits.connections (${limits.connections})`,
-        remedy:
-          'stop clients that leave connections open, connect some clients to other nodes, or raise limits.connections',
+        ...describeConnectionLimit(connections.reached, limits.connections),
       }),
     ),
     createRefusalCheck(

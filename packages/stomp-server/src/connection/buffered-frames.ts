@@ -1,10 +1,7 @@
-import { BudgetShare } from '../input-budget.ts';
+import { BudgetShare, frameObjectBytes } from '../input-budget.ts';
 import type { Frame } from '../codec/index.ts';
 import type { BlockedProducers } from '../blocked-producers.ts';
 import type { InputBudget } from '../input-budget.ts';
-
-/** Approximate memory per frame in addition to its bytes, so that many small frames count. */
-const OVERHEAD_BYTES = 512;
 
 /**
  * Frames of one connection that have been read and wait for processing. They own their bytes, which are charged to the
@@ -45,7 +42,7 @@ export class BufferedFrames {
   /** Returns false, without adding the frame, if the node's budget is exhausted. */
   add(frame: Frame): boolean {
     const before = this.#share.bytes;
-    if (!this.#share.resize(before + frameMemoryBytes(frame))) return false;
+    if (!this.#share.resize(before + frameMemoryBytes(frame), (this.size + 1) * frameObjectBytes)) return false;
     this.#producers.adjustWaitingBytes(frameMemoryBytes(frame));
     this.#frames.push(frame.copy());
     if (isSettlement(frame)) this.#settlements++;
@@ -55,7 +52,7 @@ export class BufferedFrames {
   shift(): Frame | null {
     const frame = this.#frames.shift();
     if (frame === undefined) return null;
-    this.#share.resize(this.#share.bytes - frameMemoryBytes(frame));
+    this.#share.resize(this.#share.bytes - frameMemoryBytes(frame), this.size * frameObjectBytes);
     this.#producers.adjustWaitingBytes(-frameMemoryBytes(frame));
     if (isSettlement(frame)) this.#settlements--;
     return frame;
@@ -75,7 +72,7 @@ export class BufferedFrames {
 }
 
 export function frameMemoryBytes({ head, bodyLength }: Frame): number {
-  return OVERHEAD_BYTES + head.end + bodyLength;
+  return frameObjectBytes + head.end + bodyLength;
 }
 
 function isSettlement({ command }: Frame): boolean {

@@ -2,6 +2,7 @@ import { StompError } from '../codec/index.ts';
 import { blockedTooLong } from '../session/frame-error.ts';
 import { BlockedTimer } from './blocked-timer.ts';
 import { BufferedFrames } from './buffered-frames.ts';
+import { frameObjectBytes } from '../input-budget.ts';
 import { DeferredSends } from './deferred-sends.ts';
 import type { TurnQueue } from '@lockstep/kernel';
 import type { BlockedProducer } from '../blocked-producers.ts';
@@ -55,6 +56,10 @@ export class FrameQueue {
   /** Whether frames that have been read are waiting. */
   get hasWaitingFrames(): boolean {
     return this.#waitingFrames.size > 0 || (this.#deferred?.size ?? 0) > 0;
+  }
+
+  get heapBytes(): number {
+    return frameObjectBytes * (this.#waitingFrames.size + (this.#deferred?.size ?? 0));
   }
 
   /** Whether an ACK or NACK is among the waiting frames. */

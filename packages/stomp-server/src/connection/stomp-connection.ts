@@ -215,6 +215,10 @@ export class StompConnection implements SessionEndpoint {
     return this.#session.context.deliveries.byAckId.size;
   }
 
+  get frameHeapBytes(): number {
+    return this.#session.context.transactions.heapBytes + this.#frameQueue.heapBytes;
+  }
+
   flush(): void {
     this.#flushOutput();
     // Replies may have made capacity for more requests.

@@ -2,12 +2,25 @@ import type { Address, Clock, Connection, Listener, Network, NodeId, Random, Ses
 
 /** Counts and limits the client connections of a node, over all its listeners. */
 export class ConnectionCount {
-  readonly max: number;
+  readonly #max: number;
+  readonly #fitting: () => number;
   #open = 0;
   #refused = 0;
+  #reached = Infinity;
 
-  constructor(max: number) {
-    this.max = max;
+  /** `fitting`: the number of connections for which the heap has room. */
+  constructor(max: number, fitting: () => number = () => Infinity) {
+    this.#max = max;
+    this.#fitting = fitting;
+  }
+
+  get max(): number {
+    return Math.min(this.#max, this.#fitting());
+  }
+
+  /** The limit at the last refusal. */
+  get reached(): number {
+    return this.#reached;
   }
 
   /** Connections refused because of the limit, since the process started. */
@@ -21,7 +34,9 @@ export class ConnectionCount {
 
   /** Returns false if the limit has been reached. */
   acquire(): boolean {
-    if (this.#open >= this.max) {
+    const { max } = this;
+    if (this.#open >= max) {
+      this.#reached = max;
       this.#refused++;
       return false;
     }

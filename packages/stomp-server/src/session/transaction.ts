@@ -1,6 +1,6 @@
 import { splitComposite } from '@lockstep/core';
 import { isKeepable, plainName } from '@lockstep/kernel';
-import { BudgetShare } from '../input-budget.ts';
+import { BudgetShare, frameObjectBytes } from '../input-budget.ts';
 import { quoteForError } from './frame-error.ts';
 import type { DeclarationsOutcome, MessageTotals, NewMessage, Settlement } from '@lockstep/core';
 import type { InputBudget } from '../input-budget.ts';
@@ -31,6 +31,8 @@ export class Transaction {
   readonly generation: number;
   /** The transaction's charge to the node's budget, bytes. */
   chargedBytes = 0;
+  /** The part of it that is in the heap. */
+  heapBytes = 0;
   /**
    * The ended subscription whose messages were acknowledged here and have returned to their queue. COMMIT then fails.
    */
@@ -123,9 +125,7 @@ export class Transaction {
   }
 }
 
-/** Approximate memory per frame or transaction in addition to its bytes, so that many small ones count. */
-const OVERHEAD_BYTES = 512;
-/** The overhead includes a destination of this length. A list can be hundreds of times as long. */
+/** `frameObjectBytes` includes a destination of this length. A list can be hundreds of times as long. */
 const USUAL_NAME_LENGTH = 64;
 
 /** The open transactions of a session, within its limits and the node's budget. */
@@ -150,7 +150,11 @@ export class OpenTransactions {
     const transaction = new Transaction(id, generation);
     this.#byId.set(id, transaction);
     // A string takes up to two bytes per character.
-    return this.#reserve('BEGIN', transaction, OVERHEAD_BYTES + 2 * id.length);
+    return this.#reserve('BEGIN', transaction, frameObjectBytes + 2 * id.length, 0);
+  }
+
+  get heapBytes(): number {
+    return this.#share.heapBytes;
   }
 
   get size(): number {
@@ -185,7 +189,7 @@ export class OpenTransactions {
     }
     const isNewPlan = plan !== undefined && plan !== transaction.plans.at(-1);
     const nameBytes = isNewPlan ? 2 * Math.max(0, plan.destination.length - USUAL_NAME_LENGTH) : 0;
-    const refused = this.#reserve(command, transaction, OVERHEAD_BYTES + nameBytes + bytes);
+    const refused = this.#reserve(command, transaction, frameObjectBytes + nameBytes, bytes);
     if (refused !== null) return refused;
     transaction.frameCount++;
     transaction.idleChecks = 0;
@@ -198,7 +202,7 @@ export class OpenTransactions {
     if (this.#byId.get(transaction.id) !== transaction) return;
     this.#byId.delete(transaction.id);
     this.#bytes -= transaction.bytes;
-    this.#share.resize(this.#share.bytes - transaction.chargedBytes);
+    this.#share.resize(this.#share.bytes - transaction.chargedBytes, this.heapBytes - transaction.heapBytes);
   }
 
   /** Closes all transactions when the session ends. */
@@ -208,10 +212,12 @@ export class OpenTransactions {
     this.#share.release();
   }
 
-  #reserve(command: string, transaction: Transaction, bytes: number): FrameError | null {
-    if (!this.#share.resize(this.#share.bytes + bytes))
+  #reserve(command: string, transaction: Transaction, heapBytes: number, otherBytes: number): FrameError | null {
+    const bytes = heapBytes + otherBytes;
+    if (!this.#share.resize(this.#share.bytes + bytes, this.heapBytes + heapBytes))
       return { message: `${command}: ${this.#share.refusal}`, isTemporary: true };
     transaction.chargedBytes += bytes;
+    transaction.heapBytes += heapBytes;
     return null;
   }
 

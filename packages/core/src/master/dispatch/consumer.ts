@@ -48,6 +48,8 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   /** It receives nothing more, and stays only until its settlements are applied. */
   isClosing = false;
   isGone = false;
+  /** Its part of `AttachedNode.consumerBytes`. */
+  heapBytes = 0;
   /** The priority in the list of ready consumers; usually that of its attributes. */
   currentPriority: number;
   /** Null: unacknowledged messages never time out. */

@@ -1,9 +1,9 @@
+import { reservedHeapBytes } from '../../model/heap-account.ts';
+
 /** Groups remembered for one queue. */
 const groupsMax = 16_384;
 /** Approximate memory for one of them. */
 const groupBytes = 440;
-/** The groups of all queues may take this much besides the state's part of the heap, as a share of that part. */
-const heapShare = 0.1;
 /** Queues examined in one search for a queue with more than its share. */
 const triesMax = 32;
 
@@ -22,7 +22,7 @@ export class GroupRoom {
 
   /** See `BrokerOptions.heapBytesMax`. */
   constructor(heapBytesMax: number) {
-    this.#max = Math.max(groupsMax, (heapShare * heapBytesMax) / groupBytes);
+    this.#max = reservedHeapBytes('groups', heapBytesMax) / groupBytes;
   }
 
   /** Call it before the holder adds a group. */
