@@ -8,7 +8,7 @@ import { frame, LoadClient, range } from './load-client.ts';
 import { askProbe, probeOptions } from './probe.ts';
 
 const heapMebibytes = 128;
-const rounds = 40;
+const rounds = 20;
 const queuesPerRound = 500;
 
 /** Creates a client that stays, and sends the frames. False: the node has refused or closed it. */
@@ -18,7 +18,7 @@ const send = (to: string, ...headers: readonly string[]): string => frame('SEND'
 const subscribe = (id: number, to: string, ...headers: readonly string[]): string =>
   frame('SUBSCRIBE', `id:${id}`, `destination:${to}`, 'ack:client', ...headers);
 
-/** One round of each use. All rounds of any two together exceed the heap. */
+/** One round of each use. Each gets a fifth of the heap or more, unless the node refuses it. */
 const uses: Readonly<Record<string, (ask: Ask, round: number) => Promise<boolean>>> = {
   subscriptions: (ask, round) => ask(range(0, 300, (i) => subscribe(i, `/queue/idle.${round}.${i}`))),
   deliveries: (ask, round) =>
@@ -55,7 +55,6 @@ async function fillAndDrain(cluster: ProcessCluster): Promise<readonly number[]>
     const queuesOf = (round: number): string[] => range(0, queuesPerRound, (i) => send(`/queue/q.${round}.${i}`));
     let filled = 0;
     while (await request(producer, queuesOf(filled))) filled++;
-    t.comment(`${filled * queuesPerRound} queues; not refused: ${[...open.keys()].join(', ')}`);
     const weigh = (): Promise<number[]> => Promise.all(cluster.nodes.map(async (one) => askProbe(one, 'heap')));
     const full = await weigh();
     await worker.request(frame('SUBSCRIBE', 'id:0', 'destination:/queue/work'));

@@ -264,7 +264,7 @@ t.test('a client that leaves, and any client of a node that stops, gets no more 
 
 t.test('a node with too many unsettled deliveries closes the sessions with the most', async (t) => {
   const bench = await RunnerBench.start(1e9, {}, { heapBytesMax: 1024 * kib, checksInvariants: false });
-  const endpoints = Object.entries({ few: 30_000, most: 40_000, reader: 0 }).map(([name, unacknowledged]) => {
+  const endpoints = Object.entries({ few: 3000, most: 4400, reader: 0 }).map(([name, unacknowledged]) => {
     const endpoint = Object.assign(bench.attach(name), { unacknowledged });
     bench.subscribe(name, 1, 10_000, name === 'reader' ? '/queue/q' : '/queue/empty');
     return endpoint;
@@ -276,9 +276,30 @@ t.test('a node with too many unsettled deliveries closes the sessions with the m
     for (let token = from; token < from + count; token++) bench.send('p', token);
     await bench.commitAll();
   };
-  await sendAll(2500, 1);
+  await sendAll(1, 1);
+  // A full state leaves them their reserve, which is 9,437 deliveries.
+  bench.broker.replica.state.costs.all.heapBytes += 1e9;
+  await sendAll(1500, 2);
   t.same(closed(), [false, false, false]);
-  await sendAll(5000, 2501);
+  await sendAll(1500, 1502);
   t.same(closed(), [false, true, false]);
-  t.match(endpoints[1]!.effects.at(-1), { message: /too many unacknowledged messages.* has 40000/ });
+  t.match(endpoints[1]!.effects.at(-1), { message: /too many unacknowledged messages.* has 4400/ });
+});
+
+t.test('a state that grows takes its room back, also from a session that has made no request', async (t) => {
+  const bench = await RunnerBench.start(1e9, {}, { heapBytesMax: 1024 * kib, checksInvariants: false });
+  const endpoints = [10_000 * kib, 100 * kib].map((frameHeapBytes, i) =>
+    Object.assign(bench.attach(`s${i}`), { frameHeapBytes }),
+  );
+  const { edge, replica } = bench.broker;
+  edge.heap.measure('frames', () => endpoints.reduce((sum, one) => sum + one.frameHeapBytes, 0));
+  const lastEffects = async (): Promise<unknown[]> => {
+    bench.runner.wake();
+    await bench.commitAll();
+    return endpoints.map(({ effects }) => effects.at(-1)?.type);
+  };
+  t.same(await lastEffects(), [undefined, undefined]);
+  replica.state.costs.all.heapBytes += 1e9;
+  t.same(await lastEffects(), ['closeSession', undefined]);
+  t.match(endpoints[0]!.effects.at(-1), { message: /^open transactions .* heap/ });
 });

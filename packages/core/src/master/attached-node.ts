@@ -61,8 +61,10 @@ export class AttachedNode implements ConsumerNode {
     this.consumers.set(consumer.key, consumer);
     const { name, list } = consumer.queue.queue;
     this.queues.set(name, (this.queues.get(name) ?? 0) + 1);
-    const { atMaster } = subscriptionPrices[list.length === 0 ? 'queue' : 'match'];
-    consumer.heapBytes = atMaster + name.length + bytesPerSelectorCharacter * consumer.attributes.selector.length;
+    // The price of a queue with messages includes its first consumer.
+    const { queue, match } = subscriptionPrices;
+    const bytes = list.length === 0 ? queue.atMaster : consumer.queue.consumers.size > 1 ? match.atMaster : 0;
+    consumer.heapBytes = bytes + bytesPerSelectorCharacter * consumer.attributes.selector.length;
     this.consumerBytes += consumer.heapBytes;
   }
 

@@ -15,7 +15,7 @@ import {
   declarationBytesOf,
   importedHeapBytesOf,
   jobHeapBytes,
-  queueHeapBytes,
+  queueHeapBytesOf,
   unqueuedHeapBytes,
 } from '../state/costs.ts';
 import { boundQueues } from '../state/enqueue-message.ts';
@@ -129,7 +129,7 @@ export class MessageImport {
     if (forLinks !== undefined) this.#heapBytes += unqueuedHeapBytes;
     else if (!this.#opened.has(queue) && (this.#context.state.queues.get(queue)?.list.length ?? 0) === 0) {
       this.#opened.add(queue);
-      this.#heapBytes += queueHeapBytes;
+      this.#heapBytes += queueHeapBytesOf(queue);
     }
   }
 

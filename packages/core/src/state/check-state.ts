@@ -161,12 +161,12 @@ function checkCosts(state: ReplicatedState, recount: Recount, parts: readonly Tr
     const host = hostOf(name);
     hosts.add(host);
     if (list.length === 0) continue;
-    expected.all.addMessages(list.length, 0, overheadBytes, 1);
-    expected.ofHost(host).addMessages(list.length, bytes, overheadBytes, 1);
+    expected.all.addMessages(list.length, 0, overheadBytes, 1, name);
+    expected.ofHost(host).addMessages(list.length, bytes, overheadBytes, 1, name);
     if (isOfJobs) for (const cost of [expected.all, expected.ofHost(host)]) cost.addJobs(list.length);
     for (let from = 0; list.findFrom(from); from = list.position + 1)
       expected.all.heapBytes += deadLetterBytesOf(list.deadLetter?.reason ?? '');
-    if (isStream) expected.streams.addMessages(list.length, bytes, overheadBytes, 1);
+    if (isStream) expected.streams.addMessages(list.length, bytes, overheadBytes, 1, name);
   }
   for (const size of recount.sizes.values()) expected.all.bytes += size;
   for (const { size } of parts) expected.all.addMessages(1, size, recordOverheadBytes, 0);

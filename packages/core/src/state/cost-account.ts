@@ -5,7 +5,7 @@ import {
   declarationBytesOf,
   indexBytesOf,
   jobHeapBytes,
-  queueHeapBytes,
+  queueHeapBytesOf,
   recordOverheadBytes,
   unqueuedHeapBytes,
 } from './costs.ts';
@@ -32,13 +32,13 @@ export class Cost {
     return isSameSize && this.messages === messages && this.indexBytes === indexBytes && this.heapBytes === heapBytes;
   }
 
-  /** `overheadBytes`: of each message. `queues`: those that become filled. Negative numbers subtract. */
-  addMessages(messages: number, bytes: number, overheadBytes: number, queues: number): void {
+  /** `overheadBytes`: of each message. `queues`: 1 if `queue` becomes filled. Negative numbers subtract. */
+  addMessages(messages: number, bytes: number, overheadBytes: number, queues: number, queue: string = ''): void {
     this.messages += messages;
     this.bytes += bytes;
     this.overheadBytes += messages * overheadBytes;
     this.indexBytes += indexBytesOf(messages, queues);
-    this.heapBytes += queues * queueHeapBytes;
+    if (queues !== 0) this.heapBytes += queues * queueHeapBytesOf(queue);
   }
 
   /** Adds what jobs cost besides `addMessages`. */

@@ -1,5 +1,5 @@
 import type { MessageAttributes } from '../model/attributes.ts';
-import { encodeText } from '@lockstep/kernel';
+import { encodeText, isNamedQueue } from '@lockstep/kernel';
 
 import { isTopicSource } from '../model/declarations.ts';
 import type { Declaration } from '../model/declarations.ts';
@@ -30,8 +30,14 @@ export function memoryBytesOf(message: { readonly headerBlock: Uint8Array; reado
 const messageIndexBytes = 32;
 /** What a queue with messages counts towards `limits.indexBytes`. */
 const queueIndexBytes = 1536;
-/** A queue with messages, with its account and the master's entries. A lower price would let queues end a node. */
-export const queueHeapBytes = 2560;
+/**
+ * A queue with messages, with its account and the master's entries. A lower price would let queues end a node. One that
+ * patterns can match includes the first match, so that one worker can drain all queues that the broker admits.
+ */
+export function queueHeapBytesOf(queue: string): number {
+  const { atNode, atMaster } = subscriptionPrices.match;
+  return 2560 + (isNamedQueue(queue) ? atNode + atMaster : 0);
+}
 /** A message that waits for another broker, or for a copy of its record. */
 export const unqueuedHeapBytes = 256;
 /** A job, besides its place in the index: the master keeps its due time in a heap and in a map (`DelayedMessages`). */

@@ -101,7 +101,7 @@ export class Queue {
     const sign = Number(isStream) - Number(this.#isStream);
     const { length } = this.list;
     this.#isStream = isStream;
-    if (length > 0) this.#costs.streams.addMessages(sign * length, sign * this.#bytes, this.overheadBytes, sign);
+    if (length > 0) this.#costs.streams.addMessages(sign * length, sign * this.#bytes, this.overheadBytes, sign, this.name);
   }
 
   /** Size of the live messages' header blocks and bodies. */
@@ -157,9 +157,9 @@ export class Queue {
     const { overheadBytes } = this;
     const queues = this.list.length === 1 ? messages : 0;
     this.#bytes += bytes;
-    this.#costs.all.addMessages(messages, 0, overheadBytes, queues);
-    this.#hostCost.addMessages(messages, bytes, overheadBytes, queues);
-    if (this.#isStream) this.#costs.streams.addMessages(messages, bytes, overheadBytes, queues);
+    this.#costs.all.addMessages(messages, 0, overheadBytes, queues, this.name);
+    this.#hostCost.addMessages(messages, bytes, overheadBytes, queues, this.name);
+    if (this.#isStream) this.#costs.streams.addMessages(messages, bytes, overheadBytes, queues, this.name);
     if (!this.isOfJobs) return;
     this.#costs.all.addJobs(messages);
     this.#hostCost.addJobs(messages);

@@ -16,7 +16,7 @@ import {
   withOptions,
 } from '../support/test-bench.ts';
 
-/** Subscriptions get 16 MiB, and so do the objects of topic messages. */
+/** Subscriptions get about 16 MiB, and so do the objects of topic messages. */
 const smallHeap: Partial<BrokerOptions> = {
   heapBytesMax: 8 * 1024 * 1024,
   topicBacklogBytesMax: 8 * 1024 * 1024,
@@ -45,7 +45,7 @@ t.test('the subscriptions of a session leave room for others, and free theirs wh
   bench.do(...times(26, (i) => unsubscribe('a', i + 1)));
   t.equal(fill(bench, 'b', '/topic/t'), 26);
   bench.do(end('b', 'lost'));
-  t.equal(fill(bench, 'c', '/queue/a,/queue/b'), 12, 'each queue compiles the selector');
+  t.equal(fill(bench, 'c', '/queue/a,/queue/b'), 13, 'each queue compiles the selector');
 });
 
 t.test('the sessions of a host with a limit have one share together', async (t) => {
@@ -64,7 +64,7 @@ t.test('a pattern that finds no room for its consumers ends its session, and the
   t.same(closed(many), ['a refused']);
   t.same(closed(bench.do(subscribe('b', 1, '/queue/q.*', 1, 1, longSelector))), ['b refused']);
   t.equal(deliveries(bench.do(subscribe('c', 1, '/queue/q.*'))).length, 99);
-  t.equal(fill(bench, 'd', '/topic/t'), 25, 'the ended sessions have freed their room');
+  t.equal(fill(bench, 'd', '/topic/t'), 26, 'the ended sessions have freed their room');
 });
 
 t.test('a full node disconnects the subscriber with the most topic messages', async (t) => {
@@ -112,7 +112,7 @@ t.test('a browser of a pattern pays for the names of the queues', async (t) => {
   const bench = new Bench(smallHeap);
   bench.do(...times(1000, (i) => send('p', `/queue/q.${i}`, '1')));
   const browsers = times(260, (i) => withOptions(subscribe('a', i + 1, '/queue/none.*', 1), { browser: true }));
-  t.equal(replies(bench.do(...browsers)).filter((reply) => reply === 'a').length, 247);
+  t.equal(replies(bench.do(...browsers)).filter((reply) => reply === 'a').length, 250);
 });
 
 t.test('a shared topic message takes a place in each of its subscriptions', async (t) => {
@@ -148,10 +148,10 @@ t.test('the state and the subscriptions do not both get their whole share', asyn
   const first = new Bench({ ...smallHeap, heapBytesMax });
   first.broker.replica.state.costs.all.heapBytes += 0.8 * heapBytesMax;
   t.same(replies(first.do(send('p', '/queue/a', '1'))), ['p']);
-  t.ok(fillSubscriptions(first) < 110, 'the state leaves them 54 MiB');
+  t.ok(fillSubscriptions(first) < 110, 'the state leaves them 35 MiB');
   t.match(replies(first.do(send('p', '/queue/b', '1'))), [/^p .*full/]);
   const second = new Bench({ ...smallHeap, heapBytesMax });
-  t.ok(fillSubscriptions(second) > 110, 'their whole share is 60 MiB');
+  t.ok(fillSubscriptions(second) > 110, 'their whole share is 65 MiB');
   // As at a slave, whose subscriptions the master does not count.
   second.broker.replica.state.costs.all.heapBytes += heapBytesMax;
   t.equal(fill(second, 'd', '/topic/t'), 0);

@@ -150,8 +150,8 @@ export class NetCost {
 
   /** Leaves out what an opened queue and its first message cost besides the record, and `bytes` of its host's. */
   waiveOpening(queue: string, bytes: number): void {
-    this.all.addMessages(-1, 0, overheadBytesOf(queue), -1);
-    this.#hostOf(queue)?.addMessages(-1, -bytes, overheadBytesOf(queue), -1);
+    this.all.addMessages(-1, 0, overheadBytesOf(queue), -1, queue);
+    this.#hostOf(queue)?.addMessages(-1, -bytes, overheadBytesOf(queue), -1, queue);
   }
 
   /** Returns the bytes by which the queue grows. `all` null: the message is a job, and does not enter it yet. */
@@ -175,11 +175,11 @@ export class NetCost {
     }
     for (const cost of [all, all && host, isStream ? this.streams : null]) {
       if (cost === null) continue;
-      cost.addMessages(messages, cost === all ? 0 : bytes, overheadBytes, Number(opens));
+      cost.addMessages(messages, cost === all ? 0 : bytes, overheadBytes, Number(opens), name);
       cost.overheadBytes -= waivedBytes;
     }
     // Jobs must leave room for one run. Otherwise they could take all of it, and no consumer could free any.
-    if (opens && all === null) for (const cost of [this.all, host]) cost?.addMessages(1, 0, overheadBytes, 1);
+    if (opens && all === null) for (const cost of [this.all, host]) cost?.addMessages(1, 0, overheadBytes, 1, name);
     if (isEmpty) this.#addOwnBinding(name);
     if (opens) this.#open(name, isStream);
     return bytes;

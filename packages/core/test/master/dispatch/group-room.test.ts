@@ -1,16 +1,19 @@
 import t from 'tap';
 
 import { Dispatcher } from '../../../src/master/dispatch/dispatcher.ts';
+import { heapShares, stateHeapShare } from '../../../src/model/heap-account.ts';
 import { defaultBrokerOptions } from '../../../src/model/options.ts';
 import { noTraits } from '../../../src/state/message-traits.ts';
 import { ReplicatedState } from '../../../src/state/replicated-state.ts';
 import { Timers } from '../../../src/time/timers.ts';
 
 t.test('the groups of all queues together level off, and a queue with few groups keeps them', async (t) => {
+  // Room for 16,384 groups.
+  const heapBytesMax = (16_384 * 440 * stateHeapShare) / heapShares.groups.reserved;
   const state = new ReplicatedState();
   const advisories = { hasSubscribers: false, publishEvent: () => {}, publishConsumerEvent: () => {} };
   const ports = { timers: new Timers(() => 0), canDispatch: () => true, now: () => 0, onAckTimeout: () => {} };
-  const dispatcher = new Dispatcher(state, { ...defaultBrokerOptions, ...ports, advisories, heapBytesMax: 1 });
+  const dispatcher = new Dispatcher(state, { ...defaultBrokerOptions, ...ports, advisories, heapBytesMax });
   const receiver = { node: 'a', isAttached: true, deliver: () => {} };
   let position = 0;
   const queues = [10, 12_000, 12_000, 12_000].map((groups, key) => {
