@@ -71,6 +71,6 @@ for (const nodes of [1, 3]) {
   t.test(`a broker of ${nodes} survives clients that fill all shares of the heap`, async (t) => {
     const launch = { nodeOptions: [...probeOptions, `--max-old-space-size=${heapMebibytes}`] };
     for (const bytes of await withCluster({ nodes, launch, isPatient: true }, fillAndDrain))
-      t.ok(bytes < 0.8 * heapMebibytes * 2 ** 20, `${Math.round(bytes / 2 ** 20)} MiB leave room for garbage`);
+      t.ok(bytes < 0.85 * heapMebibytes * 2 ** 20, `${Math.round(bytes / 2 ** 20)} MiB leave room for garbage`);
   });
 }

@@ -176,7 +176,7 @@ const limits = sectionKey(
     ).optional(),
     memoryBytes: bytesKey('1KiB', 'Has no effect. It keeps older files valid.').prefault('64MiB'),
     connections: countKey(
-      'Maximum number of client connections to this node. Each needs a file descriptor (`ulimit -n`).',
+      'Maximum number of client connections to this node. Each needs a file descriptor (`ulimit -n`). A heap below 512 MiB admits fewer than 10,000.',
     ).prefault(10_000),
     subscriptions: countKey(
       'Maximum number of subscriptions of one connection, and of its temporary destinations.',
