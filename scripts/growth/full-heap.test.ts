@@ -27,10 +27,14 @@ const uses: Readonly<Record<string, (ask: Ask, round: number) => Promise<boolean
       ...range(0, 4000, (i) => send(`/queue/held.${round}`, `JMSXGroupID:${i}`)),
     ]),
   topicMessages: (ask, round) =>
-    ask([subscribe(0, `/topic/${round}.*`, 'prefetch-count:1'), ...range(0, 2000, (i) => send(`/topic/${round}.${i}`))]),
+    ask([
+      subscribe(0, `/topic/${round}.*`, 'prefetch-count:1'),
+      ...range(0, 2000, (i) => send(`/topic/${round}.${i}`)),
+    ]),
   transactions: (ask) =>
     ask([frame('BEGIN', 'transaction:t'), ...range(0, 3000, () => send('/queue/never', 'transaction:t'))]),
-  connections: async (ask) => (await Promise.all(range(0, 150, () => ask([subscribe(0, '/topic/none')])))).every(Boolean),
+  connections: async (ask) =>
+    (await Promise.all(range(0, 150, () => ask([subscribe(0, '/topic/none')])))).every(Boolean),
 };
 
 async function fillAndDrain(cluster: ProcessCluster): Promise<readonly number[]> {

@@ -106,7 +106,8 @@ export class Edge {
     const { heap, subscriptionRoom } = this.#parts;
     const subscribed = subscriptionRoom.bytesBySession();
     for (const { session, usage } of clients) usage.subscriptions = subscribed.get(session) ?? 0;
-    for (const { session, usage } of heap.chooseToClose(clients)) this.#sessions.closeOverloaded(session, heapFull(usage), effects);
+    for (const { session, usage } of heap.chooseToClose(clients))
+      this.#sessions.closeOverloaded(session, heapFull(usage), effects);
   }
 
   /** Permissions have changed. Call it at once; `recheckAccess` for each session can follow in later turns. */

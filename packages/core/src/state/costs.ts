@@ -79,7 +79,9 @@ export function declarationBytesOf(declaration: Declaration): number {
   if (!isTopicSource(declaration)) return bytes;
   const { topic, selector } = declaration;
   const topics = splitComposite(topic);
-  return bytes + 256 * topics.length + levelBytesOf(topics) + 2 * topic.length + bytesPerSelectorCharacter * selector.length;
+  return (
+    bytes + 256 * topics.length + levelBytesOf(topics) + 2 * topic.length + bytesPerSelectorCharacter * selector.length
+  );
 }
 
 /** Approximate memory in bytes for a remembered duplicate id of that many bytes. */

@@ -101,7 +101,8 @@ export class Queue {
     const sign = Number(isStream) - Number(this.#isStream);
     const { length } = this.list;
     this.#isStream = isStream;
-    if (length > 0) this.#costs.streams.addMessages(sign * length, sign * this.#bytes, this.overheadBytes, sign, this.name);
+    if (length > 0)
+      this.#costs.streams.addMessages(sign * length, sign * this.#bytes, this.overheadBytes, sign, this.name);
   }
 
   /** Size of the live messages' header blocks and bodies. */

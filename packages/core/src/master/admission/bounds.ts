@@ -45,6 +45,11 @@ export function boundOf(options: BrokerOptions, owner: Owner, resource: Resource
   return Math.min(Math.max(equalPart, owner.maxBytes), left / 2);
 }
 
+/** Bounds what enters streams without admission. */
+export function exceedsStreamShare(options: BrokerOptions, streams: Cost): boolean {
+  return (['indexBytes', 'storeBytes'] as const).some((one) => streams[one] > streamShare * capacityOf(options, one));
+}
+
 /** Names the limit from which the bounds of a resource are derived, for people. */
 export function limitNameOf(options: BrokerOptions, resource: Resource): string {
   if (resource === 'indexBytes') return 'limits.indexBytes';
