@@ -140,6 +140,7 @@ export {
   defaultHost,
   everyHost,
   hasHostMark,
+  hostMarkOf,
   hostOf,
   hostOption,
   inHost,
