@@ -24,7 +24,7 @@ export const firstSeeds: Readonly<Record<string, number>> = {
   'an epoch is reused after a crash': 2,
   'an applied command is sent and accepted again': 7,
   'an attachment omits messages that were acknowledged above the applied position': 17,
-  'a queue starts before all nodes that may hold its messages have attached': 4,
+  'a queue starts before all nodes that may hold its messages have attached': 5,
   'an acknowledgement of the previous consumer is dropped': 21,
   'an acknowledgement of the previous consumer settles a message that another one holds': 130,
   'a node keeps the messages that it reports after its lease has expired': 859,
