@@ -155,8 +155,9 @@ export class RequestGate {
 
   /** Far from every bound, a SEND need not wait for its expiry. Each new queue would cost it a round through the log. */
   #mayBeRefused({ queue, onlyIfNew }: ExpiryRequest): boolean {
-    const { state, options } = this.#parts;
-    const isScarce = state.costs.all.heapBytes * 4 * Math.max(1, options.limitedHostCount()) > options.heapBytesMax;
+    const { state, options, heap } = this.#parts;
+    const usedBytes = state.costs.all.heapBytes + heap.lentBytes;
+    const isScarce = usedBytes * 4 * Math.max(1, options.limitedHostCount()) > options.heapBytesMax;
     return isScarce && onlyIfNew && !state.queues.has(queue) && state.declarations.expiryOf(queue) === undefined;
   }
 
