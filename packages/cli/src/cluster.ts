@@ -92,7 +92,8 @@ function printAddresses(cluster: LocalCluster, layout: readonly NodeLayout[], da
   printText(`ready ${cluster.uri}`);
   printText(`WebSocket: ${layout.map(({ id, ws }) => `${id} ws://${ws}`).join('  ')}`);
   printText(`console: ${layout.map(({ id, admin }) => `${id} http://${admin}/`).join('  ')}`);
-  printText(`logs: ${data}/{${layout.map(({ id }) => id).join(',')}}.log`);
+  const ids = layout.map(({ id }) => id).join(',');
+  printText(`logs: ${data}/${layout.length > 1 ? `{${ids}}` : ids}.log`);
   printText(process.stdin.isTTY ? KEYS : 'SIGINT or SIGTERM stops the cluster');
 }
 
@@ -111,7 +112,8 @@ export async function cluster(flags: ClusterFlags): Promise<void> {
     await lock.release();
     throw new CommandError(exitCodes.failed, portProblem);
   }
-  printEvent(`Lockstep ${programVersion()}: starting ${layout.length} nodes, with data in ${data}`);
+  const nodes = layout.length === 1 ? 'one node' : `${layout.length} nodes`;
+  printEvent(`Lockstep ${programVersion()}: starting ${nodes}, with data in ${data}`);
   const nodes: LocalCluster = new LocalCluster({
     command: [process.execPath, launcherPath()],
     layout,
