@@ -4,7 +4,7 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -96,6 +96,11 @@ t.test('the package can be installed and used outside the repository', async (t)
         /^tcp:\/\/127\.0\.0\.1:\d+ \[\{"name":"\/queue\/orders","messages":1,/,
       );
       t.match(await readConsoleOfCluster(folder, node), '<script type="module"');
+      t.notMatch(
+        readFileSync(join(folder, '.lockstep/cluster/a.log'), 'utf8'),
+        /^[^{\n]/m,
+        'the node prints only JSON',
+      );
     });
   }
 });

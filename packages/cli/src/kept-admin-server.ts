@@ -16,7 +16,8 @@ export function keptAdminServer(): { read(): Promise<void>; readonly run: AdminS
   if (typeof BUNDLED_ADMIN_SERVER !== 'string') return null;
   const server = toModuleUrl(`export * from ${JSON.stringify(new URL(BUNDLED_ADMIN_SERVER, import.meta.url).href)};`);
   // Node.js reads and keeps all imports of a module before it runs the first one, which ends this one.
-  const reader = toModuleUrl(`import "${toModuleUrl('throw null;')}"; import "${server}";`);
+  // Node.js 26 prints to standard error if the thrown value is no Error.
+  const reader = toModuleUrl(`import "${toModuleUrl('throw new Error();')}"; import "${server}";`);
   return {
     read: async () => void (await import(reader).catch(() => {})),
     run: () => import(server) as ReturnType<AdminServerImport>,
