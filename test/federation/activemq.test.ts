@@ -3,6 +3,7 @@ import t from 'tap';
 import { startActiveMq } from '../compatibility/index.ts';
 import { Authority } from '../harness/certificates.ts';
 import { RawClient } from '../harness/raw-client.ts';
+import type { RawFrame } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
 import { bridgedTo, Collector, linkOf, linkTo } from './bridged-broker.ts';
 import { LinkedLockstep, numbered, sendBodies } from './bridged-network.ts';
@@ -160,6 +161,38 @@ t.test('a full queue and a message that is too large do not hold up the other qu
   const there = await Collector.of(await client(t, remote), '/queue/shop.other');
   await until('the large message', () => there.messages.length > 0);
   t.same(there.bodies, [large]);
+});
+
+t.test('copies of a message that patterns get from composite destinations arrive once each', async (t) => {
+  const link = { duplex: true, drain: ['/queue/copies.>'], prefetch: 10 };
+  const local = await LinkedLockstep.start(t, remote, link);
+  const all = await Collector.of(await local.client(), '/topic/copies.*.x');
+  const some = await Collector.of(await local.client(), '/topic/copies.a.*');
+  const sender = await client(t, remote);
+  await until('both subscriptions at ActiveMQ', async () => {
+    await sendBodies(sender, '/topic/copies.probe.x', ['probe']);
+    await sendBodies(sender, '/topic/copies.a.probe', ['probe']);
+    return all.messages.length > 0 && some.messages.length > 0;
+  });
+  const bodies = [...numbered(40), 'last'];
+  await sendBodies(sender, '/topic/copies.a.x,/topic/copies.b.x', numbered(40));
+  await sendBodies(sender, '/queue/copies.a,/queue/copies.b', numbered(40));
+  const queues: Collector[] = [];
+  for (const name of ['a', 'b']) {
+    await sendBodies(sender, `/topic/copies.${name}.x`, ['last']);
+    await sendBodies(sender, `/queue/copies.${name}`, ['last']);
+    queues.push(await Collector.of(await local.client(), `/queue/copies.${name}`));
+  }
+  const messages = (): readonly RawFrame[] => [all, ...queues].flatMap((one) => one.messages);
+  await until('the last messages', () => messages().filter(({ body }) => String(body) === 'last').length >= 4);
+  for (const name of ['/topic/copies.a.x', '/topic/copies.b.x', '/queue/copies.a', '/queue/copies.b']) {
+    const arrived = messages().filter(({ headers }) => headers['destination'] === name);
+    t.same(
+      arrived.map(({ body }) => String(body)),
+      bodies,
+      name,
+    );
+  }
 });
 
 t.test('a drained map message arrives as JSON, and a text message unchanged', async (t) => {

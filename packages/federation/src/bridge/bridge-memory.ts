@@ -5,16 +5,22 @@ const idsMax = 10_000;
 
 /** A set that forgets its oldest members. */
 export class RecentIds {
-  readonly #ids = new Set<string>();
+  readonly #ids = new Map<string, string>();
 
   has(id: string): boolean {
     return this.#ids.has(id);
   }
 
-  add(id: string): void {
-    this.#ids.add(id);
+  /** undefined: the id is unknown. */
+  sourceOf(id: string): string | undefined {
+    return this.#ids.get(id);
+  }
+
+  /** `source`: where the id was seen. */
+  add(id: string, source: string = ''): void {
+    this.#ids.set(id, source);
     if (this.#ids.size <= idsMax) return;
-    const [earliest] = this.#ids;
+    const [earliest] = this.#ids.keys();
     this.#ids.delete(earliest!);
   }
 

@@ -12,8 +12,10 @@ export interface RemoteDelivery<M> {
   readonly ack: string;
   /** Identifies the message across redeliveries, if the remote broker has such an id. */
   readonly id: string;
-  /** Tells apart messages with the same `id`, which a JMS property `message-id` can set to anything. */
-  readonly digest: string;
+  /** Of time and body. Tells apart messages with the same `id`, which a JMS property `message-id` can set to anything. */
+  readonly contentDigest: string;
+  /** The same for the headers. */
+  readonly headerDigest: string;
   /** The remote broker has delivered it before and counts the deliveries, so it may drop the message at some count. */
   readonly isCounted: boolean;
   /** `path` as in the message's own header, without the remote broker; `origin` and `to` are empty. */
@@ -30,6 +32,8 @@ export interface RemoteSubscription {
   readonly selector: string | null;
   /** The greatest number of unacknowledged messages. */
   readonly prefetch: number;
+  /** false: the remote broker expects no acknowledgements, and `prefetch` limits nothing. */
+  readonly acknowledges: boolean;
 }
 
 /** What is known about the end of a connection. */

@@ -12,6 +12,7 @@ import type {
   RemoteEvent,
   RemoteDelivery,
 } from './bridge-types.ts';
+import { RecentIds } from './bridge-memory.ts';
 import type { BridgeMemory } from './bridge-memory.ts';
 import { FetchedMessages } from './fetched-messages.ts';
 import type { TransferOutcome } from './fetched-messages.ts';
@@ -75,6 +76,8 @@ export class Bridge<M extends BridgedMessage> {
   readonly #credit = new LinkCredit();
   readonly #drained: LinkFilter | null;
   readonly #topicNumbers: TopicNumbers;
+  /** The transferred messages of ActiveMQ's topic patterns, each with its subscription. Patterns can overlap. */
+  readonly #topicTransfers = new RecentIds();
   /** The demand here has changed. */
   #isStale = false;
   #transientCount = 0;
@@ -100,6 +103,8 @@ export class Bridge<M extends BridgedMessage> {
       memory,
       nextConnection,
       transfer: (delivery, isUrgent, out) => this.#transfer(delivery, isUrgent, out),
+      isDuplicate: (delivery) =>
+        (this.#topicTransfers.sourceOf(idOf(delivery)) ?? delivery.subscription) !== delivery.subscription,
     });
   }
 
@@ -295,6 +300,7 @@ export class Bridge<M extends BridgedMessage> {
     if (product === 'activemq' && destination !== subscribed && !mayComeFrom(subscribed, destination))
       return this.#subscriptions.skipUnknown(received, nowMs, out);
     const delivery = { ...received, message: { ...received.message, destination, path: [...path, peer] } };
+    if (this.#subscriptions.defers(delivery)) return;
     const isUnwanted = isTopicDemand(destination) && (path.includes(broker) || this.#targetsOf(delivery).length === 0);
     if (isUnwanted || memory.stored.has(idOf(delivery))) this.#subscriptions.acknowledge(delivery, out);
     else this.#subscriptions.receive(delivery, nowMs, out);
@@ -317,6 +323,7 @@ export class Bridge<M extends BridgedMessage> {
         targets.length > 0 ? targets : [this.#options.broker],
       );
       this.#fetchedMessages.transfer(delivery, { ...message, ...address }, null, out);
+      if (this.#options.product === 'activemq') this.#topicTransfers.add(idOf(delivery), delivery.subscription);
       return true;
     }
     const creditKey =
@@ -342,16 +349,17 @@ export class Bridge<M extends BridgedMessage> {
     for (const outcome of outcomes) {
       const { delivery, refusal } = outcome;
       if (refusal === null) memory.drained.countStored(delivery.message.destination, nowMs);
-      // Other brokers may give a later message the same id.
-      if (refusal === null && product === 'activemq') memory.stored.add(idOf(delivery));
+      // Other brokers may give a later message the same id. A topic delivers nothing again.
+      if (refusal === null && product === 'activemq' && !isTopicDemand(delivery.message.destination))
+        memory.stored.add(idOf(delivery));
       this.#subscriptions.handleReply(outcome, nowMs, out);
     }
   }
 }
 
 /** Copies of one message in several queues have the same id. */
-function idOf({ id, digest, message }: RemoteDelivery<BridgedMessage>): string {
-  return `${message.destination} ${id} ${digest}`;
+function idOf({ id, contentDigest, headerDigest, message }: RemoteDelivery<BridgedMessage>): string {
+  return `${message.destination} ${id} ${contentDigest} ${headerDigest}`;
 }
 
 /**

@@ -108,6 +108,15 @@ export class HeldMessages<M extends BridgedMessage> {
     return refusal === null || !this.#keepTooLarge(delivery, 'the message does not fit into the journal', nowMs);
   }
 
+  /** Forgets the waiting messages for which `isUnwanted` holds. */
+  discard(isUnwanted: (delivery: RemoteDelivery<M>) => boolean): void {
+    this.#waiting = this.#waiting.filter((delivery) => {
+      if (!isUnwanted(delivery)) return true;
+      this.bytes -= messageSize(delivery);
+      return false;
+    });
+  }
+
   /**
    * Offers `send` the messages that this broker has room for, in the order of each destination. It returns false if the
    * message must wait for another reason.

@@ -12,9 +12,12 @@ import type {
   RemoteDelivery,
   RemoteSubscription,
 } from './bridge-types.ts';
+import { RecentIds } from './bridge-memory.ts';
 import type { BridgeMemory } from './bridge-memory.ts';
+import { messageSize } from './fetched-messages.ts';
 import type { TransferOutcome } from './fetched-messages.ts';
 import { HeldMessages } from './held-messages.ts';
+import { QueueCopies } from './queue-copies.ts';
 
 const mebibyte = 1024 * 1024;
 /** A connection is not read while it holds more than this, or holds anything while all together hold more than that. */
@@ -28,6 +31,8 @@ const sharedFullMs = 2000;
 /** A reduced prefetch grows by `factor` once `rounds` times as many messages have been stored without waiting. */
 const growth = { factor: 10, rounds: 100 };
 const sharedConnectionsMax = 32;
+/** ActiveMQ keeps the unacknowledged messages of ended subscriptions in memory until their connection ends. */
+const returnedBytesMax = 64 * mebibyte;
 
 export interface WantedSubscription extends Pick<RemoteSubscription, 'selector' | 'prefetch'> {
   /** It may share a connection with others. */
@@ -38,6 +43,8 @@ interface Subscription<M extends BridgedMessage> extends RemoteSubscription {
   readonly wanted: WantedSubscription;
   readonly connection: number;
   readonly held: HeldMessages<M>;
+  /** null: it is not to a queue pattern at an ActiveMQ. */
+  readonly copies: QueueCopies | null;
   readonly received: { messages: number; bytes: number };
   /** `ending`: it waits for the replies to its transfers. `closing`: it waits for the end of its connection. */
   state: 'open' | 'ending' | 'closing' | 'closed';
@@ -55,6 +62,8 @@ export interface RemoteSubscriptionsOptions<M> {
   readonly nextConnection: () => number;
   /** Gives the link a message. Returns false if it must wait for credit, which an urgent one never does. */
   readonly transfer: (delivery: RemoteDelivery<M>, isUrgent: boolean, out: BridgeAction<M>[]) => boolean;
+  /** Whether another subscription has transferred this message of a topic. */
+  readonly isDuplicate: (delivery: RemoteDelivery<M>) => boolean;
 }
 
 /**
@@ -76,6 +85,9 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
   #groups = 1;
   /** Places in the prefetch of a queue that are left to messages which are too large. */
   readonly #tooLargeCounts = new Map<string, number>();
+  readonly #tooLargeCopies = new RecentIds();
+  /** An estimate of what renewals have left at the remote broker, by connection. */
+  readonly #returnedBytes = new Map<number, number>();
   #unread = new Set<number>();
   readonly #failed = new RefusedDestinations(failurePause);
   readonly #failureReasons = new Map<string, string>();
@@ -121,13 +133,24 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     return subscription?.state === 'open' ? subscription.destination : undefined;
   }
 
+  /** Whether a message of an open subscription must be left to the next one. See `QueueCopies`. */
+  defers(delivery: RemoteDelivery<M>): boolean {
+    const subscription = this.#byId.get(delivery.subscription)!;
+    if (subscription.copies?.defers(delivery) !== true) return false;
+    this.#busy.add(subscription);
+    return true;
+  }
+
   /** Holds a message of an open subscription until it is stored. */
   receive(delivery: RemoteDelivery<M>, nowMs: number, out: BridgeAction<M>[]): void {
     const subscription = this.#byId.get(delivery.subscription)!;
     subscription.received.messages++;
     subscription.received.bytes += delivery.bytes;
     this.#busy.add(subscription);
-    if (!subscription.held.add(delivery, nowMs)) this.acknowledge(delivery, out);
+    const { held, copies } = subscription;
+    const { tooLargeCount } = held;
+    if (!held.add(delivery, nowMs)) this.acknowledge(delivery, out);
+    if (held.tooLargeCount > tooLargeCount) copies?.noteTooLarge(delivery);
   }
 
   /**
@@ -141,13 +164,15 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
   }
 
   acknowledge(delivery: RemoteDelivery<M>, out: BridgeAction<M>[]): void {
-    const { connection, state } = this.#byId.get(delivery.subscription)!;
-    if (state !== 'closed') out.push({ type: 'acknowledge', connection, delivery });
+    const { connection, state, acknowledges, copies } = this.#byId.get(delivery.subscription)!;
+    copies?.noteAcknowledged(delivery);
+    if (acknowledges && state !== 'closed') out.push({ type: 'acknowledge', connection, delivery });
   }
 
   /** Handles the link's reply to a transfer. */
   handleReply({ delivery, refusal }: TransferOutcome<M>, nowMs: number, out: BridgeAction<M>[]): void {
-    const { held, destination, state } = this.#byId.get(delivery.subscription)!;
+    const { held, copies, destination, state } = this.#byId.get(delivery.subscription)!;
+    if (refusal === 'message') copies?.noteTooLarge(delivery);
     if (held.handleReply(delivery, refusal === 'gone' ? null : refusal, nowMs)) this.acknowledge(delivery, out);
     if (refusal === null && state === 'open') this.#failed.resume(destination);
   }
@@ -160,10 +185,11 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
   }
 
   handleClosed(connection: number, reason: string, fault: ConnectionFault, nowMs: number): void {
-    for (const [key, id] of this.#connections) if (id === connection) this.#connections.delete(key);
+    this.#forget(connection);
     this.#unread.delete(connection);
-    const ended = [...this.#byId.values()].filter((subscription) => subscription.connection === connection);
-    if (ended.length > 1) this.#groups = Math.min(this.#groups * 2, sharedConnectionsMax);
+    const ended = this.#subscriptionsOn(connection);
+    if (ended.length > 1 && !this.#isRetired(connection))
+      this.#groups = Math.min(this.#groups * 2, sharedConnectionsMax);
     for (const subscription of ended) {
       if (subscription.state === 'open' && fault !== 'address') {
         this.#fail(subscription, reason, nowMs);
@@ -172,6 +198,7 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
       this.#end(subscription, nowMs);
       subscription.state = 'closed';
     }
+    this.#returnedBytes.delete(connection);
   }
 
   /** The link is down. */
@@ -184,6 +211,7 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     if (nowMs >= this.#reviewMs) this.#review(nowMs);
     if (this.#isStale)
       for (const subscription of this.#byId.values()) if (!this.#isWanted(subscription)) this.#end(subscription, nowMs);
+    for (const subscription of this.#busy) this.#renewForCopies(subscription, nowMs);
     for (const subscription of this.#busy) this.#advance(subscription, nowMs, out);
     if (this.#isStale) this.#subscribeAll(nowMs, out);
     this.#setReading(out);
@@ -197,19 +225,45 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     this.#isStale = true;
   }
 
+  #renewForCopies(subscription: Subscription<M>, nowMs: number): void {
+    const { connection, copies, prefetch, state } = subscription;
+    if (state !== 'open' || copies?.needsRenewal !== true) return;
+    const bytes = prefetch * messageSize({ bytes: copies.deferredBytesMax });
+    this.#returnedBytes.set(connection, (this.#returnedBytes.get(connection) ?? 0) + bytes);
+    if (!this.#isRetired(connection)) return this.#end(subscription, nowMs);
+    this.#forget(connection);
+    for (const one of this.#subscriptionsOn(connection)) this.#end(one, nowMs);
+  }
+
+  /** Such a connection is closed when all its subscriptions have their replies. */
+  #isRetired(connection: number): boolean {
+    return (this.#returnedBytes.get(connection) ?? 0) > returnedBytesMax;
+  }
+
+  /** No further subscription uses the connection. */
+  #forget(connection: number): void {
+    for (const [key, id] of this.#connections) if (id === connection) this.#connections.delete(key);
+  }
+
+  #subscriptionsOn(connection: number): readonly Subscription<M>[] {
+    return [...this.#byId.values()].filter((subscription) => subscription.connection === connection);
+  }
+
   #advance(subscription: Subscription<M>, nowMs: number, out: BridgeAction<M>[]): void {
     const { id, connection, held } = subscription;
-    const { transfer, returnsOnUnsubscribe } = this.#options;
+    const { transfer, isDuplicate, returnsOnUnsubscribe } = this.#options;
     if (subscription.state === 'open') {
       // A connection that is not read brings nothing for other destinations, so its messages do not wait for credit.
       const isUrgent = this.#unread.has(connection) || held.bytes > heldBytesMax.connection;
+      if (!subscription.acknowledges) held.discard(isDuplicate);
       held.transfer(nowMs, (delivery) => transfer(delivery, isUrgent || delivery.isCounted, out));
       if (this.#needsRenewal(subscription, nowMs)) this.#end(subscription, nowMs);
       else if (held.bytes === 0) this.#busy.delete(subscription);
     }
     if (held.inFlight > 0 || subscription.state === 'open' || subscription.state === 'closing') return;
-    if (subscription.state === 'ending' && !returnsOnUnsubscribe) {
+    if (subscription.state === 'ending' && (!returnsOnUnsubscribe || this.#isRetired(connection))) {
       subscription.state = 'closing';
+      if (this.#subscriptionsOn(connection).some(({ state }) => state !== 'closing')) return;
       this.#unread.delete(connection);
       out.push({ type: 'close', connection });
       return;
@@ -314,7 +368,16 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
 
   #subscribe(destination: string, wanted: WantedSubscription, out: BridgeAction<M>[]): void {
     const { memory, store, returnsOnUnsubscribe, nextConnection } = this.#options;
-    const key = wanted.isShared ? String(this.#count % this.#groups) : destination;
+    const isPattern = returnsOnUnsubscribe && hasWildcard(destination);
+    // ActiveMQ accepts one ACK for all copies of a message that a topic pattern gets. The others would keep their places
+    // in the prefetch for ever.
+    const acknowledges = !isPattern || !isTopicDemand(destination);
+    const copies = isPattern && acknowledges ? new QueueCopies(this.#tooLargeCopies) : null;
+    // Patterns stay apart from names: a topic pattern can fill its connection, and a queue pattern can retire it. The
+    // latter keeps its connection when it is renewed, so that its messages keep their order.
+    const group = (copies === null ? this.#count : [...this.#wanted.keys()].indexOf(destination)) % this.#groups;
+    const kind = isPattern ? (acknowledges ? 'queues' : 'topics') : 'names';
+    const key = wanted.isShared ? `${kind} ${group}` : destination;
     const connection = this.#connections.get(key) ?? nextConnection();
     let { prefetch } = wanted;
     if (returnsOnUnsubscribe) this.#connections.set(key, connection);
@@ -323,10 +386,10 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
       prefetch = Math.min(prefetch, Math.max(1, room) + (this.#tooLargeCounts.get(destination) ?? 0));
     }
     const selector = this.#selectorFor(destination, wanted);
-    const subscription = { id: `fetch-${++this.#count}`, destination, selector, prefetch };
+    const subscription = { id: `fetch-${++this.#count}`, destination, selector, prefetch, acknowledges };
     const held = new HeldMessages<M>(store);
     const received = { messages: 0, bytes: 0 };
-    const opened: Subscription<M> = { ...subscription, wanted, connection, held, received, state: 'open' };
+    const opened: Subscription<M> = { ...subscription, wanted, connection, held, copies, received, state: 'open' };
     this.#byId.set(opened.id, opened);
     this.#byDestination.set(destination, opened);
     out.push({ type: 'subscribe', connection, subscription });

@@ -138,20 +138,29 @@ t.test('the bridge sends a selector to the remote broker only if that broker sup
   t.end();
 });
 
-t.test('a message of a topic pattern with an unknown destination is acknowledged, and reported for a minute', (t) => {
+t.test('a message of a topic pattern with an unknown destination is dropped, and reported for a minute', (t) => {
   const bench = new BridgeBench({ product: 'activemq', reportsConsumers: true, listed: [] });
   bench.near.demand.setDemand('/topic/trips.>.late', { credit: null, durable: false, selectors: null });
   bench.connect();
   bench.runUntilIdle();
   const actionsFor = (destination: string): readonly string[] => {
     const message = mail('m', destination);
-    const delivery = { subscription: 'fetch-1', ack: 'm', id: 'm', digest: '', isCounted: false, message, bytes: 1 };
+    const delivery = {
+      subscription: 'fetch-1',
+      ack: 'm',
+      id: 'm',
+      contentDigest: '',
+      headerDigest: '',
+      isCounted: false,
+      message,
+      bytes: 1,
+    };
     const actions: BridgeAction<Mail>[] = [];
     bench.bridge!.handleRemoteEvent({ type: 'message', delivery }, bench.near.nowMs, actions);
     return actions.map(({ type }) => type);
   };
-  t.same([actionsFor('/topic/trips.a'), bench.obstacles], [['acknowledge'], []], 'ActiveMQ ignores levels after `>`');
-  t.same([actionsFor('Paris'), bench.obstacles], [['acknowledge'], ['unknown-destination /topic/trips.>.late']]);
+  t.same([actionsFor('/topic/trips.a'), bench.obstacles], [[], []], 'ActiveMQ ignores levels after `>`');
+  t.same([actionsFor('Paris'), bench.obstacles], [[], ['unknown-destination /topic/trips.>.late']]);
   bench.wait(60_000);
   t.same(bench.obstacles, []);
   t.end();

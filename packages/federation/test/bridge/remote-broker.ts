@@ -1,9 +1,15 @@
+import { DestinationPattern } from '@lockstep/core';
+
 import type { ConnectionAction, ConnectionFault, RemoteEvent } from '../../src/index.ts';
 import type { Mail } from '../link/bench-store.ts';
 
 /** The size of a message follows a colon in its id. */
 export function sizeOf({ id }: Mail): number {
   return Number(id.split(':')[1] ?? 10);
+}
+
+function covers(pattern: string, name: string): boolean {
+  return pattern === name || DestinationPattern.parse(pattern)?.covers(name) === true;
 }
 
 interface Stored {
@@ -17,7 +23,11 @@ interface Subscription {
   readonly destination: string;
   readonly prefetch: number;
   readonly selector: string | null;
+  readonly acknowledges: boolean;
+  /** By the id for their ACK, in the order of delivery. */
   readonly held: Map<string, Stored>;
+  /** The message ids for which it accepts an ACK. */
+  readonly expected: Set<string>;
 }
 
 type Action = ConnectionAction<Mail>;
@@ -61,10 +71,16 @@ export class RemoteBroker {
     );
   }
 
-  put(mail: Mail): void {
-    const stored = { number: ++this.#count, mail, returns: 0 };
-    if (!mail.destination.startsWith('/topic/')) this.#queue(mail.destination).push(stored);
-    else for (const [id, one] of this.#subscriptions) if (one.destination === mail.destination) this.#give(id, stored);
+  /** Like ActiveMQ with a composite destination, it gives all these copies one id. */
+  put(...copies: readonly Mail[]): void {
+    const number = ++this.#count;
+    for (const mail of copies) {
+      const stored = { number, mail, returns: 0 };
+      if (!mail.destination.startsWith('/topic/')) this.#queue(mail.destination).push(stored);
+      else
+        for (const [id, one] of this.#subscriptions)
+          if (covers(one.destination, mail.destination)) this.#give(id, stored);
+    }
     this.#dispatch();
   }
 
@@ -93,14 +109,14 @@ export class RemoteBroker {
       case 'subscribe': {
         const { id, ...subscription } = action.subscription;
         if (subscription.destination === this.forbidden) this.close(connection, 'forbidden', 'destination');
-        else this.#subscriptions.set(id, { ...subscription, connection, held: new Map() });
+        else this.#subscriptions.set(id, { ...subscription, connection, held: new Map(), expected: new Set() });
         break;
       }
       case 'unsubscribe':
         this.#giveBack(action.subscription);
         break;
       case 'acknowledge':
-        this.#subscriptions.get(action.delivery.subscription)!.held.delete(action.delivery.ack);
+        this.#acknowledge(action);
         break;
       case 'read':
         if (action.isReading) this.unread.delete(connection);
@@ -154,6 +170,14 @@ export class RemoteBroker {
     if (receipt !== null) this.outbox.push({ type: 'receipt', connection, id: receipt });
   }
 
+  /** Like ActiveMQ: an ACK deletes the first copy with its id, and a second ACK needs another delivery before it. */
+  #acknowledge({ connection, delivery }: Extract<Action, { type: 'acknowledge' }>): void {
+    const { held, expected } = this.#subscriptions.get(delivery.subscription)!;
+    if (!expected.delete(delivery.id)) return this.close(connection, 'Unexpected ACK');
+    const first = [...held].find(([, { number }]) => `ID:${number}` === delivery.id);
+    if (first !== undefined) held.delete(first[0]);
+  }
+
   #giveBack(id: string): void {
     for (const stored of this.#subscriptions.get(id)?.held.values() ?? []) {
       const queue = this.#queue(stored.mail.destination);
@@ -166,12 +190,11 @@ export class RemoteBroker {
   #dispatch(): void {
     for (const [id, { connection, destination, prefetch, selector, held }] of this.#subscriptions) {
       for (const [name, queue] of this.#queues) {
-        const isCovered =
-          name === destination || (destination.endsWith('>') && name.startsWith(destination.slice(0, -1)));
-        if (!isCovered || selector?.includes(`<> 'queue://${name.slice('/queue/'.length)}'`) === true) continue;
+        if (!covers(destination, name) || selector?.includes(`<> 'queue://${name.slice('/queue/'.length)}'`) === true)
+          continue;
         while (held.size < prefetch && queue.length > 0 && !this.unread.has(connection)) {
           const stored = queue.shift()!;
-          held.set(`ID:${stored.number}`, stored);
+          held.set(`${name} ${stored.number}`, stored);
           this.#give(id, stored);
         }
       }
@@ -180,8 +203,19 @@ export class RemoteBroker {
 
   #give(subscription: string, { number, mail: message, returns }: Stored): void {
     const id = `ID:${number}`;
+    const { acknowledges, expected } = this.#subscriptions.get(subscription)!;
+    if (acknowledges) expected.add(id);
     const isCounted = returns > 0 && this.deliveryLimit < Infinity;
-    const delivery = { subscription, ack: id, id, digest: '', isCounted, message, bytes: sizeOf(message) };
+    const delivery = {
+      subscription,
+      ack: id,
+      id,
+      contentDigest: '',
+      headerDigest: '',
+      isCounted,
+      message,
+      bytes: sizeOf(message),
+    };
     this.outbox.push({ type: 'message', delivery });
   }
 

@@ -166,7 +166,8 @@ export class RemoteConnection {
       subscription,
       ack: frame.header('ack') ?? id,
       id,
-      digest: rabbit === null ? digestOf(frame, message.headerBlock) : '',
+      contentDigest: rabbit === null ? `${frame.header('timestamp') ?? ''} ${crc32(frame.body)}` : '',
+      headerDigest: rabbit === null ? digestOf(message.headerBlock) : '',
       // RabbitMQ's quorum queues set this header.
       isCounted: frame.header('redelivered') === 'true' && Number(frame.header('x-delivery-count')) > 0,
       message,
@@ -191,13 +192,16 @@ export class RemoteConnection {
   }
 
   /** Uses the headers of ActiveMQ and of RabbitMQ; each ignores the other's. */
-  #subscribe(client: ClientConnection, { id, destination, selector, prefetch }: RemoteSubscription): void {
+  #subscribe(
+    client: ClientConnection,
+    { id, destination, selector, prefetch, acknowledges }: RemoteSubscription,
+  ): void {
     const exchange = this.#ports.exchanges.find(destination);
     if (exchange !== undefined) this.#exchanges.set(id, exchange);
     const headers: [string, string][] = [
       ['id', id],
       ['destination', exchange?.address ?? this.#addressOf(destination)],
-      ['ack', 'client-individual'],
+      ['ack', acknowledges ? 'client-individual' : 'auto'],
       ['activemq.prefetchSize', String(prefetch)],
       ['prefetch-count', String(prefetch)],
       ['activemq.priority', String(subscriptionPriority)],
@@ -232,9 +236,8 @@ export class RemoteConnection {
 }
 
 /** The same for each delivery of a message. ActiveMQ may change the order of the headers when it adds `redelivered`. */
-function digestOf(frame: Frame, headerBlock: Uint8Array): string {
-  const headers = Buffer.from(headerBlock).toString('latin1').split('\n').sort().join('\n');
-  return `${frame.header('timestamp') ?? ''} ${crc32(headers)} ${crc32(frame.body)}`;
+function digestOf(headerBlock: Uint8Array): string {
+  return String(crc32(Buffer.from(headerBlock).toString('latin1').split('\n').sort().join('\n')));
 }
 
 /** Time after which a connection is closed even if the remote broker has not closed it. */

@@ -1,0 +1,65 @@
+import { RecentIds } from './bridge-memory.ts';
+import type { BridgedMessage, RemoteDelivery } from './bridge-types.ts';
+
+type Delivery = RemoteDelivery<BridgedMessage>;
+
+/**
+ * Watches one subscription to a queue pattern at an ActiveMQ for copies of a message in several queues. They have one
+ * id there. An ACK for any of them deletes the first, and ActiveMQ may refuse a second ACK. So the subscription takes
+ * only the first copy, and leaves the others to its successor.
+ */
+export class QueueCopies {
+  /** The queues of the first copies, by `copyKeyOf`. */
+  readonly #unacknowledged = new Map<string, string>();
+  /** The same after the ACK, which the next copy may cross on its way. */
+  readonly #acknowledged = new RecentIds();
+  /** Queues whose later messages must not overtake a copy that was left. */
+  readonly #deferredQueues = new Set<string>();
+  /** The first copies that those queues wait for. */
+  readonly #awaited = new Set<string>();
+  readonly #tooLarge: RecentIds;
+  /** A new subscription would get further than this one. */
+  needsRenewal = false;
+  /** Size of the largest message that was left. */
+  deferredBytesMax = 0;
+
+  /** `tooLarge`: the keys of messages that are never acknowledged. It outlives the subscription. */
+  constructor(tooLarge: RecentIds) {
+    this.#tooLarge = tooLarge;
+  }
+
+  /** Notes a delivery. Returns true if it must be neither stored nor acknowledged. */
+  defers(delivery: Delivery): boolean {
+    const [key, queue] = [copyKeyOf(delivery), delivery.message.destination];
+    const first = this.#unacknowledged.get(key) ?? this.#acknowledged.sourceOf(key);
+    if (first === undefined) this.#unacknowledged.set(key, queue);
+    else if (first !== queue) {
+      if (this.#unacknowledged.has(key)) this.#awaited.add(key);
+      else this.needsRenewal = true;
+      // No renewal gets past a first copy that is too large, so the queue does not wait.
+      if (!this.#tooLarge.has(key)) this.#deferredQueues.add(queue);
+      else return true;
+    }
+    if (!this.#deferredQueues.has(queue)) return false;
+    this.deferredBytesMax = Math.max(this.deferredBytesMax, delivery.bytes);
+    return true;
+  }
+
+  noteAcknowledged(delivery: Delivery): void {
+    const key = copyKeyOf(delivery);
+    this.#unacknowledged.delete(key);
+    this.#acknowledged.add(key, delivery.message.destination);
+    this.needsRenewal ||= this.#awaited.has(key);
+  }
+
+  noteTooLarge(delivery: Delivery): void {
+    const key = copyKeyOf(delivery);
+    this.needsRenewal ||= this.#awaited.has(key) && !this.#tooLarge.has(key);
+    this.#tooLarge.add(key);
+  }
+}
+
+/** The same for all copies of a message. Their headers can differ, for example if one is a dead letter. */
+function copyKeyOf({ id, contentDigest }: Delivery): string {
+  return `${id} ${contentDigest}`;
+}
