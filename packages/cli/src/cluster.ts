@@ -112,8 +112,8 @@ export async function cluster(flags: ClusterFlags): Promise<void> {
     await lock.release();
     throw new CommandError(exitCodes.failed, portProblem);
   }
-  const nodes = layout.length === 1 ? 'one node' : `${layout.length} nodes`;
-  printEvent(`Lockstep ${programVersion()}: starting ${nodes}, with data in ${data}`);
+  const size = layout.length === 1 ? 'one node' : `${layout.length} nodes`;
+  printEvent(`Lockstep ${programVersion()}: starting ${size}, with data in ${data}`);
   const nodes: LocalCluster = new LocalCluster({
     command: [process.execPath, launcherPath()],
     layout,
