@@ -184,14 +184,14 @@ t.test('copies of a message that patterns get from composite destinations arrive
     queues.push(await Collector.of(await local.client(), `/queue/copies.${name}`));
   }
   const messages = (): readonly RawFrame[] => [all, ...queues].flatMap((one) => one.messages);
-  await until('the last messages', () => messages().filter(({ body }) => String(body) === 'last').length >= 4);
+  await until(
+    'all copies',
+    () => messages().filter(({ body }) => String(body) !== 'probe').length >= 4 * bodies.length,
+  );
+  // Without `strictOrderDispatch`, ActiveMQ may reorder the messages that it takes back.
   for (const name of ['/topic/copies.a.x', '/topic/copies.b.x', '/queue/copies.a', '/queue/copies.b']) {
     const arrived = messages().filter(({ headers }) => headers['destination'] === name);
-    t.same(
-      arrived.map(({ body }) => String(body)),
-      bodies,
-      name,
-    );
+    t.same(arrived.map(({ body }) => String(body)).toSorted(), bodies.toSorted(), name);
   }
 });
 
