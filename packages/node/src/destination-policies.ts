@@ -1,6 +1,7 @@
 import { defaultPolicy, defaultPolicyOf, hasWildcard, parsePolicyPattern } from '@lockstep/core';
 import type { Collector, DestinationPattern, DestinationPolicy, RetentionRule } from '@lockstep/core';
 import {
+  aliasTargetOf,
   allTopics,
   bareName,
   BoundedCache,
@@ -184,9 +185,18 @@ export class DestinationPolicies {
     const rule = this.ruleOf(destination);
     const named = rule?.subscribeByName === true ? this.rulesNaming(destination) : null;
     const topics = named?.flatMap((one) => one.topics ?? []).map((topic) => inHostOf(destination, topic)) ?? null;
-    const policy = rule === undefined ? defaultPolicyOf(destination) : createPolicy(rule, destination, topics);
+    const policy =
+      rule === undefined
+        ? defaultPolicyOf(destination)
+        : createPolicy(rule, destination, topics, this.#makesStream(rule, destination));
     this.#cache.set(destination, policy, policyBytes + 2 * destination.length);
     return policy;
+  }
+
+  /** A pattern can match `A::A` by accident. As a stream, it would keep its messages from the consumers of a queue `A`. */
+  #makesStream({ stream = false, match }: DestinationRule, destination: string): boolean {
+    const target = stream && !match.includes('::') ? aliasTargetOf(destination) : null;
+    return target === null ? stream : this.ruleOf(target)?.stream === true;
   }
 }
 
@@ -200,6 +210,7 @@ function createPolicy(
   rule: DestinationRule,
   destination: string,
   subscribedTopics: readonly string[] | null,
+  isStream: boolean,
 ): DestinationPolicy {
   const deadLetterQueues = {
     shared: inHostOf(destination, rule.deadLetterQueue),
@@ -226,7 +237,7 @@ function createPolicy(
     deletesIdleQueue: rule.deleteIdleQueues ?? false,
     collectsVirtualTopic: rule.collectVirtualTopic ?? false,
     subscribedTopics,
-    isStream: rule.stream ?? false,
+    isStream,
     retained: rule.retain,
     retainedMs: rule.retainFor ?? 0,
     retainedBytes: rule.retainBytes ?? 0,

@@ -1,4 +1,5 @@
 import { defaultPolicy } from '@lockstep/core';
+import { inHost } from '@lockstep/kernel';
 import t from 'tap';
 
 import { DestinationPolicies } from '../src/destination-policies.ts';
@@ -52,6 +53,19 @@ t.test('the first matching rule sets the whole policy of a destination', async (
   t.same(policies.policyOf('/queue/x.log'), { ...defaultPolicy, maxDeliveries: 6, deadLetterQueue: null });
   t.equal(policies.policyOf('/queue/x'), defaultPolicy);
   t.equal(policies.policyOf('/topic/x.log'), defaultPolicy);
+});
+
+t.test('a pattern without :: makes A::A a stream only together with A', async (t) => {
+  const streams = ['/queue/user.>', '/queue/*.*.*', '/queue/named::named'].map((match) =>
+    rule(match, { stream: true }),
+  );
+  const rules = [rule('/queue/user.bob'), ...streams].map((one) => ({ ...one, host: '*' }));
+  const policies = new DestinationPolicies(rules, [{ name: 'shop' }]);
+  const names = ['user.ann::user.ann', 'user.bob::user.bob', 'user.bob::other', 'a.b::a.b', 'named::named'];
+  for (const host of ['/', 'shop']) {
+    const found = names.filter((name) => policies.policyOf(inHost(host, `/queue/${name}`)).isStream);
+    t.same(found, ['user.ann::user.ann', 'user.bob::other', 'named::named']);
+  }
 });
 
 t.test('reloaded rules also apply to destinations that were looked up before', async (t) => {
