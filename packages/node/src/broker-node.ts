@@ -90,7 +90,7 @@ export class BrokerNode implements RunningNode {
     const runner = (): BrokerRunner => this.#runner;
     this.#topicDrops = new TopicDrops(clock, options.log, (name) => this.#broker.replica.generationOf(name));
     const ports = { run, limits: this.#limits, openedLog, log, runner, onTopicDrop: this.#topicDrops.count };
-    this.#broker = createNodeBroker(options, { ...ports, arePoliciesInForce: () => this.appliedSettings.isInForce });
+    this.#broker = createNodeBroker(options, { ...ports, settings: () => this.appliedSettings });
     this.appliedSettings = new AppliedSettings(options, this.#broker, run);
     this.#runner = new BrokerRunner({
       node,

@@ -1,8 +1,10 @@
-import { Broker, defaultBrokerOptions, defaultPolicyOf } from '@lockstep/core';
-import type { TopicDropListener } from '@lockstep/core';
+import { Broker, defaultBrokerOptions, defaultPolicyOf, retainsMessages } from '@lockstep/core';
+import type { SettingsRevision, TopicDropListener } from '@lockstep/core';
 import type { ReplicatedLog } from '@lockstep/raft-log';
 import { advisoryMessage, isSentToDeclaredQueue, jobsDeletedBy, messageFilter } from '@lockstep/stomp-server';
 
+import type { AppliedSettings } from './applied-settings.ts';
+import { DestinationPolicies } from './destination-policies.ts';
 import type { NodeLimits } from './node-limits.ts';
 import type { BrokerRunner } from './broker-runner.ts';
 import type { BrokerNodeOptions, NodeAccess } from './node-options.ts';
@@ -18,7 +20,7 @@ export interface NodeBrokerPorts {
   readonly log: () => ReplicatedLog;
   readonly runner: () => BrokerRunner;
   readonly onTopicDrop: TopicDropListener;
-  readonly arePoliciesInForce: () => boolean;
+  readonly settings: () => AppliedSettings;
 }
 
 /** By the map of hosts, which each change of the settings replaces. */
@@ -29,6 +31,18 @@ function countLimited(hosts: NodeAccess['virtualHosts']): number {
   if (!limitedCounts.has(hosts))
     limitedCounts.set(hosts, [...hosts.values()].filter(({ maxBytes }) => maxBytes > 0).length);
   return limitedCounts.get(hosts)!;
+}
+
+/** By revision of the settings. */
+const earlierPolicies = new WeakMap<SettingsRevision, DestinationPolicies>();
+
+/** See `BrokerOptions.retainedUntilMs`. */
+function findEndOfRetention(settings: AppliedSettings, topic: string): number | null {
+  const before = settings.revisions.at(-2);
+  if (before === undefined) return null;
+  if (!earlierPolicies.has(before))
+    earlierPolicies.set(before, new DestinationPolicies(settings.propose(before.document)?.destinations ?? []));
+  return retainsMessages(earlierPolicies.get(before)!.policyOf(topic)) ? settings.current.atMs : null;
 }
 
 /** Creates the node's `Broker`, and connects it with the log and the sessions, which are created later. */
@@ -63,7 +77,8 @@ export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPo
     hasStreamPolicies: () => destinations?.hasStreams ?? false,
     retainedTopics: () => destinations?.retainedTopics ?? [],
     retentionRules: () => destinations?.retentionRules ?? [],
-    arePoliciesInForce: ports.arePoliciesInForce,
+    retainedUntilMs: (topic) => findEndOfRetention(ports.settings(), topic),
+    arePoliciesInForce: () => ports.settings().isInForce,
     deletesIdleQueues: () => destinations?.deletesIdleQueues ?? false,
     policyOf: (destination) => destinations?.policyOf(destination) ?? defaultPolicyOf(destination),
     hostBytesMax: (name) => options.access?.virtualHosts?.get(name)?.maxBytes || Infinity,

@@ -26,8 +26,8 @@ export class StreamDeclarations {
   /** Position of the last command with such rules. */
   #through = 0;
   /**
-   * Topics' streams that have had a retaining policy in this mastership. The others last until the next message: their
-   * policy may be yet to come, after an import.
+   * Topics' streams that have had a retaining policy in this mastership. The others last until the next message, unless
+   * the last change of the settings has ended them: their policy may be yet to come, after an import.
    */
   readonly #hadPolicy = new WeakSet<StreamRecord>();
   /** The places of the holes that the log has yet to accept. */
@@ -129,12 +129,18 @@ export class StreamDeclarations {
   #followRetention(queue: string, record: StreamRecord): boolean {
     const { state, options } = this.#ports;
     if (retainsMessages(options.policyOf(queue))) this.#hadPolicy.add(record);
-    else if (this.#hadPolicy.has(record)) {
+    else if (this.#hadPolicy.has(record) || this.#predatesRemovalOfPolicy(queue)) {
       const binding = state.declarations.bindingOf(queue);
       if (this.#changes.isInFlight(queue) || (binding !== undefined && !this.#changes.remove(binding))) return false;
       this.#hadPolicy.delete(record);
     }
     return true;
+  }
+
+  /** An earlier master may have died between that change of the settings and the deletion of the stream. */
+  #predatesRemovalOfPolicy(queue: string): boolean {
+    const binding = this.#ports.state.declarations.bindingOf(queue);
+    return binding !== undefined && binding.usedMs <= (this.#ports.options.retainedUntilMs(binding.topic) ?? -1);
   }
 
   /**

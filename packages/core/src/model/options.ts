@@ -65,6 +65,8 @@ export interface BrokerOptions {
   readonly retainedTopics: () => readonly string[];
   /** The policies that can match topics, in their order. */
   readonly retentionRules: () => readonly RetentionRule[];
+  /** Returns the time of the last change of the settings, if the topic retained messages before it; otherwise null. */
+  readonly retainedUntilMs: (topic: string) => number | null;
   /** False while a starting node has yet to take its policies from the broker's settings. */
   readonly arePoliciesInForce: () => boolean;
   /** True if any queue may have `deletesIdleQueue`. After a change, call `Mastership.updateCollectors`. */
@@ -147,6 +149,7 @@ export const defaultBrokerOptions: BrokerOptions = {
   hasStreamPolicies: () => false,
   retainedTopics: () => [],
   retentionRules: () => [],
+  retainedUntilMs: () => null,
   arePoliciesInForce: () => true,
   deletesIdleQueues: () => false,
   filterOf: () => ({ matches: () => true }),

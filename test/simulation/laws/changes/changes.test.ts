@@ -125,6 +125,19 @@ t.test('the removal of a host finishes by itself after a death at any step', asy
   }
 });
 
+t.test('a topic loses its retained messages with its policy, also if the master dies in between', async (t) => {
+  const destinations = ['a', 'b'].map((name) => ({ match: `/topic/${name}`, retain: 5 }));
+  const sends = destinations.flatMap(({ match }) => send('ann', match, 2));
+  const remove = edit('remove', 'destinations', '/topic/a');
+  const death = { how: 'kill', node: 0, entries: 0 } as const;
+  const common = { destinations, clients: { ann: clientOf('ann') } };
+  const { stage } = await play(t, { ...common, steps: [...sends, { ...remove, death }] });
+  t.same(depthsOf(stage), { '/retained/b': 2 });
+  const restore: Step[] = [act('POST /api/v1/import'), { kind: 'kill', broker: 'paris', node: 0 }];
+  const imported = await play(t, { ...common, steps: [...sends, remove, ...restore, { kind: 'wait', ms: 3000 }] });
+  t.equal(depthsOf(imported.stage)['/retained/a'], 2, 'messages that are imported later wait for their policy');
+});
+
 t.test('the name of a host waits for its removal, which below feature level 6 is the work of any node', async (t) => {
   const filled = { virtualHosts: [shop], clients: { ann: clientOf('ann', 'shop') }, steps: send('ann', '/queue/q', 3) };
   for (const isRecorded of [true, false]) {
