@@ -1,5 +1,6 @@
 import { durableQueueOf, qualifiedTopicOf, virtualTopicOf } from '@lockstep/kernel';
 import { requestDeclaration } from '../model/declaration-encoding.ts';
+import { splitComposite } from '../model/destinations/composite.ts';
 import { noConsumerAttributes } from '../model/consumer-attributes.ts';
 import type { ConsumerRequest } from '../protocol/messages.ts';
 import type { EdgeContext } from './edge-context.ts';
@@ -13,6 +14,14 @@ type BoundQueue = Pick<ConsumerRequest, 'destination' | 'attributes' | 'binding'
  */
 export function isBoundToHiddenTopic({ state, options }: EdgeContext, { id }: EdgeSession, queue: string): boolean {
   return state.declarations.bindingOf(queue) !== undefined && !options.mayRead(id, queue);
+}
+
+/** Returns the last queue `A::Q` that the subscription binds to its topic, of those that have no binding yet. */
+export function findNewlyBound({ state }: EdgeContext, { destination, options }: SubscribedSource): string | undefined {
+  if (options?.bindsQualified !== true) return undefined;
+  return splitComposite(destination).findLast(
+    (queue) => qualifiedTopicOf(queue) !== null && state.declarations.bindingOf(queue) === undefined,
+  );
 }
 
 /** Returns the queue behind a subscription that is bound to a topic or declared by the session; null: there is none. */

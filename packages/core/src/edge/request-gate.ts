@@ -1,4 +1,12 @@
-import { aliasTargetOf, durableQueueOf, isNamedQueue, virtualTopicOf } from '@lockstep/kernel';
+import {
+  aliasTargetOf,
+  defaultHost,
+  durableQueueName,
+  durableQueueOf,
+  inHost,
+  isNamedQueue,
+  virtualTopicOf,
+} from '@lockstep/kernel';
 
 import { requestDeclaration, scopeAttributes } from '../model/declaration-encoding.ts';
 import type { Declaration } from '../model/declarations.ts';
@@ -7,7 +15,7 @@ import type { BrokerEffect } from '../model/effects.ts';
 import { Fifo } from '../model/fifo.ts';
 import type { Refusal, Request } from '../model/requests.ts';
 import { findConflict, isStreamByPolicy, policyStream } from '../model/stream-rules.ts';
-import { boundQueueOf } from './bound-queue.ts';
+import { boundQueueOf, findNewlyBound } from './bound-queue.ts';
 import type { EdgeParts } from './edge-parts.ts';
 import { copyRequest } from './edge-session.ts';
 import type { EdgeSession } from './edge-session.ts';
@@ -28,6 +36,8 @@ export interface GatedSessions {
 interface Gate {
   /** The requests at whose replies the gate opens. */
   readonly tokens: Set<number>;
+  /** Those of them whose replies also wait until this node has caught up. */
+  readonly rerouting: Set<number>;
   /** The kind of these requests if `isOvertakable` has closed the gate. The master keeps the order within one kind. */
   changing: Request['type'] | null;
   /** The request that has closed the gate without being passed on. */
@@ -113,6 +123,8 @@ export class RequestGate {
       if (request.type === 'subscribe' && this.#readsStream(request)) this.#close(session, request.token, null);
       else if (request.type === 'unsubscribe' && this.#ofAliases.get(session)?.delete(request.subscription) === true)
         this.#close(session, request.token, request.type);
+      else if ('token' in request && this.#reroutes(request))
+        this.#close(session, request.token, request.type).rerouting.add(request.token);
       else if ('token' in request && isOvertakable(session, request)) this.#close(session, request.token, request.type);
       this.#sessions.handle(session, request, effects);
     } else if ('code' in needed) this.#refuse(session, request, needed, effects);
@@ -139,6 +151,18 @@ export class RequestGate {
     const { named } = this.#parts.state.declarations;
     if (splitComposite(destination).some((queue) => aliasTargetOf(queue) !== null || named.has(queue)))
       this.#ofAliases.set(session, (this.#ofAliases.get(session) ?? new Set<number>()).add(subscription));
+  }
+
+  /** Whether the request can change `Edge.needsLiteralName`, which the session's next SEND asks at this node. */
+  #reroutes(request: Request): boolean {
+    const hasQualifiedTopic = (queue: string): boolean =>
+      this.#parts.state.declarations.bindingOf(queue)?.topic.includes('::') === true;
+    if (request.type === 'endDurable')
+      return hasQualifiedTopic(inHost(request.host ?? defaultHost, durableQueueName(request.durableName)));
+    if (request.type !== 'subscribe') return false;
+    const { destination, options } = request;
+    if (!options?.durableName) return findNewlyBound(this.#parts, request) !== undefined;
+    return destination.includes('::') || hasQualifiedTopic(durableQueueOf(destination, options.durableName));
   }
 
   #readsStream(request: Extract<Request, { type: 'subscribe' }>): boolean {
@@ -193,7 +217,14 @@ export class RequestGate {
     if (gate === undefined)
       this.#gates.set(
         session,
-        (gate = { tokens: new Set(), changing: null, first: null, expiry: null, held: new Fifo() }),
+        (gate = {
+          tokens: new Set(),
+          rerouting: new Set(),
+          changing: null,
+          first: null,
+          expiry: null,
+          held: new Fifo(),
+        }),
       );
     return gate;
   }
@@ -210,6 +241,10 @@ export class RequestGate {
     session.isGated = true;
     const open = (refusal: Refusal | null): void => this.#open(session, refusal);
     session.onReply = (token, refusal) => {
+      if (gate.rerouting.delete(token) && refusal === null) {
+        this.#parts.localCopies.whenSynced((later) => session.reply(token, null, later));
+        return false;
+      }
       if (!gate.tokens.delete(token) || gate.tokens.size > 0) return true;
       session.onReply = null;
       if (token !== declaringToken) open(null);

@@ -8,7 +8,7 @@ import { requestDeclaration, scopeAttributes } from '../model/declaration-encodi
 import { hasWildcard } from '../model/destinations/destination-pattern.ts';
 import { badDestination, queueExists, queueLocked, streamRefusal, subscriptionInUse } from '../model/refusals.ts';
 import type { Refusal, Request, Settlement } from '../model/requests.ts';
-import { boundQueueOf, isBoundToHiddenTopic } from './bound-queue.ts';
+import { boundQueueOf, findNewlyBound, isBoundToHiddenTopic } from './bound-queue.ts';
 import { BrowsedQueues } from './browsed-queues.ts';
 import { RetainedReplay } from './retained-replay.ts';
 import { isDestination } from './request-limits.ts';
@@ -339,12 +339,12 @@ export class SessionSubscriptions {
     this.#parts.subscriptionRoom.releaseAll(session);
   }
 
-  #subscribeToTopics(session: EdgeSession, request: SessionSubscribeRequest): TopicSubscription {
+  #subscribeToTopics(session: EdgeSession, request: SessionSubscribeRequest, answers = true): TopicSubscription {
     const { topics, sequence } = this.#parts;
     const isRetroactive = request.options?.retroactive === true;
     // The node's earlier messages may still be on their way to the log, so that the replay does not have them.
     const consumer = topics.subscribe(session, request, isRetroactive ? 0 : sequence.publications.lastNumber);
-    this.#sendTopicInterest(consumer, { session, token: request.token });
+    this.#sendTopicInterest(consumer, answers ? { session, token: request.token } : null);
     if (isRetroactive) this.#replayRetained(session, request, consumer);
     return consumer;
   }
@@ -368,7 +368,11 @@ export class SessionSubscriptions {
     const topics = splitComposite(request.destination).filter(isTopic);
     if (topics.length > 0) {
       this.#sendPatternInterest(subscription, null);
-      subscription.topic = this.#subscribeToTopics(session, { ...request, destination: joinComposite(topics) });
+      // The master needs longer for a new binding than for the topics.
+      const binder = subscription.consumers.get(findNewlyBound(this.#parts, request) ?? '');
+      if (binder !== undefined) binder.token = request.token;
+      const ofTopics = { ...request, destination: joinComposite(topics) };
+      subscription.topic = this.#subscribeToTopics(session, ofTopics, binder === undefined);
       return;
     }
     if (subscription.patterns.length > 0) this.#sendPatternInterest(subscription, { session, token: request.token });

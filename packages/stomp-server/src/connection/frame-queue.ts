@@ -144,7 +144,8 @@ export class FrameQueue {
       const frame = first ?? this.#parseNext();
       if (frame === null) return EXHAUSTED;
       const blocked = port.hasQueueLimits || this.#deferred !== null ? this.#findObstacle(frame) : null;
-      if (blocked === null || this.#defer(frame, blocked)) {
+      if (session.mustWait(frame)) session.context.expedite();
+      else if (blocked === null || this.#defer(frame, blocked)) {
         if (first !== null) this.#waitingFrames.shift();
         if (this.#blockedTimer.isActive) this.#endWait();
         if (blocked === null) session.handleFrame(frame);
@@ -270,7 +271,8 @@ export class FrameQueue {
     const { session, port } = this.#parts;
     const destination = first === null ? '' : (session.destinationsOf(first)[0] ?? '');
     if (!port.isAccepting) return { destination, reason: port.blockedReason };
-    if (this.#hasTooManyInFlight) return { destination, reason: "what it sent before waits for the members' disks" };
+    if (this.#hasTooManyInFlight || (first !== null && session.mustWait(first)))
+      return { destination, reason: "what it sent before waits for the members' disks" };
     return first === null ? null : this.#findObstacle(first);
   }
 

@@ -38,6 +38,8 @@ export class PendingBrokerRequests {
   #firstUnanswered = 0;
   #count = 0;
   #bytes = 0;
+  /** The token of the last request that can change where a SEND to a qualified name goes. */
+  #reroutingToken = 0;
 
   /** A request for several frames counts once for each of their receipts, so that a limit of this number bounds those. */
   get count(): number {
@@ -62,6 +64,16 @@ export class PendingBrokerRequests {
   /** Whether the broker may delay the answer to the latest request. The answers to earlier ones come no later. */
   get canWait(): boolean {
     return this.#requests[this.#requests.length - 1]?.canWait ?? false;
+  }
+
+  /** Whether a request of `markRerouting`, or an earlier one, is unanswered. */
+  get isRerouting(): boolean {
+    return this.#reroutingToken > this.#dropped + this.#firstUnanswered;
+  }
+
+  /** The latest request can change where a SEND to a qualified name goes. */
+  markRerouting(): void {
+    this.#reroutingToken = this.#dropped + this.#requests.length;
   }
 
   /** Records a request and returns its token. */

@@ -5,6 +5,7 @@ import {
   isDeclaredQueueAddress,
   isOwnTemporary,
   jobCommandTopic,
+  isNamedQueue,
   mayBeQualified,
   mentionsExchange,
   parseStatisticsName,
@@ -82,6 +83,12 @@ export class SendHandler {
     return 'message' in parts ? [] : parts;
   }
 
+  /** Whether the frame's destinations depend on an earlier request, whose result this node does not know yet. */
+  mustWait(frame: Frame): boolean {
+    if (!this.#context.unanswered.isRerouting || frame.command !== 'SEND') return false;
+    return mayBeQualified(frame.header('destination') ?? '');
+  }
+
   send(frame: Frame): FrameError | null {
     const written = frame.header('destination', this.#lastWritten);
     if (written === undefined) return missingHeader('SEND', 'destination', frame.version);
@@ -126,6 +133,7 @@ export class SendHandler {
       transaction.addSend(this.#plan, message);
       const stream = declared && this.#submitExpiries(declared, true);
       if (stream !== null) this.#declareStream(destination, stream, transaction);
+      if (stream !== null) this.#noteNewStreams(destination);
       return this.#context.writeReceipt(frame);
     }
     const receipt = frame.header('receipt');
@@ -135,6 +143,7 @@ export class SendHandler {
     const bytesInFlight = declared === null ? bytes : bytes + declared.expiries.length * EXPIRY_BYTES;
     const token = this.#context.unanswered.add('SEND', destination, receipt, bytesInFlight, canWait);
     const { id: session, broker } = this.#context;
+    if (stream !== null) this.#noteNewStreams(destination);
     if (stream === null) broker.submit({ type: 'send', session, token, destination, message, canWait });
     else broker.submit({ type: 'send', session, token, destination, message, canWait, stream });
     return null;
@@ -164,6 +173,13 @@ export class SendHandler {
       stream,
       ...(continuesAfterRefusals && { transaction: (transaction.declarations ??= { refusal: null }) }),
     });
+  }
+
+  /** RabbitMQ's clients repeat the declaration with each SEND, so only a new stream holds up later frames. */
+  #noteNewStreams(destination: string): void {
+    const { broker, unanswered } = this.#context;
+    if (splitComposite(destination).some((one) => isNamedQueue(one) && !broker.isStream(one)))
+      unanswered.markRerouting();
   }
 
   #isCached(written: string, routing: string | undefined): boolean {

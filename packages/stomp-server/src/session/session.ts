@@ -118,6 +118,11 @@ export class Session {
     return handler?.destinationsOf(frame).map(this.context.broker.toCanonical) ?? [];
   }
 
+  /** Whether the frame must wait for the answers to earlier requests. */
+  mustWait(frame: Frame): boolean {
+    return this.#sending.mustWait(frame);
+  }
+
   /**
    * Processes the client's next frame. Ignored once the session is finishing; must not be called while `isAdmitting`.
    * The caller calls `settlements.submitAcks` when no more frames follow.

@@ -174,6 +174,7 @@ export class SubscribeHandler {
     if (options !== null && options.durableName !== null) this.#durableNames.set(added, options.durableName);
     if (options?.declares?.isExclusive === true) this.#context.temporary.ensureRegistered('SUBSCRIBE', destination);
     const token = this.#context.unanswered.add('SUBSCRIBE', destination, receipt, 0);
+    if (options?.bindsQualified || options?.durableName || parsed.stream) this.#context.unanswered.markRerouting();
     this.#context.completions?.set(token, (isAccepted) => {
       const isOpen = this.#context.deliveries.findByNumber(subscription) !== undefined;
       if (!isAccepted && isOpen) this.#endSubscription(added, undefined);
@@ -271,6 +272,7 @@ export class SubscribeHandler {
       if (name === durableName) this.#endSubscription(subscription, undefined);
     this.submitUnsubscribes('all');
     const token = this.#context.unanswered.add('UNSUBSCRIBE', durableQueueName(durableName), receipt, 0);
+    this.#context.unanswered.markRerouting();
     const recheck = this.#context.recheckOf(() => plan);
     this.#context.broker.submit({
       type: 'endDurable',
