@@ -7,7 +7,8 @@ import { headerTable, keysOf, routeTable } from './draw/tables.ts';
 import { drawGapRun } from './gaps/draw-gaps.ts';
 import { judge } from './judge.ts';
 import { explainFinding, runLawSeed } from './run-law-seed.ts';
-import { sections } from './run.ts';
+import { sections, userEntry } from './run.ts';
+import type { Client, FrameStep, Headers, Step } from './run.ts';
 import { shrink } from './shrink.ts';
 
 const count = isShortRun ? 3 : 70;
@@ -30,6 +31,48 @@ t.test('readers hear of every gap', async (t) => {
   // In run 13, a stream stops collecting its topic.
   for (const seed of [86, 13, ...Array.from({ length: isShortRun ? 3 : 40 }, (_, i) => i + 1)])
     t.same((await judge(drawGapRun(seed))).findings, [], `run ${seed}`);
+});
+
+const clientOf = (user: string): Client => ({ user, broker: 'paris', node: 0, headers: {} });
+const plainRun = { seed: 1, nodes: 1, file: {}, clients: { ann: clientOf('ann'), bob: clientOf('bob') } };
+const users = ['ann', 'bob'].map(userEntry);
+
+function frame(client: string, command: FrameStep['command'], destination: string, headers: Headers = {}): Step {
+  return { kind: 'frame', client, command, headers: { destination, ...headers } };
+}
+
+t.test('a SEND to A::A reaches the readers of each of the two streams once', async (t) => {
+  const steps = [
+    ...['/queue/a', 'a::a'].map((name) => frame('bob', 'SUBSCRIBE', name, { id: name })),
+    frame('bob', 'SUBSCRIBE', '/queue/>', { id: 'pattern' }),
+    ...['a::a', 'a,a::a'].map((name) => frame('ann', 'SEND', name, { 'duplicate-id': name })),
+    { kind: 'wait', ms: 2000 } as const,
+  ];
+  const paris = { users, destinations: [{ match: '/queue/>', stream: true }] };
+  const { findings, stage } = await judge({ ...plainRun, settings: { paris }, steps });
+  const messages = stage.peers[0]!.received.filter(({ command }) => command === 'MESSAGE');
+  t.same(findings, []);
+  t.same(messages.map(({ headers, body }) => `${headers['subscription']} ${body}`).toSorted(), [
+    '/queue/a mark-3',
+    '/queue/a mark-4',
+    'a::a mark-3',
+    'a::a mark-4',
+  ]);
+});
+
+t.test('a message that keeps a queue from becoming a stream shuts nobody out', async (t) => {
+  const steps: Step[] = [
+    frame('bob', 'SEND', '/queue/a'),
+    { kind: 'drop', client: null },
+    { kind: 'wait', ms: 3000 },
+    frame('ann', 'SEND', '/queue/a', { 'x-queue-type': 'stream', 'x-max-age': '1s' }),
+    { kind: 'wait', ms: 1000 },
+    frame('ann', 'SUBSCRIBE', '/queue/a', { id: '1', 'x-max-age': '1s' }),
+  ];
+  const { findings, stage } = await judge({ ...plainRun, settings: { paris: { users } }, steps });
+  const refusals = stage.peers.flatMap(({ received }) => received.flatMap(({ headers }) => headers['message'] ?? []));
+  t.same(findings, []);
+  t.match(refusals, [/cannot become a stream/, /x-max-age:1s, but .* is a queue/]);
 });
 
 t.test('the same seed gives the same run', async (t) => {

@@ -14,6 +14,8 @@ const ofFrameAlone =
 const ofSharedDestination: readonly RegExp[] = [
   // A user who may declare a queue chooses its kind and limits for all.
   /is a stream|is no stream|differs from the stream's|a stream needs a subscription of its own/,
+  // A queue with messages stays a queue, and has no limits of a stream.
+  /it has messages or consumers, and cannot become a stream|: x-max-age:\S+, but \S+ is a queue$/,
   // The owner of a durable subscription chooses its kind.
   /a durable subscription has no offsets/,
   // A reader has bound `A::Q` to the topic `A`, whose permissions its other users then need.
