@@ -73,7 +73,7 @@ export const firstSeeds: Readonly<Record<string, number>> = {
   'a repair does not mark the messages that a lost entry may have sent': 7,
   'a repair gives new numbers to messages in transfer': 7,
   'a subscriber needs no rights': 2,
-  'A::Q reaches the subscribers of Q without the right to write to Q': 23,
+  'A::Q reaches the subscribers of Q without the right to write to Q': 26,
   'A::Q needs no permission for A': 20,
   'A::A does not reach the consumers of /queue/A': 20,
   'a writer makes an existing queue a stream': 2,
