@@ -2,6 +2,12 @@ import type { LawCheck, QueueState, Scene } from '../law-check.ts';
 import type { BrokerName } from '../run.ts';
 import { policyOf } from './reference.ts';
 
+interface Excess {
+  readonly id: string;
+  readonly queue: QueueState;
+  readonly key: string;
+}
+
 /** A drawn limit in messages, bytes or milliseconds. */
 function amountOf(value: unknown): number {
   if (typeof value !== 'string') return Number(value ?? Infinity);
@@ -27,17 +33,23 @@ export function checkTopicLimits(scene: Scene): LawCheck {
     });
   };
 
-  const findAll = (): readonly { readonly queue: QueueState; readonly key: string }[] =>
+  const findAll = (): readonly Excess[] =>
     scene.brokers.flatMap((broker) =>
-      [...(scene.queues(broker).after?.values() ?? [])].flatMap((queue) =>
-        findExceeded(broker, queue).map((key) => ({ queue, key })),
+      [...(scene.queues(broker).after ?? [])].flatMap(([name, queue]) =>
+        findExceeded(broker, queue).map((key) => ({ id: `${broker} ${name} ${key}`, queue, key })),
       ),
     );
 
+  /** After the last step, only those that every look has found. Jobs can keep one stream or another too large. */
+  let lasting: readonly Excess[] = [];
   return {
-    isWaiting: () => findAll().length > 0,
+    stepEnded() {
+      const isOver = scene.step === scene.run.steps.length;
+      lasting = findAll().filter(({ id }) => !isOver || lasting.some((earlier) => earlier.id === id));
+    },
+    isWaiting: () => lasting.length > 0,
     runEnded() {
-      for (const { queue, key } of findAll()) {
+      for (const { queue, key } of lasting) {
         const detail = `\`${key}\` of the topic's policy does not apply to ${JSON.stringify(queue)}`;
         scene.report({ rule: "the limits of a topic apply to its subscribers' streams", shape: key, detail });
       }
