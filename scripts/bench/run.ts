@@ -106,7 +106,7 @@ export async function runBrowsersOn(plans: readonly SystemPlan[], options: RunOp
   });
 }
 
-/** Waits until the systems have removed the clients of the last run, which can take them seconds. */
+/** Waits until the systems have worked off the last run's SENDs and removed its clients, which can take them seconds. */
 export async function untilCalm(systems: readonly Measured[]): Promise<void> {
   const all = { nodes: systems.flatMap(({ nodes }) => nodes) };
   for (let waitedMs = 0; waitedMs < calm.waitMsMax; waitedMs += calm.checkMs) {
@@ -163,6 +163,7 @@ async function inTurns(systems: readonly System[], scenario: Scenario, options: 
   const seconds = Math.max(options.seconds, secondsForSamples(scenario, options.samples) / options.runs);
   for (let i = 0; i < options.runs; i++) {
     for (const [system, runs] of figures) {
+      await untilCalm(systems);
       const run = await attempt(`${system.name}, ${scenario.name}`, options, async () => {
         const slave = scenario.atSlave === true ? await system.slave?.() : undefined;
         const at = slave === undefined ? system.nodes : [slave];
