@@ -177,7 +177,7 @@ export type { SharedQuota } from './quota.ts';
 export type { Random } from './random.ts';
 export { runInTurns, sortInSteps, stepCostPerTurn, TurnBudget, TurnQueue } from './turn-budget.ts';
 export type { Steps } from './turn-budget.ts';
-export { BoundedCache } from './bounded-cache.ts';
+export { BoundedCache, limitCaches } from './bounded-cache.ts';
 export { TurnList } from './turn-list.ts';
 export type { TurnTask } from './turn-list.ts';
 export { escapeControls, escapeControlsInJson, escapeControlsInLines, withoutCredentials } from './shown-text.ts';

@@ -65,7 +65,6 @@ interface CompiledRule {
   readonly rule: DestinationRule;
 }
 
-const cacheBytesMax = 6 * 1024 * 1024;
 /** Memory for a policy, besides the name of its dead letter queue. */
 const policyBytes = 320;
 
@@ -81,7 +80,7 @@ export class DestinationPolicies {
   #retainedTopics: readonly string[] = [];
   /** Called after each `reload`. */
   onReload: (() => void) | null = null;
-  readonly #cache = new BoundedCache<DestinationPolicy>(cacheBytesMax);
+  readonly #cache = new BoundedCache<DestinationPolicy>();
 
   /** @throws Error for an invalid pattern; the configuration has been validated before. */
   constructor(rules: readonly DestinationRule[], virtualHosts: readonly { readonly name: string }[] = []) {

@@ -45,6 +45,9 @@ const uncommittedBytesMax = 256 * mebibyte;
 /** A node that receives the master's messages too slowly loses its channel. */
 const unsentBytesMax = 64 * mebibyte;
 
+/** The part of the program's own heap that is for caches. `LimitOptions.heapBytes` excludes it. */
+const programCacheBytes = 12 * mebibyte;
+
 export interface NodeLimits {
   readonly broker: Pick<
     BrokerOptions,
@@ -55,6 +58,8 @@ export interface NodeLimits {
   readonly windowBytes: number;
   /** See `MasterLinksOptions.demandBytesMax`. */
   readonly demandBytesMax: number;
+  /** See `limitCaches`. */
+  readonly cacheBytesMax: number;
 }
 
 /**
@@ -87,6 +92,7 @@ export function nodeLimits(limits: LimitOptions): NodeLimits {
     log: { payloadBytesMax: entryBytesMax, uncommittedBytesMax },
     windowBytes,
     demandBytesMax: reservedHeapBytes('demand', heapBytesMax),
+    cacheBytesMax: programCacheBytes + (heapBytesMax === Infinity ? 0 : reservedHeapBytes('caches', heapBytesMax)),
   };
 }
 

@@ -22,6 +22,7 @@ export const heapShares: Readonly<Record<HeapUse, HeapShare>> = {
   frames: { reserved: 0.02, max: Infinity, lasts: false },
   topicMessages: { reserved: 0.03, max: 0.1, lasts: false },
   groups: { reserved: 0.02, max: 0.02, lasts: false },
+  caches: { reserved: 0.01, max: 0.01, lasts: false },
   demand: { reserved: 0.1, max: 0.1, lasts: false },
 };
 
@@ -36,6 +37,8 @@ export type HeapUse =
   | 'frames'
   | 'topicMessages'
   | 'groups'
+  /** All `BoundedCache`s, beyond what the program's own heap has for them. */
+  | 'caches'
   /** The subscriptions of linked brokers. */
   | 'demand';
 

@@ -10,7 +10,6 @@ export interface FoundRoute {
   readonly route: DemandRoute;
 }
 
-const cacheBytesMax = 4 * 1024 * 1024;
 /** Memory for an array, and for each of its routes. */
 const arrayBytes = 160;
 const routeBytes = 8;
@@ -23,7 +22,7 @@ export class BestRoutes {
   readonly #byDestination = new Map<string, Map<string, FoundRoute>>();
   readonly #patterns = new Map<string, DestinationPattern>();
   /** Results of `routesFor` since the last change, because routing calls it for each message. */
-  readonly #cache = new BoundedCache<readonly FoundRoute[]>(cacheBytesMax);
+  readonly #cache = new BoundedCache<readonly FoundRoute[]>();
 
   get(destination: string, broker: string): FoundRoute | undefined {
     return this.#byDestination.get(destination)?.get(broker);

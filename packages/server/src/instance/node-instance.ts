@@ -4,9 +4,9 @@ import { AdminAuthenticator } from '@lockstep/admin';
 import type { AdminAuthenticatorOptions, ProcessLimits } from '@lockstep/admin';
 import { ConfigError, FileOverrides, readSecret, readStoredDocument } from '@lockstep/config';
 import type { NodeSettings, SettingsDocument } from '@lockstep/config';
-import { exchangesByHost, formatAddress, isLoopback } from '@lockstep/kernel';
+import { exchangesByHost, formatAddress, isLoopback, limitCaches } from '@lockstep/kernel';
 import type { Address, Disk } from '@lockstep/kernel';
-import { DestinationPolicies, DurationCounts } from '@lockstep/node';
+import { DestinationPolicies, DurationCounts, nodeLimits } from '@lockstep/node';
 import type { AlarmCheck, BrokerNodeOptions, RunningNode } from '@lockstep/node';
 import {
   createHostLookups,
@@ -147,6 +147,7 @@ export class NodeInstance {
     const { secret, certificates } = this.#resources;
     const [clock, random, version] = [this.#clock, new NodeRandom(), programVersion()];
     logStart(log, settings, version);
+    limitCaches(nodeLimits(settings.limits).cacheBytesMax);
     const [keepAlive, lookups] = [new KeepAlive(settings.keepAliveMs), createHostLookups()];
     const links = new LinkDialler(certificates.links, keepAlive, lookups);
     const destinations = new DestinationPolicies(settings.destinations, settings.security.virtualHosts);

@@ -21,8 +21,6 @@ const lowestPriority = -1_000_000_000;
 const exclusivePriority = Number.MAX_SAFE_INTEGER;
 /** Delay before messages that no link accepted are offered again, milliseconds. */
 const retryMs = 1000;
-/** Compiled selectors that are cached. Request/reply traffic uses a new selector for each request. */
-const filtersBytesMax = 4 * 1024 * 1024;
 /** Memory for a compiled selector, for each character of its text. */
 const filterBytesPerCharacter = 64;
 
@@ -87,7 +85,7 @@ export class LinkConsumers implements ConsumerNode {
   readonly #byKey = new Map<ConsumerKey, LinkConsumer>();
   #lastKey = 0;
   #assigned: ForwardedQueueMessage[] = [];
-  readonly #filters = new BoundedCache<MessageFilter>(filtersBytesMax);
+  readonly #filters = new BoundedCache<MessageFilter>();
 
   constructor(remoteDemand: RemoteDemandSource, ports: LinkConsumersPorts) {
     this.#remoteDemand = remoteDemand;

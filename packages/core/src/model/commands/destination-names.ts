@@ -1,4 +1,4 @@
-import { decodeText, encodeText } from '@lockstep/kernel';
+import { BoundedCache, decodeText, encodeText } from '@lockstep/kernel';
 import type { ByteReader } from './byte-reader.ts';
 
 interface CachedName {
@@ -6,18 +6,15 @@ interface CachedName {
   readonly bytes: Uint8Array;
 }
 
-/** The route of a topic message can name any number of queues, so the cache counts bytes. */
-const cacheBytesMax = 8 * 1024 * 1024;
-/** Memory for the objects of an entry. Its text takes up to two bytes for each character. */
-const entryBytes = 320;
+/** Memory for the objects of a `CachedName`. */
+const entryBytes = 256;
 
 /**
  * Converts destination names between text and bytes, with a cache, because the same few names come with every message.
  */
 export class DestinationNames {
-  readonly #byName = new Map<string, CachedName>();
-  readonly #byHash = new Map<number, CachedName>();
-  #cacheBytes = 0;
+  readonly #byName = new BoundedCache<CachedName>();
+  readonly #byHash = new BoundedCache<CachedName, number>();
   /** The last result of `read`. Consecutive commands mostly have the same name. */
   #last: CachedName = { name: '', bytes: new Uint8Array(0) };
 
@@ -42,16 +39,9 @@ export class DestinationNames {
   }
 
   #addToCache(name: string, bytes: Uint8Array): CachedName {
-    const size = entryBytes + 2 * name.length + bytes.length;
-    this.#cacheBytes += size;
-    if (this.#cacheBytes > cacheBytesMax) {
-      this.#cacheBytes = size;
-      this.#byName.clear();
-      this.#byHash.clear();
-    }
     const known = { name, bytes };
-    this.#byName.set(name, known);
-    this.#byHash.set(hash(bytes, 0, bytes.length), known);
+    this.#byName.set(name, known, entryBytes + bytes.length);
+    this.#byHash.set(hash(bytes, 0, bytes.length), known, 0);
     return known;
   }
 }

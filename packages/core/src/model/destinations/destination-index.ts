@@ -1,7 +1,6 @@
 import { bareName, BoundedCache, prefixOf } from '@lockstep/kernel';
 import { DestinationPattern, hasInnerMultiLevelWildcard, hasWildcard } from './destination-pattern.ts';
 
-const cacheBytesMax = 4 * 1024 * 1024;
 /** Memory for a set, and for each of its values. */
 const setBytes = 160;
 const valueBytes = 32;
@@ -30,7 +29,7 @@ export class DestinationIndex<T> {
   readonly #innerRestPatterns = new Map<string, { readonly pattern: DestinationPattern; readonly values: Set<T> }>();
   readonly #noValues: ReadonlySet<T> = new Set();
   /** Results of recent searches since the last change of a pattern. */
-  readonly #cache = new BoundedCache<ReadonlySet<T>>(cacheBytesMax);
+  readonly #cache = new BoundedCache<ReadonlySet<T>>();
 
   /** Adds a value once for each name or pattern. */
   add(nameOrPattern: string, value: T): void {
