@@ -19,6 +19,8 @@ import { idleMin, MultiQueueSubscription } from './queue-subscription.ts';
 /** Costs in the units of `Steps`: to match a name or check a permission, and to add or end a consumer. */
 const checkCost = 4;
 const consumerCost = 40;
+/** Every heap has room for the idle consumers of fewer queues. */
+const emptiedMin = 64;
 
 const outOfRoom =
   "subscriptions to patterns take their share of this node's heap: let fewer of them match each queue, or enlarge the heap";
@@ -47,6 +49,7 @@ export class MultiQueueSubscriptions {
   /** Unfinished tasks, which take turns. */
   #tasks = new Fifo<Steps>();
   #isAddingConsumers = false;
+  #isSweepingAll = false;
   /**
    * The steps of a turn are on their way to the master. Without this wait, those of many turns would reach it together,
    * and the requests of other clients would queue behind them.
@@ -156,6 +159,7 @@ export class MultiQueueSubscriptions {
 
   /** Adds consumers for queues that have received messages, and continues unfinished tasks. */
   flush(effects: BrokerEffect[]): void {
+    this.#limitIdleConsumers();
     if (this.#isAddingConsumers || (this.#nonEmpty?.size ?? 0) === 0) this.#runTasks();
     else {
       this.#isAddingConsumers = true;
@@ -202,6 +206,7 @@ export class MultiQueueSubscriptions {
     this.#context.state.messages.newlyNonEmpty = null;
     this.#tasks = new Fifo();
     this.#isAddingConsumers = false;
+    this.#isSweepingAll = false;
     this.#awaitsMaster = false;
   }
 
@@ -327,6 +332,27 @@ export class MultiQueueSubscriptions {
       else this.#consumers.reportDraining(consumer);
       yield consumerCost;
     }
+  }
+
+  /** The price of a queue includes its first match only while it has messages. Other queues then take its room. */
+  #limitIdleConsumers(): void {
+    const { state, subscriptionRoom } = this.#context;
+    const { newlyEmpty } = state.messages;
+    if (this.#isSweepingAll || newlyEmpty.size < emptiedMin) return;
+    const { idleMatchesMax, matchedQueues } = subscriptionRoom;
+    if (newlyEmpty.size <= idleMatchesMax) return;
+    newlyEmpty.clear();
+    if (matchedQueues <= idleMatchesMax) return;
+    this.#isSweepingAll = true;
+    this.#tasks.push(this.#sweepAll());
+  }
+
+  *#sweepAll(): Steps {
+    for (const subscription of this.#withPatterns) {
+      yield* this.#sweep(subscription);
+      yield 1;
+    }
+    this.#isSweepingAll = false;
   }
 
   /** Ends the consumers of empty queues with no message at the client or in flight. */

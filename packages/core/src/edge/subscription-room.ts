@@ -25,6 +25,11 @@ const bytesPerBrowsedQueue = 48;
 /** A window may take this part of the reserve for deliveries, so that a worker always fits. */
 const windowShare = 0.9;
 
+/** The matches of emptied queues are in no account. They may take this part of the free heap, or of the reserve. */
+const idleShareOfFree = 0.25;
+const idleShareOfReserve = 0.5;
+const idleMatchesLimit = 65_536;
+
 type Match = Pick<ConsumerRequest, 'destination' | 'attributes'> & { readonly session: EdgeSession };
 
 interface Charge {
@@ -71,6 +76,18 @@ export class SubscriptionRoom {
   /** The largest prefetch window, in messages. */
   get windowMessagesMax(): number {
     return Math.floor((windowShare * this.#heap.reservedFor('deliveries')) / deliveryHeapBytes);
+  }
+
+  /** The number of emptied queues whose matches may stay. */
+  get idleMatchesMax(): number {
+    const reserved = this.#heap.reservedFor('subscriptions');
+    if (reserved === Infinity) return idleMatchesLimit;
+    const bytes = Math.max(idleShareOfReserve * reserved, idleShareOfFree * this.#heap.freeBytes);
+    return Math.min(idleMatchesLimit, bytes / (prices.queue.atNode + this.#nodes * prices.queue.atMaster));
+  }
+
+  get matchedQueues(): number {
+    return this.#matchesByQueue.size;
   }
 
   /** The bytes of each session's subscriptions and matches. The matches of a queue divide their price. */

@@ -93,6 +93,8 @@ export class MessageStore {
    * part of the replicated state.
    */
   newlyNonEmpty: Set<string> | null = null;
+  /** Queues that have lost their last message while `newlyNonEmpty` was provided. The same caller empties it. */
+  readonly newlyEmpty: Set<string> = new Set();
   /**
    * Queues that have received a message, for a caller that provides the set and empties it; null: none does. Not part
    * of the replicated state.
@@ -184,6 +186,7 @@ export class MessageStore {
     else queue.removeFound(reason);
     if (queue.list.length > 0) return;
     this.#counts.queues--;
+    if (this.newlyNonEmpty !== null) this.newlyEmpty.add(queue.name);
     this.qualified.delete(queue);
     queue.suspectBelow = 0;
   }

@@ -157,3 +157,18 @@ t.test('the state and the subscriptions do not both get their whole share', asyn
   t.equal(fill(second, 'd', '/topic/t'), 0);
   t.same(replies(second.do(subscribe('w', 1, '/queue/a'))), ['w'], 'a worker fits');
 });
+
+t.test('patterns give up the consumers of emptied queues before other queues take their room', async (t) => {
+  const bench = new Bench(smallHeap);
+  const workers = ['a', 'b'];
+  const got = workers.map((of) =>
+    tags(bench.do(subscribe(of, 1, `/queue/${of}.*`, 1000), ...times(500, (i) => send('p', `/queue/${of}.${i}`, '1')))),
+  );
+  for (const [i, of] of workers.entries()) bench.do(settle(of, 1, 'ack', got[i]!));
+  t.equal(bench.broker.edge.subscriptions(null).length, 1000, 'they stay while the heap has room');
+  bench.broker.replica.state.costs.all.heapBytes += 1e9;
+  bench.do();
+  t.equal(bench.broker.edge.subscriptions(null).length, 0);
+  bench.broker.replica.state.costs.all.heapBytes -= 1e9;
+  t.same(deliveries(bench.do(send('p', '/queue/a.1', '2'))), ['a/1 2']);
+});
