@@ -288,6 +288,9 @@ export class MasterAttachment {
     } else if (consumer.isOpen) {
       if (message.refusal !== null && requestedDeclaration(consumer)?.kind === 'expiry')
         this.#sessions.gate.refuseExpiry(consumer.session, message.refusal, effects);
+      // The master has no room for a consumer of a pattern or a list, which would miss its queue.
+      else if (message.refusal?.code === 'store-full' && consumer.parent !== null && consumer.token === null)
+        this.#sessions.closeOverloaded(consumer.session.id, { ...message.refusal, code: 'refused' }, effects);
       // Another session was granted the client-id while this node was detached.
       else if (message.refusal !== null && consumer.token === null)
         this.#sessions.abandon(consumer.session, message.refusal.message, effects);

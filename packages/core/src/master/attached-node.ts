@@ -1,4 +1,3 @@
-import { bytesPerSelectorCharacter, subscriptionPrices } from '../state/costs.ts';
 import type { Steps } from '@lockstep/kernel';
 import type { ConsumerNode } from './dispatch/consumer.ts';
 import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
@@ -32,7 +31,7 @@ export class AttachedNode implements ConsumerNode {
   /** By session, the last command that has its RECEIPT from an earlier master. Emptied when the node detaches. */
   readonly receipted: Map<SessionKey, number> = new Map();
   readonly consumers: Map<ConsumerKey, DispatchConsumer> = new Map();
-  /** Approximate memory for `consumers`. */
+  /** Approximate memory for `consumers`: see `ConsumerRoom`. */
   consumerBytes = 0;
   /** Number of the node's consumers by queue. */
   readonly queues: Map<string, number> = new Map();
@@ -59,12 +58,8 @@ export class AttachedNode implements ConsumerNode {
 
   add(consumer: DispatchConsumer): void {
     this.consumers.set(consumer.key, consumer);
-    const { name, list } = consumer.queue.queue;
+    const { name } = consumer.queue.queue;
     this.queues.set(name, (this.queues.get(name) ?? 0) + 1);
-    // The price of a queue with messages includes its first consumer.
-    const { queue, match } = subscriptionPrices;
-    const bytes = list.length === 0 ? queue.atMaster : consumer.queue.consumers.size > 1 ? match.atMaster : 0;
-    consumer.heapBytes = bytes + bytesPerSelectorCharacter * consumer.attributes.selector.length;
     this.consumerBytes += consumer.heapBytes;
   }
 

@@ -71,11 +71,10 @@ export class EdgeConnections extends Map<string, EdgeConnection> {
     return (this.get(node)?.attachedNode ?? null) !== null;
   }
 
-  /** Returns the approximate memory for the subscriptions of the other nodes. */
-  subscriptionBytesBeside(own: string): number {
+  /** Returns the approximate memory for the topics and patterns of the other nodes. */
+  topicBytesBeside(own: string): number {
     let bytes = 0;
-    for (const { node, topicBytes, lastAttachedNode } of this.values())
-      if (node !== own) bytes += topicBytes + (lastAttachedNode?.consumerBytes ?? 0);
+    for (const { node, topicBytes } of this.values()) if (node !== own) bytes += topicBytes;
     return bytes;
   }
 

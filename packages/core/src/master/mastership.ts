@@ -152,7 +152,8 @@ export class Mastership {
   }
 
   get remoteSubscriptionBytes(): number {
-    return this.#context.connections.subscriptionBytesBeside(this.#context.options.node);
+    const { connections, attachments, options } = this.#context;
+    return connections.topicBytesBeside(options.node) + attachments.room.usedBytes;
   }
 
   /** Nodes that have not attached to this master, and may hold messages or have subscribers to other brokers' topics. */

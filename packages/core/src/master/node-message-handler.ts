@@ -52,9 +52,7 @@ export class NodeMessageHandler {
       case 'commit':
         return this.#commit(attachedNode, message);
       case 'subscribe':
-        if (!this.consumers.mustHandle(message)) return this.#subscribe(connection, attachedNode, message);
-        this.consumers.subscribe(connection, attachedNode, message);
-        return 'accepted';
+        return this.#admitConsumer(connection, attachedNode, message);
       case 'unbind':
         this.consumers.unbind(connection, message);
         return 'accepted';
@@ -146,6 +144,18 @@ export class NodeMessageHandler {
     const key = refusalKeyOf(message.session, message.number + commands.length);
     if (acceptance === 'accepted' && !attachedNode.refused.has(key)) this.#context.router.reportMissed();
     return acceptance;
+  }
+
+  #admitConsumer(
+    connection: EdgeConnection,
+    attachedNode: AttachedNode,
+    message: Extract<NodeMessage, { type: 'subscribe' }>,
+  ): ProposalAcceptance {
+    const refusal = this.#context.attachments.room.refusalOf(attachedNode, message);
+    if (refusal !== null) connection.send({ type: 'subscribed', consumer: message.consumer, refusal });
+    else if (!this.consumers.mustHandle(message)) return this.#subscribe(connection, attachedNode, message);
+    else this.consumers.subscribe(connection, attachedNode, message);
+    return 'accepted';
   }
 
   #subscribe(

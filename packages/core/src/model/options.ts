@@ -104,6 +104,8 @@ export interface BrokerOptions {
   readonly heapBytesMax: number;
   /** The part of it that the clients of this node have taken (`HeapAccount.lentBytes`). `Broker` provides it to the master. */
   readonly borrowedHeapBytes: () => number;
+  /** The bytes that the use `remoteSubscriptions` may still take. `Broker` provides it to the master. */
+  readonly remoteSubscriptionRoom: () => number;
   /** Returns a new object after each measurement of the disk. */
   readonly diskRoom: () => DiskRoom;
   /**
@@ -168,6 +170,7 @@ export const defaultBrokerOptions: BrokerOptions = {
   indexBytesMax: 1024 * 1024 * 1024,
   heapBytesMax: Infinity,
   borrowedHeapBytes: () => 0,
+  remoteSubscriptionRoom: () => Infinity,
   diskRoom: () => unknownDiskRoom,
   sendsRefused: () => null,
   servingNodes: () => [],

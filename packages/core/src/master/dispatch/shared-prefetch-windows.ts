@@ -13,6 +13,8 @@ interface WindowOwner {
 
 /** The prefetch window that several consumers of one subscription share. */
 export class SharedPrefetchWindow extends PrefetchWindow {
+  /** The master has refused one of its consumers for lack of heap. */
+  isRefused = false;
   /** Consumers that wait for capacity or behind other waiting consumers; the first has waited longest. */
   readonly #waiting = new Set<DispatchConsumer>();
   /** Stays before the first of them. A new iterator would have to skip the places of all removed ones. */
@@ -25,6 +27,10 @@ export class SharedPrefetchWindow extends PrefetchWindow {
   constructor(messagesMax: number, bytesMax: number, owner: WindowOwner) {
     super(messagesMax, bytesMax);
     this.#owner = owner;
+  }
+
+  get consumers(): number {
+    return this.#partCount;
   }
 
   partOf(consumer: DispatchConsumer): PrefetchWindow {
@@ -134,6 +140,10 @@ export class SharedPrefetchWindows {
       windows.set(number, sharedWindow);
     }
     return sharedWindow.partOf(consumer);
+  }
+
+  find(receiver: ConsumerNode, number: number): SharedPrefetchWindow | undefined {
+    return this.#byReceiver.get(receiver)?.get(number);
   }
 
   get hasAvailable(): boolean {
