@@ -46,6 +46,7 @@ settingsJob:
   # An existing secret with the keys `login` and `passcode` of an administrator. Default: that of `secretName`.
   secretName: ''
 
+# Node.js takes half of the limit as its heap. 10,000 connections need at least 1Gi.
 resources:
   requests: { cpu: 500m, memory: 1Gi }
   limits: { memory: 1Gi }

@@ -44,14 +44,23 @@ export function readSecretFile(path: string, source: string): Buffer {
 /** The heap of a node without clients and messages, and with full caches of names. */
 const programHeapBytes = 48 * 2 ** 20;
 
+/**
+ * V8 reports its limit with the young generation, which holds nothing that lasts, and adds almost a tenth in Node.js 24.
+ * Without options, the old generation has half of the memory, at least 256 MiB, and at most 2 or 4 GiB.
+ */
+export function oldGenerationOf(limitBytes: number, memoryBytes: number): number {
+  const defaults = [Math.max(2 ** 28, memoryBytes / 2), 2 ** 31, 2 ** 32];
+  return Math.min(limitBytes, ...defaults.filter((bytes) => limitBytes <= 1.1 * bytes));
+}
+
 /** Returns the memory of the machine or container, and the heap that the program itself leaves. */
 export function measureMemory(): { readonly memoryBytes: number; readonly heapBytes: number } {
   // Zero, or a value above the machine's memory, means that the process has no limit.
   const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity);
-  // V8 reports its limit with the young generation, which can be the larger part of a small heap.
   const options = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
   const [, mebibytes] = [...options.matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1) ?? [];
-  const heapBytes = Math.min(Number(mebibytes ?? Infinity) * 2 ** 20, getHeapStatistics().heap_size_limit);
+  const limit = oldGenerationOf(getHeapStatistics().heap_size_limit, memoryBytes);
+  const heapBytes = Math.min(Number(mebibytes ?? Infinity) * 2 ** 20, limit);
   return { memoryBytes, heapBytes: Math.max(heapBytes / 4, heapBytes - programHeapBytes) };
 }
 

@@ -2,7 +2,7 @@ import { totalmem } from 'node:os';
 
 import t from 'tap';
 
-import { measureMemory } from '../src/read-config.ts';
+import { measureMemory, oldGenerationOf } from '../src/read-config.ts';
 
 t.test('the usable memory is the limit of the container, at most the memory of the machine', async (t) => {
   let limit = 0;
@@ -13,4 +13,20 @@ t.test('the usable memory is the limit of the container, at most the memory of t
   }
   limit = 64 * 1024 ** 2;
   t.equal(measureMemory().memoryBytes, limit);
+});
+
+t.test('the heap is the old generation', async (t) => {
+  // The memory, the limit that V8 reports, and its old generation, in MiB.
+  for (const [memory, limit, old] of [
+    [512, 259, 256],
+    [1024, 524, 512],
+    [1024, 560, 512],
+    [2048, 1120, 1024],
+    [8192, 2240, 2048],
+    [32_768, 4288, 4096],
+    // Options have set these.
+    [1024, 800, 800],
+    [8192, 300, 300],
+  ] as const)
+    t.equal(oldGenerationOf(limit * 2 ** 20, memory * 2 ** 20) / 2 ** 20, old, `${limit} of ${memory}`);
 });
