@@ -58,13 +58,14 @@ const claims =
 const lists = /\/api\/v1\/(?!session|status|events)/;
 
 t.test('no page states anything while its requests wait or fail', async (t) => {
-  const opened = await OpenConsole.at(browser, node);
-  const main = opened.page.locator('main');
   const refuse = (route: Route): Promise<void> => route.fulfill({ status: 503, json: { reason: 'run `this`' } });
   for (const [answer, sign] of [
     [() => {}, /^Loading /],
     [refuse, /^Could not load .*\. Run this\.$/],
   ] as const) {
+    // Each answer has its own page, so that no route begins while held requests are released.
+    const opened = await OpenConsole.at(browser, node);
+    const main = opened.page.locator('main');
     await opened.page.route(lists, answer);
     await opened.page.reload();
     for (const place of ['', 'nodes', 'queues', 'queue/q', 'topics', 'topic/t', 'connections', 'links', 'users']) {
@@ -72,9 +73,8 @@ t.test('no page states anything while its requests wait or fail', async (t) => {
       await main.getByText(sign).first().waitFor();
       t.notMatch(await main.innerText(), claims, place);
     }
-    await opened.page.unrouteAll({ behavior: 'ignoreErrors' });
+    await opened.close();
   }
-  await opened.close();
 });
 
 t.test('data that could not be updated is marked, and goes when an action has changed it', async (t) => {
