@@ -2,7 +2,7 @@ import type { LogPosition } from '@lockstep/kernel';
 import t from 'tap';
 import { defaultPolicy } from '../src/index.ts';
 import type { Message, RecordPort } from '../src/index.ts';
-import { depthOf, restart, write } from './support/stream-readers.ts';
+import { depthOf, got, read, restart, write } from './support/stream-readers.ts';
 import {
   Bench,
   bodyOf,
@@ -187,4 +187,58 @@ t.test('a message of A::A that could not be read is tried again', async (t) => {
   isReadable = true;
   bench.pass(3000);
   t.same([reads.length, depthOf(bench, '/queue/s')], [1, 2]);
+});
+
+const declareAlias = (body: string): UnsentRequest => ({ ...write(body), destination: alias }) as UnsentRequest;
+
+t.test('a reader of the stream A merges it with the stream A::A, and gets each message once', async (t) => {
+  const filterOf = () => ({ matches: (message: Message) => !bodyOf(message).startsWith('withheld') }) as never;
+  const bench = new Bench({ filterOf });
+  bench.do(write('1'));
+  bench.do(send('p', '/queue/other', 'moved'), read('/queue/s', 'next'));
+  const live = [
+    declareAlias('2'),
+    write('3'),
+    send('p', alias, 'withheld'),
+    send('p', `${alias},/queue/s`, 'withheld.not'),
+  ];
+  t.equal(got(live.flatMap((request) => bench.do(request))), '2 3 withheld.not');
+  const admin = bench.broker.master!.queueAdmin!;
+  admin.move('/queue/other', [admin.browse('/queue/other', 0, 1)[0]!.position], alias);
+  t.equal(got(bench.rest()), 'moved');
+  restart(bench);
+  t.equal(got(bench.do(read('/queue/s', 'first'))), '1 2 3 withheld.not moved');
+});
+
+t.test('such a reader has a gap for what A::A has removed, unless its user may not read that', async (t) => {
+  for (const mayRead of [true, false]) {
+    const bench = new Bench({ mayRead: () => mayRead });
+    for (const request of [write('1'), write('2'), declareAlias('gone'), declareAlias('3'), write('4')])
+      bench.do(request);
+    const admin = bench.broker.master!.queueAdmin!;
+    admin.drop(alias, [admin.browse(alias, 0, 1)[0]!.position], false);
+    bench.rest();
+    const offset = admin.browse('/queue/s', 0, 2)[1]!.position;
+    t.match(got(bench.do(read('/queue/s', { offset }))), mayRead ? /^!?2 !3 4$/ : /^2 4$/);
+  }
+});
+
+t.test('such a reader does not pass the first message of a stream A::A that only a policy asks for', async (t) => {
+  const bench = new Bench({ policyOf: () => ({ ...defaultPolicy, isStream: true }), hasStreamPolicies: () => true });
+  bench.do(read('/queue/s', 'first'));
+  t.equal(got(bench.do(send('p', alias, '1'), send('p', '/queue/s', '2'))), '1 2');
+});
+
+t.test('such a reader has a gap if it has passed a message while A::A was an ordinary queue', async (t) => {
+  let policy = defaultPolicy;
+  const bench = new Bench({ policyOf: () => policy, hasStreamPolicies: () => policy.isStream });
+  bench.do(write('1'));
+  bench.broker.master!.queueAdmin!.pause(alias, true);
+  bench.rest();
+  bench.do(read('/queue/s', 'next'));
+  t.equal(got(bench.do(send('p', alias, 'passed'), send('p', '/queue/s', '2'))), '2');
+  policy = { ...defaultPolicy, isStream: true };
+  bench.changeMaster();
+  bench.rest();
+  t.equal(got(bench.do(send('p', '/queue/s', '3'))), '!3');
 });

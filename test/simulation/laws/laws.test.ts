@@ -7,7 +7,7 @@ import { headerTable, keysOf, routeTable } from './draw/tables.ts';
 import { drawGapRun } from './gaps/draw-gaps.ts';
 import { judge } from './judge.ts';
 import { explainFinding, runLawSeed } from './run-law-seed.ts';
-import { sections, userEntry } from './run.ts';
+import { linkUser, nodeNames, sections, userEntry } from './run.ts';
 import type { Client, FrameStep, Headers, Step } from './run.ts';
 import { shrink } from './shrink.ts';
 
@@ -58,6 +58,33 @@ t.test('a SEND to A::A reaches the readers of each of the two streams once', asy
     'a::a mark-3',
     'a::a mark-4',
   ]);
+});
+
+t.test('the readers of the stream A get what a link or a prefix brings to the stream A::A', async (t) => {
+  const uri = `tcp://${nodeNames(plainRun, 'paris')[0]}:61613`;
+  const link = { name: 'link', uri, login: linkUser, passcode: { secret: 'link' }, static: ['/queue/>'] };
+  const paris = { users: [...users, userEntry(linkUser)], destinations: [{ match: '/queue/>', stream: true }] };
+  const clients = { ...plainRun.clients, far: { ...clientOf('ann'), broker: 'rome' } } as const;
+  const wait = { kind: 'wait', ms: 2000 } as const;
+  const steps = [
+    frame('bob', 'SUBSCRIBE', '/queue/a', { id: '1' }),
+    wait,
+    frame('far', 'SEND', 'a::a'),
+    wait,
+    frame('ann', 'SEND', '/queue/a::a'),
+    frame('ann', 'SEND', 'a::a', { AMQ_SCHEDULED_DELAY: '100' }),
+    wait,
+    frame('ann', 'SEND', 'a,a::a', { AMQ_SCHEDULED_DELAY: '100' }),
+    wait,
+  ];
+  const { findings, stage } = await judge({
+    ...plainRun,
+    clients,
+    settings: { paris, rome: { users, links: [link] } },
+    steps,
+  });
+  const bodies = stage.peers[0]!.received.flatMap(({ command, body }) => (command === 'MESSAGE' ? [body] : []));
+  t.same([findings, bodies], [[], ['mark-2', 'mark-4', 'mark-5', 'mark-7']]);
 });
 
 t.test('a message that keeps a queue from becoming a stream shuts nobody out', async (t) => {

@@ -34,6 +34,8 @@ export interface CopySource {
   next(): CopiedMessage | number | 'wait' | null;
   /** True if the message is still stored. */
   has(message: CopiedMessage): boolean;
+  /** False if the record shows that the message is not for this subscription. */
+  selects?(delivery: StoredDelivery, record: Uint8Array): boolean;
   /** Learns the outcome of each delivery, in order. */
   pass?(delivery: StoredDelivery, outcome: CopyOutcome): void;
 }
@@ -160,7 +162,7 @@ export class LocalCopySubscription {
   isDeliverable(delivery: StoredDelivery, record: Uint8Array): boolean {
     const { source, filter } = this.#request;
     const { redelivered, deliveryCount } = delivery;
-    const isThere = !this.isGone && source.has(delivery);
+    const isThere = !this.isGone && source.has(delivery) && (source.selects?.(delivery, record) ?? true);
     const isSelected = isThere && (filter?.matches(readMessage(record, delivery), redelivered, deliveryCount) ?? true);
     source.pass?.(delivery, isSelected ? 'delivered' : 'skipped');
     return isSelected;

@@ -6,6 +6,7 @@ import type { StoredDelivery } from '../model/effects.ts';
 import type { StreamStart } from '../model/requests.ts';
 import type { Queue } from '../state/queue.ts';
 import type { StreamRecords } from '../state/stream-records.ts';
+import type { AliasStream } from './alias-stream.ts';
 import type { EdgeContext } from './edge-context.ts';
 import type { CopiedMessage, CopyOutcome, CopySource } from './local-copy-subscription.ts';
 import { freeMessages } from './replay-pace.ts';
@@ -19,13 +20,16 @@ const replayDistance = 20_000;
 const replayCost = 80;
 
 /**
- * The place of a reader in one stream, or in the streams of several topics, which it merges by position. It reads the
- * node's own state, and waits at the end.
+ * The place of a reader in one stream and its alias, or in the streams of several topics, which it merges by position.
+ * It reads the node's own state, and waits at the end.
  */
 export class StreamCursor implements CopySource, Replay, LaggingReader {
   readonly #context: EdgeContext;
   /** One queue, or names and patterns of topics. */
   readonly sources: readonly string[];
+  readonly alias: AliasStream | null;
+  /** The sources and the alias. */
+  readonly #places: readonly string[];
   readonly #patterns: readonly DestinationPattern[];
   readonly #merge: StreamMerge;
   /** Adds the streams to the merge again, after it has left out some. */
@@ -51,13 +55,22 @@ export class StreamCursor implements CopySource, Replay, LaggingReader {
   allowance: number = freeMessages;
   addedBefore: number | null = null;
   onAllowed: () => void = () => {};
+  /** It waits while `AliasStream.isUndeclared` holds. */
+  onAwaitsAlias: () => void = () => {};
 
   /** `pace` null: it reads old messages at full speed. */
-  constructor(context: EdgeContext, sources: readonly string[], pace: ReplayPace | null) {
+  constructor(
+    context: EdgeContext,
+    sources: readonly string[],
+    pace: ReplayPace | null,
+    alias: AliasStream | null = null,
+  ) {
     this.#pace = pace;
     this.#context = context;
     this.#merge = new StreamMerge(context.mergeRoom);
     this.sources = sources;
+    this.alias = alias;
+    this.#places = alias === null ? sources : [...sources, alias.name];
     this.#patterns = sources.filter(isPattern).flatMap((source) => DestinationPattern.parse(source) ?? []);
   }
 
@@ -141,6 +154,12 @@ export class StreamCursor implements CopySource, Replay, LaggingReader {
     if (list?.findFrom(this.isReady ? this.#from : 0) === true) this.#merge.add(queue, list.position);
   }
 
+  /** Its alias may have become a stream, with messages that it has passed while they were in an ordinary queue. */
+  handleAliasChanged(): void {
+    const list = this.alias?.queue?.list;
+    if (this.isReady && list?.findFrom(0) === true && list.position < this.#from) this.#noteGap(this.#from, this.#from);
+  }
+
   /** Frees its memory. It must not read any more. */
   close(): void {
     this.#merge.clear();
@@ -158,6 +177,10 @@ export class StreamCursor implements CopySource, Replay, LaggingReader {
     if (this.#isCostDue) {
       this.#isCostDue = false;
       return replayCost;
+    }
+    if (this.alias?.isUndeclared === true) {
+      this.onAwaitsAlias();
+      return 'wait';
     }
     const { state, options } = this.#context;
     const queue = this.#step();
@@ -183,7 +206,19 @@ export class StreamCursor implements CopySource, Replay, LaggingReader {
     if (step?.done === false) return step.value;
     const queue = this.#merge.step(this.#context.state.queues, this.#fromOf);
     this.#refilling = queue === 'refill' ? this.#refill() : null;
-    return typeof queue === 'string' ? 1 : queue;
+    if (typeof queue === 'string') return 1;
+    return queue !== null && queue.name === this.alias?.name ? this.#stepInAlias(queue) : queue;
+  }
+
+  #stepInAlias(alias: Queue): Queue | number {
+    if (this.alias!.queue === null) {
+      this.#merge.clear();
+      this.#refilling = this.#refill();
+      return 1;
+    }
+    // A message that is in both streams comes once, and the rules for the alias do not apply to it.
+    const own = this.#context.state.queues.get(this.sources[0]!);
+    return own?.list.find(alias.list.position) === true ? own : alias;
   }
 
   *#refill(): Steps {
@@ -198,6 +233,10 @@ export class StreamCursor implements CopySource, Replay, LaggingReader {
     if (this.#context.state.queues.get(destination)?.list.find(position) === true) return true;
     this.#noteGap(position, position);
     return false;
+  }
+
+  selects(delivery: StoredDelivery, record: Uint8Array): boolean {
+    return delivery.destination !== this.alias?.name || this.alias.selects(delivery, record);
   }
 
   pass(delivery: StoredDelivery, outcome: CopyOutcome): void {
@@ -222,10 +261,11 @@ export class StreamCursor implements CopySource, Replay, LaggingReader {
     const records = this.#records;
     if (records.shared.lapsed !== this.#lapsed && isTopic(this.sources[0]!))
       this.#noteRemoved(0, (this.#lapsed = records.shared.lapsed));
-    return records.hasHoleBetween(this.#offset, position, this.sources);
+    return records.hasHoleBetween(this.#offset, position, this.#places);
   }
 
   *#noteAllRemoved(): Steps {
+    this.#noteRemoved(0, this.alias?.removedThrough ?? 0);
     for (const source of this.sources) {
       const records = this.#records;
       this.#noteRemoved(
@@ -248,6 +288,7 @@ export class StreamCursor implements CopySource, Replay, LaggingReader {
   *filledStreams(): Generator<Queue | null, void> {
     const { queues, messages } = this.#context.state;
     for (const source of this.sources) if (!isPattern(source)) yield queues.get(queueOf(source)) ?? null;
+    if (this.alias !== null) yield this.alias.queue;
     for (const [i, { text }] of this.#patterns.entries()) {
       for (const name of messages.directory.candidates(retainedQueueName(text))) {
         const topic = name === null ? null : topicOfRetained(name);

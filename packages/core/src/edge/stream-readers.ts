@@ -1,4 +1,5 @@
 import {
+  aliasTargetOf,
   durableQueueOf,
   isAdvisoryTopic,
   isDurableQueue,
@@ -22,6 +23,7 @@ import type { BrokerOptions } from '../model/options.ts';
 import { isStreamByPolicy, staysStream } from '../model/stream-rules.ts';
 import type { ResumePoint } from '../state/stream-offsets.ts';
 import type { StreamWatcher } from '../state/stream-store.ts';
+import { AliasStream } from './alias-stream.ts';
 import { isBoundToHiddenTopic } from './bound-queue.ts';
 import type { EdgeContext } from './edge-context.ts';
 import type { EdgeSession, SessionSubscribeRequest, SubscribedSource } from './edge-session.ts';
@@ -92,10 +94,12 @@ export class StreamReaders implements StreamWatcher {
   /** Adds a reader. Its request is answered when the node has caught up and has found the first offset. */
   subscribe(session: EdgeSession, request: SessionSubscribeRequest, sources: readonly string[]): LocalCopySubscription {
     const { localCopies } = this.#ports;
-    const cursor = new StreamCursor(this.#ports, sources, this.pace);
+    const alias = AliasStream.of(this.#ports, session.id, sources[0]!);
+    const cursor = new StreamCursor(this.#ports, sources, this.pace, alias);
     const subscription = localCopies.add(session, null, request, cursor, () => {});
     cursor.onAllowed = () => localCopies.wake(subscription);
     const reader = { cursor, subscription, request, isStarted: false };
+    cursor.onAwaitsAlias = () => this.#begin(reader, awaitDeclaration(alias!));
     localCopies.whenSynced(() => {
       if (subscription.isGone) return;
       this.#add(reader);
@@ -161,9 +165,9 @@ export class StreamReaders implements StreamWatcher {
   flush(effects: BrokerEffect[]): void {
     const { localCopies, turnBudget } = this.#ports;
     this.#effects = effects;
-    for (const queue of this.#shrunk) for (const { cursor } of this.#readersOf(queue)) cursor.handleShrunk(queue);
+    for (const queue of this.#shrunk) for (const { cursor } of this.#followersOf(queue)) cursor.handleShrunk(queue);
     for (const queue of this.#grown) {
-      for (const { cursor, subscription } of this.#readersOf(queue)) {
+      for (const { cursor, subscription } of this.#followersOf(queue)) {
         cursor.handleGrown(queue);
         localCopies.wake(subscription);
       }
@@ -233,6 +237,16 @@ export class StreamReaders implements StreamWatcher {
   #readersOf(queue: string): Iterable<Reader> {
     const topic = topicOfRetained(queue);
     return (topic === null ? this.#ofQueues.get(queue) : this.#ofTopics.find(topic)) ?? [];
+  }
+
+  /** The readers of the stream, and those that have it as their alias. */
+  #followersOf(queue: string): Iterable<Reader> {
+    return queue.includes('::') ? [...this.#readersOf(queue), ...this.#readersByAlias(queue)] : this.#readersOf(queue);
+  }
+
+  #readersByAlias(queue: string): readonly Reader[] {
+    const target = aliasTargetOf(queue);
+    return target === null ? [] : [...this.#readersOf(target)].filter(({ cursor }) => cursor.alias?.isReadable);
   }
 
   #add(reader: Reader): void {
@@ -306,6 +320,8 @@ export class StreamReaders implements StreamWatcher {
   #checkChanged(): void {
     const changed = this.#changed;
     this.#changed = new Set();
+    for (const queue of changed ?? [])
+      for (const { cursor } of this.#readersByAlias(queue)) cursor.handleAliasChanged();
     const readers =
       changed === null ? this.#readers.values() : [...changed].flatMap((one) => [...this.#readersOf(one)]);
     const isStream = (queue: string): boolean => this.isStream(queue);
@@ -338,4 +354,8 @@ export class StreamReaders implements StreamWatcher {
       yield [session.id, `${destination} has become a stream: subscribe again to read it`];
     }
   }
+}
+
+function* awaitDeclaration(alias: AliasStream): Generator<'wait', void> {
+  while (alias.isUndeclared) yield 'wait';
 }

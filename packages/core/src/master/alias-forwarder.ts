@@ -1,9 +1,9 @@
-import { aliasTargetOf, routeHeader } from '@lockstep/kernel';
+import { aliasTargetOf } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
 import type { Message } from '../model/effects.ts';
 import { readMessage } from '../model/read-message.ts';
-import { isStreamByPolicy } from '../model/stream-rules.ts';
+import { aliasSelector, isStreamByPolicy } from '../model/stream-rules.ts';
 import type { Queue } from '../state/queue.ts';
 import { replacesOldest } from '../state/stream-growth.ts';
 import type { MasterContext } from './master-context.ts';
@@ -162,7 +162,7 @@ export class AliasForwarder {
       : this.#isWantedRemotely(target);
     // A SEND to `A::A` goes straight to a stream, unless it has come before the declaration.
     if (!isWanted && !this.#isStream(target)) return null;
-    const filter = options.filterOf(`"${routeHeader}" IS NULL`);
+    const filter = options.filterOf(aliasSelector);
     return { target, selects: (message) => filter.matches(message, false, 0) };
   }
 

@@ -1,9 +1,12 @@
-import { isNamedQueue, retainedQueueName, virtualTopicOf } from '@lockstep/kernel';
+import { isNamedQueue, retainedQueueName, routeHeader, virtualTopicOf } from '@lockstep/kernel';
 
 import type { Declaration, StreamLimits } from './declarations.ts';
 import type { BrokerOptions } from './options.ts';
 import { streamRefusal } from './refusals.ts';
 import type { Refusal } from './requests.ts';
+
+/** Selects the messages in `/queue/A::A` that are for `/queue/A`. */
+export const aliasSelector: string = `"${routeHeader}" IS NULL`;
 
 /**
  * True if the policy makes this queue a stream. Also below the feature level of streams: its messages then wait, because a

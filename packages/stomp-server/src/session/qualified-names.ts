@@ -24,24 +24,23 @@ const NO_OPTIONS: SubscriptionOptions = { browser: false, noLocal: false, retroa
 
 /** The destinations of a SEND for which `mayBeQualified` holds. `parts`: their literal names. */
 export function toQualifiedTargets(parts: readonly string[], context: SessionContext): readonly string[] {
-  return [...new Set(parts.flatMap((part) => targetsOf(part, parts, context)))];
+  return [...new Set(parts.map((part) => targetOf(part, parts, context)))];
 }
 
-function targetsOf(literal: string, parts: readonly string[], context: SessionContext): readonly string[] {
+function targetOf(literal: string, parts: readonly string[], context: SessionContext): string {
   const queue = findQueueBehind(literal, parts, context);
-  if (queue === null || !context.permits('write', queue)) return [literal];
-  // A stream `A::A` has readers of its own.
-  return context.broker.isStream(literal) ? [literal, queue] : [queue];
+  return queue !== null && context.permits('write', queue) ? queue : literal;
 }
 
-/** The queue that takes the messages for a qualified name; null: there is none. */
+/** The queue that takes the messages for a qualified name in its place; null: there is none. */
 function findQueueBehind(literal: string, parts: readonly string[], { broker }: SessionContext): string | null {
   if (splitQualifiedName(literal) === null) return null;
   if (isNamedTopic(literal)) return broker.needsLiteralName(literal) ? null : queueNamed(bareName(literal));
   const queue = aliasTargetOf(literal);
+  if (queue === null || broker.isStream(literal)) return null;
   // With both names in one list, the consumers of `A` would get the message twice. The readers of a stream cannot take
-  // messages from a second queue, as consumers do.
-  return queue !== null && (parts.includes(queue) || broker.isStream(queue)) ? queue : null;
+  // messages from an ordinary queue, as consumers do.
+  return parts.includes(queue) || broker.isStream(queue) ? queue : null;
 }
 
 /** What a subscription needs to consume the queues `A::Q` beside its own one. `written`: its destination in the frame. */

@@ -52,7 +52,7 @@ t.test('a SEND to a qualified name goes where the frames before it have directed
     [[bind, send], 'a::b', 1],
     [[bind, frame('UNSUBSCRIBE', { id: '1' }), send], 'a::b', 1],
     [[bind, pause, frame('SUBSCRIBE', durable), send, pause, frame('UNSUBSCRIBE', durable), send], 'a::b', 1],
-    [[declare('a::a'), pause, declare('a'), frame('SEND', { destination: 'a::a' })], 'a', 2],
+    [[declare('a::a'), pause, declare('a'), frame('SEND', { destination: 'a::a' })], 'a::a', 2],
     [[declare('a'), pause, declare('a::a'), frame('SEND', { destination: 'a::a' })], 'a::a', 2],
   ];
   for (const [steps, queue, depth] of cases) {
