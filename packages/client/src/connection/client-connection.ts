@@ -57,7 +57,7 @@ export class ClientConnection<Parsed extends ReceivedFrame = Frame> {
   token: string | null = null;
   readonly #options: ClientConnectionOptions;
   readonly #connection: ClientStream;
-  readonly #parser: FrameSource<Parsed>;
+  #parser: FrameSource<Parsed>;
   readonly #writer: FrameWriter;
   #events: ClientConnectionEvents<Parsed>;
   #heartBeats: HeartBeats | null = null;
@@ -123,6 +123,12 @@ export class ClientConnection<Parsed extends ReceivedFrame = Frame> {
   /** The value of that header in CONNECTED; empty if absent. */
   connectedHeader(name: string): string {
     return this.#connected.find((header) => header[0] === name)?.[1] ?? '';
+  }
+
+  /** Call it before a frame is written to which the broker responds. */
+  replaceParser(parser: FrameSource<Parsed>): void {
+    parser.version = this.#parser.version;
+    this.#parser = parser;
   }
 
   /** Sets the event handlers, and delivers the frames that have arrived since CONNECTED. */

@@ -8,6 +8,7 @@ export { describeWrongDate, hasWrongDate, nameCertificateDates } from '../runtim
 export { toClientError } from './client-connection.ts';
 export type { ClientConnection, Dial, HeaderList } from './client-connection.ts';
 export { StompClientError, WrongPortError } from './client-error.ts';
+export type { FrameSource } from './client-parser.ts';
 export { HostLookups, LookupError } from './host-lookups.ts';
 export type { ResolvedHost } from './host-lookups.ts';
-export { openNodeConnection } from './node-connection.ts';
+export { createNodeParser, openNodeConnection } from './node-connection.ts';

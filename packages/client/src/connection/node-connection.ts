@@ -8,5 +8,9 @@ const LIMITS = { headerBytesMax: 1024 * 1024, headersMax: 10_000, bodyBytesMax: 
 
 /** `ClientConnection.open` for a node, which gets frames that it can store. */
 export function openNodeConnection(broker: BrokerAddress, options: ClientConnectionOptions): Promise<ClientConnection> {
-  return ClientConnection.open(broker, options, new FrameParser(LIMITS));
+  return ClientConnection.open(broker, options, createNodeParser());
+}
+
+export function createNodeParser(): FrameParser {
+  return new FrameParser(LIMITS);
 }

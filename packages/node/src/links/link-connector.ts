@@ -20,6 +20,7 @@ import { RabbitQueues } from './rabbit-queues.ts';
 export interface LinkConnectorPorts extends LinkWirePorts {
   /** This logical broker's id. */
   readonly broker: string;
+  readonly random: Random;
   /** `address`: the only one to try. */
   readonly dial: (link: LinkSettings, address?: BrokerAddress) => Promise<ClientConnection>;
   readonly storeOf: (link: string, host?: string) => LocalStore;
@@ -108,6 +109,7 @@ export class LinkConnector {
       // The other addresses of the URI may belong to brokers with other queues and consumers.
       dial: async () => dial(link, client.broker),
       rabbit: options.product === 'rabbitmq' ? state.queues : null,
+      marks: options.product === 'activemq' ? this.#ports.random : null,
       exchanges: new LinkedExchanges(link.exchanges ?? []),
       converted: link.peer === 'activemq' ? link.drains : [],
       listed: [...options.listed, ...link.drains],

@@ -29,6 +29,7 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
     demandBytesMax,
     broker: options.broker,
     clock,
+    random: options.random.fork('link marks'),
     dial: (link, address) => dialLink(link, options, address),
     storeOf: (link, localHost = defaultHost) => localStore(broker, link, localHost),
     now: () => broker.master?.links?.now() ?? clock.wallMs(),

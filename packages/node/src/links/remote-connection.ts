@@ -3,13 +3,14 @@ import { crc32 } from 'node:zlib';
 import { hasWildcard, isComposite } from '@lockstep/core';
 import type { ForwardedMessage } from '@lockstep/core';
 import type { ConnectionAction, ConnectionFault, RemoteEvent, RemoteSubscription } from '@lockstep/federation';
-import type { Clock, Timer } from '@lockstep/kernel';
+import type { Clock, Random, Timer } from '@lockstep/kernel';
 import { toClientError } from '@lockstep/client/connection';
 import type { ClientConnection } from '@lockstep/client/connection';
 import { readRelayedMessage, sendRelayedMessage } from '@lockstep/stomp-server';
 import { StompError } from '@lockstep/stomp-server/codec';
 import type { Frame } from '@lockstep/stomp-server/codec';
 
+import { ActiveMqParser } from './activemq-parser.ts';
 import type { LinkedExchange } from './link-settings.ts';
 import { topicOfFetched } from './linked-exchanges.ts';
 import type { LinkedExchanges } from './linked-exchanges.ts';
@@ -18,6 +19,8 @@ import type { RabbitQueues } from './rabbit-queues.ts';
 /** Time for the remote broker to confirm DISCONNECT. It may first write all the messages that it has prefetched. */
 const disconnectTimeoutMs = 60_000;
 const disconnectReceipt = 'disconnect';
+/** Id of an empty transaction, and of its receipt. */
+const probeId = 'probe';
 /** Priority of the bridge's subscriptions, so that the remote broker's own consumers come first. */
 const subscriptionPriority = -5;
 /** Names the brokers that have forwarded the message. */
@@ -31,6 +34,8 @@ export interface RemoteConnectionPorts {
   readonly dial: () => Promise<ClientConnection>;
   /** null: the remote broker is no RabbitMQ. */
   readonly rabbit: RabbitQueues | null;
+  /** The source of the marks for `ActiveMqParser`; null: the remote broker is no ActiveMQ. */
+  readonly marks: Random | null;
   readonly exchanges: LinkedExchanges;
   /** The destinations that the link's configuration names. */
   readonly listed: readonly string[];
@@ -45,6 +50,8 @@ export class RemoteConnection {
   readonly #id: number;
   readonly #ports: RemoteConnectionPorts;
   readonly #report: (event: RemoteEvent<ForwardedMessage>) => void;
+  /** Follows the ids of subscriptions and of their receipts at the remote broker. */
+  readonly #mark: string;
   #client: ClientConnection | null = null;
   /** Actions that wait until the connection is open. */
   readonly #early: Action[] = [];
@@ -61,6 +68,7 @@ export class RemoteConnection {
     this.#id = id;
     this.#ports = ports;
     this.#report = report;
+    this.#mark = ports.marks === null ? '' : `.${Buffer.from(ports.marks.bytes(12)).toString('base64url')}`;
     ports.dial().then(
       (client) => this.#open(client),
       (error: unknown) => this.#lose(error instanceof Error ? error.message : String(error), 'destination'),
@@ -88,14 +96,14 @@ export class RemoteConnection {
         this.#subscribe(client, action.subscription);
         break;
       case 'unsubscribe':
-        client.write('UNSUBSCRIBE', [['id', action.subscription]]);
+        client.write('UNSUBSCRIBE', [['id', action.subscription + this.#mark]]);
         break;
       case 'acknowledge':
         // STOMP 1.2 identifies the message by `id`, 1.1 by the two other headers.
         client.write('ACK', [
           ['id', action.delivery.ack],
           ['message-id', action.delivery.id],
-          ['subscription', action.delivery.subscription],
+          ['subscription', action.delivery.subscription + this.#mark],
         ]);
         break;
       case 'read':
@@ -107,7 +115,7 @@ export class RemoteConnection {
         break;
       case 'close':
         client.resume();
-        client.write('DISCONNECT', [['receipt', disconnectReceipt]]);
+        client.write('DISCONNECT', [['receipt', disconnectReceipt + this.#mark]]);
         this.#disconnectTimer = this.#ports.clock.setTimer(disconnectTimeoutMs, () => this.#lose('closed', 'unknown'));
         break;
     }
@@ -124,6 +132,7 @@ export class RemoteConnection {
   #open(client: ClientConnection): void {
     if (this.#isOver) return client.destroy();
     this.#client = client;
+    if (this.#mark !== '') client.replaceParser(new ActiveMqParser(this.#mark, () => this.#probe(client)));
     this.#report({ type: 'opened', session: client.connectedHeader('session') });
     for (const action of this.#early.splice(0)) this.perform(action);
     client.listen({
@@ -132,14 +141,27 @@ export class RemoteConnection {
     });
   }
 
+  #probe(client: ClientConnection): void {
+    if (this.#isOver || this.#disconnectTimer !== null) return;
+    client.write('BEGIN', [['transaction', probeId]]);
+    client.write('ABORT', [
+      ['transaction', probeId],
+      ['receipt', probeId + this.#mark],
+    ]);
+  }
+
+  #idIn(frame: Frame, header: 'subscription' | 'receipt-id'): string {
+    return frame.header(header)?.replace(this.#mark, '') ?? '';
+  }
+
   #handleFrame(frame: Frame): void {
     if (this.#isOver) return;
     if (frame.command === 'MESSAGE') return this.#receive(frame);
-    const id = frame.header('receipt-id') ?? '';
+    const id = this.#idIn(frame, 'receipt-id');
     const isSubscription = this.#unconfirmed.delete(id);
     if (frame.command === 'RECEIPT') {
       if (id === disconnectReceipt) this.#lose('closed', 'unknown');
-      else this.#report({ type: 'receipt', connection: this.#id, id });
+      else if (id !== probeId) this.#report({ type: 'receipt', connection: this.#id, id });
       return;
     }
     const { rabbit, clock } = this.#ports;
@@ -151,7 +173,7 @@ export class RemoteConnection {
   #receive(frame: Frame): void {
     const { rabbit, listed, clock, admits } = this.#ports;
     const id = frame.header('message-id') ?? '';
-    const [subscription, destination] = [frame.header('subscription') ?? '', frame.header('destination') ?? ''];
+    const [subscription, destination] = [this.#idIn(frame, 'subscription'), frame.header('destination') ?? ''];
     const exchange = this.#exchanges.get(subscription);
     const localReplyTo = rabbit && ((replyTo: string) => rabbit.localReplyTo(replyTo, listed));
     const mayReach = (name: string): boolean => !isComposite(name) && !hasWildcard(name) && admits(name);
@@ -199,7 +221,7 @@ export class RemoteConnection {
     const exchange = this.#ports.exchanges.find(destination);
     if (exchange !== undefined) this.#exchanges.set(id, exchange);
     const headers: [string, string][] = [
-      ['id', id],
+      ['id', id + this.#mark],
       ['destination', exchange?.address ?? this.#addressOf(destination)],
       ['ack', acknowledges ? 'client-individual' : 'auto'],
       ['activemq.prefetchSize', String(prefetch)],
@@ -212,7 +234,7 @@ export class RemoteConnection {
     // ActiveMQ reports a missing permission only if a receipt is requested. It then starts the deliveries in a second
     // step, which wakes the queue of that name, but not those of a pattern.
     if (!hasWildcard(destination)) {
-      headers.push(['receipt', id]);
+      headers.push(['receipt', id + this.#mark]);
       this.#unconfirmed.add(id);
     }
     client.write('SUBSCRIBE', headers);

@@ -4,6 +4,7 @@ import type { LinkMessage } from '@lockstep/federation';
 import type { Clock } from '@lockstep/kernel';
 import { openNodeConnection, parseBrokerUri } from '@lockstep/client/connection';
 import type { ClientConnection } from '@lockstep/client/connection';
+import { SimRandom } from '@lockstep/testkit';
 import t from 'tap';
 
 import { LinkConnector } from '../../src/links/link-connector.ts';
@@ -15,6 +16,7 @@ const nowMs = 1_790_000_000_000;
 const series = { broker: 'paris', link: 'far', incarnation: 1, opened: 1 };
 const rabbit = 'server:RabbitMQ/3.10.8';
 const activeMq = 'server:ActiveMQ/5.17.2';
+const mark = `.${Buffer.from(new SimRandom('marks').bytes(12)).toString('base64url')}`;
 const settings: LinkSettings = {
   name: 'far',
   peer: 'stomp',
@@ -79,6 +81,7 @@ class Bench {
     const store = { bound: () => null, countFree: () => Infinity, refusalOf: () => null };
     this.connector = new LinkConnector({
       broker: 'paris',
+      random: new SimRandom('marks'),
       clock,
       dial,
       storeOf: () => store,
@@ -329,7 +332,7 @@ t.test('an ActiveMQ that closes the connection at the subscription to its adviso
 /** A text message as ActiveMQ 5.17 sends it. JMS properties replace its headers, except `subscription` and `ack`. */
 function jmsMessage(ack: string, properties: Readonly<Record<string, string>>, body: string = 'hi'): string {
   const own = { expires: '0', destination: '/queue/trips.a', priority: '4', 'message-id': `ID\\capp\\c${ack}` };
-  const headers = { ...own, persistent: 'true', timestamp: nowMs, ...properties, ack, subscription: 'fetch-1' };
+  const headers = { ...own, persistent: 'true', timestamp: nowMs, ...properties, ack, subscription: `fetch-1${mark}` };
   const lines = Object.entries(headers).map(([name, value]) => `${name}:${value}\n`);
   return `MESSAGE\n${lines.join('')}\n${body}\0\n`;
 }
@@ -369,7 +372,40 @@ t.test('messages with the same JMS property `message-id` are no duplicates, but 
   t.same([bench.fetched.length, acknowledgedIn(bench.wrote())], [4, ['1', '5']]);
 });
 
-t.test('a JMS property `content-length` that is too large is reported, although heart-beats arrive', async (t) => {
+/** Returns the bodies that the link has received, after these bytes in chunks of that size. */
+async function bodiesAfter(bench: Bench, text: string, chunkBytes: number = Infinity): Promise<readonly string[]> {
+  const bytes = Buffer.from(text);
+  for (let at = 0; at < bytes.length; at += chunkBytes)
+    bench.connections.at(-1)!.receive(bytes.subarray(at, at + chunkBytes));
+  await bench.wait(0);
+  return bench.fetched.map(({ body }) => Buffer.from(body).toString());
+}
+
+t.test('a text message with a wrong JMS property `content-length` arrives whole, and so do the next', async (t) => {
+  const binary = `a\0\n${jmsMessage('9', {}).replace(mark, '')}`;
+  const second = jmsMessage('2', { 'content-length': String(binary.length) }, binary);
+  // With these two, a NUL follows as many bytes of body.
+  const reaching = [second.indexOf('\0'), second.length - 2].map((bytes) => 'été\0\n'.length + 2 + bytes);
+  for (const length of ['0', '3', '6', '40', ...reaching, '5000', '100000', '9999999999', '-1', 'long', ''])
+    for (const chunkBytes of [1, 7, 100, Infinity]) {
+      const bench = await Bench.fetching(activeMq, { peer: 'activemq', drains: ['/queue/trips.a'] });
+      const frames = jmsMessage('1', { 'content-length': String(length) }, 'été') + second + jmsMessage('3', {});
+      t.same(await bodiesAfter(bench, frames, chunkBytes), ['été', binary, 'hi'], `${length} in ${chunkBytes}`);
+    }
+});
+
+t.test('only a later frame shows that a `content-length` is too large, and the link asks for one', async (t) => {
+  const bench = await Bench.fetching(activeMq, { peer: 'activemq', drains: ['/queue/trips.a'] });
+  t.match(bench.wrote(), `\nid:fetch-1${mark}\n`);
+  const receipt = (): string => `RECEIPT\nreceipt-id:${/^ABORT\n.*\nreceipt:(.*)/m.exec(bench.wrote())![1]}\n\n\0\n`;
+  t.same(await bodiesAfter(bench, jmsMessage('1', { 'content-length': '5' }, 'a')), []);
+  t.same(await bodiesAfter(bench, `bc\0\n${receipt()}`), ['a\0\nbc'], 'the rest of a binary body was late');
+  t.same((await bodiesAfter(bench, jmsMessage('2', { 'content-length': '5000' }))).slice(1), []);
+  t.same((await bodiesAfter(bench, `\n${receipt()}`)).slice(1), ['hi']);
+  t.same(bench.connector.obstacles, []);
+});
+
+t.test('a frame that does not end is reported, although heart-beats arrive', async (t) => {
   const server = `${activeMq}\nheart-beat:5000,5000`;
   const bench = await Bench.fetching(server, { peer: 'activemq', drains: ['/queue/trips.a'] });
   const beat = async (): Promise<void> => {

@@ -1,0 +1,109 @@
+import { createNodeParser } from '@lockstep/client/connection';
+import type { FrameSource } from '@lockstep/client/connection';
+import { StompError } from '@lockstep/stomp-server/codec';
+import type { Frame, StompVersion } from '@lockstep/stomp-server/codec';
+
+const LF = 0x0a;
+const lengthLine = '\ncontent-length:';
+/** ActiveMQ ends a frame with NUL and LF. Heart-beats may follow. */
+const frameEnd = /\0\n+$/;
+
+/**
+ * Reads the frames of an ActiveMQ. It writes the true `content-length` of a bytes message, but for other messages it
+ * passes on a JMS property of that name. A wrong length therefore proves that the body is text and ends at the first NUL.
+ *
+ * A length is wrong if it is no number, if no NUL follows that many bytes, or if they reach into the next frame. That
+ * frame is recognized by `mark`, which no sender knows. The caller puts it into the ids of subscriptions and receipts.
+ */
+export class ActiveMqParser implements FrameSource<Frame> {
+  version: StompVersion = '1.0';
+  readonly #mark: string;
+  readonly #requestFrame: () => void;
+  #parser = createNodeParser();
+  /** They end with the bytes that `#parser` has not returned. */
+  #chunks: Buffer[] = [];
+  /** The last bytes, which may begin a mark. */
+  #tail = '';
+  #receivedBytes = 0;
+  /** The offsets of the last two marks in the stream. */
+  #marks = [-Infinity, -Infinity];
+  #hasRequested = false;
+
+  /** `requestFrame` makes ActiveMQ send a frame with the mark. */
+  constructor(mark: string, requestFrame: () => void) {
+    this.#mark = mark;
+    this.#requestFrame = requestFrame;
+  }
+
+  get isMidFrame(): boolean {
+    return this.#parser.isMidFrame;
+  }
+
+  feed(chunk: Uint8Array): void {
+    const bytes = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
+    const [mark, offset] = [this.#mark, this.#receivedBytes];
+    const split = (this.#tail + bytes.toString('latin1', 0, mark.length - 1)).indexOf(mark);
+    const last = bytes.lastIndexOf(mark);
+    const previous = last > 0 ? bytes.lastIndexOf(mark, last - 1) : -1;
+    if (split !== -1) this.#marks.push(offset - this.#tail.length + split);
+    for (const at of [previous, last]) if (at !== -1) this.#marks.push(offset + at);
+    this.#marks = this.#marks.slice(-2);
+    this.#tail = (this.#tail + bytes.subarray(-mark.length).toString('latin1')).slice(1 - mark.length);
+    this.#receivedBytes += bytes.length;
+    this.#chunks.push(bytes);
+    this.#parser.feed(bytes);
+  }
+
+  next(): Frame | null {
+    const unreadBytes = this.#parser.bufferedBytes;
+    this.#parser.version = this.version;
+    let frame: Frame | null;
+    try {
+      frame = this.#parser.next();
+    } catch (error) {
+      if (isAboutLength(error) && this.#dropLength(unreadBytes)) return this.next();
+      throw error;
+    }
+    if (this.#reachesIntoNext(frame) && this.#dropLength(unreadBytes)) return this.next();
+    if (frame !== null) this.#hasRequested = false;
+    else this.#awaitMore();
+    return frame;
+  }
+
+  /** `frame` null: it is incomplete. Its own head has one mark. */
+  #reachesIntoNext(frame: Frame | null): boolean {
+    if (frame === null) return this.#marks[0]! >= this.#receivedBytes - this.#parser.bufferedBytes;
+    if (!frame.hasContentLength) return false;
+    const { body } = frame;
+    return Buffer.from(body.buffer, body.byteOffset, body.length).includes(this.#mark);
+  }
+
+  #awaitMore(): void {
+    const { bufferedBytes } = this.#parser;
+    if (bufferedBytes <= (this.#chunks.at(-1)?.length ?? 0)) this.#chunks = this.#chunks.slice(-1);
+    if (bufferedBytes === 0) this.#chunks = [];
+    if (this.#hasRequested || !this.isMidFrame || !frameEnd.test(this.#tail)) return;
+    // Either the frame has ended, or the rest of a binary body is late. Only the next frame can tell.
+    this.#hasRequested = true;
+    this.#requestFrame();
+  }
+
+  /** Parses the last `unreadBytes` again, without the first frame's `content-length`. False: it is no MESSAGE with one. */
+  #dropLength(unreadBytes: number): boolean {
+    const all = this.#chunks.length === 1 ? this.#chunks[0]! : Buffer.concat(this.#chunks);
+    const bytes = all.subarray(all.length - unreadBytes);
+    const start = bytes.findIndex((byte) => byte > LF);
+    if (bytes.toString('latin1', start, start + 'MESSAGE'.length) !== 'MESSAGE') return false;
+    const line = bytes.indexOf(lengthLine, start);
+    if (line === -1 || line > bytes.indexOf('\n\n', start)) return false;
+    const rest = Buffer.concat([bytes.subarray(0, line), bytes.subarray(bytes.indexOf('\n', line + 1))]);
+    this.#chunks = [rest];
+    this.#parser = createNodeParser();
+    this.#parser.feed(rest);
+    return true;
+  }
+}
+
+function isAboutLength(error: unknown): boolean {
+  return error instanceof StompError && (error.code === 'missing-nul' || error.header === 'content-length');
+}
