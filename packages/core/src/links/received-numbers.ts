@@ -3,16 +3,23 @@ import { assert } from '@lockstep/kernel';
 /** A range of numbers, both ends included. */
 export type NumberRange = readonly [first: number, last: number];
 
-/** With more ranges, the lowest ones are forgotten. */
+/** Without routes, the lowest ranges beyond these are forgotten. */
 const rangesMax = 1024;
+/** More than the messages that a link has in flight by default. */
+const nearRanges = 4096;
+const routesMax = 16;
 
 /**
  * The numbers received from an origin, as a part of the replicated state. An origin numbers its messages for this
  * broker without gaps, so nearly always one range is enough. A forgotten number would be accepted again: a duplicate is
  * better than a loss.
+ *
+ * Version 0.4.0 counts for all virtual hosts together, so each host sees lasting gaps, which no other host may fill. A
+ * number comes twice only if it was in flight when a route broke, so the ranges near the end of each route are kept.
  */
 export class ReceivedNumbers {
-  readonly #ranges: [number, number][];
+  #ranges: [number, number][];
+  readonly #routes = new Map<string, number>();
 
   constructor(ranges: readonly NumberRange[] = []) {
     this.#ranges = ranges.map(([first, last]) => [first, last]);
@@ -23,11 +30,22 @@ export class ReceivedNumbers {
     return this.#ranges;
   }
 
+  /** The highest number that each route has brought. Empty below feature level 6. */
+  get routes(): ReadonlyMap<string, number> {
+    return this.#routes;
+  }
+
+  noteRoute(route: string, number: number): void {
+    this.#routes.set(route, Math.max(number, this.#routes.get(route) ?? 0));
+    if (this.#routes.size <= routesMax) return;
+    // The order of the map differs between replicas.
+    const [oldest] = [...this.#routes].sort((one, other) => one[1] - other[1] || (one[0] < other[0] ? -1 : 1));
+    this.#routes.delete(oldest![0]);
+  }
+
   /** Adds a number. True: it is new. */
   add(number: number): boolean {
-    let at = this.#ranges.length;
-    // A new number is nearly always the highest.
-    while (at > 0 && this.#ranges[at - 1]![0] > number) at--;
+    const at = this.#indexAbove(number);
     const below = this.#ranges[at - 1];
     if (below !== undefined && number <= below[1]) return false;
     const above = this.#ranges[at];
@@ -39,7 +57,8 @@ export class ReceivedNumbers {
     } else if (joinsBelow) below[1] = number;
     else if (joinsAbove) above[0] = number;
     else this.#ranges.splice(at, 0, [number, number]);
-    if (this.#ranges.length > rangesMax) this.#ranges.shift();
+    if (this.#routes.size > 0) this.#forgetDistant();
+    else if (this.#ranges.length > rangesMax) this.#ranges.shift();
     return true;
   }
 
@@ -49,5 +68,23 @@ export class ReceivedNumbers {
       assert(previous + 1 < first && first <= last, 'ranges of received numbers ascend, with gaps between them');
       previous = last;
     }
+  }
+
+  #forgetDistant(): void {
+    if (this.#ranges.length <= 2 * nearRanges * (this.#routes.size + 1)) return;
+    // A route can also break before it has brought its first number.
+    const ends = [0, ...Array.from(this.#routes.values(), (number) => this.#indexAbove(number))];
+    this.#ranges = this.#ranges.filter((_, i) => ends.some((end) => end - nearRanges <= i && i < end + nearRanges));
+  }
+
+  /** Returns the index of the first range that begins above the number. */
+  #indexAbove(number: number): number {
+    let [from, to] = [0, this.#ranges.length];
+    while (from < to) {
+      const middle = (from + to) >>> 1;
+      if (this.#ranges[middle]![0] > number) to = middle;
+      else from = middle + 1;
+    }
+    return from;
   }
 }

@@ -42,6 +42,8 @@ const kind = {
   bound: 8,
   /** From feature level 6. */
   doubtful: 9,
+  /** From feature level 6. */
+  route: 10,
 } as const;
 
 /** An item of a broker's link state. */
@@ -49,6 +51,7 @@ type Item =
   | { readonly kind: typeof kind.self; readonly self: LinkedBroker }
   | { readonly kind: typeof kind.received; readonly progress: SeriesProgress }
   | { readonly kind: typeof kind.seen; readonly origin: string; readonly ranges: readonly NumberRange[] }
+  | { readonly kind: typeof kind.route; readonly origin: string; readonly route: string; readonly number: number }
   | { readonly kind: typeof kind.number; readonly broker: string; readonly number: number }
   | { readonly kind: typeof kind.interest; readonly interest: RemoteInterest }
   | { readonly kind: typeof kind.ended; readonly topic: string }
@@ -72,8 +75,9 @@ export function captureLinkState(links: ReplicatedLinkState): readonly Item[] {
   if (links.self.incarnation === 0 && links.received.size === 0) return [];
   const items: Item[] = [{ kind: kind.self, self: links.self }];
   for (const [, { progress }] of sortByKey(links.received)) items.push({ kind: kind.received, progress });
-  for (const [origin, { ranges }] of sortByKey(links.seen)) {
+  for (const [origin, { ranges, routes }] of sortByKey(links.seen)) {
     items.push({ kind: kind.seen, origin, ranges: ranges.map(([first, last]) => [first, last]) });
+    for (const [route, number] of sortByKey(routes)) items.push({ kind: kind.route, origin, route, number });
   }
   for (const [broker, number] of sortByKey(links.numbers)) items.push({ kind: kind.number, broker, number });
   for (const interest of links.interests.all()) items.push({ kind: kind.interest, interest });
@@ -112,6 +116,11 @@ export function writeLinkItem(out: ByteWriter, item: Item): void {
         out.number(first);
         out.number(last);
       });
+      break;
+    case kind.route:
+      writeText(out, item.origin);
+      writeText(out, item.route);
+      out.number(item.number);
       break;
     case kind.number:
       writeText(out, item.broker);
@@ -209,6 +218,9 @@ export class LinkItemReader {
         links.seen.set(origin, new ReceivedNumbers(ranges));
         break;
       }
+      case kind.route:
+        links.seen.get(readText(input))!.noteRoute(readText(input), input.number());
+        break;
       case kind.number:
         links.numbers.set(readText(input), input.number());
         break;

@@ -134,7 +134,8 @@ export class LinkCommands {
     }
     const self = this.#links.self.broker || this.recovery.broker;
     const mine = routing.to.find(([broker]) => broker === self);
-    const isNew = mine !== undefined && this.#links.noteSeen(destination, routing.origin, mine[1]);
+    const route = `${seriesLane(series)} ${routing.path.join()}`;
+    const isNew = mine !== undefined && this.#links.noteSeen(destination, routing.origin, mine[1], route);
     const to = routing.to.filter((addressee) => addressee !== mine);
     const forward = to.length === 0 ? null : { ...routing, topic: readRouteTopic(destination), position, size, to };
     const queues = isTopic(destination) ? boundQueues(this.#state, destination) : [destination];

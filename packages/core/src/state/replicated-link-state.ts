@@ -220,12 +220,13 @@ export class ReplicatedLinkState {
     return { origin: host === null ? this.#origin : this.#origin + hostMarkOf(host).replace('@', '/'), to };
   }
 
-  /** False: this broker has already received the message. */
-  noteSeen(topic: string, origin: string, number: number): boolean {
+  /** False: this broker has already received the message. `route`: its last link, and the brokers on its way. */
+  noteSeen(topic: string, origin: string, number: number, route: string): boolean {
     const key = this.separatesHosts ? idInHost(origin, hostOf(topic)) : origin;
     // The numbers from before the hosts were separated count for each of them, and no link can add to those.
     const seen = this.seen.get(key) ?? new ReceivedNumbers(isHostedId(origin) ? [] : this.seen.get(origin)?.ranges);
     this.seen.set(key, seen);
+    if (this.separatesHosts) seen.noteRoute(route, number);
     return seen.add(number);
   }
 

@@ -301,7 +301,31 @@ t.test('what was received before the virtual hosts were separated is not accepte
   t.same(links.bound.get('m')?.series.peer, { ...peer, hostMark: '@shop' });
   bench.check(t);
   t.same(
-    [1, 2].map((number) => links.noteSeen('/topic@shop/t', 'b/3', number)),
+    [1, 2].map((number) => links.noteSeen('/topic@shop/t', 'b/3', number, 'b/l')),
     [false, true],
   );
+});
+
+/** Version 0.4.0 counts for all hosts together, so each host gets every second number. */
+t.test('a host that gets only some numbers of an origin recognises the copies of a broken link', async (t) => {
+  const bench = new LinkedBench({ featureLevel: () => 5 });
+  bench.log.propose([beginRecordsCommand('x')]);
+  bench.rest();
+  const { links } = bench.broker.replica.state;
+  const countNew = (route: string, from: number, count: number, topic = '/topic@shop/t'): number =>
+    Array.from({ length: count }, (_, i) => links.noteSeen(topic, 'b/3', 2 * (from + i), route)).filter(Boolean).length;
+  t.equal(countNew('direct', 1, 30_000), 30_000);
+  t.equal(countNew('direct', 26_001, 4000), 0, 'after a release');
+
+  // The link breaks with 4,000 copies, of which 100 have arrived. Later messages take the detour before them.
+  t.equal(countNew('detour', 33_901, 5000), 5000);
+  t.equal(countNew('stranger', 30_001, 3900, '/topic@blog/t'), 3900);
+  t.equal(countNew('detour', 29_901, 4000), 3900, 'after a detour');
+  t.equal(countNew('detour', 38_901, 60_000), 60_000);
+  t.equal(countNew('direct', 30_001, 3900), 0, 'after the return of the link');
+  for (const { ranges } of links.seen.values()) t.ok(ranges.length <= 25_000, `${ranges.length} ranges`);
+
+  bench.takeOver(1, { destination: '/topic@shop/t', origin: 'b/3', path: ['b', 'c'], to: [['a', 1]] });
+  t.equal(links.seen.get('b/3@shop')?.routes.get('b/l b,c'), 1);
+  bench.check(t);
 });
