@@ -23,9 +23,7 @@ class Tenants {
 
   static async start(...linked: readonly string[]): Promise<Tenants> {
     const tenants = new Tenants();
-    await tenants.start('hub');
-    const users = [userEntry(operator), ...hosts.map((name) => ({ ...userEntry(name), link: true }))];
-    await tenants.#configure('hub', { users, virtualHosts: hosts.map((name) => ({ name, groups: [`${name}s`] })) });
+    await tenants.setUpHub();
     for (const name of linked) {
       await tenants.start(name);
       await tenants.link(name, name);
@@ -47,6 +45,14 @@ class Tenants {
     const started = new LawNode(run, name === 'hub' ? 'paris' : 'rome', this.#world.host(name), null, onFailure);
     this.#nodes.set(name, started);
     await this.until(name, () => started.node?.readiness().ready === true && started.node.appliedSettings.isCaughtUp);
+  }
+
+  /** Starts the hub with an empty disk. */
+  async setUpHub(): Promise<void> {
+    this.#world.host('hub').replaceDisk();
+    await this.start('hub');
+    const users = [userEntry(operator), ...hosts.map((name) => ({ ...userEntry(name), link: true }))];
+    await this.#configure('hub', { users, virtualHosts: hosts.map((name) => ({ name, groups: [`${name}s`] })) });
   }
 
   kill(name: string): void {
@@ -202,6 +208,20 @@ t.test('a broker cannot restart the links of other hosts again and again', async
     incarnations.add(links.self.incarnation);
   }
   t.equal(incarnations.size, 4);
+});
+
+t.test('a broker cannot raise the incarnation so far that the links of other hosts fail after a restore', async (t) => {
+  const tenants = await Tenants.start('shop');
+  const series = { broker: 'eve', link: 'hub', incarnation: 1, opened: 1 };
+  for (const laterIncarnation of [Number.MAX_SAFE_INTEGER, 2 ** 52]) {
+    say(await tenants.stranger({}), { type: 'begin', series, laterIncarnation });
+    await tenants.exchange('shop');
+  }
+  tenants.kill('hub');
+  await tenants.setUpHub();
+  await tenants.pass(6000);
+  await tenants.exchange('shop');
+  t.ok(tenants.node('hub').broker.replica.state.links.self.incarnation > 2 ** 52);
 });
 
 t.test('the backlog of a broker that is away is shown and discarded apart from that of its namesake', async (t) => {

@@ -48,8 +48,13 @@ export const faultTexts: Readonly<Record<LinkFault, string>> = {
   protocol: 'the remote broker violates the link protocol: check that both brokers run compatible versions',
 };
 
-/** No clock reaches it, and the incarnations after it are still exact numbers. */
-const incarnationMax = 2 ** 52;
+/**
+ * No clock reaches the limit, and the incarnations after it are still exact numbers. It rises with the time, because a
+ * broker that was pushed to it takes a higher one, which its other neighbours show after its next restore.
+ */
+function incarnationMaxAt(nowMs: number): number {
+  return 2 ** 52 + Math.min(256 * nowMs, 2 ** 51);
+}
 
 /**
  * Asks for a new incarnation if the message shows that the remote broker knows a later one than `self`. It would
@@ -58,13 +63,14 @@ const incarnationMax = 2 ** 52;
 export function checkIncarnation<M>(
   self: LinkedBroker,
   message: LinkMessage<M>,
+  nowMs: number,
   out: LinkAction<M>[],
 ): LinkFault | null {
   let known = 0;
   if (message.type === 'progress') known = message.progress.id.incarnation;
   else if (message.type === 'begin' || message.type === 'end') known = message.laterIncarnation ?? 0;
   if (known <= self.incarnation) return null;
-  if (known > incarnationMax) return 'protocol';
+  if (known > incarnationMaxAt(nowMs)) return 'protocol';
   out.push({ type: 'renewIncarnation', known });
   return 'outdated';
 }

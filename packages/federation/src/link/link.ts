@@ -355,7 +355,7 @@ export class Link<M> implements LinkCapacity {
       return;
     }
     if (this.#peer === null) return this.#fail('protocol', nowMs, out);
-    const fault = checkIncarnation(this.#options.self, message, out);
+    const fault = checkIncarnation(this.#options.self, message, nowMs, out);
     this.#fail(fault ?? this.#handleMessage(message, this.#peer, nowMs, out), nowMs, out);
   }
 
