@@ -31,7 +31,7 @@ export class ConfigError extends Error {
 export function formatProblem({ where, key, given, allowed }: ConfigProblem): string {
   const place = where === '' ? '' : `${where}: `;
   const name = key === '' ? '' : `${key}: `;
-  return `${place}${name}${given === null ? '' : `${given}: `}${allowed}`;
+  return escapeControls(`${place}${name}${given === null ? '' : `${given}: `}${allowed}`);
 }
 
 /** Formats an untrusted value for a message: shortened, and on one line. */

@@ -1,4 +1,4 @@
-import { isMap, isNode, isScalar, LineCounter, parseDocument, visit } from 'yaml';
+import { isAlias, isCollection, isMap, isNode, isScalar, LineCounter, parseDocument, visit } from 'yaml';
 import type { Document, YAMLParseError } from 'yaml';
 
 import { ConfigError } from './config-error.ts';
@@ -43,6 +43,7 @@ export function parseYamlFile(name: string, typed: string): YamlFile {
     );
   }
   refuseUnknownAliases(document, placeOf);
+  refuseCollectionKeys(document, placeOf);
   const values = valuesOf(document, placeOf(0));
   if (typeof values !== 'object' || Array.isArray(values)) {
     const allowed = 'must be a map of keys, such as `node: a`';
@@ -88,6 +89,17 @@ function refuseUnknownAliases(document: Document, placeOf: (offset: number) => s
       const allowed =
         'not valid YAML: * starts an alias, but its anchor does not exist; put text that starts with * in quotes';
       throw new ConfigError([{ where: placeOf(node.range?.[0] ?? 0), key: '', given: null, allowed }]);
+    },
+  });
+}
+
+/** The parser would turn such a key into its text, and an error would show that with its secrets. */
+function refuseCollectionKeys(document: Document, placeOf: (offset: number) => string): void {
+  visit(document, {
+    Pair(_key, { key }) {
+      if (!isNode(key) || !isCollection(isAlias(key) ? key.resolve(document) : key)) return;
+      const allowed = 'a map or a list cannot be a key: put text that starts with ?, { or [ in quotes';
+      throw new ConfigError([{ where: placeOf(key.range?.[0] ?? 0), key: '', given: null, allowed }]);
     },
   });
 }

@@ -463,3 +463,8 @@ for (const { name, input, errors } of cases) {
     t.end();
   });
 }
+
+t.test('control characters in an unknown key are shown as text, on one line', async (t) => {
+  const errors = configErrors({ yaml: '"a\\nb\\e[2J": 1' });
+  t.same([errors.length, errors[0]!.split(': ')[1]], [1, 'a\\u{a}b\\u{1b}[2J']);
+});

@@ -28,6 +28,7 @@ const mistakes: Readonly<Record<string, ConfigInput>> = {
   'a private key in place of its file': { yaml: 'tls: { cert: a, key: [MyPlain1] }' },
   'a text in place of the section tls': { yaml: 'tls: MyPlain1' },
   'a password that YAML reads as an alias': { yaml: 'users: [{ name: ann, password: *MyPlain1 }]' },
+  'a password in a map that YAML reads as a key': { yaml: '? users: [{ name: ann, password: MyPlain1 }]' },
   'a password that YAML reads as a block': { yaml: 'users:\n  - name: ann\n    password: >MyPlain1\n' },
   'a password with an invalid escape': { yaml: 'users: [{ name: ann, password: "My\\Plain1" }]' },
   'a password that continues after its closing quote': { yaml: "users: [{ name: ann, password: 'x'MyPlain1 }]" },
