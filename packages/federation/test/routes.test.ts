@@ -119,3 +119,16 @@ t.test('a topic message without demand takes another link to the same neighbour 
   t.same([...byLink], [['topics', ['b']]]);
   t.end();
 });
+
+t.test('no topic goes to a broker whose routes are known only in part, because it would overtake the others', (t) => {
+  const demand = new NetworkDemand({ broker: 'a', incarnation: 1, mastership: 1, networkTtl: 8 });
+  const router = new MessageRouter(demand, new Map([['x', link('x', 'b', 1)]]), { ms: 100, msMax: 1000 });
+  demand.openLink('x', 'b', passAll);
+  const links = ['/topic/t', ''].map((destination) => {
+    const route = { destination, want: { credit: null, durable: true, selectors: null }, since, path: ['b', 'c'] };
+    demand.applyAnnouncement('x', { isComplete: false, brokers: [{ broker: 'c', set: [route], unset: [] }] });
+    return [...router.routeTopicMessage({ ...message, destination: '/topic/t' }, ['c'], 1000).byLink.keys()];
+  });
+  t.same(links, [[], ['x']]);
+  t.end();
+});

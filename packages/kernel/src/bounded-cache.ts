@@ -60,7 +60,7 @@ export class BoundedCache<Value, Key extends string | number = string> {
   }
 
   clear(): void {
-    this.#byKey.clear();
+    if (this.#byKey.size > 0) this.#byKey.clear();
     if (this.#entries.isFilled) usedBytes -= this.#bytes;
     this.#bytes = 0;
   }

@@ -30,6 +30,8 @@ export interface LinkHeartBeats {
 
 /** Frames that are handled at a time, so that a thousand transfers in one chunk do not block the event loop. */
 const framesPerTurnMax = 50;
+/** A control frame counts once more for each such part of its body. */
+const controlBytesPerFrame = 1024;
 
 export interface LinkConnectionEvents {
   /** More frames are waiting. Call `pull` after other work has had its turn; the connection is paused until then. */
@@ -147,9 +149,10 @@ export class LinkConnection {
     this.#isWaiting = false;
     try {
       for (let taken = 0; !this.#isOver; taken++) {
-        if (taken === framesPerTurnMax) return this.#wait();
+        if (taken >= framesPerTurnMax) return this.#wait();
         const frame = this.#parser.next();
         if (frame === null) return;
+        if (isControlFrame(frame)) taken += Math.floor(frame.body.length / controlBytesPerFrame);
         this.#handleFrame(frame);
       }
     } catch (error) {
@@ -175,7 +178,7 @@ export class LinkConnection {
       const reason = text === undefined ? 'the remote broker sent an ERROR' : `the remote broker says: ${text}`;
       return this.#abort(reason, Number.isSafeInteger(refused) ? refused : null);
     }
-    // The first announcement has all demand in one frame.
+    // Versions up to 0.4.0 announce all demand in one frame.
     if (isControlFrame(frame) && parsedBytesOf(frame.body) > this.#demandBytesMax)
       return this.#refuse(faultTexts['too-much-demand'], null);
     const message = frame.command === 'SEND' || frame.command === 'MESSAGE' ? readLinkMessage(frame) : null;

@@ -49,7 +49,7 @@ function readArray<T>(value: unknown, read: (item: unknown) => T): readonly T[] 
 }
 
 /** Groups routes by path: a broker that wants a thousand destinations sends the path to it once. */
-function groupRoutes({ isComplete, brokers }: DemandAnnouncement): unknown {
+function groupRoutes({ isComplete, isLastPart, brokers }: DemandAnnouncement): unknown {
   const groupByPath = ({ broker, set, unset }: BrokerAnnouncement): unknown => {
     const byPath = new Map<string, { path: readonly string[]; wants: unknown[] }>();
     for (const { path, destination, want, since } of set) {
@@ -60,7 +60,7 @@ function groupRoutes({ isComplete, brokers }: DemandAnnouncement): unknown {
     }
     return { broker, ways: [...byPath.values()], unset };
   };
-  return { whole: isComplete, brokers: brokers.map(groupByPath) };
+  return { whole: isComplete, isLastPart, brokers: brokers.map(groupByPath) };
 }
 
 function readFilter(value: unknown): LinkFilterOptions {
@@ -111,9 +111,10 @@ function readRoutes(value: unknown): readonly DemandRoute[] {
 }
 
 function readAnnouncement(value: unknown): DemandAnnouncement {
-  const { whole, brokers } = readObject(value);
+  const { whole, isLastPart, brokers } = readObject(value);
   return {
     isComplete: readBoolean(whole),
+    ...(isLastPart === true ? { isLastPart } : {}),
     brokers: readArray(brokers, (one) => {
       const { broker, ways: routes, unset } = readObject(one);
       return {
@@ -196,6 +197,7 @@ function readMessage(fields: Fields): ControlMessage | null {
         takes: readBoolean(fields['takes']),
         ...(fields['locates'] === true ? { locates: true } : {}),
         ...(fields['closesAccounts'] === true ? { closesCredit: true } : {}),
+        ...(fields['takesParts'] === true ? { takesParts: true } : {}),
         ...(fields['formerClaims'] === undefined ? {} : { formerClaims: readFormerClaims(fields['formerClaims']) }),
         ...(fields['filter'] === undefined ? {} : { filter: readFilter(fields['filter']) }),
       };

@@ -7,16 +7,27 @@ import { comparePaths } from './demand-route.ts';
 
 type RouteOf = (broker: string, destination: string) => DemandRoute | undefined;
 
+/** By broker, then destination: the last route that each has had since it was announced. */
+type Changes = Map<string, Map<string, DemandRoute | undefined>>;
+
 /** The routes that one neighbour knows, and those that may have changed since. */
 export class Announcements {
+  readonly #presence: string;
   /** By broker, then destination. */
   readonly #announced = new Map<string, Map<string, DemandRoute>>();
-  /** With the last route that each has had since the previous announcement. */
-  #changes = new Map<string, Map<string, DemandRoute | undefined>>();
-  #hasAnnounced = false;
+  /** The changes that are being announced. Later ones wait, so that the first announcement comes to an end. */
+  #batch: Changes = new Map();
+  #changes: Changes = new Map();
+  #hasBegun = false;
+  #isComplete = false;
+
+  /** `presence`: the destination of the general routes on this link. */
+  constructor(presence: string) {
+    this.#presence = presence;
+  }
 
   get hasChanges(): boolean {
-    return !this.#hasAnnounced || this.#changes.size > 0;
+    return !this.#isComplete || this.#batch.size + this.#changes.size > 0;
   }
 
   /** Marks a route that may have changed. `route`: the new one, if there is one. */
@@ -27,20 +38,42 @@ export class Announcements {
   }
 
   /**
-   * Returns the changes for the neighbour; null: there are none. `encodeTopicRoute`: the current route as the neighbour
-   * should know it.
+   * Returns about `routesMax` changes for the neighbour; null: there are none. `routeOf`: the current route as the
+   * neighbour should know it.
    */
-  next(routeOf: RouteOf): DemandAnnouncement | null {
-    const isComplete = !this.#hasAnnounced;
-    this.#hasAnnounced = true;
+  next(routeOf: RouteOf, routesMax: number): DemandAnnouncement | null {
+    if (this.#batch.size === 0) [this.#batch, this.#changes] = [this.#changes, this.#batch];
     const brokers: BrokerAnnouncement[] = [];
-    const changes = this.#changes;
-    this.#changes = new Map();
-    for (const [broker, destinations] of changes) {
-      const announcement = this.#announceBroker(broker, destinations, routeOf);
+    let left = routesMax;
+    for (const [broker, destinations] of this.#batch) {
+      if (left <= 0) break;
+      const part = destinations.size <= left ? destinations : this.#takePart(broker, destinations, left, routeOf);
+      left -= part.size;
+      if (part === destinations) this.#batch.delete(broker);
+      const announcement = this.#announceBroker(broker, part, routeOf);
       if (announcement.set.length > 0 || announcement.unset.length > 0) brokers.push(announcement);
     }
-    return isComplete || brokers.length > 0 ? { isComplete, brokers } : null;
+    const isFirst = !this.#hasBegun;
+    this.#hasBegun = true;
+    if (this.#isComplete || this.#batch.size > 0) return brokers.length > 0 ? { isComplete: false, brokers } : null;
+    this.#isComplete = true;
+    return isFirst ? { isComplete: true, brokers } : { isComplete: false, isLastPart: true, brokers };
+  }
+
+  /**
+   * Removes and returns some of a broker's changes. Its general route ends first and begins last: a neighbour that can
+   * reach the broker takes a missing route for a consumer that has left.
+   */
+  #takePart<T>(broker: string, changes: Map<string, T>, count: number, routeOf: RouteOf): Map<string, T> {
+    const part = new Map<string, T>();
+    const presence = this.#presence;
+    if (changes.has(presence) && routeOf(broker, presence) === undefined) part.set(presence, changes.get(presence)!);
+    for (const [destination, last] of changes) {
+      if (part.size >= count) break;
+      if (destination !== presence) part.set(destination, last);
+    }
+    for (const destination of part.keys()) changes.delete(destination);
+    return part;
   }
 
   #announceBroker(
@@ -52,7 +85,9 @@ export class Announcements {
     this.#announced.set(broker, announced);
     const set: DemandRoute[] = [];
     const unset: string[] = [];
-    for (const [destination, last] of destinations) {
+    const later = this.#changes.get(broker);
+    for (const [destination, earlier] of destinations) {
+      const last = later?.get(destination) ?? earlier;
       const known = announced.get(destination);
       let route = routeOf(broker, destination);
       if (route === known) continue;
@@ -103,7 +138,7 @@ export class AnnouncedRoutes {
   }
 
   /** Drops all routes that were announced over that link. Returns their destinations by broker. */
-  removeLink(link: string): ReadonlyMap<string, readonly string[]> {
+  removeLink(link: string): ReadonlyMap<string, string[]> {
     const before = this.#byLink.get(link) ?? new Map<string, Map<string, DemandRoute>>();
     this.#byLink.delete(link);
     this.#costs.delete(link);

@@ -84,18 +84,21 @@ export class LostRoutes {
   /** The earliest loss first. */
   readonly #lost = new Map<string, FoundRoute>();
 
-  add(found: FoundRoute): void {
-    const { broker, route } = found;
-    this.delete(route.destination, broker);
-    this.#routes.set(found);
-    this.#lost.set(`${broker} ${route.destination}`, found);
-    if (this.#lost.size <= routesMax) return;
-    const [earliest] = this.#lost.values();
-    this.delete(earliest!.route.destination, earliest!.broker);
+  add(routes: readonly FoundRoute[]): void {
+    for (const found of routes.slice(-routesMax)) {
+      const { broker, route } = found;
+      this.delete(route.destination, broker);
+      this.#routes.set(found);
+      this.#lost.set(`${broker} ${route.destination}`, found);
+    }
+    for (const { broker, route } of this.#lost.values()) {
+      if (this.#lost.size <= routesMax) break;
+      this.delete(route.destination, broker);
+    }
   }
 
   delete(destination: string, broker: string): void {
-    if (this.#lost.delete(`${broker} ${destination}`)) this.#routes.delete(destination, broker);
+    if (this.#lost.size > 0 && this.#lost.delete(`${broker} ${destination}`)) this.#routes.delete(destination, broker);
   }
 
   routesFor(queue: string): readonly FoundRoute[] {

@@ -71,7 +71,14 @@ export interface BrokerAnnouncement {
 export interface DemandAnnouncement {
   /** The announcement is complete and replaces everything announced over this link before. */
   readonly isComplete: boolean;
+  /** With this part, a first announcement that was divided is complete. It replaces nothing. */
+  readonly isLastPart?: boolean;
   readonly brokers: readonly BrokerAnnouncement[];
+}
+
+/** Whether the receiver knows all demand behind the link once it has applied the announcement. */
+export function completesDemand({ isComplete, isLastPart }: DemandAnnouncement): boolean {
+  return isComplete || isLastPart === true;
 }
 
 export function isSameDemand(left: BrokerDemand, right: BrokerDemand): boolean {

@@ -38,6 +38,9 @@ export interface DemandChange {
  */
 const endedMax = 1000;
 
+/** Routes of a broken link that `takeChanges` reports at a time. */
+const brokenPerTakeMax = 2000;
+
 const presence: BrokerDemand = { credit: null, durable: true, selectors: null };
 
 export const isTopicDemand = (destination: string): boolean =>
@@ -61,6 +64,8 @@ export class NetworkDemand {
   readonly #best = new BestRoutes();
   readonly #lost = new LostRoutes();
   readonly #changes = new Map<string, Set<string>>();
+  /** The changes that broken links have caused. There can be too many for one turn, and none of them is urgent. */
+  readonly #broken: { readonly broker: string; readonly destinations: string[] }[] = [];
   /**
    * Caches a route as neighbours learn it, and its path with this broker in front: all announcements share one copy.
    */
@@ -109,7 +114,7 @@ export class NetworkDemand {
   openLink(link: string, peer: string, filter: LinkFilter, announces: boolean = true): void {
     this.closeLink(link);
     this.setDemand(presenceIn(filter.host), presence);
-    const announcements = announces ? new Announcements() : null;
+    const announcements = announces ? new Announcements(presenceIn(filter.host)) : null;
     this.#neighbours.set(link, { peer, filter, announcements });
     if (announcements === null) return;
     for (const { broker, route } of this.#best.all()) announcements.markChanged(broker, route.destination);
@@ -118,21 +123,21 @@ export class NetworkDemand {
 
   /** Removes a link that has disconnected, and the routes over it. */
   closeLink(link: string): void {
-    if (!this.#neighbours.delete(link)) return;
-    for (const [broker, destinations] of this.#announced.removeLink(link)) this.#updateBest(broker, destinations);
+    if (this.#neighbours.delete(link)) this.#removeRoutes(link);
   }
 
   /** Applies an announcement from the remote end of the link. */
   applyAnnouncement(link: string, { isComplete, brokers }: DemandAnnouncement): void {
     if (!this.#neighbours.has(link)) return;
-    if (isComplete)
-      for (const [broker, destinations] of this.#announced.removeLink(link)) this.#updateBest(broker, destinations);
+    if (isComplete) this.#removeRoutes(link);
     const mayUse = (route: DemandRoute): boolean => this.mayUse(link, route);
     for (const announcement of brokers) {
       const { broker, set, unset } = announcement;
       if (broker === this.#options.broker) continue;
       this.#announced.applyAnnouncement(link, announcement, mayUse);
-      this.#updateBest(broker, [...unset, ...set.map(({ destination }) => destination)]);
+      const destinations = [...unset, ...set.map(({ destination }) => destination)];
+      this.#updateBest(broker, destinations);
+      this.#noteChanges(broker, destinations);
     }
   }
 
@@ -150,12 +155,12 @@ export class NetworkDemand {
     return this.#announced.measure(link, announcement, (route) => this.mayUse(link, route), this.#neighbours.size);
   }
 
-  /** The next announcement for the remote end of the link; null: nothing has changed. The first one is complete. */
-  nextAnnouncement(link: string): DemandAnnouncement | null {
+  /** The next announcement for the remote end of the link; null: it has nothing to tell. More may be due after it. */
+  nextAnnouncement(link: string, routesMax: number = Infinity): DemandAnnouncement | null {
     const neighbour = this.#neighbours.get(link)!;
-    return (
-      neighbour.announcements?.next((broker, destination) => this.#routeFor(neighbour, broker, destination)) ?? null
-    );
+    const routeOf = (broker: string, destination: string): DemandRoute | undefined =>
+      this.#routeFor(neighbour, broker, destination);
+    return neighbour.announcements?.next(routeOf, routesMax) ?? null;
   }
 
   hasNeighbour(link: string): boolean {
@@ -263,8 +268,20 @@ export class NetworkDemand {
     return this.#best.all();
   }
 
-  /** Changes since the last call. */
+  /** Whether `takeChanges` has left some for its next call. */
+  get hasMoreChanges(): boolean {
+    return this.#broken.length > 0;
+  }
+
+  /** All announced changes since the last call, and some of those that broken links have caused. */
   takeChanges(): readonly DemandChange[] {
+    for (let left = brokenPerTakeMax; left > 0 && this.#broken.length > 0;) {
+      const { broker, destinations } = this.#broken[0]!;
+      const taken = destinations.splice(-left);
+      left -= taken.length;
+      this.#noteChanges(broker, taken);
+      if (destinations.length === 0) this.#broken.shift();
+    }
     const changes = [...this.#changes].flatMap(([destination, brokers]) =>
       [...brokers].map((broker) => ({ broker, destination })),
     );
@@ -297,18 +314,32 @@ export class NetworkDemand {
     this.#markChanged(this.#options.broker, route.destination, route);
   }
 
+  #removeRoutes(link: string): void {
+    for (const [broker, destinations] of this.#announced.removeLink(link)) {
+      this.#updateBest(broker, destinations);
+      this.#broken.push({ broker, destinations });
+    }
+  }
+
   #updateBest(broker: string, destinations: readonly string[]): void {
+    const lost: FoundRoute[] = [];
     for (const destination of destinations) {
       const best = this.#announced.findBest(broker, destination);
       const before = this.#best.get(destination, broker);
       if (best === undefined) this.#best.delete(destination, broker);
       else this.#best.set(best);
       if (best !== undefined) this.#lost.delete(destination, broker);
-      else if (before !== undefined && !isPresence(destination) && !isTopicDemand(destination)) this.#lost.add(before);
+      else if (before !== undefined && !isPresence(destination) && !isTopicDemand(destination)) lost.push(before);
+      this.#markChanged(broker, destination, best?.route);
+    }
+    if (lost.length > 0) this.#lost.add(lost);
+  }
+
+  #noteChanges(broker: string, destinations: readonly string[]): void {
+    for (const destination of destinations) {
       const brokers = this.#changes.get(destination);
       if (brokers === undefined) this.#changes.set(destination, new Set([broker]));
       else brokers.add(broker);
-      this.#markChanged(broker, destination, best?.route);
     }
   }
 

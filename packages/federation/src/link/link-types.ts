@@ -34,6 +34,8 @@ export interface LinkOptions {
   readonly refusalPause: ReconnectDelay;
   /** Shortest time between two announcements of demand. */
   readonly announceEveryMs: number;
+  /** Most routes in one announcement, because both masters handle it in one turn of the event loop. */
+  readonly announcedRoutesMax: number;
   /** After the link has been down for this long, its topic messages also take another route, if there is one. */
   readonly rerouteAfterMs: number;
   /** For tests: each step checks the link's state, and its actions against the committed state. */

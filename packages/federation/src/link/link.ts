@@ -3,7 +3,7 @@ import type { RefusedNumber } from '@lockstep/core';
 import { assert, isTopic } from '@lockstep/kernel';
 import type { Random } from '@lockstep/kernel';
 
-import { presenceIn } from '../demand/demand-route.ts';
+import { completesDemand, presenceIn } from '../demand/demand-route.ts';
 import type { FormerClaims } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
 import { LinkFilter } from '../demand/link-filter.ts';
@@ -253,7 +253,8 @@ export class Link<M> implements LinkCapacity {
     assert(this.#peer === null, 'the previous connection ends before the next one begins');
     this.#state = 'greeting';
     const { self, name, sends, takes } = this.#options;
-    const hello = { type: 'hello', ...self, link: name, sends, takes, locates: true, closesCredit: true } as const;
+    const abilities = { locates: true, closesCredit: true, takesParts: true };
+    const hello = { type: 'hello', ...self, link: name, sends, takes, ...abilities } as const;
     const formerClaims = this.#formerClaims;
     out.push({ type: 'send', message: formerClaims === null ? hello : { ...hello, formerClaims } });
   }
@@ -319,7 +320,8 @@ export class Link<M> implements LinkCapacity {
   #announceDemand(nowMs: number, out: LinkAction<M>[]): void {
     if (!this.#announcesDemand) return;
     if (this.#hasPendingDemand && nowMs >= this.#nextAnnouncementMs) {
-      const announcement = this.#demand.nextAnnouncement(this.name);
+      const routesMax = this.#peer?.takesParts === true ? this.#options.announcedRoutesMax : Infinity;
+      const announcement = this.#demand.nextAnnouncement(this.name, routesMax);
       this.#nextAnnouncementMs = nowMs + this.#options.announceEveryMs;
       if (announcement !== null) out.push({ type: 'send', message: { type: 'demand', announcement } });
     }
@@ -386,7 +388,7 @@ export class Link<M> implements LinkCapacity {
         if (!this.#store.hasRoomFor(message.announcement)) return 'too-much-demand';
         this.#demand.applyAnnouncement(this.name, message.announcement);
         // Only the complete demand shows whether the messages bound to the link are still wanted.
-        if (message.announcement.isComplete && this.#options.sends)
+        if (completesDemand(message.announcement) && this.#options.sends)
           this.#outgoing.start(this.#store.receiverOf(peer), out);
         return null;
       case 'grant':

@@ -18,6 +18,8 @@ export interface LinkHello {
   readonly locates?: boolean;
   /** This side understands `closeCredit`. Absent: the same. */
   readonly closesCredit?: boolean;
+  /** This side understands `DemandAnnouncement.isLastPart`. Absent: the same. */
+  readonly takesParts?: boolean;
   /** Those of the other side, which a new master there does not know. */
   readonly formerClaims?: FormerClaims;
   /** The filter of a duplex link, from the connecting side. Absent: everything passes, or it runs an older program. */

@@ -13,7 +13,7 @@ import { markWithheld } from '@lockstep/stomp-server/codec';
 
 import { isTopicDemand, NetworkDemand } from '../demand/network-demand.ts';
 import { fitsDemand } from '../demand/demand-room.ts';
-import { isPresence } from '../demand/demand-route.ts';
+import { completesDemand, isPresence } from '../demand/demand-route.ts';
 import type { LinkAction } from '../link/messages.ts';
 import { Link } from '../link/link.ts';
 import type { LinkDetails, LinkInput, LinkStore } from '../link/link-types.ts';
@@ -158,7 +158,7 @@ export class MasterLinks {
     const { message } = input;
     if ((message.type === 'handOver' || message.type === 'pass') && message.creditKey !== null)
       this.#creditWatch.markReceived(name, message.creditKey);
-    else if (message.type === 'demand' && message.announcement.isComplete) this.#port.handleLinkUp(name);
+    else if (message.type === 'demand' && completesDemand(message.announcement)) this.#port.handleLinkUp(name);
     else if (message.type === 'hello')
       this.#port.handleDemandChange(message.formerClaims?.queues.map(([queue]) => queue) ?? []);
   }
@@ -180,7 +180,7 @@ export class MasterLinks {
 
   /** Milliseconds until the broker's `flush` and `processTurn` are due even if nothing happens; Infinity: never. */
   get nextTurnInMs(): number {
-    if (this.#isFlushDue) return 0;
+    if (this.#isFlushDue || this.#demand.hasMoreChanges) return 0;
     if (this.#proposals.length > 0) return retryMs;
     let nextMs = Math.min(this.#interests.nextMs, this.#forwards.nextMs);
     for (const link of this.#links.values()) nextMs = Math.min(nextMs, link.nextMs);

@@ -8,6 +8,9 @@ import type { DemandAnnouncement } from '../demand/demand-route.ts';
 import { isTopicDemand } from '../demand/network-demand.ts';
 import type { NetworkDemand, DemandChange } from '../demand/network-demand.ts';
 
+/** Interests that expire in one call, and thus in one entry of the log. */
+const expiredPerCallMax = 1000;
+
 /**
  * Keeps the replicated interests consistent with the demand that the master learns from other brokers. A route
  * disappears when its link goes down, but an interest stays until its broker withdraws it, so a subscriber behind a
@@ -113,8 +116,13 @@ export class InterestSynchronizer {
   }
 
   #endExpired(nowMs: number, changes: InterestChange[]): void {
+    const [dueMs, countMax] = [this.#nextMs, changes.length + expiredPerCallMax];
     this.#nextMs = Infinity;
     for (const [destination, brokers] of this.#unreachableSince) {
+      if (changes.length >= countMax) {
+        this.#nextMs = dueMs;
+        return;
+      }
       for (const [broker, sinceMs] of brokers) {
         const interest = this.#interests.get(destination, broker)!;
         if (this.hasExpired(interest, nowMs - sinceMs)) changes.push(this.#end(destination, broker));

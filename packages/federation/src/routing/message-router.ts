@@ -202,9 +202,11 @@ export class MessageRouter {
 
   /** Prefers the route of the topic's demand over the general route to the broker. */
   #linkTo({ destination, bytes }: RoutedMessage, broker: string, nowMs: number): LinkCapacity | undefined {
+    const general = this.#demand.findRoute(presenceIn(hostOf(destination)), broker);
+    // Without it, only a part of the broker's routes may be known, and their topics would overtake the others.
+    if (general === undefined) return undefined;
     const wanted = this.#demand.routesFor(destination).find((found) => found.broker === broker);
-    const found = wanted ?? this.#demand.findRoute(presenceIn(hostOf(destination)), broker);
-    const link = found && this.#links.get(found.link);
+    const link = this.#links.get((wanted ?? general).link);
     if (link === undefined || link.passes(destination, bytes, nowMs)) return link;
     if (wanted !== undefined) return undefined;
     // The general route ignores filters, and the neighbour may have another link for this topic.

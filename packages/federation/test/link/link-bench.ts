@@ -12,6 +12,7 @@ const defaults = {
   reconnect: { ms: 100, msMax: 10_000 },
   refusalPause: { ms: 1000, msMax: 30_000 },
   announceEveryMs: 0,
+  announcedRoutesMax: 1000,
   rerouteAfterMs: 1000,
 } as const;
 

@@ -21,7 +21,7 @@ const statesOf = (net: Net): string[] =>
 function star(): Net {
   const net = new Net('hub', 'a', 'b');
   net.at('hub').demandBytesMax = 150_000;
-  for (const branch of ['a', 'b']) net.link(branch, 'hub');
+  for (const branch of ['a', 'b']) net.link(branch, 'hub', { announcedRoutesMax: 1000 });
   net.run();
   return net;
 }
@@ -75,10 +75,10 @@ t.test('interests without a route count for their link', async (t) => {
 
 t.test('all brokers learn of the end of more topics than a broker remembers', async (t) => {
   const net = new Net('a', 'b', 'c');
-  net.link('a', 'b');
-  net.link('b', 'c', { announceEveryMs: 100 });
+  net.link('a', 'b', { announcedRoutesMax: 1000 });
+  net.link('b', 'c', { announcedRoutesMax: 1000, announceEveryMs: 100 });
   for (let i = 0; i < 12; i++) net.at('a').subscribe(`s${i}`, listOf('topic', `t${i}`, 100));
-  net.run();
+  net.run(400);
   t.same([countInterests(net, 'b'), countInterests(net, 'c')], [1200, 1200]);
   // The second link has just announced, so the ends and their removal fall into its pause.
   net.at('a').subscribe('q', '/queue/q');

@@ -53,6 +53,8 @@ export const plainLink: BrokerLink = {
   statics: [],
   rerouteAfterMs: 5000,
   announceEveryMs: 0,
+  // Few, so that all tests divide announcements.
+  announcedRoutesMax: 2,
   refusalPause: { ms: 50, msMax: 2000 },
   reconnect: { ms: 20, msMax: 2000 },
 };

@@ -10,6 +10,7 @@ const commonLinkOptions = {
   reconnect: { ms: 100, msMax: 5000 },
   refusalPause: { ms: 1000, msMax: 60_000 },
   announceEveryMs: 20,
+  announcedRoutesMax: 1000,
   rerouteAfterMs: 10_000,
 } as const;
 

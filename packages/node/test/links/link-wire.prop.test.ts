@@ -76,6 +76,7 @@ const control: fc.Arbitrary<Message> = fc.oneof(
     sends: fc.boolean(),
     takes: fc.boolean(),
     closesCredit: fc.constant(true),
+    takesParts: fc.constant(true),
     formerClaims: objectOf({
       broker: id,
       queues: list(fc.tuple(text, objectOf({ priority: fc.integer(), sinceMs: natural }))),
@@ -209,6 +210,24 @@ t.test('an announcement of demand arrives with all its routes', async (t) => {
       return message.announcement.isComplete === whole;
     }),
   );
+});
+
+t.test('each large part of an announcement takes a turn of its own', async (t) => {
+  const [near, far] = [new FakeConnection(), new FakeConnection()];
+  const events: unknown[] = [];
+  const from = new LinkConnection(near, 'SEND', { message() {}, more() {}, lost() {} });
+  const to = new LinkConnection(far, 'MESSAGE', {
+    message: (message) => events.push(message.type === 'demand' && message.announcement.isLastPart === true),
+    more: () => events.push('turn'),
+    lost() {},
+  });
+  const brokers = [{ broker: 'b', set: [], unset: Array.from({ length: 5000 }, (_, i) => `/queue/q.${i}`) }];
+  for (const isLastPart of [false, true])
+    from.send({ type: 'demand', announcement: { isComplete: false, isLastPart, brokers } });
+  from.flush();
+  far.receive(near.take(), Infinity);
+  to.pull();
+  t.same(events, [false, 'turn', true, 'turn']);
 });
 
 t.test('an invalid link message ends the connection with an ERROR', async (t) => {
