@@ -14,10 +14,12 @@ import type { Difference, Scenario, Traffic } from './scenario.ts';
 /** The brokers agree only if neither has delivered anything for this long. */
 const quietMs = 300;
 
-/** `CONVERSION_SEEDS=FIRST-LAST` selects other seeds than the first `count`. */
+/** `CONVERSION_SEEDS=7,10-19` selects other seeds than the first `count`. */
 export function seedBatches(count: number): readonly (readonly number[])[] {
-  const [first = 1, last = first] = (process.env['CONVERSION_SEEDS'] ?? `1-${count}`).split('-').map(Number);
-  const seeds = Array.from({ length: last - first + 1 }, (_, i) => first + i);
+  const seeds = (process.env['CONVERSION_SEEDS'] ?? `1-${count}`).split(',').flatMap((range) => {
+    const [first = 1, last = first] = range.split('-').map(Number);
+    return Array.from({ length: last - first + 1 }, (_, i) => first + i);
+  });
   const size = 40;
   return Array.from({ length: Math.ceil(seeds.length / size) }, (_, i) => seeds.slice(i * size, (i + 1) * size));
 }
@@ -82,7 +84,8 @@ export async function compareBrokers(t: Test, scenario: Scenario, port: number):
   const differences: Difference[] = [];
   for (const probe of probes) {
     const [isAcceptedThere, isAcceptedHere] = await Promise.all([there.accepts(probe), here.accepts(probe)]);
-    if (isAcceptedThere !== isAcceptedHere) differences.push({ probe, isAcceptedHere });
+    if (isAcceptedThere !== isAcceptedHere)
+      differences.push({ probe, isAcceptedHere, refusal: (isAcceptedHere ? there : here).lastError });
   }
   if (traffic !== null) {
     const lost = await Promise.all([there.countLostDeliveries(traffic), here.countLostDeliveries(traffic)]);

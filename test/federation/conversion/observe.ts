@@ -45,6 +45,12 @@ export class Observer {
     this.#host = host;
   }
 
+  /** The ERROR frame of the latest connection, as text. */
+  get lastError(): string {
+    const error = this.#clients.at(-1)?.frames.find(({ command }) => command === 'ERROR');
+    return error === undefined ? 'no ERROR frame' : `${error.headers['message']} ${error.body.toString()}`.slice(0, 600);
+  }
+
   async accepts({ user, passcode, host = this.#host, frame }: Probe): Promise<boolean> {
     const client = await this.#connect(user, passcode, { host });
     const id = frame?.command === 'SUBSCRIBE' ? { id: 'probe' } : {};

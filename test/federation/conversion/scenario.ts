@@ -37,7 +37,8 @@ export interface Traffic {
 }
 
 export type Difference =
-  | { readonly probe: Probe; readonly isAcceptedHere: boolean }
+  /** `refusal`: the reason that the other broker gives. */
+  | { readonly probe: Probe; readonly isAcceptedHere: boolean; readonly refusal: string }
   /** `place` is null if only one broker accepts the SEND. The numbers are those of the deliveries. */
   | {
       readonly send: Headers;
