@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 
 import { Document, isScalar, visit } from 'yaml';
 
+import { intersectPatterns } from '@lockstep/core';
 import { advisoryTopicName, defaultHost, everyHost } from '@lockstep/kernel';
 import { hashPassword } from '@lockstep/security';
 
@@ -21,7 +22,6 @@ import type {
   ConvertedLink,
   ConvertedListener,
 } from './converted-broker.ts';
-import { intersect } from './patterns.ts';
 
 export const ADMIN_PASSCODE_FILE = 'admin.passcode';
 const ADMIN_PORT = 8161;
@@ -60,7 +60,9 @@ function newPasscode(): string {
 function formatEntries({ permissions, hasAdvisories }: ConvertedAccess, watch?: readonly string[]): readonly object[] {
   // These topics show what the old broker shows to no client, such as logins and the actions of administrators.
   const match = advisoryTopicName(hasAdvisories === true ? 'Audit' : '>');
-  const isOpen = permissions.some((entry) => entry.read !== undefined && intersect(entry.match, match) !== null);
+  const isOpen = permissions.some(
+    (entry) => entry.read !== undefined && intersectPatterns(entry.match, match) !== null,
+  );
   const closed: ConvertedAccess['permissions'] = isOpen ? [{ match, read: [ADMIN_GROUP] }] : [];
   return [...closed, ...permissions.filter((entry) => !isOpen || entry.match !== match)].map((entry) => ({
     ...entry,

@@ -1,4 +1,4 @@
-import { DestinationPattern, hasWildcard } from '@lockstep/core';
+import { DestinationPattern, hasWildcard, intersectPatterns } from '@lockstep/core';
 import { bareName, isNamedDestination, prefixOf } from '@lockstep/kernel';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
 import { USER_PLACEHOLDER } from '@lockstep/security';
@@ -25,20 +25,6 @@ function split(pattern: string): { readonly kind: string; readonly levels: reado
   return { kind: prefixOf(pattern), levels: bareName(pattern).split('.') };
 }
 
-/** Returns the pattern of the destinations that both match; null if there are none. See `isPattern`. */
-export function intersect(one: string, other: string): string | null {
-  const [{ kind, levels: ours }, { kind: otherKind, levels: theirs }] = [split(one), split(other)];
-  if (kind !== otherKind) return null;
-  const levels: string[] = [];
-  for (let i = 0; i < Math.max(ours.length, theirs.length); i++) {
-    const [our, their] = [ours[i], theirs[i]];
-    if (our === '>' || their === '>') return kind + [...levels, ...(our === '>' ? theirs : ours).slice(i)].join('.');
-    if (our === undefined || their === undefined || (our !== their && our !== '*' && their !== '*')) return null;
-    levels.push(our === '*' ? their : our);
-  }
-  return kind + levels.join('.');
-}
-
 /** Returns the patterns that no other one covers. */
 export function widest(patterns: readonly string[]): readonly string[] {
   const all = [...new Set(patterns)];
@@ -49,7 +35,7 @@ export function widest(patterns: readonly string[]): readonly string[] {
 function narrowFirst(patterns: readonly string[]): readonly string[] {
   const all = new Set<string>();
   for (const pattern of new Set(patterns)) {
-    for (const known of [...all]) all.add(intersect(known, pattern) ?? known);
+    for (const known of [...all]) all.add(intersectPatterns(known, pattern) ?? known);
     if (all.add(pattern).size <= WILDCARD_PATTERNS_MAX) continue;
     const cause = `the patterns overlap in more than ${WILDCARD_PATTERNS_MAX} ways`;
     throw new CommandError(exitCodes.usage, `${cause}: remove entries with wildcards, and add them by hand afterwards`);
@@ -80,7 +66,7 @@ export function toFirstMatch<T extends object>(
   for (const match of [...names, ...narrowFirst(patterns.filter(hasWildcard))].reverse()) {
     const value = decide(match);
     const text = JSON.stringify(value);
-    const overlapping = laterWildcards.filter((later) => intersect(later.match, match) !== null);
+    const overlapping = laterWildcards.filter((later) => intersectPatterns(later.match, match) !== null);
     const coverAt = overlapping.findIndex((later) => covers(later.match, match));
     const fallbacks = coverAt === -1 ? [...overlapping, { text: '{}' }] : overlapping.slice(0, coverAt + 1);
     // Without this entry, the later ones would decide the same.

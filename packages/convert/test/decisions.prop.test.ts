@@ -12,6 +12,7 @@ import { Report } from '../src/report.ts';
 const extend = (names: readonly string[]): string[] =>
   names.flatMap((name) => ['a', 'b', 'ab'].map((level) => `${name}.${level}`));
 const names = [['a', 'b', 'ab']].flatMap((one) => [...one, ...extend(one), ...extend(extend(one))]);
+const subscriptions = ['>', '*', 'a.*', '*.a', '*.*', 'b.>', '*.b.>', 'a.*.b', '*.a.*'];
 
 t.test("the converted permissions decide every case as ActiveMQ's sum of entries does", (t) => {
   const pattern = fc.tuple(
@@ -43,17 +44,27 @@ t.test("the converted permissions decide every case as ActiveMQ's sum of entries
     const rules = new PermissionRules(
       permissions.map((one) => ({ read: [], write: [], admin: [], create: null, ...one })),
     );
-    return names.every((name) => {
-      const has = (key: 'read' | 'write' | 'admin'): boolean =>
-        entries.some((one) => matches(one.queue, name) && one[key].some((group) => own.includes(group)));
-      return (['read', 'write'] as const).every((action) =>
-        [true, false].every(
-          (exists) =>
-            (rules.missingPermission({ user: 'ann', groups: own }, action, `/queue/${name}`, () => exists) === null) ===
-            (has(action) && (exists || has('admin'))),
-        ),
-      );
-    });
+    const who = { user: 'ann', groups: own };
+    const readable = entries.filter(({ read }) => read.some((group) => own.includes(group)));
+    const decidesPatterns = subscriptions.every((wanted) =>
+      rules.grants(who, 'read', `/queue/${wanted}`)
+        ? names.every((name) => !matches(wanted, name) || readable.some(({ queue }) => matches(queue, name)))
+        : !readable.some(({ queue }) => covers(`/queue/${queue}`, `/queue/${wanted}`)),
+    );
+    return (
+      decidesPatterns &&
+      names.every((name) => {
+        const has = (key: 'read' | 'write' | 'admin'): boolean =>
+          entries.some((one) => matches(one.queue, name) && one[key].some((group) => own.includes(group)));
+        return (['read', 'write'] as const).every((action) =>
+          [true, false].every(
+            (exists) =>
+              (rules.missingPermission(who, action, `/queue/${name}`, () => exists) === null) ===
+              (has(action) && (exists || has('admin'))),
+          ),
+        );
+      })
+    );
   });
   t.doesNotThrow(() => fc.assert(property, { numRuns: 200 }));
   t.end();

@@ -100,6 +100,7 @@ export {
   DestinationPattern,
   hasInnerMultiLevelWildcard,
   hasWildcard,
+  intersectPatterns,
 } from './model/destinations/destination-pattern.ts';
 export { Meter, TrafficTime } from './state/queue-traffic.ts';
 export { DestinationIndex } from './model/destinations/destination-index.ts';

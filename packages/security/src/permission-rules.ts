@@ -9,7 +9,13 @@ import {
 } from '@lockstep/kernel';
 import type { Permission } from '@lockstep/stomp-server';
 
-import { DestinationIndex, DestinationPattern, hasWildcard } from '@lockstep/core';
+import {
+  DestinationIndex,
+  DestinationPattern,
+  hasInnerMultiLevelWildcard,
+  hasWildcard,
+  intersectPatterns,
+} from '@lockstep/core';
 
 import { levelOfUser, USER_PLACEHOLDER, withUserLevel } from './user-level.ts';
 
@@ -72,7 +78,7 @@ const levelOfOthers = '\0';
 
 /**
  * Evaluates the permission entries. The first rule that matches a destination applies; without a match, access is
- * denied. A subscription with wildcards requires permission from every rule that matches a part of it, up to the first
+ * denied. A subscription with wildcards requires permission from every rule that applies to a part of it, up to the first
  * rule that covers all of it. A rule with `{user}` matches only the client's own destinations. Nothing is stored for a
  * user, because there can be millions. Artemis' `A::Q` also needs the permissions for `A` (`#namesOf`).
  */
@@ -199,16 +205,19 @@ export class PermissionRules {
     return isInUserName ? [destination] : [destination, address];
   }
 
-  /** Returns whether an entry covers the name, and the condition holds for it and for earlier ones that overlap it. */
+  /** Returns whether an entry covers the name, and the condition holds for it and for earlier ones that apply to a part. */
   #holdsInEntries(user: string | null, name: string, holds: (rule: PermissionRule) => boolean): boolean {
     const isWild = hasWildcard(name);
+    const passed: DestinationPattern[] = [];
     for (const rule of this.#candidatesFor(name)) {
       const pattern = patternFor(rule, user);
       if (pattern?.covers(name) === true) return holds(rule);
       if (!isWild || pattern?.overlaps(name) !== true) continue;
       // A wildcard in the first level brings no advisories, so an entry that only closes these does not concern it.
       const closesAdvisories = rule.write.length === 0 && isAdvisoryTopic(rule.match) && !matchesAdvisories(name);
-      if (!closesAdvisories && !holds(rule)) return false;
+      if (closesAdvisories) continue;
+      if (holds(rule)) passed.push(pattern);
+      else if (!isOverlapCovered(pattern.text, name, passed)) return false;
     }
     return false;
   }
@@ -277,6 +286,12 @@ export class PermissionRules {
 function patternFor({ match, pattern, isPerUser }: CompiledRule, user: string | null): DestinationPattern | undefined {
   if (!isPerUser) return pattern;
   return user === null ? undefined : DestinationPattern.parse(withUserLevel(match, levelOfUser(user)));
+}
+
+/** Returns true if one of `patterns` matches all destinations that `one` and `other` share; in doubt false. */
+function isOverlapCovered(one: string, other: string, patterns: readonly DestinationPattern[]): boolean {
+  const overlap = [one, other].some(hasInnerMultiLevelWildcard) ? null : intersectPatterns(one, other);
+  return overlap !== null && patterns.some((pattern) => pattern.covers(overlap));
 }
 
 export function allows(allowed: readonly string[], groups: readonly string[]): boolean {

@@ -115,6 +115,22 @@ t.test('a subscription with wildcards needs permission for every destination tha
   t.end();
 });
 
+t.test('an entry does not concern a pattern if an earlier one decides all that they share', async (t) => {
+  const mayRead = (first: string, closed: string, wanted: string): boolean =>
+    new PermissionRules([
+      rule(`/queue/${first}`, { read: ['shop'] }),
+      rule(`/queue/${closed}`),
+      rule('/queue/>', { read: ['shop'] }),
+    ]).grants(member(['shop']), 'read', `/queue/${wanted}`);
+  t.ok(mayRead('orders.audit', '*.audit', 'orders.*'));
+  t.ok(mayRead('orders.audit', '*.audit', 'orders.>'));
+  t.notOk(mayRead('orders.audit', '*.audit', '*.*'), 'sales.audit is closed');
+  t.notOk(mayRead('orders.audit', '*.audit.>', 'orders.>'), 'orders.audit.eu is closed');
+  t.notOk(mayRead('orders.audit', '>.audit', 'orders.>.audit'), 'orders.eu.audit is closed');
+  t.notOk(mayRead('a.b', 'a.b.>', 'a.>.b'), 'a.b.b is closed');
+  t.notOk(mayRead('a.b', 'a.>.b', 'a.b.>'), 'also if the entry has the inner wildcard');
+});
+
 t.test('the permissions of a group are listed by rule, in the order of the rules', async (t) => {
   const rules = new PermissionRules([
     { match: '/queue/a', read: ['ops'], write: [], create: null, admin: ['ops'] },

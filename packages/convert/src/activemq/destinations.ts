@@ -1,4 +1,4 @@
-import { hasWildcard } from '@lockstep/core';
+import { hasWildcard, intersectPatterns } from '@lockstep/core';
 import {
   activeMqDeadLetterPrefix,
   allQueues,
@@ -20,7 +20,7 @@ import {
 
 import { collectTopics, isPolicy } from '../converted-broker.ts';
 import type { ConvertedBroker, ConvertedPolicy } from '../converted-broker.ts';
-import { covers, intersect, isPattern, toFirstMatch } from '../patterns.ts';
+import { covers, isPattern, toFirstMatch } from '../patterns.ts';
 import { formatKeys } from '../report.ts';
 import type { Outcome, Verdict } from '../report.ts';
 import type { Bean } from './beans.ts';
@@ -266,7 +266,7 @@ function findVirtualQueues(source: Bean): readonly string[] {
     const hasUsualNames = (bean.get('prefix') ?? consumerPrefix('*')) === consumerPrefix('*') && !bean.get('postfix');
     if (!hasUsualNames || bean.flag('selectorAware') === true) return [];
     return toPatterns('topic', bean.get('name') ?? '>').flatMap(
-      (topic) => intersect(virtualTopicQueueName('*', topic), all) ?? [],
+      (topic) => intersectPatterns(virtualTopicQueueName('*', topic), all) ?? [],
     );
   });
 }

@@ -1,5 +1,5 @@
 import { exchangeKey } from '@lockstep/config';
-import { parseSelector, Selector } from '@lockstep/core';
+import { intersectPatterns, parseSelector, Selector } from '@lockstep/core';
 import {
   allTopics,
   bareName,
@@ -15,7 +15,7 @@ import {
 import type { ExchangeEntry } from '@lockstep/kernel';
 import { collectTopics, freeName } from '../converted-broker.ts';
 import type { ConvertedBroker } from '../converted-broker.ts';
-import { covers, intersect, isPattern } from '../patterns.ts';
+import { covers, isPattern } from '../patterns.ts';
 import type { Verdict } from '../report.ts';
 import { fieldsOf, isSubscriberQueue, textOf, toQueue } from './definitions.ts';
 import type { Definition, Definitions } from './definitions.ts';
@@ -145,7 +145,7 @@ export class Exchanges {
       .flatMap((one) => this.#keysOf(one) ?? []);
     const keys = key !== null ? [literalKey(key)] : from === '*' ? [ANY_KEY] : [literalKey(from), ...boundKeys];
     const routes = (this.#bindings.get(exchange) ?? []).flatMap((binding) => this.#routes(binding, [exchange]));
-    const fitting = routes.filter((route) => keys.some((one) => intersect(one, route.keys) !== null));
+    const fitting = routes.filter((route) => keys.some((one) => intersectPatterns(one, route.keys) !== null));
     const getAll = keys.every((one) =>
       fitting.some((route) => route.selectors.length === 0 && covers(route.keys, one)),
     );
@@ -218,7 +218,7 @@ export class Exchanges {
           source.name === topicExchange &&
           one !== source &&
           this.#bindings.has(one.name) &&
-          intersect(`${one.prefix}>`, topic) !== null,
+          intersectPatterns(`${one.prefix}>`, topic) !== null,
       );
       if (others.length > 0) {
         return [
@@ -258,7 +258,7 @@ export class Exchanges {
       this.#routes(next, [...passed, target], budget),
     );
     return further.flatMap((route) => {
-      const both = intersect(keys, route.keys);
+      const both = intersectPatterns(keys, route.keys);
       return both === null ? [] : [{ queue: route.queue, keys: both, selectors: [...selectors, ...route.selectors] }];
     });
   }

@@ -1,6 +1,6 @@
-import { hasWildcard } from '@lockstep/core';
+import { hasWildcard, intersectPatterns } from '@lockstep/core';
 
-import { covers, intersect, isPattern } from '../patterns.ts';
+import { covers, isPattern } from '../patterns.ts';
 
 /** Marks in an expanded expression. No name has these characters. */
 const [START, END, ANY, SOME, LEVEL] = ['\u0001', '\u0002', '\u0003', '\u0004', '\u0005'] as const;
@@ -218,7 +218,7 @@ export class NameSet {
   }
 
   #hasAll(pattern: string): boolean {
-    return this.covers(pattern) && this.#excluded.every((one) => intersect(one, pattern) === null);
+    return this.covers(pattern) && this.#excluded.every((one) => intersectPatterns(one, pattern) === null);
   }
 
   has(name: string): boolean {

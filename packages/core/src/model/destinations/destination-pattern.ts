@@ -93,6 +93,21 @@ function coversLevel(ours: string, theirs: string): boolean {
   return ours === theirs || (ours === '*' && theirs !== '>');
 }
 
+/** Returns the pattern of the destinations that both match; null if there are none. Both have `>` only as the last level. */
+export function intersectPatterns(one: string, other: string): string | null {
+  const kind = prefixOf(one);
+  if (kind !== prefixOf(other)) return null;
+  const [ours, theirs] = [levelsIn(one), levelsIn(other)];
+  const levels: string[] = [];
+  for (let i = 0; i < Math.max(ours.length, theirs.length); i++) {
+    const [our, their] = [ours[i], theirs[i]];
+    if (our === '>' || their === '>') return kind + [...levels, ...(our === '>' ? theirs : ours).slice(i)].join('.');
+    if (our === undefined || their === undefined || (our !== their && our !== '*' && their !== '*')) return null;
+    levels.push(our === '*' ? their : our);
+  }
+  return kind + levels.join('.');
+}
+
 /** True if more levels follow a `>`. */
 export function hasInnerMultiLevelWildcard(destination: string): boolean {
   return destination.includes('>') && levelsIn(destination).slice(0, -1).includes('>');
