@@ -1,4 +1,3 @@
-import { hasWildcard } from '@lockstep/core';
 import { allVirtualTopics, isNamedQueue, virtualTopicQueueName } from '@lockstep/kernel';
 import { ANONYMOUS_GROUP } from '@lockstep/security';
 
@@ -74,9 +73,9 @@ function findDifferences(
       `Some groups may use topics but not create them: ${[...new Set(uncreated)].join(', ')}. ActiveMQ refuses them until the topic exists. Here every topic exists: check that they may use all of them.`,
     );
   }
-  if (entries.some(({ patterns }) => patterns.some((one) => hasWildcard(one) && !ALL_DESTINATIONS.includes(one)))) {
+  if (entries.some(({ patterns }) => patterns.some((one) => !ALL_DESTINATIONS.includes(one)))) {
     differences.push(
-      'A subscription with wildcards needs `read` for all that it matches. ActiveMQ accepts some wider ones, such as a.> with `read` for a.*: narrow them.',
+      'A subscription with wildcards needs `read` for all that it matches. ActiveMQ accepts some wider ones, such as a.* with `read` for a.b: narrow them.',
     );
   }
   return differences;

@@ -24,6 +24,7 @@ const STOCK_STORE_BYTES = 100 * 1024 * MIB;
 
 const DIFFERENCES = [
   'A message without `persistent:true` is stored, and becomes a dead letter after a NACK. ActiveMQ drops it then, unless `processNonPersistent` is set.',
+  'Each copy of a message, such as those in the queues of a virtual or composite topic, becomes a dead letter of its own. ActiveMQ keeps only the first one in a shared dead letter queue.',
   'A topic subscriber whose backlog exceeds `limits.topicBacklogBytes` never slows down producers: `slowSubscriber` applies.',
   'A durable subscription belongs to the user who created it. Only this user can change or delete it.',
   'The advisories include an audit trail. `permissions` opens it only to administrators, so other users cannot subscribe to all of ActiveMQ.Advisory.> at once.',

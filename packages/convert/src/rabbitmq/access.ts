@@ -13,7 +13,7 @@ import { isPlaceholder } from '../input-files.ts';
 import { toFirstMatch } from '../patterns.ts';
 import { formatKeys } from '../report.ts';
 import type { Verdict } from '../report.ts';
-import { SUBSCRIPTION_QUEUE, textOf, toQueue } from './definitions.ts';
+import { isSubscriberQueue, SUBSCRIPTION_QUEUE, textOf, toQueue } from './definitions.ts';
 import type { Definition, Definitions } from './definitions.ts';
 import type { ConvertedExchange, Exchanges } from './exchanges.ts';
 import { NameSet } from './name-set.ts';
@@ -160,8 +160,9 @@ function maySubscribe({ configure, write, read }: Rights): boolean {
   return [configure, write, read].every((names) => names.has(SUBSCRIPTION_QUEUE));
 }
 
-function describeRights(rights: Rights, exchanges: Exchanges): readonly Verdict[] {
-  const { groups, configure, write, read } = rights;
+/** `bound`: the names of the queues that have bindings. */
+function describeRights(rights: Rights, exchanges: Exchanges, bound: readonly string[]): readonly Verdict[] {
+  const { groups, configure, write, read, keys } = rights;
   const verdicts: Verdict[] = [['converted', `\`permissions\` for the group ${groups[0]}.`]];
   if (!configure.isExact || !read.isExact) {
     verdicts.push([
@@ -175,7 +176,17 @@ function describeRights(rights: Rights, exchanges: Exchanges): readonly Verdict[
       'RabbitMQ asks for `configure` whenever a frame declares a queue (/queue/NAME, `x-queue-name`), and for `write` to bind one. Here only a new queue needs more than the permission to read or send. Check that this is acceptable.',
     ]);
   }
-  const closed = exchanges.all.filter(({ name }) => !read.has(name)).map(({ name }) => name);
+  const limited = exchanges.all
+    .map(({ name }) => name)
+    .filter((name) => !read.has(name) || keys.get(name)?.read.isAll === false);
+  const readable = limited.length > 0 ? bound.find((name) => read.has(name)) : undefined;
+  if (readable !== undefined) {
+    verdicts.push([
+      'todo',
+      `A subscription whose \`x-queue-name\` is a bound queue, such as ${readable}, needs only \`read\` for that queue, because it adds no binding. RabbitMQ also asks for \`read\` for the exchange and the key. Check that this is acceptable.`,
+    ]);
+  }
+  const closed = limited.filter((name) => name !== topicExchange);
   if (maySubscribe(rights) && read.has(topicExchange) && closed.length > 0) {
     verdicts.push([
       'todo',
@@ -225,6 +236,7 @@ function readRights(
   exchanges: Exchanges,
 ): ReadonlyMap<string, Rights> {
   const all = new Map<string, Rights>();
+  const converted = new Map<Definition, Rights>();
   for (const definition of definitions.permissions) {
     const user = definition.text('user');
     const [configure, write, read] = ['configure', 'write', 'read'].map((key) =>
@@ -237,12 +249,10 @@ function readRights(
       read,
       keys: new Map(),
     };
-    if (users.has(user)) all.set(user, rights);
-    definition.report(
-      ...(users.has(user)
-        ? describeRights(rights, exchanges)
-        : [['todo', 'Its user is not converted. Add `permissions` together with the user.'] as const]),
-    );
+    if (users.has(user)) {
+      all.set(user, rights);
+      converted.set(definition, rights);
+    } else definition.report(['todo', 'Its user is not converted. Add `permissions` together with the user.']);
   }
   for (const definition of definitions.topic_permissions) {
     const [user, exchange] = [
@@ -258,6 +268,14 @@ function readRights(
     const text = `\`permissions\` below ${exchange.prefix}> for the group ${groupOf(user)}.`;
     definition.report(['converted', text], ...describeLimits({ write, read }));
   }
+  const bound = new Set(
+    definitions.bindings
+      .filter((binding) => binding.text('source') !== '' && binding.text('destination_type') !== 'exchange')
+      .map((binding) => binding.text('destination')),
+  );
+  const named = [...bound].filter((name) => !isSubscriberQueue(name));
+  // The limits of the keys are known only here.
+  for (const [definition, rights] of converted) definition.report(...describeRights(rights, exchanges, named));
   return all;
 }
 
