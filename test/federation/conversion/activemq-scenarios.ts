@@ -1,9 +1,11 @@
+import { DestinationPattern, hasWildcard } from '@lockstep/core';
 import { SimRandom } from '@lockstep/testkit';
 
 import { passcodeOf } from './scenario.ts';
 import type { Consumer, Difference, Probe, Scenario } from './scenario.ts';
 
 const groups = ['x', 'y', 'anonymous'];
+const groupsOfUsers: Readonly<Record<string, string>> = { ann: 'x', bob: 'y', eve: 'x,y' };
 const queuePatterns = [
   '>',
   '>',
@@ -43,20 +45,32 @@ function toFiles(seed: number, port: number, elements: readonly string[]): Scena
   return { 'activemq.xml': element('broker', { ...attributes, ...inMemory }, [...elements, connector].join('\n')) };
 }
 
-function excuseAccess(difference: Difference): readonly RegExp[] {
+/** The groups that an entry lets read the destinations of a pattern. */
+interface Readers {
+  readonly pattern: DestinationPattern;
+  readonly groups: readonly string[];
+}
+
+function excuseAccess(difference: Difference, readers: readonly Readers[]): readonly RegExp[] {
   if (!('probe' in difference) || difference.probe.frame === undefined) return [];
   const { destination } = difference.probe.frame.headers;
   if (difference.isAcceptedHere) return destination.startsWith('/topic/') ? [/may use topics but not create them/] : [];
-  return destination.endsWith('>') ? [/ActiveMQ accepts some wider ones/] : [];
+  const own = (groupsOfUsers[difference.probe.user ?? ''] ?? 'anonymous').split(',');
+  const isCovered = readers.some(
+    (one) => one.pattern.covers(destination) && one.groups.some((group) => own.includes(group)),
+  );
+  return hasWildcard(destination) && !isCovered ? [/ActiveMQ accepts some wider ones/] : [];
 }
 
 /** Users with permissions, and single frames of theirs. */
 function generateAccess(seed: number, port: number, random: SimRandom): Scenario {
   const some = (): string => groups.filter(() => random.chance(0.5)).join(',') || 'nobody';
+  const readers: Readers[] = [];
   const entry = (kind: string, patterns: readonly string[]): string => {
-    const [read, write] = [some(), some()];
+    const [read, write, pattern] = [some(), some(), random.pick(patterns)];
+    readers.push({ pattern: DestinationPattern.parse(`/${kind}/${pattern}`)!, groups: read.split(',') });
     return element('authorizationEntry', {
-      [kind]: random.pick(patterns),
+      [kind]: pattern,
       read,
       write,
       admin: random.chance(0.6) ? `${read},${write}` : some(),
@@ -67,7 +81,7 @@ function generateAccess(seed: number, port: number, random: SimRandom): Scenario
     // Without it, ActiveMQ admits nobody.
     element('authorizationEntry', { topic: 'ActiveMQ.Advisory.>', read: '*', write: '*', admin: '*' }),
   ];
-  const users = Object.entries({ ann: 'x', bob: 'y', eve: 'x,y' }).map(([username, own]) =>
+  const users = Object.entries(groupsOfUsers).map(([username, own]) =>
     element('authenticationUser', { username, password: passcodeOf(username), groups: own }),
   );
   const plugins = nest(
@@ -102,6 +116,9 @@ function generateAccess(seed: number, port: number, random: SimRandom): Scenario
     const destination = random.pick(names).replace('N', `n${number}`);
     return { user: random.pick(['ann', 'bob', 'eve', null]), frame: { command, headers: { destination } } };
   });
+  // ActiveMQ keeps the pattern of a subscription as a queue, and then refuses users who may read only a part of it.
+  const isWild = ({ frame }: Probe): number => Number(hasWildcard(frame!.headers.destination));
+  frames.sort((a, b) => isWild(a) - isWild(b));
   const probes = [{ user: null }, { user: 'ann', passcode: 'wrong' }, { user: 'stranger' }, ...frames];
   return {
     seed,
@@ -109,7 +126,7 @@ function generateAccess(seed: number, port: number, random: SimRandom): Scenario
     files: toFiles(seed, port, [declared, plugins]),
     probes,
     traffic: null,
-    excuses: excuseAccess,
+    excuses: (difference) => excuseAccess(difference, readers),
   };
 }
 
@@ -132,7 +149,11 @@ function excuseRouting(difference: Difference): readonly RegExp[] {
   if ('probe' in difference) return [];
   const { send, place, there, here } = difference;
   if (here < there || place === null) return [];
-  if (/DLQ|dead/.test(place)) return send['persistent'] === 'true' ? [] : [/without `persistent:true` is stored/];
+  if (/DLQ|dead/.test(place)) {
+    const hasTwoCopies = send['destination'] === '/topic/sales' && send['colour'] === 'red';
+    if (hasTwoCopies && there === 1 && here === 2) return [/becomes a dead letter of its own/];
+    return send['persistent'] === 'true' ? [] : [/without `persistent:true` is stored/];
+  }
   return place === 'sales' ? [/its own subscribers get the messages/] : [];
 }
 

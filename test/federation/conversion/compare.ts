@@ -40,13 +40,13 @@ async function convertScenario({ files, isOneBroker }: Scenario): Promise<Readon
   }
 }
 
-/** Starts the converted broker with its settings, but on a free port and without the link. */
+/** Starts the converted broker with its settings, but on a free port, and without the link and the log. */
 async function startConverted(contents: ReadonlyMap<string, string>): ReturnType<typeof createBroker> {
   const node = parse(contents.get('lockstep.yaml')!) as { readonly listeners: readonly object[] };
   const settings = parse(contents.get('broker.yaml')!) as object;
   const listeners = [{ ...node.listeners[0], stomp: '127.0.0.1:0' }];
-  const unused = { data: undefined, admin: undefined, links: undefined };
-  return createBroker({ ...node, ...settings, ...unused, listeners, log: { level: 'error' } });
+  const unused = { data: undefined, admin: undefined, links: undefined, log: {} };
+  return createBroker({ ...node, ...settings, ...unused, listeners });
 }
 
 function compareMessages({ sends }: Traffic, there: Observer, here: Observer): readonly Difference[] {

@@ -48,7 +48,9 @@ export class Observer {
   /** The ERROR frame of the latest connection, as text. */
   get lastError(): string {
     const error = this.#clients.at(-1)?.frames.find(({ command }) => command === 'ERROR');
-    return error === undefined ? 'no ERROR frame' : `${error.headers['message']} ${error.body.toString()}`.slice(0, 600);
+    return error === undefined
+      ? 'no ERROR frame'
+      : `${error.headers['message']} ${error.body.toString()}`.slice(0, 600);
   }
 
   async accepts({ user, passcode, host = this.#host, frame }: Probe): Promise<boolean> {

@@ -120,7 +120,8 @@ function excuseAccess(difference: Difference, permissions: readonly Item[]): rea
     const rights = permissions.find((one) => one['user'] === user)!;
     const matches = (right: string, text: string): boolean => new RegExp(String(rights[right]) || '^$').test(text);
     const mayUse = name !== undefined && (command === 'SEND' ? matches('write', 'amq.default') : matches('read', name));
-    if (mayUse && (!isFresh || matches('configure', name))) return [says('asks for `configure`')];
+    const ofBinding = headers['x-queue-name'] === 'billing' ? [says('is a bound queue')] : [];
+    if (mayUse && (!isFresh || matches('configure', name))) return [says('asks for `configure`'), ...ofBinding];
     return command === 'SUBSCRIBE' && name === undefined
       ? [says(`may also subscribe to \\S*${key.replace('*', '\\*')}[, ]`)]
       : [];
