@@ -47,7 +47,12 @@ const furtherSeeds = 'test/build/simulation/further-seeds.test.js';
 /** Most files take less time than a process needs to load tap and the packages. */
 const sharing = {
   together: ['packages/', 'scripts/build', 'test/build/chaos', 'test/build/history', 'test/build/docs'],
-  alone: [...commands, 'packages/platform/build/test', 'packages/server/build/test/instance'],
+  alone: [
+    ...commands,
+    'packages/platform/build/test',
+    'packages/server/build/test/instance',
+    'packages/server/build/test/embedded/create-broker.test.js',
+  ],
 };
 
 /** Without tests that start programs, and without random searches in code that does not use Node's own modules. */
