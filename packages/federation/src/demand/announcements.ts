@@ -1,9 +1,10 @@
 import type { DemandAnnouncement, BrokerAnnouncement, DemandRoute } from './demand-route.ts';
 import { compareStamps } from '@lockstep/core';
+import { inHost, temporaryDestinationDemand } from '@lockstep/kernel';
 import type { FoundRoute } from './best-routes.ts';
 import { RouteCost } from './demand-room.ts';
 import type { DemandUsage } from './demand-room.ts';
-import { comparePaths } from './demand-route.ts';
+import { comparePaths, presenceIn } from './demand-route.ts';
 
 type RouteOf = (broker: string, destination: string) => DemandRoute | undefined;
 
@@ -13,6 +14,7 @@ type Changes = Map<string, Map<string, DemandRoute | undefined>>;
 /** The routes that one neighbour knows, and those that may have changed since. */
 export class Announcements {
   readonly #presence: string;
+  readonly #temporary: string;
   /** By broker, then destination. */
   readonly #announced = new Map<string, Map<string, DemandRoute>>();
   /** The changes that are being announced. Later ones wait, so that the first announcement comes to an end. */
@@ -21,9 +23,15 @@ export class Announcements {
   #hasBegun = false;
   #isComplete = false;
 
-  /** `presence`: the destination of the general routes on this link. */
-  constructor(presence: string) {
-    this.#presence = presence;
+  /** `host`: the virtual host of the link. */
+  constructor(host: string) {
+    this.#presence = presenceIn(host);
+    this.#temporary = inHost(host, temporaryDestinationDemand);
+  }
+
+  /** Whether some parts of the first announcement are still due. */
+  get isIncomplete(): boolean {
+    return this.#hasBegun && !this.#isComplete;
   }
 
   get hasChanges(): boolean {
@@ -43,13 +51,11 @@ export class Announcements {
    */
   next(routeOf: RouteOf, routesMax: number): DemandAnnouncement | null {
     if (this.#batch.size === 0) [this.#batch, this.#changes] = [this.#changes, this.#batch];
+    const parts: Changes = new Map();
+    this.#takeUrgent(parts, routeOf);
+    this.#takeFromBatch(parts, routesMax);
     const brokers: BrokerAnnouncement[] = [];
-    let left = routesMax;
-    for (const [broker, destinations] of this.#batch) {
-      if (left <= 0) break;
-      const part = destinations.size <= left ? destinations : this.#takePart(broker, destinations, left, routeOf);
-      left -= part.size;
-      if (part === destinations) this.#batch.delete(broker);
+    for (const [broker, part] of parts) {
       const announcement = this.#announceBroker(broker, part, routeOf);
       if (announcement.set.length > 0 || announcement.unset.length > 0) brokers.push(announcement);
     }
@@ -61,19 +67,33 @@ export class Announcements {
   }
 
   /**
-   * Removes and returns some of a broker's changes. Its general route ends first and begins last: a neighbour that can
-   * reach the broker takes a missing route for a consumer that has left.
+   * Takes the changes that must not wait behind others. A neighbour drops the replies to a broker whose demand for
+   * temporary destinations it does not know. While it has the general route, it takes a missing route for a consumer
+   * that has left.
    */
-  #takePart<T>(broker: string, changes: Map<string, T>, count: number, routeOf: RouteOf): Map<string, T> {
-    const part = new Map<string, T>();
-    const presence = this.#presence;
-    if (changes.has(presence) && routeOf(broker, presence) === undefined) part.set(presence, changes.get(presence)!);
-    for (const [destination, last] of changes) {
-      if (part.size >= count) break;
-      if (destination !== presence) part.set(destination, last);
+  #takeUrgent(parts: Changes, routeOf: RouteOf): void {
+    for (const changes of [this.#batch, this.#changes])
+      for (const [broker, destinations] of changes) {
+        if (destinations.has(this.#temporary)) moveChange(changes, parts, broker, this.#temporary);
+        if (destinations.has(this.#presence) && routeOf(broker, this.#presence) === undefined)
+          moveChange(changes, parts, broker, this.#presence);
+      }
+  }
+
+  /** Fills `parts` up to `count` changes, and adds at least one. A broker's general route begins after its others. */
+  #takeFromBatch(parts: Changes, count: number): void {
+    const taken = [...parts.values()].reduce((sum, part) => sum + part.size, 0);
+    let left = Math.max(1, count - taken);
+    for (const [broker, destinations] of this.#batch) {
+      for (const destination of destinations.keys()) {
+        if (destination === this.#presence) continue;
+        if (left-- === 0) return;
+        moveChange(this.#batch, parts, broker, destination);
+      }
+      if (destinations.size === 0) continue;
+      if (left-- === 0) return;
+      moveChange(this.#batch, parts, broker, this.#presence);
     }
-    for (const destination of part.keys()) changes.delete(destination);
-    return part;
   }
 
   #announceBroker(
@@ -107,6 +127,14 @@ export class Announcements {
     if (announced.size === 0) this.#announced.delete(broker);
     return { broker, set, unset };
   }
+}
+
+function moveChange(from: Changes, to: Changes, broker: string, destination: string): void {
+  const source = from.get(broker)!;
+  const target = to.get(broker) ?? new Map<string, DemandRoute | undefined>();
+  to.set(broker, target.set(destination, source.get(destination) ?? target.get(destination)));
+  source.delete(destination);
+  if (source.size === 0) from.delete(broker);
 }
 
 /** The routes to other brokers that each neighbour has announced. */

@@ -114,7 +114,7 @@ export class NetworkDemand {
   openLink(link: string, peer: string, filter: LinkFilter, announces: boolean = true): void {
     this.closeLink(link);
     this.setDemand(presenceIn(filter.host), presence);
-    const announcements = announces ? new Announcements(presenceIn(filter.host)) : null;
+    const announcements = announces ? new Announcements(filter.host) : null;
     this.#neighbours.set(link, { peer, filter, announcements });
     if (announcements === null) return;
     for (const { broker, route } of this.#best.all()) announcements.markChanged(broker, route.destination);
@@ -170,6 +170,11 @@ export class NetworkDemand {
   /** Whether an announcement for the link is due. */
   hasAnnouncement(link: string): boolean {
     return this.#neighbours.get(link)?.announcements?.hasChanges ?? false;
+  }
+
+  /** Whether the remote end of the link has only a part of the first announcement. */
+  isPartlyAnnounced(link: string): boolean {
+    return this.#neighbours.get(link)?.announcements?.isIncomplete ?? false;
   }
 
   /** Other brokers with demand for messages of this destination, with the best route to each. */

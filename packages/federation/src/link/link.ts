@@ -50,6 +50,8 @@ export class Link<M> implements LinkCapacity {
   #upSinceMs = 0;
   /** The remote broker has received credit for all destinations on this connection. */
   #hasGrantedAll = false;
+  /** The remote broker's demand is complete, and sending has not begun. */
+  #isStartDue = false;
   #isRerouting = false;
   #resumed: string[] = [];
   #lastError: LinkDetails['lastError'] = null;
@@ -294,8 +296,16 @@ export class Link<M> implements LinkCapacity {
     }
     for (const destination of this.#refusedDestinations.takeEnded(nowMs)) this.#resumed.push(destination);
     this.#announceDemand(nowMs, out);
+    this.#startSending(this.#peer!, out);
     this.#incoming.pump(nowMs, out);
     this.#outgoing.pump(out);
+  }
+
+  /** Waits for this side's own announcement too: the remote broker drops a reply for which it knows no demand. */
+  #startSending(peer: LinkHello, out: LinkAction<M>[]): void {
+    if (!this.#isStartDue || this.#demand.isPartlyAnnounced(this.name)) return;
+    this.#isStartDue = false;
+    this.#outgoing.start(this.#store.receiverOf(peer), out);
   }
 
   /** Sends topic messages over another route as well. Receivers detect duplicates by number, so no reply is needed. */
@@ -343,6 +353,7 @@ export class Link<M> implements LinkCapacity {
     this.#downSinceMs = null;
     this.#upSinceMs = nowMs;
     this.#hasGrantedAll = false;
+    this.#isStartDue = false;
     this.#isRerouting = false;
     this.#nextAnnouncementMs = nowMs;
     if (hello.formerClaims !== undefined) this.#demand.restoreClaims(hello.formerClaims);
@@ -388,8 +399,8 @@ export class Link<M> implements LinkCapacity {
         if (!this.#store.hasRoomFor(message.announcement)) return 'too-much-demand';
         this.#demand.applyAnnouncement(this.name, message.announcement);
         // Only the complete demand shows whether the messages bound to the link are still wanted.
-        if (completesDemand(message.announcement) && this.#options.sends)
-          this.#outgoing.start(this.#store.receiverOf(peer), out);
+        if (completesDemand(message.announcement)) this.#isStartDue = this.#options.sends;
+        this.#startSending(peer, out);
         return null;
       case 'grant':
         for (const [creditKey, limit] of message.limits) {

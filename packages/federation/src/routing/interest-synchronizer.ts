@@ -81,14 +81,16 @@ export class InterestSynchronizer {
 
   /**
    * Ends the interests of a broker that never returns to some virtual hosts, if `propose` can write the changes to the
-   * log. Returns its result.
+   * log. Returns its result. Those with a route stay: the broker is announcing its demand, and will not repeat them.
    */
   endAll(
     broker: string,
     propose: (changes: readonly InterestChange[]) => boolean,
     hasHost: (host: string) => boolean,
   ): boolean {
-    return this.#endWhere((one) => one.broker === broker && hasHost(hostOf(one.destination)), propose);
+    const ends = ({ broker: owner, destination }: RemoteInterest): boolean =>
+      owner === broker && hasHost(hostOf(destination)) && this.#demand.findRoute(destination, broker) === undefined;
+    return this.#endWhere(ends, propose);
   }
 
   /** Like `endAll`, for the interests of all brokers in a virtual host. */

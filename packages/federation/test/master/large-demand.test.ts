@@ -5,6 +5,7 @@ import { NetworkDemand } from '../../src/demand/network-demand.ts';
 import { passAll, presenceDestination } from '../../src/index.ts';
 import { InterestSynchronizer } from '../../src/routing/interest-synchronizer.ts';
 import { Net } from './sites.ts';
+import type { Site } from './sites.ts';
 
 const want = { credit: null, durable: false, selectors: null };
 const namesOf = (kind: string, count: number): string[] => Array.from({ length: count }, (_, i) => `/${kind}/n.${i}`);
@@ -33,7 +34,8 @@ for (const takesParts of [true, false])
     net.run(3000);
     t.same(
       parts.map(({ length }) => length),
-      takesParts ? [10, 10, 10, 2] : [32],
+      // The two routes of the hub count as changes in the second part, but do not return to it.
+      takesParts ? [10, 8, 10, 4] : [32],
     );
     t.ok(parts.at(-1)!.includes(presenceDestination), 'the general route comes last');
     t.equal(partsBeforeBegin, parts.length, 'the hub sends nothing before it knows all demand');
@@ -97,4 +99,85 @@ t.test('the routes of a broken link and their interests end in parts', async (t)
   while (interests.nextMs <= 100) expired.push(interests.applyChanges(100).length);
   t.same(broken, [2000, 500]);
   t.same(expired, [1000, 1000, 500]);
+});
+
+const replies = '/remote-temp-queue/1.node.a-0123456789abcdef-1.a';
+
+/** Sends a request from the broker `a`, which has many other subscriptions. */
+function request(a: Site, replyTo: string): void {
+  a.net.run();
+  a.ask({ type: 'registerOwner', session: 'asker', owner: 'node.a-0123456789abcdef-1.a' });
+  a.subscribe('others', namesOf('queue', 30).join());
+  a.net.run();
+  a.subscribe('asker', replyTo);
+  a.publish('/queue/requests', 'request');
+  a.net.run();
+  // A new master knows the subscriptions before it adds the demand for temporary destinations.
+  a.changeMaster(false);
+  a.net.run();
+}
+
+function replyAtOnce(server: Site, replyTo: string): void {
+  for (let i = 0; i < 500 && server.given.length === 0; i++) server.net.run(10);
+  server.publish(replyTo, 'reply');
+  server.net.run(3000);
+}
+
+for (const replyTo of [replies, '/topic/replies'])
+  t.test(`a request that has waited for the link gets its reply at ${replyTo}`, async (t) => {
+    const net = new Net('a', 'b');
+    net.link('a', 'b', { announcedRoutesMax: 10, announceEveryMs: 20 });
+    net.down.add('a-b');
+    net.at('b').subscribe('server', '/queue/requests');
+    request(net.at('a'), replyTo);
+    net.down.clear();
+    replyAtOnce(net.at('b'), replyTo);
+    t.same(net.at('a').given, ['asker reply']);
+  });
+
+t.test('a request gets its reply while a hub passes on the demand of several branches', async (t) => {
+  const net = new Net('x', 'y', 'a', 'hub', 'b');
+  for (const name of ['x', 'y', 'a', 'b']) net.link(name, 'hub', { announcedRoutesMax: 10, announceEveryMs: 20 });
+  for (const name of ['x', 'y', 'a']) net.down.add(`${name}-hub`);
+  for (const name of ['x', 'y']) net.at(name).subscribe('others', namesOf('queue', 30).join());
+  net.at('b').subscribe('server', '/queue/requests');
+  request(net.at('a'), replies);
+  net.down.clear();
+  replyAtOnce(net.at('b'), replies);
+  t.same(net.at('a').given, ['asker reply']);
+});
+
+t.test('a broker whose backlog is discarded during its announcement keeps all its subscriptions', async (t) => {
+  const net = new Net('a', 'b');
+  const [a, topics] = [net.at('a'), namesOf('topic', 10)];
+  net.link('b', 'a', { announceEveryMs: 100 });
+  for (const [i, topic] of topics.entries()) net.at('b').subscribeDurably(`s${i}`, topic, `s${i}`);
+  net.run(300);
+  t.match(a.links!.awayBacklogs, [{ broker: 'b' }]);
+  t.ok(a.links!.discardBacklog('b'));
+  net.run(1000);
+  for (const topic of topics) a.publish(topic, 'x');
+  net.run();
+  t.equal(net.at('b').given.length, topics.length);
+});
+
+t.test('an exclusive consumer keeps its queue if its link breaks while its changes are passed on', async (t) => {
+  const net = new Net('a', 'b', 'c');
+  const queues = namesOf('queue', 12);
+  net.link('b', 'a', { announceEveryMs: 20 });
+  net.link('c', 'b', { announcedRoutesMax: 100 });
+  for (const name of ['c', 'a']) {
+    for (const [i, queue] of queues.entries()) net.at(name).subscribe(`s${i}`, queue, 10, { exclusive: true });
+    net.run(1000);
+  }
+  for (const [i, queue] of queues.entries()) net.at('c').subscribe(`standby${i}`, queue, 10, { exclusive: true });
+  net.run(10);
+  net.down.add('c-b');
+  net.break('c-b', null);
+  net.run(500);
+  for (const queue of queues) net.at('a').publish(queue, 'x');
+  net.run(500);
+  net.down.clear();
+  net.run(4000);
+  t.same([net.at('a').given.length, net.at('c').given.length], [0, 12]);
 });
