@@ -9,7 +9,7 @@ const aClient: fc.Arbitrary<Client> = fc.record({
   thinkMs: fc.double({ min: 0, max: 10, noNaN: true }),
 });
 
-t.test('clients that wait for their receipts keep 80 % of their throughput, and a few of them half', async () => {
+t.test('clients that wait for their receipts keep at least 80 % of their throughput', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(aClient, { minLength: 1, maxLength: 10 }),
@@ -17,9 +17,7 @@ t.test('clients that wait for their receipts keep 80 % of their throughput, and 
       async (clients, commitMs) => {
         const without = await new ProposalBench({ commitMs, waitsForCommitOnly: true }).load(clients, 500);
         const committed = await new ProposalBench({ commitMs }).load(clients, 500);
-        const open = clients.reduce((sum, { window }) => sum + window, 0);
-        if (committed < (open < 10 ? 0.5 : 0.8) * without)
-          throw new Error(`${committed} instead of ${without} proposals`);
+        if (committed < 0.8 * without) throw new Error(`${committed} instead of ${without} proposals`);
       },
     ),
     { numRuns: isShortRun ? 10 : 50 },
