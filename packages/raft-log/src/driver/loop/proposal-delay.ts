@@ -48,6 +48,8 @@ export class ProposalDelay {
    * because a large transaction now and then must not make other clients wait.
    */
   #usuallyOpen = 1;
+  /** How many proposals the next batch waits for. */
+  #batchSize = 1;
 
   constructor(context: DriverContext, raft: RaftNode) {
     this.#context = context;
@@ -90,6 +92,9 @@ export class ProposalDelay {
     if (this.#sent === 0 || this.#raft.commitIndex < this.#raft.dueIndex) return;
     const isMore = this.#sent + this.#waiting > this.#usuallyOpen;
     this.#usuallyOpen *= isMore ? 1 + commitShare : 1 - commitShare;
+    // If nothing arrived during the commit, the clients probably waited for it, and a delay would slow them down.
+    const round = this.#waiting === 0 ? Math.floor : Math.round;
+    this.#batchSize = round(this.#usuallyOpen * batchShare);
     const tookMs = Math.min(2 * commitMsMin, this.#context.clock.monotonicMs() - this.#sentMs);
     this.#commitMs += (tookMs - this.#commitMs) * commitShare;
     this.#sent = 0;
@@ -117,7 +122,7 @@ export class ProposalDelay {
   /** `joining`: the number of proposals that the next batch gets besides those that wait already. */
   #mustWait(joining: number): boolean {
     if (this.#raft.commitIndex < this.#raft.dueIndex) return true;
-    return this.#commitMs >= commitMsMin && this.#waiting + joining < Math.round(this.#usuallyOpen * batchShare);
+    return this.#commitMs >= commitMsMin && this.#waiting + joining < this.#batchSize;
   }
 
   #setTimer(nowMs: number): void {

@@ -9,6 +9,12 @@ const aClient: fc.Arbitrary<Client> = fc.record({
   thinkMs: fc.double({ min: 0, max: 10, noNaN: true }),
 });
 
+/** The fast client must not wait for the slow one. */
+const fastAndSlow: Client[] = [
+  { window: 1, thinkMs: 0 },
+  { window: 1, thinkMs: 1.9 },
+];
+
 t.test('clients that wait for their receipts keep at least 80 % of their throughput', async () => {
   await fc.assert(
     fc.asyncProperty(
@@ -20,6 +26,6 @@ t.test('clients that wait for their receipts keep at least 80 % of their through
         if (committed < 0.8 * without) throw new Error(`${committed} instead of ${without} proposals`);
       },
     ),
-    { numRuns: isShortRun ? 10 : 50 },
+    { numRuns: isShortRun ? 10 : 50, examples: [[fastAndSlow, 0.6]] },
   );
 });
