@@ -31,12 +31,20 @@ export function widest(patterns: readonly string[]): readonly string[] {
   return all.filter((pattern) => !all.some((other) => other !== pattern && covers(other, pattern)));
 }
 
-/** Returns the patterns and all their intersections, each before those that cover it. */
-function narrowFirst(patterns: readonly string[]): readonly string[] {
+/** Returns the patterns with wildcards and all their intersections; null: there are too many. */
+export function withIntersections(patterns: readonly string[]): ReadonlySet<string> | null {
   const all = new Set<string>();
-  for (const pattern of new Set(patterns)) {
+  for (const pattern of new Set(patterns.filter(hasWildcard))) {
     for (const known of [...all]) all.add(intersectPatterns(known, pattern) ?? known);
-    if (all.add(pattern).size <= WILDCARD_PATTERNS_MAX) continue;
+    if (all.add(pattern).size > WILDCARD_PATTERNS_MAX) return null;
+  }
+  return all;
+}
+
+/** Sorts the result of `withIntersections`: each pattern comes before those that cover it. */
+function narrowFirst(patterns: readonly string[]): readonly string[] {
+  const all = withIntersections(patterns);
+  if (all === null) {
     const cause = `the patterns overlap in more than ${WILDCARD_PATTERNS_MAX} ways`;
     throw new CommandError(exitCodes.usage, `${cause}: remove entries with wildcards, and add them by hand afterwards`);
   }
@@ -63,7 +71,7 @@ export function toFirstMatch<T extends object>(
   const names = [...new Set(patterns.filter((pattern) => !hasWildcard(pattern)))];
   const entries: (T & { readonly match: string })[] = [];
   const laterWildcards: { readonly match: string; readonly text: string }[] = [];
-  for (const match of [...names, ...narrowFirst(patterns.filter(hasWildcard))].reverse()) {
+  for (const match of [...names, ...narrowFirst(patterns)].reverse()) {
     const value = decide(match);
     const text = JSON.stringify(value);
     const overlapping = laterWildcards.filter((later) => intersectPatterns(later.match, match) !== null);

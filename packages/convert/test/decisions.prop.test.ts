@@ -108,6 +108,8 @@ t.test('the patterns of a regular expression match nothing else, and everything 
       return set.isExact ? isIn === isMatched : isMatched || !isIn;
     });
   });
-  t.doesNotThrow(() => fc.assert(property, { numRuns: 2000 }));
+  // Its patterns overlap in thousands of ways.
+  const examples: [string][] = [['[a-b.]{1,2}(a|b)[a-b.]{1,2}']];
+  t.doesNotThrow(() => fc.assert(property, { numRuns: 2000, examples }));
   t.end();
 });

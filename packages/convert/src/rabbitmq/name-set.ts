@@ -1,6 +1,6 @@
 import { hasWildcard, intersectPatterns } from '@lockstep/core';
 
-import { covers, isPattern } from '../patterns.ts';
+import { covers, isPattern, withIntersections } from '../patterns.ts';
 
 /** Marks in an expanded expression. No name has these characters. */
 const [START, END, ANY, SOME, LEVEL] = ['\u0001', '\u0002', '\u0003', '\u0004', '\u0005'] as const;
@@ -131,7 +131,11 @@ function toPatterns(
   const found = expansion.texts.map(toLevels);
   const patterns = found.flatMap(({ levels }) => (levels === null ? [] : [prefix + levels]));
   const isExact = expansion.isExact && found.every((one) => one.isExact) && patterns.every(isPattern);
-  return { patterns: patterns.filter(isPattern), isExact: isExact && !expression.startsWith('(?i)') };
+  const valid = patterns.filter(isPattern);
+  // One expression must not stop the whole conversion. The report asks for the entries that it lacks.
+  if (withIntersections([...valid, `${prefix}>`]) === null)
+    return { patterns: valid.filter((pattern) => !hasWildcard(pattern)), isExact: false };
+  return { patterns: valid, isExact: isExact && !expression.startsWith('(?i)') };
 }
 
 /** Returns globs that match the same names as the expression; null: there are none. */
