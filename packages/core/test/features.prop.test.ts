@@ -3,9 +3,23 @@ import t from 'tap';
 import { Scenario } from './support/features/scenario.ts';
 import { firstPositions } from './support/first-positions.ts';
 import { steps } from './support/features/steps.ts';
+import type { Step } from './support/features/steps.ts';
 
 // FEATURE_RUNS=100000 makes a longer search.
 const numRuns = Number(process.env['FEATURE_RUNS'] ?? (isShortRun ? 50 : 300));
+
+const base = { by: 0, selector: '', prefetch: 1, rank: 0, isExclusive: false, ackTimeoutMs: 0, noLocal: false };
+const plain = { kind: 'x', priority: 4, group: '', closes: false, ttlMs: 0, delayMs: 0, persistence: 'yes' } as const;
+const send = { do: 'send', by: 0, to: '/queue/short', ...plain, disturbed: null } as const;
+const ack = { do: 'settle', by: 0, which: 0, first: 0, count: 1, outcome: 'ack' } as const;
+/** Random steps seldom get there. */
+const exchangeInFullQueue: Step[] = [
+  { do: 'subscribe', to: '/queue/short', ...base, disturbed: null },
+  send,
+  send,
+  send,
+  { do: 'commit', sends: [send], settled: ack, stale: false, disturbed: null },
+];
 
 t.test('random requests and changes of master have the results that a simple model predicts', async (t) => {
   const property = fc.property(firstPositions, steps, (firstPosition, all) => {
@@ -13,7 +27,7 @@ t.test('random requests and changes of master have the results that a simple mod
     for (const step of all) scenario.run(step);
     scenario.finish();
   });
-  const result = fc.check(property, { numRuns });
+  const result = fc.check(property, { numRuns, examples: [[1, exchangeInFullQueue]] });
   const why = result.errorInstance instanceof Error ? result.errorInstance.message : '';
   t.notOk(result.failed, `${why} ${fc.defaultReportMessage(result) ?? 'no counterexample'}`);
 });

@@ -257,7 +257,11 @@ export class Scenario {
     const tags = [...held.map(({ tag }) => tag), ...(isStale ? [staleTag] : [])];
     const settlements = one === undefined ? [] : [settlementOf(one, outcome, tags)];
     const toShort = messages.filter(({ destination }) => destination === '/queue/short').length;
-    const isFull = toShort > 0 && this.#model.in('/queue/short').length + toShort > 3;
+    const short = this.#model.in('/queue/short');
+    // The limit applies to the net effect of the transaction.
+    const removed = outcome === 'ack' || outcome === 'discard' ? held.filter(({ copy }) => short.includes(copy!)) : [];
+    const growth = toShort - removed.length;
+    const isFull = growth > 0 && short.length + growth > 3;
     const refusal = isStale ? 'no-such-message' : isFull ? 'queue-full' : null;
     const bodies = messages.map(({ destination, message }) => ({ destination, message }));
     this.#ask(by, { type: 'commit', session: sessionId(session), sends: bodies, settlements }, refusal);
