@@ -60,7 +60,7 @@ export class MasterLinkPort implements LinkPort {
   readonly #proposer: LinkProposer;
   readonly #refusedTopics: RefusedTopicTransfers;
   #remoteDemand: RemoteDemandSource | null = null;
-  /** The last received topic message that is stored, by its position, and the last other one, by its number. */
+  /** The last received interest or stored topic message, by its position, and the last other message, by its number. */
   #lastStored = 0;
   #lastUnstored = 0;
   #linkConsumers: LinkConsumers | null = null;
@@ -220,7 +220,11 @@ export class MasterLinkPort implements LinkPort {
   }
 
   propose(entry: LinkEntry): boolean {
-    return this.#proposer.propose(entry);
+    if (!this.#proposer.propose(entry)) return false;
+    // The reply to a later message may depend on a new interest.
+    if (entry.type === 'interests' && entry.changes.some(({ interest }) => interest !== null))
+      this.#lastStored = this.#context.proposer.position;
+    return true;
   }
 
   receiveMessage(received: Extract<LinkCommand, { type: 'takeOver' }>): boolean {

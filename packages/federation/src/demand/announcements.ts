@@ -11,8 +11,18 @@ type RouteOf = (broker: string, destination: string) => DemandRoute | undefined;
 /** By broker, then destination: the last route that each has had since it was announced. */
 type Changes = Map<string, Map<string, DemandRoute | undefined>>;
 
+/** How far the announcements to a neighbour have come. Their batches are numbered from 1. */
+export interface AnnouncementProgress {
+  /** With this batch, the neighbour knows all subscriptions to topics that this broker knows now. */
+  readonly awaitedBatch: number;
+  /** The last batch that is announced in full. */
+  readonly sentBatch: number;
+  /** Whether some parts of a batch are still due. */
+  readonly isWithinBatch: boolean;
+}
+
 /** The routes that one neighbour knows, and those that may have changed since. */
-export class Announcements {
+export class Announcements implements AnnouncementProgress {
   readonly #presence: string;
   readonly #temporary: string;
   /** By broker, then destination. */
@@ -20,7 +30,8 @@ export class Announcements {
   /** The changes that are being announced. Later ones wait, so that the first announcement comes to an end. */
   #batch: Changes = new Map();
   #changes: Changes = new Map();
-  #hasBegun = false;
+  #batchNumber = 0;
+  #awaitedBatch = 1;
   #isComplete = false;
 
   /** `host`: the virtual host of the link. */
@@ -29,13 +40,20 @@ export class Announcements {
     this.#temporary = inHost(host, temporaryDestinationDemand);
   }
 
-  /** Whether some parts of the first announcement are still due. */
-  get isIncomplete(): boolean {
-    return this.#hasBegun && !this.#isComplete;
+  get awaitedBatch(): number {
+    return this.#awaitedBatch;
+  }
+
+  get sentBatch(): number {
+    return this.#batchNumber - (this.isWithinBatch ? 1 : 0);
+  }
+
+  get isWithinBatch(): boolean {
+    return this.#batch.size > 0;
   }
 
   get hasChanges(): boolean {
-    return !this.#isComplete || this.#batch.size + this.#changes.size > 0;
+    return this.#awaitedBatch > this.#batchNumber || this.#batch.size + this.#changes.size > 0;
   }
 
   /** Marks a route that may have changed. `route`: the new one, if there is one. */
@@ -45,12 +63,21 @@ export class Announcements {
     else destinations.set(destination, route ?? destinations.get(destination));
   }
 
+  /** Later messages wait for this marked route, unless the neighbour already knows of its demand. */
+  awaitRoute(broker: string, destination: string): void {
+    if (!this.#announced.get(broker)?.get(destination)?.want) this.#awaitedBatch = this.#batchNumber + 1;
+  }
+
   /**
    * Returns about `routesMax` changes for the neighbour; null: there are none. `routeOf`: the current route as the
    * neighbour should know it.
    */
   next(routeOf: RouteOf, routesMax: number): DemandAnnouncement | null {
-    if (this.#batch.size === 0) [this.#batch, this.#changes] = [this.#changes, this.#batch];
+    const isFirst = this.#batchNumber === 0;
+    if (this.#batch.size === 0) {
+      [this.#batch, this.#changes] = [this.#changes, this.#batch];
+      this.#batchNumber++;
+    }
     const parts: Changes = new Map();
     this.#takeUrgent(parts, routeOf);
     this.#takeFromBatch(parts, routesMax);
@@ -59,16 +86,14 @@ export class Announcements {
       const announcement = this.#announceBroker(broker, part, routeOf);
       if (announcement.set.length > 0 || announcement.unset.length > 0) brokers.push(announcement);
     }
-    const isFirst = !this.#hasBegun;
-    this.#hasBegun = true;
     if (this.#isComplete || this.#batch.size > 0) return brokers.length > 0 ? { isComplete: false, brokers } : null;
     this.#isComplete = true;
     return isFirst ? { isComplete: true, brokers } : { isComplete: false, isLastPart: true, brokers };
   }
 
   /**
-   * Takes the changes that must not wait behind others. A neighbour drops the replies to a broker whose demand for
-   * temporary destinations it does not know. While it has the general route, it takes a missing route for a consumer
+   * Takes the changes that must not wait behind others. A neighbour sends no topic messages to a broker before it
+   * knows its demand for temporary destinations. While it has the general route, it takes a missing route for a consumer
    * that has left.
    */
   #takeUrgent(parts: Changes, routeOf: RouteOf): void {

@@ -1,9 +1,10 @@
 import type { DemandStamp, LocalDemand } from '@lockstep/core';
-import { assert, hostOf, isNamedTopic, plainName, temporaryDestinationDemand } from '@lockstep/kernel';
+import { assert, hostOf, inHost, isNamedTopic, plainName, temporaryDestinationDemand } from '@lockstep/kernel';
 
 import { BestRoutes, LostRoutes } from './best-routes.ts';
 import type { FoundRoute } from './best-routes.ts';
 import { AnnouncedRoutes, Announcements } from './announcements.ts';
+import type { AnnouncementProgress } from './announcements.ts';
 import type { DemandUsage } from './demand-room.ts';
 import type { LinkFilter } from './link-filter.ts';
 import { isPresence, isSameDemand, presenceDestination, presenceIn } from './demand-route.ts';
@@ -172,9 +173,9 @@ export class NetworkDemand {
     return this.#neighbours.get(link)?.announcements?.hasChanges ?? false;
   }
 
-  /** Whether the remote end of the link has only a part of the first announcement. */
-  isPartlyAnnounced(link: string): boolean {
-    return this.#neighbours.get(link)?.announcements?.isIncomplete ?? false;
+  /** null: the link is down, or announces nothing. */
+  progressOf(link: string): AnnouncementProgress | null {
+    return this.#neighbours.get(link)?.announcements ?? null;
   }
 
   /** Other brokers with demand for messages of this destination, with the best route to each. */
@@ -201,6 +202,21 @@ export class NetworkDemand {
    */
   findRoute(destination: string, broker: string): FoundRoute | undefined {
     return this.#best.get(destination, broker);
+  }
+
+  /**
+   * A route to that broker for any topic of the virtual host. The demand for temporary destinations stands in for the
+   * general route, which comes in the last part of an announcement. A broker of version 0.4.0 may never pass the
+   * general route on, because it keeps one for all hosts.
+   */
+  findAnyRoute(host: string, broker: string): FoundRoute | undefined {
+    return this.findRoute(presenceIn(host), broker) ?? this.findRoute(inHost(host, temporaryDestinationDemand), broker);
+  }
+
+  /** Whether the links of the virtual host lead to that broker. A neighbour counts when its announcement is complete. */
+  isReached(host: string, broker: string): boolean {
+    const route = this.findAnyRoute(host, broker)?.route;
+    return route !== undefined && (isPresence(route.destination) || route.path.length > 1);
   }
 
   /**
@@ -265,7 +281,7 @@ export class NetworkDemand {
   /** The virtual hosts whose links lead to that broker. */
   reachedIn(broker: string): ReadonlySet<string> {
     const hosts = new Set([...this.#neighbours.values()].map(({ filter }) => filter.host));
-    return new Set([...hosts].filter((host) => this.findRoute(presenceIn(host), broker) !== undefined));
+    return new Set([...hosts].filter((host) => this.isReached(host, broker)));
   }
 
   /** Routes to all other brokers. */
@@ -349,7 +365,12 @@ export class NetworkDemand {
   }
 
   #markChanged(broker: string, destination: string, route?: DemandRoute): void {
-    for (const { announcements } of this.#neighbours.values()) announcements?.markChanged(broker, destination, route);
+    const isSubscribed = route !== undefined && route.want !== null && isTopicDemand(destination);
+    for (const neighbour of this.#neighbours.values()) {
+      neighbour.announcements?.markChanged(broker, destination, route);
+      if (isSubscribed && this.#routeFor(neighbour, broker, destination) !== undefined)
+        neighbour.announcements?.awaitRoute(broker, destination);
+    }
   }
 
   /** The route as announced to that neighbour; undefined: the neighbour does not learn about it. */

@@ -32,7 +32,7 @@ export interface LinkOptions {
   readonly reconnect: ReconnectDelay;
   /** How long the link sends nothing for a destination after the remote broker has refused it. */
   readonly refusalPause: ReconnectDelay;
-  /** Shortest time between two announcements of demand. */
+  /** Time between the parts of an announcement, and the shortest between two for which no message waits. */
   readonly announceEveryMs: number;
   /** Most routes in one announcement, because both masters handle it in one turn of the event loop. */
   readonly announcedRoutesMax: number;
@@ -94,6 +94,8 @@ export type LinkInput<M> =
    * enough.
    */
   | { readonly type: 'tick' }
+  /** Messages wait for an announcement, so it is due before `announceEveryMs` has passed. */
+  | { readonly type: 'announce' }
   /** `reason`: what the remote broker is told. */
   | { readonly type: 'pause'; readonly reason?: string }
   | { readonly type: 'resume' };

@@ -3,7 +3,7 @@ import type { RefusedNumber } from '@lockstep/core';
 import { assert, isTopic } from '@lockstep/kernel';
 import type { Random } from '@lockstep/kernel';
 
-import { completesDemand, presenceIn } from '../demand/demand-route.ts';
+import { presenceIn } from '../demand/demand-route.ts';
 import type { FormerClaims } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
 import { LinkFilter } from '../demand/link-filter.ts';
@@ -50,8 +50,8 @@ export class Link<M> implements LinkCapacity {
   #upSinceMs = 0;
   /** The remote broker has received credit for all destinations on this connection. */
   #hasGrantedAll = false;
-  /** The remote broker's demand is complete, and sending has not begun. */
-  #isStartDue = false;
+  /** The remote broker has begun to announce its demand on this connection. */
+  #hasRemoteDemand = false;
   #isRerouting = false;
   #resumed: string[] = [];
   #lastError: LinkDetails['lastError'] = null;
@@ -222,6 +222,9 @@ export class Link<M> implements LinkCapacity {
       case 'tick':
         this.#tick(nowMs, out);
         break;
+      case 'announce':
+        if (this.#demand.progressOf(this.name)?.isWithinBatch === false) this.#sendAnnouncement(nowMs, out);
+        break;
       case 'pause':
         if (this.#state !== 'waiting' && this.#state !== 'paused')
           out.push({ type: 'close', reason: input.reason ?? 'paused' });
@@ -296,16 +299,8 @@ export class Link<M> implements LinkCapacity {
     }
     for (const destination of this.#refusedDestinations.takeEnded(nowMs)) this.#resumed.push(destination);
     this.#announceDemand(nowMs, out);
-    this.#startSending(this.#peer!, out);
     this.#incoming.pump(nowMs, out);
     this.#outgoing.pump(out);
-  }
-
-  /** Waits for this side's own announcement too: the remote broker drops a reply for which it knows no demand. */
-  #startSending(peer: LinkHello, out: LinkAction<M>[]): void {
-    if (!this.#isStartDue || this.#demand.isPartlyAnnounced(this.name)) return;
-    this.#isStartDue = false;
-    this.#outgoing.start(this.#store.receiverOf(peer), out);
   }
 
   /** Sends topic messages over another route as well. Receivers detect duplicates by number, so no reply is needed. */
@@ -329,18 +324,20 @@ export class Link<M> implements LinkCapacity {
   /** Announces this side's demand, and grants credit for it. */
   #announceDemand(nowMs: number, out: LinkAction<M>[]): void {
     if (!this.#announcesDemand) return;
-    if (this.#hasPendingDemand && nowMs >= this.#nextAnnouncementMs) {
-      const routesMax = this.#peer?.takesParts === true ? this.#options.announcedRoutesMax : Infinity;
-      const announcement = this.#demand.nextAnnouncement(this.name, routesMax);
-      this.#nextAnnouncementMs = nowMs + this.#options.announceEveryMs;
-      if (announcement !== null) out.push({ type: 'send', message: { type: 'demand', announcement } });
-    }
+    if (this.#hasPendingDemand && nowMs >= this.#nextAnnouncementMs) this.#sendAnnouncement(nowMs, out);
     this.#incoming.grantCredit(
       this.#store.availableCredit(!this.#hasGrantedAll),
       this.#peer?.closesCredit === true,
       out,
     );
     this.#hasGrantedAll = true;
+  }
+
+  #sendAnnouncement(nowMs: number, out: LinkAction<M>[]): void {
+    const routesMax = this.#peer?.takesParts === true ? this.#options.announcedRoutesMax : Infinity;
+    const announcement = this.#demand.nextAnnouncement(this.name, routesMax);
+    this.#nextAnnouncementMs = nowMs + this.#options.announceEveryMs;
+    if (announcement !== null) out.push({ type: 'send', message: { type: 'demand', announcement } });
   }
 
   #acceptHello(hello: LinkHello, nowMs: number, out: LinkAction<M>[]): void {
@@ -353,7 +350,7 @@ export class Link<M> implements LinkCapacity {
     this.#downSinceMs = null;
     this.#upSinceMs = nowMs;
     this.#hasGrantedAll = false;
-    this.#isStartDue = false;
+    this.#hasRemoteDemand = false;
     this.#isRerouting = false;
     this.#nextAnnouncementMs = nowMs;
     if (hello.formerClaims !== undefined) this.#demand.restoreClaims(hello.formerClaims);
@@ -398,9 +395,11 @@ export class Link<M> implements LinkCapacity {
       case 'demand':
         if (!this.#store.hasRoomFor(message.announcement)) return 'too-much-demand';
         this.#demand.applyAnnouncement(this.name, message.announcement);
-        // Only the complete demand shows whether the messages bound to the link are still wanted.
-        if (completesDemand(message.announcement)) this.#isStartDue = this.#options.sends;
-        this.#startSending(peer, out);
+        // Until the link sends, it drops transient messages, so it waits for no further part. Bound messages whose
+        // demand is not known yet return to their queues.
+        if (this.#options.sends && (message.announcement.isComplete || !this.#hasRemoteDemand))
+          this.#outgoing.start(this.#store.receiverOf(peer), out);
+        this.#hasRemoteDemand = true;
         return null;
       case 'grant':
         for (const [creditKey, limit] of message.limits) {

@@ -84,7 +84,7 @@ export class OutgoingMessages<M> {
     return this.#phase === 'open';
   }
 
-  /** Begins to send, once the remote broker and its demand are known. */
+  /** Begins to send, once the remote broker and the first part of its demand are known. */
   start(peer: LinkedBroker, out: LinkAction<M>[]): void {
     this.#peer = peer;
     this.#phase = 'starting';

@@ -1,6 +1,5 @@
 import type { BacklogRemoval, ForwardedMessage, LinkPort, RemoteBacklog } from '@lockstep/core';
 
-import { presenceIn } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
 import type { Link } from '../link/link.ts';
 import type { InterestSynchronizer } from '../routing/interest-synchronizer.ts';
@@ -31,7 +30,7 @@ export class AwayBrokers {
 
   /** What waits for brokers in the virtual hosts in which they can't be reached, directly or over other brokers. */
   get backlogs(): readonly RemoteBacklog[] {
-    return this.#port.backlogs.list((broker, host) => this.#demand.findRoute(presenceIn(host), broker) === undefined);
+    return this.#port.backlogs.list((broker, host) => !this.#demand.isReached(host, broker));
   }
 
   /**

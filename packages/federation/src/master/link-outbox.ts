@@ -2,6 +2,7 @@ import { compareSeries } from '@lockstep/core';
 import type { BoundCopy, ForwardedMessage, LinkPort } from '@lockstep/core';
 import { assert } from '@lockstep/kernel';
 
+import type { NetworkDemand } from '../demand/network-demand.ts';
 import type { LinkAction, LinkMessage } from '../link/messages.ts';
 
 type SendAction = Extract<LinkAction<ForwardedMessage>, { type: 'send' | 'sendBound' }>;
@@ -9,28 +10,63 @@ type SendAction = Extract<LinkAction<ForwardedMessage>, { type: 'send' | 'sendBo
 /** Records that are read from the log at a time. */
 const recordsPerReadMax = 64;
 
-/** The outgoing messages of a link, in order. Transfers wait until their records have been read from the log. */
+/** Memory for the transient messages that wait for an announcement. Beyond it, all messages go ahead. */
+const heldBytesMax = 16 << 20;
+/** Memory for such a message besides its header block and body. */
+const heldOverheadBytes = 300;
+
+/**
+ * The outgoing messages of a link, in order. Transfers wait until their records have been read from the log. No message
+ * overtakes the announcement of an earlier subscription to a topic, because the reply to it would be lost.
+ */
 export class LinkOutbox {
   readonly #link: string;
   readonly #port: LinkPort;
+  readonly #demand: NetworkDemand;
   readonly #send: (message: LinkMessage<ForwardedMessage>) => void;
   #waiting: SendAction[] = [];
   #head = 0;
+  /** Messages that wait for a batch of announcements. */
+  #held: { readonly action: SendAction; readonly batch: number; readonly bytes: number }[] = [];
+  #heldBytes = 0;
 
-  constructor(link: string, port: LinkPort, send: (message: LinkMessage<ForwardedMessage>) => void) {
+  constructor(
+    link: string,
+    port: LinkPort,
+    demand: NetworkDemand,
+    send: (message: LinkMessage<ForwardedMessage>) => void,
+  ) {
     this.#link = link;
     this.#port = port;
+    this.#demand = demand;
     this.#send = send;
+  }
+
+  get awaitsAnnouncement(): boolean {
+    return (this.#held.at(-1)?.batch ?? 0) > (this.#demand.progressOf(this.#link)?.sentBatch ?? 0);
   }
 
   /** Drops all messages, because the connection has ended. */
   clear(): void {
     this.#waiting = [];
     this.#head = 0;
+    this.#held = [];
+    this.#heldBytes = 0;
   }
 
   push(action: SendAction): void {
-    this.#waiting.push(action);
+    const progress = this.#demand.progressOf(this.#link);
+    const message = action.type === 'send' ? action.message : null;
+    const isTransfer = message === null || message.type === 'pass';
+    const isEarly = isTransfer && progress !== null && progress.awaitedBatch > progress.sentBatch;
+    // The beginning and the end of a series keep their place among the transfers.
+    const isBehind = this.#held.length > 0 && (isTransfer || message.type === 'begin' || message.type === 'end');
+    if (!isEarly && !isBehind) return void this.#waiting.push(action);
+    const transient = message?.type === 'pass' ? message.message : null;
+    const bytes = transient === null ? 0 : transient.headerBlock.length + transient.body.length + heldOverheadBytes;
+    this.#held.push({ action, batch: progress?.awaitedBatch ?? 0, bytes });
+    this.#heldBytes += bytes;
+    if (this.#heldBytes > heldBytesMax) this.#release(Infinity);
   }
 
   /**
@@ -38,6 +74,7 @@ export class LinkOutbox {
    * null.
    */
   pump(): number | null {
+    if (this.#held.length > 0) this.#release(this.#demand.progressOf(this.#link)?.sentBatch ?? 0);
     while (this.#head < this.#waiting.length) {
       const action = this.#waiting[this.#head]!;
       if (action.type === 'send') this.#send(action.message);
@@ -60,8 +97,17 @@ export class LinkOutbox {
       }
       this.#head++;
     }
-    this.clear();
+    this.#waiting = [];
+    this.#head = 0;
     return null;
+  }
+
+  #release(sentBatch: number): void {
+    const first = this.#held.findIndex(({ batch }) => batch > sentBatch);
+    for (const { action, bytes } of this.#held.splice(0, first === -1 ? Infinity : first)) {
+      this.#waiting.push(action);
+      this.#heldBytes -= bytes;
+    }
   }
 
   #readAhead(): void {

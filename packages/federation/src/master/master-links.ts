@@ -123,7 +123,8 @@ export class MasterLinks {
     const { name } = options;
     this.remove(name, 'the link was changed');
     this.#linkOptions.set(name, options);
-    this.#outboxes.set(name, new LinkOutbox(name, this.#port, (message) => this.#connections.send(name, message)));
+    const outbox = new LinkOutbox(name, this.#port, this.#demand, (message) => this.#connections.send(name, message));
+    this.#outboxes.set(name, outbox);
     const store = this.#storeFor(name);
     const linkOptions = { ...options, self: this.#self, checksInvariants: this.#port.checksInvariants };
     this.#links.set(name, new Link(linkOptions, this.#demand, store, this.#options.random, this.#port.now()));
@@ -151,11 +152,12 @@ export class MasterLinks {
     // The remote broker has given up the previous connection, even if this side has not noticed.
     if (input.type === 'connected' && (state === 'open' || state === 'greeting'))
       this.#step(name, { type: 'disconnected', reason: 'replaced by a new connection', refused: null });
-    // An announcement may remove the ended routes of the previous one, and is measured against its interests.
-    if (input.type === 'received' && input.message.type === 'demand') this.#applyRemoteDemand();
     this.#step(name, input);
     if (input.type !== 'received') return;
     const { message } = input;
+    // The interests enter the log before the next message. The next announcement may also remove the ended routes of
+    // this one, and is measured against its interests.
+    if (message.type === 'demand') this.#applyRemoteDemand();
     if ((message.type === 'handOver' || message.type === 'pass') && message.creditKey !== null)
       this.#creditWatch.markReceived(name, message.creditKey);
     else if (message.type === 'demand' && completesDemand(message.announcement)) this.#port.handleLinkUp(name);
@@ -174,7 +176,10 @@ export class MasterLinks {
     this.#forwardTopics();
     this.#away.advance();
     if (this.#resumeQueues() || this.#creditWatch.isBehind) this.#isFlushDue = true;
-    for (const name of [...this.#outboxes.keys()]) this.#sendPending(name);
+    for (const [name, outbox] of [...this.#outboxes]) {
+      if (outbox.awaitsAnnouncement) this.#step(name, { type: 'announce' });
+      this.#sendPending(name);
+    }
     if (this.#port.checksInvariants) this.#checkInvariants();
   }
 

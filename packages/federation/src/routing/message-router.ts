@@ -1,7 +1,6 @@
 import { hostOf } from '@lockstep/kernel';
 
 import type { NetworkDemand } from '../demand/network-demand.ts';
-import { presenceIn } from '../demand/demand-route.ts';
 
 /** The state of a link that routing depends on. */
 export interface LinkCapacity {
@@ -202,7 +201,7 @@ export class MessageRouter {
 
   /** Prefers the route of the topic's demand over the general route to the broker. */
   #linkTo({ destination, bytes }: RoutedMessage, broker: string, nowMs: number): LinkCapacity | undefined {
-    const general = this.#demand.findRoute(presenceIn(hostOf(destination)), broker);
+    const general = this.#demand.findAnyRoute(hostOf(destination), broker);
     // Without it, only a part of the broker's routes may be known, and their topics would overtake the others.
     if (general === undefined) return undefined;
     const wanted = this.#demand.routesFor(destination).find((found) => found.broker === broker);

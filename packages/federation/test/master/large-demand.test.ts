@@ -2,7 +2,7 @@
 import t from 'tap';
 
 import { NetworkDemand } from '../../src/demand/network-demand.ts';
-import { passAll, presenceDestination } from '../../src/index.ts';
+import { isPresence, LinkFilter, passAll, presenceDestination } from '../../src/index.ts';
 import { InterestSynchronizer } from '../../src/routing/interest-synchronizer.ts';
 import { Net } from './sites.ts';
 import type { Site } from './sites.ts';
@@ -17,11 +17,9 @@ for (const takesParts of [true, false])
     const net = new Net('hub', 'branch');
     const queues = namesOf('queue', 30);
     const parts: string[][] = [];
-    let partsBeforeBegin = 0;
     net.tamper = ({ name }, said) => {
       if (name === 'branch' && said.type === 'demand')
         parts.push(said.announcement.brokers[0]!.set.map(({ destination }) => destination));
-      if (name === 'hub' && said.type === 'begin') partsBeforeBegin = parts.length;
       return [said.type === 'hello' ? { ...said, takesParts } : said];
     };
     net.link('branch', 'hub', { announcedRoutesMax: 10, announceEveryMs: 20 });
@@ -38,7 +36,6 @@ for (const takesParts of [true, false])
       takesParts ? [10, 8, 10, 4] : [32],
     );
     t.ok(parts.at(-1)!.includes(presenceDestination), 'the general route comes last');
-    t.equal(partsBeforeBegin, parts.length, 'the hub sends nothing before it knows all demand');
     t.equal(net.at('branch').given.length, queues.length);
   });
 
@@ -180,4 +177,146 @@ t.test('an exclusive consumer keeps its queue if its link breaks while its chang
   net.down.clear();
   net.run(4000);
   t.same([net.at('a').given.length, net.at('c').given.length], [0, 12]);
+});
+
+const tenAtATime = { announcedRoutesMax: 10, announceEveryMs: 20 };
+
+for (const large of ['a', 'b'])
+  t.test(`topic messages of both kinds arrive in order while ${large} announces its demand again`, async (t) => {
+    const net = new Net('a', 'b');
+    const [a, topics] = [net.at('a'), ['/topic/early', '/topic/late']];
+    net.link('a', 'b', tenAtATime);
+    net.run(20);
+    net.at('b').subscribe('early', topics[0]!);
+    net.run(20);
+    net.at(large).subscribe('others', namesOf('queue', 40).join());
+    net.run(20);
+    net.at('b').subscribe('late', topics[1]!);
+    net.run();
+    net.break('a-b', null);
+    net.run(10);
+    const [sent, passed]: [string[], string[]] = [['waiting'], []];
+    net.tamper = (_, said) => {
+      if ('message' in said) passed.push(new TextDecoder().decode(said.message.body));
+      return [said];
+    };
+    a.publish(topics[1]!, 'waiting');
+    while (a.links!.details[0]!.state !== 'open') net.run(10);
+    for (let i = 0; i < 12; i++) {
+      a.publish(topics[i % 2]!, `${i}`, i % 3 === 2 ? null : { persistence: 'no' });
+      sent.push(`${i}`);
+      net.run(10);
+    }
+    net.run(100);
+    t.same(passed, sent);
+    t.equal(net.at('b').given.length, sent.length);
+  });
+
+for (const isWanted of [true, false])
+  t.test(`a bound message ${isWanted ? 'follows demand in a late part' : 'without demand stays'}`, async (t) => {
+    const net = new Net('a', 'b');
+    const [a, b] = [net.at('a'), net.at('b')];
+    net.link('a', 'b', tenAtATime);
+    b.subscribe('others', namesOf('queue', 30).join());
+    net.run();
+    b.subscribe('worker', '/queue/late');
+    net.run(50);
+    let transfers = 0;
+    net.tamper = (_, said) => (said.type === 'handOver' && ++transfers === 1 ? [] : [said]);
+    a.publish('/queue/late', 'x');
+    net.run(10);
+    net.break('a-b', null);
+    if (!isWanted) b.end('worker');
+    net.run();
+    a.subscribe('local', '/queue/late');
+    net.run(50);
+    t.same([transfers, a.given, b.given], isWanted ? [2, [], ['worker x']] : [1, ['local x'], []]);
+  });
+
+/** The broker `a` reaches a server over a hub. The branch `x` announces all its demand at once. */
+function serverBehindHub(requests: string): Net {
+  const net = new Net('x', 'a', 'hub', 'b');
+  net.link('x', 'hub', { announcedRoutesMax: 1000 });
+  for (const name of ['a', 'b']) net.link(name, 'hub', tenAtATime);
+  net.at('b').subscribe('server', requests);
+  net.run(100);
+  return net;
+}
+
+for (const [site, count] of [
+  ['x', 40],
+  ['a', 40],
+  ['a', 1],
+] as const)
+  for (const requests of ['/queue/requests', '/topic/requests'])
+    t.test(`a request to ${requests} follows its subscription behind ${count} others of ${site}`, async (t) => {
+      const net = serverBehindHub(requests);
+      const [a, b, startMs] = [net.at('a'), net.at('b'), net.nowMs];
+      net.at(site).subscribe('others', namesOf('queue', count).join());
+      net.run(10);
+      a.subscribe('asker', '/topic/replies');
+      a.publish(requests, 'request', requests.startsWith('/topic') ? { persistence: 'no' } : null);
+      for (let i = 0; i < 500 && b.given.length === 0; i++) if (!net.step()) net.nowMs += 10;
+      if (count === 1) t.equal(net.nowMs, startMs + 10, 'a small announcement delays no message');
+      b.publish('/topic/replies', 'reply');
+      net.run(100);
+      t.same(a.given, ['asker reply']);
+    });
+
+t.test('a transient request is delivered only when the subscription before it is committed', async (t) => {
+  const net = serverBehindHub('/topic/requests');
+  const [a, b] = [net.at('a'), net.at('b')];
+  b.isStopped = true;
+  a.subscribe('asker', '/topic/replies');
+  a.publish('/topic/requests', 'request', { persistence: 'no' });
+  net.run(50);
+  t.same(b.given, []);
+  b.isStopped = false;
+  net.run(10);
+  t.same(b.given, ['server request']);
+});
+
+t.test('messages wait for no demand of queues, and transient ones only within a limit of memory', async (t) => {
+  const net = serverBehindHub('/topic/news');
+  const [hub, b] = [net.at('hub'), net.at('b')];
+  const countAfter = (body: string): number => {
+    hub.publish('/topic/news', body, { persistence: 'no' });
+    net.run(10);
+    return b.given.length;
+  };
+  net.at('x').subscribe('others', namesOf('queue', 60).join());
+  net.run(10);
+  t.equal(countAfter('small'), 1);
+  hub.subscribe('reader', '/topic/other');
+  // The header block repeats the body.
+  const large = 'x'.repeat(3 << 20);
+  t.same([large, large, large].map(countAfter), [1, 1, 4]);
+});
+
+t.test('topic messages reach a broker whose general route a hub of version 0.4.0 keeps back', async (t) => {
+  const net = new Net('far', 'a', 'old', 'b');
+  const filter = new LinkFilter({ include: [], exclude: [] }, 'shop');
+  for (const [from, to] of [
+    ['far', 'a'],
+    ['a', 'old'],
+    ['old', 'b'],
+  ] as const)
+    net.link(from, to, { filter });
+  // It does so if its one general route to `b` leads through `a`, in another host.
+  net.tamper = ({ name }, said) => {
+    if (name !== 'old' || said.type !== 'demand') return [said];
+    const brokers = said.announcement.brokers.map((one) => ({
+      ...one,
+      set: one.set.filter(({ destination }) => one.broker !== 'b' || !isPresence(destination)),
+    }));
+    return [{ ...said, announcement: { ...said.announcement, brokers } }];
+  };
+  net.at('b').subscribeDurably('reader', '/topic@shop/news', 'n');
+  net.run(100);
+  for (const name of ['a', 'far']) {
+    net.at(name).publish('/topic@shop/news', name);
+    net.run(20);
+    t.same(net.at(name).links!.awayBacklogs, []);
+  }
+  t.same(net.at('b').given, ['reader a', 'reader far']);
 });
