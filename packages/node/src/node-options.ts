@@ -225,6 +225,8 @@ export interface DuplicateOptions {
 export interface LinkSources {
   readonly settings: readonly LinkSettings[];
   readonly dialOf?: (link: LinkSettings) => Dial;
+  /** For simulations: replaces `LinkOptions.announcedRoutesMax` of all links, also of those that others open. */
+  readonly announcedRoutesMax?: number;
 }
 
 export interface AlarmOptions {

@@ -15,7 +15,10 @@ const transfersMax = 64;
 /** The fields of a link's control messages that the checks need. */
 interface Control {
   readonly type: string;
-  readonly advert?: { readonly brokers: readonly { readonly ways: readonly { readonly path: string[] }[] }[] };
+  readonly advert?: {
+    readonly isLastPart?: boolean;
+    readonly brokers: readonly { readonly ways: readonly { readonly path: string[] }[] }[];
+  };
   readonly series?: SeriesId;
   readonly refused?: readonly { readonly number: number }[];
   readonly progress?: { readonly id: SeriesId; readonly refused: NonNullable<Control['refused']> };
@@ -121,6 +124,7 @@ export class LinkWatch {
   #readControl(control: Control, link: string, from: string, to: string): void {
     const { type, advert, series, progress, refused = progress?.refused ?? [] } = control;
     if (type === 'begin') this.#current.set(`${link} ${from}`, this.#seriesOf(seriesText(series!), to));
+    if (advert?.isLastPart === true) this.#events.count('announcements in parts');
     if (type === 'ended') this.#events.count('series ended');
     if (refused.length > 0) this.#events.count('transfers refused');
     const answered =

@@ -14,6 +14,8 @@ export interface LinkPlan {
   readonly include: readonly string[];
   readonly inFlightMax: number;
   readonly preferLocal: boolean;
+  /** The virtual host at both ends. Absent: the default one. */
+  readonly host?: string;
 }
 
 /** Actions of operators that may lose or repeat messages. A run has at most one kind. */
@@ -25,10 +27,12 @@ export interface NetworkChoices {
   /** Names from `network-nemesis.ts`. */
   readonly faults?: readonly string[];
   readonly intervention?: Intervention | null;
+  /** The most routes in one part of an announcement. No seed has enough demand to exceed the product's limit. */
+  readonly announcedRoutesMax?: number;
 }
 
 /** The parameters of a network that its seed selects, except for the faults and the behaviour of single clients. */
-export interface NetworkScenario {
+export interface NetworkScenario extends Pick<NetworkChoices, 'announcedRoutesMax'> {
   readonly shape: Shape;
   /** The cluster of each logical broker, by its id. */
   readonly brokers: ReadonlyMap<string, Scenario>;
@@ -83,6 +87,7 @@ export function drawNetwork(random: SimRandom, choices: NetworkChoices): Network
     movesMs: random.pick([null, 300, 1500]),
     hasSelectors: random.chance(0.3),
     faultsMs: random.pick([3000, 6000, 6000, 16_000]),
+    ...(choices.announcedRoutesMax !== undefined && { announcedRoutesMax: choices.announcedRoutesMax }),
   };
 }
 

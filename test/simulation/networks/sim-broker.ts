@@ -68,12 +68,13 @@ export class SimBroker {
   #createCluster(): SimCluster {
     const { world, scenario, watch, log } = this.#context;
     const settings = scenario.links.filter(({ from }) => from === this.id).map((link) => settingsOf(link, scenario));
+    const { announcedRoutesMax } = scenario;
     const options = (plain: BrokerNodeOptions): BrokerNodeOptions => ({
       ...plain,
       broker: this.id as BrokerId,
       network: watch.network(this.id, plain.network, linkPort),
       listeners: [...plain.listeners, { kind: 'stomp', listen: { host: plain.node, port: linkPort }, advertise: null }],
-      links: { settings },
+      links: { settings, ...(announcedRoutesMax !== undefined && { announcedRoutesMax }) },
     });
     const cluster = new SimCluster(world, this.#scenario, { options }, log);
     cluster.watchers.add(() => {
@@ -98,7 +99,8 @@ export function settingsOf(link: LinkPlan, { brokers }: Pick<NetworkScenario, 'b
     preferLocal: link.preferLocal,
     login: null,
     passcode: null,
-    host: null,
+    host: link.host ?? null,
+    ...(link.host !== undefined && { localHost: link.host }),
     tls: { ca: null, cert: null, key: null },
     inFlightMax: link.inFlightMax,
     replayDelayMs: 100,

@@ -76,6 +76,7 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
     advise: (advisoryEvent) => runner.publishAdvisory(advisoryEvent),
     idOfTransfer: (series, number) => broker.replica.idOfTransfer(series, number),
     wake: () => runner.wakeFor(links),
+    announcedRoutesMax: options.links?.announcedRoutesMax,
     checksInvariants,
   });
   runner.setLinks(links);

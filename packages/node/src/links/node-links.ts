@@ -55,6 +55,8 @@ export interface NodeLinksPorts extends LinkWirePorts, IncomingNamesPorts {
   readonly idOfTransfer: MessageLocatorPorts['idOf'];
   /** An event has arrived: call `flush` at the end of this turn of the event loop. */
   readonly wake: () => void;
+  /** See `LinkSources.announcedRoutesMax`. */
+  readonly announcedRoutesMax?: number | undefined;
   /** For tests: each `flush` compares the connections with the state of their links. */
   readonly checksInvariants: boolean;
 }
@@ -349,7 +351,7 @@ export class NodeLinks implements ConnectionPort {
   }
 
   #addLink(link: BrokerLink, links: BrokerLinks): void {
-    links.add(link);
+    links.add({ ...link, announcedRoutesMax: this.#ports.announcedRoutesMax ?? link.announcedRoutesMax });
     if (this.#paused.has(link.name)) links.notify(link.name, { type: 'pause' });
   }
 
