@@ -471,6 +471,29 @@ t.test('application questions reach the leader, or a given member, from any memb
   t.equal(await within(() => questionsOf(master).askLeader('why')), 'no-leader', 'there is no leader');
 });
 
+t.test('a restarted member does not take the late answer to a question of its earlier process', async (t) => {
+  const cluster = foundedByThree('late answers', []);
+  const master = await cluster.untilLed();
+  const by = cluster.names.find((name) => name !== master)!;
+  const waiting: (() => void)[] = [];
+  cluster
+    .member(master)
+    .log!.members.questions.onQuestion((question) => new Promise((resolve) => waiting.push(() => resolve(question))));
+  const ask = async (question: string) => {
+    cluster.kill(by);
+    cluster.start(by);
+    await cluster.pass(2000);
+    const answer = cluster.member(by).log!.members.questions.ask(nodeId(master), question);
+    await cluster.pass(100);
+    return { answer };
+  };
+  await ask('old');
+  const { answer } = await ask('new');
+  t.equal(waiting.length, 2);
+  for (const release of waiting) release();
+  t.same(await cluster.world.simulation.run(() => answer), { answer: 'new' });
+});
+
 t.test('the leader refuses malformed requests of another member, and goes on', async (t) => {
   const cluster = foundedByThree('malformed', []);
   const master = await cluster.untilLed();

@@ -16,13 +16,15 @@ export class PeerRequests {
   readonly #context: DriverContext;
   readonly #answer: (question: unknown) => Promise<unknown>;
   readonly #pending: Map<number, PendingRequest> = new Map();
-  #lastRequest = 0;
+  #lastRequest: number;
   #serving = 0;
 
   /** `answer` handles another member's request and resolves with the reply. It must not reject. */
   constructor(context: DriverContext, answer: (question: unknown) => Promise<unknown>) {
     this.#context = context;
     this.#answer = answer;
+    // A reply to an earlier process of this node can still arrive, and must match no request of this one.
+    this.#lastRequest = context.options.random.fork('requests').below(2 ** 31);
   }
 
   /** Resolves with undefined when the member does not reply in time. */
