@@ -2,7 +2,7 @@ import type { LogPosition } from '@lockstep/kernel';
 import t from 'tap';
 import { defaultPolicy } from '../src/index.ts';
 import type { Message, RecordPort } from '../src/index.ts';
-import { depthOf, got, read, restart, write } from './support/stream-readers.ts';
+import { depthOf, got, offsets, read, restart, write } from './support/stream-readers.ts';
 import {
   Bench,
   bodyOf,
@@ -242,3 +242,34 @@ t.test('such a reader has a gap if it has passed a message while A::A was an ord
   bench.rest();
   t.equal(got(bench.do(send('p', '/queue/s', '3'))), '!3');
 });
+
+t.test(
+  'so has a reader that was away when A::A became a stream, but none that has not passed the message',
+  async (t) => {
+    for (const isRemoved of [false, true]) {
+      let policy = defaultPolicy;
+      const bench = new Bench({ policyOf: () => policy, hasStreamPolicies: () => policy.isStream });
+      bench.do(write('1'));
+      // A consumer, and then a pause, keep the message from moving.
+      bench.do(subscribe('holder', 1, alias), send('p', alias, 'passed'), send('p', '/queue/s', '2'));
+      const before = offsets(bench.do(read('/queue/s', 'first', 1000, 'away')));
+      bench.do(unsubscribe('away', 1));
+      bench.broker.master!.queueAdmin!.pause(alias, true);
+      bench.rest();
+      bench.do(unsubscribe('holder', 1));
+      policy = { ...defaultPolicy, isStream: true };
+      restart(bench);
+      const admin = bench.broker.master!.queueAdmin!;
+      admin.pause(alias, false);
+      if (isRemoved) admin.drop(alias, [admin.browse(alias, 0, 1)[0]!.position], false);
+      bench.rest();
+      for (const body of ['3', '4']) bench.do(send('p', '/queue/s', body));
+      restart(bench);
+      const positions = [...before, bench.broker.master!.queueAdmin!.browse('/queue/s', 0, 3)[2]!.position];
+      t.same(
+        positions.map((position) => got(bench.do(read('/queue/s', { offset: position + 1 })))),
+        [isRemoved ? '!2 3 4' : 'passed 2 3 4', '!3 4', '4'],
+      );
+    }
+  },
+);

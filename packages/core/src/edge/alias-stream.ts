@@ -54,6 +54,14 @@ export class AliasStream {
     return position > 0 && this.isReadable ? position : 0;
   }
 
+  /** Whether a reader at this position may have passed one of its messages while it was an ordinary queue. */
+  hasHiddenBefore(position: number): boolean {
+    // A reader beyond the declaration has had its gap, or has started later.
+    if (position > (this.#context.state.messages.streams.adopted.get(this.name)?.through ?? -1)) return false;
+    const list = this.queue?.list;
+    return (list?.findFrom(0) === true && list.position < position) || this.removedThrough > 0;
+  }
+
   /** Whether one of its messages is for the reader. */
   selects(delivery: StoredDelivery, record: Uint8Array): boolean {
     const filter = this.#context.options.filterOf(aliasSelector);

@@ -140,6 +140,7 @@ export class StreamCursor implements CopySource, Replay, LaggingReader {
       yield 2;
     }
     this.isReady = true;
+    this.handleAliasChanged();
   }
 
   /** Counts the messages of one of its streams that the client has not got. */
@@ -156,8 +157,7 @@ export class StreamCursor implements CopySource, Replay, LaggingReader {
 
   /** Its alias may have become a stream, with messages that it has passed while they were in an ordinary queue. */
   handleAliasChanged(): void {
-    const list = this.alias?.queue?.list;
-    if (this.isReady && list?.findFrom(0) === true && list.position < this.#from) this.#noteGap(this.#from, this.#from);
+    if (this.isReady && this.alias?.hasHiddenBefore(this.#from) === true) this.#noteGap(this.#from, this.#from);
   }
 
   /** Frees its memory. It must not read any more. */
