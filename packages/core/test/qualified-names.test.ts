@@ -2,7 +2,7 @@ import type { LogPosition } from '@lockstep/kernel';
 import t from 'tap';
 import { defaultPolicy } from '../src/index.ts';
 import type { Message, RecordPort } from '../src/index.ts';
-import { depthOf, got, offsets, read, restart, write } from './support/stream-readers.ts';
+import { depthOf, got, offsets, read, refusalOf, restart, write } from './support/stream-readers.ts';
 import {
   Bench,
   bodyOf,
@@ -273,3 +273,21 @@ t.test(
     }
   },
 );
+
+t.test('no client makes A::A a stream while A is an ordinary queue in use', async (t) => {
+  for (const use of [subscribe('c', 1, '/queue/s'), send('p', '/queue/s', 'waiting')]) {
+    const bench = new Bench();
+    bench.do(use);
+    const effects = [...bench.do(declareAlias('hidden')), ...bench.pass(3000)];
+    t.match(refusalOf(effects), /s::s: this is another name of an ordinary queue/);
+    t.equal(depthOf(bench, alias), 0);
+  }
+});
+
+t.test('a stream A::A that exists goes on beside an ordinary queue A', async (t) => {
+  const bench = new Bench();
+  bench.do(declareAlias('1'));
+  t.equal(got(bench.do(subscribe('c', 1, '/queue/s'), send('p', '/queue/s', 'own'))), 'own');
+  bench.do(declareAlias('2'));
+  t.equal(got(bench.do(read(alias, 'first'))), '1 2');
+});

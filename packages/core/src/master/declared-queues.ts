@@ -1,4 +1,4 @@
-import { isTopicBacklog } from '@lockstep/kernel';
+import { aliasTargetOf, isTopicBacklog } from '@lockstep/kernel';
 import { isDeclaredByConsumer } from '../model/declarations.ts';
 import type { Declaration, DeclaringScope } from '../model/declarations.ts';
 import { hasFeature } from '../model/features.ts';
@@ -13,6 +13,7 @@ const deletedAtOnceMax = 1000;
 const notForever = 'an exclusive or auto-delete queue cannot become a stream: use another name';
 const notPermitted = 'only a user with read or admin permission can make this queue a stream';
 const inUse = 'it has messages or consumers, and cannot become a stream: use another name';
+const aliasInUse = `this is another name of an ordinary queue; ${inUse}`;
 
 /**
  * Handles queues that their consumers declare as exclusive or auto-delete. It decides which consumers may use them, and
@@ -111,6 +112,7 @@ export class DeclaredQueues {
       return streamRefusal(queue, "it is no stream by the master's policy: give all nodes the same");
     if (!this.#isFree(queue)) return streamRefusal(queue, inUse);
     if (!isPermitted) return streamRefusal(queue, notPermitted);
+    if (this.#isAliasOfUsedQueue(queue)) return streamRefusal(queue, aliasInUse);
     return isTopicBacklog(queue) ? { ...wanted, hasTopicLimits: true } : wanted;
   }
 
@@ -120,6 +122,14 @@ export class DeclaredQueues {
     const { state, attachments } = this.#context;
     const isDeclared = state.declarations.keeps(queue) || state.declarations.expiryOf(queue) !== undefined;
     return !isDeclared && !state.queues.has(queue) && !attachments.isUsed(queue);
+  }
+
+  /** As a stream, `A::A` would keep its messages from the consumers of an ordinary queue `A`. */
+  #isAliasOfUsedQueue(queue: string): boolean {
+    const { state, options } = this.#context;
+    const target = aliasTargetOf(queue);
+    if (target === null || state.messages.streams.isDeclared(target) || isStreamByPolicy(options, target)) return false;
+    return !this.#isFree(target);
   }
 
   #isFree(queue: string): boolean {
