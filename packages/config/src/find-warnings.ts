@@ -1,6 +1,7 @@
 import { DestinationIndex, DestinationPattern, hasWildcard, parsePolicyPattern } from '@lockstep/core';
 import { LinkFilter } from '@lockstep/federation';
 import {
+  aliasTargetOf,
   allVirtualTopics,
   consumerPrefix,
   defaultHost,
@@ -53,7 +54,7 @@ export function findWarnings(file: YamlFile | null, values: ConfigValues, merged
     }
   }
   warnings.push(...findPlainPlaceholders(values, merged), ...findUnusedIdleTimes(values, merged));
-  warnings.push(...findUnreachableQueues(values, merged));
+  warnings.push(...findUnreachableQueues(values, merged), ...findLoneAliasStreams(values, merged));
   const weakHashes = describeRabbitMqHashes(values.users ?? []);
   if (weakHashes !== null)
     warnings.push({ where: merged.origin(['users']), key: 'users', given: null, allowed: weakHashes });
@@ -98,6 +99,20 @@ function findUnreachableQueues({ destinations = [] }: ConfigValues, merged: Merg
     const allowed = 'no client can subscribe to this name: remove its options or its level #';
     return [{ where: merged.origin(path), key: path.join('.'), given: `'${deadLetterQueue}'`, allowed }];
   });
+}
+
+/** Finds entries that make `A::A` a stream, but not `A`. They are valid, because the stream may be used alone. */
+function findLoneAliasStreams({ destinations = [] }: ConfigValues, merged: MergedSources): ConfigProblem[] {
+  return forEachHost(destinations, (ofHost, placeOf, host) =>
+    ofHost.flatMap(({ host: own = defaultHost, match, stream }, index) => {
+      const queue = stream === true && own === host ? aliasTargetOf(match) : null;
+      if (queue === null) return [];
+      if (ofHost.find((one) => parsePolicyPattern(one.match, one.glob === true)?.covers(queue))?.stream) return [];
+      const path = ['destinations', placeOf(index), 'match'];
+      const allowed = `the consumers of an ordinary queue ${queue} get nothing from this stream: set \`stream: true\` for both names, or for neither`;
+      return [{ where: merged.origin(path), key: path.join('.'), given: `'${match}'`, allowed }];
+    }),
+  );
 }
 
 /** How other keys and other products write the name of the user. */

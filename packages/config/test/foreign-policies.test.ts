@@ -39,6 +39,15 @@ t.test('keys that cannot work together are reported', async (t) => {
   t.same(warningsOf({ match: '/queue/>', deleteIdle: '1h' }), []);
 });
 
+t.test('an entry that makes A::A a stream without A gets a warning', async (t) => {
+  const [alias, all] = ['/queue/a::a', '/queue/>'].map((match) => ({ match, stream: true })) as [object, object];
+  const warning = /destinations.0.match.*ordinary queue \/queue\/a get nothing/;
+  t.match(warningsOf(alias), [warning]);
+  t.match(warningsOf(alias, { match: '/queue/a' }, all), [warning]);
+  t.same(warningsOf(alias, all), []);
+  t.same(warningsOf({ match: '/queue/a::a' }, { match: '/queue/a::b', stream: true }), []);
+});
+
 t.test('an entry that names the queue of a virtual topic makes it collect, if its policy says so', async (t) => {
   const queue = '/queue/Consumer.A.VirtualTopic.X';
   t.same(policiesOf({ match: queue }).collectors, []);
