@@ -64,7 +64,7 @@ export const firstSeeds: Readonly<Record<string, number>> = {
   'interests are lost with the master': 4,
   'new credit of a link resumes no queue': 2,
   'a topic copy for one link ends the forward for all brokers': 4,
-  'a link drops the mark of a redelivery': 4,
+  'a link drops the mark of a redelivery': 2,
   'a forwarded topic message overtakes those in the log': 3,
   'entries are accepted from a leader of an earlier term': 8,
   'non-persistent messages overtake those that are being bound': 7,
