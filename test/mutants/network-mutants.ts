@@ -140,8 +140,8 @@ export const networkMutants: readonly NetworkMutant[] = [
   }),
   broken('a received non-persistent message does not wait for the stored ones', quiet, {
     file: port,
-    from: 'distribution.add(publication, this.#lastStored);',
-    to: 'distribution.add(publication);',
+    from: 'Math.max(this.#lastStored, this.#lastInterest)',
+    to: 'this.#lastInterest',
   }),
   broken('a repair does not mark the messages that a lost entry may have sent', repairs, {
     file: recovery,

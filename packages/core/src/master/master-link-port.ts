@@ -60,9 +60,11 @@ export class MasterLinkPort implements LinkPort {
   readonly #proposer: LinkProposer;
   readonly #refusedTopics: RefusedTopicTransfers;
   #remoteDemand: RemoteDemandSource | null = null;
-  /** The last received interest or stored topic message, by its position, and the last other message, by its number. */
+  /** The last received topic message that is stored, by its position, and the last other one, by its number. */
   #lastStored = 0;
   #lastUnstored = 0;
+  /** The position of the last new interest. The reply of a client here to a later message may depend on it. */
+  #lastInterest = 0;
   #linkConsumers: LinkConsumers | null = null;
   /** Queues whose remote demand may have changed, and searches through all queues for more of them. */
   readonly #outdated = new Set<string>();
@@ -221,9 +223,8 @@ export class MasterLinkPort implements LinkPort {
 
   propose(entry: LinkEntry): boolean {
     if (!this.#proposer.propose(entry)) return false;
-    // The reply to a later message may depend on a new interest.
     if (entry.type === 'interests' && entry.changes.some(({ interest }) => interest !== null))
-      this.#lastStored = this.#context.proposer.position;
+      this.#lastInterest = this.#context.proposer.position;
     return true;
   }
 
@@ -328,7 +329,7 @@ export class MasterLinkPort implements LinkPort {
     const received = { ...advisories.nextId(), stored: 0, destination, timestampMs, message: copyMessage(message) };
     const publication = { type: 'publish', ...received } as const;
     // A node of an earlier version drops a message that an advisory has overtaken.
-    if (distribution.isConfirmed) distribution.add(publication, this.#lastStored);
+    if (distribution.isConfirmed) distribution.add(publication, Math.max(this.#lastStored, this.#lastInterest));
     else topicDispatcher.publish(publication, false);
     this.#lastUnstored = distribution.last;
     this.#context.streams.noteMissed(destination, retainUnstored(this.#context, destination, timestampMs, message));

@@ -10,6 +10,7 @@ import { SendWindow } from './send-window.ts';
 /** What a link knows of a message that is bound to it. */
 export interface BoundMessage {
   readonly destination: string;
+  readonly position: number;
   /** The destination or pattern whose credit the message uses, as `MessageRouter` chose it; null: none. */
   readonly creditKey: string | null;
   /** Size of header block and body. */
@@ -58,7 +59,8 @@ export class OutgoingMessages<M> {
   /** The series whose messages `#confirmedCount` counts, and the last number counted. */
   #countedSeries: { readonly id: SeriesId; upTo: number } | null = null;
   #confirmedCount = 0;
-  readonly #failures = { number: 0, times: 0 };
+  /** The last message that has ended a connection. Its position identifies it in the next series too. */
+  readonly #failures = { position: 0, number: 0, times: 0 };
   /** Transient messages that are sent after a number that is being bound, and that number for the next one. */
   #transients: { readonly after: number; readonly action: LinkAction<M> }[] = [];
   #transientsAfter = 0;
@@ -95,9 +97,11 @@ export class OutgoingMessages<M> {
    * The connection has ended. `refused`: the number of the transfer that the remote broker could not read; null: none.
    */
   stop(refused: number | null): void {
-    if (refused !== null) {
-      this.#failures.times = this.#failures.number === refused ? this.#failures.times + 1 : 1;
-      this.#failures.number = refused;
+    const position = refused === null ? undefined : this.#store.bound()?.at(refused)?.position;
+    if (position !== undefined) {
+      this.#failures.times = this.#failures.position === position ? this.#failures.times + 1 : 1;
+      this.#failures.position = position;
+      this.#failures.number = refused!;
     }
     this.#phase = 'closed';
     this.#peer = null;
@@ -140,12 +144,7 @@ export class OutgoingMessages<M> {
    * there.
    */
   mustEnd(series: BoundSeries<BoundMessage>, peer: LinkedBroker): boolean {
-    const isSame =
-      series.id.incarnation === this.#self.incarnation &&
-      series.peer.broker === peer.broker &&
-      series.peer.hostMark === peer.hostMark &&
-      series.peer.incarnation === peer.incarnation;
-    if (!isSame || this.#failures.times >= failuresMax) return true;
+    if (!this.#hasSameEnds(series, peer) || this.#failures.times >= failuresMax) return true;
     for (const message of series.items()) if (!this.#store.isWanted(message)) return true;
     return false;
   }
@@ -154,9 +153,8 @@ export class OutgoingMessages<M> {
   handleSeriesProgress(progress: SeriesProgress, out: LinkAction<M>[]): LinkFault | null {
     const series = this.#store.bound();
     if (series === null || (this.#phase !== 'asking' && this.#phase !== 'open')) return null;
-    const isSame = compareSeries(progress.id, series.id) === 0;
-    if (!isSame || progress.received > series.last) return 'we-went-back';
-    if (progress.received < series.settled) return 'peer-went-back';
+    const fault = findOldCopy(series, progress);
+    if (fault !== null) return fault;
     if (progress.ended) {
       // An earlier request to end the series was carried out, but its reply was lost.
       this.#phase = 'ending';
@@ -196,6 +194,10 @@ export class OutgoingMessages<M> {
   handleEnded(progress: SeriesProgress, out: LinkAction<M>[]): LinkFault | null {
     const series = this.#store.bound();
     if (series === null || this.#phase !== 'ending') return null;
+    if (this.#hasSameEnds(series, this.#peer!) && progress.id.incarnation === series.id.incarnation) {
+      const fault = findOldCopy(series, progress);
+      if (fault !== null) return fault;
+    }
     // A later series exists only if this broker was restored from a backup. What became of these messages is then
     // unknown.
     const received = compareSeries(progress.id, series.id) === 0 ? progress.received : 0;
@@ -203,9 +205,10 @@ export class OutgoingMessages<M> {
     const isOtherBroker = series.peer.broker !== '' && this.#peer!.broker !== series.peer.broker;
     if (isOtherBroker && received === 0 && series.size > 0) return 'bound-to-another';
     const refused = [...progress.refused];
-    if (this.#failures.times >= failuresMax && this.#failures.number > received)
-      refused.push({ number: this.#failures.number, reason: 'message' });
-    this.#failures.times = 0;
+    if (this.#failures.times >= failuresMax) {
+      if (this.#failures.number > received) refused.push({ number: this.#failures.number, reason: 'message' });
+      this.#failures.times = 0;
+    }
     // After a repair or a restore, the receiver may have forgotten numbers that it has accepted.
     const isDoubtful = this.#peer!.incarnation !== series.peer.incarnation;
     out.push({ type: 'propose', command: { type: 'endSeries', series: series.id, received, refused, isDoubtful } });
@@ -225,6 +228,15 @@ export class OutgoingMessages<M> {
     assert(series.id.incarnation === this.#self.incarnation, 'a series of an earlier incarnation does not continue');
     assert(this.#sentUpTo <= series.last, 'only committed numbers are sent');
     assert(this.#settlingUpTo <= series.last, 'only committed numbers are settled');
+  }
+
+  #hasSameEnds(series: BoundSeries<BoundMessage>, peer: LinkedBroker): boolean {
+    return (
+      series.id.incarnation === this.#self.incarnation &&
+      series.peer.broker === peer.broker &&
+      series.peer.hostMark === peer.hostMark &&
+      series.peer.incarnation === peer.incarnation
+    );
   }
 
   #countConfirmed(upTo: number, refused: readonly RefusedNumber[]): void {
@@ -259,4 +271,10 @@ export class OutgoingMessages<M> {
   #isDue(after: number): boolean {
     return after <= this.#sentUpTo || this.#credit.reservedCount === 0;
   }
+}
+
+/** Returns the fault if the receiver's progress shows that one side runs on an old copy of its data. */
+function findOldCopy(series: BoundSeries<BoundMessage>, progress: SeriesProgress): LinkFault | null {
+  if (compareSeries(progress.id, series.id) !== 0 || progress.received > series.last) return 'we-went-back';
+  return progress.received < series.settled ? 'peer-went-back' : null;
 }

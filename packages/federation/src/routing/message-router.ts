@@ -1,5 +1,6 @@
-import { hostOf } from '@lockstep/kernel';
+import { hostOf, inHost, temporaryDestinationDemand } from '@lockstep/kernel';
 
+import { isPresence } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
 
 /** The state of a link that routing depends on. */
@@ -201,9 +202,16 @@ export class MessageRouter {
 
   /** Prefers the route of the topic's demand over the general route to the broker. */
   #linkTo({ destination, bytes }: RoutedMessage, broker: string, nowMs: number): LinkCapacity | undefined {
-    const general = this.#demand.findAnyRoute(hostOf(destination), broker);
+    const host = hostOf(destination);
+    const general = this.#demand.findAnyRoute(host, broker);
     // Without it, only a part of the broker's routes may be known, and their topics would overtake the others.
     if (general === undefined) return undefined;
+    if (general.route.path.length > 1 || !isPresence(general.route.destination)) {
+      // A neighbour announces its own routes last. Messages that took a detour until then would be overtaken.
+      const first = this.#demand.findRoute(inHost(host, temporaryDestinationDemand), broker);
+      const direct = first?.route.path.length === 1 ? this.#links.get(first.link) : undefined;
+      if (direct?.passes(destination, bytes, nowMs) === true) return direct;
+    }
     const wanted = this.#demand.routesFor(destination).find((found) => found.broker === broker);
     const link = this.#links.get((wanted ?? general).link);
     if (link === undefined || link.passes(destination, bytes, nowMs)) return link;

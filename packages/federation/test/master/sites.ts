@@ -161,6 +161,14 @@ export class Site implements ConnectionPort {
     this.lead();
   }
 
+  /** Starts the broker on an old copy of its disk, whose log has that many entries. */
+  startOldCopy(entries: number): void {
+    this.broker = new Broker(this.options);
+    this.log.commands.length = entries;
+    this.applied = 0;
+    this.changeMaster(false);
+  }
+
   /**
    * Does what `lockstep repair` does to a log with these damaged entries and records, and starts the broker again.
    * `records` null: the repair is interrupted before its snapshot.

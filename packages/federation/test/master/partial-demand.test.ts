@@ -1,0 +1,126 @@
+/** Links that send while they know only a part of the demand. */
+import t from 'tap';
+
+import { faultTexts } from '../../src/link/link-fault.ts';
+import { Net } from './sites.ts';
+import type { Site } from './sites.ts';
+
+const tenAtATime = { announcedRoutesMax: 10, announceEveryMs: 20 };
+const line = (delayMs: number): { delayMs: number; bytesPerSecond: number } => ({ delayMs, bytesPerSecond: Infinity });
+
+function subscribeToMany(site: Site, kind: string, count: number): void {
+  site.subscribe('others', Array.from({ length: count }, (_, i) => `/${kind}/n.${i}`).join());
+}
+
+/** Subscribes to a queue that is not in the first part, so a series with messages for it ends at each reconnect. */
+function subscribeLate(site: Site): void {
+  subscribeToMany(site, 'queue', 30);
+  site.net.run(50);
+  site.subscribe('worker', '/queue/late');
+  site.net.run();
+}
+
+function pair(): [Net, Site, Site] {
+  const net = new Net('a', 'b');
+  net.link('a', 'b', tenAtATime);
+  subscribeLate(net.at('b'));
+  return [net, net.at('a'), net.at('b')];
+}
+
+t.test('a message that ends the connection three times is refused, although its series changes', async (t) => {
+  const [net, a, b] = pair();
+  a.policies.set('/queue/late', { maxDeliveries: 1 });
+  const unread: number[] = [];
+  net.tamper = (_, said) => {
+    if (said.type === 'handOver' && new TextDecoder().decode(said.message.body) === 'bad') unread.push(said.number);
+    return unread.length === 0 ? [said] : [];
+  };
+  for (const body of ['bad', 'good']) a.publish('/queue/late', body);
+  let breaks = 0;
+  for (let i = 0; i < 500; i++) {
+    net.run(10);
+    const refused = unread.pop();
+    if (refused === undefined) continue;
+    breaks++;
+    net.break('a-b', a);
+    a.links!.notify('a-b', { type: 'disconnected', reason: 'unreadable', refused });
+  }
+  t.same([breaks, b.given], [3, ['worker good']]);
+});
+
+t.test('a sender on an old copy of its disk is noticed when it ends its series', async (t) => {
+  const [net, a, b] = pair();
+  b.subscribeDurably('reader', '/topic/news', 'n');
+  net.run();
+  net.lines.set('a-b', line(10));
+  a.publish('/queue/late', 'bound');
+  net.run(10);
+  const entries = a.applied;
+  a.publish('/topic/news', 'first');
+  net.run();
+  a.startOldCopy(entries);
+  net.run(500);
+  // It has the number of the first, so the receiver would take it for a duplicate.
+  a.publish('/topic/news', 'second');
+  net.run();
+  t.equal(a.links!.details[0]!.lastError?.reason, faultTexts['we-went-back']);
+  t.match(a.links!.awayBacklogs, [{ broker: 'b', messages: 1 }]);
+});
+
+t.test('a receiver on an old copy of its disk is noticed when the series ends', async (t) => {
+  const [net, a, b] = pair();
+  const entries = b.applied;
+  a.publish('/queue/late', 'confirmed');
+  net.run();
+  net.down.add('a-b');
+  net.tamper = (_, said) => (said.type === 'handOver' ? [] : [said]);
+  a.publish('/queue/late', 'bound');
+  net.run(20);
+  b.startOldCopy(entries);
+  subscribeLate(b);
+  net.down.clear();
+  net.run(1000);
+  t.equal(a.links!.details[0]!.lastError?.reason, faultTexts['peer-went-back']);
+});
+
+t.test('a hub passes transient messages on without waiting for the commit of an interest', async (t) => {
+  const net = new Net('a', 'hub', 'b');
+  for (const name of ['a', 'b']) net.link(name, 'hub', tenAtATime);
+  net.at('b').subscribe('server', '/topic/requests');
+  net.run();
+  // Only a limited number of them could wait, and the link before the hub releases all that it has held at once.
+  net.at('hub').isStopped = true;
+  net.at('a').subscribe('asker', '/topic/replies');
+  net.at('a').publish('/topic/requests', 'request', { persistence: 'no' });
+  net.run(50);
+  t.same(net.at('b').given, ['server request']);
+});
+
+t.test('topic messages take no detour while the neighbours of a new master announce their demand', async (t) => {
+  const net = new Net('a', 'b', 'c');
+  const [a, c] = [net.at('a'), net.at('c')];
+  for (const [from, to, delayMs] of [
+    ['a', 'b', 10],
+    ['a', 'c', 10],
+    ['b', 'c', 40],
+  ] as const) {
+    net.link(from, to, tenAtATime);
+    net.lines.set(`${from}-${to}`, line(delayMs));
+  }
+  subscribeToMany(net.at('b'), 'queue', 100);
+  subscribeToMany(c, 'queue', 40);
+  net.run(1000);
+  c.subscribeDurably('reader', '/topic/news', 'n');
+  net.run();
+  a.changeMaster(false);
+  const bodies = Array.from({ length: 50 }, (_, i) => `${i}`);
+  for (const body of bodies) {
+    a.publish('/topic/news', body);
+    net.run(10);
+  }
+  net.run();
+  t.same(
+    c.given,
+    bodies.map((body) => `reader ${body}`),
+  );
+});
