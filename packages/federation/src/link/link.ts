@@ -162,6 +162,13 @@ export class Link<M> implements LinkCapacity {
     return Math.max(0, this.#options.inFlightMax - series.size - this.#outgoing.credit.reservedCount);
   }
 
+  /** Whether the link would send now, if its messages did not wait for an announcement. */
+  isOnlyAnnouncing(nowMs: number): boolean {
+    const progress = this.#demand.progressOf(this.name);
+    if (progress === null || progress.awaitedBatch <= progress.sentBatch) return false;
+    return this.isSending && this.#store.bound() !== null && this.#rateLimitedUntilMs <= nowMs;
+  }
+
   hasRefusedLately(destination: string, nowMs: number): boolean {
     return this.#refusedDestinations.hasRefusedLately(destination, nowMs);
   }
@@ -184,6 +191,16 @@ export class Link<M> implements LinkCapacity {
       assert(this.windowAvailable(nowMs) > 0, 'a message is bound only to an open link with room');
       assert(creditKey === null || this.availableFor(creditKey, nowMs) > 0, 'a message is bound only for credit');
     }
+    this.#spend(creditKey, bytes, nowMs);
+  }
+
+  /** Like `reserve`, for a transient message of a topic. */
+  reserveTransient(bytes: number, nowMs: number): void {
+    if (this.isOnlyAnnouncing(nowMs)) this.#spend(null, bytes, nowMs);
+    else this.reserve(null, bytes, nowMs);
+  }
+
+  #spend(creditKey: string | null, bytes: number, nowMs: number): void {
     this.#outgoing.credit.reserve(creditKey);
     this.#rateLimit.spend(bytes, nowMs);
     this.#rateLimitedUntilMs = this.#rateLimit.nextMs(nowMs);

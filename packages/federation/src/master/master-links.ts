@@ -433,8 +433,11 @@ export class MasterLinks {
     const bytes = headerBlock.length + body.length;
     const routed = { destination, path: message.path, arrivedMs: nowMs, bytes };
     const brokers = to.map(([name]) => name);
-    for (const [link, reached] of this.#router.routeTopicMessage(routed, brokers, nowMs).byLink) {
-      this.#links.get(link)!.reserve(null, bytes, nowMs);
+    // Messages that wait for an announcement fill the window of an idle line. `LinkOutbox` limits the memory.
+    const mayExceedWindow = (link: string, broker: string): boolean =>
+      this.#links.get(link)!.isOnlyAnnouncing(nowMs) && !this.#forwards.waitsFor(broker);
+    for (const [link, reached] of this.#router.routeTopicMessage(routed, brokers, nowMs, mayExceedWindow).byLink) {
+      this.#links.get(link)!.reserveTransient(bytes, nowMs);
       const actions: LinkAction<ForwardedMessage>[] = [];
       const copy = { ...message, to: to.filter(([name]) => reached.includes(name)) };
       this.#links.get(link)!.sendTransient(copy, null, actions);

@@ -65,6 +65,12 @@ export class TopicForwards<M> {
     }
   }
 
+  /** Whether messages for that broker wait for a link. */
+  waitsFor(broker: string): boolean {
+    for (const queue of this.#queues.values()) if (queue.broker === broker) return true;
+    return false;
+  }
+
   /** Drops the messages for that broker in some virtual hosts. */
   remove(broker: string, hasHost: (host: string) => boolean): void {
     const isDropped = (one: string, destination: string): boolean => one === broker && hasHost(hostOf(destination));

@@ -127,8 +127,16 @@ export class MessageRouter {
     return this.#takesStatic(link, queue, 0, nowMs);
   }
 
-  /** Finds the next link on the way to each of these brokers. Brokers that can't be reached now are left out. */
-  routeTopicMessage(message: RoutedMessage, brokers: Iterable<string>, nowMs: number): TopicRoutes {
+  /**
+   * Finds the next link on the way to each of these brokers. Brokers that can't be reached now are left out.
+   * `mayExceedWindow`: whether the message may use a link that is full.
+   */
+  routeTopicMessage(
+    message: RoutedMessage,
+    brokers: Iterable<string>,
+    nowMs: number,
+    mayExceedWindow?: (link: string, broker: string) => boolean,
+  ): TopicRoutes {
     const byLink = new Map<string, string[]>();
     let nextMs = Infinity;
     let tooLargeFor: string[] | undefined;
@@ -136,7 +144,8 @@ export class MessageRouter {
       const link = this.#linkTo(message, broker, nowMs);
       if (link === undefined && this.#linkTo({ ...message, bytes: 0 }, broker, nowMs) !== undefined)
         (tooLargeFor ??= []).push(broker);
-      if (link === undefined || link.windowAvailable(nowMs) <= 0) continue;
+      if (link === undefined || (link.windowAvailable(nowMs) <= 0 && mayExceedWindow?.(link.name, broker) !== true))
+        continue;
       const allowedMs = this.earliestReturnMs(message, link.peer);
       const sameLink = byLink.get(link.name);
       if (allowedMs > nowMs) nextMs = Math.min(nextMs, allowedMs);

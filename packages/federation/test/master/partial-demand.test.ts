@@ -6,7 +6,10 @@ import { Net } from './sites.ts';
 import type { Site } from './sites.ts';
 
 const tenAtATime = { announcedRoutesMax: 10, announceEveryMs: 20 };
-const line = (delayMs: number): { delayMs: number; bytesPerSecond: number } => ({ delayMs, bytesPerSecond: Infinity });
+const lineOf = (delayMs: number): { delayMs: number; bytesPerSecond: number } => ({
+  delayMs,
+  bytesPerSecond: Infinity,
+});
 
 function subscribeToMany(site: Site, kind: string, count: number): void {
   site.subscribe('others', Array.from({ length: count }, (_, i) => `/${kind}/n.${i}`).join());
@@ -52,7 +55,7 @@ t.test('a sender on an old copy of its disk is noticed when it ends its series',
   const [net, a, b] = pair();
   b.subscribeDurably('reader', '/topic/news', 'n');
   net.run();
-  net.lines.set('a-b', line(10));
+  net.lines.set('a-b', lineOf(10));
   a.publish('/queue/late', 'bound');
   net.run(10);
   const entries = a.applied;
@@ -105,7 +108,7 @@ t.test('topic messages take no detour while the neighbours of a new master annou
     ['b', 'c', 40],
   ] as const) {
     net.link(from, to, tenAtATime);
-    net.lines.set(`${from}-${to}`, line(delayMs));
+    net.lines.set(`${from}-${to}`, lineOf(delayMs));
   }
   subscribeToMany(net.at('b'), 'queue', 100);
   subscribeToMany(c, 'queue', 40);
@@ -124,3 +127,21 @@ t.test('topic messages take no detour while the neighbours of a new master annou
     bodies.map((body) => `reader ${body}`),
   );
 });
+
+for (const destination of ['/queue/work', '/topic/news'])
+  t.test(`a transient message follows those for ${destination} that fill the window while they are held`, async (t) => {
+    const net = new Net('a', 'b');
+    const [a, b] = [net.at('a'), net.at('b')];
+    net.link('a', 'b', { ...tenAtATime, inFlightMax: 2 });
+    b.subscribe('worker', '/queue/work');
+    b.subscribe('reader', '/topic/news');
+    net.run();
+    subscribeToMany(a, 'topic', 60);
+    for (const body of ['1', '2', '3']) a.publish(destination, body);
+    net.run(20);
+    a.publish('/topic/news', 'transient', { persistence: 'no' });
+    net.run();
+    const read = b.given.filter((line) => line.startsWith('reader')).map((line) => line.split(' ')[1]);
+    // It must not overtake a topic message that waits for the window.
+    t.same(read, destination === '/queue/work' ? ['transient'] : ['1', '2', '3']);
+  });
