@@ -5,7 +5,6 @@
 export const firstSeeds: Readonly<Record<string, number>> = {
   'entries of an earlier term are committed by counting': 18,
   'a SEND gets its RECEIPT before its entry is committed': 2,
-  'a master dispatches messages without a majority': 167,
   'a resumed node answers a read without a majority': 3,
   'a write counts as persisted after its entries were replaced': 198,
   'a candidate starts a new term without a pre-vote': 2,

@@ -67,6 +67,7 @@ export const nodeMutants: readonly Mutant[] = [
   },
   {
     name: 'a master dispatches messages without a majority',
+    mutation: () => ({ faults: ['unheardTransfer'] }),
     edits: [edit('raft-node', ' && leadership.hasQuorumForRecentRound', " && this.role === 'leader'")],
   },
   {

@@ -9,12 +9,12 @@ import type { Faults } from './fault.ts';
 import { FigureEight } from './figure-eight.ts';
 import { LoneWitness } from './lone-witness.ts';
 import { membershipFaults } from './membership-faults.ts';
-import { networkFaults, protocolFaults } from './network-faults.ts';
+import { networkFaults, protocolFaults, timedFaults } from './network-faults.ts';
 import { processFaults } from './process-faults.ts';
 
 const commonFaults: Faults = { ...processFaults, ...networkFaults, ...diskFaults, ...membershipFaults };
 /** Selected separately from the common faults, so that known seeds keep their mix of faults. */
-const rareFaults: Faults = { ...protocolFaults, ...storedFaults };
+const rareFaults: Faults = { ...protocolFaults, ...storedFaults, ...timedFaults };
 const faults: Faults = { ...commonFaults, ...rareFaults };
 /** The chance that a run has rare faults, and then the chance of each of them. */
 const rareFaultChances: readonly [number, number] = [0.3, 0.7];

@@ -105,6 +105,29 @@ export const protocolFaults: Faults = {
   },
 };
 
+/** Faults that wait for a certain moment. */
+export const timedFaults: Faults = {
+  /** The leader transfers its role, and is cut off before it hears of the election. */
+  unheardTransfer({ cluster }) {
+    const { leader, world } = cluster;
+    const log = leader?.node?.log;
+    if (leader === undefined || log === undefined || log.raft === null) return null;
+    const { term } = log.raft;
+    let checksLeft = 1000;
+    const cutAtElection = (): void => {
+      if (checksLeft-- <= 0) return;
+      if (cluster.nodes.some(({ node }) => (node?.log.raft?.term ?? 0) > term)) world.wires.isolate(leader.name);
+      else world.simulation.schedule(0.1, 'fault', null, cutAtElection);
+    };
+    void log.transferLeadership();
+    cutAtElection();
+    return () => {
+      checksLeft = 0;
+      world.wires.healAll();
+    };
+  },
+};
+
 /** Messages that were sent before the cut have been processed after this time. */
 const drainMs = 150;
 /** Five election timeouts. A leader without a majority has stepped down by then. */
