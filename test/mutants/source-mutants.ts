@@ -126,6 +126,7 @@ export const sourceMutants: readonly Mutant[] = [
   },
   {
     name: 'a read is answered before its entries are applied',
+    mutation: () => ({ faults: ['crashAll', 'slowDisk'] }),
     edits: [
       {
         file: 'raft-log/build/src/driver/cluster/pending-reads.js',
