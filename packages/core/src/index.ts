@@ -175,7 +175,7 @@ export type { Imbalance, LeaveReason, QueueAccount } from './model/queue-account
 export type { ReachedBound } from './master/admission/reached-bounds.ts';
 export { forecastLosses } from './loss-forecast.ts';
 export type { LossForecast, QueueLoss } from './loss-forecast.ts';
-export type { TopicDropCause, TopicDropListener } from './model/topic-drops.ts';
+export type { LinkDropCause, TopicDropCause, TopicDropListener } from './model/topic-drops.ts';
 export { parsePolicyPattern } from './model/destinations/policy-pattern.ts';
 export { isAncestor, isInRanges, isReconciliationOrder, toRanges } from './model/recovery.ts';
 export type { Ancestor, FurtherSend, LogExtent, Ranges, ReconciliationOrder } from './model/recovery.ts';

@@ -8,6 +8,7 @@ function link(name: string, peer: string, room: number, more: Partial<LinkCapaci
   return {
     name,
     peer,
+    isSending: true,
     windowAvailable: () => 100,
     availableFor: () => room,
     creditFor: () => room,

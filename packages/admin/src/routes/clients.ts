@@ -92,7 +92,16 @@ const topicDrop: z.ZodType<TopicDropView> = z
   .object({
     topic: z.string().meta({ example: topicNamed('prices') }),
     reason: z.enum(['displaced', 'expired', 'dropped']),
-    cause: z.enum(['backlog-limit', 'time-to-live', 'rejected', 'disconnected', 'queue-full']),
+    cause: z.enum([
+      'backlog-limit',
+      'time-to-live',
+      'rejected',
+      'disconnected',
+      'queue-full',
+      'link-full',
+      'link-down',
+      'link-refused',
+    ]),
     messages: countSchema('Messages that were missed, once for each subscriber'),
     lastMs: timestampSchema('Time of the latest one'),
     text: z.string().meta({ description: 'The cause and its remedy, for people' }),

@@ -1,5 +1,6 @@
 import type { LogPosition } from '@lockstep/kernel';
 import type { Refusal } from '../model/requests.ts';
+import type { LinkDropCause } from '../model/topic-drops.ts';
 import type { BoundCopy } from '../state/replicated-link-state.ts';
 import type { BoundSeries } from './bound-series.ts';
 import type { ForwardedMessage } from './forwarded-message.ts';
@@ -104,6 +105,8 @@ export interface TopicMessageSource {
   takeForwards(): readonly TopicForward[];
   /** Returns the next non-stored message; null: none is due. */
   takeUnstored(): ForwardedMessage | null;
+  /** Counts a non-stored message as missed by each broker that it is addressed to. */
+  countDropped(message: Pick<ForwardedMessage, 'destination' | 'to'>, cause: LinkDropCause): void;
 }
 
 /** What this broker keeps for another one: messages of topics, and replies to temporary destinations. */

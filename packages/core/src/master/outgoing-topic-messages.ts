@@ -2,15 +2,17 @@ import type { ForwardedMessage } from '../links/forwarded-message.ts';
 import type { TopicForward, TopicMessageSource } from '../links/link-port.ts';
 import { copyMessage } from '../model/copy-bytes.ts';
 import { Fifo } from '../model/fifo.ts';
+import type { LinkDropCause, TopicDropListener } from '../model/topic-drops.ts';
 import type { PendingForward } from '../state/pending-forwards.ts';
 import type { PublishedMessage } from '../protocol/messages.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 
-/** The parts of the `MasterContext` that order topic messages. */
+/** The parts of the `MasterContext` that order and count topic messages. */
 interface OrderPorts {
   readonly state: ReplicatedState;
   readonly proposer: { readonly position: number };
   readonly distribution: { readonly last: number; readonly completed: number };
+  readonly options: { readonly onTopicDrop: TopicDropListener };
 }
 
 /** A message that is not stored, on its way to the links. */
@@ -54,8 +56,13 @@ export class OutgoingTopicMessages implements TopicMessageSource {
 
   /** Adds a message from a link. `after`: the position of the last stored one that came before it. */
   addRelayed(message: ForwardedMessage, after: number): void {
-    if (this.#unstored.size >= relayedMax && after > this.#ports.state.applied) return;
+    if (this.#unstored.size >= relayedMax && after > this.#ports.state.applied)
+      return this.countDropped(message, 'link-full');
     this.#unstored.push({ message: { ...message, ...copyMessage(message) }, after, number: 0, isComplete: true });
+  }
+
+  countDropped({ destination, to }: Pick<ForwardedMessage, 'destination' | 'to'>, cause: LinkDropCause): void {
+    for (const [broker] of to) this.#ports.options.onTopicDrop(destination, cause, broker);
   }
 
   takeForwards(): readonly TopicForward[] {

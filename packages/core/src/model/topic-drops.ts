@@ -7,7 +7,22 @@
  * - `disconnected`: the message waited for a client that was disconnected as too slow.
  * - `queue-full`: a durable subscription or another queue that is bound to the topic was full.
  */
-export type TopicDropCause = 'backlog-limit' | 'time-to-live' | 'rejected' | 'disconnected' | 'queue-full';
+export type TopicDropCause =
+  | 'backlog-limit'
+  | 'time-to-live'
+  | 'rejected'
+  | 'disconnected'
+  | 'queue-full'
+  | LinkDropCause;
 
-/** Called once for each message and each subscriber that misses it. `subscriber`: its session, or its queue. */
+/**
+ * Why another broker misses a message of a topic that is not stored.
+ *
+ * - `link-full`: the link's window, its rate limit or a buffer had no room.
+ * - `link-down`: no link could send to that broker.
+ * - `link-refused`: the link, or the broker at its end, did not accept the topic or the size.
+ */
+export type LinkDropCause = 'link-full' | 'link-down' | 'link-refused';
+
+/** Called once for each message and each subscriber that misses it. `subscriber`: its session, queue or broker. */
 export type TopicDropListener = (topic: string, cause: TopicDropCause, subscriber: string) => void;

@@ -1,4 +1,4 @@
-import type { ForwardedMessage, Refusal } from '@lockstep/core';
+import type { ForwardedMessage, LinkDropCause, Refusal } from '@lockstep/core';
 
 import type { LinkMessage } from '../link/messages.ts';
 
@@ -91,7 +91,7 @@ export type BridgeAction<M> =
   | { readonly type: 'subscribeToAdvisories' }
   | ConnectionAction<M>;
 
-/** What a bridge reads of this broker. */
+/** What a bridge reads of this broker, and the count of what it drops. */
 export interface LocalStore {
   /** The link's committed series; null: it has none. */
   bound(): {
@@ -102,6 +102,8 @@ export interface LocalStore {
   countFree(queue: string): number;
   /** Why a message of that size can't be stored now; null: it can. */
   refusalOf(destination: string, bytes: number): Refusal | null;
+  /** The bridge will not send this transient message. */
+  countDropped(message: BridgedMessage, cause: LinkDropCause): void;
 }
 
 /** Why messages of a destination stay where they are. For operators. */

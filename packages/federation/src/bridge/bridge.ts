@@ -94,7 +94,7 @@ export class Bridge<M extends BridgedMessage> {
     const nextConnection = (): number => ++connections;
     const isActiveMq = options.product === 'activemq';
     this.#sends = new RemoteSends(
-      { transacts: isActiveMq, window: prefetch, confirmed: memory.confirmed, nextConnection },
+      { transacts: isActiveMq, window: prefetch, confirmed: memory.confirmed, store, nextConnection },
       this.#sentMessages,
     );
     this.#subscriptions = new RemoteSubscriptions({
@@ -214,6 +214,7 @@ export class Bridge<M extends BridgedMessage> {
   end(isRequested: boolean, nowMs: number): void {
     const { memory } = this.#options;
     this.#subscriptions.endAll(nowMs);
+    this.#sends.end();
     for (const id of this.#sentMessages.unreported) memory.confirmed.add(id);
     if (isRequested) memory.stopped.clear();
   }

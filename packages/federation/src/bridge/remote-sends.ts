@@ -1,7 +1,7 @@
 import { assert } from '@lockstep/kernel';
 
 import { isTopicDemand } from '../demand/network-demand.ts';
-import type { BridgeAction, BridgedMessage, BridgeObstacle, ConnectionFault } from './bridge-types.ts';
+import type { BridgeAction, BridgedMessage, BridgeObstacle, ConnectionFault, LocalStore } from './bridge-types.ts';
 import type { RecentIds } from './bridge-memory.ts';
 import { messageSize } from './fetched-messages.ts';
 import { SendFailures } from './send-failures.ts';
@@ -44,6 +44,7 @@ export interface RemoteSendsOptions {
   /** The number of messages that the link binds at most. */
   readonly window: number;
   readonly confirmed: RecentIds;
+  readonly store: Pick<LocalStore, 'countDropped'>;
   /** Returns a number that no connection has had. */
   readonly nextConnection: () => number;
 }
@@ -170,6 +171,13 @@ export class RemoteSends<M extends BridgedMessage> {
     }
   }
 
+  /** The link is down, so the transient messages that wait are lost. */
+  end(): void {
+    for (const { waiting } of this.#active)
+      for (const { message, number } of waiting)
+        if (number === null) this.#options.store.countDropped(message, 'link-down');
+  }
+
   handleReceipt(connection: number, receipt: string, nowMs: number, out: BridgeAction<M>[]): void {
     const destination = this.#byConnection.get(connection);
     if (destination === undefined) return;
@@ -214,7 +222,8 @@ export class RemoteSends<M extends BridgedMessage> {
       if (response.type === 'probe') waiting.unshift(...waiting.splice(response.index, 1));
       if (response.type === 'withhold') {
         destination.setWaiting(waiting.slice(1));
-        if (first.number !== null) this.#replies.refuse(first.number);
+        if (first.number === null) this.#options.store.countDropped(first.message, 'link-refused');
+        else this.#replies.refuse(first.number);
       }
     }
     this.#returnWaiting(destination, ({ bytes }) => failures.refuses(bytes, nowMs));

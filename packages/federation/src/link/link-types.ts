@@ -43,7 +43,7 @@ export interface LinkOptions {
 }
 
 /** The committed state and the dispatcher's knowledge that a link reads. */
-export interface LinkStore<M> extends SendingStore, ReceivingStore<M> {
+export interface LinkStore<M> extends SendingStore<M>, ReceivingStore<M> {
   /**
    * Yields how many messages this broker can accept for each destination with local or remote demand. `all`: for all of
    * them; otherwise at least for those whose capacity has changed since the last call.

@@ -1,8 +1,8 @@
 import { compareSeries } from '@lockstep/core';
-import type { BoundSeries, LinkedBroker, RefusedNumber, SeriesId, SeriesProgress } from '@lockstep/core';
+import type { BoundSeries, LinkDropCause, LinkedBroker, RefusedNumber, SeriesId, SeriesProgress } from '@lockstep/core';
 import { assert } from '@lockstep/kernel';
 
-import type { LinkAction } from './messages.ts';
+import type { LinkAction, LinkMessage } from './messages.ts';
 import { LinkCredit } from './link-credit.ts';
 import type { LinkFault } from './link-fault.ts';
 import { SendWindow } from './send-window.ts';
@@ -19,8 +19,8 @@ export interface BoundMessage {
   readonly place?: object | null;
 }
 
-/** The committed state that the sending side of a link reads. */
-export interface SendingStore {
+/** The committed state that the sending side of a link reads, and the count of what it drops. */
+export interface SendingStore<M> {
   /** The link's committed series; null: none is open. */
   bound(): BoundSeries<BoundMessage> | null;
   /**
@@ -30,6 +30,8 @@ export interface SendingStore {
   isWanted(message: BoundMessage): boolean;
   /** The latest incarnation of that broker whose demand or series the log knows in the link's host; 0: none. */
   latestIncarnation(peer: LinkedBroker): number;
+  /** The link will not send this transient message. */
+  countDropped(message: M, cause: LinkDropCause): void;
 }
 
 /** A message that ends the connection this many times counts as refused by the remote broker. */
@@ -37,6 +39,8 @@ const failuresMax = 3;
 
 /** Transient messages that wait for bound ones. Further ones are dropped, as when the link is full. */
 const transientsMax = 10_000;
+
+type TransientAction<M> = { readonly type: 'send'; readonly message: Extract<LinkMessage<M>, { type: 'pass' }> };
 
 type Phase = 'closed' | 'starting' | 'opening' | 'asking' | 'ending' | 'open';
 
@@ -48,7 +52,7 @@ type Phase = 'closed' | 'starting' | 'opening' | 'asking' | 'ending' | 'open';
 export class OutgoingMessages<M> {
   readonly #self: LinkedBroker;
   readonly #link: string;
-  readonly #store: SendingStore;
+  readonly #store: SendingStore<M>;
   #peer: LinkedBroker | null = null;
   #phase: Phase = 'closed';
   #sentUpTo = 0;
@@ -62,10 +66,10 @@ export class OutgoingMessages<M> {
   /** The last message that has ended a connection. Its position identifies it in the next series too. */
   readonly #failures = { position: 0, number: 0, times: 0 };
   /** Transient messages that are sent after a number that is being bound, and that number for the next one. */
-  #transients: { readonly after: number; readonly action: LinkAction<M> }[] = [];
+  readonly #transients: { readonly after: number; readonly action: TransientAction<M> }[] = [];
   #transientsAfter = 0;
 
-  constructor(self: LinkedBroker, link: string, store: SendingStore, windowBytesMin?: number) {
+  constructor(self: LinkedBroker, link: string, store: SendingStore<M>, windowBytesMin?: number) {
     this.window = new SendWindow(windowBytesMin);
     this.#self = self;
     this.#link = link;
@@ -106,7 +110,7 @@ export class OutgoingMessages<M> {
     this.#phase = 'closed';
     this.#peer = null;
     this.#credit = new LinkCredit();
-    this.#transients = [];
+    for (const { action } of this.#transients.splice(0)) this.#store.countDropped(action.message.message, 'link-down');
   }
 
   /** See `Link.keepTransientsBehind`. */
@@ -120,6 +124,7 @@ export class OutgoingMessages<M> {
     const action = { type: 'send', message: { type: 'pass', creditKey, message } } as const;
     if (this.#transients.length === 0 && this.#isDue(this.#transientsAfter)) out.push(action);
     else if (this.#transients.length < transientsMax) this.#transients.push({ after: this.#transientsAfter, action });
+    else this.#store.countDropped(message, 'link-full');
   }
 
   /** Sends and proposes what is due. Call it whenever an entry may have been committed. */

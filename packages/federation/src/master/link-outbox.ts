@@ -48,6 +48,9 @@ export class LinkOutbox {
 
   /** Drops all messages, because the connection has ended. */
   clear(): void {
+    for (const action of [...this.#waiting.slice(this.#head), ...this.#held.map((held) => held.action)])
+      if (action.type === 'send' && action.message.type === 'pass')
+        this.#port.topicMessages.countDropped(action.message.message, 'link-down');
     this.#waiting = [];
     this.#head = 0;
     this.#held = [];

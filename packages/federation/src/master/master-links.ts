@@ -348,6 +348,7 @@ export class MasterLinks {
       received: (lane) => port.received(lane),
       isWanted: ({ destination }) => isAddressed(destination) || this.#router.isWanted(destination, name),
       ...peerStore(port, this.#links, name, (link) => this.#hostOf(link)),
+      countDropped: (message, cause) => port.topicMessages.countDropped(message, cause),
       refusalFor: (message) => port.refusalOf(message),
       availableCredit: (all) => {
         if (all) this.#creditWatch.open(name, this.#hostOf(name));
@@ -436,12 +437,22 @@ export class MasterLinks {
     // Messages that wait for an announcement fill the window of an idle line. `LinkOutbox` limits the memory.
     const mayExceedWindow = (link: string, broker: string): boolean =>
       this.#links.get(link)!.isOnlyAnnouncing(nowMs) && !this.#forwards.waitsFor(broker);
-    for (const [link, reached] of this.#router.routeTopicMessage(routed, brokers, nowMs, mayExceedWindow).byLink) {
+    const { byLink } = this.#router.routeTopicMessage(routed, brokers, nowMs, mayExceedWindow);
+    let leftOut = brokers.length;
+    for (const [link, reached] of byLink) {
+      leftOut -= reached.length;
       this.#links.get(link)!.reserveTransient(bytes, nowMs);
       const actions: LinkAction<ForwardedMessage>[] = [];
       const copy = { ...message, to: to.filter(([name]) => reached.includes(name)) };
       this.#links.get(link)!.sendTransient(copy, null, actions);
       for (const action of actions) this.#perform(link, action);
+    }
+    if (leftOut === 0) return;
+    const reached = new Set([...byLink.values()].flat());
+    for (const target of to) {
+      if (reached.has(target[0])) continue;
+      const cause = this.#router.findDropCause(routed, target[0], nowMs);
+      this.#port.topicMessages.countDropped({ destination, to: [target] }, cause);
     }
   }
 

@@ -1,3 +1,4 @@
+import type { LinkDropCause } from '@lockstep/core';
 import { hostOf, inHost, temporaryDestinationDemand } from '@lockstep/kernel';
 
 import { isPresence } from '../demand/demand-route.ts';
@@ -8,6 +9,8 @@ export interface LinkCapacity {
   readonly name: string;
   /** The broker at the remote end. */
   readonly peer: string;
+  /** Whether the link is up, and its series is open. */
+  readonly isSending: boolean;
   /** Messages of that destination or pattern that the link can take now. */
   availableFor(destination: string, nowMs: number): number;
   /**
@@ -153,6 +156,15 @@ export class MessageRouter {
       else sameLink.push(broker);
     }
     return tooLargeFor === undefined ? { byLink, nextMs } : { byLink, nextMs, tooLargeFor };
+  }
+
+  /** Why `routeTopicMessage` has left out that broker. */
+  findDropCause(message: RoutedMessage, broker: string, nowMs: number): LinkDropCause {
+    if (this.#demand.findAnyRoute(hostOf(message.destination), broker) === undefined) return 'link-down';
+    const link = this.#linkTo(message, broker, nowMs);
+    if (link === undefined) return 'link-refused';
+    // A route leads back only if a link further on has failed.
+    return link.isSending && !message.path.includes(link.peer) ? 'link-full' : 'link-down';
   }
 
   /**

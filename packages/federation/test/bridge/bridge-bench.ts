@@ -21,6 +21,8 @@ export class BridgeBench {
   /** The limits of this broker: messages by queue, and the size of a message. */
   readonly messagesMax: Map<string, number> = new Map();
   messageBytesMax: number = Infinity;
+  /** The transient messages that the bridge has dropped, as `DESTINATION CAUSE`. */
+  readonly drops: string[] = [];
   bridge: Bridge<Mail> | null = null;
   readonly #options: Partial<BridgeOptions<Mail>>;
   /** Actions on their way to the remote broker. */
@@ -148,6 +150,7 @@ export class BridgeBench {
     const countFree = (queue: string): number => (this.messagesMax.get(queue) ?? Infinity) - this.stored(queue).length;
     return {
       countFree,
+      countDropped: ({ destination }, cause) => void this.drops.push(`${destination} ${cause}`),
       refusalOf: (queue, bytes) => {
         if (bytes > this.messageBytesMax) return { code: 'too-large', message: 'too large' };
         return countFree(queue) > 0 ? null : { code: 'queue-full', message: 'full' };

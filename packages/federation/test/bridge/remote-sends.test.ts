@@ -2,7 +2,7 @@ import t from 'tap';
 
 import type { BridgeAction } from '../../src/index.ts';
 import type { Mail } from '../link/bench-store.ts';
-import { BridgeBench, ids } from './bridge-bench.ts';
+import { BridgeBench, ids, mail } from './bridge-bench.ts';
 
 const minute = 60_000;
 
@@ -77,6 +77,21 @@ t.test('the link is told when a destination takes messages again, because it doe
   t.notOk(bench.bridge!.admits('/queue/q', 0, bench.near.nowMs));
   bench.bridge!.flush(bench.near.nowMs + minute, out);
   t.match(out, [{ type: 'toLink', message: { type: 'grant', limits: [['/queue/q', 0]] } }]);
+  t.end();
+});
+
+t.test('transient messages count as dropped if they are refused, or wait when the link ends', (t) => {
+  const bench = connected();
+  const pass = (id: string): void =>
+    void bench.near.outbox.push({ type: 'pass', creditKey: null, message: mail(id, '/topic/t') });
+  bench.remote.isDeadly = ({ id }) => id.startsWith('a');
+  pass('a:6000000');
+  bench.wait(minute);
+  t.same(bench.drops.splice(0), ['/topic/t link-refused']);
+  for (const id of ['sent', 'waiting']) pass(id);
+  bench.turn();
+  bench.cut();
+  t.same(bench.drops, ['/topic/t link-down']);
   t.end();
 });
 

@@ -89,6 +89,8 @@ export class Site implements ConnectionPort {
   readonly gaps: Set<number> = new Set();
   /** The last of them. */
   last: Delivery | null = null;
+  /** The missed topic messages that it has counted, as `topic cause subscriber`. */
+  readonly drops: string[] = [];
   featureLevel = 4;
   /** A change takes effect with the next mastership. */
   demandBytesMax: number = Infinity;
@@ -122,6 +124,7 @@ export class Site implements ConnectionPort {
       collectors: () => this.collectors,
       hasQueueLimits: () => this.policies.size > 0,
       sendsRefused,
+      onTopicDrop: (...drop: readonly string[]) => void this.drops.push(drop.join(' ')),
     };
     this.options = { ...defaultBrokerOptions, run: `r-${name}`, ...clock, records, filterOf, ...limits };
     this.broker = new Broker(this.options);

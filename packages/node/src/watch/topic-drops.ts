@@ -34,6 +34,18 @@ const causes: Readonly<Record<TopicDropCause, readonly [reason: TopicDropReason,
     'dropped',
     'a durable subscription or another queue of the topic was full; consume its messages, or raise maxMessages or maxBytes',
   ],
+  'link-full': [
+    'dropped',
+    'they had persistent:false, and the link to another broker was full or at its rate limit; send them as persistent, or raise prefetch or bytesPerSecond of the link',
+  ],
+  'link-down': [
+    'dropped',
+    'they had persistent:false, and no link led to the broker of a subscriber; see `lockstep links`, or send them as persistent',
+  ],
+  'link-refused': [
+    'dropped',
+    'they had persistent:false, and a link or the broker at its end did not accept their topic or size; see `lockstep links`, or send them as persistent',
+  ],
 };
 
 /** Pairs of topic and cause with a count of their own: those with the latest drops. */

@@ -78,7 +78,7 @@ class Bench {
       connection.receive(Buffer.from(`CONNECTED\nversion:1.2\n${server}\n\n\0`));
       return opening;
     };
-    const store = { bound: () => null, countFree: () => Infinity, refusalOf: () => null };
+    const store = { bound: () => null, countFree: () => Infinity, refusalOf: () => null, countDropped() {} };
     this.connector = new LinkConnector({
       broker: 'paris',
       random: new SimRandom('marks'),

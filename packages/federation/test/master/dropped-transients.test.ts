@@ -1,0 +1,116 @@
+// Each topic message with `persistent:false` either arrives at another broker, or is counted as missed by it.
+import t from 'tap';
+
+import { LinkFilter } from '../../src/index.ts';
+import type { BrokerLink } from '../../src/index.ts';
+import { Net } from './sites.ts';
+import type { Site } from './sites.ts';
+
+const topic = '/topic/t';
+/** Messages that may wait in each of the buffers for transient messages. */
+const bufferedMax = 10_000;
+
+/** A chain in which `b` and `c` subscribe. The options are those of its two links. */
+function createChain(first: Partial<BrokerLink> = {}, second: Partial<BrokerLink> = {}): [Net, Site, Site, Site] {
+  const net = new Net('a', 'b', 'c');
+  net.link('a', 'b', first);
+  net.link('b', 'c', second);
+  for (const site of ['b', 'c']) net.at(site).subscribe('s', topic, 2 * bufferedMax);
+  net.run();
+  return [net, net.at('a'), net.at('b'), net.at('c')];
+}
+
+function sendTransients(site: Site, count: number, destination: string = topic): void {
+  for (let i = 0; i < count; i++) site.publish(destination, 'transient', { persistence: 'no' });
+}
+
+function missedBy(cause: string, ...brokers: readonly string[]): readonly string[] {
+  return brokers.map((broker) => `${topic} ${cause} ${broker}`);
+}
+
+t.test('a full window counts once for each broker behind it', async (t) => {
+  const [net, a, b, c] = createChain({ inFlightMax: 1 });
+  sendTransients(a, 1);
+  a.publish(topic, 'stored');
+  sendTransients(a, 1);
+  net.run();
+  t.same(c.given, ['s transient', 's stored']);
+  t.same([a.drops, b.drops], [missedBy('link-full', 'b', 'c'), []]);
+});
+
+t.test('a rate limit counts at the broker that relays', async (t) => {
+  const [net, a, b, c] = createChain({}, { bytesPerSecondMax: 100 });
+  sendTransients(a, 20);
+  net.run();
+  t.same([a.drops, b.given.length, c.given.length + b.drops.length], [[], 20, 20]);
+  t.same([...new Set(b.drops)], missedBy('link-full', 'c'));
+});
+
+t.test('a broker that can’t be reached counts, and one that gets the message does not', async (t) => {
+  const [net, a, b] = createChain();
+  net.down.add('b-c');
+  net.break('b-c', null);
+  net.run();
+  sendTransients(a, 1);
+  net.run();
+  t.same([a.drops, b.drops, b.given], [missedBy('link-down', 'c'), [], ['s transient']]);
+});
+
+t.test('a link that has not begun to send is not full', async (t) => {
+  const [net, a] = createChain();
+  net.tamper = (_, said) => (said.type === 'progress' ? [] : [said]);
+  net.break('a-b', null);
+  net.run(1000);
+  sendTransients(a, 1);
+  net.run();
+  t.same(a.drops, missedBy('link-down', 'b', 'c'));
+});
+
+t.test('a message that is too large for a link counts in its virtual host', async (t) => {
+  const net = new Net('a', 'b');
+  net.link('a', 'b', { messageBytesMax: 5, filter: new LinkFilter({ include: [], exclude: [] }, 'shop') });
+  net.at('b').subscribe('s', '/topic@shop/t');
+  net.run();
+  sendTransients(net.at('a'), 1, '/topic@shop/t');
+  sendTransients(net.at('a'), 1);
+  net.run();
+  t.same(net.at('a').drops, ['/topic@shop/t link-refused b']);
+});
+
+t.test('messages behind one that is being bound count beyond the buffer, and when the link breaks', async (t) => {
+  const [net, a] = createChain();
+  a.publish(topic, 'stored');
+  while (a.log.commands.length === a.applied) a.turn();
+  a.apply();
+  a.isStopped = true;
+  sendTransients(a, bufferedMax + 1);
+  net.run();
+  t.same(a.drops.splice(0), missedBy('link-full', 'b', 'c'));
+  net.break('a-b', null);
+  net.run();
+  t.same([a.drops.length, [...new Set(a.drops)]], [2 * bufferedMax, missedBy('link-down', 'b', 'c')]);
+});
+
+t.test('relayed messages that wait for the log count beyond the buffer', async (t) => {
+  const [net, a, b, c] = createChain();
+  b.isStopped = true;
+  a.publish(topic, 'stored');
+  net.run();
+  sendTransients(a, bufferedMax + 1);
+  net.run();
+  t.same(b.drops, missedBy('link-full', 'c'));
+  b.isStopped = false;
+  net.run();
+  t.equal(c.given.length + b.drops.length, bufferedMax + 2);
+});
+
+t.test('a message that waits for an announcement counts when the link breaks', async (t) => {
+  const [net, a, b] = createChain({ announceEveryMs: 20 });
+  a.subscribe('others', Array.from({ length: 60 }, (_, i) => `/topic/n.${i}`).join());
+  sendTransients(a, 1);
+  net.run(20);
+  t.same(a.drops, []);
+  net.break('a-b', null);
+  net.run(1000);
+  t.same([a.drops, b.given], [missedBy('link-down', 'b', 'c'), []]);
+});
