@@ -36,7 +36,7 @@ const causes: Readonly<Record<TopicDropCause, readonly [reason: TopicDropReason,
   ],
   'link-full': [
     'dropped',
-    'they had persistent:false, and the link to another broker was full or at its rate limit; send them as persistent, or raise prefetch or bytesPerSecond of the link',
+    'they had persistent:false, and the link to another broker was full or at its rate limit; send them as persistent, or send more slowly',
   ],
   'link-down': [
     'dropped',
