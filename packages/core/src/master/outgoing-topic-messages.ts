@@ -27,7 +27,11 @@ export interface UnstoredMessage {
 }
 
 /** Messages from other links that wait for the log. Further ones are dropped, as when a link is full. */
-const relayedMax = 10_000;
+const relayedMax = { messages: 10_000, bytes: 16 << 20 };
+
+function sizeOf({ headerBlock, body }: ForwardedMessage): number {
+  return headerBlock.length + body.length;
+}
 
 /** Hands the topic messages for other brokers to the links, stored and other ones in one order. */
 export class OutgoingTopicMessages implements TopicMessageSource {
@@ -35,6 +39,7 @@ export class OutgoingTopicMessages implements TopicMessageSource {
   readonly forwards: Fifo<PendingForward> = new Fifo();
   readonly #ports: OrderPorts;
   readonly #unstored = new Fifo<UnstoredMessage>();
+  #relayedBytes = 0;
 
   constructor(ports: OrderPorts) {
     this.#ports = ports;
@@ -56,8 +61,9 @@ export class OutgoingTopicMessages implements TopicMessageSource {
 
   /** Adds a message from a link. `after`: the position of the last stored one that came before it. */
   addRelayed(message: ForwardedMessage, after: number): void {
-    if (this.#unstored.size >= relayedMax && after > this.#ports.state.applied)
-      return this.countDropped(message, 'link-full');
+    const isFull = this.#unstored.size >= relayedMax.messages || this.#relayedBytes >= relayedMax.bytes;
+    if (isFull && after > this.#ports.state.applied) return this.countDropped(message, 'link-full');
+    this.#relayedBytes += sizeOf(message);
     this.#unstored.push({ message: { ...message, ...copyMessage(message) }, after, number: 0, isComplete: true });
   }
 
@@ -88,6 +94,7 @@ export class OutgoingTopicMessages implements TopicMessageSource {
     for (let next = this.#unstored.peek(); next !== undefined; next = this.#unstored.peek()) {
       if (next.number === 0 ? next.after > state.applied : next.number > distribution.completed) return null;
       this.#unstored.shift();
+      if (next.number === 0) this.#relayedBytes -= sizeOf(next.message);
       // Otherwise its node has lost its lease, and sends the message again if it returns.
       if (next.isComplete) return next.message;
     }

@@ -94,6 +94,10 @@ export class LinkConnection {
     return this.#isOver;
   }
 
+  get unsentBytes(): number {
+    return this.#writer.pendingBytes + this.#connection.bufferedBytes;
+  }
+
   /** The message goes out with the next `flush`. Does nothing after the connection has ended. */
   send(message: LinkMessage<ForwardedMessage>): void {
     if (!this.#isOver) writeLinkMessage(this.#writer, this.#command, message);

@@ -212,8 +212,8 @@ export class Link<M> implements LinkCapacity {
   }
 
   /** Sends a transient message, for which the caller has reserved capacity. */
-  sendTransient(message: M, creditKey: string | null, out: LinkAction<M>[]): void {
-    this.#outgoing.sendTransient(message, creditKey, out);
+  sendTransient(message: M, bytes: number, out: LinkAction<M>[]): void {
+    this.#outgoing.sendTransient(message, bytes, out);
   }
 
   /** Later transient messages wait until the messages for which capacity is reserved now have been sent. */

@@ -38,7 +38,7 @@ export interface SendingStore<M> {
 const failuresMax = 3;
 
 /** Transient messages that wait for bound ones. Further ones are dropped, as when the link is full. */
-const transientsMax = 10_000;
+const transientsMax = { messages: 10_000, bytes: 16 << 20 };
 
 type TransientAction<M> = { readonly type: 'send'; readonly message: Extract<LinkMessage<M>, { type: 'pass' }> };
 
@@ -66,7 +66,8 @@ export class OutgoingMessages<M> {
   /** The last message that has ended a connection. Its position identifies it in the next series too. */
   readonly #failures = { position: 0, number: 0, times: 0 };
   /** Transient messages that are sent after a number that is being bound, and that number for the next one. */
-  readonly #transients: { readonly after: number; readonly action: TransientAction<M> }[] = [];
+  readonly #transients: { readonly after: number; readonly bytes: number; readonly action: TransientAction<M> }[] = [];
+  #transientBytes = 0;
   #transientsAfter = 0;
 
   constructor(self: LinkedBroker, link: string, store: SendingStore<M>, windowBytesMin?: number) {
@@ -111,6 +112,7 @@ export class OutgoingMessages<M> {
     this.#peer = null;
     this.#credit = new LinkCredit();
     for (const { action } of this.#transients.splice(0)) this.#store.countDropped(action.message.message, 'link-down');
+    this.#transientBytes = 0;
   }
 
   /** See `Link.keepTransientsBehind`. */
@@ -119,12 +121,14 @@ export class OutgoingMessages<M> {
   }
 
   /** The message's bytes must not change. */
-  sendTransient(message: M, creditKey: string | null, out: LinkAction<M>[]): void {
-    this.#credit.spend(creditKey);
-    const action = { type: 'send', message: { type: 'pass', creditKey, message } } as const;
+  sendTransient(message: M, bytes: number, out: LinkAction<M>[]): void {
+    this.#credit.spend(null);
+    const action = { type: 'send', message: { type: 'pass', creditKey: null, message } } as const;
     if (this.#transients.length === 0 && this.#isDue(this.#transientsAfter)) out.push(action);
-    else if (this.#transients.length < transientsMax) this.#transients.push({ after: this.#transientsAfter, action });
-    else this.#store.countDropped(message, 'link-full');
+    else if (this.#transients.length < transientsMax.messages && this.#transientBytes < transientsMax.bytes) {
+      this.#transients.push({ after: this.#transientsAfter, bytes, action });
+      this.#transientBytes += bytes;
+    } else this.#store.countDropped(message, 'link-full');
   }
 
   /** Sends and proposes what is due. Call it whenever an entry may have been committed. */
@@ -225,7 +229,7 @@ export class OutgoingMessages<M> {
   checkInvariants(): void {
     this.window.checkInvariants();
     assert(this.#peer !== null || this.#phase === 'closed', 'a link sends only to a known broker');
-    assert(this.#transients.length <= transientsMax, 'a limited number of transient messages wait');
+    assert(this.#transients.length <= transientsMax.messages, 'a limited number of transient messages wait');
     const series = this.#store.bound();
     // An operator can end the series at any time. `pump` then opens the next one.
     if (!this.isOpen || series === null) return;
@@ -269,7 +273,10 @@ export class OutgoingMessages<M> {
 
   #sendTransients(out: LinkAction<M>[]): void {
     const waiting = this.#transients.findIndex(({ after }) => !this.#isDue(after));
-    for (const { action } of this.#transients.splice(0, waiting === -1 ? Infinity : waiting)) out.push(action);
+    for (const { action, bytes } of this.#transients.splice(0, waiting === -1 ? Infinity : waiting)) {
+      this.#transientBytes -= bytes;
+      out.push(action);
+    }
   }
 
   /** A number is not reached if a message could not be bound. */

@@ -37,6 +37,8 @@ export interface ConnectionPort {
    * stay valid while referenced, and must not be changed.
    */
   send(link: string, message: LinkMessage<ForwardedMessage>): void;
+  /** The bytes that were given to `send`, and are still in this process. */
+  countUnsentBytes(link: string): number;
   /**
    * Sends an ERROR with the reason and ends the connection. The caller reports nothing more about it, not even its end.
    */

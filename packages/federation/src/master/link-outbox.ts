@@ -3,7 +3,8 @@ import type { BoundCopy, ForwardedMessage, LinkPort } from '@lockstep/core';
 import { assert } from '@lockstep/kernel';
 
 import type { NetworkDemand } from '../demand/network-demand.ts';
-import type { LinkAction, LinkMessage } from '../link/messages.ts';
+import type { LinkAction } from '../link/messages.ts';
+import type { ConnectionPort } from './broker-links.ts';
 
 type SendAction = Extract<LinkAction<ForwardedMessage>, { type: 'send' | 'sendBound' }>;
 
@@ -12,8 +13,17 @@ const recordsPerReadMax = 64;
 
 /** Memory for the transient messages that wait for an announcement. Beyond it, all messages go ahead. */
 const heldBytesMax = 16 << 20;
-/** Memory for such a message besides its header block and body. */
-const heldOverheadBytes = 300;
+/** No window limits transient messages, so they are dropped while this much waits for a slow line. */
+const unsentBytesMax = 32 << 20;
+/** Memory for a transient message besides its header block and body. */
+const overheadBytes = 300;
+
+/** Returns the memory of a transient message; 0 for other actions. */
+function transientBytesOf(action: SendAction): number {
+  if (action.type !== 'send' || action.message.type !== 'pass') return 0;
+  const { headerBlock, body } = action.message.message;
+  return headerBlock.length + body.length + overheadBytes;
+}
 
 /**
  * The outgoing messages of a link, in order. Transfers wait until their records have been read from the log. No message
@@ -23,23 +33,20 @@ export class LinkOutbox {
   readonly #link: string;
   readonly #port: LinkPort;
   readonly #demand: NetworkDemand;
-  readonly #send: (message: LinkMessage<ForwardedMessage>) => void;
+  readonly #connections: ConnectionPort;
   #waiting: SendAction[] = [];
   #head = 0;
+  /** The memory of all transient messages here, held or not. */
+  #transientBytes = 0;
   /** Messages that wait for a batch of announcements. */
   #held: { readonly action: SendAction; readonly batch: number; readonly bytes: number }[] = [];
   #heldBytes = 0;
 
-  constructor(
-    link: string,
-    port: LinkPort,
-    demand: NetworkDemand,
-    send: (message: LinkMessage<ForwardedMessage>) => void,
-  ) {
+  constructor(link: string, port: LinkPort, demand: NetworkDemand, connections: ConnectionPort) {
     this.#link = link;
     this.#port = port;
     this.#demand = demand;
-    this.#send = send;
+    this.#connections = connections;
   }
 
   get awaitsAnnouncement(): boolean {
@@ -55,18 +62,24 @@ export class LinkOutbox {
     this.#head = 0;
     this.#held = [];
     this.#heldBytes = 0;
+    this.#transientBytes = 0;
   }
 
   push(action: SendAction): void {
     const progress = this.#demand.progressOf(this.#link);
     const message = action.type === 'send' ? action.message : null;
+    if (
+      message?.type === 'pass' &&
+      this.#transientBytes + this.#connections.countUnsentBytes(this.#link) > unsentBytesMax
+    )
+      return this.#port.topicMessages.countDropped(message.message, 'link-full');
+    const bytes = transientBytesOf(action);
+    this.#transientBytes += bytes;
     const isTransfer = message === null || message.type === 'pass';
     const isEarly = isTransfer && progress !== null && progress.awaitedBatch > progress.sentBatch;
     // The beginning and the end of a series keep their place among the transfers.
     const isBehind = this.#held.length > 0 && (isTransfer || message.type === 'begin' || message.type === 'end');
     if (!isEarly && !isBehind) return void this.#waiting.push(action);
-    const transient = message?.type === 'pass' ? message.message : null;
-    const bytes = transient === null ? 0 : transient.headerBlock.length + transient.body.length + heldOverheadBytes;
     this.#held.push({ action, batch: progress?.awaitedBatch ?? 0, bytes });
     this.#heldBytes += bytes;
     if (this.#heldBytes > heldBytesMax) this.#release(Infinity);
@@ -80,7 +93,7 @@ export class LinkOutbox {
     if (this.#held.length > 0) this.#release(this.#demand.progressOf(this.#link)?.sentBatch ?? 0);
     while (this.#head < this.#waiting.length) {
       const action = this.#waiting[this.#head]!;
-      if (action.type === 'send') this.#send(action.message);
+      if (action.type === 'send') this.#connections.send(this.#link, action.message);
       else {
         // The receiver already has messages that were settled since.
         const bound = this.#port.bound(this.#link);
@@ -95,9 +108,10 @@ export class LinkOutbox {
         }
         if (message !== null) {
           const { series, number, settled, creditKey } = action;
-          this.#send({ type: 'handOver', series, number, settled, creditKey, message });
+          this.#connections.send(this.#link, { type: 'handOver', series, number, settled, creditKey, message });
         }
       }
+      this.#transientBytes -= transientBytesOf(action);
       this.#head++;
     }
     this.#waiting = [];

@@ -123,8 +123,7 @@ export class MasterLinks {
     const { name } = options;
     this.remove(name, 'the link was changed');
     this.#linkOptions.set(name, options);
-    const outbox = new LinkOutbox(name, this.#port, this.#demand, (message) => this.#connections.send(name, message));
-    this.#outboxes.set(name, outbox);
+    this.#outboxes.set(name, new LinkOutbox(name, this.#port, this.#demand, this.#connections));
     const store = this.#storeFor(name);
     const linkOptions = { ...options, self: this.#self, checksInvariants: this.#port.checksInvariants };
     this.#links.set(name, new Link(linkOptions, this.#demand, store, this.#options.random, this.#port.now()));
@@ -444,7 +443,7 @@ export class MasterLinks {
       this.#links.get(link)!.reserveTransient(bytes, nowMs);
       const actions: LinkAction<ForwardedMessage>[] = [];
       const copy = { ...message, to: to.filter(([name]) => reached.includes(name)) };
-      this.#links.get(link)!.sendTransient(copy, null, actions);
+      this.#links.get(link)!.sendTransient(copy, bytes, actions);
       for (const action of actions) this.#perform(link, action);
     }
     if (leftOut === 0) return;

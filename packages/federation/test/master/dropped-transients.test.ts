@@ -24,6 +24,11 @@ function sendTransients(site: Site, count: number, destination: string = topic):
   for (let i = 0; i < count; i++) site.publish(destination, 'transient', { persistence: 'no' });
 }
 
+/** Each has 2 MiB, because the header block repeats the body. */
+function sendLarge(site: Site, count: number): void {
+  for (let i = 0; i < count; i++) site.publish(topic, 'x'.repeat(1 << 20), { persistence: 'no' });
+}
+
 function missedBy(cause: string, ...brokers: readonly string[]): readonly string[] {
   return brokers.map((broker) => `${topic} ${cause} ${broker}`);
 }
@@ -113,4 +118,49 @@ t.test('a message that waits for an announcement counts when the link breaks', a
   net.break('a-b', null);
   net.run(1000);
   t.same([a.drops, b.given], [missedBy('link-down', 'b', 'c'), []]);
+});
+
+t.test('a slow line takes stored messages, and no transient ones beyond its limit of memory', async (t) => {
+  const [net, a, b] = createChain();
+  a.unsentBytes = 33 << 20;
+  sendTransients(a, 1);
+  a.publish(topic, 'stored');
+  net.run();
+  a.unsentBytes = 31 << 20;
+  // Together they exceed the limit, but each one leaves before the next.
+  for (let i = 0; i < 4; i++) {
+    sendLarge(a, 1);
+    net.run();
+  }
+  t.same([a.drops, b.given[0], b.given.length], [missedBy('link-full', 'b', 'c'), 's stored', 5]);
+});
+
+t.test('large messages behind one that is being bound have a limit of bytes', async (t) => {
+  const [net, a, b] = createChain();
+  for (const round of [1, 2]) {
+    a.publish(topic, 'stored');
+    while (a.log.commands.length === a.applied) a.turn();
+    a.apply();
+    a.isStopped = true;
+    sendLarge(a, 9);
+    net.run();
+    a.isStopped = false;
+    net.run();
+    t.same([a.drops.splice(0), b.given.length], [missedBy('link-full', 'b', 'c'), round * 9]);
+  }
+});
+
+t.test('large relayed messages that wait for the log have a limit of bytes', async (t) => {
+  const [net, a, b, c] = createChain();
+  for (const round of [1, 2]) {
+    b.isStopped = true;
+    a.publish(topic, 'stored');
+    net.run();
+    sendLarge(a, 9);
+    net.run();
+    t.same(b.drops.splice(0), missedBy('link-full', 'c'));
+    b.isStopped = false;
+    net.run();
+    t.equal(c.given.length, round * 9);
+  }
 });

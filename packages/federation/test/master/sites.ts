@@ -79,6 +79,8 @@ export class Site implements ConnectionPort {
   readonly plans: BrokerLink[] = [];
   readonly filters: Map<string, MessageFilter> = new Map();
   retainedTopics: readonly string[] = [];
+  /** What its connections report as waiting for the network. */
+  unsentBytes = 0;
   /** Differences from the default policy, by destination. */
   readonly policies: Map<string, Partial<DestinationPolicy>> = new Map();
   /** The messages delivered to its sessions, as `session body`. */
@@ -290,6 +292,10 @@ export class Site implements ConnectionPort {
 
   send(link: string, message: LinkMessage<ForwardedMessage>): void {
     this.net.say(link, this, message);
+  }
+
+  countUnsentBytes(): number {
+    return this.unsentBytes;
   }
 
   close(link: string): void {

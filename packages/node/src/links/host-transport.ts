@@ -73,6 +73,10 @@ export class HostTransport implements LinkTransport {
     this.#inner.send(this.host === defaultHost ? message : renameAll(message, plainName));
   }
 
+  get unsentBytes(): number {
+    return this.#inner.unsentBytes ?? 0;
+  }
+
   flush(): void {
     this.#inner.flush();
   }

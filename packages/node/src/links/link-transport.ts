@@ -9,6 +9,8 @@ export interface LinkTransport {
   /** The message goes out with the next `flush`. */
   send(message: LinkMessage<ForwardedMessage>): void;
   flush(): void;
+  /** The bytes that wait for the network. Absent: the transport refuses messages by itself when too many wait. */
+  readonly unsentBytes?: number;
   /** Closes the connection and tells the remote broker why, if it can receive that. No events follow. */
   close(reason: string): void;
 }

@@ -315,6 +315,10 @@ export class NodeLinks implements ConnectionPort {
       ?.send(message.type === 'hello' ? withFilter(message, this.#settings.get(name)) : message);
   }
 
+  countUnsentBytes(name: string): number {
+    return this.#connections.get(name)?.unsentBytes ?? 0;
+  }
+
   close(name: string, reason: string): void {
     this.#attempts.set(name, (this.#attempts.get(name) ?? 0) + 1);
     this.#logger.scheduleCheck();

@@ -4,7 +4,7 @@ import type { Address, Connection, ConnectionHandlers, NetworkError } from '@loc
 export class FakeConnection implements Connection {
   readonly remote: Address = { host: '127.0.0.1', port: 1 };
   readonly local: Address = { host: '127.0.0.1', port: 2 };
-  readonly bufferedBytes = 0;
+  bufferedBytes = 0;
   sentBytes = 0;
   readonly written: Uint8Array[] = [];
   ended = false;

@@ -186,6 +186,8 @@ t.test('configured links run on the master and end with its mastership', async (
   t.equal(connection.written.length, 0, 'messages are written at the end of the turn');
   bench.turn(true);
   t.match(Buffer.from(connection.take()).toString(), /^SEND\ndestination:\/link\n[^]*"upTo":3/);
+  connection.bufferedBytes = 700;
+  t.equal(bench.port!.countUnsentBytes('north'), 700);
   bench.turn(false);
   t.same(bench.calls, ['close']);
   t.match(Buffer.from(connection.take()).toString(), /^ERROR\nmessage:the master has changed/);
