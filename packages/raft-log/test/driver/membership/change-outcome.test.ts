@@ -1,4 +1,5 @@
 import type { NodeId } from '@lockstep/kernel';
+import { SimRandom } from '@lockstep/testkit';
 import t from 'tap';
 
 import { OperatorRequests } from '../../../src/driver/membership/operator-requests.ts';
@@ -7,7 +8,8 @@ import type { MemberChangeResult } from '../../../src/driver/membership/operator
 /** The leader of term 1 appends its removal as entry 5, and is a follower in term 2 at its next tick. */
 function outcomeAfterResigning(commitIndex: number, termOfEntry: number): Promise<MemberChangeResult> {
   const raft = { role: 'leader', term: 1, commitIndex: 4, termAt: () => termOfEntry };
-  const context = { raft, clock: { monotonicMs: () => 0 }, members: { level: 4 }, changeMembership: () => 5 };
+  const options = { random: new SimRandom('requests') };
+  const context = { raft, options, clock: { monotonicMs: () => 0 }, members: { level: 4 }, changeMembership: () => 5 };
   const requests = new OperatorRequests(context as never, {} as never, {} as never, async () => false);
   const outcome = requests.change({ remove: ['a' as NodeId] });
   Object.assign(raft, { role: 'follower', term: 2, commitIndex });
