@@ -84,6 +84,7 @@ export class Broker {
     this.#time = time;
     this.edge = new Edge(replica.state, names, {
       ...shared,
+      onAttach: () => time.expectReport(),
       onMasterTime: (timeMs) => time.setFromMaster(timeMs),
     });
     this.edge.heap.measure('remoteSubscriptions', remoteBytes);

@@ -9,6 +9,8 @@ import type { MergeRoom } from './stream-merge.ts';
 import type { SubscriptionRoom } from './subscription-room.ts';
 
 export interface EdgeOptions extends BrokerOptions {
+  /** A connection to the master is open, on which it will report the time. */
+  readonly onAttach: () => void;
   /** The master has reported the logical broker's time. */
   readonly onMasterTime: (timeMs: number) => void;
 }

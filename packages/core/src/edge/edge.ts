@@ -188,6 +188,7 @@ export class Edge {
    * in flight.
    */
   attach(effects: BrokerEffect[]): void {
+    this.#options.onAttach();
     this.#attachment.open(effects);
   }
 

@@ -7,6 +7,8 @@ const slew = 0.1;
 const followingSlew = 0.2;
 /** A clock that is further ahead was wrong, so its time is set back at once and not slowly. */
 const aheadMaxMs = 600_000;
+/** A new master's time is not further behind that of the last one, unless it was set or follows a cold start. */
+const lagMaxMs = 2000;
 /** 2026-01-01. An earlier wall clock was never set. */
 const clockMinMs = 1_767_225_600_000;
 /** A fail-over takes less time. */
@@ -35,7 +37,8 @@ export interface MastershipGap {
  * time follows its monotonic clock, with a slow correction towards its wall clock; the other nodes follow the master's
  * messages. So a new master whose clock is a day ahead expires no messages. Only after a cold start, when the length of
  * the outage is unknown, the wall clock is used directly. The time decreases only through `setToWallClock`, and at a
- * cold start if it was more than ten minutes ahead, which corrects an earlier wrong clock.
+ * cold start if it was more than ten minutes ahead, which corrects an earlier wrong clock. The other nodes follow that
+ * at once.
  */
 export class BrokerTime {
   readonly #clocks: BrokerClocks;
@@ -46,6 +49,8 @@ export class BrokerTime {
   #readAtMs: number;
   /** Milliseconds by which this node's time is ahead of the master's. */
   #aheadOfMasterMs = 0;
+  /** What the master's next report has at least, however late it arrives, if both nodes have one time. */
+  #expectedMs = -Infinity;
   /** The last time at which a master is known to have existed, by the monotonic clock. */
   #ledAtMs = 0;
 
@@ -75,11 +80,19 @@ export class BrokerTime {
     return Math.floor(this.#nowMs);
   }
 
+  /** This node attaches to a master, which replies with its time. */
+  expectReport(): void {
+    this.#expectedMs = this.now();
+  }
+
   /** The master has reported its time. */
   setFromMaster(timeMs: number): void {
     const ownMs = this.now();
     this.#ledAtMs = this.#readAtMs;
-    if (this.#isKnown && ownMs - timeMs <= aheadMaxMs) {
+    // A node that stayed ahead would take new messages for expired.
+    const wentBack = this.#expectedMs - timeMs > lagMaxMs || ownMs - timeMs > aheadMaxMs;
+    this.#expectedMs = timeMs;
+    if (this.#isKnown && !wentBack) {
       this.#aheadOfMasterMs = Math.max(0, ownMs - timeMs);
       this.#nowMs = Math.max(this.#nowMs, timeMs);
     } else {

@@ -1,7 +1,8 @@
 import t from 'tap';
-import { endlessRepeat } from '../../src/index.ts';
+import { defaultBrokerOptions, endlessRepeat } from '../../src/index.ts';
 import type { MessageSchedule } from '../../src/index.ts';
 import { ClockBench, day, hour } from '../support/clock-bench.ts';
+import { Cluster } from '../support/features/cluster.ts';
 import {
   delay,
   deliveries,
@@ -171,3 +172,26 @@ t.test('large jobs are read a few at a time when the time is set', async (t) => 
   clocks.bench.pass(1000);
   t.same(reads, [2]);
 });
+
+for (const isAttached of [true, false])
+  t.test(
+    `a slave that is ${isAttached ? 'attached' : 'away'} follows a time that is set back by minutes`,
+    async (t) => {
+      const delivered: string[] = [];
+      const cluster = new Cluster(defaultBrokerOptions, (effects) => delivered.push(...deliveries(effects)));
+      cluster.master.time.setFromMaster(cluster.now + 300_000);
+      cluster.pass(2000, () => {});
+      cluster.master.time.setToWallClock();
+      if (isAttached) cluster.pass(1000, () => {});
+      else {
+        // The master's next report is later than the last one that the slave has.
+        cluster.master.resign();
+        cluster.now += 400_000;
+        cluster.changeMaster(0, 0);
+      }
+      cluster.handle(1, { ...subscribe('c', 1, q), token: 1 });
+      cluster.handle(0, { ...send('p', q, 'm', { expiresAtMs: cluster.now + 60_000 }), token: 2 });
+      cluster.rest();
+      t.same(delivered, ['c/1 m']);
+    },
+  );
