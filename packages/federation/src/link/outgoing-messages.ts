@@ -203,7 +203,9 @@ export class OutgoingMessages<M> {
   handleEnded(progress: SeriesProgress, out: LinkAction<M>[]): LinkFault | null {
     const series = this.#store.bound();
     if (series === null || this.#phase !== 'ending') return null;
-    if (this.#hasSameEnds(series, this.#peer!) && progress.id.incarnation === series.id.incarnation) {
+    // A bridge keeps no record of a series. Only its id has a colon.
+    const hasRecord = !this.#peer!.broker.includes(':');
+    if (hasRecord && this.#hasSameEnds(series, this.#peer!) && progress.id.incarnation === series.id.incarnation) {
       const fault = findOldCopy(series, progress);
       if (fault !== null) return fault;
     }

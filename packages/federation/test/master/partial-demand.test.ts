@@ -86,6 +86,27 @@ t.test('a receiver on an old copy of its disk is noticed when the series ends', 
   t.equal(a.links!.details[0]!.lastError?.reason, faultTexts['peer-went-back']);
 });
 
+t.test('a bridge, which keeps no record of a series, is not taken for an old copy', async (t) => {
+  const net = new Net('a', 'activemq:b');
+  const [a, b] = [net.at('a'), net.at('activemq:b')];
+  net.link('a', b.name);
+  b.subscribe('worker', '/queue/q');
+  net.run();
+  a.publish('/queue/q', 'confirmed');
+  net.run();
+  net.tamper = (_, said) => {
+    if (said.type === 'ended') return [{ ...said, progress: { ...said.progress, received: 0 } }];
+    return said.type === 'handOver' ? [] : [said];
+  };
+  a.publish('/queue/q', 'bound');
+  net.run(20);
+  net.break(`a-${b.name}`, null);
+  b.end('worker');
+  a.subscribe('local', '/queue/q');
+  net.run(1000);
+  t.same([b.given, a.given], [['worker confirmed'], ['local bound']]);
+});
+
 t.test('a hub passes transient messages on without waiting for the commit of an interest', async (t) => {
   const net = new Net('a', 'hub', 'b');
   for (const name of ['a', 'b']) net.link(name, 'hub', tenAtATime);
