@@ -1,6 +1,7 @@
 import t from 'tap';
 import { defaultBrokerOptions, endlessRepeat } from '../../src/index.ts';
-import type { MessageSchedule } from '../../src/index.ts';
+import type { MessageSchedule, Request } from '../../src/index.ts';
+import type { BrokerTime } from '../../src/time/broker-time.ts';
 import { ClockBench, day, hour } from '../support/clock-bench.ts';
 import { Cluster } from '../support/features/cluster.ts';
 import {
@@ -179,9 +180,10 @@ for (const isAttached of [true, false])
     async (t) => {
       const delivered: string[] = [];
       const cluster = new Cluster(defaultBrokerOptions, (effects) => delivered.push(...deliveries(effects)));
-      cluster.master.time.setFromMaster(cluster.now + 300_000);
+      const time = cluster.master.time as BrokerTime;
+      time.setFromMaster(cluster.now + 300_000);
       cluster.pass(2000, () => {});
-      cluster.master.time.setToWallClock();
+      time.setToWallClock();
       if (isAttached) cluster.pass(1000, () => {});
       else {
         // The master's next report is later than the last one that the slave has.
@@ -189,8 +191,8 @@ for (const isAttached of [true, false])
         cluster.now += 400_000;
         cluster.changeMaster(0, 0);
       }
-      cluster.handle(1, { ...subscribe('c', 1, q), token: 1 });
-      cluster.handle(0, { ...send('p', q, 'm', { expiresAtMs: cluster.now + 60_000 }), token: 2 });
+      cluster.handle(1, { ...subscribe('c', 1, q), token: 1 } as Request);
+      cluster.handle(0, { ...send('p', q, 'm', { expiresAtMs: cluster.now + 60_000 }), token: 2 } as Request);
       cluster.rest();
       t.same(delivered, ['c/1 m']);
     },
