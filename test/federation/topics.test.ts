@@ -46,3 +46,28 @@ for (const [topology, plan] of Object.entries(topologies)) {
     for (const client of clients) t.equal(bodies(client, 'price').length, total);
   });
 }
+
+t.test('a burst of stored and other messages that fills a link arrives whole, and in order', async (t) => {
+  const network = await Network.start([{ name: 'a' }, { name: 'b', links: [{ to: 'a', prefetch: 20 }] }]);
+  t.teardown(async () => network.stop(!t.passing()));
+  const subscriber = await RawClient.connected(network.port('a'));
+  const producer = await RawClient.connected(network.port('b'));
+  const received = (): string[] =>
+    subscriber.frames.flatMap(({ command, body }) => (command === 'MESSAGE' ? [body.toString()] : []));
+  subscriber.say('SUBSCRIBE\nid:1\ndestination:/topic/prices\n\n\0');
+  await until('the subscriber to be known', () => {
+    producer.say('SEND\ndestination:/topic/prices\n\nprobe\0');
+    return received().length > 0;
+  });
+  const bodies = Array.from({ length: 2001 }, (_, i) => String(i));
+  producer.say(
+    bodies.map((body, i) => `SEND\ndestination:/topic/prices\npersistent:${i % 2 === 0}\n\n${body}\0`).join(''),
+  );
+  await until('the last message', () => received().at(-1) === bodies.at(-1));
+  t.equal(
+    received()
+      .filter((body) => body !== 'probe')
+      .join(),
+    bodies.join(),
+  );
+});

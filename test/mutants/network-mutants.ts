@@ -105,8 +105,8 @@ export const networkMutants: readonly NetworkMutant[] = [
     to: '',
   }),
   broken('non-persistent messages overtake those that are being bound', quiet, {
-    file: masterLinks,
-    from: 'this.#links.get(link).keepTransientsBehind();',
+    file: 'federation/build/src/link/outgoing-messages.js',
+    from: 'this.#lastTopicNumber = this.#sentUpTo + this.#credit.reservedCount;',
     to: '',
   }),
   broken(

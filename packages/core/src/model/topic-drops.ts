@@ -18,7 +18,7 @@ export type TopicDropCause =
 /**
  * Why another broker misses a message of a topic that is not stored.
  *
- * - `link-full`: the link's window, its rate limit or a buffer had no room.
+ * - `link-full`: the link's rate limit or a buffer had no room.
  * - `link-down`: no link could send to that broker.
  * - `link-refused`: the link, or the broker at its end, did not accept the topic or the size.
  */

@@ -20,6 +20,7 @@ import { ReconnectTimer } from './reconnect-timer.ts';
 import { RefusedDestinations } from './refused-destinations.ts';
 import type { RefusedDestination } from './refused-destinations.ts';
 import type { SendWindow } from './send-window.ts';
+import type { Transient } from './waiting-transients.ts';
 
 /**
  * One end of a link between two logical brokers, on the master. It takes events and returns actions; its caller has the
@@ -157,15 +158,12 @@ export class Link<M> implements LinkCapacity {
 
   /** Messages of any destination that may be bound before the remote broker confirms more. */
   windowAvailable(nowMs: number): number {
-    const series = this.#store.bound();
-    if (!this.isSending || series === null || this.#rateLimitedUntilMs > nowMs) return 0;
-    return Math.max(0, this.#options.inFlightMax - series.size - this.#outgoing.credit.reservedCount);
+    if (!this.isReady(nowMs)) return 0;
+    return Math.max(0, this.#options.inFlightMax - this.#store.bound()!.size - this.#outgoing.credit.reservedCount);
   }
 
-  /** Whether the link would send now, if its messages did not wait for an announcement. */
-  isOnlyAnnouncing(nowMs: number): boolean {
-    const progress = this.#demand.progressOf(this.name);
-    if (progress === null || progress.awaitedBatch <= progress.sentBatch) return false;
+  /** Whether the link takes messages now, as far as its window has room for the stored ones. */
+  isReady(nowMs: number): boolean {
     return this.isSending && this.#store.bound() !== null && this.#rateLimitedUntilMs <= nowMs;
   }
 
@@ -191,17 +189,17 @@ export class Link<M> implements LinkCapacity {
       assert(this.windowAvailable(nowMs) > 0, 'a message is bound only to an open link with room');
       assert(creditKey === null || this.availableFor(creditKey, nowMs) > 0, 'a message is bound only for credit');
     }
-    this.#spend(creditKey, bytes, nowMs);
-  }
-
-  /** Like `reserve`, for a transient message of a topic. */
-  reserveTransient(bytes: number, nowMs: number): void {
-    if (this.isOnlyAnnouncing(nowMs)) this.#spend(null, bytes, nowMs);
-    else this.reserve(null, bytes, nowMs);
-  }
-
-  #spend(creditKey: string | null, bytes: number, nowMs: number): void {
     this.#outgoing.credit.reserve(creditKey);
+    this.#spendRate(bytes, nowMs);
+  }
+
+  /** Like `reserve`, for the topic message at that log position. Transient messages keep their order with it. */
+  reserveTopicMessage(position: number, bytes: number, nowMs: number): void {
+    this.reserve(null, bytes, nowMs);
+    this.#outgoing.placeTopicMessage(position);
+  }
+
+  #spendRate(bytes: number, nowMs: number): void {
     this.#rateLimit.spend(bytes, nowMs);
     this.#rateLimitedUntilMs = this.#rateLimit.nextMs(nowMs);
   }
@@ -211,14 +209,16 @@ export class Link<M> implements LinkCapacity {
     this.#outgoing.credit.cancelReservation(creditKey);
   }
 
-  /** Sends a transient message, for which the caller has reserved capacity. */
-  sendTransient(message: M, bytes: number, out: LinkAction<M>[]): void {
-    this.#outgoing.sendTransient(message, bytes, out);
+  /** Sends the message behind the earlier stored ones. The caller has reserved all room in the window that they need. */
+  sendTransient(transient: Transient<M>, nowMs: number, out: LinkAction<M>[]): void {
+    if (!this.#outgoing.transients.add(transient)) return;
+    this.releaseTransients(nowMs, out);
+    this.#spendRate(transient.bytes, nowMs);
   }
 
-  /** Later transient messages wait until the messages for which capacity is reserved now have been sent. */
-  keepTransientsBehind(): void {
-    this.#outgoing.keepTransientsBehind();
+  /** Call it after the stored topic messages have taken their room. If room is left, none waits for this link. */
+  releaseTransients(nowMs: number, out: LinkAction<M>[]): void {
+    if (this.windowAvailable(nowMs) > 0) this.#outgoing.releaseTransients(out);
   }
 
   /** Appends the resulting actions to `out`. */

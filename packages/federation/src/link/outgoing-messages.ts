@@ -2,10 +2,11 @@ import { compareSeries } from '@lockstep/core';
 import type { BoundSeries, LinkDropCause, LinkedBroker, RefusedNumber, SeriesId, SeriesProgress } from '@lockstep/core';
 import { assert } from '@lockstep/kernel';
 
-import type { LinkAction, LinkMessage } from './messages.ts';
+import type { LinkAction } from './messages.ts';
 import { LinkCredit } from './link-credit.ts';
 import type { LinkFault } from './link-fault.ts';
 import { SendWindow } from './send-window.ts';
+import { WaitingTransients } from './waiting-transients.ts';
 
 /** What a link knows of a message that is bound to it. */
 export interface BoundMessage {
@@ -37,11 +38,6 @@ export interface SendingStore<M> {
 /** A message that ends the connection this many times counts as refused by the remote broker. */
 const failuresMax = 3;
 
-/** Transient messages that wait for bound ones. Further ones are dropped, as when the link is full. */
-const transientsMax = { messages: 10_000, bytes: 16 << 20 };
-
-type TransientAction<M> = { readonly type: 'send'; readonly message: Extract<LinkMessage<M>, { type: 'pass' }> };
-
 type Phase = 'closed' | 'starting' | 'opening' | 'asking' | 'ending' | 'open';
 
 /**
@@ -65,16 +61,16 @@ export class OutgoingMessages<M> {
   #confirmedCount = 0;
   /** The last message that has ended a connection. Its position identifies it in the next series too. */
   readonly #failures = { position: 0, number: 0, times: 0 };
-  /** Transient messages that are sent after a number that is being bound, and that number for the next one. */
-  readonly #transients: { readonly after: number; readonly bytes: number; readonly action: TransientAction<M> }[] = [];
-  #transientBytes = 0;
-  #transientsAfter = 0;
+  readonly transients: WaitingTransients<M>;
+  /** The number that the last topic message with reserved capacity will have. */
+  #lastTopicNumber = 0;
 
   constructor(self: LinkedBroker, link: string, store: SendingStore<M>, windowBytesMin?: number) {
     this.window = new SendWindow(windowBytesMin);
     this.#self = self;
     this.#link = link;
     this.#store = store;
+    this.transients = new WaitingTransients((message, cause) => store.countDropped(message, cause));
   }
 
   get credit(): LinkCredit {
@@ -111,24 +107,19 @@ export class OutgoingMessages<M> {
     this.#phase = 'closed';
     this.#peer = null;
     this.#credit = new LinkCredit();
-    for (const { action } of this.#transients.splice(0)) this.#store.countDropped(action.message.message, 'link-down');
-    this.#transientBytes = 0;
+    this.transients.clear();
   }
 
-  /** See `Link.keepTransientsBehind`. */
-  keepTransientsBehind(): void {
-    this.#transientsAfter = this.#sentUpTo + this.#credit.reservedCount;
+  /** Puts the topic message at that log position, whose capacity has just been reserved, among the transient ones. */
+  placeTopicMessage(position: number): void {
+    this.transients.place(position, this.#lastTopicNumber);
+    this.#lastTopicNumber = this.#sentUpTo + this.#credit.reservedCount;
   }
 
-  /** The message's bytes must not change. */
-  sendTransient(message: M, bytes: number, out: LinkAction<M>[]): void {
-    this.#credit.spend(null);
-    const action = { type: 'send', message: { type: 'pass', creditKey: null, message } } as const;
-    if (this.#transients.length === 0 && this.#isDue(this.#transientsAfter)) out.push(action);
-    else if (this.#transients.length < transientsMax.messages && this.#transientBytes < transientsMax.bytes) {
-      this.#transients.push({ after: this.#transientsAfter, bytes, action });
-      this.#transientBytes += bytes;
-    } else this.#store.countDropped(message, 'link-full');
+  /** Lets all transient messages follow the stored ones that have reserved capacity. */
+  releaseTransients(out: LinkAction<M>[]): void {
+    this.transients.place(Infinity, this.#lastTopicNumber);
+    this.#sendTransients(out);
   }
 
   /** Sends and proposes what is due. Call it whenever an entry may have been committed. */
@@ -178,7 +169,7 @@ export class OutgoingMessages<M> {
     this.window.clear();
     this.#phase = 'open';
     this.#sentUpTo = progress.received;
-    this.#transientsAfter = 0;
+    this.#lastTopicNumber = 0;
     this.#settlingUpTo = series.settled;
     this.handleTaken(progress.received, progress.refused, out);
     this.pump(out);
@@ -231,7 +222,6 @@ export class OutgoingMessages<M> {
   checkInvariants(): void {
     this.window.checkInvariants();
     assert(this.#peer !== null || this.#phase === 'closed', 'a link sends only to a known broker');
-    assert(this.#transients.length <= transientsMax.messages, 'a limited number of transient messages wait');
     const series = this.#store.bound();
     // An operator can end the series at any time. `pump` then opens the next one.
     if (!this.isOpen || series === null) return;
@@ -259,7 +249,7 @@ export class OutgoingMessages<M> {
 
   #sendBound(series: BoundSeries<BoundMessage>, out: LinkAction<M>[]): void {
     while (this.#sentUpTo < series.last) {
-      if (this.#transients.length > 0) this.#sendTransients(out);
+      this.#sendTransients(out);
       const number = ++this.#sentUpTo;
       const message = series.at(number);
       assert(message !== undefined || number <= series.settled, 'a number is skipped only if it is settled');
@@ -270,20 +260,12 @@ export class OutgoingMessages<M> {
       this.#credit.spend(creditKey);
       out.push({ type: 'sendBound', series: series.id, number, settled: series.settledBefore, creditKey });
     }
-    if (this.#transients.length > 0) this.#sendTransients(out);
+    this.#sendTransients(out);
   }
 
   #sendTransients(out: LinkAction<M>[]): void {
-    const waiting = this.#transients.findIndex(({ after }) => !this.#isDue(after));
-    for (const { action, bytes } of this.#transients.splice(0, waiting === -1 ? Infinity : waiting)) {
-      this.#transientBytes -= bytes;
-      out.push(action);
-    }
-  }
-
-  /** A number is not reached if a message could not be bound. */
-  #isDue(after: number): boolean {
-    return after <= this.#sentUpTo || this.#credit.reservedCount === 0;
+    // A number is not reached if a message could not be bound.
+    this.transients.sendAfter(this.#credit.reservedCount === 0 ? Infinity : this.#sentUpTo, out);
   }
 }
 

@@ -310,6 +310,8 @@ export class MasterLinks {
   #forwardTopics(): void {
     const { topicMessages } = this.#port;
     this.#bindTopics(topicMessages.takeForwards());
+    for (const name of [...this.#links.keys()])
+      this.#act(name, (link, out) => link.releaseTransients(this.#port.now(), out));
     for (;;) {
       const message = topicMessages.takeUnstored();
       if (message !== null) this.#sendTransientTopic(message);
@@ -321,10 +323,8 @@ export class MasterLinks {
 
   #bindTopics(added: readonly TopicForward[]): void {
     this.#forwards.add(added, this.#port.now());
-    for (const [link, messages] of this.#forwards.assignToLinks(this.#port.now())) {
+    for (const [link, messages] of this.#forwards.assignToLinks(this.#port.now()))
       this.#propose(() => this.#port.propose({ type: 'bindTopic', link, messages }));
-      this.#links.get(link)!.keepTransientsBehind();
-    }
   }
 
   /** These queues have no announced demand, so the dispatcher learns about them here, also about existing ones. */
@@ -365,10 +365,16 @@ export class MasterLinks {
 
   #step(name: string, input: Input): void {
     if (input.type === 'connected' || input.type === 'disconnected') this.#outboxes.get(name)!.clear();
+    this.#act(name, (link, out) => {
+      link.step(input, this.#port.now(), out);
+      if (link.state !== 'open') this.#creditWatch.close(name);
+    });
+  }
+
+  /** Performs the actions that `change` appends. */
+  #act(name: string, change: (link: Link<ForwardedMessage>, out: LinkAction<ForwardedMessage>[]) => void): void {
     const actions: LinkAction<ForwardedMessage>[] = [];
-    const link = this.#links.get(name)!;
-    link.step(input, this.#port.now(), actions);
-    if (link.state !== 'open') this.#creditWatch.close(name);
+    change(this.#links.get(name)!, actions);
     for (const action of actions) this.#perform(name, action);
   }
 
@@ -433,18 +439,15 @@ export class MasterLinks {
     const bytes = headerBlock.length + body.length;
     const routed = { destination, path: message.path, arrivedMs: nowMs, bytes };
     const brokers = to.map(([name]) => name);
-    // Messages that wait for an announcement fill the window of an idle line. `LinkOutbox` limits the memory.
-    const mayExceedWindow = (link: string, broker: string): boolean =>
-      this.#links.get(link)!.isOnlyAnnouncing(nowMs) && !this.#forwards.waitsFor(broker);
-    const { byLink } = this.#router.routeTopicMessage(routed, brokers, nowMs, mayExceedWindow);
+    const { byLink } = this.#router.routeTopicMessage(routed, brokers, nowMs, (name) =>
+      this.#links.get(name)!.isReady(nowMs),
+    );
+    const afterPosition = this.#forwards.lastPosition;
     let leftOut = brokers.length;
-    for (const [link, reached] of byLink) {
+    for (const [name, reached] of byLink) {
       leftOut -= reached.length;
-      this.#links.get(link)!.reserveTransient(bytes, nowMs);
-      const actions: LinkAction<ForwardedMessage>[] = [];
-      const copy = { ...message, to: to.filter(([name]) => reached.includes(name)) };
-      this.#links.get(link)!.sendTransient(copy, bytes, actions);
-      for (const action of actions) this.#perform(link, action);
+      const copy = { ...message, to: to.filter(([broker]) => reached.includes(broker)) };
+      this.#act(name, (link, out) => link.sendTransient({ message: copy, bytes, afterPosition }, nowMs, out));
     }
     if (leftOut === 0) return;
     const reached = new Set([...byLink.values()].flat());

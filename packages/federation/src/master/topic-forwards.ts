@@ -29,6 +29,7 @@ export class TopicForwards<M> {
   readonly oversized: OversizedForwards = new OversizedForwards();
   /** When a waiting message may return to a broker that it has passed; Infinity: none waits for that. */
   #returnMs = Infinity;
+  #lastPosition = 0;
 
   constructor(router: MessageRouter, links: ReadonlyMap<string, Link<M>>) {
     this.#router = router;
@@ -40,10 +41,16 @@ export class TopicForwards<M> {
     return Math.min(this.#returnMs, this.oversized.dueMs);
   }
 
+  /** The highest log position among the messages that were added. */
+  get lastPosition(): number {
+    return this.#lastPosition;
+  }
+
   /** Messages that return from a link get their old place, unless they are oversized. */
   add(messages: readonly TopicForward[], nowMs: number): void {
     const unordered = new Set<ForwardQueue>();
     for (const message of messages) {
+      this.#lastPosition = Math.max(this.#lastPosition, message.position);
       for (const broker of message.to) {
         if (message.isOversized === true) {
           this.oversized.add(message, broker, nowMs);
@@ -63,12 +70,6 @@ export class TopicForwards<M> {
       queue.messages.sort((left, right) => left.position - right.position);
       queue.head = 0;
     }
-  }
-
-  /** Whether messages for that broker wait for a link. */
-  waitsFor(broker: string): boolean {
-    for (const queue of this.#queues.values()) if (queue.broker === broker) return true;
-    return false;
   }
 
   /** Drops the messages for that broker in some virtual hosts. */
@@ -135,7 +136,7 @@ export class TopicForwards<M> {
     for (const broker of tooLargeFor) this.oversized.add(message, broker, nowMs);
     let reached = tooLargeFor;
     for (const [link, to] of byLink) {
-      this.#links.get(link)!.reserve(null, message.bytes, nowMs);
+      this.#links.get(link)!.reserveTopicMessage(message.position, message.bytes, nowMs);
       const binding = { position: message.position, to };
       const bindings = assigned.get(link);
       if (bindings === undefined) assigned.set(link, [binding]);

@@ -132,13 +132,13 @@ export class MessageRouter {
 
   /**
    * Finds the next link on the way to each of these brokers. Brokers that can't be reached now are left out.
-   * `mayExceedWindow`: whether the message may use a link that is full.
+   * `takes`: whether a link takes the message now; absent: if its window has room.
    */
   routeTopicMessage(
     message: RoutedMessage,
     brokers: Iterable<string>,
     nowMs: number,
-    mayExceedWindow?: (link: string, broker: string) => boolean,
+    takes?: (link: string) => boolean,
   ): TopicRoutes {
     const byLink = new Map<string, string[]>();
     let nextMs = Infinity;
@@ -147,8 +147,7 @@ export class MessageRouter {
       const link = this.#linkTo(message, broker, nowMs);
       if (link === undefined && this.#linkTo({ ...message, bytes: 0 }, broker, nowMs) !== undefined)
         (tooLargeFor ??= []).push(broker);
-      if (link === undefined || (link.windowAvailable(nowMs) <= 0 && mayExceedWindow?.(link.name, broker) !== true))
-        continue;
+      if (link === undefined || !(takes?.(link.name) ?? link.windowAvailable(nowMs) > 0)) continue;
       const allowedMs = this.earliestReturnMs(message, link.peer);
       const sameLink = byLink.get(link.name);
       if (allowedMs > nowMs) nextMs = Math.min(nextMs, allowedMs);

@@ -7,15 +7,17 @@ import { Net } from './sites.ts';
 import type { Site } from './sites.ts';
 
 const topic = '/topic/t';
-/** Messages that may wait in each of the buffers for transient messages. */
-const bufferedMax = 10_000;
+/** Transient messages that may wait for stored ones at a link. */
+const waitingMax = 25_000;
+/** Relayed ones that may wait for the log. */
+const relayedMax = 10_000;
 
 /** A chain in which `b` and `c` subscribe. The options are those of its two links. */
 function createChain(first: Partial<BrokerLink> = {}, second: Partial<BrokerLink> = {}): [Net, Site, Site, Site] {
   const net = new Net('a', 'b', 'c');
   net.link('a', 'b', first);
   net.link('b', 'c', second);
-  for (const site of ['b', 'c']) net.at(site).subscribe('s', topic, 2 * bufferedMax);
+  for (const site of ['b', 'c']) net.at(site).subscribe('s', topic, 2 * waitingMax);
   net.run();
   return [net, net.at('a'), net.at('b'), net.at('c')];
 }
@@ -33,14 +35,47 @@ function missedBy(cause: string, ...brokers: readonly string[]): readonly string
   return brokers.map((broker) => `${topic} ${cause} ${broker}`);
 }
 
-t.test('a full window counts once for each broker behind it', async (t) => {
-  const [net, a, b, c] = createChain({ inFlightMax: 1 });
-  sendTransients(a, 1);
-  a.publish(topic, 'stored');
+t.test('a mixed burst that fills the windows arrives whole, and in order', async (t) => {
+  const [net, a, b, c] = createChain({ inFlightMax: 3 }, { inFlightMax: 2 });
+  const bodies = Array.from({ length: 60 }, (_, i) => String(i));
+  // Runs of both kinds have several lengths, and transient messages come last.
+  for (const [i, body] of bodies.entries())
+    a.publish(topic, body, i % 7 > 3 || i % 5 === 0 || i > 56 ? { persistence: 'no' } : null);
+  net.run();
+  const expected = bodies.map((body) => `s ${body}`);
+  t.same([b.given, c.given, a.drops, b.drops], [expected, expected, [], []]);
+});
+
+t.test(
+  'messages behind a full window count beyond the buffer, once for each broker, and when the link breaks',
+  async (t) => {
+    const [net, a, b] = createChain({ inFlightMax: 1 });
+    b.isStopped = true;
+    a.publish(topic, 'stored');
+    sendTransients(a, waitingMax + 1);
+    net.run();
+    t.same(a.drops.splice(0), missedBy('link-full', 'b', 'c'));
+    net.break('a-b', null);
+    net.run();
+    t.same([a.drops.length, [...new Set(a.drops)]], [2 * waitingMax, missedBy('link-down', 'b', 'c')]);
+  },
+);
+
+t.test('a full link does not hold up the transient messages for another one', async (t) => {
+  const net = new Net('a', 'b', 'c');
+  const [a, b, c] = [net.at('a'), net.at('b'), net.at('c')];
+  net.link('a', 'b', { inFlightMax: 1 });
+  net.link('a', 'c');
+  for (const site of [b, c]) site.subscribe('s', topic);
+  net.run();
+  b.isStopped = true;
+  for (const body of ['1', '2']) a.publish(topic, body);
   sendTransients(a, 1);
   net.run();
-  t.same(c.given, ['s transient', 's stored']);
-  t.same([a.drops, b.drops], [missedBy('link-full', 'b', 'c'), []]);
+  t.same([b.given, c.given], [[], ['s 1', 's 2', 's transient']]);
+  b.isStopped = false;
+  net.run();
+  t.same([b.given, a.drops], [c.given, []]);
 });
 
 t.test('a rate limit counts at the broker that relays', async (t) => {
@@ -82,18 +117,18 @@ t.test('a message that is too large for a link counts in its virtual host', asyn
   t.same(net.at('a').drops, ['/topic@shop/t link-refused b']);
 });
 
-t.test('messages behind one that is being bound count beyond the buffer, and when the link breaks', async (t) => {
+t.test('messages behind one that is being bound count when the link breaks', async (t) => {
   const [net, a] = createChain();
   a.publish(topic, 'stored');
   while (a.log.commands.length === a.applied) a.turn();
   a.apply();
   a.isStopped = true;
-  sendTransients(a, bufferedMax + 1);
+  sendTransients(a, 1);
   net.run();
-  t.same(a.drops.splice(0), missedBy('link-full', 'b', 'c'));
+  t.same(a.drops, []);
   net.break('a-b', null);
   net.run();
-  t.same([a.drops.length, [...new Set(a.drops)]], [2 * bufferedMax, missedBy('link-down', 'b', 'c')]);
+  t.same(a.drops, missedBy('link-down', 'b', 'c'));
 });
 
 t.test('relayed messages that wait for the log count beyond the buffer', async (t) => {
@@ -101,12 +136,12 @@ t.test('relayed messages that wait for the log count beyond the buffer', async (
   b.isStopped = true;
   a.publish(topic, 'stored');
   net.run();
-  sendTransients(a, bufferedMax + 1);
+  sendTransients(a, relayedMax + 1);
   net.run();
   t.same(b.drops, missedBy('link-full', 'c'));
   b.isStopped = false;
   net.run();
-  t.equal(c.given.length + b.drops.length, bufferedMax + 2);
+  t.equal(c.given.length + b.drops.length, relayedMax + 2);
 });
 
 t.test('a message that waits for an announcement counts when the link breaks', async (t) => {

@@ -164,5 +164,5 @@ for (const destination of ['/queue/work', '/topic/news'])
     net.run();
     const read = b.given.filter((line) => line.startsWith('reader')).map((line) => line.split(' ')[1]);
     // It must not overtake a topic message that waits for the window.
-    t.same(read, destination === '/queue/work' ? ['transient'] : ['1', '2', '3']);
+    t.same(read, destination === '/queue/work' ? ['transient'] : ['1', '2', '3', 'transient']);
   });
