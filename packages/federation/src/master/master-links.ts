@@ -309,21 +309,22 @@ export class MasterLinks {
 
   #forwardTopics(): void {
     const { topicMessages } = this.#port;
-    this.#bindTopics(topicMessages.takeForwards());
-    for (const name of [...this.#links.keys()])
-      this.#act(name, (link, out) => link.releaseTransients(this.#port.now(), out));
+    // One time for all: if a rate limit ended in between, transient messages would overtake the stored ones it holds up.
+    const nowMs = this.#port.now();
+    this.#bindTopics(topicMessages.takeForwards(), nowMs);
+    for (const name of [...this.#links.keys()]) this.#act(name, (link, out) => link.releaseTransients(nowMs, out));
     for (;;) {
       const message = topicMessages.takeUnstored();
-      if (message !== null) this.#sendTransientTopic(message);
+      if (message !== null) this.#sendTransientTopic(message, nowMs);
       const forwards = topicMessages.takeForwards();
-      if (forwards.length > 0) this.#bindTopics(forwards);
+      if (forwards.length > 0) this.#bindTopics(forwards, nowMs);
       else if (message === null) return;
     }
   }
 
-  #bindTopics(added: readonly TopicForward[]): void {
-    this.#forwards.add(added, this.#port.now());
-    for (const [link, messages] of this.#forwards.assignToLinks(this.#port.now()))
+  #bindTopics(added: readonly TopicForward[], nowMs: number): void {
+    this.#forwards.add(added, nowMs);
+    for (const [link, messages] of this.#forwards.assignToLinks(nowMs))
       this.#propose(() => this.#port.propose({ type: 'bindTopic', link, messages }));
   }
 
@@ -433,9 +434,8 @@ export class MasterLinks {
    * Sends one copy over each link that leads to an addressed broker. It never returns to a broker that it has passed:
    * it would have to wait there, and transient messages are not stored.
    */
-  #sendTransientTopic(message: ForwardedMessage): void {
+  #sendTransientTopic(message: ForwardedMessage, nowMs: number): void {
     const { destination, headerBlock, body, to } = message;
-    const nowMs = this.#port.now();
     const bytes = headerBlock.length + body.length;
     const routed = { destination, path: message.path, arrivedMs: nowMs, bytes };
     const brokers = to.map(([name]) => name);

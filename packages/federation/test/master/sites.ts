@@ -109,7 +109,7 @@ export class Site implements ConnectionPort {
   constructor(name: string, net: Net) {
     this.name = name;
     this.net = net;
-    const now = (): number => net.nowMs;
+    const now = (): number => (net.nowMs += net.msPerReading);
     const payload = (position: LogPosition): Uint8Array | null => this.log.commands[position - 1] ?? null;
     const records = { payload, read: () => {} };
     const filterOf = (text: string): MessageFilter => this.filters.get(text.replaceAll(/[()]/gu, ''))!;
@@ -328,6 +328,8 @@ export class Site implements ConnectionPort {
 /** Real brokers, whose links are function calls. */
 export class Net {
   nowMs = 1_000_000;
+  /** The time that passes whenever a broker reads its clock. A real clock also moves within a turn. */
+  msPerReading = 0;
   readonly sites: Map<string, Site> = new Map();
   /** Replaces the messages that a site sends, to simulate a broker that misbehaves. */
   tamper: (from: Site, message: LinkMessage<ForwardedMessage>) => readonly LinkMessage<ForwardedMessage>[] = (

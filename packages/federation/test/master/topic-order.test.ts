@@ -165,3 +165,21 @@ t.test('messages that return from a series keep their place before those that wa
   t.equal(b.given.join(), 's 0,s 1,s 2,s 3,s 4');
   t.end();
 });
+
+t.test('a rate limit that ends within a turn lets no message overtake a stored one', (t) => {
+  const net = new Net('a', 'b');
+  const [a, b] = [net.at('a'), net.at('b')];
+  net.link('a', 'b', { inFlightMax: 2, bytesPerSecondMax: 100_000 });
+  b.subscribe('s', '/topic/t');
+  net.run();
+  b.isStopped = true;
+  // The third message exceeds the limit, and holds up the next ones.
+  for (const body of ['0', '1', 'x'.repeat(50_000), '3', '4']) a.publish('/topic/t', body);
+  a.publish('/topic/t', '5', { persistence: 'no' });
+  net.run();
+  b.isStopped = false;
+  net.msPerReading = 1;
+  net.run(5000);
+  t.equal(b.given.map((line) => line[2]).join(''), '01x345');
+  t.end();
+});
