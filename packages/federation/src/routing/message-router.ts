@@ -226,13 +226,16 @@ export class MessageRouter {
     const general = this.#demand.findAnyRoute(host, broker);
     // Without it, only a part of the broker's routes may be known, and their topics would overtake the others.
     if (general === undefined) return undefined;
-    if (general.route.path.length > 1 || !isPresence(general.route.destination)) {
-      // A neighbour announces its own routes last. Messages that took a detour until then would be overtaken.
+    const routes = this.#demand.routesFor(destination);
+    const isPartial = general.route.path.length > 1 || !isPresence(general.route.destination);
+    if (isPartial || routes.some((found) => found.broker === broker && found.link === general.link)) {
+      // A neighbour announces its own routes last, and its further demand for a topic may arrive over a detour first.
+      // Messages that took the detour meanwhile would lose their order.
       const first = this.#demand.findRoute(inHost(host, temporaryDestinationDemand), broker);
       const direct = first?.route.path.length === 1 ? this.#links.get(first.link) : undefined;
       if (direct?.passes(destination, bytes, nowMs) === true) return direct;
     }
-    const wanted = this.#demand.routesFor(destination).find((found) => found.broker === broker);
+    const wanted = routes.find((found) => found.broker === broker);
     const link = this.#links.get((wanted ?? general).link);
     if (link === undefined || link.passes(destination, bytes, nowMs)) return link;
     if (wanted !== undefined) return undefined;

@@ -183,3 +183,22 @@ t.test('a rate limit that ends within a turn lets no message overtake a stored o
   t.equal(b.given.map((line) => line[2]).join(''), '01x345');
   t.end();
 });
+
+t.test('a further subscription that is first announced over a detour does not change the route', (t) => {
+  const net = createChain();
+  const [a, b] = [net.at('a'), net.at('b')];
+  net.link('a', 'c');
+  net.lines.set('a-b', { delayMs: 100, bytesPerSecond: Infinity });
+  b.subscribe('s', '/topic/>');
+  net.run(1000);
+  a.publish('/topic/t', '1');
+  b.subscribe('other', '/topic/t');
+  net.run(20);
+  a.publish('/topic/t', '2');
+  net.run(1000);
+  t.same(
+    b.given.filter((line) => line.startsWith('s ')),
+    ['s 1', 's 2'],
+  );
+  t.end();
+});
