@@ -66,7 +66,13 @@ export class Link<M> implements LinkCapacity {
     this.#rateLimit = new RateLimit(options.bytesPerSecondMax);
     this.#demand = demand;
     this.#store = store;
-    this.#outgoing = new OutgoingMessages(options.self, options.name, store, options.windowBytesMin);
+    this.#outgoing = new OutgoingMessages(
+      options.self,
+      options.name,
+      store,
+      options.windowBytesMin,
+      options.bytesPerSecondMax,
+    );
     this.#incoming = new IncomingMessages(store);
     this.#reconnect = new ReconnectTimer(options.reconnect, random);
   }

@@ -65,12 +65,18 @@ export class OutgoingMessages<M> {
   /** The number that the last topic message with reserved capacity will have. */
   #lastTopicNumber = 0;
 
-  constructor(self: LinkedBroker, link: string, store: SendingStore<M>, windowBytesMin?: number) {
+  constructor(
+    self: LinkedBroker,
+    link: string,
+    store: SendingStore<M>,
+    windowBytesMin?: number,
+    bytesPerSecondMax: number = Infinity,
+  ) {
     this.window = new SendWindow(windowBytesMin);
     this.#self = self;
     this.#link = link;
     this.#store = store;
-    this.transients = new WaitingTransients((message, cause) => store.countDropped(message, cause));
+    this.transients = new WaitingTransients(bytesPerSecondMax, (message, cause) => store.countDropped(message, cause));
   }
 
   get credit(): LinkCredit {

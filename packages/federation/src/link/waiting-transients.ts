@@ -23,15 +23,18 @@ export class WaitingTransients<M> {
   readonly #countDropped: (message: M, cause: LinkDropCause) => void;
   readonly #unplaced = new Fifo<Transient<M>>();
   readonly #placed = new Fifo<{ readonly transient: Transient<M>; readonly afterNumber: number }>();
+  readonly #bytesMax: number;
   #bytes = 0;
 
-  constructor(countDropped: (message: M, cause: LinkDropCause) => void) {
+  /** The messages may all leave at once, so no more wait than the link may send in a second. */
+  constructor(bytesPerSecondMax: number, countDropped: (message: M, cause: LinkDropCause) => void) {
+    this.#bytesMax = Math.min(waitingMax.bytes, bytesPerSecondMax);
     this.#countDropped = countDropped;
   }
 
   /** Returns false if the message is dropped. */
   add(transient: Transient<M>): boolean {
-    if (this.#unplaced.size + this.#placed.size >= waitingMax.messages || this.#bytes >= waitingMax.bytes) {
+    if (this.#unplaced.size + this.#placed.size >= waitingMax.messages || this.#bytes >= this.#bytesMax) {
       this.#countDropped(transient.message, 'link-full');
       return false;
     }

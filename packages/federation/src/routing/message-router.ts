@@ -227,13 +227,14 @@ export class MessageRouter {
     // Without it, only a part of the broker's routes may be known, and their topics would overtake the others.
     if (general === undefined) return undefined;
     const routes = this.#demand.routesFor(destination);
-    const isPartial = general.route.path.length > 1 || !isPresence(general.route.destination);
-    if (isPartial || routes.some((found) => found.broker === broker && found.link === general.link)) {
+    const first = this.#demand.findRoute(inHost(host, temporaryDestinationDemand), broker);
+    const direct = first?.route.path.length === 1 ? this.#links.get(first.link) : undefined;
+    if (direct !== undefined) {
       // A neighbour announces its own routes last, and its further demand for a topic may arrive over a detour first.
       // Messages that took the detour meanwhile would lose their order.
-      const first = this.#demand.findRoute(inHost(host, temporaryDestinationDemand), broker);
-      const direct = first?.route.path.length === 1 ? this.#links.get(first.link) : undefined;
-      if (direct?.passes(destination, bytes, nowMs) === true) return direct;
+      const isPartial = general.route.path.length > 1 || !isPresence(general.route.destination);
+      const isPreferred = isPartial || routes.some((found) => found.broker === broker && found.link === direct.name);
+      if (isPreferred && direct.passes(destination, bytes, nowMs)) return direct;
     }
     const wanted = routes.find((found) => found.broker === broker);
     const link = this.#links.get((wanted ?? general).link);

@@ -86,6 +86,20 @@ t.test('a rate limit counts at the broker that relays', async (t) => {
   t.same([...new Set(b.drops)], missedBy('link-full', 'c'));
 });
 
+t.test('no more messages wait for a full window than the rate limit lets through in a second', async (t) => {
+  const [net, a, b] = createChain({ inFlightMax: 1, bytesPerSecondMax: 100 });
+  b.isStopped = true;
+  a.publish(topic, 'stored');
+  for (let i = 0; i < 20; i++) {
+    sendTransients(a, 1);
+    net.run(1000);
+  }
+  b.isStopped = false;
+  net.run();
+  // Each has 21 bytes, and the one that reaches the limit is accepted.
+  t.same([b.given.length, a.drops.length], [1 + 5, 2 * 15]);
+});
+
 t.test('a broker that can’t be reached counts, and one that gets the message does not', async (t) => {
   const [net, a, b] = createChain();
   net.down.add('b-c');
