@@ -10,6 +10,8 @@ const connectTimeoutMs = 1000;
 const silenceMs = 5000;
 const beatMs = 2000;
 const retryMs: readonly [number, number] = [20, 200];
+/** After this many failures in a row at one node, a client tries another. Chance alone may never get it there. */
+const failuresMax = 20;
 
 /** The behaviour of a simulated client. */
 export interface ClientScript {
@@ -34,6 +36,8 @@ export class SimClient {
   #stopped = false;
   /** Additional delay before the next connection attempt. */
   #awayMs = 0;
+  /** The node of the last attempt, and the attempts in a row that have got no CONNECTED from it. */
+  #tried: { readonly address: Address; readonly times: number } | null = null;
 
   constructor(
     name: string,
@@ -79,7 +83,10 @@ export class SimClient {
   }
 
   async #connect(): Promise<void> {
-    const address = this.#process.random.pick([...this.#addresses]);
+    const failing = this.#tried !== null && this.#tried.times >= failuresMax ? this.#tried.address : null;
+    const others = this.#addresses.filter((one) => one !== failing);
+    const address = this.#process.random.pick(others.length > 0 ? others : [...this.#addresses]);
+    this.#tried = { address, times: address === this.#tried?.address ? this.#tried.times + 1 : 1 };
     let connection: Connection;
     try {
       connection = await this.#process.network.connect(address, connectTimeoutMs);
@@ -101,6 +108,7 @@ export class SimClient {
         for (let frame = parser.next(); frame !== null; frame = parser.next()) {
           if (frame.command === 'CONNECTED') {
             parser.version = '1.2';
+            this.#tried = null;
             this.#script.connected(this);
           } else if (!isAboutHeartBeats(frame)) this.#script.frame(this, frame);
         }
