@@ -12,21 +12,23 @@ import { MasterRecordReader } from './master-record-reader.ts';
 import type { MasterContext } from './master-context.ts';
 
 /** The broker's time was `fromMs` and was set to `fromMs + byMs`. */
-export interface TimeStep {
+export interface TimeChange {
   readonly fromMs: number;
   readonly byMs: number;
-  /** The end of the log when the time was set. */
-  readonly setAt: number;
-  /** Log position of the last message that may have the old time. */
-  readonly through: number;
+  /** The log positions of the jobs that the correction has created. They have the new time. */
+  readonly created: Set<number>;
 }
 
-/**
- * Returns true if the message would wait for the wrong time. That includes one that was due before the time was set
- * back. After `setAt`, only a time beyond the old one shows that a message has it.
- */
-export function waitsByOldTime({ fromMs, byMs, setAt }: TimeStep, position: number, notBeforeMs: number): boolean {
-  return notBeforeMs > fromMs + (position <= setAt ? Math.min(0, byMs) : 0);
+/** The correction of the messages at the log positions from `first` to `through`. */
+export interface TimeStep extends TimeChange {
+  readonly first: number;
+  readonly through: number;
+  /** A message that waits beyond this time has the old one. */
+  readonly oldAfterMs: number;
+}
+
+export function waitsByOldTime({ oldAfterMs, created }: TimeStep, position: number, notBeforeMs: number): boolean {
+  return notBeforeMs > oldAfterMs && !created.has(position);
 }
 
 /** A message or job with the old time that cannot be corrected while it is held. */
@@ -36,8 +38,8 @@ export interface HeldMessage {
   readonly notBeforeMs: number;
 }
 
-/** `later`: it can't continue at present. */
-export type CorrectionSteps = Generator<'on' | 'later', void, undefined>;
+/** `later`: it can't continue at present. `soon`: it waits for a commit. */
+export type CorrectionSteps = Generator<'on' | 'soon' | 'later', void, undefined>;
 
 /** Jobs whose records are read together, and the size from which no further one joins them. */
 const jobsPerRead = 256;
@@ -64,7 +66,7 @@ export class JobCorrection {
 
   /** Adds the jobs that are running to `held`. */
   *steps(queue: string, step: TimeStep, held: HeldMessage[]): CorrectionSteps {
-    for (let from = 0; ;) {
+    for (let from = step.first; ;) {
       const jobs = this.#find(queue, from, step);
       if (jobs.length === 0) return;
       this.#records.request(jobs);
@@ -90,7 +92,7 @@ export class JobCorrection {
   }
 
   /** False: its record must be read first, or the log does not accept commands at present. */
-  correct(queue: string, job: LogPosition, step: TimeStep, held: HeldMessage[]): boolean {
+  correct(queue: string, job: LogPosition, change: TimeChange, held: HeldMessage[]): boolean {
     const { state, dispatcher, proposer } = this.#context;
     const list = state.queues.get(queue)?.list;
     if (list?.find(job) !== true) return true;
@@ -104,16 +106,16 @@ export class JobCorrection {
       this.#records.request([job]);
       return false;
     }
-    const command = record === undefined ? postponed(job, dueMs + step.byMs) : this.#command(job, record, dueMs, step);
+    const command =
+      record === undefined ? postponed(job, dueMs + change.byMs) : this.#command(job, record, dueMs, change);
     if (!dispatcher.startSettlement(null, queue, job)) return true;
-    if (proposer.propose([command]) === null) {
-      dispatcher.cancelSettlement(queue, job);
-      return false;
-    }
-    return true;
+    const position = proposer.propose([command]);
+    if (position === null) dispatcher.cancelSettlement(queue, job);
+    else change.created.add(position);
+    return position !== null;
   }
 
-  #command(job: LogPosition, record: Uint8Array, dueMs: number, { fromMs, byMs }: TimeStep): Uint8Array {
+  #command(job: LogPosition, record: Uint8Array, dueMs: number, { fromMs, byMs }: TimeChange): Uint8Array {
     const nowMs = this.#context.now();
     const message = readMessage(record, { position: job, destination: jobQueue, deadLetter: null });
     const schedule = message.attributes?.schedule ?? null;

@@ -4,7 +4,7 @@ import { writeDelays, writeSettleHead } from '../model/commands/encoder.ts';
 import { priorityMax } from '../model/attributes.ts';
 import type { Queue } from '../state/queue.ts';
 import { waitsByOldTime } from './job-correction.ts';
-import type { JobCorrection, CorrectionSteps, HeldMessage, TimeStep } from './job-correction.ts';
+import type { JobCorrection, CorrectionSteps, HeldMessage, TimeChange, TimeStep } from './job-correction.ts';
 import type { MasterContext } from './master-context.ts';
 
 /** Steps between two pauses, which let other work run, and messages examined in one step. */
@@ -13,7 +13,8 @@ const messagesPerStep = 256;
 const pauseMs = 1;
 /** Retry delay when the log does not accept commands, or a node has yet to report its clients' messages. */
 const retryMs = 200;
-/** Delay after the time was set back: until then, other nodes may use the old time for new messages. */
+const commitMs = 5;
+/** For this long after the time was set back, other nodes may use the old time for new messages. */
 const clockUpdateMs = 1000;
 
 /**
@@ -37,26 +38,53 @@ export class TimeCorrection {
   }
 
   start(fromMs: number, byMs: number): void {
-    const { timers, proposer } = this.#context;
-    const setAt = proposer.position;
     this.#isRunning = true;
-    const begin = (): void => this.#run(this.#steps({ fromMs, byMs, setAt, through: proposer.position }));
-    if (byMs < 0) timers.after(clockUpdateMs, begin);
-    else begin();
+    this.#run(this.#steps({ fromMs, byMs, created: new Set() }));
   }
 
   #run(steps: CorrectionSteps): void {
     for (let i = 0; i < stepsPerRun; i++) {
       const { done, value } = steps.next();
       if (done === true) return;
-      if (value === 'later') return void this.#context.timers.after(retryMs, () => this.#run(steps));
+      if (value !== 'on')
+        return void this.#context.timers.after(value === 'soon' ? commitMs : retryMs, () => this.#run(steps));
     }
     this.#context.timers.after(pauseMs, () => this.#run(steps));
   }
 
-  *#steps(step: TimeStep): CorrectionSteps {
-    const { state, attachments } = this.#context;
+  *#steps(change: TimeChange): CorrectionSteps {
+    const through = this.#context.proposer.position;
     let held: HeldMessage[] = [];
+    if (change.byMs < 0) yield* this.#stepsBack(change, through, held);
+    else yield* this.#stepsOfAll({ ...change, first: 0, through, oldAfterMs: change.fromMs }, held);
+    this.#isRunning = false;
+    while (held.length > 0) {
+      yield 'later';
+      const stillHeld: HeldMessage[] = [];
+      for (const [i, message] of held.entries()) {
+        if (!this.#correctReleased(message, change, stillHeld)) stillHeld.push(message);
+        if (i % messagesPerStep === 0) yield 'on';
+      }
+      held = stillHeld;
+    }
+  }
+
+  /** `setAt`: the end of the log when the time was set back. */
+  *#stepsBack(change: TimeChange, setAt: number, held: HeldMessage[]): CorrectionSteps {
+    const { state, timers, proposer } = this.#context;
+    const { fromMs, byMs } = change;
+    const late = { through: 0 };
+    timers.after(clockUpdateMs, () => void (late.through = Math.max(proposer.position, setAt + 1)));
+    // The new time enters the log first. Otherwise a cold start would correct the same messages again.
+    while (state.mastershipStart.position <= setAt) yield 'soon';
+    // A message that was already due would wait too.
+    yield* this.#stepsOfAll({ ...change, first: 0, through: setAt, oldAfterMs: fromMs + byMs }, held);
+    while (late.through === 0 || state.applied < late.through) yield 'later';
+    yield* this.#stepsOfAll({ ...change, first: setAt + 1, through: late.through, oldAfterMs: fromMs }, held);
+  }
+
+  *#stepsOfAll(step: TimeStep, held: HeldMessage[]): CorrectionSteps {
+    const { state, attachments } = this.#context;
     for (const queue of [...state.queues.values()]) {
       while (!attachments.canDispatch(queue.name)) yield 'later';
       if (isJobQueue(queue.name)) yield* this.#jobs.steps(queue.name, step, held);
@@ -65,30 +93,20 @@ export class TimeCorrection {
           if (queue.list.has(priority)) yield* this.#stepsOf(queue, priority, step, held);
       yield 'on';
     }
-    this.#isRunning = false;
-    while (held.length > 0) {
-      yield 'later';
-      const stillHeld: HeldMessage[] = [];
-      for (const [i, message] of held.entries()) {
-        if (!this.#correctReleased(message, step, stillHeld)) stillHeld.push(message);
-        if (i % messagesPerStep === 0) yield 'on';
-      }
-      held = stillHeld;
-    }
   }
 
   /** False: it must be tried again. A job that is still running is added to `held`. */
-  #correctReleased({ queue, position, notBeforeMs }: HeldMessage, step: TimeStep, held: HeldMessage[]): boolean {
+  #correctReleased({ queue, position, notBeforeMs }: HeldMessage, change: TimeChange, held: HeldMessage[]): boolean {
     const { state, now } = this.#context;
-    if (isJobQueue(queue)) return this.#jobs.correct(queue, position, { ...step, fromMs: now() - step.byMs }, held);
+    if (isJobQueue(queue)) return this.#jobs.correct(queue, position, { ...change, fromMs: now() - change.byMs }, held);
     const list = state.queues.get(queue)?.list;
     // A message that was returned with a delay has the new time.
     if (list?.find(position) !== true || list.notBeforeMs !== notBeforeMs) return true;
-    return list.holder === 0 && this.#delay(queue, new Map([[notBeforeMs + step.byMs, [position]]]));
+    return list.holder === 0 && this.#delay(queue, new Map([[notBeforeMs + change.byMs, [position]]]));
   }
 
   *#stepsOf({ name, list }: Queue, priority: number, step: TimeStep, held: HeldMessage[]): CorrectionSteps {
-    for (let next = 0; next !== Infinity;) {
+    for (let next = step.first; next !== Infinity;) {
       const waiting = new Map<number, number[]>();
       const from = next;
       next = Infinity;

@@ -63,6 +63,44 @@ t.test('delayed messages keep their remaining delays when the time is set back',
   }
 });
 
+t.test('the remaining delays survive a fail-over just after the time was set back', async (t) => {
+  for (const how of ['set', 'restart'] as const) {
+    const clocks = new ClockBench(30 * day);
+    const { bench } = clocks;
+    bench.do(
+      send('p', q, 'once', schedule({ delayMs: 5000 })),
+      send('p', q, 'twice', schedule({ delayMs: 6000, periodMs: 1000, repeat: 1 })),
+    );
+    clocks.offMs = 0;
+    if (how === 'restart') clocks.restart();
+    else t.ok(bench.broker.setTime());
+    bench.pass(50);
+    bench.changeMaster();
+    t.same(deliveries([...bench.do(subscribe('c', 1, q)), ...bench.pass(4900)]), [], how);
+    t.match(deliveries(bench.pass(2200)).join(), /^c.1 once[^,]*,c.1 twice,c.1 twice$/);
+  }
+});
+
+t.test('only messages with the old time are corrected, also if they arrive after it was set back', async (t) => {
+  const clocks = new ClockBench(hour);
+  const { bench } = clocks;
+  const held = tags(bench.do(subscribe('c', 1, q), send('p', q, 'returned')));
+  bench.do(send('p', q, 'job', schedule({ delayMs: 2 * hour, periodMs: day, repeat: 1 })));
+  // Its node has dated it, but the master has not received it yet.
+  bench.broker.edge.handle(
+    { ...send('p', q, 'late', schedule({ delayMs: 20_000 })), token: ++bench.token } as Request,
+    [],
+  );
+  clocks.offMs = 0;
+  t.ok(bench.broker.setTime());
+  bench.pass(100);
+  bench.do(delay('c', 1, 10_000, held));
+  const bodiesUntil = (ms: number): string[] =>
+    deliveries(bench.pass(1000 + ms - bench.now)).map((line) => line.split(' ')[1]!);
+  const times = [10_000, 10_200, 19_900, 20_100, 2 * hour - 100, 2 * hour + 100];
+  t.same(times.map(bodiesUntil), [[], ['returned'], [], ['late'], [], ['job']]);
+});
+
 t.test('messages and jobs that are overdue stay due when the time is set back', async (t) => {
   for (const how of ['set', 'restart'] as const) {
     const clocks = new ClockBench(30 * day, {
