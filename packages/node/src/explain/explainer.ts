@@ -144,8 +144,8 @@ export class Explainer {
 
   /** For alarms: why one of this node's subscribers of topics, or readers of streams, is behind. */
   examineSubscriber(subscriber: SubscriptionDetails): readonly Reason[] {
-    const { topicBacklogBytes, policyOf } = this.#ports;
-    const input = { nodes: [{ ...this.#nodeView(), subscriptions: [this.#withClient(subscriber)] }] };
+    const { node, topicBacklogBytes, policyOf } = this.#ports;
+    const input = { nodes: [{ node, subscriptions: [this.#withClient(subscriber)] }] };
     const { whenSlow } = policyOf(splitComposite(subscriber.destination)[0]!);
     return [...subscriberReasons(input, topicBacklogBytes, whenSlow), ...readerReasons(input)];
   }

@@ -2,13 +2,13 @@ import type { QueueDetails } from '@lockstep/core';
 
 import { formatClient } from './consumer-text.ts';
 import type { ExplainInput } from './explain-input.ts';
-import type { NodeSubscription, Reason } from './types.ts';
+import type { NodeSubscription, Reason, SubscriptionsInput } from './types.ts';
 import { formatByteCount, formatDuration, formatList, formatQuantity } from './wording.ts';
 
 /** Maximum number of readers in the reasons. */
 const readersMax = 20;
 
-function readersOf({ nodes }: Pick<ExplainInput, 'nodes'>): readonly (NodeSubscription & { readonly node: string })[] {
+function readersOf({ nodes }: SubscriptionsInput): readonly (NodeSubscription & { readonly node: string })[] {
   return nodes.flatMap(({ node, subscriptions }) =>
     subscriptions.filter(({ offset }) => offset !== undefined).map((one) => ({ ...one, node })),
   );
@@ -40,7 +40,7 @@ export function streamReasons(
 }
 
 /** Names the readers that have not got all messages. `inPerSecond`: the new messages of the stream. */
-export function readerReasons(input: Pick<ExplainInput, 'nodes'>, inPerSecond: number = 0): readonly Reason[] {
+export function readerReasons(input: SubscriptionsInput, inPerSecond: number = 0): readonly Reason[] {
   return readersOf(input)
     .filter(({ waitingMessages }) => waitingMessages > 0)
     .toSorted((one, other) => other.waitingMessages - one.waitingMessages)

@@ -3,7 +3,7 @@ import type { Collector, DestinationPolicy, QueueStatus } from '@lockstep/core';
 import { mergeTopicDrops } from '../watch/topic-drops.ts';
 import { slowBytes, formatClient } from './consumer-text.ts';
 import type { ExplainInput } from './explain-input.ts';
-import type { NodeSubscription, NodeClientsView, Reason } from './types.ts';
+import type { NodeSubscription, NodeClientsView, Reason, SubscriptionsInput } from './types.ts';
 import { formatByteCount, formatQuantity, formatDuration } from './wording.ts';
 
 /** Maximum number of subscribers in the reasons. */
@@ -16,7 +16,7 @@ interface Subscriber extends NodeSubscription {
   readonly node: string;
 }
 
-function subscribersOf({ nodes }: Pick<ExplainInput, 'nodes'>): readonly Subscriber[] {
+function subscribersOf({ nodes }: SubscriptionsInput): readonly Subscriber[] {
   return nodes.flatMap(({ node, subscriptions }) => subscriptions.map((one) => ({ ...one, node })));
 }
 
@@ -74,7 +74,7 @@ export function topicReasons(
 
 /** Names the subscribers that are behind. See `topicReasons`. */
 export function subscriberReasons(
-  input: Pick<ExplainInput, 'nodes'>,
+  input: SubscriptionsInput,
   backlogBytesMax: number,
   whenSlow: WhenSlow,
 ): readonly Reason[] {

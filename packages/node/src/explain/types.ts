@@ -153,5 +153,10 @@ export interface NodeClientsView {
   readonly drops?: readonly TopicDropView[];
 }
 
+/** The subscriptions of some nodes. */
+export interface SubscriptionsInput {
+  readonly nodes: readonly Pick<NodeClientsView, 'node' | 'subscriptions'>[];
+}
+
 /** What a node knows about the links by which a message has left (`Replica.transfersOf`). */
 export type Departures = ReturnType<Replica['transfersOf']>;
