@@ -227,6 +227,11 @@ export class Link<M> implements LinkCapacity {
     if (this.windowAvailable(nowMs) > 0) this.#outgoing.releaseTransients(out);
   }
 
+  /** Counts the waiting transient messages as missed, because the link ends with its master. */
+  dropTransients(): void {
+    this.#outgoing.transients.clear();
+  }
+
   /** Appends the resulting actions to `out`. */
   step(input: LinkInput<M>, nowMs: number, out: LinkAction<M>[]): void {
     const first = out.length;

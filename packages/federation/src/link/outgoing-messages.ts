@@ -227,6 +227,7 @@ export class OutgoingMessages<M> {
 
   checkInvariants(): void {
     this.window.checkInvariants();
+    this.transients.checkInvariants();
     assert(this.#peer !== null || this.#phase === 'closed', 'a link sends only to a known broker');
     const series = this.#store.bound();
     // An operator can end the series at any time. `pump` then opens the next one.

@@ -1,5 +1,6 @@
 import { Fifo } from '@lockstep/core';
 import type { LinkDropCause } from '@lockstep/core';
+import { assert } from '@lockstep/kernel';
 
 import type { LinkAction } from './messages.ts';
 
@@ -63,5 +64,12 @@ export class WaitingTransients<M> {
     while (this.#placed.size > 0) this.#countDropped(this.#placed.shift()!.transient.message, 'link-down');
     while (this.#unplaced.size > 0) this.#countDropped(this.#unplaced.shift()!.message, 'link-down');
     this.#bytes = 0;
+  }
+
+  checkInvariants(): void {
+    assert(
+      this.#unplaced.size + this.#placed.size <= waitingMax.messages,
+      'a limited number of transient messages wait',
+    );
   }
 }

@@ -262,6 +262,8 @@ export class MasterLinks {
   }
 
   close(): void {
+    for (const link of this.#links.values()) link.dropTransients();
+    for (const outbox of this.#outboxes.values()) outbox.clear();
     this.#port.close();
   }
 

@@ -61,6 +61,20 @@ t.test(
   },
 );
 
+t.test('messages that wait for the window or an announcement count when the master resigns', async (t) => {
+  const [net, a, b] = createChain({ inFlightMax: 1, announceEveryMs: 20 });
+  net.run(100);
+  b.isStopped = true;
+  a.subscribe('others', Array.from({ length: 60 }, (_, i) => `/topic/n.${i}`).join());
+  sendTransients(a, 1);
+  a.publish(topic, 'stored');
+  sendTransients(a, 1);
+  net.run(20);
+  t.same(a.drops, []);
+  a.changeMaster(false);
+  t.same(a.drops, missedBy('link-down', 'b', 'c', 'b', 'c'));
+});
+
 t.test('a full link does not hold up the transient messages for another one', async (t) => {
   const net = new Net('a', 'b', 'c');
   const [a, b, c] = [net.at('a'), net.at('b'), net.at('c')];
