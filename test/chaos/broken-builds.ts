@@ -54,7 +54,7 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
       },
       // Otherwise the successor marks everything that the old master can have dispatched.
       {
-        file: 'core/build/src/master/attachments.js',
+        file: 'core/build/src/master/nodes/attachments.js',
         from: 'if (this.#awaited.size === 0)',
         to: 'if (true)',
       },
@@ -65,7 +65,7 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
   'forwards-and-forgets': {
     edits: [
       {
-        file: 'core/build/src/master/topic-distribution.js',
+        file: 'core/build/src/master/topics/topic-distribution.js',
         from: "hasFeature(this.#ports.options, 'confirmedTopics')",
         to: 'false',
       },

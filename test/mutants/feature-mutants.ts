@@ -4,7 +4,7 @@ import type { Mutant, SourceEdit } from './mutant.ts';
 const dispatch = 'core/build/src/master/dispatch';
 const queueDispatch = `${dispatch}/queue-dispatch.js`;
 const sequence = 'core/build/src/edge/proposal-sequence.js';
-const distribution = 'core/build/src/master/topic-distribution.js';
+const distribution = 'core/build/src/master/topics/topic-distribution.js';
 
 /** A bug that is tested with clients that use the broken feature. `faults`: the faults that reveal it. Default: all. */
 function broken(
@@ -27,7 +27,7 @@ export const featureMutants: readonly (Mutant & { readonly edits: readonly Sourc
     'retroactive subscribers',
     [
       {
-        file: 'core/build/src/master/excess.js',
+        file: 'core/build/src/master/limits/excess-messages.js',
         from: 'messages > (retained ||',
         to: 'messages > 1 + (retained ||',
       },
@@ -44,7 +44,11 @@ export const featureMutants: readonly (Mutant & { readonly edits: readonly Sourc
   ]),
   broken('expired messages are delivered', 'expiry', [
     { file: queueDispatch, from: 'if (expiresAtMs !== 0 && expiresAtMs <= nowMs)', to: 'if (nowMs < 0)' },
-    { file: 'core/build/src/master/expiry.js', from: 'if (expired.length > 0 && ', to: 'if (expired.length < 0 && ' },
+    {
+      file: 'core/build/src/master/queues/expiry.js',
+      from: 'if (expired.length > 0 && ',
+      to: 'if (expired.length < 0 && ',
+    },
     {
       file: 'core/build/src/edge/edge.js',
       from: 'if (expiresAtMs !== 0 && expiresAtMs <= this.#options.wallMs()) {',
@@ -56,7 +60,7 @@ export const featureMutants: readonly (Mutant & { readonly edits: readonly Sourc
   ]),
   broken('missed times of a schedule are omitted', 'schedules', [
     {
-      file: 'core/build/src/master/schedules.js',
+      file: 'core/build/src/master/jobs/schedules.js',
       from: 'nextRun(schedule, message.timestampMs, dueMs, nowMs)',
       to: 'nextRun(schedule, message.timestampMs, Math.max(dueMs, nowMs), nowMs)',
     },

@@ -5,7 +5,7 @@ const demand = 'federation/build/src/demand/network-demand.js';
 const masterLinks = 'federation/build/src/master/master-links.js';
 const commands = 'core/build/src/state/link-commands.js';
 const recovery = 'core/build/src/state/link-recovery.js';
-const port = 'core/build/src/master/master-link-port.js';
+const port = 'core/build/src/master/links/master-link-port.js';
 
 /** The last statement before a new master's links begin. */
 const opening = 'port.connect(this.#remoteDemand);';

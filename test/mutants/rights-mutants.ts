@@ -50,7 +50,7 @@ export const rightsMutants: readonly Mutant[] = [
     trial,
     edits: [
       {
-        file: 'core/build/src/master/declared-queues.js',
+        file: 'core/build/src/master/declarations/declared-queues.js',
         from: "if (scope !== 'new')\n            return scope === 'any';",
         to: "return scope !== 'none';",
       },
@@ -70,7 +70,11 @@ export const rightsMutants: readonly Mutant[] = [
     name: "a named stream ignores its topic's limits",
     trial,
     edits: [
-      { file: 'core/build/src/master/declared-queues.js', from: '{ ...wanted, hasTopicLimits: true }', to: 'wanted' },
+      {
+        file: 'core/build/src/master/declarations/declared-queues.js',
+        from: '{ ...wanted, hasTopicLimits: true }',
+        to: 'wanted',
+      },
     ],
   },
   {

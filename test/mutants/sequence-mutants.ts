@@ -1,8 +1,8 @@
 import type { Mutant, SourceEdit } from './mutant.ts';
 
 const core = 'core/build/src';
-const proposals = `${core}/master/sequence-proposals.js`;
-const attachments = `${core}/master/attachments.js`;
+const proposals = `${core}/master/nodes/sequence-proposals.js`;
+const attachments = `${core}/master/nodes/attachments.js`;
 const sequenceCommands = `${core}/state/sequence-commands.js`;
 const queueDispatch = `${core}/master/dispatch/queue-dispatch.js`;
 

@@ -123,7 +123,7 @@ const idle = ['subscriptions, rooms and queues lie idle'];
 const scans: readonly Fault[] = [
   {
     name: 'each pass of the master examines all queues',
-    file: 'core/build/src/master/queue-passes.js',
+    file: 'core/build/src/master/queues/queue-passes.js',
     from: 'const all = this.#follower === null ?',
     to: 'const all = true ?',
     shownBy: idle,

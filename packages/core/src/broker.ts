@@ -2,7 +2,7 @@ import { assert, isNamedQueue, isRetainedQueue, isTopicBacklog, topicOfRetained 
 import type { LogPosition } from '@lockstep/kernel';
 
 import { Edge } from './edge/edge.ts';
-import { ExpiredCounts } from './master/expired-counts.ts';
+import { ExpiredCounts } from './master/queues/expired-counts.ts';
 import { Mastership } from './master/mastership.ts';
 import type { MastershipOptions } from './master/mastership.ts';
 import type { CommandLog } from './master/proposer.ts';

@@ -51,21 +51,21 @@ export { Broker } from './broker.ts';
 export { isCron } from './schedule/cron.ts';
 export { repeatForever as endlessRepeat } from './schedule/turns.ts';
 export type { Advisory, AdvisoryEvent, AdvisoryKind } from './model/advisories.ts';
-export type { JobRemoval } from './master/job-removal.ts';
+export type { JobRemoval } from './master/jobs/job-removal.ts';
 export type {
   BrowsedMessage,
   ProposedAdminWork,
   MessageSearchResult,
   MessageSearch,
   QueueAdmin,
-} from './master/queue-admin.ts';
+} from './master/queues/queue-admin.ts';
 export { notUnacknowledged, refusalCodeOf, refusalNumbers } from './model/refusals.ts';
 export { discardCommand, lostCommand } from './model/commands/encoder.ts';
 export { settingsCommand } from './state/settings-history.ts';
 export { countLostCommand } from './model/commands/queue-admin.ts';
 export { beginStreamsCommand, fromRepair, offsetJumpCommand, streamLossCommand } from './model/commands/streams.ts';
 export type { RetentionRule } from './model/retention-rules.ts';
-export { retainShare, streamShare } from './master/admission/bounds.ts';
+export { retainShare, streamShare } from './master/limits/bounds.ts';
 export { deadLetterErrorBytesMax, joinDeadLetterReason, splitDeadLetterReason } from './model/dead-letter-reason.ts';
 export { featureLevels } from './model/features.ts';
 export type { Feature } from './model/features.ts';
@@ -86,7 +86,7 @@ export { indexBytesOf, recordOverheadBytes } from './state/costs.ts';
 export type { LogLosses } from './state/link-recovery.ts';
 export type { LiveMessage } from './state/live-messages.ts';
 export { ImportWriter } from './model/commands/import-writer.ts';
-export type { MessageImport } from './master/message-import.ts';
+export type { MessageImport } from './master/recovery/message-import.ts';
 export type { ImportedMessage } from './model/commands/import-writer.ts';
 export { connectionHeapBytes, deliveryHeapBytes, reservedHeapBytes, stateHeapShare } from './model/heap-account.ts';
 export type { HeapAccount, HeapUsage } from './model/heap-account.ts';
@@ -172,7 +172,7 @@ export type { PropertySource } from './model/selector/values.ts';
 export { countLeft, destroyingReasons, leaveReasons } from './model/queue-account.ts';
 export { emptyAccount } from './state/queue-accounts.ts';
 export type { Imbalance, LeaveReason, QueueAccount } from './model/queue-account.ts';
-export type { ReachedBound } from './master/admission/reached-bounds.ts';
+export type { ReachedBound } from './master/limits/reached-bounds.ts';
 export { forecastLosses } from './loss-forecast.ts';
 export type { LossForecast, QueueLoss } from './loss-forecast.ts';
 export type { LinkDropCause, TopicDropCause, TopicDropListener } from './model/topic-drops.ts';
@@ -186,4 +186,4 @@ export type {
   ComparisonBasis,
   ComparisonQuery,
   QueueFacts,
-} from './master/describe-for-comparison.ts';
+} from './master/recovery/describe-for-comparison.ts';

@@ -2,8 +2,8 @@ import { endsWithConsumers, hostOf, isRetainedQueue } from '@lockstep/kernel';
 import type { Steps } from '@lockstep/kernel';
 
 import type { Broker } from './broker.ts';
-import { findFirstNewer, findOverflow, findStreamExcess, measureOverflow } from './master/excess.ts';
-import { idleLimitMs } from './master/idle-queues.ts';
+import { findFirstNewer, findOverflow, findStreamExcess, measureOverflow } from './master/limits/excess-messages.ts';
+import { idleLimitMs } from './master/declarations/idle-queues.ts';
 import { retainsMessages } from './model/destination-policy.ts';
 import type { DestinationPolicy } from './model/destination-policy.ts';
 import type { MessageAmount } from './model/destinations/queue-amounts.ts';

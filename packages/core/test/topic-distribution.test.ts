@@ -1,7 +1,7 @@
 import t from 'tap';
 
 import type { BrokerOptions, MessageAttributes } from '../src/index.ts';
-import { confirmIntervalMs, confirmWaitMs } from '../src/master/topic-distribution.ts';
+import { confirmIntervalMs, confirmWaitMs } from '../src/master/topics/topic-distribution.ts';
 import { newMessage } from './support/test-bench.ts';
 import { Cluster, names, topic } from './support/topic-cluster.ts';
 

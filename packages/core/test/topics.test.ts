@@ -1,7 +1,7 @@
 import t from 'tap';
 import { defaultBrokerOptions } from '../src/index.ts';
 import type { BrokerEffect, MessageFilter, Request } from '../src/index.ts';
-import { confirmIntervalMs } from '../src/master/topic-distribution.ts';
+import { confirmIntervalMs } from '../src/master/topics/topic-distribution.ts';
 import {
   Bench,
   bodyOf,

@@ -1,21 +1,21 @@
 import { isStreamByPolicy } from '../model/stream-rules.ts';
-import { Advisories } from './advisories.ts';
-import { Attachments } from './attachments.ts';
-import { DeclarationChanges } from './declaration-changes.ts';
-import { ConsumerMarks } from './consumer-marks.ts';
+import { Advisories } from './topics/advisories.ts';
+import { Attachments } from './nodes/attachments.ts';
+import { DeclarationChanges } from './declarations/declaration-changes.ts';
+import { ConsumerMarks } from './nodes/consumer-marks.ts';
 import { Dispatcher } from './dispatch/dispatcher.ts';
-import { EarlyPublications } from './early-publications.ts';
-import { LeaseExpiry } from './lease-expiry.ts';
-import { MasterSettlements } from './master-settlements.ts';
+import { EarlyPublications } from '../upgrade/early-publications.ts';
+import { LeaseExpiry } from './nodes/lease-expiry.ts';
+import { MasterSettlements } from './queues/master-settlements.ts';
 import { MastershipStarts } from './mastership-starts.ts';
-import { RecordCopier } from './record-copier.ts';
-import { SettlementWriter } from './settlement-writer.ts';
-import { StreamDeclarations } from './stream-declarations.ts';
-import { TopicCollectors } from './topic-collectors.ts';
-import { TopicDispatcher } from './topic-dispatcher.ts';
-import { TopicDistribution } from './topic-distribution.ts';
-import { TopicRouter } from './topic-router.ts';
-import type { ExpiredCounts } from './expired-counts.ts';
+import { RecordCopier } from './messages/record-copier.ts';
+import { SettlementWriter } from './queues/settlement-writer.ts';
+import { StreamDeclarations } from './streams/stream-declarations.ts';
+import { TopicCollectors } from './topics/topic-collectors.ts';
+import { TopicDispatcher } from './topics/topic-dispatcher.ts';
+import { TopicDistribution } from './topics/topic-distribution.ts';
+import { TopicRouter } from './topics/topic-router.ts';
+import type { ExpiredCounts } from './queues/expired-counts.ts';
 import type { MasterPorts } from './master-ports.ts';
 
 /** The ports of a mastership, with the parts that several others use. */

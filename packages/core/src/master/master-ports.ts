@@ -3,8 +3,8 @@ import type { DestinationNames } from '../model/commands/destination-names.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { Timers } from '../time/timers.ts';
-import type { CostAdmission } from './admission/admission.ts';
-import type { EdgeConnections } from './edge-connection.ts';
+import type { CostAdmission } from './limits/admission.ts';
+import type { EdgeConnections } from './nodes/edge-connection.ts';
 import type { Proposer } from './proposer.ts';
 
 /** What every part of a mastership gets. */

@@ -1,7 +1,7 @@
 import type { LogPosition } from '@lockstep/kernel';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { Fifo } from '../model/fifo.ts';
-import type { Reservations } from './admission/reservations.ts';
+import type { Reservations } from './limits/reservations.ts';
 
 /**
  * The longest delay of a settlement that no client waits for. At 20 messages per second and more, the next message

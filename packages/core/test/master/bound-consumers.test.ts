@@ -1,8 +1,8 @@
 import { TurnList } from '@lockstep/kernel';
 import t from 'tap';
-import type { AttachedNode } from '../../src/master/attached-node.ts';
-import { BoundConsumers } from '../../src/master/bound-consumers.ts';
-import { EdgeConnection } from '../../src/master/edge-connection.ts';
+import type { AttachedNode } from '../../src/master/nodes/attached-node.ts';
+import { BoundConsumers } from '../../src/master/declarations/bound-consumers.ts';
+import { EdgeConnection } from '../../src/master/nodes/edge-connection.ts';
 import { defaultPolicy } from '../../src/model/destination-policy.ts';
 import type { ConsumerRequest } from '../../src/protocol/messages.ts';
 import { Timers } from '../../src/time/timers.ts';

@@ -1,8 +1,8 @@
 import type { LogPosition } from '@lockstep/kernel';
 import { TurnList } from '@lockstep/kernel';
 import t from 'tap';
-import { DeclarationChanges } from '../../src/master/declaration-changes.ts';
-import { Reservations } from '../../src/master/admission/reservations.ts';
+import { DeclarationChanges } from '../../src/master/declarations/declaration-changes.ts';
+import { Reservations } from '../../src/master/limits/reservations.ts';
 import { Proposer } from '../../src/master/proposer.ts';
 
 t.test('changes are forgotten at the end of the turn in which they are applied', async (t) => {

@@ -2,7 +2,7 @@ import { Buffer } from 'node:buffer';
 import t from 'tap';
 import { ByteReader } from '../../src/model/commands/byte-reader.ts';
 import { DestinationNames } from '../../src/model/commands/destination-names.ts';
-import { RecordCache } from '../../src/master/record-cache.ts';
+import { RecordCache } from '../../src/master/messages/record-cache.ts';
 
 const fileChunkBytes = 256 * 1024;
 

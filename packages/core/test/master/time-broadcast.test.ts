@@ -1,7 +1,7 @@
 import t from 'tap';
-import type { AttachedNode } from '../../src/master/attached-node.ts';
-import { EdgeConnections } from '../../src/master/edge-connection.ts';
-import { TimeBroadcast } from '../../src/master/time-broadcast.ts';
+import type { AttachedNode } from '../../src/master/nodes/attached-node.ts';
+import { EdgeConnections } from '../../src/master/nodes/edge-connection.ts';
+import { TimeBroadcast } from '../../src/master/time/time-broadcast.ts';
 import { Timers } from '../../src/time/timers.ts';
 
 t.test('the master sends the time to each attached node every second', async (t) => {

@@ -5,7 +5,7 @@ import { defaultBrokerOptions } from '../../src/index.ts';
 import type { MessageAttributes } from '../../src/model/attributes.ts';
 import type { AttachedConsumer, BrokerOptions, MasterMessage, NodeMessage, SettlementGroup } from '../../src/index.ts';
 import { unpackDelivery } from '../../src/model/packed-delivery.ts';
-import { ExpiredCounts } from '../../src/master/expired-counts.ts';
+import { ExpiredCounts } from '../../src/master/queues/expired-counts.ts';
 import { Mastership } from '../../src/master/mastership.ts';
 import { ReplicatedState } from '../../src/state/replicated-state.ts';
 import { beginStreams } from '../../src/state/stream-changes.ts';

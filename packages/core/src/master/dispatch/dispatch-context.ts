@@ -2,7 +2,7 @@ import type { TurnBudget } from '@lockstep/kernel';
 import type { DeadLetters } from '../../model/commands/settlements-reader.ts';
 import type { MessageFilter } from '../../model/message-filter.ts';
 import type { Timers } from '../../time/timers.ts';
-import type { AwaitedLinks } from './awaited-links.ts';
+import type { AwaitedLinks } from '../links/awaited-links.ts';
 import type { Consumer, ConsumerQueue } from './consumer.ts';
 import type { GroupRoom } from './group-room.ts';
 import type { SelectorScan } from './selector-scan.ts';

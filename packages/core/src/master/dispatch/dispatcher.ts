@@ -3,7 +3,7 @@ import { assert, isTemporaryQueue, TurnBudget } from '@lockstep/kernel';
 import { splitDeadLetterReason } from '../../model/dead-letter-reason.ts';
 import type { MessageFilter } from '../../model/message-filter.ts';
 import type { Queue } from '../../state/queue.ts';
-import type { Advisories } from '../advisories.ts';
+import type { Advisories } from '../topics/advisories.ts';
 import type { BrokerOptions } from '../../model/options.ts';
 import type { DeadLetters } from '../../model/commands/settlements-reader.ts';
 import type { QueueMessages } from '../../state/queue-messages.ts';
@@ -13,7 +13,7 @@ import type { DispatchDetails, HolderDetails, MessageTotals } from '../../model/
 import type { DestinationPolicy } from '../../model/destination-policy.ts';
 import type { Timers } from '../../time/timers.ts';
 import { AckTimeout } from './ack-timeout.ts';
-import { AwaitedLinks } from './awaited-links.ts';
+import { AwaitedLinks } from '../links/awaited-links.ts';
 import { checkDispatch } from './check-dispatch.ts';
 import { describeDelayed, describeDispatch, describeHolder } from './describe-dispatch.ts';
 import type { MessageHolder } from './describe-dispatch.ts';

@@ -2,7 +2,7 @@ import type { LogPosition } from '@lockstep/kernel';
 import type { Message } from '../../model/effects.ts';
 import type { MessageFilter, FilterKey } from '../../model/message-filter.ts';
 import { readMessage } from '../../model/read-message.ts';
-import { RecordCache } from '../record-cache.ts';
+import { RecordCache } from '../messages/record-cache.ts';
 import type { RecordPort } from '../../model/record-port.ts';
 import type { Queue } from '../../state/queue.ts';
 import { cursorDecision } from './queue-cursors.ts';

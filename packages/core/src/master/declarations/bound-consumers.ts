@@ -1,0 +1,303 @@
+import { isNamedQueue, isSharedSubscription, isTopicBacklog, qualifiedTopicOf } from '@lockstep/kernel';
+import { splitComposite } from '../../model/destinations/composite.ts';
+import type { Refusal } from '../../model/requests.ts';
+import type { Declaration } from '../../model/declarations.ts';
+import {
+  declarationKey,
+  isSameDeclaration,
+  requestedDeclaration,
+  requestedScope,
+} from '../../model/declaration-encoding.ts';
+import type { AttachedConsumer, ConsumerRequest, NodeMessage } from '../../protocol/messages.ts';
+import type { Cancel } from '../../time/timers.ts';
+import type { NetCost } from '../limits/net-cost.ts';
+import type { AttachedNode } from '../nodes/attached-node.ts';
+import type { DeclaredQueues } from './declared-queues.ts';
+import type { EdgeConnection } from '../nodes/edge-connection.ts';
+import { durableSubscriptionInUse } from '../../model/refusals.ts';
+import type { MasterContext } from '../master-context.ts';
+
+/**
+ * How long a request waits for other consumers to leave the queue. A client that reconnects to another node may arrive
+ * there before its old node has reported the disconnection.
+ */
+const graceMs = 500;
+/**
+ * How long a durable subscriber waits for a consumer at another node, which is usually its own earlier connection. On a
+ * slow disk, the last acknowledgements of that connection take longer than `graceMs`. A consumer of an exclusive queue
+ * waits as long if the node of the queue's owner was away.
+ */
+const otherNodeGraceMs = 10_000;
+
+/** Room for a usual binding, which must be left behind the claim to a new durable subscription. */
+const bindingReserveBytes = 4096;
+
+type Unbind = Extract<NodeMessage, { type: 'unbind' }>;
+
+/** A node's request that has not been answered. */
+interface Pending {
+  readonly connection: EdgeConnection;
+  readonly consumerRequest: ConsumerRequest | Unbind;
+  /** The consumer's node; null for `unbind`. */
+  readonly attachedNode: AttachedNode | null;
+  /** The node reported the consumer when it attached. */
+  readonly isReattached: boolean;
+  /** Other consumers did not leave the queue within the grace period. */
+  isLate: boolean;
+  /** The same after the grace period for consumers at other nodes. */
+  isOverdue: boolean;
+  /** Cancels the timer that sets `isLate`. */
+  cancelGrace: Cancel;
+  /** The node of the exclusive queue's owner was detached when the request was last checked. */
+  waitsForNode: boolean;
+  /** For the declaration of a stream: the end of the log when it arrived. */
+  arrivedAt?: number;
+}
+
+/**
+ * Handles consumers of queues that are bound to topics or declared by their consumers. Each is accepted once the log
+ * has the declaration that it requests.
+ */
+export class BoundConsumers {
+  readonly #context: MasterContext;
+  readonly #declared: DeclaredQueues;
+  /** In order of arrival. */
+  #pending: Pending[] = [];
+  /** New durable subscriptions whose owner found no room. Their binding follows, and must not exist without it. */
+  readonly #unclaimed = new Map<string, Refusal>();
+
+  constructor(context: MasterContext, declared: DeclaredQueues) {
+    this.#declared = declared;
+    this.#context = context;
+  }
+
+  /** The consumer has to wait for a change of its queue, and must be added by `subscribe`. */
+  mustHandle({ destination, binding }: ConsumerRequest): boolean {
+    if (binding !== null || this.#declared.isDeclared(destination, null)) return true;
+    return isNamedQueue(destination) && this.#context.changes.isInFlight(destination);
+  }
+
+  subscribe(connection: EdgeConnection, attachedNode: AttachedNode, consumerRequest: ConsumerRequest): void {
+    this.#add(connection, attachedNode, consumerRequest);
+  }
+
+  /** Ends a durable subscription permanently. */
+  unbind(connection: EdgeConnection, consumerRequest: Unbind): void {
+    this.#add(connection, null, consumerRequest);
+  }
+
+  /**
+   * Handles the consumers with which a node attached. Those that are ready are confirmed, since the node may still wait
+   * for the answer.
+   */
+  resume(connection: EdgeConnection, attachedNode: AttachedNode, consumers: readonly AttachedConsumer[]): void {
+    for (const consumerRequest of consumers) {
+      const { binding, consumer } = consumerRequest;
+      if (!attachedNode.consumers.has(consumer)) this.#add(connection, attachedNode, consumerRequest, true);
+      else if (binding !== null) connection.send({ type: 'subscribed', consumer, refusal: null });
+    }
+  }
+
+  /** Drops the request of a consumer that is gone. */
+  unsubscribe(attachedNode: AttachedNode, consumer: number): void {
+    if (this.#pending.length === 0) return;
+    this.#pending = this.#pending.filter(
+      (pending) =>
+        pending.attachedNode !== attachedNode ||
+        !('consumer' in pending.consumerRequest) ||
+        pending.consumerRequest.consumer !== consumer,
+    );
+  }
+
+  /** Drops the node's requests: it is detached, or attaches again and repeats them. */
+  dropRequests(connection: EdgeConnection): void {
+    if (this.#pending.length > 0) this.#pending = this.#pending.filter((pending) => pending.connection !== connection);
+  }
+
+  /** The queue is bound as the consumer requests, or the consumer only waits for its last settlements. */
+  isReady(consumer: AttachedConsumer): boolean {
+    const { destination, prefetchMessages } = consumer;
+    if (prefetchMessages === 0) return true;
+    const wanted = requestedDeclaration(consumer);
+    const declared = this.#declared;
+    if (declared.isDeclared(destination, wanted)) return declared.decide(destination, wanted, true) === 'take';
+    if (wanted === null) return true;
+    if (wanted.kind === 'stream') return false;
+    const existing = this.#context.state.declarations.get(destination);
+    return existing !== undefined && isSameDeclaration(existing, wanted);
+  }
+
+  get hasWork(): boolean {
+    return this.#pending.length > 0;
+  }
+
+  /** Answers the requests that are ready. */
+  flush(): void {
+    this.#pending = this.#pending.filter((pending) => !this.#isOver(pending));
+  }
+
+  #add(
+    connection: EdgeConnection,
+    attachedNode: AttachedNode | null,
+    consumerRequest: Pending['consumerRequest'],
+    isReattached: boolean = false,
+  ): void {
+    const pending: Pending = {
+      connection,
+      attachedNode,
+      consumerRequest,
+      isReattached,
+      isLate: false,
+      isOverdue: false,
+      cancelGrace() {},
+      waitsForNode: false,
+    };
+    if (this.#isOver(pending)) return;
+    this.#pending.push(pending);
+    this.#context.turns.add(this);
+    this.#startGrace(pending, graceMs);
+    this.#context.timers.after(otherNodeGraceMs, () => {
+      pending.isOverdue = true;
+    });
+  }
+
+  #startGrace(pending: Pending, delayMs: number): void {
+    pending.cancelGrace();
+    pending.isLate = false;
+    pending.cancelGrace = this.#context.timers.after(delayMs, () => {
+      pending.isLate = true;
+    });
+  }
+
+  /** Returns whether the request was answered. */
+  #isOver(pending: Pending): boolean {
+    const { consumerRequest } = pending;
+    return 'consumer' in consumerRequest
+      ? this.#isSubscribed(pending, consumerRequest)
+      : this.#isUnbound(pending, consumerRequest);
+  }
+
+  #isSubscribed(pending: Pending, consumerRequest: ConsumerRequest): boolean {
+    const queue = consumerRequest.destination;
+    const { changes } = this.#context;
+    const declared = this.#declared;
+    if (changes.isInFlight(queue)) return false;
+    const wanted = requestedDeclaration(consumerRequest);
+    if (wanted?.kind === 'stream') return this.#isStream(pending, consumerRequest, wanted);
+    if (wanted?.kind === 'expiry' && !declared.isInScope(wanted.queue, requestedScope(consumerRequest))) {
+      this.#answer(pending, consumerRequest, null);
+      return true;
+    }
+    const isDeclared = declared.isDeclared(queue, wanted);
+    if (wanted !== null && !isDeclared) return this.#isBound(pending, consumerRequest, wanted);
+    const answer = isDeclared ? declared.decide(queue, wanted, pending.isReattached) : 'take';
+    if (answer === 'evict') {
+      declared.evict(queue);
+      return false;
+    }
+    // The owner's node is back. It may be about to report that the owner has left, usually to make this very request.
+    if (pending.waitsForNode && answer !== 'wait') this.#startGrace(pending, otherNodeGraceMs);
+    pending.waitsForNode = answer === 'wait';
+    if (answer === 'wait' || (typeof answer === 'object' && !pending.isLate)) return false;
+    if (answer === 'declare') return wanted !== null && this.#declare(pending, consumerRequest, wanted);
+    this.#answer(pending, consumerRequest, answer === 'take' ? null : answer);
+    return true;
+  }
+
+  /** Handles a consumer that only declares a stream. */
+  #isStream(pending: Pending, consumerRequest: ConsumerRequest, wanted: Declaration<'stream'>): boolean {
+    const { changes, state, proposer } = this.#context;
+    const { queue, topic } = wanted;
+    // Messages in flight count as messages of the queue.
+    pending.arrivedAt ??= proposer.position;
+    if (state.applied < pending.arrivedAt || changes.isInFlight(queue)) return false;
+    const answer = this.#declared.decideStream(wanted, requestedScope(consumerRequest));
+    if (answer !== 'take' && 'kind' in answer) return this.#declare(pending, consumerRequest, answer);
+    if (answer === 'take' && topic !== '' && state.declarations.get(queue) === undefined)
+      return this.#declare(pending, consumerRequest, { kind: 'binding', queue, topic, selector: '', notFrom: '' });
+    if (answer === 'take' || pending.isLate || state.messages.streams.isDeclared(queue)) {
+      this.#answer(pending, consumerRequest, answer === 'take' ? null : answer);
+      return true;
+    }
+    return false;
+  }
+
+  /** Handles a consumer of a queue that is bound to a topic, or one that only stores an owner or an expiry. */
+  #isBound(pending: Pending, consumerRequest: ConsumerRequest, wanted: Declaration): boolean {
+    const queue = consumerRequest.destination;
+    const { options, dispatcher } = this.#context;
+    const existing = this.#context.state.declarations.get(queue);
+    const isSame = existing !== undefined && isSameDeclaration(existing, wanted);
+    const canBeShared =
+      wanted.kind !== 'binding' ||
+      !isTopicBacklog(queue) ||
+      isSharedSubscription(queue) ||
+      options.policyOf(splitComposite(wanted.topic)[0]!).sharesDurable;
+    const isShared = isSame && canBeShared;
+    const { node } = pending.connection;
+    const mayBeOwn = !canBeShared && ![...dispatcher.consumersOf(queue)].some(({ receiver }) => receiver.node === node);
+    const isLate = mayBeOwn ? pending.isOverdue : pending.isLate;
+    // A queue `A::Q` can have consumers before its first binding, which deletes none of its messages.
+    const isFirstBinding = existing === undefined && qualifiedTopicOf(queue) !== null;
+    const refusal = isShared || isFirstBinding ? null : this.#inUse(queue, isLate);
+    if (refusal === 'wait') return false;
+    if (refusal === null && !isSame) return this.#declare(pending, consumerRequest, wanted);
+    this.#answer(pending, consumerRequest, refusal);
+    return true;
+  }
+
+  /** Proposes the declaration, unless the limits refuse it. Returns whether the request was answered. */
+  #declare(pending: Pending, consumerRequest: ConsumerRequest, wanted: Declaration): boolean {
+    const { changes, limits } = this.#context;
+    const refusal = this.#admit(wanted, pending.isReattached);
+    if (refusal === null) {
+      changes.declare(wanted);
+      limits.reservations.cancel();
+      return false;
+    }
+    if (wanted.kind === 'durable-owner') this.#unclaimed.set(wanted.queue, refusal);
+    // The binding that follows an owner gets its refusal.
+    this.#answer(pending, consumerRequest, wanted.kind === 'durable-owner' ? null : refusal);
+    return true;
+  }
+
+  /** `isReattached`: the client may have its RECEIPT. */
+  #admit(wanted: Declaration, isReattached: boolean): Refusal | null {
+    const { state, limits } = this.#context;
+    const { kind, queue } = wanted;
+    const unclaimed = kind === 'binding' ? this.#unclaimed.get(queue) : undefined;
+    if (unclaimed !== undefined && this.#unclaimed.delete(queue)) return unclaimed;
+    if (isReattached || (kind === 'durable-owner' && state.declarations.get(queue) !== undefined)) return null;
+    if (limits.isPaidFor(wanted)) return null;
+    const price = (): NetCost =>
+      limits.newCost().addDeclaration(wanted, state.declarations.get(declarationKey(wanted)));
+    // That room is not reserved, or the binding itself could not use it.
+    const refusal = kind === 'durable-owner' ? limits.check(price().addDeclared(queue, bindingReserveBytes)) : null;
+    return refusal ?? limits.admit(price());
+  }
+
+  #answer({ connection, attachedNode }: Pending, consumerRequest: ConsumerRequest, refusal: Refusal | null): void {
+    if (refusal === null && attachedNode !== null) this.#context.attachments.subscribe(attachedNode, consumerRequest);
+    connection.send({ type: 'subscribed', consumer: consumerRequest.consumer, refusal });
+  }
+
+  #isUnbound({ connection, isLate }: Pending, { number, queue }: Unbind): boolean {
+    const { changes } = this.#context;
+    if (changes.isInFlight(queue)) return false;
+    const existing = this.#context.state.declarations.get(queue);
+    const refusal = existing === undefined ? null : this.#inUse(queue, isLate);
+    if (refusal === 'wait') return false;
+    if (existing !== undefined && refusal === null) {
+      changes.remove(existing);
+      return false;
+    }
+    connection.send({ type: 'unbound', number, refusal });
+    return true;
+  }
+
+  /** Null: the queue has no consumers. */
+  #inUse(queue: string, isLate: boolean): Refusal | 'wait' | null {
+    if (this.#context.dispatcher.countConsumers(queue).consumers === 0) return null;
+    return isLate ? durableSubscriptionInUse(queue) : 'wait';
+  }
+}

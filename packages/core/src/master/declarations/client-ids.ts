@@ -1,0 +1,103 @@
+import { isClientDestination, isSameOwner } from '../../model/destinations/client-id.ts';
+import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
+import type { AttachedConsumer } from '../../protocol/messages.ts';
+import type { AttachedNode } from '../nodes/attached-node.ts';
+import { clientIdInUse } from '../../model/refusals.ts';
+import type { MasterContext } from '../master-context.ts';
+
+/**
+ * Grants each client-id to one connection in the whole logical broker. To nodes and marks, a client-id is a queue
+ * without messages whose consumer is the owner. A new master therefore learns the owners as it learns the consumers of
+ * queues.
+ *
+ * A second client is refused if its login differs, or if the owner's node answers that its client is connected. That
+ * node closes the connection if the client's machine does not respond. Until the node answers, the second client waits:
+ * until the owner is gone, or as long as its own node allows.
+ */
+export class ClientIds {
+  readonly #context: MasterContext;
+  /** Holds no owner longer than the dispatcher does. */
+  readonly #owners = new WeakSet<DispatchConsumer>();
+  readonly #claims = new Set<DispatchConsumer>();
+
+  constructor(context: MasterContext) {
+    this.#context = context;
+  }
+
+  /** The answer is sent as `subscribed`. */
+  claim(consumer: DispatchConsumer): void {
+    this.#claims.add(consumer);
+    this.#context.turns.add(this);
+    this.#checkOwner(destinationOf(consumer));
+  }
+
+  /**
+   * Restores the owners that a node reports when it attaches. Another client may have obtained the client-id while the
+   * node was detached.
+   */
+  resume({ consumers }: AttachedNode, attached: readonly AttachedConsumer[]): void {
+    for (const { consumer: key, destination, prefetchMessages } of attached) {
+      const consumer = isClientDestination(destination) ? consumers.get(key) : undefined;
+      if (consumer === undefined || prefetchMessages === 0) continue;
+      const owner = this.#ownerOf(destination);
+      if (owner === undefined) this.#owners.add(consumer);
+      else if (owner !== consumer) this.#refuse(consumer);
+    }
+  }
+
+  /** Refuses other claims, since the owner's client is connected. */
+  confirmOwner(consumer: DispatchConsumer): void {
+    const name = destinationOf(consumer);
+    if (this.#ownerOf(name) !== consumer) return;
+    for (const claim of this.#claims) if (destinationOf(claim) === name) this.#refuse(claim);
+  }
+
+  get hasWork(): boolean {
+    return this.#claims.size > 0;
+  }
+
+  /** Grants free client-ids. */
+  flush(): void {
+    for (const claim of this.#claims) {
+      const name = destinationOf(claim);
+      if (claim.isGone) this.#claims.delete(claim);
+      else if (claim.isServed && this.#ownerOf(name) === undefined && this.#context.attachments.canDispatch(name)) {
+        this.#claims.delete(claim);
+        this.#owners.add(claim);
+        this.#context.connections
+          .of(claim.receiver.node)
+          .send({ type: 'subscribed', consumer: claim.key, refusal: null });
+        this.#checkOwner(name);
+      }
+    }
+  }
+
+  #ownerOf(name: string): DispatchConsumer | undefined {
+    for (const consumer of this.#context.dispatcher.consumersOf(name)) if (this.#owners.has(consumer)) return consumer;
+    return undefined;
+  }
+
+  /** Asks the owner's node whether its client is connected, if another client claims the client-id. */
+  #checkOwner(name: string): void {
+    const owner = this.#ownerOf(name);
+    if (owner?.receiver.isAttached !== true) return;
+    let isContested = false;
+    for (const claim of this.#claims) {
+      if (destinationOf(claim) !== name) continue;
+      if (isSameOwner(claim.attributes, owner.attributes)) isContested = true;
+      else this.#refuse(claim);
+    }
+    if (isContested) this.#context.connections.of(owner.receiver.node).send({ type: 'contested', consumer: owner.key });
+  }
+
+  #refuse(consumer: DispatchConsumer): void {
+    this.#claims.delete(consumer);
+    const refusal = clientIdInUse(destinationOf(consumer));
+    this.#context.connections.of(consumer.receiver.node).send({ type: 'subscribed', consumer: consumer.key, refusal });
+    this.#context.attachments.unsubscribe(consumer.receiver as AttachedNode, consumer.key);
+  }
+}
+
+function destinationOf({ queue }: DispatchConsumer): string {
+  return queue.queue.name;
+}

@@ -1,0 +1,153 @@
+import { isRetainedQueue } from '@lockstep/kernel';
+
+import { ByteWriter } from '../../model/commands/byte-writer.ts';
+import { writeDropEmpty } from '../../model/commands/streams.ts';
+import { definesQueue, isTopicSource } from '../../model/declarations.ts';
+import type { Declaration } from '../../model/declarations.ts';
+import { isSameDeclaration, declarationKey } from '../../model/declaration-encoding.ts';
+import { writeBind, writeUnbind } from '../../model/commands/declarations.ts';
+import type { Stored } from '../../state/declarations.ts';
+import { splitComposite } from '../../model/destinations/composite.ts';
+import { DestinationPattern } from '../../model/destinations/destination-pattern.ts';
+import type { MasterSettlements } from '../queues/master-settlements.ts';
+import type { MasterPorts } from '../master-ports.ts';
+
+/**
+ * The command that removes a queue also deletes its messages. Beyond this number, they are deleted in advance.
+ */
+const deletedAtOnceMax = 4000;
+
+type Change = 'declaration' | 'removal';
+
+/** Stores and removes declarations, and tracks the changes in flight. */
+export class DeclarationChanges {
+  readonly #ports: MasterPorts;
+  readonly #settlements: MasterSettlements;
+  /**
+   * Declarations whose queues are emptied before they are removed. If the master changes first, they remain, and the
+   * request is repeated.
+   */
+  readonly #emptying = new Set<Stored>();
+  /** The last change and its log position, by key; ordered by position. */
+  readonly #inFlight = new Map<string, { readonly position: number; readonly change: Change }>();
+  /** The topics that these changes affect, by key. */
+  readonly #affected = new Map<string, readonly DestinationPattern[]>();
+
+  constructor(ports: MasterPorts, settlements: MasterSettlements) {
+    this.#ports = ports;
+    this.#settlements = settlements;
+  }
+
+  /** A change of the declaration with this key, such as a queue's name, was requested and is not applied yet. */
+  isInFlight(key: string): boolean {
+    for (const stored of this.#emptying) if (stored.key === key) return true;
+    return this.#isProposed(key);
+  }
+
+  /** Returns the last change of that key that is in the log but not applied. */
+  proposedFor(key: string): Change | null {
+    return this.#isProposed(key) ? this.#inFlight.get(key)!.change : null;
+  }
+
+  #isProposed(key: string): boolean {
+    const change = this.#inFlight.get(key);
+    if (change === undefined) return false;
+    if (change.position > this.#ports.state.applied) return true;
+    this.#inFlight.delete(key);
+    this.#affected.delete(key);
+    return false;
+  }
+
+  /** Changes are in flight or were in this turn. Otherwise `affectsTopic` need not be called. */
+  get hasAny(): boolean {
+    return this.#inFlight.size > 0;
+  }
+
+  /** A change in flight affects which queues the topic has, apart from its own stream (`StreamDeclarations`). */
+  affectsTopic(topic: string): boolean {
+    for (const [key, topics] of this.#affected) {
+      if (this.#isProposed(key) && topics.some((pattern) => pattern.covers(topic))) return true;
+    }
+    return false;
+  }
+
+  /** False: the log does not accept commands at present. */
+  declare(declaration: Declaration): boolean {
+    const existing = this.#ports.state.declarations.get(declarationKey(declaration));
+    if (existing !== undefined && !isSameDeclaration(existing, declaration) && this.#hasLargeQueue(existing))
+      return this.remove(existing);
+    const out = new ByteWriter(0);
+    writeBind(out, declaration, this.#ports.now());
+    return this.#propose(declaration, 'declaration', [out]);
+  }
+
+  /** Returns the same as `declare`. */
+  remove(stored: Stored): boolean {
+    if (!this.#hasLargeQueue(stored)) return this.#proposeRemoval(stored);
+    this.#emptying.add(stored);
+    this.#ports.turns.add(this);
+    return true;
+  }
+
+  /** Removes the stream of a topic, unless it has a message when the command is applied. */
+  removeIfEmpty(stored: Stored): void {
+    const out = new ByteWriter(0);
+    writeDropEmpty(out, this.#ports.names.bytesOf(stored.queue));
+    this.#propose(stored, 'removal', [out]);
+  }
+
+  get hasWork(): boolean {
+    return this.#inFlight.size > 0 || this.#emptying.size > 0;
+  }
+
+  /** Forgets applied changes, and continues with queues that are being emptied. */
+  flush(): void {
+    for (const key of this.#inFlight.keys()) if (this.#isProposed(key)) break;
+    for (const stored of this.#emptying) {
+      const isOver = this.#ports.state.declarations.get(stored.key)?.position !== stored.position;
+      if (isOver || (!this.#hasLargeQueue(stored) && this.#proposeRemoval(stored))) this.#emptying.delete(stored);
+      else this.#deleteOldest(stored.queue);
+    }
+  }
+
+  #hasLargeQueue(stored: Stored): boolean {
+    return definesQueue(stored) && (this.#ports.state.queues.get(stored.queue)?.list.length ?? 0) > deletedAtOnceMax;
+  }
+
+  /** Deletes the oldest messages. Those already being settled are skipped. */
+  #deleteOldest(queue: string): void {
+    const list = this.#ports.state.queues.get(queue)?.list;
+    const oldest: number[] = [];
+    for (let from = 0; oldest.length < deletedAtOnceMax && list?.findFrom(from) === true; from = list.position + 1)
+      oldest.push(list.position);
+    this.#settlements.propose(queue, oldest, 'deleted');
+  }
+
+  /** A queue that is deleted also loses its other declarations. */
+  #proposeRemoval(stored: Stored): boolean {
+    const { declarations } = this.#ports.state;
+    const { queue } = stored;
+    const attached = definesQueue(stored)
+      ? [...declarations.ownersOf(queue), declarations.expiryOf(queue), declarations.streamOf(queue)]
+      : [];
+    const commands = [stored, ...attached.filter((one) => one !== undefined)].map(({ key, position }) => {
+      const out = new ByteWriter(0);
+      writeUnbind(out, key, position);
+      return out;
+    });
+    return this.#propose(stored, 'removal', commands);
+  }
+
+  #propose(declaration: Declaration, change: Change, commands: readonly ByteWriter[]): boolean {
+    const position = this.#ports.proposer.propose(commands.map((out) => out.view(0, out.length)));
+    if (position === null) return false;
+    const key = declarationKey(declaration);
+    const names = isTopicSource(declaration) && !isRetainedQueue(key) ? splitComposite(declaration.topic) : [];
+    this.#ports.turns.add(this);
+    this.#inFlight.delete(key);
+    this.#inFlight.set(key, { position, change });
+    const topics = names.flatMap((name) => DestinationPattern.parse(name) ?? []);
+    if (topics.length > 0) this.#affected.set(key, topics);
+    return true;
+  }
+}

@@ -1,0 +1,139 @@
+import { aliasTargetOf, isTopicBacklog } from '@lockstep/kernel';
+import { isDeclaredByConsumer } from '../../model/declarations.ts';
+import type { Declaration, DeclaringScope } from '../../model/declarations.ts';
+import { hasFeature } from '../../model/features.ts';
+import type { Refusal } from '../../model/requests.ts';
+import { queueExists, queueLocked, streamRefusal, streamsUnavailable } from '../../model/refusals.ts';
+import { findConflict, isStreamByPolicy, policyStream } from '../../model/stream-rules.ts';
+import type { MasterContext } from '../master-context.ts';
+
+/** Queues deleted in one turn. */
+const deletedAtOnceMax = 1000;
+
+const notForever = 'an exclusive or auto-delete queue cannot become a stream: use another name';
+const notPermitted = 'only a user with read or admin permission can make this queue a stream';
+const inUse = 'it has messages or consumers, and cannot become a stream: use another name';
+const aliasInUse = `this is another name of an ordinary queue; ${inUse}`;
+
+/**
+ * Handles queues that their consumers declare as exclusive or auto-delete. It decides which consumers may use them, and
+ * deletes exclusive ones with their connections. A declaration must not cause the deletion of a queue that other
+ * clients rely on. So a queue that has messages or consumers does not become exclusive, and an auto-delete consumer
+ * uses it unchanged.
+ */
+export class DeclaredQueues {
+  readonly #context: MasterContext;
+  /** Sum of ended owners and created exclusive queues when every exclusive queue last had its owner. */
+  #checkedChanges = -1;
+
+  constructor(context: MasterContext) {
+    this.#context = context;
+  }
+
+  /** Returns whether `decide` decides about the queue's consumers, or about one that requests that declaration. */
+  isDeclared(queue: string, request: Declaration | null): boolean {
+    return isDeclaredByConsumer(this.#context.state.declarations.get(queue)) || isDeclaredByConsumer(request);
+  }
+
+  /**
+   * Decides about a consumer. `declare`: the log must hold its request first. `wait`: the owner is changing, or its node is
+   * detached and its client may be the one that reconnects here. `evict`: the lease of that node has expired, so the
+   * owner must lose the queue first. A refusal may be outdated soon, while a consumer leaves. `isAgain`: the consumer's
+   * node attached with it, and reports its owners afterwards.
+   */
+  decide(
+    queue: string,
+    request: Declaration | null,
+    isAgain: boolean,
+  ): 'take' | 'declare' | 'wait' | 'evict' | Refusal {
+    const { state, connections, leaseExpiry } = this.#context;
+    const { declarations, temporaryQueues: temporary } = state;
+    const existing = declarations.get(queue);
+    const wantsExclusive = request?.kind === 'exclusive';
+    if (isAgain && wantsExclusive && !temporary.hasOwner(request.owner)) return 'wait';
+    if (existing === undefined) {
+      if (this.#isFree(queue)) return 'declare';
+      return wantsExclusive ? queueExists(queue) : 'take';
+    }
+    if (existing.kind !== 'exclusive') return wantsExclusive ? queueExists(queue) : 'take';
+    if (wantsExclusive && existing.owner === request.owner) return 'take';
+    const node = temporary.nodeOf(existing.owner);
+    if (connections.isAttached(node)) return queueLocked(queue);
+    return leaseExpiry.hasExpired(node) ? 'evict' : 'wait';
+  }
+
+  /** Deletes an exclusive queue with its messages. The owner's node closes the connection when it returns. */
+  evict(queue: string): void {
+    const { state, changes } = this.#context;
+    changes.remove(state.declarations.get(queue)!);
+  }
+
+  /** True while an exclusive queue of one of the node's clients is being deleted. */
+  isDeletingAt(node: string): boolean {
+    const { state, changes } = this.#context;
+    for (const { queue, owner } of state.declarations.exclusive)
+      if (changes.isInFlight(queue) && state.temporaryQueues.nodeOf(owner) === node) return true;
+    return false;
+  }
+
+  /** See `ReplicatedState.onRareChange`. */
+  get hasWork(): boolean {
+    return this.#context.state.declarations.exclusive.size > 0;
+  }
+
+  /** Deletes exclusive queues whose connections are gone. */
+  flush(): void {
+    const { state, changes } = this.#context;
+    const changeCount = state.temporaryQueues.endedOwners + state.declarations.exclusiveCount;
+    if (changeCount === this.#checkedChanges) return;
+    let remaining = 0;
+    for (const exclusive of state.declarations.exclusive) {
+      if (state.temporaryQueues.hasOwner(exclusive.owner)) continue;
+      if (++remaining > deletedAtOnceMax) break;
+      if (!changes.isInFlight(exclusive.queue)) changes.remove(exclusive);
+    }
+    if (remaining === 0) this.#checkedChanges = changeCount;
+  }
+
+  /**
+   * Decides about the declaration of a stream. A declaration as the result: the log must hold it first. A refusal may be outdated soon,
+   * while a consumer leaves.
+   */
+  decideStream(wanted: Declaration<'stream'>, scope: DeclaringScope): 'take' | Declaration<'stream'> | Refusal {
+    const { state, options } = this.#context;
+    const { queue } = wanted;
+    if (!hasFeature(options, 'streams')) return streamsUnavailable(queue);
+    const existing = state.declarations.streamOf(queue);
+    if (existing !== undefined) return findConflict(options, existing, wanted) ?? 'take';
+    if (isDeclaredByConsumer(state.declarations.get(queue))) return streamRefusal(queue, notForever);
+    const isPermitted = this.isInScope(queue, scope);
+    if (isStreamByPolicy(options, queue)) return isPermitted ? wanted : policyStream(queue);
+    if (wanted.isByPolicy)
+      return streamRefusal(queue, "it is no stream by the master's policy: give all nodes the same");
+    if (!this.#isFree(queue)) return streamRefusal(queue, inUse);
+    if (!isPermitted) return streamRefusal(queue, notPermitted);
+    if (this.#isAliasOfUsedQueue(queue)) return streamRefusal(queue, aliasInUse);
+    return isTopicBacklog(queue) ? { ...wanted, hasTopicLimits: true } : wanted;
+  }
+
+  /** Whether a client with this scope may declare something about the queue. Its own node may not know the queue yet. */
+  isInScope(queue: string, scope: DeclaringScope): boolean {
+    if (scope !== 'new') return scope === 'any';
+    const { state, attachments } = this.#context;
+    const isDeclared = state.declarations.keeps(queue) || state.declarations.expiryOf(queue) !== undefined;
+    return !isDeclared && !state.queues.has(queue) && !attachments.isUsed(queue);
+  }
+
+  /** As a stream, `A::A` would keep its messages from the consumers of an ordinary queue `A`. */
+  #isAliasOfUsedQueue(queue: string): boolean {
+    const { state, options } = this.#context;
+    const target = aliasTargetOf(queue);
+    if (target === null || state.messages.streams.isDeclared(target) || isStreamByPolicy(options, target)) return false;
+    return !this.#isFree(target);
+  }
+
+  #isFree(queue: string): boolean {
+    if (this.#context.state.messages.streams.isDeclared(queue)) return false;
+    return (this.#context.state.queues.get(queue)?.list.length ?? 0) === 0 && !this.#context.attachments.isUsed(queue);
+  }
+}

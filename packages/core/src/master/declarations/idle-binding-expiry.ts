@@ -1,0 +1,182 @@
+import { endsWithConsumers, isRetainedQueue } from '@lockstep/kernel';
+import type { Steps } from '@lockstep/kernel';
+
+import { expiryKey } from '../../model/declaration-encoding.ts';
+import { isStreamByPolicy } from '../../model/stream-rules.ts';
+import type { Stored } from '../../state/declarations.ts';
+import type { QueueAdmin } from '../queues/queue-admin.ts';
+import type { Timekeeping } from '../time/timekeeping.ts';
+import type { MasterContext } from '../master-context.ts';
+import { costPerRun, nextPass, QueuePasses } from '../queues/queue-passes.ts';
+
+/** Costs in a pass: to propose a change of a declaration, and to expire a queue. */
+const proposalCost = 10;
+const expiryCost = 100;
+/** Use is logged after this fraction of the permitted idle time, so the log may be that much behind. */
+const loggedFraction = 0.25;
+/** Bindings whose last use is corrected in one pass. After a time change, all of them need it at once. */
+const correctedMax = 1000;
+/** Maximum difference between the clocks of two masters. A later last use was logged by a wrong clock. */
+const clockErrorMs = 60_000;
+
+/**
+ * Deletes durable subscriptions and virtual-topic queues that were unused for the time in their policy (`deleteIdle`),
+ * queues that were unused for the time that their clients declared (`x-expires`), and queues that end with their
+ * consumers.
+ */
+export class IdleBindingExpiry {
+  readonly passes: QueuePasses;
+  readonly #context: MasterContext;
+  readonly #timekeeping: Timekeeping;
+  readonly #queueAdmin: QueueAdmin;
+  /** The last time at which this master saw a consumer, by the key of the queue's binding or expiry. */
+  readonly #seen = new Map<string, number>();
+  /** Keys of the declarations that end with their consumers and had none in this pass, and in the one before. */
+  #unused = new Set<string>();
+  #unusedBefore = new Set<string>();
+  #corrected = 0;
+  /** `Timekeeping.idleFromMs` at the last pass. */
+  #idleFromMs = 0;
+
+  constructor(context: MasterContext, timekeeping: Timekeeping, queueAdmin: QueueAdmin) {
+    const { declarations } = context.state;
+    this.#timekeeping = timekeeping;
+    this.#queueAdmin = queueAdmin;
+    this.#context = context;
+    this.passes = new QueuePasses(context, {
+      pauseMs: 10,
+      isNeeded: () => declarations.size > 0,
+      *all() {
+        for (const { queue } of declarations.all()) yield queue;
+      },
+      begin: () => this.#beginPass(),
+      examine: (queue) => this.#examine(queue),
+    });
+  }
+
+  /** A consumer has left the queue, or has repeated the declaration of that key. It may have come after the last pass. */
+  noteUse(name: string): void {
+    const { state, now } = this.#context;
+    if (state.declarations.size === 0) return;
+    for (const stored of [state.declarations.get(name), state.declarations.expiryOf(name)])
+      if (stored !== undefined) {
+        this.#seen.set(stored.key, now());
+        state.messages.changes.noteName(stored.queue);
+      }
+  }
+
+  /** When the queue would be deleted under that `deleteIdle`, if no consumer comes; Infinity: it is in use. */
+  deletionTimeMs({ queue, usedMs }: Stored<'binding'>, deleteIdleMs: number): number {
+    if (this.#context.attachments.isUsed(queue)) return Infinity;
+    if (usedMs < this.#timekeeping.idleFromMs) return this.#context.now() + deleteIdleMs;
+    return (this.#seen.get(queue) ?? usedMs + deleteIdleMs * loggedFraction) + deleteIdleMs;
+  }
+
+  #beginPass(): number {
+    const { idleFromMs } = this.#timekeeping;
+    if (idleFromMs !== this.#idleFromMs) this.passes.examineAll();
+    this.#idleFromMs = idleFromMs;
+    this.#corrected = 0;
+    [this.#unusedBefore, this.#unused] = [this.#unused, new Set()];
+    return this.#context.now();
+  }
+
+  *#examine(queue: string): Steps<number> {
+    const { state, proposer } = this.#context;
+    const [defining, expiry] = [state.declarations.get(queue), state.declarations.expiryOf(queue)];
+    const { position } = proposer;
+    if (expiry === undefined) this.#seen.delete(expiryKey(queue));
+    let dueMs = Infinity;
+    if (defining === undefined) {
+      this.#seen.delete(queue);
+      // A master of an earlier version leaves the owner behind when it removes a durable subscription.
+      for (const owner of state.declarations.ownersOf(queue)) dueMs = Math.min(dueMs, this.#removeUnused(owner));
+    } else if (endsWhenUnused(defining)) dueMs = this.#removeUnused(defining);
+    else if (defining.kind === 'binding') dueMs = this.#checkIdleTime(defining);
+    if (proposer.position !== position) yield proposalCost;
+    return expiry === undefined ? dueMs : Math.min(dueMs, yield* this.#expireIfDue(expiry));
+  }
+
+  /** When a used queue is due. A consumer that leaves changes the queue, but a node that stays away does not. */
+  #dueWhileUsedMs(queue: string): number {
+    return this.#context.dispatcher.countConsumers(queue).consumers > 0 ? Infinity : nextPass;
+  }
+
+  /** Returns when the queue expires or must be examined again. The time begins anew with each master, and after it was set. */
+  #expiryTimeMs(expiry: Stored<'expiry'>): number | 'now' {
+    const { state, changes, attachments, now } = this.#context;
+    const { key, queue, unusedMs } = expiry;
+    if (state.declarations.get(key) !== expiry || changes.isInFlight(key)) return nextPass;
+    // The master does not know the readers of a stream.
+    if (state.messages.streams.isDeclared(queue) || isStreamByPolicy(this.#context.options, queue)) return Infinity;
+    const seenMs = this.#seen.get(key) ?? -Infinity;
+    const isUsed = attachments.isUsed(queue);
+    if (!isUsed && seenMs >= this.#timekeeping.idleFromMs && seenMs <= now())
+      return now() - seenMs >= unusedMs && !changes.isInFlight(queue) ? 'now' : seenMs + unusedMs;
+    this.#seen.set(key, now());
+    return isUsed ? this.#dueWhileUsedMs(queue) : now() + unusedMs;
+  }
+
+  /** Removes the queue's messages as expired, and then the queue. A consumer that arrives in between keeps the rest. */
+  *#expireIfDue(expiry: Stored<'expiry'>): Steps<number> {
+    const { queue } = expiry;
+    for (;;) {
+      const timeMs = this.#expiryTimeMs(expiry);
+      if (timeMs !== 'now') return timeMs;
+      if (this.#timekeeping.expiry.expireAll(queue) && this.#queueAdmin.forget(queue) !== null) break;
+      yield costPerRun;
+    }
+    yield expiryCost;
+    return nextPass;
+  }
+
+  /**
+   * The queue is removed in the second pass without consumers. A consumer that reconnects at once therefore finds the
+   * messages sent in the meantime. Returns when it is due again.
+   */
+  #removeUnused(stored: Stored): number {
+    const { key } = stored;
+    const { changes, attachments } = this.#context;
+    if (attachments.isUsed(key)) return this.#dueWhileUsedMs(key);
+    if (changes.isInFlight(key)) return nextPass;
+    if (this.#unusedBefore.has(key)) changes.remove(stored);
+    else this.#unused.add(key);
+    return nextPass;
+  }
+
+  /** Returns when the binding is due again. */
+  #checkIdleTime(binding: Stored<'binding'>): number {
+    const { queue, usedMs } = binding;
+    const { options, changes, attachments, now } = this.#context;
+    if (isRetainedQueue(queue)) return Infinity;
+    const { deleteIdleMs } = options.policyOf(queue);
+    if (deleteIdleMs === Infinity) return Infinity;
+    if (changes.isInFlight(queue)) return nextPass;
+    const nowMs = now();
+    // Logged, so that the idle time does not restart with each master.
+    if (usedMs < this.#timekeeping.idleFromMs || usedMs > nowMs + clockErrorMs) {
+      this.#seen.delete(queue);
+      if (this.#corrected++ < correctedMax) changes.declare(binding);
+      return nextPass;
+    }
+    const isUsed = attachments.isUsed(queue);
+    if (isUsed) this.#seen.set(queue, nowMs);
+    const [seenMs, loggedUntilMs] = [this.#seen.get(queue), usedMs + deleteIdleMs * loggedFraction];
+    if (seenMs !== undefined && seenMs >= loggedUntilMs) {
+      changes.declare(binding);
+      return nextPass;
+    }
+    if (isUsed) return Math.min(loggedUntilMs, this.#dueWhileUsedMs(queue));
+    // The last use that an earlier master logged may be that much too early.
+    const deletionMs = (seenMs ?? loggedUntilMs) + deleteIdleMs;
+    if (nowMs < deletionMs) return deletionMs;
+    this.#seen.delete(queue);
+    changes.remove(binding);
+    return nextPass;
+  }
+}
+
+function endsWhenUnused(stored: Stored): boolean {
+  if (stored.kind === 'binding') return endsWithConsumers(stored.queue);
+  return stored.kind === 'auto-delete' || (stored.kind === 'exclusive' && stored.isAutoDelete);
+}

@@ -1,0 +1,103 @@
+import { isNamedQueue } from '@lockstep/kernel';
+import type { Steps } from '@lockstep/kernel';
+import type { DestinationPolicy } from '../../model/destination-policy.ts';
+import type { Declarations } from '../../state/declarations.ts';
+import type { Queue } from '../../state/queue.ts';
+import type { MasterContext } from '../master-context.ts';
+import type { QueueAdmin } from '../queues/queue-admin.ts';
+import { costPerRun, nextPass, QueuePasses } from '../queues/queue-passes.ts';
+
+/** Examining a queue and deleting a message cost 1 each. */
+const proposalCost = 50;
+
+/** Returns the time after which a queue without a binding is deleted if it is unused; Infinity: never. */
+export function idleLimitMs(declarations: Declarations, { name, paused }: Queue, policy: DestinationPolicy): number {
+  const applies =
+    policy.deletesIdleQueue && !policy.isStream && isNamedQueue(name) && !paused && !declarations.keeps(name);
+  return applies ? policy.deleteIdleMs : Infinity;
+}
+
+/**
+ * Deletes plain queues that were unused for the time in their policy, with their messages. The log has nothing about
+ * their use, so the time begins anew with each master.
+ */
+export class IdleQueues {
+  readonly passes: QueuePasses;
+  readonly #context: MasterContext;
+  readonly #queueAdmin: QueueAdmin;
+  /** The first pass that found the queue unused, by the monotonic clock. */
+  #unusedSinceMs = new WeakMap<Queue, number>();
+
+  constructor(context: MasterContext, queueAdmin: QueueAdmin) {
+    this.#context = context;
+    this.#queueAdmin = queueAdmin;
+    this.passes = new QueuePasses(context, {
+      pauseMs: 5,
+      isNeeded: () => context.options.deletesIdleQueues(),
+      all: () => context.state.queues.keys(),
+      begin: () => context.options.monotonicMs(),
+      examine: (name) => this.#examine(name),
+    });
+  }
+
+  /** The policies have changed. */
+  checkAll(): void {
+    if (!this.#context.options.deletesIdleQueues()) this.#unusedSinceMs = new WeakMap();
+    this.passes.examineAll();
+  }
+
+  /** A consumer has left the queue. It may have come after the last pass. */
+  noteUse(name: string): void {
+    const queue = this.#context.state.queues.get(name);
+    if (queue !== undefined) this.#unusedSinceMs.delete(queue);
+  }
+
+  /** Returns how long the queue has been unused under a policy that deletes it; -Infinity: it is in use. */
+  idleMs(queue: Queue): number {
+    const { attachments, dispatcher, options } = this.#context;
+    // The consumers include those behind links.
+    const [consumer] = dispatcher.consumersOf(queue.name);
+    if (consumer !== undefined || attachments.isUsed(queue.name)) return -Infinity;
+    const nowMs = options.monotonicMs();
+    return nowMs - (this.#unusedSinceMs.get(queue) ?? nowMs);
+  }
+
+  *#examine(name: string): Steps<number> {
+    const { state, options } = this.#context;
+    const queue = state.queues.get(name);
+    if (queue === undefined) return Infinity;
+    const leftMs = this.#leftMs(queue);
+    if (leftMs > 0) return options.monotonicMs() + leftMs;
+    yield* this.#delete(queue);
+    return nextPass;
+  }
+
+  /** Returns the time until the queue is deleted, or must be examined again. Infinity: only a change can bring that. */
+  #leftMs(queue: Queue): number {
+    const { state, options, changes, dispatcher } = this.#context;
+    const limitMs = idleLimitMs(state.declarations, queue, options.policyOf(queue.name));
+    const idleMs = limitMs === Infinity || changes.isInFlight(queue.name) ? -Infinity : this.idleMs(queue);
+    if (idleMs !== -Infinity) {
+      if (!this.#unusedSinceMs.has(queue)) this.#unusedSinceMs.set(queue, options.monotonicMs());
+      return limitMs - idleMs;
+    }
+    this.#unusedSinceMs.delete(queue);
+    const [consumer] = dispatcher.consumersOf(queue.name);
+    // No change of the queue tells that the wait for a node or for the log is over.
+    return limitMs === Infinity || consumer !== undefined ? Infinity : 1;
+  }
+
+  /** A consumer that arrives between two steps keeps the rest. Later messages begin a new queue with its own time. */
+  *#delete(queue: Queue): Steps {
+    const through = this.#context.state.applied;
+    const search = { queue: queue.name, through, of: 'all', foundMax: costPerRun, seenMax: costPerRun } as const;
+    for (let from: number | null = 0; from !== null;) {
+      const { positions, next } = this.#queueAdmin.find({ ...search, from });
+      if (this.#queueAdmin.drop(queue.name, positions, false, 'deleted') === null) return;
+      from = next;
+      yield proposalCost + positions.length;
+      if (this.#leftMs(queue) > 0) return;
+    }
+    if (this.#queueAdmin.forget(queue.name) !== null) this.#unusedSinceMs.delete(queue);
+  }
+}

@@ -1,0 +1,157 @@
+import { jobQueue } from '@lockstep/kernel';
+import type { LogPosition } from '@lockstep/kernel';
+import type { MessageAttributes, MessageSchedule } from '../../model/attributes.ts';
+import { ByteWriter } from '../../model/commands/byte-writer.ts';
+import { inspectCommand } from '../../model/commands/inspect.ts';
+import { writeJobRun, writeJobPostponement } from '../../model/commands/schedule.ts';
+import type { Message } from '../../model/effects.ts';
+import { readMessage } from '../../model/read-message.ts';
+import { Cron } from '../../schedule/cron.ts';
+import { repeatForever, firstRun } from '../../schedule/turns.ts';
+import { MasterRecordReader } from '../messages/master-record-reader.ts';
+import type { MasterContext } from '../master-context.ts';
+
+/** The broker's time was `fromMs` and was set to `fromMs + byMs`. */
+export interface TimeChange {
+  readonly fromMs: number;
+  readonly byMs: number;
+  /** The log positions of the jobs that the correction has created. They have the new time. */
+  readonly created: Set<number>;
+}
+
+/** The correction of the messages at the log positions from `first` to `through`. */
+export interface TimeStep extends TimeChange {
+  readonly first: number;
+  readonly through: number;
+  /** A message that waits beyond this time has the old one. */
+  readonly oldAfterMs: number;
+}
+
+export function waitsByOldTime({ oldAfterMs, created }: TimeStep, position: number, notBeforeMs: number): boolean {
+  return notBeforeMs > oldAfterMs && !created.has(position);
+}
+
+/** A message or job with the old time that cannot be corrected while it is held. */
+export interface HeldMessage {
+  readonly queue: string;
+  readonly position: LogPosition;
+  readonly notBeforeMs: number;
+}
+
+/** `later`: it can't continue at present. `soon`: it waits for a commit. */
+export type CorrectionSteps = Generator<'on' | 'soon' | 'later', void, undefined>;
+
+/** Jobs whose records are read together, and the size from which no further one joins them. */
+const jobsPerRead = 256;
+const bytesPerRead = 8 * 1024 * 1024;
+
+/**
+ * Corrects jobs after the broker's time was set, as if it had always been right. A job with a crontab is due at its
+ * next time from now; any other job keeps its remaining delay. The number of past runs follows only from a job's times.
+ * A repeated job therefore continues as a new job with the remaining repetitions.
+ */
+export class JobCorrection {
+  readonly #context: MasterContext;
+  readonly #records: MasterRecordReader;
+
+  constructor(context: MasterContext) {
+    this.#context = context;
+    this.#records = new MasterRecordReader(context.options.records);
+  }
+
+  /** See `Mastership.recordsRead`. */
+  recordsRead(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
+    this.#records.read(positions, records);
+  }
+
+  /** Adds the jobs that are running to `held`. */
+  *steps(queue: string, step: TimeStep, held: HeldMessage[]): CorrectionSteps {
+    for (let from = step.first; ;) {
+      const jobs = this.#find(queue, from, step);
+      if (jobs.length === 0) return;
+      this.#records.request(jobs);
+      for (const job of jobs) {
+        while (!this.correct(queue, job, step, held)) yield 'later';
+        yield 'on';
+      }
+      from = jobs.at(-1)! + 1;
+    }
+  }
+
+  #find(queue: string, from: number, step: TimeStep): readonly LogPosition[] {
+    const list = this.#context.state.queues.get(queue)?.list;
+    const jobs: LogPosition[] = [];
+    let bytes = 0;
+    for (let next = from; jobs.length < jobsPerRead && list?.findFrom(next) === true; next = list.position + 1) {
+      if (list.position > step.through || bytes >= bytesPerRead) break;
+      if (!waitsByOldTime(step, list.position, list.notBeforeMs)) continue;
+      jobs.push(list.position);
+      bytes += list.size;
+    }
+    return jobs;
+  }
+
+  /** False: its record must be read first, or the log does not accept commands at present. */
+  correct(queue: string, job: LogPosition, change: TimeChange, held: HeldMessage[]): boolean {
+    const { state, dispatcher, proposer } = this.#context;
+    const list = state.queues.get(queue)?.list;
+    if (list?.find(job) !== true) return true;
+    const dueMs = list.notBeforeMs;
+    if (list.holder !== 0) {
+      held.push({ queue, position: job, notBeforeMs: dueMs });
+      return true;
+    }
+    const record = this.#records.take(job);
+    if (record === null) {
+      this.#records.request([job]);
+      return false;
+    }
+    const command =
+      record === undefined ? postponed(job, dueMs + change.byMs) : this.#command(job, record, dueMs, change);
+    if (!dispatcher.startSettlement(null, queue, job)) return true;
+    const position = proposer.propose([command]);
+    if (position === null) dispatcher.cancelSettlement(queue, job);
+    else change.created.add(position);
+    return position !== null;
+  }
+
+  #command(job: LogPosition, record: Uint8Array, dueMs: number, { fromMs, byMs }: TimeChange): Uint8Array {
+    const nowMs = this.#context.now();
+    const message = readMessage(record, { position: job, destination: jobQueue, deadLetter: null });
+    const schedule = message.attributes?.schedule ?? null;
+    if (schedule === null) return postponed(job, dueMs + byMs);
+    const { cron, delayMs, periodMs, repeat } = schedule;
+    if (cron !== '') return postponed(job, firstRun(Cron.parse(cron)!, delayMs, nowMs));
+    if (periodMs === 0 || repeat === 0) return postponed(job, dueMs + byMs);
+    const done = Math.round((dueMs - message.timestampMs - delayMs) / periodMs);
+    const remaining = repeat === repeatForever ? repeatForever : Math.max(0, repeat - done);
+    const leftMs = Math.max(0, dueMs - fromMs);
+    const attributes = withSchedule(message, { cron, delayMs: leftMs, periodMs, repeat: remaining }, nowMs);
+    const out = new ByteWriter(0);
+    const destination = this.#context.names.bytesOf(inspectCommand(record)?.queue ?? '');
+    writeJobRun(out, { job, nextMs: 0 }, destination, nowMs, message, attributes);
+    return out.view(0, out.length);
+  }
+}
+
+function postponed(job: number, nextMs: number): Uint8Array {
+  const out = new ByteWriter(0);
+  writeJobPostponement(out, { job, nextMs });
+  return out.view(0, out.length);
+}
+
+/** Returns the attributes of a job that replaces the message's job now. The messages it sends keep their lifetime. */
+function withSchedule(
+  { attributes, timestampMs }: Message,
+  schedule: MessageSchedule,
+  nowMs: number,
+): MessageAttributes {
+  const { expiresAtMs, schedule: before } = attributes!;
+  const lifeMs = expiresAtMs - timestampMs - before!.delayMs;
+  return {
+    ...attributes!,
+    schedule,
+    duplicateId: '',
+    expiresAtMs: expiresAtMs === 0 ? 0 : nowMs + schedule.delayMs + lifeMs,
+  };
+}

@@ -1,0 +1,60 @@
+import { inHost, jobQueue } from '@lockstep/kernel';
+import { ByteWriter } from '../../model/commands/byte-writer.ts';
+import { writeSettleHead, writeSettlementGroup } from '../../model/commands/encoder.ts';
+import { outcomeCode } from '../../model/commands/format.ts';
+import type { ReplicatedState } from '../../state/replicated-state.ts';
+import type { MasterContext } from '../master-context.ts';
+
+/** Jobs removed by one command. */
+const jobsMax = 5000;
+
+/** Removes jobs permanently, over as many turns as necessary: a job that is running must return to its queue first. */
+export class JobRemoval {
+  readonly #context: MasterContext;
+  readonly #queue: string;
+  readonly #remaining: Set<number>;
+  #removed = 0;
+
+  /** `jobs`: their positions; `all`: all jobs of the virtual host. Those of other hosts stay. */
+  constructor(host: string, jobs: readonly number[] | 'all', context: MasterContext) {
+    this.#context = context;
+    this.#queue = inHost(host, jobQueue);
+    this.#remaining = new Set(jobs === 'all' ? positionsOf(context.state, this.#queue) : jobs);
+  }
+
+  /** The number of jobs removed so far. */
+  get removed(): number {
+    return this.#removed;
+  }
+
+  /** Removes the next jobs. Returns true once none of them is left; otherwise call it again in a later turn. */
+  advance(): boolean {
+    const { state, dispatcher, names, proposer } = this.#context;
+    const list = state.queues.get(this.#queue)?.list;
+    const settling: number[] = [];
+    for (const job of this.#remaining) {
+      if (settling.length === jobsMax) break;
+      if (list?.find(job) !== true) {
+        this.#remaining.delete(job);
+        continue;
+      }
+      const holder = dispatcher.findHolder(list);
+      if (holder.state !== 'settling' && dispatcher.startSettlement(holder.consumer, this.#queue, job))
+        settling.push(job);
+    }
+    if (settling.length === 0) return this.#remaining.size === 0;
+    const out = new ByteWriter(0);
+    writeSettleHead(out);
+    writeSettlementGroup(out, names.bytesOf(this.#queue), outcomeCode.discard, settling, 0, settling.length);
+    if (proposer.propose([out.view(0, out.length)]) !== null) this.#removed += settling.length;
+    else for (const job of settling) dispatcher.cancelSettlement(this.#queue, job);
+    return false;
+  }
+}
+
+function positionsOf(state: ReplicatedState, queue: string): readonly number[] {
+  const positions: number[] = [];
+  const list = state.queues.get(queue)?.list;
+  for (let from = 0; list?.findFrom(from) === true; from = list.position + 1) positions.push(list.position);
+  return positions;
+}

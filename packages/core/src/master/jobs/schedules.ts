@@ -1,0 +1,213 @@
+import { isTopic, jobQueue } from '@lockstep/kernel';
+import type { LogPosition } from '@lockstep/kernel';
+import { persistentAttributes, withTimestamp } from '../../model/attributes.ts';
+import type { MessageAttributes } from '../../model/attributes.ts';
+import { ByteWriter } from '../../model/commands/byte-writer.ts';
+import { inspectCommand } from '../../model/commands/inspect.ts';
+import { writeJobRun, writeJobPostponement } from '../../model/commands/schedule.ts';
+import { splitComposite } from '../../model/destinations/composite.ts';
+import { encodeEmptyRoute, readRouteTopic } from '../../model/destinations/topic-route.ts';
+import type { ConsumerNode } from '../dispatch/consumer.ts';
+import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
+import type { Message } from '../../model/effects.ts';
+import { readMessage } from '../../model/read-message.ts';
+import { RecordCache } from '../messages/record-cache.ts';
+import { Cron } from '../../schedule/cron.ts';
+import { firstRun, nextRun } from '../../schedule/turns.ts';
+import { WaitingJobs } from './waiting-jobs.ts';
+import type { MasterContext } from '../master-context.ts';
+
+/** Limits of the jobs that run at a time. */
+const runningJobsMax = 256;
+const runningBytesMax = 16 * 1024 * 1024;
+/** Retry delay when the log does not accept commands or has no capacity. */
+const retryMs = 200;
+
+interface JobRun {
+  readonly command: Uint8Array;
+  /** The job ends with this run, and its room is free then. */
+  readonly isLast: boolean;
+  /** The line in which it waits if it is refused. It begins with the destination; empty: it sends nothing. */
+  readonly line: string;
+}
+
+/**
+ * Runs scheduled jobs. It consumes the queue of jobs, which delivers each job when it is due. One log entry contains
+ * both the job's message and its next due time. No message is therefore sent twice or lost when the master changes.
+ */
+export class Schedules implements ConsumerNode {
+  readonly node = '';
+  readonly isAttached = true;
+  readonly #context: MasterContext;
+  /** By the queue of jobs. Each virtual host has its own, so that jobs that must wait hold back no other host. */
+  readonly #consumers = new Map<string, DispatchConsumer>();
+  #due: number[] = [];
+  readonly #waiting = new WaitingJobs();
+  #isRetrySet = false;
+  #isRetryDue = false;
+  /** Waiting jobs have run in the last round, so the next one begins as soon as it has its records. */
+  #isMoving = false;
+  readonly #cache = new RecordCache(runningBytesMax);
+  readonly #requested = new Set<number>();
+
+  constructor(context: MasterContext) {
+    this.#context = context;
+  }
+
+  deliver(_consumer: number, position: number): void {
+    this.#due.push(position);
+    this.#context.turns.add(this);
+  }
+
+  /** See `ReplicatedState.onRareChange` for the first job. */
+  get hasWork(): boolean {
+    return (
+      this.#due.length > 0 ||
+      this.#isRetryDue ||
+      this.#consumers.size < this.#context.state.messages.directory.jobQueues.size
+    );
+  }
+
+  flush(mayDispatch: boolean): void {
+    if (!mayDispatch) return;
+    this.#subscribe();
+    if (this.#isRetryDue) this.#retry();
+    this.runDueJobs();
+  }
+
+  #subscribe(): void {
+    const { state, dispatcher } = this.#context;
+    const { jobQueues } = state.messages.directory;
+    if (this.#consumers.size === jobQueues.size) return;
+    for (const { name: destination } of jobQueues) {
+      if (this.#consumers.has(destination)) continue;
+      const limits = { prefetchMessages: runningJobsMax, prefetchBytes: runningBytesMax };
+      const request = { consumer: this.#consumers.size, destination, ...limits };
+      const consumer = dispatcher.subscribe(this, { ...request, window: 0, attributes: null, binding: null });
+      consumer.queue.setServed(consumer, true);
+      this.#consumers.set(destination, consumer);
+    }
+  }
+
+  /** Call after messages were dispatched. */
+  runDueJobs(): void {
+    if (this.#due.length === 0) return;
+    const due = this.#due;
+    this.#due = due.filter((position) => !this.#runJob(position as LogPosition, false));
+    this.#retryLater(retryMs);
+    if (this.#due.some((position) => !this.#requested.has(position))) this.#context.timers.after(retryMs, () => {});
+  }
+
+  /** See `Mastership.recordsRead`. */
+  recordsRead(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
+    for (const [i, position] of positions.entries()) {
+      if (this.#requested.delete(position)) this.#cache.add([[position, records[i]!]]);
+    }
+    if (this.#isMoving) this.#requestRetry();
+  }
+
+  #retryLater(delayMs: number): void {
+    if (this.#isRetrySet || this.#waiting.isEmpty) return;
+    this.#isRetrySet = true;
+    this.#context.timers.after(delayMs, () => {
+      this.#isRetrySet = false;
+      this.#requestRetry();
+    });
+  }
+
+  #requestRetry(): void {
+    this.#isRetryDue = true;
+    this.#context.turns.add(this);
+  }
+
+  #retry(): void {
+    this.#isRetryDue = false;
+    const run = (position: number): boolean => this.#runJob(position as LogPosition, true);
+    this.#isMoving = this.#waiting.retry(run, (position) => this.#requested.has(position)) > 0;
+    this.#retryLater(this.#isMoving && this.#requested.size === 0 ? 1 : retryMs);
+  }
+
+  /** False: the job must be tried again. `isWaiting`: it is the first of its line in `WaitingJobs`. */
+  #runJob(position: LogPosition, isWaiting: boolean): boolean {
+    const { state, options, limits } = this.#context;
+    const { records } = options;
+    const queue = state.messages.directory.findJob(position);
+    if (queue === undefined) {
+      // The job was removed.
+      this.#cache.delete(position);
+      return true;
+    }
+    const { notBeforeMs: dueMs, size } = queue.list;
+    const record = records.payload(position) ?? this.#cache.get(position);
+    if (record === undefined) {
+      if (!this.#requested.has(position)) records.read([position]);
+      this.#requested.add(position);
+      return false;
+    }
+    // An unreadable job stays until the next master, which may be able to read it.
+    if (record === null) return true;
+    const run = this.#runOf(position, record, dueMs);
+    if (run === null) return false;
+    const { command, line, isLast } = run;
+    const isNext = isWaiting || !this.#waiting.has(line);
+    if (isNext && limits.admitRun(command, queue.name, isLast ? [position] : []) === null) {
+      if (!this.#propose(queue.name, position, command)) return false;
+      if (isTopic(line)) this.#context.router.reportMissed();
+    } else if (isWaiting) return false;
+    else this.#waiting.add(line, { position, size, consumer: this.#consumers.get(queue.name)! });
+    this.#cache.delete(position);
+    return true;
+  }
+
+  /** Null: the queues of its topic are not known in this turn. */
+  #runOf(job: LogPosition, record: Uint8Array, dueMs: number): JobRun | null {
+    const { now, names, router } = this.#context;
+    const message = readMessage(record, { position: job, destination: jobQueue, deadLetter: null });
+    const schedule = message.attributes?.schedule ?? null;
+    const out = new ByteWriter(0);
+    if (schedule === null) {
+      // The message is not a job: it is removed.
+      writeJobPostponement(out, { job, nextMs: 0 });
+      return { command: out.view(0, out.length), isLast: false, line: '' };
+    }
+    if (schedule.cron !== '' && dueMs === 0) {
+      const nextMs = firstRun(Cron.parse(schedule.cron)!, schedule.delayMs, message.timestampMs);
+      writeJobPostponement(out, { job, nextMs });
+      return { command: out.view(0, out.length), isLast: false, line: '' };
+    }
+    const sentTo = inspectCommand(record)?.queue ?? '';
+    const topic = isTopic(sentTo) ? readRouteTopic(sentTo) : null;
+    if (topic !== null && router.isRouteUncertain(topic)) return null;
+    const nowMs = now();
+    const attributes = this.#attributesOf(message, topic ?? sentTo, nowMs);
+    const destination = topic === null ? sentTo : (router.route(topic, message, '', false) ?? encodeEmptyRoute(topic));
+    const nextMs = nextRun(schedule, message.timestampMs, dueMs, nowMs);
+    writeJobRun(out, { job, nextMs }, names.bytesOf(destination), nowMs, message, attributes);
+    const isLast = nextMs === 0;
+    // A last run needs less room, so it does not wait behind others.
+    return { command: out.view(0, out.length), isLast, line: `${topic ?? sentTo} ${isLast}` };
+  }
+
+  /** The message's lifetime is the same as if it had been sent when it was first due. */
+  #attributesOf({ attributes, timestampMs }: Message, destination: string, nowMs: number): MessageAttributes | null {
+    const { expiresAtMs, schedule } = attributes ?? persistentAttributes;
+    const ttlMs = expiresAtMs === 0 ? 0 : Math.max(1, expiresAtMs - timestampMs - (schedule?.delayMs ?? 0));
+    const sent = { ...(attributes ?? persistentAttributes), schedule: null, duplicateId: '', expiresAtMs: 0, ttlMs };
+    const lifetimes = splitComposite(destination).map((part) => this.#context.options.policyOf(part).timeToLiveMs);
+    return withTimestamp(sent, nowMs, Math.min(...lifetimes));
+  }
+
+  #propose(queue: string, position: number, command: Uint8Array): boolean {
+    const { dispatcher, proposer, limits } = this.#context;
+    // The job is being removed.
+    if (!dispatcher.startSettlement(this.#consumers.get(queue)!, queue, position)) {
+      limits.reservations.cancel();
+      return true;
+    }
+    if (proposer.propose([command]) === null) {
+      dispatcher.cancelSettlement(queue, position);
+      return false;
+    }
+    return true;
+  }
+}

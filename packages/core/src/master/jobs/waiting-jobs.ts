@@ -1,0 +1,82 @@
+import { Fifo } from '../../model/fifo.ts';
+import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
+
+interface WaitingJob {
+  readonly position: number;
+  readonly size: number;
+  readonly consumer: DispatchConsumer;
+}
+
+/** Lines whose first job is tried in one round, and jobs that run in it. */
+const triedMax = 256;
+/** The size of the jobs that one round tries. Their records must fit in the cache of `Schedules` until the next one. */
+const triedBytesMax = 8 * 1024 * 1024;
+
+/**
+ * Due jobs that the limits have refused, in a line for each destination. They take no place in the window of their
+ * consumer, so that jobs for other destinations still come.
+ */
+export class WaitingJobs {
+  /** The line that was tried last comes last. */
+  readonly #lines = new Map<string, Fifo<WaitingJob>>();
+  #size = 0;
+  /** The size at which deleted jobs are looked for. */
+  #checkAt = triedMax;
+
+  get isEmpty(): boolean {
+    return this.#size === 0;
+  }
+
+  has(line: string): boolean {
+    return this.#lines.has(line);
+  }
+
+  add(line: string, job: WaitingJob): void {
+    if (!this.#lines.has(line)) this.#lines.set(line, new Fifo());
+    this.#lines.get(line)!.push(job);
+    this.#count(job, 1);
+    if (this.#size >= this.#checkAt) this.#dropDeleted();
+  }
+
+  /**
+   * Runs the first jobs of each line until `run` returns false. Returns how many have run. `isReading`: the job's record
+   * is on its way from the disk.
+   */
+  retry(run: (position: number) => boolean, isReading: (position: number) => boolean): number {
+    let [lines, done, bytes] = [Math.min(triedMax, this.#lines.size), 0, 0];
+    const mayTry = ({ size }: WaitingJob): boolean => done < triedMax && (bytes === 0 || bytes + size <= triedBytesMax);
+    for (const [name, line] of this.#lines) {
+      if (lines-- === 0 || !mayTry(line.peek()!)) break;
+      const first = line.peek()!;
+      for (let job = line.peek(); job !== undefined && mayTry(job); job = line.peek(), done++) {
+        bytes += job.size;
+        if (!run(job.position)) break;
+        this.#count(line.shift()!, -1);
+      }
+      // It keeps its place. After a turn of all other lines, the cache could have dropped the record again.
+      if (line.peek() === first && isReading(first.position)) continue;
+      this.#lines.delete(name);
+      if (line.size > 0) this.#lines.set(name, line);
+    }
+    return done;
+  }
+
+  /** Clients can delete jobs behind one that waits for ever. */
+  #dropDeleted(): void {
+    for (const [name, line] of this.#lines) {
+      for (let left = line.size; left > 0; left--) {
+        const job = line.shift()!;
+        if (job.consumer.queue.queue.list.find(job.position)) line.push(job);
+        else this.#count(job, -1);
+      }
+      if (line.size === 0) this.#lines.delete(name);
+    }
+    this.#checkAt = Math.max(triedMax, 2 * this.#size);
+  }
+
+  #count({ size, consumer }: WaitingJob, sign: 1 | -1): void {
+    this.#size += sign;
+    consumer.window.widen(sign, sign * size);
+    consumer.queue.setServed(consumer, true);
+  }
+}

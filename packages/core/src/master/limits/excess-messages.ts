@@ -1,0 +1,77 @@
+// Which messages exceed the limits of a policy. The master removes them, and `forecastLosses` counts them for a policy
+// that is not in force yet (ADR 0037). When a generator yields, the queue's list has found the message.
+import type { DestinationPolicy } from '../../model/destination-policy.ts';
+import type { MessageAmount } from '../../model/destinations/queue-amounts.ts';
+import type { Queue } from '../../state/queue.ts';
+import type { StreamStore } from '../../state/stream-store.ts';
+import type { Dispatcher } from '../dispatch/dispatcher.ts';
+
+export type StreamLimit = 'retainFor' | 'retain' | 'retainBytes';
+
+/** Returns the position below which the messages of a stream are too old. */
+export function findFirstNewer(
+  { times, adopted }: StreamStore,
+  { name, list, isStream }: Queue,
+  { retainedMs }: DestinationPolicy,
+  nowMs: number,
+): number {
+  // The messages of a queue count as sent when it becomes a stream.
+  if (retainedMs === 0 || !isStream || !list.findFrom(0)) return 0;
+  const { through = 0, timeMs = 0 } = adopted.get(name) ?? {};
+  if (list.position > through) return times.firstNewer(list.position, nowMs - retainedMs, nowMs);
+  return timeMs <= nowMs - retainedMs ? through + 1 : 0;
+}
+
+/** Yields for each of the oldest messages of a stream the limit that it exceeds. The newest fits every size. */
+export function* findStreamExcess(
+  { list }: Queue,
+  { retained, retainedBytes }: DestinationPolicy,
+  firstNewer: number,
+  { messages, bytes }: Readonly<MessageAmount>,
+): Generator<StreamLimit, void> {
+  for (let from = 0; list.findFrom(from); messages--) {
+    const { position, size } = list;
+    if (position < firstNewer) yield 'retainFor';
+    else if (messages > (retained || Infinity)) yield 'retain';
+    else if (bytes > (retainedBytes || Infinity) && messages > 1) yield 'retainBytes';
+    else return;
+    from = position + 1;
+    bytes -= size;
+  }
+}
+
+/**
+ * Returns by how much a queue exceeds its limits, which can be negative. Null: its policy removes no messages.
+ * `dispatcher` null: the consumers are unknown.
+ */
+export function measureOverflow(
+  queue: Queue,
+  policy: DestinationPolicy,
+  dispatcher: Dispatcher | null,
+): MessageAmount | null {
+  const { messagesMax, bytesMax, whenFull, countsUnacknowledged } = policy;
+  if (whenFull !== 'drop-oldest' && whenFull !== 'dead-letter') return null;
+  const counted = dispatcher?.countForLimits(queue.name, policy) ?? { messages: queue.list.length, bytes: queue.bytes };
+  const settling = countsUnacknowledged ? (dispatcher?.countSettling(queue.name) ?? 0) : 0;
+  return { messages: counted.messages - settling - messagesMax, bytes: counted.bytes - bytesMax };
+}
+
+/**
+ * Yields the fate of the oldest free messages, as many as make up either amount. A dead letter never moves again
+ * automatically: it is destroyed.
+ */
+export function* findOverflow(
+  { list, name }: Queue,
+  { whenFull, deadLetterQueue }: DestinationPolicy,
+  { messages, bytes }: Readonly<MessageAmount>,
+): Generator<'destroyed' | 'deadLettered', void> {
+  const hasTarget = whenFull === 'dead-letter' && deadLetterQueue !== null && deadLetterQueue !== name;
+  for (let from = 0; (messages > 0 || bytes > 0) && list.findFrom(from);) {
+    const { position, size, holder, deadLetter } = list;
+    from = position + 1;
+    if (holder !== 0) continue;
+    messages--;
+    bytes -= size;
+    yield hasTarget && deadLetter === null && !list.found.isNonPersistent ? 'deadLettered' : 'destroyed';
+  }
+}

@@ -1,0 +1,287 @@
+import { BoundedCache, hostOf } from '@lockstep/kernel';
+import { noConsumerAttributes } from '../../model/consumer-attributes.ts';
+import type { ConsumerAttributes } from '../../model/consumer-attributes.ts';
+import type { Message } from '../../model/effects.ts';
+import type { ChosenLinkCredit, QueueOnLink, RemoteConsumer, RemoteDemandSource } from '../../links/link-port.ts';
+import type { MessageFilter } from '../../model/message-filter.ts';
+import { readOriginInQueue } from '../../model/read-message.ts';
+import type { Queue } from '../../state/queue.ts';
+import type { ConsumerKey } from '../../protocol/messages.ts';
+import type { Timers } from '../../time/timers.ts';
+import { linkPatienceMs } from './awaited-links.ts';
+import type { Dispatcher } from '../dispatch/dispatcher.ts';
+import type { ConsumerNode } from '../dispatch/consumer.ts';
+import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
+import { PrefetchWindow } from '../../model/prefetch-window.ts';
+import { linkSelectorPrefix } from '../dispatch/dispatcher.ts';
+
+/** Lower than every client's priority, so that all local consumers with capacity are served first. */
+const lowestPriority = -1_000_000_000;
+/** Higher than every client's priority: the links have already compared the exclusive consumers of all brokers. */
+const exclusivePriority = Number.MAX_SAFE_INTEGER;
+/** Delay before messages that no link accepted are offered again, milliseconds. */
+const retryMs = 1000;
+/** Memory for a compiled selector, for each character of its text. */
+const filterBytesPerCharacter = 64;
+
+/** A queue message that was assigned to a link. */
+export interface ForwardedQueueMessage extends ChosenLinkCredit {
+  readonly consumer: DispatchConsumer;
+  readonly queue: string;
+  readonly position: number;
+}
+
+export interface LinkConsumersPorts {
+  readonly dispatcher: Dispatcher;
+  readonly queues: ReadonlyMap<string, Queue>;
+  /** The queue belongs to one connection of this broker: its messages stay on this broker. */
+  readonly isExclusive: (queue: string) => boolean;
+  readonly filterOf: (selector: string) => MessageFilter;
+  readonly timers: Timers;
+}
+
+/** A window whose capacity is that of the links. */
+class LinkWindow extends PrefetchWindow {
+  readonly #hasRoom: () => boolean;
+
+  constructor(hasRoom: () => boolean) {
+    super(Infinity, Infinity);
+    this.#hasRoom = hasRoom;
+  }
+
+  override get hasCapacity(): boolean {
+    return this.#hasRoom();
+  }
+
+  override admits(): boolean {
+    return this.#hasRoom();
+  }
+}
+
+/** The consumer that stands for the demand for a queue behind a link. */
+interface LinkConsumer {
+  readonly consumer: DispatchConsumer;
+  remote: RemoteConsumer;
+  /** The credit for the message that its filter has just accepted. */
+  chosen: ChosenLinkCredit | null;
+  /** When one of its brokers became unreachable; null: none is. */
+  lostAtMs: number | null;
+  /** The link has rejected a message, and all are offered again soon. */
+  isRetrying: boolean;
+}
+
+/**
+ * Represents the demand of linked brokers in the dispatcher, with one consumer for each queue and link. Messages for
+ * links are thereby chosen like those for any consumer: a link can own a group, or be the exclusive consumer.
+ */
+export class LinkConsumers implements ConsumerNode {
+  /** Empty, because these consumers are not local clients. */
+  readonly node = '';
+  readonly isAttached = true;
+  readonly #remoteDemand: RemoteDemandSource;
+  readonly #ports: LinkConsumersPorts;
+  /** By queue, then link. */
+  readonly #byQueue = new Map<string, Map<string, LinkConsumer>>();
+  readonly #byKey = new Map<ConsumerKey, LinkConsumer>();
+  #lastKey = 0;
+  #assigned: ForwardedQueueMessage[] = [];
+  readonly #filters = new BoundedCache<MessageFilter>();
+
+  constructor(remoteDemand: RemoteDemandSource, ports: LinkConsumersPorts) {
+    this.#remoteDemand = remoteDemand;
+    this.#ports = ports;
+  }
+
+  /** Updates the consumers of a queue after its demand changed or the queue was created. */
+  updateDemand(queue: string): void {
+    const wanted = this.#ports.queues.has(queue) ? this.#remoteDemand.consumersFor(queue) : [];
+    const added = new Map(wanted.map((remote) => [remote.link, remote]));
+    for (const [link, known] of this.#byQueue.get(queue) ?? []) {
+      const remote = added.get(link);
+      added.delete(link);
+      if (this.#waitsForBroker(known, remote)) continue;
+      if (remote === undefined) this.#remove(known);
+      else this.#update(known, remote);
+    }
+    for (const remote of added.values()) this.#add(queue, remote);
+  }
+
+  /** Gives the link back the groups that it had under the previous master, if there is still demand behind it. */
+  restoreGroups(queue: string, link: string, groups: readonly number[]): void {
+    this.updateDemand(queue);
+    const consumer = this.#byQueue.get(queue)?.get(link)?.consumer;
+    for (const group of groups) consumer?.queue.picker.restoreGroup(consumer, group);
+  }
+
+  /** Serves the consumers whose links have capacity again. Returns whether any has messages to take. */
+  resume(resumed: readonly QueueOnLink[]): boolean {
+    let hasWork = false;
+    for (const [queue, link] of resumed) {
+      const consumer = this.#byQueue.get(queue)?.get(link)?.consumer;
+      consumer?.queue.setServed(consumer, true);
+      hasWork ||= consumer?.queue.isAwake === true;
+    }
+    return hasWork;
+  }
+
+  /** Returns the messages assigned to links since the last call, in order. */
+  takeForwarded(): readonly ForwardedQueueMessage[] {
+    const assigned = this.#assigned;
+    if (assigned.length > 0) this.#assigned = [];
+    return assigned;
+  }
+
+  /** Restores messages that the log did not accept: the next `takeForwarded` returns them again. */
+  restoreForwarded(assigned: readonly ForwardedQueueMessage[]): void {
+    this.#assigned = [...assigned, ...this.#assigned];
+  }
+
+  close(): void {
+    for (const known of this.#byKey.values()) this.#remove(known);
+  }
+
+  /** Returns the filter for the consumers of a link. */
+  filterOf(link: string): MessageFilter {
+    return {
+      matches: (message, redelivered, deliveryCount) => {
+        const selects = (text: string): boolean => this.#localFilter(text).matches(message, redelivered, deliveryCount);
+        return this.#takes(this.#byQueue.get(message.destination)!.get(link)!, message, selects);
+      },
+    };
+  }
+
+  deliver(key: ConsumerKey, position: number, size: number): void {
+    const { consumer, chosen } = this.#byKey.get(key)!;
+    this.#remoteDemand.reserve(chosen!, size);
+    this.#assigned.push({ consumer, queue: consumer.queue.queue.name, position, ...chosen! });
+  }
+
+  #localFilter(selector: string): MessageFilter {
+    let filter = this.#filters.get(selector);
+    if (filter === undefined) {
+      filter = this.#ports.filterOf(selector);
+      this.#filters.set(selector, filter, selector.length * filterBytesPerCharacter);
+    }
+    return filter;
+  }
+
+  #add(queue: string, remote: RemoteConsumer): void {
+    const key = ++this.#lastKey;
+    const window = new LinkWindow(() => this.#remoteDemand.hasCredit(queue, remote.link));
+    const request = {
+      consumer: key,
+      destination: queue,
+      prefetchMessages: 1,
+      prefetchBytes: 1,
+      window: 0,
+      binding: null,
+    };
+    const consumer = this.#ports.dispatcher.subscribeLink(
+      this,
+      { ...request, attributes: attributesOf(remote) },
+      window,
+    );
+    const known = { consumer, remote, chosen: null, lostAtMs: null, isRetrying: false };
+    this.#byKey.set(key, known);
+    this.#byQueue.set(queue, (this.#byQueue.get(queue) ?? new Map<string, LinkConsumer>()).set(remote.link, known));
+    consumer.queue.setServed(consumer, true);
+  }
+
+  #update(known: LinkConsumer, remote: RemoteConsumer): void {
+    const { consumer } = known;
+    const isSame = JSON.stringify(remote) === JSON.stringify(known.remote);
+    known.remote = remote;
+    known.lostAtMs = null;
+    if (isSame) consumer.queue.setServed(consumer, true);
+    else consumer.queue.update(consumer, attributesOf(remote));
+  }
+
+  #remove({ consumer, remote }: LinkConsumer): void {
+    const { name } = consumer.queue.queue;
+    const consumers = this.#byQueue.get(name)!;
+    consumers.delete(remote.link);
+    if (consumers.size === 0) this.#byQueue.delete(name);
+    this.#byKey.delete(consumer.key);
+    this.#ports.dispatcher.unsubscribe(consumer);
+  }
+
+  /**
+   * True while the consumer waits for a broker. Its demand has vanished with a link, so the clients behind it may still
+   * hold messages of its groups, or of a queue that is exclusively theirs.
+   */
+  #waitsForBroker(known: LinkConsumer, next: RemoteConsumer | undefined): boolean {
+    const { consumer, remote } = known;
+    const losesMessages = remote.exclusive
+      ? next?.exclusive !== true
+      : next === undefined && consumer.queue.picker.hasGroups;
+    const host = hostOf(consumer.queue.queue.name);
+    if (!losesMessages || remote.brokers.every((broker) => this.#remoteDemand.isReachable(broker, host))) return false;
+    if (known.lostAtMs !== null) return known.lostAtMs !== -Infinity;
+    const lostAtMs = (known.lostAtMs = this.#ports.dispatcher.now());
+    this.#ports.timers.after(linkPatienceMs, () => {
+      if (known.lostAtMs !== lostAtMs || consumer.isGone) return;
+      known.lostAtMs = -Infinity;
+      this.updateDemand(consumer.queue.queue.name);
+    });
+    return true;
+  }
+
+  /** Decides about the message that the queue's list has found. */
+  #takes(known: LinkConsumer, message: Message, selects: (selector: string) => boolean): boolean {
+    const { consumer, remote } = known;
+    const { name, list } = consumer.queue.queue;
+    if (list.size > remote.bytesMax || remote.selectors?.some(selects) === false) return false;
+    const { path, arrivedMs } = readOriginInQueue(message);
+    // The other broker has sent the group here. If some of its messages went back, two consumers would share it.
+    const splitsGroup = list.group !== 0 && path.includes(remote.peer) && this.#isWantedAhead(consumer, path, selects);
+    if (splitsGroup || this.#ports.isExclusive(name)) return this.#retryLater(known);
+    const choice = this.#remoteDemand.choose(
+      { destination: name, path, arrivedMs, bytes: list.size, selects },
+      remote.link,
+    );
+    if (typeof choice === 'number') {
+      this.#ports.dispatcher.examineAt(name, list.position, choice);
+      return false;
+    }
+    known.chosen = choice;
+    // A consumer without capacity is only asked whether a message of its group should wait for it.
+    return choice !== null || !consumer.window.hasCapacity || this.#retryLater(known);
+  }
+
+  /** True if a client here selects the message, or a link to a broker that it has not passed. */
+  #isWantedAhead(
+    { queue }: DispatchConsumer,
+    path: readonly string[],
+    selects: (selector: string) => boolean,
+  ): boolean {
+    for (const other of queue.consumers) {
+      if (queue.exclusive.isStandby(other)) continue;
+      const remote = other.receiver === this ? this.#byKey.get(other.key)!.remote : null;
+      const { selector } = other.attributes;
+      if (
+        remote === null
+          ? selector === '' || selects(selector)
+          : !path.includes(remote.peer) && (remote.selectors?.some(selects) ?? true)
+      )
+        return true;
+    }
+    return false;
+  }
+
+  /** Offers the queue's messages again later: the link has rejected one for a reason that may pass. */
+  #retryLater(known: LinkConsumer): false {
+    if (known.isRetrying) return false;
+    known.isRetrying = true;
+    this.#ports.timers.after(retryMs, () => {
+      const { consumer } = known;
+      known.isRetrying = false;
+      if (!consumer.isGone) consumer.queue.update(consumer, consumer.attributes);
+    });
+    return false;
+  }
+}
+
+function attributesOf({ link, distance, exclusive }: RemoteConsumer): ConsumerAttributes {
+  const priority = exclusive ? exclusivePriority : distance === 0 ? 0 : lowestPriority - distance;
+  return { ...noConsumerAttributes, priority, exclusive, selector: linkSelectorPrefix + link };
+}

@@ -1,0 +1,88 @@
+import type { TopicBinding } from '../../links/link-command.ts';
+import type { BoundSeries } from '../../links/bound-series.ts';
+import { linkCommand } from '../../model/commands/links.ts';
+import type { LinkEntry, SeriesNote } from '../../model/commands/links.ts';
+import { hasFeature } from '../../model/features.ts';
+import { Fifo } from '../../model/fifo.ts';
+import type { BoundCopy } from '../../state/replicated-link-state.ts';
+import type { MasterPorts } from '../master-ports.ts';
+import { settlementWaitMs } from '../proposer.ts';
+
+type SeriesEntry = Extract<LinkEntry, { messages: unknown } | { refused: unknown }>;
+
+/** What this master has proposed for a series. */
+interface SeriesProposals {
+  /** The entries that bind messages and may not be applied yet, and the number of their messages. */
+  readonly binds: Fifo<{ readonly position: number; readonly messages: number }>;
+  messages: number;
+  lastRefused: number;
+}
+
+/** Proposes the entries about links, so that the loss of one of them does not change the meaning of the others. */
+export class LinkProposer {
+  readonly #ports: MasterPorts;
+  readonly #proposed = new WeakMap<BoundSeries<BoundCopy>, SeriesProposals>();
+
+  constructor(ports: MasterPorts) {
+    this.#ports = ports;
+  }
+
+  /** False: the log accepts nothing now. */
+  propose(entry: LinkEntry): boolean {
+    if ('messages' in entry) return this.#proposeNoted(entry, entry.link);
+    if (entry.type === 'endSeries' && !hasFeature(this.#ports.options, 'doubtfulTransfers'))
+      return this.#proposeNoted({ ...entry, isDoubtful: false }, entry.series.link);
+    if ('refused' in entry) return this.#proposeNoted(entry, entry.series.link);
+    const command = linkCommand(entry);
+    // All later messages of the topics depend on it, and a repetition has no effect.
+    return this.#ports.proposer.propose(entry.type === 'interests' ? [command, command] : [command]) !== null;
+  }
+
+  /** The note names no series. It tells `LinkRecovery` that the entry does not finish a repair. */
+  proposeRenewal(incarnation: number): boolean {
+    const { state, proposer } = this.#ports;
+    const self = { ...state.links.self, incarnation };
+    const note = { series: { ...self, link: '', opened: 0 }, last: 0, lastRefused: 0, topics: [] };
+    const command = linkCommand({ type: 'setIncarnation', after: state.links.self.incarnation, self }, note);
+    return proposer.propose([command]) !== null;
+  }
+
+  #proposeNoted(entry: SeriesEntry, link: string): boolean {
+    const { state, proposer } = this.#ports;
+    const series = state.links.bound.get(link)?.series;
+    if (series === undefined) return proposer.propose([linkCommand(entry)]) !== null;
+    const proposed = this.#proposalsFor(series);
+    const topics = entry.type === 'bindTopic' ? entry.messages.map((binding) => this.#numbersOf(binding)) : [];
+    const note = {
+      series: series.id,
+      last: series.last + proposed.messages,
+      lastRefused: proposed.lastRefused,
+      topics,
+    };
+    const position = proposer.propose([linkCommand(entry, note)], entry.type === 'settleSeries' ? settlementWaitMs : 0);
+    if (position === null) return false;
+    if ('messages' in entry) {
+      proposed.binds.push({ position, messages: entry.messages.length });
+      proposed.messages += entry.messages.length;
+    } else for (const { number } of entry.refused) proposed.lastRefused = Math.max(proposed.lastRefused, number);
+    return true;
+  }
+
+  #proposalsFor(series: BoundSeries<BoundCopy>): SeriesProposals {
+    let proposed = this.#proposed.get(series);
+    if (proposed === undefined) {
+      // An earlier master may have settled refusals.
+      proposed = { binds: new Fifo(), messages: 0, lastRefused: series.settled };
+      this.#proposed.set(series, proposed);
+    }
+    while ((proposed.binds.peek()?.position ?? Infinity) <= this.#ports.state.applied)
+      proposed.messages -= proposed.binds.shift()!.messages;
+    return proposed;
+  }
+
+  #numbersOf({ position, to }: TopicBinding): SeriesNote['topics'][number] {
+    const forward = this.#ports.state.links.forwards.get(position);
+    const numbers = to.map((broker) => forward?.to.find(([name]) => name === broker)?.[1] ?? 0);
+    return { origin: forward?.origin ?? '', numbers };
+  }
+}

@@ -1,0 +1,198 @@
+import { isAdvisoryTopic, isNamedDestination, isNamedTopic } from '@lockstep/kernel';
+import { isTopicSource } from '../../model/declarations.ts';
+import { splitComposite } from '../../model/destinations/composite.ts';
+import { DestinationPattern, hasWildcard } from '../../model/destinations/destination-pattern.ts';
+import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
+import type { LocalDemand, LocalCapacity } from '../../links/link-port.ts';
+import type { ReplicatedState } from '../../state/replicated-state.ts';
+import type { MasterContext } from '../master-context.ts';
+
+/** Capacity that a subscriber of a queue pattern announces for queues without local messages. */
+const patternCredit = 100;
+
+/** Summarizes the demand of all clients of this broker, for linked brokers. */
+export class LocalDemandTracker {
+  readonly #context: MasterContext;
+  readonly #incoming: IncomingLinkMessages;
+  #changed = new Set<string>();
+  /** See `BrokerOptions.retainedTopics`. */
+  #retained: ReadonlySet<string> = new Set();
+  /** For each pattern with subscribers, the matching queues that may still hold messages from other brokers. */
+  readonly #matchingQueues = new Map<
+    string,
+    { readonly pattern: DestinationPattern | undefined; readonly queues: Set<string> }
+  >();
+
+  constructor(context: MasterContext) {
+    const { state, dispatcher, connections } = context;
+    this.#context = context;
+    this.#incoming = new IncomingLinkMessages(state);
+    for (const { topics, formerTopics } of connections.values())
+      for (const topic of [...topics.keys(), ...formerTopics]) this.#changed.add(topic);
+    for (const one of state.declarations.all())
+      if (isTopicSource(one)) for (const topic of splitComposite(one.topic)) this.#changed.add(topic);
+    for (const destination of dispatcher.consumedQueues()) this.#changed.add(destination);
+    this.updateRetained();
+    this.#noteChanges();
+  }
+
+  /** A policy that retains messages asks for them, like a durable subscription. */
+  updateRetained(): void {
+    const retained = new Set(this.#context.options.retainedTopics());
+    for (const topic of [...this.#retained, ...retained]) this.#changed.add(topic);
+    this.#retained = retained;
+  }
+
+  close(): void {
+    this.#context.dispatcher.changedDestinations = null;
+    this.#context.topicDispatcher.changedDestinations = null;
+  }
+
+  /** Returns the destinations whose demand may have changed since the last call. */
+  takeChanged(): readonly string[] {
+    const topics = this.#context.state.links.changes?.topics;
+    if (this.#changed.size === 0 && (topics === undefined || topics.size === 0)) return [];
+    const changed = [...this.#changed, ...(topics ?? [])].filter(isShared);
+    topics?.clear();
+    this.#changed = new Set();
+    this.#noteChanges();
+    return changed;
+  }
+
+  /** Null: no client of this broker wants the destination. */
+  demandFor(destination: string): LocalDemand | null {
+    if (isNamedTopic(destination)) {
+      const bound =
+        this.#retained.has(destination) ||
+        [...this.#context.state.declarations.matching(destination)].some(({ topic }) =>
+          splitComposite(topic).includes(destination),
+        );
+      const isAwaited = [...this.#context.connections.values()].some(({ formerTopics }) =>
+        formerTopics.has(destination),
+      );
+      if (!bound && !isAwaited && this.#countSubscribers(destination) === 0) return null;
+      return { credit: null, durable: bound, selectors: null };
+    }
+    // The messages that a topic puts into a bound queue are on this broker already, and likewise on brokers where
+    // others consume it. A declared queue belongs to this broker alone, and is deleted with its messages.
+    if (this.#context.state.declarations.keeps(destination)) return null;
+    if (hasWildcard(destination)) {
+      const count = this.#countSubscribers(destination);
+      if (count === 0) this.#matchingQueues.delete(destination);
+      else if (!this.#matchingQueues.has(destination))
+        this.#matchingQueues.set(destination, { pattern: DestinationPattern.parse(destination), queues: new Set() });
+      return count === 0 ? null : { credit: count * patternCredit, durable: false, selectors: null };
+    }
+    const consumers = this.#consumersOf(destination);
+    if (consumers.length === 0) return null;
+    const credit = consumers.reduce((sum, { window }) => sum + window.messagesMax, 0);
+    const selectors = new Set(consumers.map(({ attributes }) => attributes.selector));
+    const demand = { credit, durable: false, selectors: selectors.has('') ? null : [...selectors].toSorted() };
+    const exclusive = consumers.filter(({ attributes }) => attributes.exclusive);
+    if (exclusive.length === 0) return demand;
+    const priority = exclusive.reduce((highest, { attributes }) => Math.max(highest, attributes.priority), -Infinity);
+    return { ...demand, exclusive: { priority, holdsMessages: exclusive.some(({ window }) => window.messages > 0) } };
+  }
+
+  /** A message from another broker has been proposed for the queue at that position. */
+  noteArrival(queue: string, position: number): void {
+    this.#incoming.add(queue, position);
+    for (const { pattern, queues } of this.#matchingQueues.values())
+      if (pattern?.covers(queue) === true) queues.add(queue);
+  }
+
+  capacityFor(destination: string): Omit<LocalCapacity, 'queueSpace'> {
+    const arriving = this.#incoming.countFor(destination);
+    if (!hasWildcard(destination)) {
+      const found = this.#context.state.queues.get(destination);
+      let [freeCapacity, totalCapacity, waiting] = [0, 0, found?.list.length ?? 0];
+      for (const consumer of this.#consumersOf(destination)) {
+        const { window, isServed, queue } = consumer;
+        waiting -= window.messages;
+        if (queue.exclusive.isStandby(consumer)) continue;
+        totalCapacity += window.messagesMax;
+        // A full window that several queues share wakes only the consumers that have asked it.
+        const hasCapacity = window.hasCapacity || window.admits();
+        if (isServed && found?.paused !== true && hasCapacity) freeCapacity += window.messagesMax - window.messages;
+      }
+      return { arriving, freeCapacity, totalCapacity, waiting };
+    }
+    const totalCapacity = this.#countSubscribers(destination) * patternCredit;
+    const queues = this.#matchingQueues.get(destination)?.queues;
+    let freeCapacity = totalCapacity;
+    for (const queue of queues ?? []) {
+      const total = this.#context.state.queues.get(queue)?.list.length ?? 0;
+      if (total === 0 && this.#incoming.countFor(queue) === 0) queues!.delete(queue);
+      freeCapacity -= total;
+      if (freeCapacity <= 0) break;
+    }
+    return { arriving, freeCapacity: Math.max(0, freeCapacity), totalCapacity, waiting: 0 };
+  }
+
+  #noteChanges(): void {
+    this.#context.dispatcher.changedDestinations = this.#changed;
+    this.#context.topicDispatcher.changedDestinations = this.#changed;
+  }
+
+  #consumersOf(queue: string): readonly DispatchConsumer[] {
+    return [...this.#context.dispatcher.consumersOf(queue)].filter(
+      ({ isClosing, receiver }) => !isClosing && receiver.node !== '',
+    );
+  }
+
+  #countSubscribers(topic: string): number {
+    let count = 0;
+    for (const connection of this.#context.connections.values()) count += connection.topics.get(topic) ?? 0;
+    return count;
+  }
+}
+
+/** Excludes advisories, which describe this broker alone, and queues that store messages for one subscriber. */
+function isShared(destination: string): boolean {
+  return isNamedDestination(destination) && !isAdvisoryTopic(destination);
+}
+
+/**
+ * Queue messages from other brokers that are in flight in the log. They use capacity that the consumers still report as
+ * free.
+ */
+class IncomingLinkMessages {
+  readonly #state: ReplicatedState;
+  readonly #counts = new Map<string, number>();
+  /** In the order of their positions. */
+  #messages: { readonly queue: string; readonly position: number }[] = [];
+  #head = 0;
+
+  constructor(state: ReplicatedState) {
+    this.#state = state;
+  }
+
+  /** `position`: the log position for which the message was proposed. */
+  add(queue: string, position: number): void {
+    this.#messages.push({ queue, position });
+    this.#counts.set(queue, (this.#counts.get(queue) ?? 0) + 1);
+  }
+
+  /** Counts the messages for a queue, or for all queues that match a pattern. */
+  countFor(destination: string): number {
+    this.#removeApplied();
+    if (this.#counts.size === 0 || !hasWildcard(destination)) return this.#counts.get(destination) ?? 0;
+    const pattern = DestinationPattern.parse(destination);
+    let count = 0;
+    for (const [queue, messages] of this.#counts) if (pattern?.covers(queue) === true) count += messages;
+    return count;
+  }
+
+  #removeApplied(): void {
+    const messages = this.#messages;
+    for (; this.#head < messages.length && messages[this.#head]!.position <= this.#state.applied; this.#head++) {
+      const { queue } = messages[this.#head]!;
+      const left = this.#counts.get(queue)! - 1;
+      if (left === 0) this.#counts.delete(queue);
+      else this.#counts.set(queue, left);
+    }
+    if (this.#head < messages.length) return;
+    this.#messages = [];
+    this.#head = 0;
+  }
+}

@@ -1,0 +1,40 @@
+import type { LogPosition } from '@lockstep/kernel';
+import { RecordCache } from './record-cache.ts';
+import type { RecordPort } from '../../model/record-port.ts';
+
+/** Limit of records that were read and not yet taken. */
+const cacheBytesMax = 16 * 1024 * 1024;
+
+/** Reads individual log records that are needed soon and only once. */
+export class MasterRecordReader {
+  readonly #port: RecordPort;
+  readonly #requested = new Set<LogPosition>();
+  readonly #cache = new RecordCache(cacheBytesMax);
+
+  constructor(port: RecordPort) {
+    this.#port = port;
+  }
+
+  /** Null: it must be read first (`request`). Undefined: it is unreadable. */
+  take(position: LogPosition): Uint8Array | null | undefined {
+    const found = this.#port.payload(position) ?? this.#cache.get(position);
+    this.#cache.delete(position);
+    return found === undefined ? null : (found ?? undefined);
+  }
+
+  /** Requests records. A turn follows once they have been read. */
+  request(positions: readonly LogPosition[]): void {
+    const missing = positions.filter((position) => !this.#requested.has(position) && !this.#cache.has(position));
+    if (missing.length === 0) return;
+    for (const position of missing) this.#requested.add(position);
+    this.#port.read(missing);
+  }
+
+  /** See `Mastership.recordsRead`. The records include those that others have requested. */
+  read(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
+    const received: [number, Uint8Array | null][] = [];
+    for (const [i, position] of positions.entries())
+      if (this.#requested.delete(position)) received.push([position, records[i]!]);
+    this.#cache.add(received);
+  }
+}

@@ -1,0 +1,101 @@
+import type { LogPosition } from '@lockstep/kernel';
+
+import { ByteWriter } from '../../model/commands/byte-writer.ts';
+import { writeDelayedCopy, writeEnableCopies, writeRecordCopy } from '../../model/commands/queue-admin.ts';
+import { writeStreamTime } from '../../model/commands/streams.ts';
+import { readMessage } from '../../model/read-message.ts';
+import { MasterRecordReader } from './master-record-reader.ts';
+import type { MasterPorts } from '../master-ports.ts';
+import { hasFeature } from '../../model/features.ts';
+
+/** Limits of the copies in flight. */
+const batchMessagesMax = 500;
+const batchBytesMax = 4 * 1024 * 1024;
+
+/** Writes a record of its own for each of the state's `PendingCopies`. A surplus command has no effect. */
+export class RecordCopier {
+  readonly #ports: MasterPorts;
+  readonly #reader: MasterRecordReader;
+  /** Their messages wait for the next master, which may be able to read them. */
+  readonly #unreadable = new Set<number>();
+  /** Position of the last proposed command. */
+  #through = 0;
+
+  constructor(ports: MasterPorts) {
+    this.#ports = ports;
+    this.#reader = new MasterRecordReader(ports.options.records);
+  }
+
+  /** Only a shared record can need a copy. See `ReplicatedState.onRareChange`. */
+  get hasWork(): boolean {
+    return this.#ports.state.messages.hasSharedRecords || this.#ports.state.copies.size > 0;
+  }
+
+  /** True while new messages must wait: those for streams would need copies, too, and the copying would never end. */
+  get holdsBackMessages(): boolean {
+    const { ordered } = this.#ports.state.messages.streams;
+    if (ordered.size > 0) for (const position of ordered) if (!this.#unreadable.has(position)) return true;
+    return false;
+  }
+
+  /** Runs before messages are dispatched or expire. */
+  flush(): void {
+    const { copies, messages, applied } = this.#ports.state;
+    if (applied < this.#through) return;
+    if (copies.size > 0) this.#copyBatch();
+    else if (!copies.isEnabled && messages.hasSharedRecords && hasFeature(this.#ports.options, 'copies')) {
+      const out = new ByteWriter(0);
+      writeEnableCopies(out);
+      this.#propose([out]);
+    }
+  }
+
+  /** See `Mastership.recordsRead`. */
+  recordsRead(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
+    this.#reader.read(positions, records);
+  }
+
+  #copyBatch(): void {
+    const { copies, messages, queues } = this.#ports.state;
+    const isFull = this.#ports.limits.isStoreFull;
+    const records = new Map<LogPosition, Uint8Array | null | undefined>();
+    const commands: ByteWriter[] = [];
+    const add = (): ByteWriter => commands[commands.push(new ByteWriter(0)) - 1]!;
+    let [count, bytes] = [0, 0];
+    let stream: 'none' | 'copying' | 'waiting' = 'none';
+    for (const { destination, position, size, place } of copies.all()) {
+      if (this.#unreadable.has(position)) continue;
+      const isStream = messages.streams.isEnabled && messages.streams.isStream(destination);
+      // A full store grows only for an empty queue: waiting messages can't be consumed, and so would keep it full.
+      if (isFull && !isStream && (queues.get(destination)?.list.length ?? 0) > 0) {
+        if (messages.streams.ordered.size === 0) break;
+        continue;
+      }
+      if (++count > batchMessagesMax || bytes >= batchBytesMax) break;
+      bytes += size;
+      // Messages enter streams in their order, so those behind a record on the disk wait for it.
+      const mustWait = isStream && stream === 'waiting';
+      if (!records.has(position)) records.set(position, mustWait ? null : this.#reader.take(position));
+      const record = records.get(position);
+      if (record === undefined) this.#unreadable.add(position);
+      else if (record === null || mustWait) stream = isStream ? 'waiting' : stream;
+      else {
+        if (isStream && stream === 'none') {
+          stream = 'copying';
+          writeStreamTime(add(), this.#ports.now());
+        }
+        const dueMs = messages.streams.isDeclared(destination) ? (place.traits?.notBeforeMs ?? 0) : 0;
+        if (dueMs <= this.#ports.now()) writeRecordCopy(add(), position, record);
+        else
+          writeDelayedCopy(add(), readMessage(record, { position, destination, deadLetter: null }), destination, dueMs);
+      }
+    }
+    this.#reader.request([...records.keys()].filter((position) => records.get(position) === null));
+    if (commands.length > 0) this.#propose(commands);
+  }
+
+  #propose(commands: readonly ByteWriter[]): void {
+    const first = this.#ports.proposer.propose(commands.map((out) => out.view(0, out.length)));
+    if (first !== null) this.#through = first + commands.length - 1;
+  }
+}

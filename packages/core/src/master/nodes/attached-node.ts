@@ -1,0 +1,143 @@
+import type { Steps } from '@lockstep/kernel';
+import type { ConsumerNode } from '../dispatch/consumer.ts';
+import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
+import type { ProposalSequenceView } from '../../state/proposal-sequence-state.ts';
+import type { RefusedSessions } from '../../protocol/refused-sessions.ts';
+import type { AttachedConsumer, ConsumerKey, MasterMessage, SessionKey } from '../../protocol/messages.ts';
+import { TopicPublisher } from '../topics/topic-publisher.ts';
+
+const fastProducerWaitMs = 2;
+/**
+ * Short syncs block the event loop, so a producer can get ahead of the log only while a message waits. One message in
+ * so many waits for this test.
+ */
+const receiptsPerProbe = 256;
+
+/**
+ * The master's state for one epoch of a node. Created when the node first attaches, kept while it is detached, and
+ * discarded when its lease expires.
+ */
+export class AttachedNode implements ConsumerNode {
+  readonly node: string;
+  readonly epoch: number;
+  isAttached = false;
+  /** The progress while a node attaches with more consumers than one turn can resume. */
+  attachProgress: { readonly consumers: readonly AttachedConsumer[]; readonly steps: Steps } | null = null;
+  /** Number of the last command that was proposed; it is complete or in flight. */
+  number: number;
+  readonly fastProducer: FastProducer = new FastProducer();
+  /** Refused sessions, including refusals that are in flight. */
+  readonly refused: RefusedSessions;
+  /** By session, the last command that has its RECEIPT from an earlier master. Emptied when the node detaches. */
+  readonly receipted: Map<SessionKey, number> = new Map();
+  readonly consumers: Map<ConsumerKey, DispatchConsumer> = new Map();
+  /** Approximate memory for `consumers`: see `ConsumerRoom`. */
+  consumerBytes = 0;
+  /** Number of the node's consumers by queue. */
+  readonly queues: Map<string, number> = new Map();
+  /** Marks in flight by queue: their number, and the value of the last one. */
+  readonly marksInFlight: Map<string, { count: number; on: boolean }> = new Map();
+  readonly publisher: TopicPublisher = new TopicPublisher();
+  #consumers: ConsumerKey[] = [];
+  #positions: number[] = [];
+  #sizes: number[] = [];
+  #counts: number[] = [];
+
+  /** `sequence`: all proposed commands of the sequence must be applied. */
+  constructor({ node, epoch, number, refused }: ProposalSequenceView) {
+    this.node = node;
+    this.epoch = epoch;
+    this.number = number;
+    this.refused = new Map(refused);
+  }
+
+  /** Whether a command or a topic message of the session was refused. */
+  isRefused(session: SessionKey): boolean {
+    return this.refused.has(session) || this.publisher.isRefused(session);
+  }
+
+  add(consumer: DispatchConsumer): void {
+    this.consumers.set(consumer.key, consumer);
+    const { name } = consumer.queue.queue;
+    this.queues.set(name, (this.queues.get(name) ?? 0) + 1);
+    this.consumerBytes += consumer.heapBytes;
+  }
+
+  /** Returns true if it was the node's last consumer of the queue. */
+  remove(consumer: DispatchConsumer): boolean {
+    if (this.consumers.delete(consumer.key)) this.consumerBytes -= consumer.heapBytes;
+    const { name } = consumer.queue.queue;
+    const left = (this.queues.get(name) ?? 1) - 1;
+    if (left > 0) this.queues.set(name, left);
+    else this.queues.delete(name);
+    return left === 0;
+  }
+
+  deliver(consumer: ConsumerKey, position: number, size: number, counts: number): void {
+    this.#consumers.push(consumer);
+    this.#positions.push(position);
+    this.#sizes.push(size);
+    this.#counts.push(counts);
+  }
+
+  /** Ends the turn: appends the collected deliveries to `messages`. */
+  collectMessages(applied: number, messages: MasterMessage[]): void {
+    if (this.#positions.length > 0) {
+      const consumers = this.#consumers;
+      const positions = this.#positions;
+      messages.push({ type: 'deliver', applied, consumers, positions, sizes: this.#sizes, counts: this.#counts });
+      this.#clear();
+    }
+    this.publisher.collectResults(messages);
+  }
+
+  /**
+   * Handles a detached node. Undelivered messages stay assigned to its consumers until the node attaches and reports
+   * what they hold.
+   */
+  detach(): void {
+    this.isAttached = false;
+    this.publisher.detach();
+    this.receipted.clear();
+    this.#clear();
+    for (const consumer of this.consumers.values()) consumer.queue.setServed(consumer, false);
+  }
+
+  #clear(): void {
+    this.#consumers = [];
+    this.#positions = [];
+    this.#sizes = [];
+    this.#counts = [];
+  }
+}
+
+/**
+ * Detects a producer that gets the receipts of non-persistent messages early, and sends faster than the log commits.
+ * Its messages wait for each other, or each would cause a commit (ADR 0026).
+ */
+class FastProducer {
+  #lastSession: SessionKey = 0;
+  /** The last message with an early receipt. */
+  #session: SessionKey = 0;
+  #position = 0;
+  #receipts = 0;
+  /** How many more proposals wait, although the producer is not ahead of the log. */
+  #waitsLeft = 0;
+
+  /** The node may send the receipts of the messages that are proposed, up to this position. */
+  noteReceipt(position: number): void {
+    this.#session = this.#lastSession;
+    this.#position = position;
+    if (++this.#receipts % receiptsPerProbe === 0) this.#waitsLeft ||= 1;
+  }
+
+  /** Returns how long a proposal with messages of these sessions may wait for the next one. */
+  waitMsOf(sessions: readonly SessionKey[], applied: number): number {
+    this.#lastSession = sessions.at(-1)!;
+    if (this.#lastSession !== this.#session || sessions.some((session) => session !== this.#session)) return 0;
+    if (this.#position > applied) this.#waitsLeft = 2;
+    else if (this.#waitsLeft === 0) return 0;
+    else this.#waitsLeft--;
+    return fastProducerWaitMs;
+  }
+}

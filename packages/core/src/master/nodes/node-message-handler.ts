@@ -1,0 +1,225 @@
+import { isTopic } from '@lockstep/kernel';
+import { writeOpenSequence } from '../../model/commands/sequence-encoder.ts';
+import { isClientDestination } from '../../model/destinations/client-id.ts';
+import type { ConsumerKey, NodeMessage } from '../../protocol/messages.ts';
+import { refusalKeyOf } from '../../protocol/refused-sessions.ts';
+import type { AttachedNode } from './attached-node.ts';
+import { BoundConsumers } from '../declarations/bound-consumers.ts';
+import { ClientIds } from '../declarations/client-ids.ts';
+import { DeclaredQueues } from '../declarations/declared-queues.ts';
+import { SendLimits } from '../limits/send-limits.ts';
+import { SequenceProposals } from './sequence-proposals.ts';
+import { TopicReceiver } from '../topics/topic-receiver.ts';
+import type { EdgeConnection } from './edge-connection.ts';
+import type { Timekeeping } from '../time/timekeeping.ts';
+import type { ProposalAcceptance } from './sequence-proposals.ts';
+import type { MasterContext } from '../master-context.ts';
+
+/** Handles the messages that nodes send to the master: one at a time, in each node's order. */
+export class NodeMessageHandler {
+  readonly receiver: TopicReceiver;
+  readonly declared: DeclaredQueues;
+  readonly consumers: BoundConsumers;
+  readonly clientIds: ClientIds;
+  readonly sendLimits: SendLimits;
+  readonly #context: MasterContext;
+  readonly #proposals: SequenceProposals;
+  readonly #timekeeping: Timekeeping;
+
+  constructor(context: MasterContext, timekeeping: Timekeeping) {
+    this.receiver = new TopicReceiver(context);
+    this.declared = new DeclaredQueues(context);
+    this.consumers = new BoundConsumers(context, this.declared);
+    this.clientIds = new ClientIds(context);
+    this.sendLimits = new SendLimits(context);
+    this.#context = context;
+    this.#proposals = new SequenceProposals(context);
+    this.#timekeeping = timekeeping;
+  }
+
+  /** `later`: the message must wait until the log accepts more proposals or has applied more. */
+  handle(connection: EdgeConnection, message: NodeMessage): ProposalAcceptance {
+    if (message.type === 'open') return this.#openSequence(connection.node, message.run);
+    if (message.type === 'attach') return this.#attach(connection, message);
+    const attachedNode = connection.attachedNode;
+    // The node was told that its sequence is void, or it is about to attach.
+    if (attachedNode === null) return 'accepted';
+    switch (message.type) {
+      case 'propose':
+        return this.#propose(attachedNode, message);
+      case 'settle':
+        return this.#proposals.settle(attachedNode, message);
+      case 'commit':
+        return this.#commit(attachedNode, message);
+      case 'subscribe':
+        return this.#admitConsumer(connection, attachedNode, message);
+      case 'unbind':
+        this.consumers.unbind(connection, message);
+        return 'accepted';
+      case 'unsubscribe':
+        return this.#unsubscribe(connection, attachedNode, message.consumer);
+      case 'drain':
+        this.#context.attachments.drain(attachedNode, message.consumer, message.held);
+        return 'accepted';
+      case 'ownerConnected': {
+        const owner = attachedNode.consumers.get(message.consumer);
+        if (owner !== undefined) this.clientIds.confirmOwner(owner);
+        return 'accepted';
+      }
+      case 'release':
+      case 'withdraw':
+        this.#context.attachments.release(attachedNode, message);
+        return 'accepted';
+      case 'undeliverable':
+        this.#context.attachments.handleUndeliverable(attachedNode, message.consumer, message.position);
+        return 'accepted';
+      case 'interest':
+        return this.#updateInterest(connection, message);
+      case 'publish':
+        return this.receiver.receive(attachedNode, message);
+      case 'confirmed':
+        connection.confirmed = Math.max(connection.confirmed, message.number);
+        return 'accepted';
+      case 'refusalsConfirmed':
+        attachedNode.publisher.forgetRefusals(message.number);
+        return 'accepted';
+      case 'refusedSession':
+        attachedNode.publisher.refuseSession(message.session);
+        return 'accepted';
+      case 'receipted':
+        attachedNode.receipted.set(message.session, message.number);
+        return 'accepted';
+      case 'expedite':
+        this.receiver.expedite(attachedNode);
+        return 'accepted';
+      case 'askAccepted':
+        this.#reportAccepted(connection, attachedNode);
+        return 'accepted';
+      case 'sync':
+        return this.#answerSync(connection, message.number);
+      case 'skip':
+        this.receiver.skip(attachedNode, message.number);
+        return 'accepted';
+      case 'settleInMemory':
+        // The messages are gone with the master of an earlier version that delivered them.
+        return 'accepted';
+      case 'advisoryEvent':
+        this.#context.advisories.handleNodeEvent(connection.node, message.event);
+        return 'accepted';
+    }
+  }
+
+  #updateInterest(connection: EdgeConnection, message: Extract<NodeMessage, { type: 'interest' }>): ProposalAcceptance {
+    if (isTopic(message.topic)) this.#context.advisories.updateInterest(connection, message);
+    else this.#context.topicDispatcher.updateInterest(connection, message);
+    connection.send({ type: 'interested', topic: message.topic });
+    return 'accepted';
+  }
+
+  #answerSync(connection: EdgeConnection, number: number): ProposalAcceptance {
+    const applied = Math.max(this.#context.state.applied, this.#context.proposer.answeredThrough);
+    connection.send({ type: 'synced', number, applied });
+    return 'accepted';
+  }
+
+  #reportAccepted(connection: EdgeConnection, attachedNode: AttachedNode): void {
+    if (attachedNode.refused.size > 0) return;
+    const { proposer } = this.#context;
+    proposer.answeredThrough = proposer.position;
+    attachedNode.fastProducer.noteReceipt(proposer.position);
+    connection.send({ type: 'accepted', number: attachedNode.number });
+  }
+
+  #propose(attachedNode: AttachedNode, message: Extract<NodeMessage, { type: 'propose' }>): ProposalAcceptance {
+    if (this.receiver.isUndecided(attachedNode, message.sessions)) return 'later';
+    return this.#proposals.propose(attachedNode, message);
+  }
+
+  #commit(attachedNode: AttachedNode, message: Extract<NodeMessage, { type: 'commit' }>): ProposalAcceptance {
+    if (this.receiver.isUndecided(attachedNode, [message.session])) return 'later';
+    const commands = this.#context.router.routeParts(attachedNode.epoch, message);
+    if (commands === null) return 'later';
+    const routed = commands === message.commands ? message : { ...message, commands };
+    const acceptance = this.#proposals.commit(attachedNode, routed);
+    const key = refusalKeyOf(message.session, message.number + commands.length);
+    if (acceptance === 'accepted' && !attachedNode.refused.has(key)) this.#context.router.reportMissed();
+    return acceptance;
+  }
+
+  #admitConsumer(
+    connection: EdgeConnection,
+    attachedNode: AttachedNode,
+    message: Extract<NodeMessage, { type: 'subscribe' }>,
+  ): ProposalAcceptance {
+    const refusal = this.#context.attachments.room.refusalOf(attachedNode, message);
+    if (refusal !== null) connection.send({ type: 'subscribed', consumer: message.consumer, refusal });
+    else if (!this.consumers.mustHandle(message)) return this.#subscribe(connection, attachedNode, message);
+    else this.consumers.subscribe(connection, attachedNode, message);
+    return 'accepted';
+  }
+
+  #subscribe(
+    connection: EdgeConnection,
+    attachedNode: AttachedNode,
+    request: Extract<NodeMessage, { type: 'subscribe' }>,
+  ): ProposalAcceptance {
+    this.#context.attachments.subscribe(attachedNode, request);
+    const consumer = isClientDestination(request.destination)
+      ? attachedNode.consumers.get(request.consumer)
+      : undefined;
+    if (consumer !== undefined) this.clientIds.claim(consumer);
+    else connection.send({ type: 'subscribed', consumer: request.consumer, refusal: null });
+    return 'accepted';
+  }
+
+  #unsubscribe(connection: EdgeConnection, attachedNode: AttachedNode, consumer: ConsumerKey): ProposalAcceptance {
+    this.consumers.unsubscribe(attachedNode, consumer);
+    this.#context.attachments.unsubscribe(attachedNode, consumer);
+    connection.send({ type: 'unsubscribed', consumer });
+    return 'accepted';
+  }
+
+  #attach(connection: EdgeConnection, message: Extract<NodeMessage, { type: 'attach' }>): ProposalAcceptance {
+    const { epoch, topics } = message;
+    // The node has applied more than its master, or its lease expiry is in flight, which decides what it holds.
+    if (epoch > this.#context.state.applied || this.#context.leaseExpiry.isInFlight(epoch)) return 'later';
+    // The node learns from the applied log which exclusive queues its clients have lost.
+    if (this.declared.isDeletingAt(connection.node)) return 'later';
+    this.#context.topicDispatcher.removeNode(connection);
+    this.consumers.dropRequests(connection);
+    connection.lastAttachedNode?.detach();
+    connection.lastAttachedNode = null;
+    const sequence = this.#context.state.openSequence(epoch);
+    if (sequence?.node !== connection.node) {
+      connection.send({ type: 'stale' });
+      return 'accepted';
+    }
+    this.#context.leaseExpiry.cancel(connection.node);
+    this.#context.dispatcher.noteTime(this.#context.now());
+    const attachment = this.#context.attachments.attach(sequence, message, (request) =>
+      this.consumers.isReady(request),
+    );
+    if (attachment === null) return 'later';
+    const { attachedNode, leaseExpired } = attachment;
+    connection.lastAttachedNode = attachedNode;
+    const { applied } = this.#context.state;
+    const { windowBytes } = this.sendLimits;
+    const timeMs = this.#timekeeping.addNode(connection);
+    connection.send({ type: 'attached', applied, number: sequence.number, windowBytes, leaseExpired, timeMs });
+    this.sendLimits.sendTo(connection);
+    for (const interest of topics) this.#context.topicDispatcher.updateInterest(connection, interest);
+    this.#context.topicDispatcher.handleAttached(connection);
+    this.#context.distribution.handleAttached(connection);
+    this.#context.advisories.handleAttached(connection);
+    this.consumers.resume(connection, attachedNode, message.consumers);
+    this.clientIds.resume(attachedNode, message.consumers);
+    return 'accepted';
+  }
+
+  #openSequence(node: string, run: string): ProposalAcceptance {
+    if (this.#context.state.sequences.get(node)?.run === run) return 'accepted';
+    return this.#context.proposer.proposeOne((out) => writeOpenSequence(out, node, run)) === null
+      ? 'later'
+      : 'accepted';
+  }
+}

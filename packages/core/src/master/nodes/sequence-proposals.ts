@@ -1,0 +1,340 @@
+import { isTopic } from '@lockstep/kernel';
+
+import { ByteWriter } from '../../model/commands/byte-writer.ts';
+import { commandType } from '../../model/commands/format.ts';
+import { writeRefusedNumbers, writeSequencedHead } from '../../model/commands/sequence-encoder.ts';
+import { SequencedMessageReader } from '../../model/commands/sequenced-message-reader.ts';
+import { sequencedType } from '../../model/commands/sequenced.ts';
+import { readRouteTopic } from '../../model/destinations/topic-route.ts';
+import type { Dispatcher } from '../dispatch/dispatcher.ts';
+import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
+import type { MasterContext } from '../master-context.ts';
+import { settlementWaitMs } from '../proposer.ts';
+import type { Proposer } from '../proposer.ts';
+import type { Refusal } from '../../model/requests.ts';
+import type { NodeMessage, SessionKey, SettlementGroup } from '../../protocol/messages.ts';
+import {
+  independentKeyBase,
+  refusalKeyOf,
+  removeCompletedRefusals,
+  noteRefused,
+} from '../../protocol/refused-sessions.ts';
+import type { AttachedNode } from './attached-node.ts';
+import { predecessorRefused, notUnacknowledged } from '../../model/refusals.ts';
+import type { SettlementWriter } from '../queues/settlement-writer.ts';
+import type { CostAdmission } from '../limits/admission.ts';
+
+type Propose = Extract<NodeMessage, { type: 'propose' }>;
+type Settle = Extract<NodeMessage, { type: 'settle' }>;
+type Commit = Extract<NodeMessage, { type: 'commit' }>;
+
+/**
+ * `later`: the log does not accept commands at present, and nothing has changed. `invalid`: the message does not match
+ * the sequence.
+ */
+export type ProposalAcceptance = 'accepted' | 'later' | 'invalid';
+
+/** Consecutive numbers of one session that are refused for the same reason. */
+interface RefusedRun {
+  readonly session: SessionKey;
+  readonly number: number;
+  through: number;
+  readonly refusal: Refusal;
+}
+
+const scratchBytesKept = 1024 * 1024;
+
+/**
+ * Proposes the numbered commands of nodes once each and in order. Commands that are not permitted are logged as
+ * refused.
+ */
+export class SequenceProposals {
+  readonly #state: MasterContext['state'];
+  readonly #proposer: Proposer;
+  readonly #dispatcher: Dispatcher;
+  readonly #attachments: MasterContext['attachments'];
+  readonly #limits: CostAdmission;
+  readonly #writer: SettlementWriter;
+  readonly #reader: SequencedMessageReader;
+  readonly #scratch = new ByteWriter(scratchBytesKept);
+
+  constructor({ state, proposer, dispatcher, attachments, limits, writer, names }: MasterContext) {
+    this.#reader = new SequencedMessageReader(names);
+    this.#state = state;
+    this.#proposer = proposer;
+    this.#dispatcher = dispatcher;
+    this.#attachments = attachments;
+    this.#limits = limits;
+    this.#writer = writer;
+  }
+
+  propose(attachedNode: AttachedNode, { number, lastCompleted, commands: all, sessions }: Propose): ProposalAcceptance {
+    const commands = this.#skipAccepted(attachedNode, number, all, all.length);
+    if (commands === null) return 'invalid';
+    if (commands.length === 0) return 'accepted';
+    if (!areNext(attachedNode, commands, commandType.enqueue, commandType.temporary)) return 'invalid';
+    removeCompletedRefusals(attachedNode.refused, lastCompleted);
+    const hasRefusals = attachedNode.refused.size > 0 || attachedNode.publisher.isAnyRefused(sessions);
+    if (hasRefusals || !this.#limits.admitAll(commands)) {
+      return this.#proposePermitted(
+        attachedNode,
+        commands,
+        sessions.slice(all.length - commands.length),
+        lastCompleted,
+      );
+    }
+    const waitMs = attachedNode.fastProducer.waitMsOf(sessions, this.#state.applied);
+    if (this.#proposer.propose(commands, waitMs) === null) return 'later';
+    attachedNode.number += commands.length;
+    return 'accepted';
+  }
+
+  settle(attachedNode: AttachedNode, { number, groups, canWait }: Settle): ProposalAcceptance {
+    if (number <= attachedNode.number) return this.#acceptRepeat(attachedNode, groups);
+    if (number !== attachedNode.number + 1) return 'invalid';
+    this.#scratch.clear();
+    writeSequencedHead(this.#scratch, attachedNode.epoch, number, commandType.settle);
+    const settling: SettlementGroup[] = [];
+    for (const group of groups) {
+      const positions = this.#beginSettling(attachedNode, group);
+      if (positions.length === 0) continue;
+      settling.push({ ...group, positions });
+      this.#writer.write(this.#scratch, group, positions, consumerOf(attachedNode, group));
+    }
+    // Returned messages are for other consumers, which may be waiting for them.
+    const isOver = settling.every(({ outcome }) => outcome === 'ack' || outcome === 'auto-ack');
+    const waitMs = canWait && isOver ? settlementWaitMs : 0;
+    return this.#proposeUpTo(attachedNode, [this.#scratchFrom(0)], number, settling, waitMs);
+  }
+
+  /** Commits the whole transaction, or refuses it as a whole. */
+  commit(
+    attachedNode: AttachedNode,
+    { number, session, lastCompleted, commands: all, groups }: Commit,
+  ): ProposalAcceptance {
+    const last = number + all.length;
+    const commands = this.#skipAccepted(attachedNode, number, all, all.length + 1);
+    if (commands === null) return 'invalid';
+    // The client of a refused transaction still holds its messages.
+    if (attachedNode.number >= last)
+      return this.#acceptRepeat(attachedNode, attachedNode.refused.has(refusalKeyOf(session, last)) ? [] : groups);
+    if (!areNext(attachedNode, commands, commandType.transactionPart)) return 'invalid';
+    removeCompletedRefusals(attachedNode.refused, lastCompleted);
+    const refusal = attachedNode.isRefused(session)
+      ? refusalBehind(attachedNode, session)
+      : this.#admitTransaction(commands, groups);
+    if (refusal !== null) return this.#refuse(attachedNode, session, last, refusal, lastCompleted);
+    const settling: SettlementGroup[] = [];
+    for (const group of groups) {
+      const positions = this.#beginSettling(attachedNode, group);
+      settling.push({ ...group, positions });
+      if (positions.length === group.positions.length) continue;
+      this.#undo(settling);
+      this.#limits.reservations.cancel();
+      return this.#refuse(attachedNode, session, last, notUnacknowledged(), lastCompleted);
+    }
+    this.#scratch.clear();
+    writeSequencedHead(this.#scratch, attachedNode.epoch, last, commandType.transactionEnd);
+    this.#scratch.number(all.length);
+    for (const group of groups) {
+      this.#writer.write(this.#scratch, group, group.positions, consumerOf(attachedNode, group));
+    }
+    return this.#proposeUpTo(attachedNode, [...commands, this.#scratchFrom(0)], last, settling);
+  }
+
+  /**
+   * Handles settlements that are already in the log. A lagging node does not know that, so its attachment has reported
+   * their messages as held. The consumer that has got them since could then not acknowledge them.
+   */
+  #acceptRepeat(attachedNode: AttachedNode, groups: readonly SettlementGroup[]): ProposalAcceptance {
+    for (const { consumer, positions } of groups)
+      this.#attachments.release(attachedNode, { type: 'withdraw', consumer, positions });
+    return 'accepted';
+  }
+
+  /**
+   * Returns the commands that were not accepted before; null: the first of them is not the next one. `count`: how many
+   * numbers the message uses.
+   */
+  #skipAccepted(
+    attachedNode: AttachedNode,
+    number: number,
+    commands: readonly Uint8Array[],
+    count: number,
+  ): readonly Uint8Array[] | null {
+    const acceptedCount = Math.min(count, Math.max(0, attachedNode.number + 1 - number));
+    if (number > attachedNode.number + 1) return null;
+    return acceptedCount === 0 ? commands : commands.slice(acceptedCount);
+  }
+
+  /**
+   * Checks each command, near a limit or while sessions are refused. Those that are not permitted are refused in their
+   * place.
+   */
+  #proposePermitted(
+    attachedNode: AttachedNode,
+    commands: readonly Uint8Array[],
+    sessions: readonly SessionKey[],
+    lastCompleted: number,
+  ): ProposalAcceptance {
+    const decided: (Uint8Array | RefusedRun)[] = [];
+    const newlyRefused = new Set<SessionKey>();
+    for (const [i, command] of commands.entries()) {
+      const session = sessions[i]!;
+      const number = attachedNode.number + 1 + i;
+      // After a refusal, nothing more of the session enters the log: it would overtake what its client sends again.
+      const isBehind = attachedNode.isRefused(session) || newlyRefused.has(session);
+      let refusal: Refusal | null;
+      // A client that has its RECEIPT does not send the message again.
+      if (number <= (attachedNode.receipted.get(session) ?? 0))
+        refusal = this.#limits.admitReceipted(command, decided.length);
+      else if (isBehind) refusal = refusalBehind(attachedNode, session);
+      else refusal = this.#limits.admit(this.#limits.costOf([command]), decided.length);
+      if (refusal === null || this.#isStoredAlready(command, refusal)) {
+        decided.push(command);
+        continue;
+      }
+      if (session < independentKeyBase) newlyRefused.add(session);
+      const last = decided.at(-1);
+      if (last !== undefined && 'refusal' in last && extendsRun(last, session, refusal)) last.through = number;
+      else decided.push({ session, number, through: number, refusal });
+    }
+    const proposals = decided.map((decision) =>
+      'refusal' in decision ? refuseCommand(attachedNode, decision, lastCompleted) : decision,
+    );
+    if (this.#proposer.propose(proposals) === null) return 'later';
+    attachedNode.number += commands.length;
+    for (const decision of decided) {
+      if (!('refusal' in decision)) continue;
+      noteRefused(attachedNode.refused, refusalKeyOf(decision.session, decision.through), decision.through);
+    }
+    return 'accepted';
+  }
+
+  /**
+   * A client repeats a message whose RECEIPT was lost, and the original may have filled the queue. The repetition takes no
+   * room there, and a refusal would tell the client that its message is not stored.
+   */
+  #isStoredAlready(command: Uint8Array, { code }: Refusal): boolean {
+    // The log gets the repetition all the same, and a full host is reported before a full disk.
+    if ((code !== 'queue-full' && code !== 'host-full') || this.#limits.isStoreFull) return false;
+    const { destination: sentTo = '', attributes, timestampMs = 0 } = this.#reader.read(command) ?? {};
+    const destination = isTopic(sentTo) ? readRouteTopic(sentTo) : sentTo;
+    const id = attributes?.duplicateId ?? '';
+    return id !== '' && this.#state.duplicateIds.isDuplicate({ destination, id, timestampMs });
+  }
+
+  #admitTransaction(commands: readonly Uint8Array[], groups: readonly SettlementGroup[]): Refusal | null {
+    if (commands.length === 0) return null;
+    const cost = this.#limits.costOf(commands);
+    if ('code' in cost) return cost;
+    for (const { destination, positions, outcome } of groups)
+      if (outcome === 'ack' || outcome === 'discard') cost.addRemovals(destination, positions);
+    const refusal = this.#limits.admit(cost);
+    return refusal !== null && commands.every((command) => this.#isStoredAlready(command, refusal)) ? null : refusal;
+  }
+
+  /** Refuses all numbers up to `through`. */
+  #refuse(
+    attachedNode: AttachedNode,
+    session: SessionKey,
+    through: number,
+    refusal: Refusal,
+    lastCompleted: number,
+  ): ProposalAcceptance {
+    const command = refuseCommand(
+      attachedNode,
+      { session, number: attachedNode.number + 1, through, refusal },
+      lastCompleted,
+    );
+    const result = this.#proposeUpTo(attachedNode, [command], through, []);
+    if (result === 'accepted') noteRefused(attachedNode.refused, refusalKeyOf(session, through), through);
+    return result;
+  }
+
+  #proposeUpTo(
+    attachedNode: AttachedNode,
+    commands: readonly Uint8Array[],
+    last: number,
+    settling: readonly SettlementGroup[],
+    waitMs = 0,
+  ): ProposalAcceptance {
+    if (this.#proposer.propose(commands, waitMs) === null) {
+      this.#undo(settling);
+      return 'later';
+    }
+    attachedNode.number = last;
+    return 'accepted';
+  }
+
+  /** Returns the positions of the group that may be settled; the group's own array if all of them may. */
+  #beginSettling(attachedNode: AttachedNode, group: SettlementGroup): readonly number[] {
+    const { destination, positions, outcome } = group;
+    // No consumer holds a message that waits for its first delay, not even one of a node that has yet to attach.
+    if (outcome === 'cancel') return positions;
+    const consumer = consumerOf(attachedNode, group);
+    const comesBack = outcome === 'requeue' || outcome === 'lost';
+    let admitted: number[] | null = null;
+    for (let i = 0; i < positions.length; i++) {
+      const position = positions[i]!;
+      const isAdmitted = this.#dispatcher.startSettlement(consumer, destination, position, comesBack);
+      if (!isAdmitted) admitted ??= positions.slice(0, i);
+      else admitted?.push(position);
+    }
+    return admitted ?? positions;
+  }
+
+  #undo(settling: readonly SettlementGroup[]): void {
+    for (const { destination, positions, outcome } of settling) {
+      if (outcome === 'cancel') continue;
+      for (const position of positions) this.#dispatcher.cancelSettlement(destination, position);
+    }
+  }
+
+  #scratchFrom(from: number): Uint8Array {
+    return this.#scratch.view(from, this.#scratch.length);
+  }
+}
+
+/**
+ * Refuses a command behind a refused message. The log holds the cause if that was a topic message, because this master
+ * may fail before the node learns it.
+ */
+function refusalBehind({ publisher }: AttachedNode, session: SessionKey): Refusal {
+  return predecessorRefused(publisher.causeOf(session));
+}
+
+/** Returns whether the session's next command extends a run of refusals for the same reason. */
+function extendsRun(run: RefusedRun, session: SessionKey, refusal: Refusal): boolean {
+  return run.session === session && run.refusal.message === refusal.message;
+}
+
+function refuseCommand(
+  { epoch }: AttachedNode,
+  { refusal, ...refused }: RefusedRun,
+  lastCompleted: number,
+): Uint8Array {
+  const out = new ByteWriter(0);
+  const session = refusalKeyOf(refused.session, refused.through);
+  writeRefusedNumbers(out, { epoch, ...refused, session, lastCompleted }, refusal);
+  return out.view(0, out.length);
+}
+
+/** Returns whether all commands are complete, have one of the two types and use the next numbers of the sequence. */
+function areNext(
+  { epoch, number }: AttachedNode,
+  commands: readonly Uint8Array[],
+  type: number,
+  other = type,
+): boolean {
+  for (let i = 0; i < commands.length; i++) {
+    const found = sequencedType(commands[i]!, epoch, number + 1 + i);
+    if (found !== type && found !== other) return false;
+  }
+  return true;
+}
+
+/** Null: the consumer is gone or unknown. */
+function consumerOf({ consumers }: AttachedNode, { consumer }: SettlementGroup): DispatchConsumer | null {
+  return consumers.get(consumer) ?? null;
+}

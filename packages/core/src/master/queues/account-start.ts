@@ -1,0 +1,43 @@
+import { ByteWriter } from '../../model/commands/byte-writer.ts';
+import { writeBeginAccounts } from '../../model/commands/queue-admin.ts';
+import { beginRecordsCommand, writeStreamTime } from '../../model/commands/streams.ts';
+import { hasFeature } from '../../model/features.ts';
+import type { MasterPorts } from '../master-ports.ts';
+
+/** Of the process's random id. */
+const originLength = 16;
+
+/**
+ * Proposes the entries from which all replicas count messages (`QueueAccounts`) and know the origin of their offsets
+ * (`StreamOffsets`), once all members know them.
+ */
+export class AccountStart {
+  readonly #ports: MasterPorts;
+  #proposed: 'nothing' | 'accounts' | 'origin' = 'nothing';
+
+  constructor(ports: MasterPorts) {
+    this.#ports = ports;
+  }
+
+  /** Nothing reports a new feature level, so this part stays listed until then. */
+  get hasWork(): boolean {
+    return this.#proposed !== 'origin' && !this.#ports.state.messages.streams.hasOrigin;
+  }
+
+  flush(): void {
+    const { options, proposer, state, now } = this.#ports;
+    const { streams } = state.messages;
+    if (!this.hasWork || !hasFeature(options, 'accounts')) return;
+    const hasOrigin = hasFeature(options, 'streamRecords');
+    if (!hasOrigin && (this.#proposed === 'accounts' || (state.accounts.isEnabled && streams.isEnabled))) return;
+    const [begin, time] = [new ByteWriter(0), new ByteWriter(0)];
+    writeBeginAccounts(begin);
+    writeStreamTime(time, now());
+    const commands = [
+      hasOrigin ? beginRecordsCommand(options.run.slice(0, originLength)) : begin.view(0, begin.length),
+    ];
+    // The age of the messages that topics have retained so far begins now.
+    if (streams.filled.size > 0 && !streams.isEnabled) commands.push(time.view(0, time.length));
+    if (proposer.propose(commands) !== null) this.#proposed = hasOrigin ? 'origin' : 'accounts';
+  }
+}

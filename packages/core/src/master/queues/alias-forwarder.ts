@@ -1,0 +1,262 @@
+import { aliasTargetOf } from '@lockstep/kernel';
+import type { LogPosition } from '@lockstep/kernel';
+
+import type { Message } from '../../model/effects.ts';
+import { readMessage } from '../../model/read-message.ts';
+import { aliasSelector, isStreamByPolicy } from '../../model/stream-rules.ts';
+import type { Queue } from '../../state/queue.ts';
+import { replacesOldest } from '../../state/stream-growth.ts';
+import type { MasterContext } from '../master-context.ts';
+import { MasterRecordReader } from '../messages/master-record-reader.ts';
+import type { QueueAdmin } from './queue-admin.ts';
+
+/** A queue that keeps its messages is examined again after this time, because demand and room come without notice. */
+const retryMs = 1000;
+/** Limits of one turn. */
+const queuesPerTurn = 100;
+const messagesPerTurn = 500;
+const bytesPerTurn = 8 * 1024 * 1024;
+/** Limit of the queues that are examined again within `retryMs`. */
+const retriedMax = 1000;
+
+/** Where the messages of a queue go, and which of them. */
+interface Forwarding {
+  readonly target: string;
+  readonly selects: (message: Message) => boolean;
+}
+
+/**
+ * Moves messages between two queues that are one queue at other brokers, while the first has no consumers:
+ *
+ * - from `/queue/A::A` to `/queue/A`, for consumers that cannot take a second queue, as ordinary ones do
+ *   (`BareSubscriptions`): those behind a link, and those of an exclusive or auto-delete queue;
+ * - from `/queue/NAME` to the subscription that `x-queue-name:NAME` has made. The sender's node cannot choose that
+ *   queue, because it may not know the subscription yet, or that it has ended.
+ */
+export class AliasForwarder {
+  readonly #context: MasterContext;
+  readonly #admin: QueueAdmin;
+  readonly #isWantedRemotely: (queue: string) => boolean;
+  readonly #records: MasterRecordReader;
+  /** The queues to examine now, and later. Each has the position below which no message is for the other queue. */
+  readonly #due = new Map<string, number>();
+  readonly #waiting = new Map<string, number>();
+  /** Those of the waiting queues whose records are being read. */
+  readonly #reading = new Map<string, number>();
+  /** The first message of each queue that could not be read. The next retry begins there. */
+  readonly #unreadable = new Map<string, number>();
+  #isTimerSet = false;
+  /** The last move or settlement to wait for. The limits of a target count the moved messages once they are applied. */
+  #proposed = 0;
+  /** The queue whose move waits for returned messages. A consumer that comes meanwhile does not stop it. */
+  #interrupted: string | null = null;
+
+  constructor(context: MasterContext, admin: QueueAdmin, isWantedRemotely: (queue: string) => boolean) {
+    this.#context = context;
+    this.#admin = admin;
+    this.#isWantedRemotely = isWantedRemotely;
+    this.#records = new MasterRecordReader(context.options.records);
+    const { messages, declarations } = context.state;
+    this.#noteAll();
+    declarations.onForwardingTarget = messages.onPossibleAliasFilled = (name) => this.noteChange(name);
+    messages.lateArrivals.onAdded = (name, position) => this.noteChange(name, position);
+  }
+
+  /** Messages of the queue, from that position on, may have become ready to move. Other queues are ignored. */
+  noteChange(name: string, from: number = 0): void {
+    if (this.#isSource(name)) this.#examine(name, from);
+  }
+
+  /** The policies have changed, and may select messages that were passed over. */
+  examineAll(): void {
+    this.#noteAll();
+    this.#context.turns.add(this);
+  }
+
+  #noteAll(): void {
+    const { messages, declarations } = this.#context.state;
+    this.#waiting.clear();
+    this.#reading.clear();
+    for (const name of messages.qualified.aliases) this.#due.set(name, 0);
+    for (const name of declarations.named.keys()) if (messages.queues.has(name)) this.#due.set(name, 0);
+  }
+
+  close(): void {
+    const { messages, declarations } = this.#context.state;
+    declarations.onForwardingTarget = messages.onPossibleAliasFilled = messages.lateArrivals.onAdded = null;
+  }
+
+  get hasWork(): boolean {
+    return this.#due.size > 0;
+  }
+
+  /** Whether subscriptions have the queue's name, and the permissions keep its messages from all of them. */
+  isBarred(name: string): boolean {
+    const bindings = [...(this.#context.state.declarations.named.get(name) ?? [])];
+    return bindings.length > 0 && !bindings.some(({ topic }) => this.#mayJoin(name, topic));
+  }
+
+  #mayJoin(name: string, topic: string): boolean {
+    const { options } = this.#context;
+    return options.policyOf(name).subscribedTopics !== null || options.mayJoin(name, topic);
+  }
+
+  /** See `Mastership.recordsRead`. */
+  recordsRead(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
+    this.#records.read(positions, records);
+    for (const [name, from] of this.#reading) this.#examine(name, from);
+    this.#reading.clear();
+  }
+
+  flush(mayDispatch: boolean): void {
+    const { state, timers } = this.#context;
+    if (!mayDispatch || state.applied < this.#proposed) return;
+    const interrupted = this.#interrupted;
+    this.#interrupted = null;
+    let examined = 0;
+    for (const [name, from] of this.#due) {
+      if (examined++ === queuesPerTurn) return void timers.after(0, () => {});
+      this.#due.delete(name);
+      const [queue, alias] = [state.queues.get(name), aliasTargetOf(name)];
+      if (!queue?.list.length || !this.#isSource(name)) {
+        this.#unreadable.delete(name);
+        continue;
+      }
+      const isFree = (name === interrupted || !this.#hasClients(name)) && this.#mayMoveFrom(queue);
+      const forwarding = isFree ? (alias === null ? this.#toNamed(name) : this.#toAlias(alias)) : null;
+      if (forwarding !== null) {
+        this.#forward(queue, forwarding, from);
+        if (this.#due.size > 0) timers.after(0, () => {});
+        return;
+      }
+      this.#retryLater(name, 0);
+    }
+  }
+
+  #isSource(name: string): boolean {
+    const { messages, declarations } = this.#context.state;
+    return messages.qualified.aliases.has(name) || declarations.named.has(name);
+  }
+
+  #mayMoveFrom({ name, paused }: Queue): boolean {
+    const { state, dispatcher } = this.#context;
+    if (paused || this.#isStream(name) || !dispatcher.canDispatch(name)) return false;
+    return !this.#isWantedRemotely(name) && !state.declarations.isLockedFor('', name);
+  }
+
+  #hasClients(queue: string): boolean {
+    return this.#context.dispatcher.countConsumers(queue).consumers > 0;
+  }
+
+  #isStream(queue: string): boolean {
+    const { state, options } = this.#context;
+    // A policy's stream is declared only when it has a message.
+    const { streams } = state.messages;
+    return streams.isDeclared(queue) || (streams.isEnabled && isStreamByPolicy(options, queue));
+  }
+
+  #toAlias(target: string): Forwarding | null {
+    const { state, options } = this.#context;
+    const isWanted = this.#hasClients(target)
+      ? state.declarations.get(target) !== undefined
+      : this.#isWantedRemotely(target);
+    // A SEND to `A::A` goes straight to a stream, unless it has come before the declaration.
+    if (!isWanted && !this.#isStream(target)) return null;
+    const filter = options.filterOf(aliasSelector);
+    return { target, selects: (message) => filter.matches(message, false, 0) };
+  }
+
+  /**
+   * Chooses the oldest subscription that is a stream or has consumers. Without `subscribeByName`, the name may be that of an
+   * unrelated queue, so only messages for RabbitMQ's address move, and only between the same users.
+   */
+  #toNamed(name: string): Forwarding | null {
+    const { state, options, changes } = this.#context;
+    // Before that, the node does not know the permissions either.
+    if (!options.arePoliciesInForce()) return null;
+    // It has copies of topic messages, which the subscription may have too.
+    if (state.declarations.topicOf(name) !== null || isStreamByPolicy(options, name)) return null;
+    const isSameQueue = options.policyOf(name).subscribedTopics !== null;
+    let oldest: { readonly queue: string; readonly position: number } | undefined;
+    for (const binding of state.declarations.named.get(name) ?? []) {
+      const { queue, topic, position } = binding;
+      if (position > (oldest?.position ?? Infinity) || changes.isInFlight(queue)) continue;
+      if (!this.#isStream(queue) && !this.#hasClients(queue)) continue;
+      if (this.#mayJoin(name, topic)) oldest = binding;
+    }
+    // A dead letter could circle between the two queues.
+    const selects = (message: Message): boolean =>
+      message.deadLetter === null && (isSameQueue || options.isSentToDeclaredQueue(message));
+    return oldest === undefined ? null : { target: oldest.queue, selects };
+  }
+
+  #forward({ name, list }: Queue, { target, selects }: Forwarding, from: number): void {
+    const { limits, dispatcher, proposer } = this.#context;
+    const room = limits.queues.countFree(target);
+    const search = { queue: name, from, through: Infinity, of: 'all', seenMax: messagesPerTurn } as const;
+    const found = this.#admin.find({ ...search, foundMax: Math.min(room, messagesPerTurn) });
+    let bytes = 0;
+    // Their records are in memory together. The first one may have any size.
+    const positions = (found.positions as readonly LogPosition[]).filter((position, i) => {
+      list.find(position);
+      bytes += list.size;
+      return i === 0 || bytes <= bytesPerTurn;
+    });
+    const chosen: number[] = [];
+    let [next, isSettling] = [from, false];
+    for (const [i, position] of positions.entries()) {
+      const record = this.#records.take(position);
+      if (record === null) {
+        this.#records.request(positions.slice(i));
+        if (next === from) this.#reading.set(name, from);
+        break;
+      }
+      list.find(position);
+      // A consumer that has left may still return this message, and later ones must not overtake it.
+      const { state } = dispatcher.findHolder(list);
+      isSettling = state === 'settling';
+      if (isSettling || state === 'held') break;
+      if ((record === undefined || state === 'set-aside') && !this.#unreadable.has(name))
+        this.#unreadable.set(name, position);
+      const reference = { position, destination: name, deadLetter: list.deadLetter };
+      const isSelected = record !== undefined && selects(readMessage(record, reference));
+      if (isSelected && this.#lacksRoom(target, list.size)) break;
+      if (isSelected) chosen.push(position);
+      next = position + 1;
+    }
+    const moved = this.#admin.move(name, chosen, target);
+    // The settlements of a new consumer must not prolong the move.
+    const awaitsSettlement = isSettling && proposer.position > this.#context.state.applied && !this.#hasClients(name);
+    if (awaitsSettlement) this.#interrupted = name;
+    this.#proposed = awaitsSettlement ? proposer.position : (moved?.through ?? 0);
+    if (moved === null || (next === from && !awaitsSettlement)) this.#retryLater(name, from);
+    else this.#examine(name, next);
+  }
+
+  /** A move passes no admission, so it must not take the streams beyond their share. */
+  #lacksRoom(target: string, size: number): boolean {
+    const { state, options, limits } = this.#context;
+    return this.#isStream(target) && limits.areStreamsFull && !replacesOldest(state, options, target, size);
+  }
+
+  #examine(name: string, from: number): void {
+    this.#due.set(name, Math.min(from, this.#due.get(name) ?? from, this.#waiting.get(name) ?? from));
+    this.#waiting.delete(name);
+    this.#context.turns.add(this);
+  }
+
+  #retryLater(name: string, from: number): void {
+    this.#waiting.set(name, from);
+    if (this.#isTimerSet) return;
+    this.#isTimerSet = true;
+    this.#context.timers.after(retryMs, () => {
+      this.#isTimerSet = false;
+      let count = 0;
+      for (const [one, position] of this.#waiting) {
+        if (count++ === retriedMax) return this.#retryLater(one, position);
+        this.#examine(one, Math.min(position, this.#unreadable.get(one) ?? position));
+        this.#unreadable.delete(one);
+      }
+    });
+  }
+}

@@ -1,0 +1,96 @@
+import type { Steps } from '@lockstep/kernel';
+
+import type { Queue } from '../../state/queue.ts';
+import type { MasterContext } from '../master-context.ts';
+import { costPerRun, QueuePasses } from './queue-passes.ts';
+
+/** The cost of a search among some hundred messages. Each removed message costs 1. */
+const searchCost = 4;
+
+/**
+ * Removes expired messages from their queues, also from queues without consumers: it drops them or makes them dead
+ * letters. It examines chunks of messages, and single messages only in chunks where some have expired. Unacknowledged
+ * messages stay with their consumers. While no message has an expiry, it does nothing.
+ */
+export class Expiry {
+  readonly passes: QueuePasses;
+  readonly #context: MasterContext;
+
+  constructor(context: MasterContext) {
+    const { expiringQueues } = context.state.messages;
+    this.#context = context;
+    this.passes = new QueuePasses(context, {
+      pauseMs: 1,
+      isNeeded: () => expiringQueues.size > 0,
+      *all() {
+        for (const { name } of expiringQueues) yield name;
+      },
+      begin: context.now,
+      examine: (name) => this.#examine(name),
+    });
+  }
+
+  /**
+   * Removes the queue's oldest messages as expired. True: those were all of them. A message without an expiry does not
+   * store whether its sender asked for persistence, so it counts as asked unless the sender declined it.
+   */
+  expireAll(name: string): boolean {
+    const queue = this.#context.state.queues.get(name);
+    if (queue === undefined) return true;
+    const { list } = queue;
+    const positions: number[] = [];
+    for (let from = 0; positions.length < costPerRun && list.findFrom(from); from = list.position + 1)
+      positions.push(list.position);
+    return this.#remove(queue, positions, true) && positions.length < costPerRun;
+  }
+
+  *#examine(name: string): Steps<number> {
+    const queue = this.#context.state.queues.get(name);
+    if (queue === undefined || queue.expiring === 0) return Infinity;
+    const { list } = queue;
+    for (const priority of list.priorities) yield* this.#examineList(queue, priority);
+    return Math.min(...list.priorities.map((priority) => list.list(priority)!.earliestExpiryMs));
+  }
+
+  *#examineList(queue: Queue, priority: number): Steps {
+    for (let from = 0; from !== Infinity;) {
+      const expired: number[] = [];
+      // The list may have been removed since the last step.
+      from = queue.list.list(priority)?.findExpired(this.#context.now(), from, expired) ?? Infinity;
+      // The log does not accept commands at present. The next pass finds the messages again.
+      if (expired.length > 0 && !this.#remove(queue, expired)) return;
+      yield searchCost + expired.length;
+    }
+  }
+
+  #remove({ name, list }: Queue, positions: readonly number[], assumesAsked = false): boolean {
+    const { options, settlements, expired: counts } = this.#context;
+    const { expired, deadLetterQueue: to } = options.policyOf(name);
+    const dropped: number[] = [];
+    const dead: number[] = [];
+    for (const position of positions) {
+      list.find(position);
+      const wantsDeadLetter =
+        expired === 'dead-letter' || assumesAsked ? !list.found.isNonPersistent : list.found.isPersistent;
+      (wantsDeadLetter && expired !== 'discard' && to !== null && to !== name ? dead : dropped).push(position);
+    }
+    const gone = settlements.propose(name, dropped, 'expired');
+    if (gone === null) return false;
+    counts.add(name, gone);
+    this.#publishAdvisories(name, dropped);
+    if (to === null) return true;
+    const died = settlements.propose(name, dead, { to, reason: 'expired' });
+    if (died === null) return false;
+    counts.add(name, died);
+    this.#publishAdvisories(name, dead);
+    return true;
+  }
+
+  #publishAdvisories(destination: string, positions: readonly number[]): void {
+    const { advisories } = this.#context;
+    if (!advisories.hasSubscribers) return;
+    for (const position of positions) {
+      advisories.publishEvent({ kind: 'Expired', destination, details: { messageId: String(position) } });
+    }
+  }
+}

@@ -1,0 +1,272 @@
+import { defaultHost } from '@lockstep/kernel';
+import type { LogPosition } from '@lockstep/kernel';
+import { writeForgetQueue, writeMoveMessages, writePauseQueue } from '../../model/commands/queue-admin.ts';
+import type { HolderDetails } from '../../model/status.ts';
+import { ByteWriter } from '../../model/commands/byte-writer.ts';
+import { writeSettleHead } from '../../model/commands/encoder.ts';
+import { withoutBroker } from '../../model/destinations/remote-queue.ts';
+import { isOriginGone, isQueueGone } from '../../state/dead-letter-origins.ts';
+import type { MessageReference } from '../../model/effects.ts';
+import { JobRemoval } from '../jobs/job-removal.ts';
+import type { ReconciliationOrder } from '../../model/recovery.ts';
+import { answerComparison, describeBasis } from '../recovery/describe-for-comparison.ts';
+import type { ComparisonAnswers, ComparisonBasis, ComparisonQuery } from '../recovery/describe-for-comparison.ts';
+import { MessageImport } from '../recovery/message-import.ts';
+import { hostRemovedCommand, settingsCommand } from '../../state/settings-history.ts';
+import type { SettingsRevision } from '../../state/settings-history.ts';
+import type { MasterContext } from '../master-context.ts';
+
+/** Selects messages, in the order in which they were sent. */
+export interface MessageSearch {
+  readonly queue: string;
+  /** First and last position, both included. Messages that have entered the queue after `through` are left out. */
+  readonly from: number;
+  readonly through: number;
+  /** `dead`: only dead letters; a name: only dead letters from that queue. */
+  readonly of: 'all' | 'dead' | { readonly cameFrom: string };
+  /** The maximum numbers of messages found and examined. */
+  readonly foundMax: number;
+  readonly seenMax: number;
+}
+
+export interface MessageSearchResult {
+  readonly positions: readonly number[];
+  /** The position at which to continue; null: there are no more messages. */
+  readonly next: number | null;
+}
+
+/** A proposed change. It is complete when it has been applied up to `through` in the same mastership. */
+export interface ProposedAdminWork {
+  /** The number of affected messages. */
+  readonly messages: number;
+  readonly through: LogPosition | 0;
+}
+
+/** A message in its queue, for display. */
+export interface BrowsedMessage extends MessageReference {
+  readonly size: number;
+  readonly priority: number;
+  /** Number of counted deliveries. */
+  readonly count: number;
+  readonly redelivered: boolean;
+  readonly state: HolderDetails['state'];
+}
+
+/**
+ * Administrative operations on queues. Unacknowledged messages stay with their consumers unless the operation is
+ * `forced`. Each call proposes one change, which is small enough for a turn and for the log if it names at most some
+ * thousand messages. Null: the log does not accept commands at present, and nothing has changed.
+ */
+export class QueueAdmin {
+  readonly #context: MasterContext;
+
+  constructor(context: MasterContext) {
+    this.#context = context;
+  }
+
+  find({ queue, from, through, of, foundMax, seenMax }: MessageSearch): MessageSearchResult {
+    const list = this.#context.state.queues.get(queue)?.list;
+    const late = this.findLateArrivals(queue, through);
+    const positions: number[] = [];
+    let next = from;
+    for (let examined = 0; list?.findFrom(next) === true && list.position <= through; examined++) {
+      if (examined === seenMax || positions.length === foundMax) return { positions, next };
+      const { position } = list;
+      next = position + 1;
+      const deadLetter = of === 'all' ? null : list.deadLetter;
+      const isSelected =
+        of === 'all' ||
+        (deadLetter !== null && (of === 'dead' || withoutBroker(deadLetter.originalDestination) === of.cameFrom));
+      if (isSelected && !late.has(position)) positions.push(position);
+    }
+    return { positions, next: null };
+  }
+
+  /** See `LateArrivals.after`. */
+  findLateArrivals(queue: string, through: number): ReadonlySet<number> {
+    const { queues, messages } = this.#context.state;
+    const found = queues.get(queue);
+    return found === undefined ? new Set() : messages.lateArrivals.after(found, through);
+  }
+
+  /** False: `find` may return messages that have entered the queue after that position. */
+  knowsLateArrivals(queue: string, through: number): boolean {
+    const { queues, messages } = this.#context.state;
+    const found = queues.get(queue);
+    return found === undefined || messages.lateArrivals.knowsAll(found, through);
+  }
+
+  /** Returns up to `max` messages from that position on, in the order in which they were sent. */
+  browse(queue: string, from: number, max: number): readonly BrowsedMessage[] {
+    const found = this.#context.state.queues.get(queue);
+    const messages: BrowsedMessage[] = [];
+    for (let next = from; messages.length < max && found?.list.findFrom(next) === true;) {
+      const { position, deadLetter: stored, size, priority, count } = found.list;
+      const deadLetter = stored && { ...stored, originalDestination: withoutBroker(stored.originalDestination) };
+      const redelivered = found.foundWasDelivered;
+      const { state } = this.#context.dispatcher.findHolder(found.list);
+      messages.push({ position, destination: queue, deadLetter, size, priority, count, redelivered, state });
+      next = position + 1;
+    }
+    return messages;
+  }
+
+  /** The commands in flight. They may return messages to their queues, or make them dead letters. */
+  get inFlight(): ProposedAdminWork {
+    return { messages: 0, through: this.#context.proposer.position as LogPosition };
+  }
+
+  /** See `Proposer.answeredThrough`. */
+  get answeredThrough(): LogPosition {
+    return this.#context.proposer.answeredThrough as LogPosition;
+  }
+
+  /** True if messages wait for a copy of their record. No operation finds them until then. */
+  get isCopying(): boolean {
+    return this.#context.state.copies.size > 0;
+  }
+
+  /** Counts those of them that will enter this queue. */
+  countCopiesFor(queue: string): number {
+    return this.#context.state.copies.countFor(queue);
+  }
+
+  /** True while a node that has not attached to this master may hold messages of the queue. No operation takes any. */
+  awaitsHolders(queue: string): boolean {
+    return !this.#context.attachments.canDispatch(queue);
+  }
+
+  /** Deletes messages permanently. `forced`: also unacknowledged ones, whose acknowledgements then have no effect. */
+  drop(
+    queue: string,
+    positions: readonly number[],
+    forced: boolean,
+    reason: 'purged' | 'deleted' = 'purged',
+  ): ProposedAdminWork | null {
+    const settling = positions.filter((position) => this.#beginDropping(queue, position, forced));
+    const out = new ByteWriter(0);
+    writeSettleHead(out);
+    this.#context.writer.writeRemovals(out, queue, reason, settling);
+    return this.#propose(queue, settling, [out]);
+  }
+
+  /** Removes scheduled jobs (`Replica.scheduledJobs`). The caller has to call `advance` until it is finished. */
+  removeJobs(jobs: readonly number[] | 'all', host: string = defaultHost): JobRemoval {
+    return new JobRemoval(host, jobs, this.#context);
+  }
+
+  /** Begins an import and voids an unfinished earlier one. Returns null if the log accepts nothing now. */
+  beginImport(commandBytesMax: number, order: ReconciliationOrder | null = null): MessageImport | null {
+    const startPosition = this.#context.starts.renew();
+    return startPosition === null ? null : new MessageImport(this.#context, startPosition, commandBytesMax, order);
+  }
+
+  describeBasis(): ComparisonBasis {
+    return describeBasis(this.#context);
+  }
+
+  answerComparison(query: ComparisonQuery): ComparisonAnswers {
+    return answerComparison(this.#context, query);
+  }
+
+  /**
+   * Moves messages to another queue, or (null) moves dead letters back to their original queues. Their delivery counts
+   * restart. Messages whose target no longer exists stay.
+   */
+  move(queue: string, positions: readonly number[], to: string | null): ProposedAdminWork | null {
+    const settling: number[] = [];
+    const targets = new Map<string, number[]>();
+    for (const position of positions) {
+      const list = this.#context.state.queues.get(queue)?.list;
+      if (list?.find(position) !== true) continue;
+      const target = to ?? list.deadLetter?.originalDestination ?? queue;
+      const isGone = to === null ? isOriginGone(this.#context.state, target) : isQueueGone(this.#context.state, target);
+      if (target === queue || isGone || !this.#context.dispatcher.startSettlement(null, queue, position)) continue;
+      settling.push(position);
+      const others = targets.get(target);
+      if (others === undefined) targets.set(target, [position]);
+      else others.push(position);
+    }
+    const commands = [...targets].map(([target, moved]) => {
+      const out = new ByteWriter(0);
+      writeMoveMessages(out, this.#context.names.bytesOf(queue), this.#context.names.bytesOf(target), moved);
+      return out;
+    });
+    return this.#propose(queue, settling, commands);
+  }
+
+  /** Counts the dead letters at these positions that `move` cannot return, because their origin is not here. */
+  countWithoutOrigin(queue: string, positions: readonly number[]): number {
+    const list = this.#context.state.queues.get(queue)?.list;
+    return positions.filter((position) => {
+      const origin = list?.find(position) === true ? list.deadLetter?.originalDestination : undefined;
+      return origin !== undefined && isOriginGone(this.#context.state, origin);
+    }).length;
+  }
+
+  /** Proposes a revision of the broker's settings: see `SettingsHistory.add`. */
+  addSettings(revision: SettingsRevision, removedHosts: readonly string[] = []): ProposedAdminWork | null {
+    const through = this.#context.proposer.propose([settingsCommand(revision, removedHosts)]);
+    return through === null ? null : { messages: 0, through };
+  }
+
+  /** Refuses further messages for these hosts, until the returned function is called and all proposals so far are applied. */
+  closeHosts(hosts: readonly string[]): () => void {
+    const endAt = this.#context.limits.closedHosts.close(hosts);
+    return () => endAt(this.#context.proposer.position);
+  }
+
+  /** Takes the host out of `Replica.removingHosts`. */
+  endHostRemoval(host: string): ProposedAdminWork | null {
+    const through = this.#context.proposer.propose([hostRemovedCommand(host)]);
+    return through === null ? null : { messages: 0, through };
+  }
+
+  /** Pauses delivery from the queue under any master, or (`on` false) resumes it. */
+  pause(queue: string, on: boolean): ProposedAdminWork | null {
+    const out = new ByteWriter(0);
+    writePauseQueue(out, this.#context.names.bytesOf(queue), on);
+    return this.#propose(queue, null, [out]);
+  }
+
+  /**
+   * Discards the queue's settings, and the queue itself if it is empty and has no consumers. Without consumers, its
+   * binding to a topic is removed as well, which ends a durable subscription. A declaration after `through` stays.
+   */
+  forget(queue: string, through: number = Infinity): ProposedAdminWork | null {
+    const { declarations } = this.#context.state;
+    const stored = declarations.get(queue) ?? declarations.streamOf(queue) ?? declarations.expiryOf(queue);
+    const hasConsumers = this.#context.dispatcher.countConsumers(queue).consumers > 0;
+    const isRemoved = stored !== undefined && stored.position <= through && !hasConsumers;
+    if (isRemoved && !this.#context.changes.remove(stored)) return null;
+    const out = new ByteWriter(0);
+    writeForgetQueue(out, this.#context.names.bytesOf(queue));
+    return this.#propose(queue, null, [out]);
+  }
+
+  #beginDropping(queue: string, position: number, forced: boolean): boolean {
+    const list = this.#context.state.queues.get(queue)?.list;
+    if (list?.find(position) !== true) return false;
+    const { state, consumer } = this.#context.dispatcher.findHolder(list);
+    // No consumer holds or settles it.
+    if (state === 'set-aside') return true;
+    if (state === 'settling' || (state === 'held' && !forced)) return false;
+    return this.#context.dispatcher.startSettlement(consumer, queue, position);
+  }
+
+  /** `settling`: the messages that the commands settle; null: none are affected. */
+  #propose(
+    queue: string,
+    settling: readonly number[] | null,
+    commands: readonly ByteWriter[],
+  ): ProposedAdminWork | null {
+    if (settling?.length === 0) return { messages: 0, through: 0 };
+    const first = this.#context.proposer.propose(commands.map((out) => out.view(0, out.length)));
+    if (first !== null) {
+      const through = (first + commands.length - 1) as LogPosition;
+      return { messages: settling?.length ?? 0, through };
+    }
+    for (const position of settling ?? []) this.#context.dispatcher.cancelSettlement(queue, position);
+    return null;
+  }
+}

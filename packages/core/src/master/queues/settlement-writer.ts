@@ -1,0 +1,165 @@
+import type { ByteWriter } from '../../model/commands/byte-writer.ts';
+import { writeDeadLetters, writeDelays, writeRemovals, writeSettlementGroup } from '../../model/commands/encoder.ts';
+import { outcomeCode } from '../../model/commands/format.ts';
+import { noConsumerAttributes } from '../../model/consumer-attributes.ts';
+import { deadLetterBytesOf, joinDeadLetterReason } from '../../model/dead-letter-reason.ts';
+import type { DestinationPolicy } from '../../model/destination-policy.ts';
+import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
+import type { SettlementGroup } from '../../protocol/messages.ts';
+import type { ConsumerAttributes } from '../../model/consumer-attributes.ts';
+import type { MasterPorts } from '../master-ports.ts';
+import { hasFeature } from '../../model/features.ts';
+import type { LeaveReason } from '../../model/queue-account.ts';
+
+/** New dead letters keep their errors while less than this part of the heap's bound is in use. */
+const errorsHeapShare = 0.25;
+
+/** The decision about each message of one group. */
+interface GroupDecisions {
+  readonly requeued: number[];
+  /** By the time before which they are not delivered. */
+  readonly delayed: Map<number, number[]>;
+  readonly dead: number[];
+  readonly discarded: number[];
+}
+
+/**
+ * Writes settlements into a command and applies the destinations' policies. Replicas that apply the command need no
+ * policies.
+ */
+export class SettlementWriter {
+  readonly #ports: MasterPorts;
+
+  constructor(ports: MasterPorts) {
+    this.#ports = ports;
+  }
+
+  /** `positions`: the settled messages of the group. `consumer`: the consumer that settles them, if it is known. */
+  write(
+    out: ByteWriter,
+    { destination, outcome, delayMs, error }: SettlementGroup,
+    positions: readonly number[],
+    consumer: DispatchConsumer | null,
+  ): void {
+    const queue = this.#ports.names.bytesOf(destination);
+    if (outcome === 'ack' || outcome === 'discard' || outcome === 'return') {
+      writeSettlementGroup(out, queue, outcomeCode[outcome], positions, 0, positions.length);
+      return;
+    }
+    if (outcome === 'auto-ack') return this.writeRemovals(out, destination, 'autoAcknowledged', positions);
+    if (outcome === 'cancel')
+      return this.writeRemovals(out, destination, 'purged', this.#selectWaiting(destination, positions));
+    const policy = this.#ports.options.policyOf(destination);
+    if (outcome === 'lost') {
+      const code = policy.countsLostConnections ? outcomeCode.lose : outcomeCode.return;
+      writeSettlementGroup(out, queue, code, positions, 0, positions.length);
+      if (!policy.countsLostConnections) return;
+    }
+    const isRejected = outcome === 'dead-letter';
+    const decisions: GroupDecisions = { requeued: [], delayed: new Map(), dead: [], discarded: [] };
+    const terms = redeliveryPolicyOf(policy, consumer?.attributes ?? noConsumerAttributes, isRejected, delayMs);
+    const nowMs = this.#ports.now();
+    for (const position of positions) this.#decide(destination, position, terms, outcome === 'lost', nowMs, decisions);
+    const { requeued, delayed, dead, discarded } = decisions;
+    writeSettlementGroup(out, queue, outcomeCode.requeue, requeued, 0, requeued.length);
+    for (const [notBeforeMs, delayedPositions] of delayed) writeDelays(out, queue, notBeforeMs, delayedPositions);
+    writeSettlementGroup(out, queue, outcomeCode.discard, discarded, 0, discarded.length);
+    if (policy.deadLetterQueue === null) return;
+    const to = this.#ports.names.bytesOf(policy.deadLetterQueue);
+    const kept = error !== undefined && this.#hasRoomFor(error, dead.length) ? error : undefined;
+    writeDeadLetters(out, queue, to, joinDeadLetterReason(isRejected ? 'rejected' : 'max-deliveries', kept), dead);
+  }
+
+  /** Dead letters are never refused, so they go without their errors before these could fill the heap. */
+  #hasRoomFor(error: string, messages: number): boolean {
+    const { state, options } = this.#ports;
+    const bytes = messages * deadLetterBytesOf(joinDeadLetterReason('', error));
+    return state.costs.all.heapBytes + bytes <= options.heapBytesMax * errorsHeapShare;
+  }
+
+  /** Writes that the messages are removed for good, with the reason if all members know reasons. */
+  writeRemovals(out: ByteWriter, queue: string, reason: LeaveReason, positions: readonly number[]): void {
+    const { names, options } = this.#ports;
+    writeRemovals(out, names.bytesOf(queue), hasFeature(options, 'accounts') ? reason : null, positions);
+  }
+
+  /** Leaves out the messages that were dispatched after a node had found them waiting for their first delay. */
+  #selectWaiting(queue: string, positions: readonly number[]): readonly number[] {
+    const list = this.#ports.state.queues.get(queue)?.list;
+    return positions.filter((position) => list?.find(position) === true && list.holder === 0 && !list.wasDelivered);
+  }
+
+  /**
+   * A dead letter never moves again automatically, and neither does a message in the dead-letter queue itself. Lost
+   * connections can make a dead letter, but they do not count towards the destruction of a message.
+   */
+  #decide(
+    destination: string,
+    position: number,
+    terms: RedeliveryPolicy,
+    isLost: boolean,
+    nowMs: number,
+    decisions: GroupDecisions,
+  ): void {
+    const list = this.#ports.state.queues.get(destination)?.list;
+    if (list === undefined || !list.find(position)) {
+      // The message was settled in the meantime, so the entry has no effect.
+      decisions.requeued.push(position);
+      return;
+    }
+    const { deadLetterQueue } = terms.policy;
+    const stays = list.deadLetter !== null || destination === deadLetterQueue;
+    const wouldBeDestroyed = deadLetterQueue === null || list.found.isNonPersistent;
+    const deliveries = wouldBeDestroyed ? list.count - list.found.lostConnections + 1 : list.count + 1;
+    if (!stays && !(wouldBeDestroyed && isLost) && deliveries >= terms.maxDeliveries) {
+      (wouldBeDestroyed ? decisions.discarded : decisions.dead).push(position);
+      return;
+    }
+    const delayMs = redeliveryDelayOf(terms, list.count);
+    if (delayMs === 0) decisions.requeued.push(position);
+    else {
+      const delayed = decisions.delayed.get(nowMs + delayMs);
+      if (delayed === undefined) decisions.delayed.set(nowMs + delayMs, [position]);
+      else delayed.push(position);
+    }
+  }
+}
+
+/**
+ * The treatment of messages that a consumer returns. The consumer's own attributes take precedence over the queue's
+ * policy.
+ */
+export interface RedeliveryPolicy {
+  readonly policy: DestinationPolicy;
+  /** 0: the message was rejected. */
+  readonly maxDeliveries: number;
+  /** Delay of the first redelivery, milliseconds. Each further delay is `backoff` times longer, up to `delayMaxMs`. */
+  readonly delayMs: number;
+  readonly backoff: number;
+  readonly delayMaxMs: number;
+}
+
+/** `delayMs`: the delay that the client requested for these messages. */
+function redeliveryPolicyOf(
+  policy: DestinationPolicy,
+  { maxDeliveries, redeliveryDelayMs, redeliveryBackoff }: ConsumerAttributes,
+  rejected: boolean,
+  delayMs: number | undefined,
+): RedeliveryPolicy {
+  if (rejected) return { policy, maxDeliveries: 0, delayMs: 0, backoff: 1, delayMaxMs: 0 };
+  const deliveriesMax = maxDeliveries ?? policy.maxDeliveries;
+  if (delayMs !== undefined) return { policy, maxDeliveries: deliveriesMax, delayMs, backoff: 1, delayMaxMs: Infinity };
+  return {
+    policy,
+    maxDeliveries: deliveriesMax,
+    delayMs: redeliveryDelayMs ?? policy.redeliveryDelayMs,
+    backoff: redeliveryBackoff ?? policy.redeliveryBackoff,
+    delayMaxMs: policy.redeliveryDelayMaxMs,
+  };
+}
+
+/** Returns the delay of a message that was returned `timesBefore` times already, milliseconds. */
+function redeliveryDelayOf({ delayMs, backoff, delayMaxMs }: RedeliveryPolicy, timesBefore: number): number {
+  if (delayMs === 0) return 0;
+  return Math.round(Math.min(delayMs * backoff ** timesBefore, Math.max(delayMs, delayMaxMs)));
+}

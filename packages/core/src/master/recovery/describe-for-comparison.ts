@@ -1,0 +1,141 @@
+import { hostOf, isNamedTopic, isTopicBacklog } from '@lockstep/kernel';
+import type { LogPosition } from '@lockstep/kernel';
+
+import type { Binding, Declaration } from '../../model/declarations.ts';
+import { retainsMessages } from '../../model/destination-policy.ts';
+import type { DestinationPolicy } from '../../model/destination-policy.ts';
+import { isStreamByPolicy } from '../../model/stream-rules.ts';
+import type { DuplicateLimits, StoredDuplicateId } from '../../state/duplicate-ids.ts';
+import type { Queue } from '../../state/queue.ts';
+import type { RecoveryHistory } from '../../model/recovery.ts';
+import type { MasterContext } from '../master-context.ts';
+
+/** The older messages of a stream whose sizes are added up. Beyond them, there counts to be room for any number. */
+const examinedMax = 5000;
+
+/** What `lockstep reconcile` asks about the broker. Each list of the answer has the order of its question. */
+export interface ComparisonQuery {
+  /** The last entry that the broker shares with the old logs. */
+  readonly shared: number;
+  readonly queues: readonly string[];
+  readonly ids: readonly StoredDuplicateId[];
+  readonly messages: readonly { readonly queue: string; readonly position: number }[];
+  readonly topics: readonly string[];
+}
+
+/** Since when the broker has a declaration. It was made at `usedMs`, or earlier if a policy watches its use. */
+interface DeclaredSince {
+  readonly position: number;
+  readonly usedMs: number;
+}
+
+export interface QueueFacts {
+  readonly binding: (Binding & DeclaredSince & { readonly owner: string | null }) | null;
+  readonly isStream: boolean;
+  /** It has messages or consumers. */
+  readonly isUsed: boolean;
+  /** Its virtual host has been removed since the shared entry, and may have been added again. */
+  readonly isHostRemoved: boolean;
+  /** The limits of a stream let it keep messages at all. */
+  readonly retains: boolean;
+  readonly keepsOnlyLast: boolean;
+  /** What it can take without destroying a message from after the shared entry; null: any amount. */
+  readonly roomMessages: number | null;
+  readonly roomBytes: number | null;
+  /** The position of the last message of a stream, or of a queue with such a limit; 0: it has none. */
+  readonly lastPosition: LogPosition;
+}
+
+export interface ComparisonAnswers {
+  readonly queues: readonly QueueFacts[];
+  /** When another SEND has used the id; null: none has. */
+  readonly ids: readonly (number | null)[];
+  /** Whether the queue has the message. */
+  readonly messages: readonly boolean[];
+  /** The bindings and collectors of each topic. */
+  readonly topics: readonly (readonly (DeclaredSince & { readonly declaration: Declaration })[])[];
+}
+
+/** What the broker knows about its past. */
+export interface ComparisonBasis extends RecoveryHistory {
+  readonly applied: number;
+  readonly duplicateLimits: DuplicateLimits;
+  /** The nodes' proposal sequences, with the positions of the messages of their open transactions. */
+  readonly sequences: readonly { readonly node: string; readonly epoch: number; readonly parts: readonly number[] }[];
+}
+
+export function describeBasis({ state }: MasterContext): ComparisonBasis {
+  const sequences = Array.from(state.sequences.values(), ({ node, epoch, parts }) => {
+    return { node, epoch, parts: parts.map(({ position }) => position) };
+  });
+  return { ...state.recoveries, applied: state.applied, duplicateLimits: state.duplicateIds.limits, sequences };
+}
+
+export function answerComparison(context: MasterContext, query: ComparisonQuery): ComparisonAnswers {
+  const { queues, duplicateIds, declarations } = context.state;
+  return {
+    queues: query.queues.map((name) => describeQueue(context, name, query.shared)),
+    ids: query.ids.map((id) => duplicateIds.findResent(id)),
+    messages: query.messages.map(({ queue, position }) => queues.get(queue)?.list.find(position) === true),
+    topics: query.topics.map((topic) =>
+      Array.from(declarations.matching(topic), (declaration) => {
+        return { declaration, position: declaration.position, usedMs: declaration.usedMs };
+      }),
+    ),
+  };
+}
+
+function describeQueue(context: MasterContext, name: string, shared: number): QueueFacts {
+  const { state, options, attachments, dispatcher } = context;
+  const queue = state.queues.get(name);
+  const bound = state.declarations.bindingOf(name);
+  const owner = state.declarations.ownersOf(name)[0]?.login ?? null;
+  const isStream = state.messages.streams.isStream(name) || isStreamByPolicy(options, name);
+  const policy = options.policyOf(name);
+  // A subscription that the broker lacks has no topic, and so no policy yet.
+  const drops = destroysOldest(name, policy) && !isNamedTopic(name) && (bound !== undefined || !isTopicBacklog(name));
+  const limitOf = (max: number): number => (drops && max !== Infinity ? max : 0);
+  const [retained, retainedBytes] = isStream
+    ? [policy.retained, policy.retainedBytes]
+    : [limitOf(policy.messagesMax), limitOf(policy.bytesMax)];
+  // Consumers hold the oldest messages, which may not count.
+  const counted = dispatcher.countForLimits(name, { countsUnacknowledged: isStream || policy.countsUnacknowledged });
+  const length = queue?.list.length ?? 0;
+  const newer = retained === 0 || length === 0 ? 0 : Math.min(counted.messages, queue!.list.countFrom(shared + 1));
+  const newerBytes = retainedBytes === 0 || length === 0 ? 0 : Math.min(counted.bytes, bytesAfter(queue!, shared));
+  return {
+    binding:
+      bound === undefined
+        ? null
+        : {
+            queue: name,
+            topic: bound.topic,
+            selector: bound.selector,
+            notFrom: bound.notFrom,
+            owner,
+            position: bound.position,
+            usedMs: bound.usedMs,
+          },
+    isStream,
+    isUsed: length > 0 || attachments.isUsed(name),
+    isHostRemoved: (state.hostRemovals.get(hostOf(name)) ?? 0) > shared,
+    retains: retainsMessages(policy),
+    keepsOnlyLast: retained === 1,
+    roomMessages: retained === 0 ? null : Math.max(0, retained - newer),
+    roomBytes: newerBytes === 0 ? null : Math.max(0, retainedBytes - newerBytes),
+    lastPosition: ((isStream || drops) && length > 0 ? queue!.list.lastPosition : 0) as LogPosition,
+  };
+}
+
+function destroysOldest(name: string, { whenFull, deadLetterQueue }: DestinationPolicy): boolean {
+  return whenFull === 'drop-oldest' || (whenFull === 'dead-letter' && (deadLetterQueue ?? name) === name);
+}
+
+function bytesAfter({ list, bytes }: Queue, position: number): number {
+  let rest = bytes;
+  for (let from = 0, count = 0; list.findFrom(from) && list.position <= position; from = list.position + 1) {
+    if (++count > examinedMax) return 0;
+    rest -= list.size;
+  }
+  return rest;
+}

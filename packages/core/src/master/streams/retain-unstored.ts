@@ -1,0 +1,36 @@
+import { isNamedTopic, retainedQueueName } from '@lockstep/kernel';
+
+import { enqueueCommand } from '../../model/commands/encoder.ts';
+import { retainsMessages } from '../../model/destination-policy.ts';
+import { encodeNotedRoute } from '../../model/destinations/topic-route.ts';
+import type { NewMessage } from '../../model/requests.ts';
+import { retainedBinding } from '../../model/stream-rules.ts';
+import type { MasterContext } from '../master-context.ts';
+
+/**
+ * Stores a topic message that a link has brought for the subscribers alone, if the topic retains its messages. Returns
+ * whether it has.
+ */
+export function retainUnstored(
+  { options, streams, limits, proposer, changes, state }: MasterContext,
+  topic: string,
+  timestampMs: number,
+  message: NewMessage,
+): boolean {
+  if (!isNamedTopic(topic) || !retainsMessages(options.policyOf(topic))) return false;
+  // The message cannot wait.
+  streams.prepareTopic(topic);
+  const queue = retainedQueueName(topic);
+  const size = message.headerBlock.length + message.body.length;
+  const hasRoom = limits.refusalOfReceived({ destination: queue, size }) === null && streams.logMissed();
+  const proposed = changes.proposedFor(queue);
+  // If the empty stream is being deleted, it is needed again.
+  if (hasRoom && (proposed === 'removal' || (proposed === null && state.declarations.get(queue) === undefined)))
+    changes.declare(retainedBinding(topic));
+  if (hasRoom) limits.reserve({ destination: queue, size });
+  // A command for the topic itself would send the message to other brokers again.
+  const isStored =
+    hasRoom && proposer.propose([enqueueCommand(encodeNotedRoute(queue, topic), timestampMs, message)]) !== null;
+  if (!isStored) options.onTopicDrop(topic, 'queue-full', queue);
+  return isStored;
+}

@@ -1,0 +1,171 @@
+import { isNamedTopic, isRetainedQueue, retainedQueueName } from '@lockstep/kernel';
+
+import { retentionCommand, streamHolesCommand } from '../../model/commands/streams.ts';
+import { streamKey } from '../../model/declaration-encoding.ts';
+import { retainsMessages } from '../../model/destination-policy.ts';
+import { hasFeature } from '../../model/features.ts';
+import { decodeRetention, encodeRetention, findLostRetention } from '../../model/retention-rules.ts';
+import { isStreamByPolicy, policyStream, retainedBinding } from '../../model/stream-rules.ts';
+import { anyStream } from '../../state/stream-records.ts';
+import type { StreamRecord } from '../../state/stream-records.ts';
+import type { DeclarationChanges } from '../declarations/declaration-changes.ts';
+import type { MasterPorts } from '../master-ports.ts';
+
+/** Holes in one command. If the log refuses it, further ones become a hole in all streams. */
+const missedMax = 100;
+
+/**
+ * Makes the records of streams follow the policies: it begins and ends streams, and logs which topics retain messages.
+ * A change of the policies or a first message causes each of these commands.
+ */
+export class StreamDeclarations {
+  readonly #ports: MasterPorts;
+  readonly #changes: DeclarationChanges;
+  /** The log may lack the present rules of retention. */
+  #isOutdated = true;
+  /** Position of the last command with such rules. */
+  #through = 0;
+  /**
+   * Topics' streams that have had a retaining policy in this mastership. The others last until the next message, unless
+   * the last change of the settings has ended them: their policy may be yet to come, after an import.
+   */
+  readonly #hadPolicy = new WeakSet<StreamRecord>();
+  /** The places of the holes that the log has yet to accept. */
+  readonly #missed = new Set<string>();
+
+  constructor(ports: MasterPorts, changes: DeclarationChanges) {
+    this.#ports = ports;
+    this.#changes = changes;
+  }
+
+  /** The policies have changed. */
+  invalidate(): void {
+    this.#isOutdated = true;
+    this.#ports.turns.add(this);
+  }
+
+  /** Nothing reports a new feature level, so this part stays listed until then. */
+  get hasWork(): boolean {
+    return this.#isOutdated || this.#missed.size > 0;
+  }
+
+  flush(): void {
+    this.logMissed();
+    this.#logRetention();
+  }
+
+  /**
+   * A message of the topic has reached this broker, but not the streams that collect the topic. `isRetained`: the topic's
+   * own stream has it.
+   */
+  noteMissed(topic: string, isRetained: boolean): void {
+    const { state, options, turns } = this.#ports;
+    const { streams } = state.messages;
+    if (!isNamedTopic(topic) || !hasFeature(options, 'streamRecords')) return;
+    const sources = streams.declared.size === 0 ? [] : [...state.declarations.matching(topic)];
+    const places = sources.map(({ queue }) => queue).filter((queue) => streams.isDeclared(queue));
+    if (!isRetained && retainsMessages(options.policyOf(topic))) places.push(topic);
+    for (const place of places) this.#missed.add(this.#missed.size < missedMax || this.logMissed() ? place : anyStream);
+    if (places.length > 0) turns.add(this);
+  }
+
+  /** False: the log lacks a hole, which later messages of topics must not overtake. */
+  logMissed(): boolean {
+    if (this.#missed.size === 0) return true;
+    if (this.#ports.proposer.propose([streamHolesCommand(this.#missed)]) === null) return false;
+    this.#missed.clear();
+    return true;
+  }
+
+  /**
+   * Gives the topic its stream, or deletes it, as its policy says. Call it when a message arrives. False: the message must
+   * wait. A first message does not, since it follows the declaration in the log.
+   *
+   * A topic gets no stream for which the limits have no room. They then refuse its message, whose price includes the stream.
+   */
+  prepareTopic(topic: string): boolean {
+    const { options, state } = this.#ports;
+    if (!this.#logRetention()) return false;
+    const retains = retainsMessages(options.policyOf(topic)) && isNamedTopic(topic);
+    if (!retains && state.declarations.size === 0 && !this.#changes.hasAny) return true;
+    const queue = retainedQueueName(topic);
+    const bound = state.declarations.bindingOf(queue);
+    const proposed = this.#changes.proposedFor(queue);
+    if (proposed !== null) return retains && proposed === 'declaration';
+    if (retains === (bound !== undefined) || this.#changes.isInFlight(queue)) return true;
+    if (bound === undefined) return this.#declareIfRoom(topic);
+    return bound.topic !== topic || (this.#changes.remove(bound) && this.#changes.proposedFor(queue) === null);
+  }
+
+  /** Returns the stream that the topic needs and does not have in the state yet; null: there is none. */
+  missingStreamOf(topic: string): string | null {
+    const { options, state } = this.#ports;
+    if (!retainsMessages(options.policyOf(topic)) || !isNamedTopic(topic)) return null;
+    const queue = retainedQueueName(topic);
+    return state.declarations.get(queue) === undefined ? queue : null;
+  }
+
+  /** False: the log does not accept commands at present. */
+  #declareIfRoom(topic: string): boolean {
+    const { limits } = this.#ports;
+    const binding = retainedBinding(topic);
+    return limits.admit(limits.newCost().addDeclaration(binding)) !== null || this.#changes.declare(binding);
+  }
+
+  /** Makes a queue a stream, or ends a stream, as its policy says. False: call it again in a later turn. */
+  followPolicy(queue: string): boolean {
+    const { state, options } = this.#ports;
+    const { streams } = state.messages;
+    const record = streams.records.get(queue);
+    if (isRetainedQueue(queue)) return record === undefined || this.#followRetention(queue, record);
+    if (!streams.isEnabled || record?.declaration?.isByPolicy === false) return true;
+    const stored = state.declarations.streamOf(queue);
+    const isWanted = isStreamByPolicy(options, queue);
+    if (stored === undefined ? !isWanted || !state.queues.get(queue)?.list.length : isWanted) return true;
+    if (this.#changes.isInFlight(streamKey(queue))) return false;
+    return stored === undefined ? this.#changes.declare(policyStream(queue)) : this.#changes.remove(stored);
+  }
+
+  #followRetention(queue: string, record: StreamRecord): boolean {
+    const { state, options } = this.#ports;
+    if (retainsMessages(options.policyOf(queue))) this.#hadPolicy.add(record);
+    else if (this.#hadPolicy.has(record) || this.#predatesRemovalOfPolicy(queue)) {
+      const binding = state.declarations.bindingOf(queue);
+      if (this.#changes.isInFlight(queue) || (binding !== undefined && !this.#changes.remove(binding))) return false;
+      this.#hadPolicy.delete(record);
+    }
+    return true;
+  }
+
+  /** An earlier master may have died between that change of the settings and the deletion of the stream. */
+  #predatesRemovalOfPolicy(queue: string): boolean {
+    const binding = this.#ports.state.declarations.bindingOf(queue);
+    return binding !== undefined && binding.usedMs <= (this.#ports.options.retainedUntilMs(binding.topic) ?? -1);
+  }
+
+  /**
+   * A topic without messages has no record, and the log never sees the messages that a topic does not retain. So the log
+   * gets a hole for all topics that lose their retention, and another when they regain it. False: it is not applied yet.
+   */
+  #logRetention(): boolean {
+    const { state, options, proposer } = this.#ports;
+    if (state.applied < this.#through) return false;
+    if (!this.#isOutdated) return true;
+    if (!options.arePoliciesInForce()) return false;
+    if (!hasFeature(options, 'streamRecords')) return true;
+    const { retention, records } = state.messages.streams;
+    const wanted = encodeRetention(options.retentionRules());
+    const commands: Uint8Array[] = [];
+    for (const host of new Set([...retention.keys(), ...wanted.keys()])) {
+      const [oldText = '', text = ''] = [retention.get(host), wanted.get(host)];
+      if (text === oldText) continue;
+      const [before, after] = [decodeRetention(oldText), decodeRetention(text)];
+      const regained = findLostRetention(after, before).filter((topics) => records.hasLapsed(topics));
+      commands.push(retentionCommand(host, text, [...findLostRetention(before, after), ...regained]));
+    }
+    if (commands.length > 0 && proposer.propose(commands) === null) return false;
+    if (commands.length > 0) this.#through = proposer.position;
+    this.#isOutdated = false;
+    return commands.length === 0;
+  }
+}

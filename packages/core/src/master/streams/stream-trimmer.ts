@@ -1,0 +1,189 @@
+import { isRetainedQueue } from '@lockstep/kernel';
+
+import { ByteWriter } from '../../model/commands/byte-writer.ts';
+import { writeTrim } from '../../model/commands/streams.ts';
+import { isStreamByPolicy } from '../../model/stream-rules.ts';
+import type { Queue } from '../../state/queue.ts';
+import { DueTimes } from '../../time/due-times.ts';
+import { findFirstNewer, findStreamExcess } from '../limits/excess-messages.ts';
+import type { MasterContext } from '../master-context.ts';
+import { settlementWaitMs } from '../proposer.ts';
+
+const tickMs = 1000;
+const pauseMs = 2;
+/** How long a topic keeps its stream without messages. */
+const emptyMs = 1000;
+/** Streams that a turn examines. */
+const examinedPerRun = 1000;
+/** Messages in one command, and in one proposal beyond those that have entered since the last one. */
+const removedAtOnceMax = 4000;
+const proposedAtOnceMax = 16_000;
+
+/**
+ * Keeps streams within their limits, wherever their messages came from, and deletes the empty streams of topics. It
+ * examines a stream when it has changed and when its oldest message gets too old, and all streams only for a new master or
+ * new policies. `StreamDeclarations` sees each of them first.
+ */
+export class StreamTrimmer {
+  readonly #context: MasterContext;
+  readonly #due = new Set<string>();
+  /** When the other streams need another look, in the broker's time. */
+  readonly #later = new DueTimes<string>();
+  /** The streams and queues that have not been examined under the present policies. */
+  #unexamined: Iterator<string> | null = null;
+  /** Topics' streams that were empty at the last look. */
+  readonly #empty = new Set<string>();
+  /** Position of the last proposed command. */
+  #through = 0;
+  /** Messages that have entered streams since then. */
+  #added = 0;
+  #isTimerSet = false;
+  /** The broker's time at the last tick. */
+  #tickedMs = 0;
+
+  constructor(context: MasterContext) {
+    this.#context = context;
+    context.state.messages.streams.onActivity = (queue, isAdded) => {
+      if (isAdded) this.#added++;
+      this.#examineSoon(queue);
+    };
+    this.examineAll();
+  }
+
+  close(): void {
+    const { messages } = this.#context.state;
+    messages.streams.onActivity = messages.onQueueFilled = null;
+  }
+
+  /** The policies have changed. */
+  examineAll(): void {
+    const { state, options, turns } = this.#context;
+    const examineFirst = ({ name }: Queue): void => {
+      if (isStreamByPolicy(options, name)) this.#examineSoon(name);
+    };
+    state.messages.onQueueFilled = options.hasStreamPolicies() ? examineFirst : null;
+    this.#unexamined = this.#allNames();
+    turns.add(this);
+  }
+
+  get hasWork(): boolean {
+    return this.#due.size > 0 || this.#unexamined !== null || this.#later.earliestMs <= this.#tickedMs;
+  }
+
+  flush(): void {
+    const { state, options, timers } = this.#context;
+    if (this.hasWork && state.applied >= this.#through && options.arePoliciesInForce()) this.#trimDue();
+    if (this.#isTimerSet || this.#later.earliestMs === Infinity) return;
+    this.#isTimerSet = true;
+    timers.afterAligned(tickMs, () => this.#tick());
+  }
+
+  #tick(): void {
+    const { now, turns } = this.#context;
+    // The due times are of no use after the broker's time was set back.
+    if (now() < this.#tickedMs - tickMs) this.examineAll();
+    this.#tickedMs = now();
+    this.#isTimerSet = false;
+    turns.add(this);
+  }
+
+  #examineSoon(queue: string): void {
+    if (this.#due.size === 0) this.#context.turns.add(this);
+    this.#due.add(queue);
+  }
+
+  *#allNames(): Generator<string, void> {
+    const { state, options } = this.#context;
+    yield* state.messages.streams.records.names();
+    if (options.hasStreamPolicies()) yield* state.queues.keys();
+  }
+
+  #trimDue(): void {
+    const { state, names, proposer, settlements, streams, timers } = this.#context;
+    const commands: Uint8Array[] = [];
+    const before = proposer.position;
+    // Producers can add any number of messages in one round trip.
+    const costMax = proposedAtOnceMax + this.#added;
+    this.#added = 0;
+    let cost = 0;
+    for (const name of this.#takeDue()) {
+      if (!streams.followPolicy(name)) this.#due.add(name);
+      const queue = state.queues.get(name);
+      const excess = !queue ? null : cost < costMax ? this.#findExcess(queue, costMax - cost) : undefined;
+      if (excess === null) this.#later.set(name, this.#nextLookMs(name, queue));
+      else this.#due.add(name);
+      if (!excess) continue;
+      const { positions, reason } = excess;
+      cost += positions.length;
+      for (let from = 0; from < positions.length; from += removedAtOnceMax) {
+        const part = positions.slice(from, from + removedAtOnceMax);
+        if (state.messages.streams.isEnabled) {
+          const out = new ByteWriter(0);
+          writeTrim(out, names.bytesOf(name), part.at(-1)!, reason);
+          commands.push(out.view(0, out.length));
+        } else settlements.propose(name, part, reason);
+      }
+    }
+    // A small change shares the disk write of the next message.
+    const waitMs = cost < removedAtOnceMax ? settlementWaitMs : 0;
+    if (commands.length > 0) proposer.propose(commands, waitMs);
+    if (proposer.position > before) this.#through = proposer.position;
+    // The rest of a long list needs a turn, too.
+    else if (this.hasWork) timers.after(this.#due.size > 0 ? tickMs / 10 : pauseMs, () => {});
+  }
+
+  #takeDue(): ReadonlySet<string> {
+    const names = new Set<string>();
+    const changed = this.#due.values();
+    for (let count = 0; count < examinedPerRun; count++) {
+      const name: string | undefined =
+        changed.next().value ?? this.#later.takeDue(this.#tickedMs) ?? this.#unexamined?.next().value;
+      if (name === undefined) {
+        this.#unexamined = null;
+        break;
+      }
+      this.#due.delete(name);
+      names.add(name);
+    }
+    return names;
+  }
+
+  /** For a stream within its limits. Deletes that of a topic if it is still empty. Infinity: only a change needs a look. */
+  #nextLookMs(name: string, queue: Queue | undefined): number {
+    const { state, options, changes, now } = this.#context;
+    const wasEmpty = this.#empty.delete(name);
+    // A time that is already over would keep the master busy.
+    const soonestMs = this.#tickedMs + 1;
+    if (queue?.isStream !== true || !queue.list.findFrom(0)) {
+      // Nothing reports the feature level that lets the queue become a stream.
+      if (!state.messages.streams.isEnabled && queue?.list.length && isStreamByPolicy(options, name))
+        return Math.max(soonestMs, now() + tickMs);
+      const binding = isRetainedQueue(name) ? state.declarations.bindingOf(name) : undefined;
+      if (binding === undefined) return Infinity;
+      if (wasEmpty && state.messages.streams.isEnabled && !changes.isInFlight(name)) changes.removeIfEmpty(binding);
+      this.#empty.add(name);
+      return Math.max(soonestMs, now() + emptyMs);
+    }
+    const { position } = queue.list;
+    const { retainedMs } = options.policyOf(name);
+    if (retainedMs === 0) return Infinity;
+    const { times, adopted } = state.messages.streams;
+    const { through = 0, timeMs = 0 } = adopted.get(name) ?? {};
+    return Math.max(soonestMs, position > through ? times.agesAtMs(position, retainedMs, now()) : timeMs + retainedMs);
+  }
+
+  /** Returns up to `max` of the oldest messages that exceed a limit; null: none does. The newest fits every size. */
+  #findExcess(queue: Queue, max: number): { positions: number[]; reason: 'expired' | 'displaced' } | null {
+    const { name, list } = queue;
+    if (!queue.isStream || !list.findFrom(0)) return null;
+    const policy = this.#context.options.policyOf(name);
+    const newer = findFirstNewer(this.#context.state.messages.streams, queue, policy, this.#context.now());
+    const isOld = list.position < newer;
+    const positions: number[] = [];
+    for (const limit of findStreamExcess(queue, policy, newer, { messages: list.length, bytes: queue.bytes })) {
+      if (positions.length >= max || isOld !== (limit === 'retainFor')) break;
+      positions.push(list.position);
+    }
+    return positions.length === 0 ? null : { positions, reason: isOld ? 'expired' : 'displaced' };
+  }
+}

@@ -1,0 +1,150 @@
+import { isJobQueue } from '@lockstep/kernel';
+import { ByteWriter } from '../../model/commands/byte-writer.ts';
+import { writeDelays, writeSettleHead } from '../../model/commands/encoder.ts';
+import { priorityMax } from '../../model/attributes.ts';
+import type { Queue } from '../../state/queue.ts';
+import { waitsByOldTime } from '../jobs/job-correction.ts';
+import type { JobCorrection, CorrectionSteps, HeldMessage, TimeChange, TimeStep } from '../jobs/job-correction.ts';
+import type { MasterContext } from '../master-context.ts';
+
+/** Steps between two pauses, which let other work run, and messages examined in one step. */
+const stepsPerRun = 32;
+const messagesPerStep = 256;
+const pauseMs = 1;
+/** Retry delay when the log does not accept commands, or a node has yet to report its clients' messages. */
+const retryMs = 200;
+const commitMs = 5;
+/** For this long after the time was set back, other nodes may use the old time for new messages. */
+const clockUpdateMs = 1000;
+
+/**
+ * Corrects delayed messages after the broker's time was set, so that their remaining delay stays the same. Their times
+ * are in the log. Each message is therefore given a new time as if a consumer had returned it with that delay, which
+ * counts one more delivery. If the master changes in the meantime, the remaining messages keep their old times.
+ */
+export class TimeCorrection {
+  readonly #context: MasterContext;
+  readonly #jobs: JobCorrection;
+  #isRunning = false;
+
+  constructor(context: MasterContext, jobs: JobCorrection) {
+    this.#jobs = jobs;
+    this.#context = context;
+  }
+
+  /** True until all messages are corrected that no consumer holds. */
+  get isRunning(): boolean {
+    return this.#isRunning;
+  }
+
+  start(fromMs: number, byMs: number): void {
+    this.#isRunning = true;
+    this.#run(this.#steps({ fromMs, byMs, created: new Set() }));
+  }
+
+  #run(steps: CorrectionSteps): void {
+    for (let i = 0; i < stepsPerRun; i++) {
+      const { done, value } = steps.next();
+      if (done === true) return;
+      if (value !== 'on')
+        return void this.#context.timers.after(value === 'soon' ? commitMs : retryMs, () => this.#run(steps));
+    }
+    this.#context.timers.after(pauseMs, () => this.#run(steps));
+  }
+
+  *#steps(change: TimeChange): CorrectionSteps {
+    const through = this.#context.proposer.position;
+    let held: HeldMessage[] = [];
+    if (change.byMs < 0) yield* this.#stepsBack(change, through, held);
+    else yield* this.#stepsOfAll({ ...change, first: 0, through, oldAfterMs: change.fromMs }, held);
+    this.#isRunning = false;
+    while (held.length > 0) {
+      yield 'later';
+      const stillHeld: HeldMessage[] = [];
+      for (const [i, message] of held.entries()) {
+        if (!this.#correctReleased(message, change, stillHeld)) stillHeld.push(message);
+        if (i % messagesPerStep === 0) yield 'on';
+      }
+      held = stillHeld;
+    }
+  }
+
+  /** `setAt`: the end of the log when the time was set back. */
+  *#stepsBack(change: TimeChange, setAt: number, held: HeldMessage[]): CorrectionSteps {
+    const { state, timers, proposer } = this.#context;
+    const { fromMs, byMs } = change;
+    const late = { through: 0 };
+    timers.after(clockUpdateMs, () => void (late.through = Math.max(proposer.position, setAt + 1)));
+    // The new time enters the log first. Otherwise a cold start would correct the same messages again.
+    while (state.mastershipStart.position <= setAt) yield 'soon';
+    // A message that was already due would wait too.
+    yield* this.#stepsOfAll({ ...change, first: 0, through: setAt, oldAfterMs: fromMs + byMs }, held);
+    while (late.through === 0 || state.applied < late.through) yield 'later';
+    yield* this.#stepsOfAll({ ...change, first: setAt + 1, through: late.through, oldAfterMs: fromMs }, held);
+  }
+
+  *#stepsOfAll(step: TimeStep, held: HeldMessage[]): CorrectionSteps {
+    const { state, attachments } = this.#context;
+    for (const queue of [...state.queues.values()]) {
+      while (!attachments.canDispatch(queue.name)) yield 'later';
+      if (isJobQueue(queue.name)) yield* this.#jobs.steps(queue.name, step, held);
+      else
+        for (let priority = priorityMax; priority >= 0; priority--)
+          if (queue.list.has(priority)) yield* this.#stepsOf(queue, priority, step, held);
+      yield 'on';
+    }
+  }
+
+  /** False: it must be tried again. A job that is still running is added to `held`. */
+  #correctReleased({ queue, position, notBeforeMs }: HeldMessage, change: TimeChange, held: HeldMessage[]): boolean {
+    const { state, now } = this.#context;
+    if (isJobQueue(queue)) return this.#jobs.correct(queue, position, { ...change, fromMs: now() - change.byMs }, held);
+    const list = state.queues.get(queue)?.list;
+    // A message that was returned with a delay has the new time.
+    if (list?.find(position) !== true || list.notBeforeMs !== notBeforeMs) return true;
+    return list.holder === 0 && this.#delay(queue, new Map([[notBeforeMs + change.byMs, [position]]]));
+  }
+
+  *#stepsOf({ name, list }: Queue, priority: number, step: TimeStep, held: HeldMessage[]): CorrectionSteps {
+    for (let next = step.first; next !== Infinity;) {
+      const waiting = new Map<number, number[]>();
+      const from = next;
+      next = Infinity;
+      for (let seen = 0, at = from; list.findFromOf(priority, at); at = list.position + 1) {
+        const { notBeforeMs, position } = list;
+        if (position > step.through) break;
+        if (seen++ === messagesPerStep) {
+          next = at;
+          break;
+        }
+        if (!waitsByOldTime(step, position, notBeforeMs)) continue;
+        if (list.holder !== 0) {
+          held.push({ queue: name, position, notBeforeMs });
+          continue;
+        }
+        const untilMs = notBeforeMs + step.byMs;
+        const others = waiting.get(untilMs);
+        if (others === undefined) waiting.set(untilMs, [position]);
+        else others.push(position);
+      }
+      while (!this.#delay(name, waiting)) yield 'later';
+      yield 'on';
+    }
+  }
+
+  /** False: the log does not accept commands at present, and nothing has changed. */
+  #delay(queue: string, waiting: ReadonlyMap<number, readonly number[]>): boolean {
+    const { names, proposer, dispatcher } = this.#context;
+    const delayed: number[] = [];
+    const out = new ByteWriter(0);
+    writeSettleHead(out);
+    for (const [untilMs, positions] of waiting) {
+      const settling = positions.filter((position) => dispatcher.startSettlement(null, queue, position));
+      delayed.push(...settling);
+      writeDelays(out, names.bytesOf(queue), untilMs, settling);
+    }
+    if (delayed.length === 0 || proposer.propose([out.view(0, out.length)]) !== null) return true;
+    for (const position of delayed) dispatcher.cancelSettlement(queue, position);
+    return false;
+  }
+}

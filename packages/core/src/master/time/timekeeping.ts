@@ -1,0 +1,106 @@
+import type { LogPosition } from '@lockstep/kernel';
+import type { MastershipGap } from '../../time/broker-time.ts';
+import { Expiry } from '../queues/expiry.ts';
+import { JobCorrection } from '../jobs/job-correction.ts';
+import { Schedules } from '../jobs/schedules.ts';
+import type { EdgeConnection } from '../nodes/edge-connection.ts';
+import { TimeCorrection } from './time-correction.ts';
+import { TimeBroadcast } from './time-broadcast.ts';
+import type { MasterContext } from '../master-context.ts';
+
+/**
+ * Runs the time-dependent work of a mastership: expiry and scheduled jobs. It also corrects times after
+ * the broker's time was set.
+ */
+export class Timekeeping {
+  readonly expiry: Expiry;
+  readonly schedules: Schedules;
+  readonly #broadcast: TimeBroadcast;
+  readonly #jobs: JobCorrection;
+  readonly #correction: TimeCorrection;
+  readonly #context: MasterContext;
+  /** Total of all changes by which the time was set, milliseconds. */
+  #offsetMs = 0;
+  #idleFromMs = 0;
+  /** The log has yet to store the changed time. */
+  #mustLogStart = false;
+
+  /** `gap`: the time between the previous mastership and this one. */
+  constructor(context: MasterContext, { wentBackMs, outageMs }: MastershipGap) {
+    this.#context = context;
+    this.expiry = new Expiry(context);
+    this.schedules = new Schedules(context);
+    this.#broadcast = new TimeBroadcast(context);
+    this.#jobs = new JobCorrection(context);
+    this.#correction = new TimeCorrection(context, this.#jobs);
+    if (wentBackMs + outageMs > 0) this.#handleGap(wentBackMs + outageMs);
+    if (wentBackMs > 0) this.#correction.start(this.#context.now() + wentBackMs, -wentBackMs);
+  }
+
+  /** Returns the time for a node that attaches. The node is sent the time periodically from then on. */
+  addNode(connection: EdgeConnection): number {
+    return this.#broadcast.addNode(connection);
+  }
+
+  /** When the mastership started. */
+  get beganMs(): number {
+    return (this.#context.starts.beganMs ?? 0) + this.#offsetMs;
+  }
+
+  /** The mastership has not started, or messages are still being corrected after the time was set. */
+  get isAdjusting(): boolean {
+    return this.#context.starts.beganMs === null || this.#mustLogStart || this.#correction.isRunning;
+  }
+
+  /** The broker's time as if it had never been set during this mastership. */
+  get steadyMs(): number {
+    return this.#context.now() - this.#offsetMs;
+  }
+
+  /** Handles a change of the broker's time, which was `fromMs` before. */
+  handleTimeSet(fromMs: number): void {
+    const byMs = this.#context.now() - fromMs;
+    this.#offsetMs += byMs;
+    this.#mustLogStart = true;
+    this.#context.turns.add(this);
+    this.#handleGap(Math.abs(byMs));
+    this.#broadcast.broadcast();
+    this.#correction.start(fromMs, byMs);
+  }
+
+  /**
+   * Bindings that were last used before this time count as used then. Before it, clients could not use them, or the
+   * broker's time was a different one.
+   */
+  get idleFromMs(): number {
+    return this.#idleFromMs;
+  }
+
+  /**
+   * Excludes a period in which clients could do nothing from idle times and from the duplicate window. Clients that
+   * send a message again do so soon.
+   */
+  #handleGap(ms: number): void {
+    this.#idleFromMs = this.#context.now();
+    this.#context.starts.extraAgeMs = ms;
+    this.#context.timers.after(this.#context.options.duplicateAgeMs, () => {
+      this.#context.starts.extraAgeMs = 0;
+      this.#mustLogStart = true;
+      this.#context.turns.add(this);
+    });
+  }
+
+  get hasWork(): boolean {
+    return this.#mustLogStart;
+  }
+
+  flush(): void {
+    if (this.#mustLogStart) this.#mustLogStart = this.#context.starts.propose(this.#context.now()) === null;
+  }
+
+  /** See `Mastership.recordsRead`. */
+  recordsRead(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
+    this.schedules.recordsRead(positions, records);
+    this.#jobs.recordsRead(positions, records);
+  }
+}

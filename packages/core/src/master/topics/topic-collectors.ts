@@ -1,0 +1,133 @@
+import { hasHostMark, virtualTopicOf } from '@lockstep/kernel';
+import { hasInnerMultiLevelWildcard } from '../../model/destinations/destination-pattern.ts';
+import type { Queue } from '../../state/queue.ts';
+import type { Collector, Declaration } from '../../model/declarations.ts';
+import { declarationKey, isSameDeclaration } from '../../model/declaration-encoding.ts';
+import type { DeclarationChanges } from '../declarations/declaration-changes.ts';
+import type { MasterPorts } from '../master-ports.ts';
+import { hasFeature } from '../../model/features.ts';
+
+/** Collectors that are changed before the master waits for the log. */
+const changedAtOnceMax = 1000;
+const levelCheckMs = 1000;
+
+/**
+ * Makes the collectors in the log equal to the `topics` of the policies. A queue keeps its messages when it stops
+ * collecting a topic. Also binds the queues of virtual topics that have messages and `collectsVirtualTopic`.
+ */
+export class TopicCollectors {
+  readonly #ports: MasterPorts;
+  readonly #changes: DeclarationChanges;
+  #isOutdated = true;
+  /** Collectors wait for the feature level. A new broker reaches it just after its start. */
+  #waitsForLevel = false;
+  #needed: 'collectorsAndExpiry' | 'virtualHosts' | 'collectorLifetimes' = 'collectorsAndExpiry';
+  /** The key of the last change. */
+  #lastChanged = '';
+  /** Queues of virtual topics that wait for their binding. */
+  readonly #unbound = new Set<string>();
+
+  constructor(ports: MasterPorts, changes: DeclarationChanges) {
+    this.#ports = ports;
+    this.#changes = changes;
+    ports.state.messages.onVirtualQueueFilled = (queue) => this.#noteFilled(queue);
+  }
+
+  close(): void {
+    this.#ports.state.messages.onVirtualQueueFilled = null;
+  }
+
+  /** The policies have changed. */
+  invalidate(): void {
+    this.#isOutdated = true;
+    this.#ports.turns.add(this);
+  }
+
+  get hasWork(): boolean {
+    return this.#isOutdated || this.#unbound.size > 0;
+  }
+
+  flush(): void {
+    this.update();
+  }
+
+  /** Continues the changes. False: the log lacks some of them, and topic messages must wait. */
+  update(): boolean {
+    if (this.#waitsForLevel && hasFeature(this.#ports.options, this.#needed)) this.invalidate();
+    return (!this.#isOutdated || this.#updateCollectors()) && (this.#unbound.size === 0 || this.#bindVirtualQueues());
+  }
+
+  #noteFilled({ name }: Queue): void {
+    const { state, options, turns } = this.#ports;
+    if (state.declarations.keeps(name) || !options.policyOf(name).collectsVirtualTopic) return;
+    this.#unbound.add(name);
+    turns.add(this);
+  }
+
+  /** Makes the binding that the first consumer would request. */
+  #bindVirtualQueues(): boolean {
+    if (this.#changes.isInFlight(this.#lastChanged)) return false;
+    let count = 0;
+    for (const queue of this.#unbound) {
+      const topic = virtualTopicOf(queue)!;
+      const isBound = this.#ports.state.declarations.keeps(queue) || this.#changes.isInFlight(queue);
+      if (!isBound && !hasInnerMultiLevelWildcard(topic)) {
+        const binding: Declaration = { kind: 'binding', queue, topic, selector: '', notFrom: '' };
+        if (++count > changedAtOnceMax || !this.#changes.declare(binding)) return false;
+        this.#lastChanged = queue;
+      }
+      this.#unbound.delete(queue);
+    }
+    return true;
+  }
+
+  /** The queue of a virtual topic has no time to live of its own, whether a policy or a consumer binds it. */
+  #declarationOf({ queue, topic, selector }: Collector): Declaration {
+    const { options } = this.#ports;
+    const { timeToLiveMs } = options.policyOf(queue);
+    const expires =
+      timeToLiveMs !== Infinity && virtualTopicOf(queue) === null && hasFeature(options, 'collectorLifetimes');
+    return { kind: 'collector', queue, topic, selector, ...(expires && { timeToLiveMs }) };
+  }
+
+  #updateCollectors(): boolean {
+    if (this.#changes.isInFlight(this.#lastChanged)) return false;
+    const wanted = new Map<string, Declaration>();
+    for (const one of this.#ports.options.collectors()) {
+      const collector = this.#declarationOf(one);
+      wanted.set(declarationKey(collector), collector);
+    }
+    const isHosted = [...wanted.values()].some(({ queue }) => hasHostMark(queue));
+    this.#needed = isHosted ? 'virtualHosts' : 'collectorsAndExpiry';
+    const hasLevel = hasFeature(this.#ports.options, this.#needed);
+    this.#waitsForLevel = !hasLevel && wanted.size > 0;
+    if (!hasLevel) {
+      if (this.#waitsForLevel) this.#ports.timers.after(levelCheckMs, () => this.invalidate());
+      this.#isOutdated = false;
+      return true;
+    }
+    if (wanted.size > 0 && !hasFeature(this.#ports.options, 'collectorLifetimes')) {
+      // `update` precedes every topic message, and notices the level.
+      this.#needed = 'collectorLifetimes';
+      this.#waitsForLevel = true;
+    }
+    const { declarations } = this.#ports.state;
+    const changes: (readonly [key: string, propose: () => boolean])[] = [];
+    for (const [key, collector] of wanted) {
+      const stored = declarations.get(key);
+      if (stored === undefined || !isSameDeclaration(stored, collector))
+        changes.push([key, () => this.#changes.declare(collector)]);
+    }
+    for (const stored of [...declarations.collectors.values()].flatMap((ofQueue) => [...ofQueue]))
+      if (!wanted.has(stored.key)) changes.push([stored.key, () => this.#changes.remove(stored)]);
+    for (const [key, propose] of changes.slice(0, changedAtOnceMax)) {
+      if (!propose()) break;
+      this.#lastChanged = key;
+    }
+    this.#isOutdated = changes.length > 0;
+    if (this.#isOutdated) return false;
+    for (const queue of this.#ports.state.queues.values())
+      if (queue.isOfVirtualTopic && queue.list.length > 0) this.#noteFilled(queue);
+    return true;
+  }
+}

@@ -1,0 +1,76 @@
+import { matchesAdvisories } from '@lockstep/kernel';
+import { DestinationIndex } from '../../model/destinations/destination-index.ts';
+import type { Publication, TopicInterest } from '../../protocol/messages.ts';
+import { levelBytesOf, subscriptionPrices } from '../../state/costs.ts';
+import type { EarlyPublications } from '../../upgrade/early-publications.ts';
+import type { OutgoingTopicMessages } from '../links/outgoing-topic-messages.ts';
+import type { EdgeConnection } from '../nodes/edge-connection.ts';
+
+/**
+ * Tracks the nodes' subscriptions. Each topic message is sent once to every attached node with matching subscribers,
+ * however many patterns match.
+ */
+export class TopicDispatcher {
+  readonly #connections = new DestinationIndex<EdgeConnection>();
+  /** Receives every message that is not stored, for other brokers. Null: there are no links. */
+  outgoing: OutgoingTopicMessages | null = null;
+  /** Destinations whose subscriptions have changed; the reader clears the set. Null: not tracked. */
+  changedDestinations: Set<string> | null = null;
+  /** The number of subscriptions to advisories. */
+  #advisorySubscriptions = 0;
+  readonly #early: EarlyPublications;
+
+  constructor(early: EarlyPublications) {
+    this.#early = early;
+  }
+
+  updateInterest(connection: EdgeConnection, { topic, consumers }: TopicInterest): void {
+    const isKnown = connection.topics.has(topic);
+    this.changedDestinations?.add(topic);
+    if (consumers > 0) connection.topics.set(topic, consumers);
+    else connection.topics.delete(topic);
+    if (consumers > 0 === isKnown) return;
+    const bytes = subscriptionPrices.topic.atMaster + topic.length + levelBytesOf([topic]);
+    connection.topicBytes += isKnown ? -bytes : bytes;
+    if (consumers > 0) this.#connections.add(topic, connection);
+    else this.#connections.delete(topic, connection);
+    if (matchesAdvisories(topic)) this.#advisorySubscriptions += consumers > 0 ? 1 : -1;
+  }
+
+  /** Handles a node that has attached with all its subscriptions. */
+  handleAttached(connection: EdgeConnection): void {
+    this.forgetFormerTopics(connection);
+    this.#early.sendKept(connection, (destination) => this.findConnections(destination).has(connection));
+  }
+
+  /** Handles a node that is gone or attaches again. */
+  removeNode(connection: EdgeConnection): void {
+    if (connection.topics.size > 0) this.#early.expect(connection.node);
+    for (const topic of [...connection.topics.keys()]) {
+      connection.formerTopics.add(topic);
+      this.updateInterest(connection, { topic, consumers: 0 });
+    }
+  }
+
+  /** Handles a node that has reported its subscriptions, or whose lease has expired. */
+  forgetFormerTopics({ formerTopics }: EdgeConnection): void {
+    for (const topic of formerTopics) this.changedDestinations?.add(topic);
+    formerTopics.clear();
+  }
+
+  /** Advisories have a subscriber. */
+  get hasAdvisorySubscribers(): boolean {
+    return this.#advisorySubscriptions > 0;
+  }
+
+  /** Returns the nodes with subscribers to that destination. */
+  findConnections(destination: string): ReadonlySet<EdgeConnection> {
+    return this.#connections.find(destination);
+  }
+
+  /** Sends a message whose bytes do not change. `keep`: absent nodes get it later (`EarlyPublications`). */
+  publish(publication: Publication, keep: boolean): void {
+    for (const connection of this.#connections.find(publication.destination)) connection.send(publication);
+    if (keep && this.#early.isKeeping) this.#early.keep(publication);
+  }
+}

@@ -1,0 +1,240 @@
+import { ByteWriter } from '../../model/commands/byte-writer.ts';
+import { writeRelayed } from '../../model/commands/topics.ts';
+import { Fifo } from '../../model/fifo.ts';
+import type { Publication } from '../../protocol/messages.ts';
+import type { EdgeConnection } from '../nodes/edge-connection.ts';
+import type { TopicDispatcher } from './topic-dispatcher.ts';
+import type { MasterPorts } from '../master-ports.ts';
+import { hasFeature } from '../../model/features.ts';
+
+/** A node that takes longer to confirm messages gets them through the log, and producers do not wait for it. */
+export const confirmWaitMs = 200;
+
+/** While no client waits, the nodes are asked at most this often, because each answer wakes two processes. */
+export const confirmIntervalMs = 10;
+
+interface Entry {
+  /** Null: the nodes read the message from the log. */
+  publication: Publication | null;
+  /** The log entry that must be applied first; 0: none. */
+  position: number;
+  /** True if the nodes must have applied that entry too, because they deliver an earlier message from it. */
+  readonly isBarrier: boolean;
+}
+
+/**
+ * Brings topic messages to all nodes, in one order (ADR 0024). A message is complete when every node has confirmed it
+ * over its channel, or when it is committed in the log, from which every node delivers it. Neither way overtakes the
+ * other: a message enters the log only behind all incomplete ones, and a node handles a forwarded message only when it
+ * has applied the earlier ones. The messages are numbered from 1.
+ */
+export class TopicDistribution {
+  readonly #ports: MasterPorts;
+  readonly #topicDispatcher: TopicDispatcher;
+  /** The messages after `#completed`. */
+  readonly #entries = new Fifo<Entry>();
+  #completed = 0;
+  /** The messages up to this number are forwarded or applied. */
+  #released = 0;
+  /** The messages up to this number are complete or proposed to the log. */
+  #logged = 0;
+  /** The messages up to this number can only be completed through the log. */
+  #mustLog = 0;
+  /** Position up to which a node must have applied the log before it handles the next forwarded message. */
+  #barrier: number;
+  /** Every attached node has been sent that position. */
+  #isBarrierSent = false;
+  /** Requests for confirmation that are younger than `confirmWaitMs`. */
+  readonly #requests = new Fifo<{ readonly number: number; readonly sentMs: number }>();
+  /** The highest number of the older requests. */
+  #overdue = 0;
+  /** The number and time of the last request. */
+  #requested = 0;
+  #requestedMs = -Infinity;
+  /** A client waits for the messages up to this number. */
+  #awaited = 0;
+  #hasTimer = false;
+  readonly #out = new ByteWriter(64 * 1024);
+  /** Called when `flush` becomes necessary. Messages come from nodes and from links. */
+  onWork: () => void = () => {};
+
+  constructor(ports: MasterPorts, topicDispatcher: TopicDispatcher) {
+    this.#topicDispatcher = topicDispatcher;
+    this.#ports = ports;
+    this.#barrier = ports.state.applied;
+  }
+
+  /**
+   * False: a member may run a version that neither confirms topic messages nor delivers them from the log. A message is
+   * then complete when it is forwarded.
+   */
+  get isConfirmed(): boolean {
+    return hasFeature(this.#ports.options, 'confirmedTopics');
+  }
+
+  /** The number of the last message. */
+  get last(): number {
+    return this.#completed + this.#entries.size;
+  }
+
+  /** The number of the last complete message. */
+  get completed(): number {
+    return this.#completed;
+  }
+
+  /** Adds a message whose bytes do not change. `after`: it follows the message of that log entry; 0: of none. */
+  add(publication: Publication, after: number = 0): void {
+    this.#entries.push({ publication, position: after || publication.stored, isBarrier: after !== 0 });
+    this.onWork();
+  }
+
+  /** Proposes the incomplete messages, so that the next entry follows them. False: the log accepts nothing at present. */
+  logIncomplete(): boolean {
+    this.#requireLog();
+    return this.#writeLog();
+  }
+
+  /**
+   * Adds a message with the command that stores it (`writePublished`). Returns its position; null: the log accepts
+   * nothing at present.
+   */
+  store(publication: Publication, command: Uint8Array): number | null {
+    const { isConfirmed } = this;
+    const position = this.logIncomplete() ? this.#ports.proposer.propose([command]) : null;
+    if (position === null) return null;
+    this.#entries.push({
+      publication: isConfirmed ? null : { ...publication, stored: position },
+      position,
+      isBarrier: false,
+    });
+    if (isConfirmed) this.#logged = this.last;
+    this.onWork();
+    return position;
+  }
+
+  /** A client waits until the present messages are complete. */
+  expedite(): void {
+    this.#awaited = this.last;
+  }
+
+  /** Handles a node that has attached. It has not been sent the incomplete messages. */
+  handleAttached(connection: EdgeConnection): void {
+    this.#requireLog();
+    connection.confirmed = Math.max(this.#released, this.#overdue);
+    this.#isBarrierSent = false;
+  }
+
+  /** Ends a turn. `mayForward`: a majority has answered recently. */
+  flush(mayForward: boolean): void {
+    if (this.#entries.size === 0) return;
+    const { options, timers } = this.#ports;
+    const nowMs = options.monotonicMs();
+    while ((this.#requests.peek()?.sentMs ?? Infinity) <= nowMs - confirmWaitMs)
+      this.#overdue = Math.max(this.#overdue, this.#requests.shift()!.number);
+    if (this.#isNodeAbsentOrLate()) this.#requireLog();
+    this.#writeLog();
+    this.#release(mayForward);
+    if (this.#isRequestDue(nowMs)) this.#requestConfirmation();
+    for (const confirmed = this.#confirmed(); this.#completed < confirmed; this.#completed++) this.#entries.shift();
+    this.#logged = Math.max(this.#logged, this.#completed);
+    if (this.#entries.size === 0 || this.#hasTimer || this.#awaitsOnlyOwnNode()) return;
+    this.#hasTimer = true;
+    timers.after(confirmIntervalMs, () => (this.#hasTimer = false));
+  }
+
+  /** A single node confirms its messages without the network, so a timer would only wake the process once more. */
+  #awaitsOnlyOwnNode(): boolean {
+    const { connections, options } = this.#ports;
+    return this.#requested === this.last && connections.size === 1 && options.servingNodes().length === 1;
+  }
+
+  #isNodeAbsentOrLate(): boolean {
+    const { connections, options } = this.#ports;
+    if (options.servingNodes().some((node) => !connections.isAttached(node))) return true;
+    for (const connection of connections.values()) if (this.#isLate(connection)) return true;
+    return false;
+  }
+
+  #isLate({ attachedNode, confirmed }: EdgeConnection): boolean {
+    return attachedNode !== null && confirmed < this.#overdue;
+  }
+
+  #entry(number: number): Entry {
+    return this.#entries.at(number - this.#completed - 1)!;
+  }
+
+  /** Sends all incomplete messages through the log, including those that were forwarded. */
+  #requireLog(): void {
+    if (!this.isConfirmed) return;
+    this.#mustLog = this.last;
+    this.#released = Math.min(this.#released, this.#logged);
+    this.#requested = Math.min(this.#requested, this.#released);
+  }
+
+  /** False: the log has not accepted all messages that need it. */
+  #writeLog(): boolean {
+    const out = this.#out;
+    for (; this.#logged < this.#mustLog; this.#logged++) {
+      const entry = this.#entry(this.#logged + 1);
+      writeRelayed(out, entry.publication!);
+      const position = this.#ports.proposer.propose([out.view(0, out.length)]);
+      out.clear();
+      if (position === null) return false;
+      entry.publication = null;
+      entry.position = position;
+    }
+    return true;
+  }
+
+  /** Passes the messages that are applied, and forwards those that follow. */
+  #release(mayForward: boolean): void {
+    const { state } = this.#ports;
+    const { isConfirmed, last } = this;
+    for (; this.#released < last; this.#released++) {
+      const { publication, position, isBarrier } = this.#entry(this.#released + 1);
+      if (position > state.applied) break;
+      if (publication === null || (isBarrier && position > this.#barrier)) {
+        this.#barrier = position;
+        this.#isBarrierSent = false;
+      }
+      if (publication === null) continue;
+      if (!mayForward || this.#released < this.#mustLog) break;
+      if (isConfirmed && !this.#isBarrierSent) this.#requestConfirmation();
+      this.#topicDispatcher.publish(publication, !isConfirmed);
+    }
+  }
+
+  /** A request also tells the nodes of a commit, so messages from the log do not wait. */
+  #isRequestDue(nowMs: number): boolean {
+    if (this.#requested >= this.#released || !this.isConfirmed) return false;
+    if (this.#requested < this.#awaited || !this.#isBarrierSent || this.#ports.connections.size === 1) return true;
+    return nowMs - this.#requestedMs >= confirmIntervalMs;
+  }
+
+  /**
+   * Asks all nodes, also those without subscribers: a node that has left for another master may have subscribers that
+   * this one does not know.
+   */
+  #requestConfirmation(): void {
+    const number = this.#released;
+    for (const connection of this.#ports.connections.values())
+      if (connection.attachedNode !== null) connection.send({ type: 'confirm', number, applied: this.#barrier });
+    this.#requested = number;
+    this.#requestedMs = this.#ports.options.monotonicMs();
+    this.#requests.push({ number, sentMs: this.#requestedMs });
+    this.#isBarrierSent = true;
+  }
+
+  /**
+   * Returns the last number that all nodes have confirmed, apart from absent and late ones. Messages in the log wait
+   * too, so that a subscription that begins after their RECEIPT does not get them.
+   */
+  #confirmed(): number {
+    let number = this.#released;
+    if (!this.isConfirmed) return number;
+    for (const connection of this.#ports.connections.values())
+      if (connection.attachedNode !== null && !this.#isLate(connection))
+        number = Math.min(number, connection.confirmed);
+    return number;
+  }
+}

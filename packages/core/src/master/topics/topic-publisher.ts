@@ -1,0 +1,138 @@
+import { Fifo } from '../../model/fifo.ts';
+import type { Refusal } from '../../model/requests.ts';
+import type { MasterMessage, NodeMessage, SessionKey } from '../../protocol/messages.ts';
+import { independentKeyBase } from '../../protocol/refused-sessions.ts';
+import type { UnstoredMessage } from '../links/outgoing-topic-messages.ts';
+
+type Publish = Extract<NodeMessage, { type: 'publish' }>;
+
+/** A message that is not complete, or waits behind another. Its bytes belong to the mastership. */
+export interface WaitingPublication {
+  readonly number: number;
+  /** Null: nothing remains to do when it is complete. */
+  message: Publish | null;
+  /** Log position of its record; 0: no queue receives it. */
+  position: number;
+  /** It is complete when this message of the `TopicDistribution` is. Infinity: not decided yet. */
+  completeWith: number;
+  refusal: Refusal | null;
+  /** Null: it is stored, or no other broker wants it. */
+  unstored: UnstoredMessage | null;
+}
+
+/** Maximum number of refused sessions, and below feature level 3 of refusals, that are remembered. The sessions end soon. */
+const rememberedMax = 1000;
+
+/** Tracks the topic messages of one epoch of a node. */
+export class TopicPublisher {
+  /** Numbers of the last received message and of the last one that is complete. */
+  lastReceived = 0;
+  #completed = 0;
+  /** A client waits for the messages up to this number. */
+  awaited = 0;
+  /** The node has yet to be told the last complete number. */
+  #hasNews = false;
+  /** In order. */
+  readonly waiting: Fifo<WaitingPublication> = new Fifo();
+  /** The number of leading messages that are decided. */
+  decidedCount = 0;
+  /** The sessions of the messages that are not decided. Emptied when all are. */
+  readonly undecidedSessions: Set<SessionKey> = new Set();
+  /** With the refusal of the first message; null: only the node knows it. */
+  readonly #refusedSessions = new Map<SessionKey, Refusal | null>();
+  /** Refusals by number. The node must learn of them before it learns of later results. */
+  readonly #refusals = new Map<number, Refusal>();
+  #unreported: [number, Refusal][] = [];
+  /** The number of the last refused message, until the node confirms that it knows; else 0. */
+  #unconfirmed = 0;
+  /** `sent`: since the node last attached. */
+  #request: 'none' | 'due' | 'sent' = 'none';
+
+  /** Notes that all messages up to `number` are complete. */
+  noteCompleted(number: number): void {
+    this.#completed = number;
+    this.#hasNews = true;
+  }
+
+  /** Repeats the last result: the node has sent a message again, so it does not know the result. */
+  repeatResult(): void {
+    this.#hasNews = true;
+  }
+
+  /** Notes the decision to refuse a message. Later messages of its session are refused too, unless they are independent. */
+  refuse(number: number, session: SessionKey, refusal: Refusal): void {
+    this.#unconfirmed = number;
+    this.#request = 'none';
+    if (session < independentKeyBase) this.refuseSession(session, refusal);
+  }
+
+  /** Refuses the session's later messages, also those in the node's sequence. */
+  refuseSession(session: SessionKey, cause: Refusal | null = null): void {
+    if (!this.isRefused(session)) this.#refusedSessions.set(session, cause);
+    dropOldest(this.#refusedSessions);
+  }
+
+  isRefused(session: SessionKey): boolean {
+    return this.#refusedSessions.has(session);
+  }
+
+  /** Returns why the session's first topic message was refused; null: this master has refused none. */
+  causeOf(session: SessionKey): Refusal | null {
+    return this.#refusedSessions.get(session) ?? null;
+  }
+
+  isAnyRefused(sessions: readonly SessionKey[]): boolean {
+    return this.#refusedSessions.size > 0 && sessions.some((session) => this.#refusedSessions.has(session));
+  }
+
+  get hasUnconfirmedRefusal(): boolean {
+    return this.#unconfirmed !== 0;
+  }
+
+  /** Asks the node to confirm the refusals, as soon as the last one is reported. */
+  requestConfirmation(): void {
+    if (this.#request === 'none') this.#request = 'due';
+  }
+
+  /** The node knows the refusals up to `number`, so it never sends those messages again. */
+  forgetRefusals(number: number): void {
+    if (number !== this.#unconfirmed) return;
+    this.#unconfirmed = 0;
+    this.#request = 'none';
+    this.#refusals.clear();
+  }
+
+  /** Notes that the message is complete without having been forwarded. `isConfirmed`: the node confirms refusals. */
+  noteRefused(number: number, refusal: Refusal, isConfirmed: boolean): void {
+    this.noteCompleted(number);
+    this.#refusals.set(number, refusal);
+    this.#unreported.push([number, refusal]);
+    if (!isConfirmed) dropOldest(this.#refusals);
+  }
+
+  /** Appends the results that the node has yet to learn. */
+  collectResults(messages: MasterMessage[]): void {
+    for (const [number, refusal] of this.#unreported) messages.push({ type: 'published', number, refusal });
+    if (this.#unreported.length > 0) this.#unreported = [];
+    if (this.#hasNews) messages.push({ type: 'published', number: this.#completed, refusal: null });
+    this.#hasNews = false;
+    if (this.#request !== 'due' || this.#completed < this.#unconfirmed) return;
+    messages.push({ type: 'confirmRefusals', number: this.#unconfirmed });
+    this.#request = 'sent';
+  }
+
+  /** Handles a detached node, which may not have received the last results. */
+  detach(): void {
+    this.#hasNews = false;
+    this.#unreported = [...this.#refusals];
+    if (this.#request === 'sent') this.#request = 'due';
+  }
+}
+
+function dropOldest(entries: Map<unknown, unknown>): void {
+  if (entries.size <= rememberedMax) return;
+  for (const oldest of entries.keys()) {
+    entries.delete(oldest);
+    return;
+  }
+}

@@ -1,0 +1,251 @@
+import { hostOf, isJobCommandTopic, isTopic } from '@lockstep/kernel';
+import { ByteWriter } from '../../model/commands/byte-writer.ts';
+import { enqueueCommand } from '../../model/commands/encoder.ts';
+import { writePublished } from '../../model/commands/topics.ts';
+import { encodeEmptyRoute } from '../../model/destinations/topic-route.ts';
+import type { Refusal } from '../../model/requests.ts';
+import { toTopicDelivery } from '../../protocol/to-topic-delivery.ts';
+import { committedTopicIdsMax, duplicateKey, unknownOriginal } from '../../state/duplicate-ids.ts';
+import type { StoredDuplicateId } from '../../state/duplicate-ids.ts';
+import type { NodeMessage, Publication, SessionKey } from '../../protocol/messages.ts';
+import type { AttachedNode } from '../nodes/attached-node.ts';
+import { JobRemoval } from '../jobs/job-removal.ts';
+import { copyMessage } from '../../model/copy-bytes.ts';
+import { RecentSet } from '../../model/recent-set.ts';
+import { predecessorRefused } from '../../model/refusals.ts';
+import type { MasterContext } from '../master-context.ts';
+import { hasFeature } from '../../model/features.ts';
+
+type Publish = Extract<NodeMessage, { type: 'publish' }>;
+
+/**
+ * Receives topic messages, which are not part of the nodes' sequences. It decides which are stored, passes them on in each
+ * node's order, and tells the node when they are complete.
+ */
+export class TopicReceiver {
+  readonly #context: MasterContext;
+  /** Log positions of topic messages in flight by duplicate id (`duplicateKey`). */
+  readonly #idsInFlight = new Map<string, number>();
+  /** The positions in `committedTopicIds` that this master has published. */
+  readonly #published = new RecentSet<number>(committedTopicIdsMax);
+  /** For messages that delete jobs; null: the message deletes none. */
+  readonly #jobRemovals = new WeakMap<Publish, JobRemoval | null>();
+  /** Nodes with waiting messages. */
+  readonly #waiting = new Set<AttachedNode>();
+
+  constructor(context: MasterContext) {
+    this.#context = context;
+    context.distribution.onWork = () => context.turns.add(this);
+  }
+
+  /** Accepts a message; one that was accepted before is ignored. `later`: the log does not accept commands at present. */
+  receive(attachedNode: AttachedNode, received: Publish): 'accepted' | 'later' {
+    const { number, destination, timestampMs, message } = received;
+    if (number <= attachedNode.publisher.lastReceived) attachedNode.publisher.repeatResult();
+    else if (isTopic(destination)) {
+      this.#add(attachedNode, number, { ...received, message: copyMessage(message) });
+    } else {
+      // A node of an earlier version sends non-persistent queue messages this way until it receives `memory`.
+      if (this.#context.proposer.propose([enqueueCommand(destination, timestampMs, message)]) === null) return 'later';
+      this.#add(attachedNode, number, null);
+    }
+    return 'accepted';
+  }
+
+  /** Handles a number that no message uses. */
+  skip(attachedNode: AttachedNode, number: number): void {
+    if (number <= attachedNode.publisher.lastReceived) attachedNode.publisher.repeatResult();
+    else this.#add(attachedNode, number, null);
+  }
+
+  /** A client of the node waits for the messages received so far. */
+  expedite({ publisher }: AttachedNode): void {
+    publisher.awaited = publisher.lastReceived;
+    this.#context.distribution.expedite();
+  }
+
+  /** Whether one of the sessions has a message that is not decided. Its later commands must not overtake it. */
+  isUndecided(attachedNode: AttachedNode, sessions: readonly SessionKey[]): boolean {
+    const { undecidedSessions } = attachedNode.publisher;
+    if (undecidedSessions.size === 0) return false;
+    this.#decideWaiting(attachedNode);
+    return sessions.some((session) => undecidedSessions.has(session));
+  }
+
+  get hasWork(): boolean {
+    const { distribution } = this.#context;
+    return this.#waiting.size > 0 || distribution.completed < distribution.last || this.#idsInFlight.size > 0;
+  }
+
+  /**
+   * Processes waiting messages, since more may have been applied or confirmed, and the log may accept
+   * more. `mayForward`: a majority has answered recently.
+   */
+  flush(mayForward: boolean): void {
+    const { distribution, state } = this.#context;
+    const nodes = [...this.#waiting];
+    for (const attachedNode of nodes) this.#decideWaiting(attachedNode);
+    distribution.flush(mayForward);
+    for (const attachedNode of nodes) this.#completeWaiting(attachedNode);
+    // The node that has used the router's budget of this turn comes last in the next.
+    if (nodes.length > 1 && this.#waiting.delete(nodes[0]!)) this.#waiting.add(nodes[0]!);
+    for (const [key, position] of this.#idsInFlight) {
+      if (position > state.applied) break;
+      this.#idsInFlight.delete(key);
+    }
+  }
+
+  /** Removes a node whose lease has expired. If it returns, it sends again what was not forwarded. */
+  removeNode(attachedNode: AttachedNode): void {
+    this.#waiting.delete(attachedNode);
+  }
+
+  /** `message` null: no topic message. The node learns that its number is complete after all earlier ones. */
+  #add(attachedNode: AttachedNode, number: number, message: Publish | null): void {
+    const { publisher } = attachedNode;
+    publisher.lastReceived = number;
+    if (message === null && publisher.waiting.size === 0) return publisher.noteCompleted(number);
+    publisher.waiting.push({ number, message, position: 0, completeWith: Infinity, refusal: null, unstored: null });
+    this.#waiting.add(attachedNode);
+    this.#context.turns.add(this);
+    this.#decideWaiting(attachedNode);
+    if (message !== null && publisher.decidedCount < publisher.waiting.size)
+      publisher.undecidedSessions.add(message.from);
+  }
+
+  /**
+   * The message is stored for other brokers. A queue that is bound to the topic also receives messages that the
+   * producer does not want stored, since a consumer may be waiting there.
+   */
+  #isStoredForBrokers(topic: string, { attributes }: Publish['message']): boolean {
+    return this.#context.state.links.needsStored(topic, attributes?.persistence !== 'no');
+  }
+
+  #decideWaiting(attachedNode: AttachedNode): void {
+    const { publisher } = attachedNode;
+    for (; publisher.decidedCount < publisher.waiting.size; publisher.decidedCount++) {
+      const publication = publisher.waiting.at(publisher.decidedCount)!;
+      const { message } = publication;
+      const decided = message === null ? 'done' : this.#decide(attachedNode, message);
+      if (decided === null) return;
+      // A duplicate waits for its original, which may be any earlier message.
+      publication.completeWith = this.#context.distribution.last;
+      if (publication.number <= publisher.awaited) this.#context.distribution.expedite();
+      if (typeof decided === 'number') publication.position = decided;
+      else publication.message = null;
+      if (decided === 0) publication.unstored = this.#context.topicDispatcher.outgoing?.addPublished(message!) ?? null;
+      if (typeof decided !== 'object') continue;
+      publication.refusal = decided;
+      publisher.refuse(publication.number, message!.from, decided);
+    }
+    if (publisher.undecidedSessions.size > 0) publisher.undecidedSessions.clear();
+  }
+
+  #completeWaiting(attachedNode: AttachedNode): void {
+    const { distribution } = this.#context;
+    const { publisher } = attachedNode;
+    const { waiting } = publisher;
+    while ((waiting.peek()?.completeWith ?? Infinity) <= distribution.completed) {
+      const { number, message, refusal, unstored } = waiting.shift()!;
+      publisher.decidedCount--;
+      if (refusal !== null) publisher.noteRefused(number, refusal, distribution.isConfirmed);
+      else publisher.noteCompleted(number);
+      if (message !== null && unstored !== null) unstored.isComplete = true;
+    }
+    if (waiting.size === 0) this.#waiting.delete(attachedNode);
+  }
+
+  /**
+   * Passes the message on. Returns the position of its record, or 0 if there is none. `done`: nothing more follows
+   * from it, since it is a repetition, a duplicate or a completed command. A refusal gives the reason. Null: not decided yet.
+   */
+  #decide({ epoch, publisher }: AttachedNode, publish: Publish): number | 'done' | Refusal | null {
+    const { state, router, distribution } = this.#context;
+    const { number, stored, destination, timestampMs, message, sender, from } = publish;
+    const publication = { type: 'publish', epoch, number, stored, destination, timestampMs, message } as const;
+    // An older node has sent the RECEIPT for a stored message, so its client would not repeat it.
+    if (publisher.isRefused(from) && (stored === 0 || distribution.isConfirmed)) return predecessorRefused();
+    // A node that misses a refusal sends that message again, and behind a later number it would pass for a repetition.
+    if (publisher.hasUnconfirmedRefusal && distribution.isConfirmed) {
+      publisher.requestConfirmation();
+      return null;
+    }
+    const id = duplicateIdOf(message);
+    // A transaction has stored it.
+    if (stored !== 0) {
+      if (id !== '') this.#published.add(stored);
+      distribution.add(publication);
+      return stored;
+    }
+    // An earlier master has stored this message or a later one. From feature level 3 on, all nodes have it by then.
+    if (number <= (state.openSequence(epoch)?.published ?? 0)) {
+      if (!distribution.isConfirmed) distribution.add(publication);
+      return 'done';
+    }
+    if (isJobCommandTopic(destination)) {
+      const removal = this.#removalOf(publish);
+      if (removal !== null) return removal.advance() ? 'done' : null;
+    }
+    if (router.mustWait(destination)) return null;
+    const route = router.route(destination, toTopicDelivery(epoch, number, publish), sender);
+    if (id !== '' && this.#isDuplicate({ destination, id, timestampMs })) {
+      this.#replaceOriginal(publication, id);
+      return 'done';
+    }
+    // All replicas must know the id, so that the next master detects a duplicate. The applied entry itself determines
+    // which other brokers receive the message.
+    const isStored = route !== null || id !== '' || this.#isStoredForBrokers(destination, message);
+    if (!isStored) distribution.add(publication);
+    const outcome = isStored ? this.#store(publication, route ?? encodeEmptyRoute(destination)) : 0;
+    if (typeof outcome === 'number') router.reportMissed();
+    return outcome;
+  }
+
+  /**
+   * Publishes a duplicate in the place of its original, if a transaction stored that and this master has not published
+   * it. The original's node may never do so, even if it is attached. Nodes drop the second of the two by its position.
+   * A master that has loaded a snapshot may not know the original, so each node then looks for it itself.
+   */
+  #replaceOriginal(publication: Publication, id: string): void {
+    const { state, distribution, options } = this.#context;
+    // Older nodes would deliver both.
+    if (!hasFeature(options, 'topicOriginals')) return;
+    const stored = state.committedTopicIds.get(duplicateKey({ destination: publication.destination, id }));
+    if (stored === undefined || this.#published.add(stored))
+      distribution.add({ ...publication, stored: stored ?? unknownOriginal });
+  }
+
+  #store(publication: Publication, route: string): number | Refusal | null {
+    const { limits, distribution } = this.#context;
+    const out = new ByteWriter(0);
+    writePublished(out, publication, route, distribution.isConfirmed);
+    const command = out.view(0, out.length);
+    const refusal = limits.admit(limits.costOf([command]));
+    if (refusal !== null) return refusal;
+    const position = distribution.store(publication, command);
+    if (position === null) {
+      limits.reservations.cancel();
+      return null;
+    }
+    const id = duplicateIdOf(publication.message);
+    if (id !== '') this.#idsInFlight.set(duplicateKey({ destination: publication.destination, id }), position);
+    return position;
+  }
+
+  #removalOf(publish: Publish): JobRemoval | null {
+    let removal = this.#jobRemovals.get(publish);
+    if (removal !== undefined) return removal;
+    const jobs = this.#context.options.jobsEndedBy(publish.message);
+    removal = jobs === null ? null : new JobRemoval(hostOf(publish.destination), jobs, this.#context);
+    this.#jobRemovals.set(publish, removal);
+    return removal;
+  }
+
+  #isDuplicate(known: StoredDuplicateId): boolean {
+    return this.#idsInFlight.has(duplicateKey(known)) || this.#context.state.duplicateIds.isDuplicate(known);
+  }
+}
+
+function duplicateIdOf({ attributes }: Publish['message']): string {
+  return attributes?.duplicateId ?? '';
+}

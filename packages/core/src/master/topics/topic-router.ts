@@ -1,0 +1,147 @@
+import { isTopic, TurnBudget } from '@lockstep/kernel';
+import type { LogPosition } from '@lockstep/kernel';
+
+import { ByteWriter } from '../../model/commands/byte-writer.ts';
+import { writeStoredMessage } from '../../model/commands/encoder.ts';
+import { commandType } from '../../model/commands/format.ts';
+import { writeSequencedHead } from '../../model/commands/sequence-encoder.ts';
+import type { TopicSource } from '../../state/declarations.ts';
+import { encodeTopicRoute, encodeEmptyRoute, readRouteTopic } from '../../model/destinations/topic-route.ts';
+import type { Message } from '../../model/effects.ts';
+import type { MessageFilter } from '../../model/message-filter.ts';
+import { readMessage } from '../../model/read-message.ts';
+import type { NodeMessage } from '../../protocol/messages.ts';
+import type { DeclarationChanges } from '../declarations/declaration-changes.ts';
+import type { StreamDeclarations } from '../streams/stream-declarations.ts';
+import type { TopicCollectors } from './topic-collectors.ts';
+import { SequencedMessageReader } from '../../model/commands/sequenced-message-reader.ts';
+import type { MasterPorts } from '../master-ports.ts';
+
+type Commit = Pick<Extract<NodeMessage, { type: 'commit' }>, 'number' | 'commands' | 'sender'>;
+
+/**
+ * Comparisons of bindings with messages in one turn: up to 10 ms of CPU time if all bindings have selectors. A single
+ * message or transaction may exceed it.
+ */
+const comparisonsPerTurn = 10_000;
+
+/**
+ * Decides which of a topic's bound queues receive a message. The decision is part of the log record, so that replicas
+ * need no selectors to apply it.
+ */
+export class TopicRouter {
+  /** The comparisons that remain in this turn of the event loop. */
+  readonly turnBudget: TurnBudget = new TurnBudget(comparisonsPerTurn);
+  readonly #ports: MasterPorts;
+  readonly #changes: DeclarationChanges;
+  readonly #collectors: TopicCollectors;
+  readonly #streams: StreamDeclarations;
+  readonly #reader: SequencedMessageReader;
+  readonly #filters = new WeakMap<TopicSource, MessageFilter>();
+  /** The full queues that miss the messages of the last routing, with their topics. */
+  #missed: (readonly [topic: string, queue: string])[] = [];
+
+  constructor(
+    ports: MasterPorts,
+    changes: DeclarationChanges,
+    collectors: TopicCollectors,
+    streams: StreamDeclarations,
+  ) {
+    this.#streams = streams;
+    this.#ports = ports;
+    this.#changes = changes;
+    this.#collectors = collectors;
+    this.#reader = new SequencedMessageReader(ports.names);
+  }
+
+  /** The topic's queues can't be determined in this turn. */
+  mustWait(topic: string): boolean {
+    return this.turnBudget.isSpent || this.isRouteUncertain(topic);
+  }
+
+  /** See `DeclarationChanges.affectsTopic`. */
+  isRouteUncertain(topic: string): boolean {
+    if (!this.#collectors.update() || !this.#streams.logMissed()) return true;
+    return !this.#streams.prepareTopic(topic) || this.#changes.affectsTopic(topic);
+  }
+
+  /**
+   * Returns the encoded route (`encodeTopicRoute`); null: no queue receives the message. `sender`: the producer's
+   * client-id. `mayRefuse`: see `QueueLimits.misses`.
+   */
+  route(topic: string, message: Message, sender: string, mayRefuse: boolean = true): string | null {
+    if (this.#missed.length > 0) this.#missed = [];
+    return this.#route(topic, message, sender, mayRefuse);
+  }
+
+  /** The messages of the last `route` or `routeParts` are accepted, and are not routed again. */
+  reportMissed(): void {
+    if (this.#missed.length === 0) return;
+    for (const [topic, queue] of this.#missed) this.#ports.options.onTopicDrop(topic, 'queue-full', queue);
+    this.#missed = [];
+  }
+
+  #route(topic: string, message: Message, sender: string, mayRefuse: boolean = true): string | null {
+    const bound = this.#ports.state.declarations.matching(topic);
+    const stream = this.#streams.missingStreamOf(topic);
+    if (bound.size === 0 && stream === null) return null;
+    this.turnBudget.spend(bound.size);
+    const size = message.headerBlock.length + message.body.length;
+    const selected: string[] = stream === null ? [] : [stream];
+    let rejected: string[] = [];
+    let full: Set<string> | null = null;
+    for (const source of bound) {
+      const { queue } = source;
+      const selects = this.#selects(source, message, sender);
+      // A full queue misses the message, unless its policy removes old ones or refuses it.
+      const isMissed = selects && this.#ports.limits.queues.misses(queue, size, mayRefuse);
+      if (isMissed) (full ??= new Set()).add(queue);
+      (selects && !isMissed ? selected : rejected).push(queue);
+    }
+    for (const queue of full ?? []) this.#missed.push([topic, queue]);
+    if (selected.length === 0) return null;
+    if (rejected.length > 0 && this.#ports.state.declarations.collectors.size > 0) {
+      // A collecting queue can have several sources, and one that selects the message suffices.
+      const receiving = new Set(selected);
+      rejected = rejected.filter((queue) => !receiving.has(queue));
+    }
+    return encodeTopicRoute(topic, selected, rejected);
+  }
+
+  /** Returns the parts of a transaction, with routes for topics; null: a later turn must decide. */
+  routeParts(epoch: number, { number, commands, sender }: Commit): readonly Uint8Array[] | null {
+    if (this.#missed.length > 0) this.#missed = [];
+    const { declarations, links } = this.#ports.state;
+    const mayRetain = links.hasLinked || this.#ports.options.retainedTopics().length > 0;
+    if (declarations.size === 0 && !this.#changes.hasAny && !mayRetain) return commands;
+    if (this.turnBudget.isSpent) return null;
+    const routedParts: Uint8Array[] = [];
+    for (const [i, command] of commands.entries()) {
+      const { destination } = this.#reader.read(command) ?? { destination: '' };
+      const part = isTopic(destination) ? this.#addRoute(command, destination, epoch, number + i, sender) : command;
+      if (part === null) return null;
+      routedParts.push(part);
+    }
+    return routedParts;
+  }
+
+  #addRoute(part: Uint8Array, destination: string, epoch: number, number: number, sender: string): Uint8Array | null {
+    const topic = readRouteTopic(destination);
+    if (this.isRouteUncertain(topic)) return null;
+    const message = readMessage(part, { position: 0 as LogPosition, destination: topic, deadLetter: null });
+    const route = this.#route(topic, message, sender) ?? encodeEmptyRoute(topic);
+    if (route === destination) return part;
+    const out = new ByteWriter(0);
+    writeSequencedHead(out, epoch, number, commandType.transactionPart);
+    writeStoredMessage(out, this.#ports.names.bytesOf(route), message.timestampMs, message, message.attributes);
+    return out.view(0, out.length);
+  }
+
+  #selects(source: TopicSource, message: Message, sender: string): boolean {
+    if (source.kind === 'binding' && source.notFrom !== '' && source.notFrom === sender) return false;
+    if (source.selector === '') return true;
+    let filter = this.#filters.get(source);
+    if (filter === undefined) this.#filters.set(source, (filter = this.#ports.options.filterOf(source.selector)));
+    return filter.matches(message, false, 1);
+  }
+}
