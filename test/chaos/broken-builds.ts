@@ -34,7 +34,11 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
   },
   'forgets-duplicates': {
     edits: [
-      { file: 'core/build/src/state/duplicate-ids.js', from: 'const isNew = !this', to: 'const isNew = true || !this' },
+      {
+        file: 'core/build/src/state/messages/duplicate-ids.js',
+        from: 'const isNew = !this',
+        to: 'const isNew = true || !this',
+      },
     ],
     // Its producers lose their connections anyway.
     nemeses: [],
@@ -75,7 +79,11 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
   },
   'counts-one-reason': {
     edits: [
-      { file: 'core/build/src/state/queue-accounts.js', from: 'left[reason]++ === 0', to: 'left.acknowledged++ === 0' },
+      {
+        file: 'core/build/src/state/queues/queue-accounts.js',
+        from: 'left[reason]++ === 0',
+        to: 'left.acknowledged++ === 0',
+      },
     ],
     nemeses: [],
     breaks: 'miscounted',

@@ -88,7 +88,7 @@ export const featureMutants: readonly (Mutant & { readonly edits: readonly Sourc
     { file: `${dispatch}/message-picker.js`, from: 'if (view.filter === null)', to: 'if (view !== null)' },
   ]),
   broken('a message in two queues is deleted with its first settlement', 'composite SENDs', [
-    { file: 'core/build/src/state/message-store.js', from: 'return references === 1;', to: 'return true;' },
+    { file: 'core/build/src/state/messages/message-store.js', from: 'return references === 1;', to: 'return true;' },
   ]),
   broken('topic messages are sent again after transactions', 'durable subscriptions', [
     { file: sequence, from: 'publishBefore(proposal.number);', to: '' },

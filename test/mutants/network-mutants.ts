@@ -3,8 +3,8 @@ import type { Mutant, SourceEdit } from './mutant.ts';
 
 const demand = 'federation/build/src/demand/network-demand.js';
 const masterLinks = 'federation/build/src/master/master-links.js';
-const commands = 'core/build/src/state/link-commands.js';
-const recovery = 'core/build/src/state/link-recovery.js';
+const commands = 'core/build/src/state/links/link-commands.js';
+const recovery = 'core/build/src/state/links/link-recovery.js';
 const port = 'core/build/src/master/links/master-link-port.js';
 
 /** The last statement before a new master's links begin. */

@@ -3,7 +3,7 @@ import type { Mutant, SourceEdit } from './mutant.ts';
 const core = 'core/build/src';
 const proposals = `${core}/master/nodes/sequence-proposals.js`;
 const attachments = `${core}/master/nodes/attachments.js`;
-const sequenceCommands = `${core}/state/sequence-commands.js`;
+const sequenceCommands = `${core}/state/nodes/sequence-commands.js`;
 const queueDispatch = `${core}/master/dispatch/queue-dispatch.js`;
 
 /** Brokers over one log, without disks and Raft. The trial is imported when it runs, after the edits apply. */

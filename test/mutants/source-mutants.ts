@@ -230,6 +230,6 @@ export const sourceMutants: readonly Mutant[] = [
   {
     name: 'a snapshot changes after its start',
     trial: protocolTrial,
-    edits: [{ file: 'core/build/src/state/message-store.js', from: 'this.#epochs.snapshot++;', to: '' }],
+    edits: [{ file: 'core/build/src/state/messages/message-store.js', from: 'this.#epochs.snapshot++;', to: '' }],
   },
 ];

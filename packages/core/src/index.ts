@@ -82,9 +82,9 @@ export type { Mastership } from './master/mastership.ts';
 export { Replica } from './replica.ts';
 export type { StatusReader } from './status-reader.ts';
 export type { ReplicaRestore, ScheduledJob } from './replica.ts';
-export { indexBytesOf, recordOverheadBytes } from './state/costs.ts';
-export type { LogLosses } from './state/link-recovery.ts';
-export type { LiveMessage } from './state/live-messages.ts';
+export { indexBytesOf, recordOverheadBytes } from './state/limits/costs.ts';
+export type { LogLosses } from './state/links/link-recovery.ts';
+export type { LiveMessage } from './state/messages/live-messages.ts';
 export { ImportWriter } from './model/commands/import-writer.ts';
 export type { MessageImport } from './master/recovery/message-import.ts';
 export type { ImportedMessage } from './model/commands/import-writer.ts';
@@ -102,7 +102,7 @@ export {
   hasWildcard,
   intersectPatterns,
 } from './model/destinations/destination-pattern.ts';
-export { Meter, TrafficTime } from './state/queue-traffic.ts';
+export { Meter, TrafficTime } from './state/queues/queue-traffic.ts';
 export { DestinationIndex } from './model/destinations/destination-index.ts';
 export { joinComposite, isComposite, isOneTopic, splitComposite } from './model/destinations/composite.ts';
 export type { FilterKey, MessageFilter } from './model/message-filter.ts';
@@ -151,7 +151,7 @@ export type {
   LocalDemand,
   ChosenLinkCredit,
 } from './links/link-port.ts';
-export type { BoundCopy } from './state/replicated-link-state.ts';
+export type { BoundCopy } from './state/links/replicated-link-state.ts';
 export type { InterestChange, LinkCommand, TopicBinding } from './links/link-command.ts';
 export { BoundSeries } from './links/bound-series.ts';
 export type { ReleasedMessages } from './links/bound-series.ts';
@@ -170,7 +170,7 @@ export { explainSelectorError } from './model/selector/selector-error.ts';
 export type { SelectorError } from './model/selector/selector-error.ts';
 export type { PropertySource } from './model/selector/values.ts';
 export { countLeft, destroyingReasons, leaveReasons } from './model/queue-account.ts';
-export { emptyAccount } from './state/queue-accounts.ts';
+export { emptyAccount } from './state/queues/queue-accounts.ts';
 export type { Imbalance, LeaveReason, QueueAccount } from './model/queue-account.ts';
 export type { ReachedBound } from './master/limits/reached-bounds.ts';
 export { forecastLosses } from './loss-forecast.ts';
@@ -179,7 +179,7 @@ export type { LinkDropCause, TopicDropCause, TopicDropListener } from './model/t
 export { parsePolicyPattern } from './model/destinations/policy-pattern.ts';
 export { isAncestor, isInRanges, isReconciliationOrder, toRanges } from './model/recovery.ts';
 export type { Ancestor, FurtherSend, LogExtent, Ranges, ReconciliationOrder } from './model/recovery.ts';
-export { openParts, toLacking } from './state/recovery-history.ts';
+export { openParts, toLacking } from './state/recovery/recovery-history.ts';
 export { partEpochOf, sourcesOf } from './model/commands/sequenced.ts';
 export type {
   ComparisonAnswers,

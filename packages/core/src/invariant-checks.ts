@@ -1,7 +1,7 @@
 import { assert } from '@lockstep/kernel';
 import type { Dispatcher } from './master/dispatch/dispatcher.ts';
 import { checkState } from './state/check-state.ts';
-import { checkAccounts } from './state/present-messages.ts';
+import { checkAccounts } from './state/queues/present-messages.ts';
 import type { ReplicatedState } from './state/replicated-state.ts';
 
 /** Queues, messages and declarations that the checks may read for each command or delivery. */

@@ -7,8 +7,8 @@ import { idleLimitMs } from './master/declarations/idle-queues.ts';
 import { retainsMessages } from './model/destination-policy.ts';
 import type { DestinationPolicy } from './model/destination-policy.ts';
 import type { MessageAmount } from './model/destinations/queue-amounts.ts';
-import type { Queue } from './state/queue.ts';
-import type { QueueMessages } from './state/queue-messages.ts';
+import type { Queue } from './state/queues/queue.ts';
+import type { QueueMessages } from './state/queues/queue-messages.ts';
 
 /** What one key of a new policy, or the removal of a virtual host, does to the messages that are in a queue now. */
 export interface QueueLoss {

@@ -19,14 +19,14 @@ import type {
 } from './model/status.ts';
 import { splitDeadLetterReason } from './model/dead-letter-reason.ts';
 import type { DeadLetter } from './model/effects.ts';
-import { describeDeadLetter } from './state/dead-letter-origins.ts';
-import { describeBoundCopy } from './state/live-messages.ts';
-import type { ReplicatedLinkState } from './state/replicated-link-state.ts';
+import { describeDeadLetter } from './state/queues/dead-letter-origins.ts';
+import { describeBoundCopy } from './state/messages/live-messages.ts';
+import type { ReplicatedLinkState } from './state/links/replicated-link-state.ts';
 import type { ReplicatedState } from './state/replicated-state.ts';
 import type { Imbalance, QueueAccount } from './model/queue-account.ts';
-import { lostConnectionsIn } from './state/message-chunk.ts';
-import { checkAccounts } from './state/present-messages.ts';
-import { copyAccount, emptyAccount } from './state/queue-accounts.ts';
+import { lostConnectionsIn } from './state/messages/message-chunk.ts';
+import { checkAccounts } from './state/queues/present-messages.ts';
+import { copyAccount, emptyAccount } from './state/queues/queue-accounts.ts';
 
 export interface StatusReaderPorts {
   readonly state: () => ReplicatedState;

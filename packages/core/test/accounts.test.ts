@@ -4,7 +4,7 @@ import t from 'tap';
 import { Broker, countLeft, countLostCommand, discardCommand } from '../src/index.ts';
 import type { BrokerOptions, QueueAccount } from '../src/index.ts';
 import { linkCommand } from '../src/model/commands/links.ts';
-import { idleAccountsMax } from '../src/state/queue-accounts.ts';
+import { idleAccountsMax } from '../src/state/queues/queue-accounts.ts';
 import { Bench, end, everywhere, noRecords, send, session, settle, subscribe, tags } from './support/test-bench.ts';
 import type { UnsentRequest } from './support/test-bench.ts';
 

@@ -1,6 +1,6 @@
 import t from 'tap';
 import type { DispatchConsumer } from '../src/master/dispatch/queue-dispatch.ts';
-import type { Queue } from '../src/state/queue.ts';
+import type { Queue } from '../src/state/queues/queue.ts';
 import type { ReplicatedState } from '../src/state/replicated-state.ts';
 import { Bench, send, subscribe } from './support/test-bench.ts';
 

@@ -4,7 +4,7 @@ import { defaultPolicy, DestinationPattern, fromRepair, offsetJumpCommand } from
 import type { Effect, RetentionRule } from '../src/index.ts';
 import { unusedOffsetAt } from '../src/model/commands/streams.ts';
 import { findLostRetention } from '../src/model/retention-rules.ts';
-import { StreamOffsets } from '../src/state/stream-offsets.ts';
+import { StreamOffsets } from '../src/state/streams/stream-offsets.ts';
 import { got, read, restart, sendAll, startOf, write } from './support/stream-readers.ts';
 import { Bench, send } from './support/test-bench.ts';
 

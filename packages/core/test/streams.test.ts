@@ -3,7 +3,7 @@ import t from 'tap';
 import { defaultPolicy, indexBytesOf, lostCommand } from '../src/index.ts';
 import type { BrokerEffect, Effect, Request } from '../src/index.ts';
 import { enqueueCommand } from '../src/model/commands/encoder.ts';
-import { StreamTimes } from '../src/state/stream-times.ts';
+import { StreamTimes } from '../src/state/streams/stream-times.ts';
 import {
   Bench,
   everywhere,

@@ -4,7 +4,7 @@ import type { SessionId } from '@lockstep/kernel';
 import type { StoredDelivery } from '../model/effects.ts';
 import { readMessage } from '../model/read-message.ts';
 import { aliasSelector, isStreamByPolicy } from '../model/stream-rules.ts';
-import type { Queue } from '../state/queue.ts';
+import type { Queue } from '../state/queues/queue.ts';
 import type { EdgeContext } from './edge-context.ts';
 
 /**

@@ -7,7 +7,7 @@ import type { EdgeContext } from './edge-context.ts';
 import type { EdgeSession } from './edge-session.ts';
 import type { ProposalSequence } from './proposal-sequence.ts';
 import type { PendingSettlements } from './queue-subscription.ts';
-import type { QueueMessages } from '../state/queue-messages.ts';
+import type { QueueMessages } from '../state/queues/queue-messages.ts';
 
 type CancelRequest = Extract<Request, { type: 'cancelDelayed' }>;
 

@@ -1,4 +1,4 @@
-import type { Stored } from '../state/declarations.ts';
+import type { Stored } from '../state/declarations/declarations.ts';
 import type { NodeOutbox } from './node-outbox.ts';
 import type { PendingTopicRequest } from './pending-topic-requests.ts';
 

@@ -1,9 +1,9 @@
 import type { SessionId } from '@lockstep/kernel';
 import { hasFeature } from '../model/features.ts';
 import type { BrokerOptions } from '../model/options.ts';
-import type { TransactionPart } from '../state/proposal-sequence-state.ts';
+import type { TransactionPart } from '../state/nodes/proposal-sequence-state.ts';
 import type { Declaration } from '../model/declarations.ts';
-import type { Declarations } from '../state/declarations.ts';
+import type { Declarations } from '../state/declarations/declarations.ts';
 import type { BrokerEffect } from '../model/effects.ts';
 import { copyMessage } from '../model/copy-bytes.ts';
 import { Fifo } from '../model/fifo.ts';

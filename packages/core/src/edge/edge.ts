@@ -18,7 +18,7 @@ import type {
   TopicStatus,
 } from '../model/status.ts';
 import { isSameDeclaration, requestedDeclaration } from '../model/declaration-encoding.ts';
-import type { TransactionPart } from '../state/proposal-sequence-state.ts';
+import type { TransactionPart } from '../state/nodes/proposal-sequence-state.ts';
 import type { HeapAccount, HeapUsage } from '../model/heap-account.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { MasterMessage, NodeMessage } from '../protocol/messages.ts';

@@ -1,6 +1,6 @@
 import { Fifo } from '../model/fifo.ts';
 import type { Message } from '../model/effects.ts';
-import { memoryBytesOf } from '../state/costs.ts';
+import { memoryBytesOf } from '../state/limits/costs.ts';
 import type { PublishedMessage, SessionKey } from '../protocol/messages.ts';
 import { toTopicDelivery } from '../protocol/to-topic-delivery.ts';
 import type { EdgeContext } from './edge-context.ts';

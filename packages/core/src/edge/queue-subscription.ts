@@ -1,6 +1,6 @@
 import type { ConsumerAttributes } from '../model/consumer-attributes.ts';
 import type { DeclarationTexts } from '../model/declaration-encoding.ts';
-import type { QueueMessages } from '../state/queue-messages.ts';
+import type { QueueMessages } from '../state/queues/queue-messages.ts';
 import type { ConsumerRequest, SettlementGroup } from '../protocol/messages.ts';
 import type { EdgeSession, SessionSubscribeRequest } from './edge-session.ts';
 import type { TopicSubscription } from './topic-subscription.ts';

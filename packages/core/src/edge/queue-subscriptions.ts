@@ -2,7 +2,7 @@ import { isClientDestination } from '../model/destinations/client-id.ts';
 import { isAuxiliaryKey } from '../model/declaration-encoding.ts';
 import type { BrokerEffect, StoredDelivery } from '../model/effects.ts';
 import { unpackDelivery } from '../model/packed-delivery.ts';
-import type { QueueMessages } from '../state/queue-messages.ts';
+import type { QueueMessages } from '../state/queues/queue-messages.ts';
 import type { SubscriptionDetails } from '../model/status.ts';
 import { isInMemory } from '../protocol/messages.ts';
 import type { AttachedConsumer, ConsumerKey, ConsumerRequest, MasterMessage } from '../protocol/messages.ts';

@@ -10,7 +10,7 @@ import {
 } from '@lockstep/kernel';
 import { isComposite, splitComposite } from '../model/destinations/composite.ts';
 import { hasFeature } from '../model/features.ts';
-import { receiversOf, replacesOldest } from '../state/stream-growth.ts';
+import { receiversOf, replacesOldest } from '../state/streams/stream-growth.ts';
 import { badDestination, hostFull, requestTooLarge, tooLarge } from '../model/refusals.ts';
 import type { NewMessage, Refusal } from '../model/requests.ts';
 import type { EdgeContext } from './edge-context.ts';

@@ -1,6 +1,6 @@
 import type { Steps } from '@lockstep/kernel';
 
-import type { Queue } from '../state/queue.ts';
+import type { Queue } from '../state/queues/queue.ts';
 
 /** The part of a `StreamCursor` that its lag depends on. */
 export interface LaggingReader {

@@ -1,5 +1,5 @@
-import { QueueMerge } from '../state/queue-merge.ts';
-import type { Queue } from '../state/queue.ts';
+import { QueueMerge } from '../state/queues/queue-merge.ts';
+import type { Queue } from '../state/queues/queue.ts';
 
 /** Every reader may keep this many streams. */
 const ownStreams = 16;

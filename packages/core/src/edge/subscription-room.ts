@@ -9,7 +9,7 @@ import type { BrokerOptions } from '../model/options.ts';
 import { storeFull } from '../model/refusals.ts';
 import type { Refusal } from '../model/requests.ts';
 import type { ConsumerRequest } from '../protocol/messages.ts';
-import { bytesPerSelectorCharacter, levelBytesOf, subscriptionPrices as prices } from '../state/costs.ts';
+import { bytesPerSelectorCharacter, levelBytesOf, subscriptionPrices as prices } from '../state/limits/costs.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { EdgeSession, SessionSubscribeRequest } from './edge-session.ts';
 

@@ -1,7 +1,7 @@
 import type { Message } from '../model/effects.ts';
 import type { HeapAccount } from '../model/heap-account.ts';
 import type { BrokerOptions } from '../model/options.ts';
-import { memoryBytesOf, memoryOverheadBytes } from '../state/costs.ts';
+import { memoryBytesOf, memoryOverheadBytes } from '../state/limits/costs.ts';
 
 /** The place of a message in the list of one subscription, which has spare room. */
 const placeBytes = 12;

@@ -7,7 +7,7 @@ import { copyMessage } from '../model/copy-bytes.ts';
 import { readRouteTopic } from '../model/destinations/topic-route.ts';
 import { readMessage } from '../model/read-message.ts';
 import { RecentSet } from '../model/recent-set.ts';
-import { committedTopicIdsMax, duplicateKey, unknownOriginal } from '../state/duplicate-ids.ts';
+import { committedTopicIdsMax, duplicateKey, unknownOriginal } from '../state/messages/duplicate-ids.ts';
 import type { Publication } from '../protocol/messages.ts';
 import { readJobMessage, toTopicDelivery } from '../protocol/to-topic-delivery.ts';
 import type { EdgeContext } from './edge-context.ts';

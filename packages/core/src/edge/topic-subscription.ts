@@ -5,7 +5,7 @@ import { Fifo } from '../model/fifo.ts';
 import { PrefetchWindow } from '../model/prefetch-window.ts';
 import type { Settlement } from '../model/requests.ts';
 import type { TopicDropListener } from '../model/topic-drops.ts';
-import { memoryBytesOf, memoryOverheadBytes } from '../state/costs.ts';
+import { memoryBytesOf, memoryOverheadBytes } from '../state/limits/costs.ts';
 import type { SessionKey } from '../protocol/messages.ts';
 import type { LocalCopySubscription } from './local-copy-subscription.ts';
 import type { RetainedReplay } from './retained-replay.ts';

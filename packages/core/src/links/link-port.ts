@@ -1,7 +1,7 @@
 import type { LogPosition } from '@lockstep/kernel';
 import type { Refusal } from '../model/requests.ts';
 import type { LinkDropCause } from '../model/topic-drops.ts';
-import type { BoundCopy } from '../state/replicated-link-state.ts';
+import type { BoundCopy } from '../state/links/replicated-link-state.ts';
 import type { BoundSeries } from './bound-series.ts';
 import type { ForwardedMessage } from './forwarded-message.ts';
 import type { LinkCommand } from './link-command.ts';

@@ -1,6 +1,6 @@
 import type { LogPosition, SessionId } from '@lockstep/kernel';
 import type { DeadLetter } from './effects.ts';
-import type { TrafficRates } from '../state/queue-traffic.ts';
+import type { TrafficRates } from '../state/queues/queue-traffic.ts';
 import type { QueueAccount } from './queue-account.ts';
 
 /** Summary of a queue. Only the master knows consumers and their messages; other nodes report 0. */

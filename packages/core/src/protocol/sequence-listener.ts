@@ -1,5 +1,5 @@
 import type { Refusal } from '../model/requests.ts';
-import type { TransactionPart } from '../state/proposal-sequence-state.ts';
+import type { TransactionPart } from '../state/nodes/proposal-sequence-state.ts';
 
 /**
  * Is notified, in log order, of the effects of applied commands on the nodes' proposal sequences. The calls are the same

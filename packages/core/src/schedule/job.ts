@@ -2,8 +2,8 @@ import { inHostOf, isTopic, jobQueue } from '@lockstep/kernel';
 import type { MessageAttributes } from '../model/attributes.ts';
 import { defaultPriority } from '../model/attributes.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
-import { noTraits } from '../state/message-traits.ts';
-import type { MessageStore } from '../state/message-store.ts';
+import { noTraits } from '../state/messages/message-traits.ts';
+import type { MessageStore } from '../state/messages/message-store.ts';
 
 /**
  * True if the message is a job: it is not delivered itself, but sent again whenever it is due. A message that is only

@@ -3,8 +3,8 @@ import type { ByteReader } from '../model/commands/byte-reader.ts';
 import type { ByteWriter } from '../model/commands/byte-writer.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { leaveReasons } from '../model/queue-account.ts';
-import { emptyAccount } from '../state/queue-accounts.ts';
-import type { OpenAccount, QueueAccounts } from '../state/queue-accounts.ts';
+import { emptyAccount } from '../state/queues/queue-accounts.ts';
+import type { OpenAccount, QueueAccounts } from '../state/queues/queue-accounts.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 
 export type CapturedAccount = readonly [queue: string, account: Readonly<OpenAccount>];

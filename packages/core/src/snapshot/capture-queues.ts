@@ -1,8 +1,8 @@
 import { defaultPriority, priorityMax } from '../model/attributes.ts';
-import { MessageChunk } from '../state/message-chunk.ts';
-import type { MessageStore } from '../state/message-store.ts';
-import type { QueueMessages } from '../state/queue-messages.ts';
-import type { Queue } from '../state/queue.ts';
+import { MessageChunk } from '../state/messages/message-chunk.ts';
+import type { MessageStore } from '../state/messages/message-store.ts';
+import type { QueueMessages } from '../state/queues/queue-messages.ts';
+import type { Queue } from '../state/queues/queue.ts';
 
 export interface CapturedList {
   readonly priority: number;

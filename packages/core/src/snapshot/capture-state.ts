@@ -1,10 +1,10 @@
-import type { Stored } from '../state/declarations.ts';
-import type { DuplicateLimits } from '../state/duplicate-ids.ts';
-import type { CapturedDuplicateIds } from '../state/id-history.ts';
-import type { PendingCopy } from '../state/pending-copies.ts';
+import type { Stored } from '../state/declarations/declarations.ts';
+import type { DuplicateLimits } from '../state/messages/duplicate-ids.ts';
+import type { CapturedDuplicateIds } from '../state/messages/id-history.ts';
+import type { PendingCopy } from '../state/messages/pending-copies.ts';
 import type { RecoveryHistory } from '../model/recovery.ts';
 import type { SettingsRevision } from '../state/settings-history.ts';
-import type { TransactionPart, ProposalSequenceView } from '../state/proposal-sequence-state.ts';
+import type { TransactionPart, ProposalSequenceView } from '../state/nodes/proposal-sequence-state.ts';
 import type { MastershipStart, ReplicatedState } from '../state/replicated-state.ts';
 import { QueueCapture } from './capture-queues.ts';
 import { captureLinkState } from './links.ts';

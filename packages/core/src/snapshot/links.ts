@@ -24,9 +24,9 @@ import type { RemoteInterest } from '../links/remote-interests.ts';
 import { ReceivedNumbers } from '../links/received-numbers.ts';
 import type { NumberRange } from '../links/received-numbers.ts';
 import type { LinkedBroker, SeriesId } from '../links/series-id.ts';
-import type { BoundCopy, BoundLink, ReplicatedLinkState, QueuePlace } from '../state/replicated-link-state.ts';
-import type { PendingForward } from '../state/pending-forwards.ts';
-import type { MessageTraits } from '../state/message-traits.ts';
+import type { BoundCopy, BoundLink, ReplicatedLinkState, QueuePlace } from '../state/links/replicated-link-state.ts';
+import type { PendingForward } from '../state/links/pending-forwards.ts';
+import type { MessageTraits } from '../state/messages/message-traits.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 
 /** The kind of an item in a section of links, written first. */

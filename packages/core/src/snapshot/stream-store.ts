@@ -3,7 +3,7 @@ import { assert, decodeText, encodeText } from '@lockstep/kernel';
 import type { ByteReader } from '../model/commands/byte-reader.ts';
 import type { ByteWriter } from '../model/commands/byte-writer.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
-import type { StreamStore } from '../state/stream-store.ts';
+import type { StreamStore } from '../state/streams/stream-store.ts';
 
 /** The first number of an item. These numbers are stored in snapshots. */
 const itemType = {

@@ -1,11 +1,11 @@
 import { assert, hostOf } from '@lockstep/kernel';
 import { deadLetterBytesOf } from '../model/dead-letter-reason.ts';
-import { CostAccount } from './cost-account.ts';
-import { recordOverheadBytes } from './costs.ts';
-import { removedSlot, sharedFlag } from './message-chunk.ts';
-import type { MessageChunk } from './message-chunk.ts';
-import type { TransactionPart } from './proposal-sequence-state.ts';
-import type { Queue } from './queue.ts';
+import { CostAccount } from './limits/cost-account.ts';
+import { recordOverheadBytes } from './limits/costs.ts';
+import { removedSlot, sharedFlag } from './messages/message-chunk.ts';
+import type { MessageChunk } from './messages/message-chunk.ts';
+import type { TransactionPart } from './nodes/proposal-sequence-state.ts';
+import type { Queue } from './queues/queue.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 
 /** Counts anew what the state counts with each change. */

@@ -1,18 +1,18 @@
-import type { CostAccount } from './cost-account.ts';
-import { Declarations } from './declarations.ts';
-import { DuplicateIds } from './duplicate-ids.ts';
-import { MessageStore } from './message-store.ts';
-import { PendingCopies } from './pending-copies.ts';
-import type { ProposalSequenceView } from './proposal-sequence-state.ts';
-import { ProposalSequences, TransactionParts } from './proposal-sequence-state.ts';
+import type { CostAccount } from './limits/cost-account.ts';
+import { Declarations } from './declarations/declarations.ts';
+import { DuplicateIds } from './messages/duplicate-ids.ts';
+import { MessageStore } from './messages/message-store.ts';
+import { PendingCopies } from './messages/pending-copies.ts';
+import type { ProposalSequenceView } from './nodes/proposal-sequence-state.ts';
+import { ProposalSequences, TransactionParts } from './nodes/proposal-sequence-state.ts';
 import { noRecoveries } from '../model/recovery.ts';
 import type { RecoveryHistory } from '../model/recovery.ts';
-import type { Queue } from './queue.ts';
-import { ReplicatedLinkState } from './replicated-link-state.ts';
+import type { Queue } from './queues/queue.ts';
+import { ReplicatedLinkState } from './links/replicated-link-state.ts';
 import { SettingsHistory } from './settings-history.ts';
-import { TemporaryQueues } from './temporary-queues.ts';
+import { TemporaryQueues } from './declarations/temporary-queues.ts';
 import type { LeaveReason } from '../model/queue-account.ts';
-import { QueueAccounts } from './queue-accounts.ts';
+import { QueueAccounts } from './queues/queue-accounts.ts';
 
 /** The log entry with which a mastership starts. */
 export interface MastershipStart {

@@ -7,16 +7,16 @@ import { commandType, commandVersion } from '../model/commands/format.ts';
 import type { LiveRecords } from '../model/live-records.ts';
 import { advanceJob } from '../schedule/job.ts';
 import type { SequenceListener } from '../protocol/sequence-listener.ts';
-import { LinkCommands } from './link-commands.ts';
-import type { LinkRecovery } from './link-recovery.ts';
-import { LostEntries } from './lost-entries.ts';
-import { MessageCommands } from './message-commands.ts';
-import { applyQueueCommand } from './queue-admin-commands.ts';
+import { LinkCommands } from './links/link-commands.ts';
+import type { LinkRecovery } from './links/link-recovery.ts';
+import { LostEntries } from './recovery/lost-entries.ts';
+import { MessageCommands } from './messages/message-commands.ts';
+import { applyQueueCommand } from './queues/queue-admin-commands.ts';
 import type { ReplicatedState } from './replicated-state.ts';
-import { SequenceCommands } from './sequence-commands.ts';
-import { applyBind, applyStreamChange, applyUnbind } from './declaration-commands.ts';
-import { applyRecordChange } from './stream-record-commands.ts';
-import type { TransactionPart } from './proposal-sequence-state.ts';
+import { SequenceCommands } from './nodes/sequence-commands.ts';
+import { applyBind, applyStreamChange, applyUnbind } from './declarations/declaration-commands.ts';
+import { applyRecordChange } from './streams/stream-record-commands.ts';
+import type { TransactionPart } from './nodes/proposal-sequence-state.ts';
 
 const noParts: readonly TransactionPart[] = [];
 

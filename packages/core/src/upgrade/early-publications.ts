@@ -1,4 +1,4 @@
-import { memoryBytesOf } from '../state/costs.ts';
+import { memoryBytesOf } from '../state/limits/costs.ts';
 import type { Publication } from '../protocol/messages.ts';
 import type { EdgeConnection } from '../master/nodes/edge-connection.ts';
 

@@ -2,10 +2,10 @@ import { decodeText, hostOf } from '@lockstep/kernel';
 import { fc } from '@lockstep/testkit';
 import t from 'tap';
 
-import { CostAccount } from '../../src/state/cost-account.ts';
-import { DuplicateIds } from '../../src/state/duplicate-ids.ts';
-import type { StoredDuplicateId } from '../../src/state/duplicate-ids.ts';
-import { eachId, hashOfId, hashOfName } from '../../src/state/id-history.ts';
+import { CostAccount } from '../../src/state/limits/cost-account.ts';
+import { DuplicateIds } from '../../src/state/messages/duplicate-ids.ts';
+import type { StoredDuplicateId } from '../../src/state/messages/duplicate-ids.ts';
+import { eachId, hashOfId, hashOfName } from '../../src/state/messages/id-history.ts';
 
 const ageMs = 900;
 const destinations = ['/queue/a', '/queue/b', '/queue@shop/a'];

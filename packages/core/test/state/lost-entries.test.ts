@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import { LostEntries, lostEntriesMax } from '../../src/state/lost-entries.ts';
+import { LostEntries, lostEntriesMax } from '../../src/state/recovery/lost-entries.ts';
 
 t.test('a node with a repaired log remembers a limited number of messages that no queue has kept', async (t) => {
   const lost = new LostEntries();

@@ -2,11 +2,11 @@ import { fc } from '@lockstep/testkit';
 import t from 'tap';
 import type { Test } from 'tap';
 import type { DeadLetter } from '../../src/index.ts';
-import type { Epochs } from '../../src/state/message-list.ts';
-import { removedSlot } from '../../src/state/message-chunk.ts';
-import type { MessageChunk } from '../../src/state/message-chunk.ts';
-import { noTraits } from '../../src/state/message-traits.ts';
-import { MessageList } from '../../src/state/message-list.ts';
+import type { Epochs } from '../../src/state/messages/message-list.ts';
+import { removedSlot } from '../../src/state/messages/message-chunk.ts';
+import type { MessageChunk } from '../../src/state/messages/message-chunk.ts';
+import { noTraits } from '../../src/state/messages/message-traits.ts';
+import { MessageList } from '../../src/state/messages/message-list.ts';
 
 interface Plain {
   readonly position: number;

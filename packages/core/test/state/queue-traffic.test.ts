@@ -1,7 +1,7 @@
 import t from 'tap';
 
 import { leaveReasons } from '../../src/index.ts';
-import { QueueTraffic, TrafficTime } from '../../src/state/queue-traffic.ts';
+import { QueueTraffic, TrafficTime } from '../../src/state/queues/queue-traffic.ts';
 
 /** The rates of a queue whose messages leave only by acknowledgements. */
 function ratesOf(inPerSecond: number, outPerSecond: number): QueueTraffic['rates'] {

@@ -2,7 +2,7 @@ import type { LogPosition } from '@lockstep/kernel';
 import t from 'tap';
 import { commandType } from '../../src/model/commands/format.ts';
 import { inspectCommand, lostCommand, readMessage } from '../../src/index.ts';
-import { deliveriesMax } from '../../src/state/message-chunk.ts';
+import { deliveriesMax } from '../../src/state/messages/message-chunk.ts';
 import {
   enqueue,
   expireLease,

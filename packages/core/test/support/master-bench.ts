@@ -8,7 +8,7 @@ import { unpackDelivery } from '../../src/model/packed-delivery.ts';
 import { ExpiredCounts } from '../../src/master/queues/expired-counts.ts';
 import { Mastership } from '../../src/master/mastership.ts';
 import { ReplicatedState } from '../../src/state/replicated-state.ts';
-import { beginStreams } from '../../src/state/stream-changes.ts';
+import { beginStreams } from '../../src/state/streams/stream-changes.ts';
 import { StateCommands } from '../../src/state/state-commands.ts';
 import { Timers } from '../../src/time/timers.ts';
 import { sequenced } from './sequence-commands.ts';

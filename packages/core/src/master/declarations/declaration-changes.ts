@@ -6,7 +6,7 @@ import { definesQueue, isTopicSource } from '../../model/declarations.ts';
 import type { Declaration } from '../../model/declarations.ts';
 import { isSameDeclaration, declarationKey } from '../../model/declaration-encoding.ts';
 import { writeBind, writeUnbind } from '../../model/commands/declarations.ts';
-import type { Stored } from '../../state/declarations.ts';
+import type { Stored } from '../../state/declarations/declarations.ts';
 import { splitComposite } from '../../model/destinations/composite.ts';
 import { DestinationPattern } from '../../model/destinations/destination-pattern.ts';
 import type { MasterSettlements } from '../queues/master-settlements.ts';

@@ -3,7 +3,7 @@ import type { Steps } from '@lockstep/kernel';
 
 import { expiryKey } from '../../model/declaration-encoding.ts';
 import { isStreamByPolicy } from '../../model/stream-rules.ts';
-import type { Stored } from '../../state/declarations.ts';
+import type { Stored } from '../../state/declarations/declarations.ts';
 import type { QueueAdmin } from '../queues/queue-admin.ts';
 import type { Timekeeping } from '../time/timekeeping.ts';
 import type { MasterContext } from '../master-context.ts';

@@ -1,8 +1,8 @@
 import { isNamedQueue } from '@lockstep/kernel';
 import type { Steps } from '@lockstep/kernel';
 import type { DestinationPolicy } from '../../model/destination-policy.ts';
-import type { Declarations } from '../../state/declarations.ts';
-import type { Queue } from '../../state/queue.ts';
+import type { Declarations } from '../../state/declarations/declarations.ts';
+import type { Queue } from '../../state/queues/queue.ts';
 import type { MasterContext } from '../master-context.ts';
 import type { QueueAdmin } from '../queues/queue-admin.ts';
 import { costPerRun, nextPass, QueuePasses } from '../queues/queue-passes.ts';

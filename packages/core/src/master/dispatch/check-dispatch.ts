@@ -1,6 +1,6 @@
 import { assert } from '@lockstep/kernel';
 import { PrefetchWindow } from '../../model/prefetch-window.ts';
-import type { Queue } from '../../state/queue.ts';
+import type { Queue } from '../../state/queues/queue.ts';
 import { isSettling, setAside } from './message-holder.ts';
 import type { DispatchConsumer, QueueDispatch } from './queue-dispatch.ts';
 

@@ -1,5 +1,5 @@
 import { assert } from '@lockstep/kernel';
-import type { QueueMessages } from '../../state/queue-messages.ts';
+import type { QueueMessages } from '../../state/queues/queue-messages.ts';
 import { noConsumerAttributes } from '../../model/consumer-attributes.ts';
 import type { ConsumerAttributes } from '../../model/consumer-attributes.ts';
 import type { ConsumerKey, ConsumerRequest } from '../../protocol/messages.ts';

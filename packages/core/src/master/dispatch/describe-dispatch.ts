@@ -1,5 +1,5 @@
 import type { ConsumerDetails, DispatchDetails, HolderDetails } from '../../model/status.ts';
-import type { QueueMessages } from '../../state/queue-messages.ts';
+import type { QueueMessages } from '../../state/queues/queue-messages.ts';
 import type { DispatchConsumer, QueueDispatch } from './queue-dispatch.ts';
 
 /** The state of a message, and the consumer that holds or settles it; null: no consumer does, or it is gone. */

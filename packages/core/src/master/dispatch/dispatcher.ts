@@ -2,11 +2,11 @@ import { assert, isTemporaryQueue, TurnBudget } from '@lockstep/kernel';
 
 import { splitDeadLetterReason } from '../../model/dead-letter-reason.ts';
 import type { MessageFilter } from '../../model/message-filter.ts';
-import type { Queue } from '../../state/queue.ts';
+import type { Queue } from '../../state/queues/queue.ts';
 import type { Advisories } from '../topics/advisories.ts';
 import type { BrokerOptions } from '../../model/options.ts';
 import type { DeadLetters } from '../../model/commands/settlements-reader.ts';
-import type { QueueMessages } from '../../state/queue-messages.ts';
+import type { QueueMessages } from '../../state/queues/queue-messages.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
 import type { ConsumerRequest } from '../../protocol/messages.ts';
 import type { DispatchDetails, HolderDetails, MessageTotals } from '../../model/status.ts';

@@ -1,5 +1,5 @@
 import { assert } from '@lockstep/kernel';
-import type { QueueMessages } from '../../state/queue-messages.ts';
+import type { QueueMessages } from '../../state/queues/queue-messages.ts';
 import { GroupAssignments, isReassigned } from './group-assignments.ts';
 import type { MessageGroup } from './group-assignments.ts';
 import type { GroupRoom } from './group-room.ts';

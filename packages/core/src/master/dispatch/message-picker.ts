@@ -1,7 +1,7 @@
 import { assert } from '@lockstep/kernel';
 import type { MessageFilter } from '../../model/message-filter.ts';
-import type { MessageListView } from '../../state/message-list.ts';
-import type { QueueMessages } from '../../state/queue-messages.ts';
+import type { MessageListView } from '../../state/messages/message-list.ts';
+import type { QueueMessages } from '../../state/queues/queue-messages.ts';
 import type { SelectorScan, InspectionClient } from './selector-scan.ts';
 import type { GroupRoom } from './group-room.ts';
 import { MessageGroups } from './message-groups.ts';

@@ -1,5 +1,5 @@
 import { defaultPriority, priorityMax } from '../../model/attributes.ts';
-import type { QueueMessages } from '../../state/queue-messages.ts';
+import type { QueueMessages } from '../../state/queues/queue-messages.ts';
 import { PositionHeap } from './position-heap.ts';
 
 /**

@@ -4,7 +4,7 @@ import type { MessageFilter, FilterKey } from '../../model/message-filter.ts';
 import { readMessage } from '../../model/read-message.ts';
 import { RecordCache } from '../messages/record-cache.ts';
 import type { RecordPort } from '../../model/record-port.ts';
-import type { Queue } from '../../state/queue.ts';
+import type { Queue } from '../../state/queues/queue.ts';
 import { cursorDecision } from './queue-cursors.ts';
 import type { DispatchBudget } from './dispatch-budget.ts';
 

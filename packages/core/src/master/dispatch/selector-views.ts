@@ -1,5 +1,5 @@
 import type { MessageFilter } from '../../model/message-filter.ts';
-import type { QueueMessages } from '../../state/queue-messages.ts';
+import type { QueueMessages } from '../../state/queues/queue-messages.ts';
 import { QueuePlaces } from './queue-places.ts';
 import { QueueCursors, cursorDecision } from './queue-cursors.ts';
 import type { ExamineMessage } from './queue-cursors.ts';

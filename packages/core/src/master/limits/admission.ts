@@ -10,7 +10,7 @@ import type { BrokerOptions, DiskRoom } from '../../model/options.ts';
 import { badDestination, hostClosed, hostFull, storeFull, tooLarge } from '../../model/refusals.ts';
 import type { Refusal } from '../../model/requests.ts';
 import { isStreamByPolicy } from '../../model/stream-rules.ts';
-import type { Cost, CostAccount } from '../../state/cost-account.ts';
+import type { Cost, CostAccount } from '../../state/limits/cost-account.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
 import { boundedResources, boundOf, exceedsStreamShare, limitNameOf, streamShare } from './bounds.ts';
 import type { Owner, Resource } from './bounds.ts';

@@ -1,5 +1,5 @@
 import type { BrokerOptions } from '../../model/options.ts';
-import type { Cost } from '../../state/cost-account.ts';
+import type { Cost } from '../../state/limits/cost-account.ts';
 
 /** Streams together may take this share of the store, the index and the heap, so that queues keep the rest. */
 export const streamShare = 0.5;

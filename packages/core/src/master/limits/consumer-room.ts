@@ -3,7 +3,7 @@ import type { BrokerOptions } from '../../model/options.ts';
 import { storeFull } from '../../model/refusals.ts';
 import type { Refusal } from '../../model/requests.ts';
 import type { ConsumerRequest } from '../../protocol/messages.ts';
-import { bytesPerSelectorCharacter, subscriptionPrices } from '../../state/costs.ts';
+import { bytesPerSelectorCharacter, subscriptionPrices } from '../../state/limits/costs.ts';
 import type { AttachedNode } from '../nodes/attached-node.ts';
 import type { Dispatcher } from '../dispatch/dispatcher.ts';
 import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';

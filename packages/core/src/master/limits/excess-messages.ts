@@ -2,8 +2,8 @@
 // that is not in force yet (ADR 0037). When a generator yields, the queue's list has found the message.
 import type { DestinationPolicy } from '../../model/destination-policy.ts';
 import type { MessageAmount } from '../../model/destinations/queue-amounts.ts';
-import type { Queue } from '../../state/queue.ts';
-import type { StreamStore } from '../../state/stream-store.ts';
+import type { Queue } from '../../state/queues/queue.ts';
+import type { StreamStore } from '../../state/streams/stream-store.ts';
 import type { Dispatcher } from '../dispatch/dispatcher.ts';
 
 export type StreamLimit = 'retainFor' | 'retain' | 'retainBytes';

@@ -17,10 +17,10 @@ import { readRouteTopic } from '../../model/destinations/topic-route.ts';
 import type { BrokerOptions } from '../../model/options.ts';
 import { isStreamByPolicy, policyStream, retainedBinding } from '../../model/stream-rules.ts';
 import { isJob } from '../../schedule/job.ts';
-import { Cost } from '../../state/cost-account.ts';
-import { declarationBytesOf, overheadBytesOf, recordOverheadBytes } from '../../state/costs.ts';
+import { Cost } from '../../state/limits/cost-account.ts';
+import { declarationBytesOf, overheadBytesOf, recordOverheadBytes } from '../../state/limits/costs.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
-import { receiversOf, streamGrowthOf } from '../../state/stream-growth.ts';
+import { receiversOf, streamGrowthOf } from '../../state/streams/stream-growth.ts';
 import { retainShare, streamShare } from './bounds.ts';
 import { keepsOut } from './queue-limits.ts';
 

@@ -1,7 +1,7 @@
 import { addAmount } from '../../model/destinations/queue-amounts.ts';
 import type { QueueAmounts } from '../../model/destinations/queue-amounts.ts';
 import { Fifo } from '../../model/fifo.ts';
-import { CostAccount } from '../../state/cost-account.ts';
+import { CostAccount } from '../../state/limits/cost-account.ts';
 import type { NetCost } from './net-cost.ts';
 
 /**

@@ -1,4 +1,4 @@
-import type { OwningLink } from '../../state/replicated-link-state.ts';
+import type { OwningLink } from '../../state/links/replicated-link-state.ts';
 import type { Timers } from '../../time/timers.ts';
 
 /** How long a broker that can't be reached keeps its groups and exclusive queues: enough for a fail-over. */

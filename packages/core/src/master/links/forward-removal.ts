@@ -2,7 +2,7 @@ import { linkCommand } from '../../model/commands/links.ts';
 import type { LinkEntry } from '../../model/commands/links.ts';
 import type { TopicBinding } from '../../links/link-command.ts';
 import { removalSeriesOf } from '../../links/series-id.ts';
-import type { PendingForward } from '../../state/pending-forwards.ts';
+import type { PendingForward } from '../../state/links/pending-forwards.ts';
 import { hostOf } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import type { BacklogPart, BacklogRemoval, BacklogPort, RemoteBacklog } from '../../links/link-port.ts';

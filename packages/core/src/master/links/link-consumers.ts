@@ -5,7 +5,7 @@ import type { Message } from '../../model/effects.ts';
 import type { ChosenLinkCredit, QueueOnLink, RemoteConsumer, RemoteDemandSource } from '../../links/link-port.ts';
 import type { MessageFilter } from '../../model/message-filter.ts';
 import { readOriginInQueue } from '../../model/read-message.ts';
-import type { Queue } from '../../state/queue.ts';
+import type { Queue } from '../../state/queues/queue.ts';
 import type { ConsumerKey } from '../../protocol/messages.ts';
 import type { Timers } from '../../time/timers.ts';
 import { linkPatienceMs } from './awaited-links.ts';

@@ -4,7 +4,7 @@ import { linkCommand } from '../../model/commands/links.ts';
 import type { LinkEntry, SeriesNote } from '../../model/commands/links.ts';
 import { hasFeature } from '../../model/features.ts';
 import { Fifo } from '../../model/fifo.ts';
-import type { BoundCopy } from '../../state/replicated-link-state.ts';
+import type { BoundCopy } from '../../state/links/replicated-link-state.ts';
 import type { MasterPorts } from '../master-ports.ts';
 import { settlementWaitMs } from '../proposer.ts';
 

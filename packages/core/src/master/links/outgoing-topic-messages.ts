@@ -3,7 +3,7 @@ import type { TopicForward, TopicMessageSource } from '../../links/link-port.ts'
 import { copyMessage } from '../../model/copy-bytes.ts';
 import { Fifo } from '../../model/fifo.ts';
 import type { LinkDropCause, TopicDropListener } from '../../model/topic-drops.ts';
-import type { PendingForward } from '../../state/pending-forwards.ts';
+import type { PendingForward } from '../../state/links/pending-forwards.ts';
 import type { PublishedMessage } from '../../protocol/messages.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
 

@@ -1,7 +1,7 @@
 import type { Steps } from '@lockstep/kernel';
 import type { ConsumerNode } from '../dispatch/consumer.ts';
 import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
-import type { ProposalSequenceView } from '../../state/proposal-sequence-state.ts';
+import type { ProposalSequenceView } from '../../state/nodes/proposal-sequence-state.ts';
 import type { RefusedSessions } from '../../protocol/refused-sessions.ts';
 import type { AttachedConsumer, ConsumerKey, MasterMessage, SessionKey } from '../../protocol/messages.ts';
 import { TopicPublisher } from '../topics/topic-publisher.ts';

@@ -2,7 +2,7 @@ import { TurnBudget } from '@lockstep/kernel';
 import type { Steps, TurnList } from '@lockstep/kernel';
 import type { Dispatcher } from '../dispatch/dispatcher.ts';
 import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
-import type { ProposalSequenceView } from '../../state/proposal-sequence-state.ts';
+import type { ProposalSequenceView } from '../../state/nodes/proposal-sequence-state.ts';
 import type { AttachedConsumer, ConsumerKey, ConsumerRequest, NodeMessage } from '../../protocol/messages.ts';
 import { AttachedNode } from './attached-node.ts';
 import type { ConsumerMarks } from './consumer-marks.ts';

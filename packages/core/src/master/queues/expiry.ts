@@ -1,6 +1,6 @@
 import type { Steps } from '@lockstep/kernel';
 
-import type { Queue } from '../../state/queue.ts';
+import type { Queue } from '../../state/queues/queue.ts';
 import type { MasterContext } from '../master-context.ts';
 import { costPerRun, QueuePasses } from './queue-passes.ts';
 

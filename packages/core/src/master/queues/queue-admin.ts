@@ -5,7 +5,7 @@ import type { HolderDetails } from '../../model/status.ts';
 import { ByteWriter } from '../../model/commands/byte-writer.ts';
 import { writeSettleHead } from '../../model/commands/encoder.ts';
 import { withoutBroker } from '../../model/destinations/remote-queue.ts';
-import { isOriginGone, isQueueGone } from '../../state/dead-letter-origins.ts';
+import { isOriginGone, isQueueGone } from '../../state/queues/dead-letter-origins.ts';
 import type { MessageReference } from '../../model/effects.ts';
 import { JobRemoval } from '../jobs/job-removal.ts';
 import type { ReconciliationOrder } from '../../model/recovery.ts';

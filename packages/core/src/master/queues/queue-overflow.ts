@@ -1,4 +1,4 @@
-import type { Queue } from '../../state/queue.ts';
+import type { Queue } from '../../state/queues/queue.ts';
 import { findOverflow, measureOverflow } from '../limits/excess-messages.ts';
 import type { MasterContext } from '../master-context.ts';
 

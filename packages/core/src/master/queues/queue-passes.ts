@@ -1,6 +1,6 @@
 import type { Steps } from '@lockstep/kernel';
 
-import type { QueueFollower } from '../../state/queue-changes.ts';
+import type { QueueFollower } from '../../state/queues/queue-changes.ts';
 import { DueTimes } from '../../time/due-times.ts';
 import type { MasterPorts } from '../master-ports.ts';
 

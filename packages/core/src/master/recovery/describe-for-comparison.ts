@@ -5,8 +5,8 @@ import type { Binding, Declaration } from '../../model/declarations.ts';
 import { retainsMessages } from '../../model/destination-policy.ts';
 import type { DestinationPolicy } from '../../model/destination-policy.ts';
 import { isStreamByPolicy } from '../../model/stream-rules.ts';
-import type { DuplicateLimits, StoredDuplicateId } from '../../state/duplicate-ids.ts';
-import type { Queue } from '../../state/queue.ts';
+import type { DuplicateLimits, StoredDuplicateId } from '../../state/messages/duplicate-ids.ts';
+import type { Queue } from '../../state/queues/queue.ts';
 import type { RecoveryHistory } from '../../model/recovery.ts';
 import type { MasterContext } from '../master-context.ts';
 

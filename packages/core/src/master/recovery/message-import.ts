@@ -17,8 +17,8 @@ import {
   jobHeapBytes,
   queueHeapBytesOf,
   unqueuedHeapBytes,
-} from '../../state/costs.ts';
-import { boundQueues } from '../../state/enqueue-message.ts';
+} from '../../state/limits/costs.ts';
+import { boundQueues } from '../../state/messages/enqueue-message.ts';
 import type { MasterContext } from '../master-context.ts';
 
 /** A queue with its binding to topics. */

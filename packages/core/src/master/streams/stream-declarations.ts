@@ -6,8 +6,8 @@ import { retainsMessages } from '../../model/destination-policy.ts';
 import { hasFeature } from '../../model/features.ts';
 import { decodeRetention, encodeRetention, findLostRetention } from '../../model/retention-rules.ts';
 import { isStreamByPolicy, policyStream, retainedBinding } from '../../model/stream-rules.ts';
-import { anyStream } from '../../state/stream-records.ts';
-import type { StreamRecord } from '../../state/stream-records.ts';
+import { anyStream } from '../../state/streams/stream-records.ts';
+import type { StreamRecord } from '../../state/streams/stream-records.ts';
 import type { DeclarationChanges } from '../declarations/declaration-changes.ts';
 import type { MasterPorts } from '../master-ports.ts';
 

@@ -3,7 +3,7 @@ import { isRetainedQueue } from '@lockstep/kernel';
 import { ByteWriter } from '../../model/commands/byte-writer.ts';
 import { writeTrim } from '../../model/commands/streams.ts';
 import { isStreamByPolicy } from '../../model/stream-rules.ts';
-import type { Queue } from '../../state/queue.ts';
+import type { Queue } from '../../state/queues/queue.ts';
 import { DueTimes } from '../../time/due-times.ts';
 import { findFirstNewer, findStreamExcess } from '../limits/excess-messages.ts';
 import type { MasterContext } from '../master-context.ts';

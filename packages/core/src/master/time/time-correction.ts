@@ -2,7 +2,7 @@ import { isJobQueue } from '@lockstep/kernel';
 import { ByteWriter } from '../../model/commands/byte-writer.ts';
 import { writeDelays, writeSettleHead } from '../../model/commands/encoder.ts';
 import { priorityMax } from '../../model/attributes.ts';
-import type { Queue } from '../../state/queue.ts';
+import type { Queue } from '../../state/queues/queue.ts';
 import { waitsByOldTime } from '../jobs/job-correction.ts';
 import type { JobCorrection, CorrectionSteps, HeldMessage, TimeChange, TimeStep } from '../jobs/job-correction.ts';
 import type { MasterContext } from '../master-context.ts';

@@ -1,6 +1,6 @@
 import { hasHostMark, virtualTopicOf } from '@lockstep/kernel';
 import { hasInnerMultiLevelWildcard } from '../../model/destinations/destination-pattern.ts';
-import type { Queue } from '../../state/queue.ts';
+import type { Queue } from '../../state/queues/queue.ts';
 import type { Collector, Declaration } from '../../model/declarations.ts';
 import { declarationKey, isSameDeclaration } from '../../model/declaration-encoding.ts';
 import type { DeclarationChanges } from '../declarations/declaration-changes.ts';

@@ -1,7 +1,7 @@
 import { matchesAdvisories } from '@lockstep/kernel';
 import { DestinationIndex } from '../../model/destinations/destination-index.ts';
 import type { Publication, TopicInterest } from '../../protocol/messages.ts';
-import { levelBytesOf, subscriptionPrices } from '../../state/costs.ts';
+import { levelBytesOf, subscriptionPrices } from '../../state/limits/costs.ts';
 import type { EarlyPublications } from '../../upgrade/early-publications.ts';
 import type { OutgoingTopicMessages } from '../links/outgoing-topic-messages.ts';
 import type { EdgeConnection } from '../nodes/edge-connection.ts';

@@ -5,7 +5,7 @@ import { ByteWriter } from '../../model/commands/byte-writer.ts';
 import { writeStoredMessage } from '../../model/commands/encoder.ts';
 import { commandType } from '../../model/commands/format.ts';
 import { writeSequencedHead } from '../../model/commands/sequence-encoder.ts';
-import type { TopicSource } from '../../state/declarations.ts';
+import type { TopicSource } from '../../state/declarations/declarations.ts';
 import { encodeTopicRoute, encodeEmptyRoute, readRouteTopic } from '../../model/destinations/topic-route.ts';
 import type { Message } from '../../model/effects.ts';
 import type { MessageFilter } from '../../model/message-filter.ts';

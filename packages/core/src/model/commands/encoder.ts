@@ -1,7 +1,7 @@
 import { encodeText } from '@lockstep/kernel';
 import type { MessageAttributes } from '../attributes.ts';
 import type { NewMessage } from '../requests.ts';
-import type { DuplicateLimits } from '../../state/duplicate-ids.ts';
+import type { DuplicateLimits } from '../../state/messages/duplicate-ids.ts';
 import { writeAttributes } from './attributes.ts';
 import { ByteWriter } from './byte-writer.ts';
 import { commandType, commandVersion, outcomeCode } from './format.ts';

@@ -3,7 +3,7 @@ import t from 'tap';
 import { Dispatcher } from '../../../src/master/dispatch/dispatcher.ts';
 import { heapShares, stateHeapShare } from '../../../src/model/heap-account.ts';
 import { defaultBrokerOptions } from '../../../src/model/options.ts';
-import { noTraits } from '../../../src/state/message-traits.ts';
+import { noTraits } from '../../../src/state/messages/message-traits.ts';
 import { ReplicatedState } from '../../../src/state/replicated-state.ts';
 import { Timers } from '../../../src/time/timers.ts';
 

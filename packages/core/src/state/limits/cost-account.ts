@@ -1,0 +1,108 @@
+import { defaultHost, hostOf, isRetainedQueue } from '@lockstep/kernel';
+
+import type { Declaration } from '../../model/declarations.ts';
+import {
+  declarationBytesOf,
+  indexBytesOf,
+  jobHeapBytes,
+  queueHeapBytesOf,
+  recordOverheadBytes,
+  unqueuedHeapBytes,
+} from './costs.ts';
+
+/** What an owner keeps, or what a request would add to that. `costs.ts` has the prices. */
+export class Cost {
+  /** Messages in queues. */
+  messages = 0;
+  /** Header blocks and bodies. */
+  bytes = 0;
+  /** What the records need in the log besides `bytes`. */
+  overheadBytes = 0;
+  /** Memory for messages and their queues. */
+  indexBytes = 0;
+  /** Memory for objects on the heap of JavaScript. The messages of a queue are outside of it. */
+  heapBytes = 0;
+
+  get storeBytes(): number {
+    return this.bytes + this.overheadBytes;
+  }
+
+  equals({ messages, bytes, overheadBytes, indexBytes, heapBytes }: Cost): boolean {
+    const isSameSize = this.bytes === bytes && this.overheadBytes === overheadBytes;
+    return isSameSize && this.messages === messages && this.indexBytes === indexBytes && this.heapBytes === heapBytes;
+  }
+
+  /** `overheadBytes`: of each message. `queues`: 1 if `queue` becomes filled. Negative numbers subtract. */
+  addMessages(messages: number, bytes: number, overheadBytes: number, queues: number, queue: string = ''): void {
+    this.messages += messages;
+    this.bytes += bytes;
+    this.overheadBytes += messages * overheadBytes;
+    this.indexBytes += indexBytesOf(messages, queues);
+    if (queues !== 0) this.heapBytes += queues * queueHeapBytesOf(queue);
+  }
+
+  /** Adds what jobs cost besides `addMessages`. */
+  addJobs(jobs: number): void {
+    this.heapBytes += jobs * jobHeapBytes;
+  }
+
+  /** Adds messages that wait outside of queues: for another broker, or for a copy of their record. */
+  addUnqueued(messages: number, bytes: number): void {
+    this.bytes += bytes;
+    this.overheadBytes += messages * recordOverheadBytes;
+    this.heapBytes += messages * unqueuedHeapBytes;
+  }
+
+  /** Adds (`sign` 1) or subtracts (-1) those parts of the other cost that are positive. */
+  addGrowth(other: Cost, sign: 1 | -1): void {
+    this.messages += sign * Math.max(0, other.messages);
+    this.bytes += sign * Math.max(0, other.bytes);
+    this.overheadBytes += sign * Math.max(0, other.overheadBytes);
+    this.indexBytes += sign * Math.max(0, other.indexBytes);
+    this.heapBytes += sign * Math.max(0, other.heapBytes);
+  }
+}
+
+/**
+ * The cost of everything that clients make the broker keep, by owner (ADR 0035). Each thing belongs to the broker and to
+ * its virtual host, and some also to the streams or to the declarations. The account follows from the state, and is not
+ * stored.
+ */
+export class CostAccount {
+  /** Here the `bytes` of a record count once. For all other owners they count once for each queue. */
+  readonly all: Cost = new Cost();
+  readonly streams: Cost = new Cost();
+  readonly declarations: Cost = new Cost();
+  /** No client is refused for duplicate ids, because new ones displace old ones. */
+  duplicateIdBytes = 0;
+  readonly #hosts = new Map<string, Cost>();
+
+  /** All memory that the account knows, on the heap and outside of it. */
+  get memoryBytes(): number {
+    return this.all.heapBytes + indexBytesOf(this.all.messages, 0) + this.duplicateIdBytes;
+  }
+
+  get hasHostedMessages(): boolean {
+    return [...this.#hosts].some(([host, { messages }]) => host !== defaultHost && messages > 0);
+  }
+
+  ofHost(host: string): Cost {
+    let cost = this.#hosts.get(host);
+    if (cost === undefined) this.#hosts.set(host, (cost = new Cost()));
+    return cost;
+  }
+
+  /** See `Cost.addUnqueued`. The caller counts the record. */
+  addUnqueued(destination: string, sign: 1 | -1, size: number): void {
+    this.all.addUnqueued(sign, 0);
+    this.ofHost(hostOf(destination)).addUnqueued(sign, sign * size);
+  }
+
+  /** The binding of a topic's own stream ends with the stream's last message, so it belongs to the streams. */
+  addDeclaration(declaration: Declaration, sign: 1 | -1): void {
+    const bytes = sign * declarationBytesOf(declaration);
+    this.all.heapBytes += bytes;
+    this.ofHost(hostOf(declaration.queue)).heapBytes += bytes;
+    (isRetainedQueue(declaration.queue) ? this.streams : this.declarations).heapBytes += bytes;
+  }
+}

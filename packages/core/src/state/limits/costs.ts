@@ -1,0 +1,90 @@
+import type { MessageAttributes } from '../../model/attributes.ts';
+import { encodeText, isNamedQueue } from '@lockstep/kernel';
+
+import { isTopicSource } from '../../model/declarations.ts';
+import type { Declaration } from '../../model/declarations.ts';
+import { splitComposite } from '../../model/destinations/composite.ts';
+import { hasWildcard } from '../../model/destinations/destination-pattern.ts';
+
+/**
+ * Approximate size of a message in the log besides its header block and body. Counting it limits empty messages too.
+ */
+export const recordOverheadBytes = 64;
+const recordFieldBytes = 32;
+
+/** Like `recordOverheadBytes`, for a message of that queue. Its record contains the name. */
+export function overheadBytesOf(queue: string): number {
+  const nameBytes = /^[ -~]*$/.test(queue) ? queue.length : encodeText(queue).length;
+  return Math.max(recordOverheadBytes, recordFieldBytes + nameBytes);
+}
+
+/** Memory for the objects of a message that waits outside the log, besides its header block and body. */
+export const memoryOverheadBytes = 420;
+
+/** Approximate memory in bytes for a message that waits outside the log. Every limit on such messages counts this. */
+export function memoryBytesOf(message: { readonly headerBlock: Uint8Array; readonly body: Uint8Array }): number {
+  return message.headerBlock.length + message.body.length + memoryOverheadBytes;
+}
+
+/** 16 bytes in its chunk and 8 for the dispatcher's notes, if any; chunks are seldom full. */
+const messageIndexBytes = 32;
+/** What a queue with messages counts towards `limits.indexBytes`. */
+const queueIndexBytes = 1536;
+/**
+ * A queue with messages, with its account and the master's entries. A lower price would let queues end a node. One that
+ * patterns can match includes the first match, so that one worker can drain all queues that the broker admits.
+ */
+export function queueHeapBytesOf(queue: string): number {
+  const { atNode, atMaster } = subscriptionPrices.match;
+  return 2560 + (isNamedQueue(queue) ? atNode + atMaster : 0);
+}
+/** A message that waits for another broker, or for a copy of its record. */
+export const unqueuedHeapBytes = 256;
+/** A job, besides its place in the index: the master keeps its due time in a heap and in a map (`DelayedMessages`). */
+export const jobHeapBytes = 128;
+
+/** Approximate memory in bytes for a message of an import, which is a `TransactionPart` until the import ends. */
+export function importedHeapBytesOf(attributes: MessageAttributes | null | undefined): number {
+  return 96 + (attributes ? 104 + attributes.group.length + attributes.duplicateId.length : 0);
+}
+
+/** Approximate memory in bytes for the state of that many messages and queues. */
+export function indexBytesOf(messages: number, queues: number): number {
+  return messages * messageIndexBytes + queues * queueIndexBytes;
+}
+
+/** A level of a pattern in a `DestinationIndex`. The price of a name includes the first ones, which many patterns share. */
+const levelBytes = 256;
+const includedLevels = 3;
+
+/** Approximate memory in bytes for the levels of the patterns among these destinations, in one index. */
+export function levelBytesOf(destinations: readonly string[]): number {
+  let levels = 0;
+  for (const one of destinations) if (hasWildcard(one)) levels += Math.max(0, one.split('.').length - includedLevels);
+  return levels * levelBytes;
+}
+
+/** Approximate memory in bytes for each destination of a subscription, at its node and at the master. */
+export const subscriptionPrices = {
+  topic: { atNode: 512, atMaster: 256 },
+  queue: { atNode: 1024, atMaster: 3072 },
+  /** The account of the state has the queue itself. */
+  match: { atNode: 1024, atMaster: 1024 },
+} as const;
+export const bytesPerSelectorCharacter = 16;
+
+/** Approximate memory in bytes for a declaration with its entries in indexes, and for its compiled selector. */
+export function declarationBytesOf(declaration: Declaration): number {
+  const bytes = 768 + 2 * declaration.queue.length;
+  if (!isTopicSource(declaration)) return bytes;
+  const { topic, selector } = declaration;
+  const topics = splitComposite(topic);
+  return (
+    bytes + 256 * topics.length + levelBytesOf(topics) + 2 * topic.length + bytesPerSelectorCharacter * selector.length
+  );
+}
+
+/** Approximate memory in bytes for a remembered duplicate id of that many bytes. */
+export function duplicateIdBytesOf(length: number): number {
+  return 72 + length;
+}

@@ -1,0 +1,320 @@
+import { isTopic } from '@lockstep/kernel';
+import type { LogPosition } from '@lockstep/kernel';
+import { defaultPriority } from '../../model/attributes.ts';
+import type { ByteReader } from '../../model/commands/byte-reader.ts';
+import { commandType } from '../../model/commands/format.ts';
+import { readDeliveryHistory, readReceivedMessageHead } from '../../model/commands/link-heads.ts';
+import { readLinkEntry, readSeriesNote } from '../../model/commands/links.ts';
+import type { LinkEntry } from '../../model/commands/links.ts';
+import { splitComposite } from '../../model/destinations/composite.ts';
+import { readRouteTopic } from '../../model/destinations/topic-route.ts';
+import { BoundSeries } from '../../links/bound-series.ts';
+import type { ReleasedMessages } from '../../links/bound-series.ts';
+import type { DeliveryHistory, ForwardingTarget } from '../../links/forwarded-message.ts';
+import { seriesWithoutHost } from '../../links/hosted-ids.ts';
+import { ReceivedSeries } from '../../links/received-series.ts';
+import type { TransferRefusal } from '../../links/received-series.ts';
+import { compareSeries, isRemovalSeries, seriesLane } from '../../links/series-id.ts';
+import type { SeriesId } from '../../links/series-id.ts';
+import type { BoundCopy, BoundLink, ReplicatedLinkState } from './replicated-link-state.ts';
+import { asRedelivered, isGap, LinkRecovery } from './link-recovery.ts';
+import type { LostEntries } from '../recovery/lost-entries.ts';
+import type { PendingForward } from './pending-forwards.ts';
+import {
+  deliveriesIn,
+  deliveriesMax,
+  flagsOf,
+  nonPersistentFlag,
+  returnedFlag,
+  sharedFlag,
+  withDeliveries,
+} from '../messages/message-chunk.ts';
+import { noTraits, traitsOf } from '../messages/message-traits.ts';
+import type { TransactionPart } from '../nodes/proposal-sequence-state.ts';
+import { addForward, boundQueues, enqueueInto } from '../messages/enqueue-message.ts';
+import type { Queue } from '../queues/queue.ts';
+import type { ReplicatedState } from '../replicated-state.ts';
+
+type Entry<T extends LinkEntry['type']> = LinkEntry & { readonly type: T };
+
+/**
+ * Applies the log's entries about links to other brokers. An outdated entry has no effect, because a new master may
+ * propose its predecessor's entries again.
+ */
+export class LinkCommands {
+  readonly #state: ReplicatedState;
+  readonly #links: ReplicatedLinkState;
+  readonly #lost: LostEntries;
+  /** In a damaged log: the position of the last message that each series has accepted. */
+  readonly #lastTaken = new Map<ReceivedSeries, number>();
+  readonly recovery: LinkRecovery;
+
+  constructor(state: ReplicatedState, lost: LostEntries) {
+    this.#lost = lost;
+    this.#state = state;
+    this.#links = state.links;
+    this.recovery = new LinkRecovery(state, (entry) => this.#applyEntry(state.applied, entry));
+  }
+
+  /** Applies a command whose type has been read. */
+  apply(position: number, input: ByteReader): void {
+    const entry = readLinkEntry(input);
+    if (this.recovery.isActive) this.recovery.apply(entry, readSeriesNote(input));
+    else this.#applyEntry(position, entry);
+  }
+
+  #applyEntry(position: number, entry: LinkEntry): void {
+    const links = this.#links;
+    switch (entry.type) {
+      case 'setIncarnation':
+        if (links.self.incarnation === entry.after) links.setIdentity(entry.self);
+        break;
+      case 'openSeries':
+        this.#openSeries(position, entry);
+        break;
+      case 'settleSeries': {
+        const bound = this.#findBound(entry.series);
+        if (bound === undefined) break;
+        const upTo = Math.min(entry.upTo, bound.series.last);
+        this.#release(bound, () => bound.series.settle(upTo, entry.refused));
+        break;
+      }
+      case 'endSeries': {
+        const bound = this.#findBound(entry.series);
+        if (bound === undefined) break;
+        links.bound.delete(entry.series.link);
+        this.#release(bound, () => bound.series.end(entry.received, entry.refused), entry.isDoubtful);
+        break;
+      }
+      case 'reroute':
+        this.#reroute(entry.series);
+        break;
+      case 'beginReceived':
+        this.#adoptProgress(entry.series);
+        this.#findReceived(entry.series).begin(entry.series);
+        break;
+      case 'endReceived':
+        this.#adoptProgress(entry.series);
+        this.#findReceived(entry.series).end(entry.series);
+        break;
+      case 'bind':
+      case 'bindExclusive':
+        this.#bind(entry);
+        break;
+      case 'bindTopic':
+        this.#bindTopics(entry);
+        break;
+      case 'interests':
+        for (const change of entry.changes) links.setInterest(change);
+        break;
+    }
+  }
+
+  /**
+   * Applies a `takeOver` command, starting after its type. `read` reads its message. True: the message is new and goes
+   * to local subscribers of a topic.
+   */
+  takeOver(type: number, position: LogPosition, input: ByteReader, read: () => TransactionPart): boolean {
+    input.number();
+    const { series, number, settled, refusal, ...routing } = readReceivedMessageHead(input);
+    const received = this.#findReceived(series);
+    const followsLoss = this.#lost.lastPosition > (this.#lastTaken.get(received) ?? 0);
+    if (followsLoss) received.skipTo(series, number);
+    if (!received.take(series, number, settled, refusal)) return false;
+    if (followsLoss) this.#lastTaken.set(received, position);
+    if (refusal !== null) return false;
+    const history = type === commandType.takeOverWithHistory ? readDeliveryHistory(input) : null;
+    input.skip(1);
+    const part = read();
+    this.#links.receivedHistory.note({ series: received.progress.id, broker: series.broker }, number, position);
+    const { destination, size } = part;
+    if (routing.to.length === 0) {
+      this.#store(part, splitComposite(destination), null, history);
+      return false;
+    }
+    const self = this.#links.self.broker || this.recovery.broker;
+    const mine = routing.to.find(([broker]) => broker === self);
+    const route = `${seriesLane(series)} ${routing.path.join()}`;
+    const isNew = mine !== undefined && this.#links.noteSeen(destination, routing.origin, mine[1], route);
+    const to = routing.to.filter((addressee) => addressee !== mine);
+    const forward = to.length === 0 ? null : { ...routing, topic: readRouteTopic(destination), position, size, to };
+    const queues = isTopic(destination) ? boundQueues(this.#state, destination) : [destination];
+    this.#store(part, isNew ? queues : [], forward, history);
+    return isNew;
+  }
+
+  /**
+   * Duplicate ids were checked where the message was sent; the check is not repeated, because a message may
+   * legitimately return.
+   */
+  #store(
+    { destination, position, size, timestampMs, attributes }: TransactionPart,
+    queues: readonly string[],
+    forward: PendingForward | null,
+    history: Required<DeliveryHistory> | null,
+  ): void {
+    const priority = attributes?.priority ?? defaultPriority;
+    let counts = flagsOf(attributes) & ~(isTopic(destination) ? nonPersistentFlag : 0);
+    let traits = traitsOf(attributes, timestampMs);
+    if (history !== null) {
+      const { deliveries, redelivered, deadLetter } = history;
+      counts |= Math.min(deliveries, deliveriesMax) | (redelivered ? returnedFlag : 0);
+      if (deadLetter !== null) traits = { ...noTraits, deadLetter, group: traits?.group ?? 0 };
+    }
+    const isKept = enqueueInto(
+      this.#state,
+      queues,
+      forward,
+      priority,
+      position,
+      size,
+      counts,
+      traits,
+      timestampMs,
+      isTopic(destination),
+    );
+    if (isKept) this.#state.messages.retain(position);
+  }
+
+  /**
+   * A series that has begun in another virtual host, or before the hosts were separated, keeps its progress and ends.
+   * The sender then opens a new one. The other host's series stays as it is, because the sender may be a stranger.
+   */
+  #adoptProgress(id: SeriesId): void {
+    const { received, separatesHosts } = this.#links;
+    const own = received.get(seriesLane(id))?.progress.id;
+    if (!separatesHosts || (own !== undefined && compareSeries(own, id) >= 0)) return;
+    const lane = seriesLane(seriesWithoutHost(id));
+    // The order of the map differs between replicas.
+    const [latest] = Array.from(received.values(), ({ progress }) => progress)
+      .filter((one) => compareSeries(one.id, id) === 0 && seriesLane(seriesWithoutHost(one.id)) === lane)
+      .sort((one, other) => other.received - one.received || (seriesLane(one.id) < seriesLane(other.id) ? -1 : 1));
+    if (latest !== undefined) this.#links.addReceived(new ReceivedSeries({ ...latest, id, ended: true }));
+  }
+
+  #findReceived(id: SeriesId): ReceivedSeries {
+    const known = this.#links.received.get(seriesLane(id));
+    if (known !== undefined) return known;
+    const received = ReceivedSeries.begin(id);
+    this.#links.addReceived(received);
+    return received;
+  }
+
+  #openSeries(opened: number, { link, peer }: Entry<'openSeries'>): void {
+    const { bound, self } = this.#links;
+    if (bound.has(link)) return;
+    const id = { ...self, link, opened };
+    bound.set(link, { series: new BoundSeries(id, peer), reroutedUpTo: 0 });
+  }
+
+  #bind({ type, link, messages }: Entry<'bind' | 'bindExclusive'>): void {
+    const series = this.#links.bound.get(link)?.series;
+    for (const { queue: name, position, creditKey } of messages) {
+      const queue = this.#state.queues.get(name);
+      const isThere = queue?.list.find(position) === true;
+      if (isThere && series !== undefined) {
+        const { group } = queue.list;
+        if (group !== 0 || type === 'bindExclusive') this.#links.noteOwner({ queue: name, group, link });
+        series.bind(this.#removeForLink(queue, creditKey));
+      } else {
+        if (isThere) queue.listener?.onUnchanged();
+        this.#links.changes?.missed.push({ link, creditKey });
+      }
+    }
+  }
+
+  /** Removes the message that the queue's list has found, and returns what is needed to put it back. */
+  #removeForLink(queue: Queue, creditKey: string | null): BoundCopy {
+    const { priority, position, size, found } = queue.list;
+    const { traits, isShared } = found;
+    const counts = queue.foundCounts | sharedFlag;
+    this.#state.messages.removeFound(queue, null);
+    // If the queue was the only holder of the record, it has not called `MessageStore.retainShared`.
+    if (!isShared) this.#state.messages.retainShared(position, size);
+    const place = { priority, counts, traits };
+    return { destination: queue.name, creditKey, position, size, place, forward: null };
+  }
+
+  #bindTopics({ link, messages }: Entry<'bindTopic'>): void {
+    const series = this.#links.bound.get(link)?.series;
+    const { forwards, changes } = this.#links;
+    for (const { position, to: brokers } of messages) {
+      const forward = forwards.get(position);
+      const isTaken = ([broker]: ForwardingTarget): boolean => brokers.includes(broker);
+      const to = forward?.to.filter(isTaken) ?? [];
+      if (series === undefined || forward === undefined || to.length === 0) {
+        if (to.length > 0) changes?.forwards.push({ ...forward!, to });
+        changes?.missed.push({ link, creditKey: null });
+        continue;
+      }
+      const rest = forward.to.filter((addressee) => !isTaken(addressee));
+      const { topic: destination, size } = forward;
+      if (rest.length === 0) forwards.delete(position);
+      else {
+        forwards.set({ ...forward, to: rest });
+        this.#state.messages.retainShared(position, size);
+      }
+      const copy = { destination, creditKey: null, position: forward.position, size };
+      series.bind({ ...copy, place: null, forward: { ...forward, to } });
+    }
+  }
+
+  #findBound({ broker, link, incarnation, opened }: SeriesId): BoundLink | undefined {
+    const bound = this.#links.bound.get(link);
+    const id = bound?.series.id;
+    return id?.broker === broker && id.incarnation === incarnation && id.opened === opened ? bound : undefined;
+  }
+
+  /** Settles a series. Topic copies that were also sent by other links are not returned from this one. */
+  #release({ series, reroutedUpTo }: BoundLink, settle: () => ReleasedMessages<BoundCopy>, isDoubtful = false): void {
+    const rerouted = new Set<BoundCopy>();
+    for (let number = series.settled + 1; number <= reroutedUpTo; number++) rerouted.add(series.at(number)!);
+    const { gone, back } = settle();
+    const transfer = { series: series.id, broker: series.peer.broker };
+    for (const { item, number } of gone) {
+      if (item.place !== null) this.#state.accounts.leave(item.destination, 'forwarded');
+      if (!isRemovalSeries(series.id) && !isGap(item)) this.#links.sentHistory.note(transfer, number, item.position);
+      this.#state.messages.releaseShared(item.position, item.size);
+    }
+    for (const { item, reason } of back) {
+      const mayBeDelivered = isDoubtful && reason === null;
+      if (mayBeDelivered && item.forward !== null)
+        this.#links.doubtfulThrough = Math.max(this.#links.doubtfulThrough, item.position);
+      if (item.forward !== null && !rerouted.has(item) && reason !== 'gone')
+        addForward(this.#state, item.forward, reason === 'message');
+      else if (item.place !== null && reason !== 'gone') {
+        this.#putBack(mayBeDelivered ? asRedelivered(item) : item, reason);
+        continue;
+      } else if (item.place !== null) this.#state.accounts.leave(item.destination, 'deleted');
+      this.#state.messages.releaseShared(item.position, item.size);
+    }
+  }
+
+  /**
+   * Returns a message to its old place. A refusal of the message itself counts a delivery; the master limits their
+   * number.
+   */
+  #putBack({ destination, position, size, place }: BoundCopy, reason: TransferRefusal | null): void {
+    const { priority, counts, traits } = place!;
+    if (!this.#state.temporaryQueues.admits(destination)) {
+      this.#state.accounts.leave(destination, 'deleted');
+      return this.#state.messages.releaseShared(position, size);
+    }
+    const counted = reason === 'message' ? withDeliveries(counts, deliveriesIn(counts) + 1) : counts;
+    this.#state.copies.enqueue({ destination, position, size, place: { priority, counts: counted, traits } });
+    if (reason === 'message')
+      this.#links.changes?.refused.push({ queue: destination, position, count: deliveriesIn(counted) });
+    return undefined;
+  }
+
+  #reroute(id: SeriesId): void {
+    const bound = this.#findBound(id);
+    if (bound === undefined) return;
+    const { series } = bound;
+    for (let number = Math.max(series.settled, bound.reroutedUpTo) + 1; number <= series.last; number++) {
+      const { forward } = series.at(number)!;
+      if (forward !== null) addForward(this.#state, forward);
+    }
+    bound.reroutedUpTo = series.last;
+  }
+}

@@ -1,0 +1,299 @@
+import { isJobQueue, isRetainedQueue, isTopicBacklog } from '@lockstep/kernel';
+import { BoundSeries } from '../../links/bound-series.ts';
+import { renumberedFrom } from '../../links/forwarded-message.ts';
+import type { ForwardingTarget } from '../../links/forwarded-message.ts';
+import type { TopicBinding } from '../../links/link-command.ts';
+import type { RefusedNumber } from '../../links/received-series.ts';
+import { compareSeries, isRemovalSeries, nextIncarnation } from '../../links/series-id.ts';
+import type { SeriesId } from '../../links/series-id.ts';
+import type { LinkEntry, SeriesNote } from '../../model/commands/links.ts';
+import type { LiveMessage } from '../messages/live-messages.ts';
+import { returnedFlag } from '../messages/message-chunk.ts';
+import type { BoundCopy } from './replicated-link-state.ts';
+import type { ReplicatedState } from '../replicated-state.ts';
+
+/** What a log has lost besides single entries. */
+export interface LogLosses {
+  readonly isEndLost: boolean;
+  /** Positions of messages whose records are missing. */
+  readonly records: ReadonlySet<number>;
+  /** Positions of lost entries that are known to be messages. */
+  readonly messages?: ReadonlySet<number>;
+}
+
+type BindEntry = Extract<LinkEntry, { messages: unknown }>;
+type AnswerEntry = Extract<LinkEntry, { refused: unknown }>;
+type SharedRecord = Pick<BoundCopy, 'position' | 'size'>;
+
+const noFurtherLosses: LogLosses = { isEndLost: false, records: new Set() };
+
+/** True for a topic copy for no broker, which holds the number of a lost message. It is never sent. */
+export function isGap({ forward }: BoundCopy): boolean {
+  return forward?.to.length === 0;
+}
+
+/** A topic's copy has no place for the mark, and stays as it is. */
+export function asRedelivered(copy: BoundCopy): BoundCopy {
+  const { place } = copy;
+  return place === null ? copy : { ...copy, place: { ...place, counts: place.counts | returnedFlag } };
+}
+
+/**
+ * Applies the entries about links that follow a lost entry: docs/internals/federation.md. The receiver answers with
+ * numbers, so a message must never get a lower number than it had: the answer for another one would delete it.
+ */
+export class LinkRecovery {
+  /** The broker's name in its data directory. The entry from which the state has it may be the lost one. */
+  broker = '';
+  readonly #state: ReplicatedState;
+  readonly #apply: (entry: LinkEntry) => void;
+  #isActive = false;
+  #hasLinkEntries = false;
+  /** The lost entries that may be about links: no later entry binds them as messages. */
+  readonly #unknown = new Set<number>();
+  /** By link: where its last ended series was opened. */
+  readonly #ended = new Map<string, number>();
+  readonly #unforwarded = new Set<number>();
+
+  /** `apply` applies an entry as in an intact log. */
+  constructor(state: ReplicatedState, apply: (entry: LinkEntry) => void) {
+    this.#state = state;
+    this.#apply = apply;
+  }
+
+  /** True if entries about links must go to `apply`. */
+  get isActive(): boolean {
+    return this.#isActive;
+  }
+
+  /** True if the links must not continue without `finish`. */
+  get isUnfinished(): boolean {
+    return this.#isActive && (this.#hasLinkEntries || this.#state.links.hasLinked);
+  }
+
+  /** Positions of topic messages that the log sends to a broker for which the state does not keep them. */
+  get unforwarded(): ReadonlySet<number> {
+    return this.#unforwarded;
+  }
+
+  /** The topic messages that the state keeps for other brokers, each once, in the order of the log. */
+  *topicMessages(): Iterable<LiveMessage> {
+    const { forwards, bound } = this.#state.links;
+    const copies = [...bound.values()].flatMap(({ series }) => [...series.items()]);
+    const all = [...forwards.values(), ...copies.flatMap(({ forward }) => (forward?.to.length ? [forward] : []))];
+    const byPosition = new Map<number, LiveMessage>();
+    for (const { position, topic: destination, size, to } of all.sort((one, other) => one.position - other.position)) {
+      const forLinks = [...new Set([...(byPosition.get(position)?.forLinks ?? []), ...to.map(([broker]) => broker)])];
+      byPosition.set(position, { position, destination, size, count: 0, deadLetter: null, notBeforeMs: 0, forLinks });
+    }
+    yield* byPosition.values();
+  }
+
+  lose(position: number): void {
+    this.#isActive = true;
+    this.#unknown.add(position);
+    // The entry may have used a number of any broker.
+    this.#state.links.numberOffset = renumberedFrom;
+  }
+
+  apply(entry: LinkEntry, note: SeriesNote | null): void {
+    const { links } = this.#state;
+    if (entry.type === 'setIncarnation' && entry.after === links.self.incarnation) {
+      // The broker's first link comes after the loss, or a master has found the repair unfinished. An entry with a
+      // note renews the incarnation, and its master knew nothing of the loss.
+      if (note === null && (entry.after === 0 || entry.self.broker === links.self.broker))
+        this.finish(0, noFurtherLosses);
+      return links.setIdentity(entry.self);
+    }
+    this.#hasLinkEntries = true;
+    if (note !== null) this.#restoreSeries(note.series);
+    if ('messages' in entry) this.#bind(entry, note);
+    else if ('refused' in entry) this.#settle(entry, note);
+    else this.#apply(entry);
+  }
+
+  /**
+   * Call it after the last entry, before a snapshot replaces the log. It marks the messages that other brokers may have
+   * already. These brokers have seen numbers that this state would assign again, so it becomes a later incarnation.
+   */
+  finish(nowMs: number, { isEndLost, records, messages }: LogLosses): void {
+    const { links, applied } = this.#state;
+    for (const position of messages ?? []) this.#unknown.delete(position);
+    if (links.hasLinked || this.#hasLinkEntries) {
+      let lastUnknown = isEndLost ? applied + 1 : 0;
+      for (const position of this.#unknown) lastUnknown = Math.max(lastUnknown, position);
+      this.#markQueued(lastUnknown, isTopicBacklog);
+      // A receiver that was restored, too, does not recognise a topic's copy by its number. The mark needs level 6.
+      if (this.#state.messages.streams.hasOrigin)
+        links.doubtfulThrough = Math.max(links.doubtfulThrough, lastUnknown - 1);
+      for (const link of links.bound.keys()) {
+        this.#dropCopies(link, records);
+        if (lastUnknown > 0) this.#markBound(link, Infinity);
+      }
+      for (const position of records) this.#dropForward(position);
+      const { broker, incarnation } = links.self;
+      links.setIdentity({ broker, incarnation: nextIncarnation(incarnation, nowMs) });
+    }
+    this.#deactivate();
+  }
+
+  /** Marks all waiting messages as redelivered, for a log that may have lost the only trace of a delivery. */
+  markAllWaiting(): void {
+    const { links, copies, proposalSequences } = this.#state;
+    this.#markQueued(Infinity, isRetainedQueue);
+    for (const link of links.bound.keys()) this.#markBound(link, Infinity);
+    copies.setReturned();
+    // No new epoch ends a sequence whose `openSequence` is lost. The end of its lease would mark new messages too.
+    for (const sequence of proposalSequences.byNode.values()) if (sequence.run === '') sequence.marks = new Set();
+  }
+
+  #deactivate(): void {
+    this.#isActive = this.#hasLinkEntries = false;
+    this.#unknown.clear();
+    this.#state.links.numberOffset = 0;
+  }
+
+  /** Makes up for a lost `setIncarnation`, `endSeries` or `openSeries`. */
+  #restoreSeries(id: SeriesId): void {
+    const { links } = this.#state;
+    if (id.incarnation > links.self.incarnation) links.setIdentity({ broker: id.broker, incarnation: id.incarnation });
+    const known = links.bound.get(id.link)?.series;
+    if (id.opened <= (this.#ended.get(id.link) ?? 0) || (known !== undefined && compareSeries(id, known.id) <= 0))
+      return;
+    if (known !== undefined) {
+      this.#markBound(id.link, Infinity);
+      this.#apply({ type: 'endSeries', series: known.id, received: known.settled, refused: [] });
+    }
+    const peer = known?.peer ?? { broker: '', incarnation: 0 };
+    links.bound.set(id.link, { series: new BoundSeries(id, peer), reroutedUpTo: 0 });
+  }
+
+  #bind(entry: BindEntry, note: SeriesNote | null): void {
+    for (const { position } of entry.messages) this.#unknown.delete(position);
+    const { link } = entry;
+    const series = this.#state.links.bound.get(link)?.series;
+    if (series === undefined || isRemovalSeries(series.id)) return this.#apply(entry);
+    // An older version has written it, and its numbers are unknown. The messages stay here, and are sent again.
+    if (note === null && this.#unknown.size > 0) return void this.#unknown.add(this.#state.applied);
+    const last = note?.last ?? series.last;
+    if (series.last > last) this.#closeGaps(link, series.last - last);
+    if (entry.type === 'bindTopic') {
+      for (const [i, binding] of entry.messages.entries()) {
+        const record = this.#restoreNumbers(binding, note?.topics[i]);
+        this.#bindAfter(last + i, record, { ...entry, messages: [binding] });
+      }
+      return;
+    }
+    for (const [i, binding] of entry.messages.entries()) {
+      const list = this.#state.queues.get(binding.queue)?.list;
+      const record = list?.find(binding.position) === true ? { position: list.position, size: list.size } : null;
+      this.#bindAfter(last + i, record, { ...entry, messages: [binding] });
+    }
+  }
+
+  /** Removes the latest gaps: their messages were already gone when they were to be bound, and had no numbers. */
+  #closeGaps(link: string, count: number): void {
+    const { series } = this.#state.links.bound.get(link)!;
+    const gaps = new Set([...series.items()].filter(isGap).slice(-count));
+    for (const { position, size } of gaps) this.#state.messages.releaseShared(position, size);
+    const copies = [...series.items()].filter((copy) => !gaps.has(copy));
+    this.#replaceSeries(link, series.last - count - copies.length, copies);
+  }
+
+  /** Binds one message with a number after `last`. `record` null: the message is missing, and leaves a gap. */
+  #bindAfter(last: number, record: SharedRecord | null, entry: BindEntry): void {
+    const { bound } = this.#state.links;
+    const { series } = bound.get(entry.link)!;
+    const through = record === null ? last + 1 : last;
+    const shared = record ?? series.at(series.last);
+    if (series.size > 0) while (series.last < through) series.bind(this.#createGap(shared!));
+    else if (series.last < through) this.#replaceSeries(entry.link, through, []);
+    if (record !== null) this.#apply(entry);
+  }
+
+  /** Gives a topic message the numbers with which it was sent. Returns null if it is missing. */
+  #restoreNumbers(
+    { position, to }: TopicBinding,
+    noted: SeriesNote['topics'][number] | undefined,
+  ): SharedRecord | null {
+    const { forwards } = this.#state.links;
+    const forward = forwards.get(position);
+    const targets = to
+      .map((broker, i): ForwardingTarget => [broker, noted?.numbers[i] ?? 0])
+      .filter(([, number]) => number > 0);
+    if (forward === undefined) {
+      if (targets.length > 0) this.#unforwarded.add(position);
+      return null;
+    }
+    if (targets.length > 0) {
+      const others = forward.to.filter(([broker]) => targets.every(([name]) => name !== broker));
+      forwards.set({ ...forward, origin: noted!.origin, to: [...others, ...targets] });
+    }
+    return forward;
+  }
+
+  /** A lost answer may have refused messages. They return, like those that it may have confirmed. */
+  #settle(entry: AnswerEntry, note: SeriesNote | null): void {
+    const { link, opened } = entry.series;
+    if (entry.type === 'endSeries') this.#ended.set(link, opened);
+    const series = this.#state.links.bound.get(link)?.series;
+    if (series?.id.opened !== opened) return this.#apply(entry);
+    const lastDoubtful = Math.min(note?.lastRefused ?? 0, series.last);
+    const doubtful: RefusedNumber[] = [];
+    for (let number = series.settled + 1; number <= lastDoubtful; number++)
+      doubtful.push({ number, reason: 'destination' });
+    if (doubtful.length > 0) this.#markBound(link, lastDoubtful);
+    this.#apply({ ...entry, refused: [...entry.refused, ...doubtful] });
+  }
+
+  #createGap({ position, size }: SharedRecord): BoundCopy {
+    this.#state.messages.retainShared(position, size);
+    const forward = { topic: '', position, size, origin: '', path: [], arrivedMs: 0, to: [] };
+    return { destination: '', creditKey: null, position, size, place: null, forward };
+  }
+
+  #replaceSeries(link: string, settled: number, copies: readonly BoundCopy[]): void {
+    const { bound } = this.#state.links;
+    const { series, reroutedUpTo } = bound.get(link)!;
+    bound.set(link, { series: BoundSeries.restore(series.id, series.peer, settled, copies), reroutedUpTo });
+  }
+
+  /** Marks the bound messages up to that number as redelivered. */
+  #markBound(link: string, through: number): void {
+    const { series } = this.#state.links.bound.get(link)!;
+    const copies = Array.from(series.items(), (copy, i) => (series.settled + i < through ? asRedelivered(copy) : copy));
+    this.#replaceSeries(link, series.settled, copies);
+  }
+
+  /** Marks the queued messages below that position as redelivered. */
+  #markQueued(before: number, isExempt: (queue: string) => boolean): void {
+    for (const [name, { list }] of this.#state.queues) {
+      if (isExempt(name) || isJobQueue(name)) continue;
+      for (let from = 0; list.findFrom(from) && list.position < before;) {
+        from = list.position + 1;
+        list.setReturned();
+      }
+    }
+  }
+
+  /** Replaces the bound messages with these records by gaps. */
+  #dropCopies(link: string, records: ReadonlySet<number>): void {
+    const { series } = this.#state.links.bound.get(link)!;
+    const intact = [...series.items()].find(({ position }) => !records.has(position));
+    const copies = [...series.items()].flatMap((copy) => {
+      if (!records.has(copy.position)) return [copy];
+      if (copy.place !== null) this.#state.accounts.leave(copy.destination, 'lost');
+      this.#state.messages.releaseShared(copy.position, copy.size);
+      return intact === undefined ? [] : [this.#createGap(intact)];
+    });
+    this.#replaceSeries(link, series.last - copies.length, copies);
+  }
+
+  #dropForward(position: number): void {
+    const { links, messages } = this.#state;
+    const forward = links.forwards.get(position);
+    if (forward === undefined) return;
+    links.forwards.delete(position);
+    messages.releaseShared(forward.position, forward.size);
+  }
+}

@@ -1,0 +1,168 @@
+import { compareNames, decodeText, encodeText, hostOf } from '@lockstep/kernel';
+
+import type { ByteRange } from '../../model/commands/attributes.ts';
+import type { CostAccount } from '../limits/cost-account.ts';
+import { duplicateIdBytesOf } from '../limits/costs.ts';
+import { eachId, hashOfId, hashOfName, IdHistory } from './id-history.ts';
+import type { CapturedDuplicateIds, IdKey } from './id-history.ts';
+
+/** The size of `ReplicatedState.committedTopicIds`: more than clients have without a RECEIPT when their node fails. */
+export const committedTopicIdsMax = 20_000;
+
+/**
+ * Replaces the position of a duplicate's original if the master does not find it in `committedTopicIds`. No transaction
+ * can have this position. Needs feature level 4.
+ */
+export const unknownOriginal = 1;
+
+/** The duplicate id of a stored message. */
+export interface StoredDuplicateId {
+  readonly destination: string;
+  readonly id: string;
+  /** When the sender's node accepted the message, by that node's wall clock. */
+  readonly timestampMs: number;
+}
+
+/** Limits for the detection of duplicates. They are stored in the log, so that all replicas use the same ones. */
+export interface DuplicateLimits {
+  /** Maximum number of remembered ids over all destinations; 0: none are remembered. */
+  readonly idsMax: number;
+  /** An older id counts as unused. */
+  readonly ageMs: number;
+}
+
+const noBytes = new Uint8Array(0);
+
+/**
+ * Duplicate ids of the last stored messages. Part of the replicated state. The limit applies to each virtual host, so
+ * that none displaces the ids of another.
+ */
+export class DuplicateIds {
+  #limits: DuplicateLimits = { idsMax: 0, ageMs: 0 };
+  readonly #byHost = new Map<string, IdHistory>();
+  readonly #costs: CostAccount;
+  /** The id of the present call. */
+  readonly #key: IdKey = { destination: '', bytes: noBytes, from: 0, length: 0, hash: 0 };
+  /** What follows from the destination of `#key`. Consecutive ids mostly have the same one. */
+  #host = hostOf('');
+  #destinationHash = hashOfName('');
+
+  constructor(costs: CostAccount) {
+    this.#costs = costs;
+  }
+
+  get limits(): DuplicateLimits {
+    return this.#limits;
+  }
+
+  /** Sets the limits. Excess ids are removed when the next one is added. */
+  limit(limits: DuplicateLimits): void {
+    this.#limits = limits;
+  }
+
+  /** Remembers the id of a new message; false: the message is a duplicate. */
+  admit({ destination, id, timestampMs }: StoredDuplicateId): boolean {
+    const bytes = encodeText(id);
+    return this.admitBytes(destination, bytes, { from: 0, length: bytes.length }, timestampMs);
+  }
+
+  /** Like `admit`, for an id in UTF-8. The bytes are not kept. */
+  admitBytes(destination: string, bytes: Uint8Array, id: ByteRange, timestampMs: number): boolean {
+    const { idsMax } = this.#limits;
+    if (idsMax === 0) return true;
+    this.#setKey(destination, bytes, id);
+    const ids = this.#openHistory();
+    const isNew = !this.#isRecent(ids.timestampOf(this.#key), timestampMs);
+    if (isNew) this.#add(ids, timestampMs);
+    this.#key.bytes = noBytes;
+    if (isNew) this.#keepAtMost(ids, idsMax);
+    return isNew;
+  }
+
+  /** True if `admit` would return false. */
+  isDuplicate(known: StoredDuplicateId): boolean {
+    return this.#isRecent(this.#lastUseOf(known), known.timestampMs);
+  }
+
+  /** Returns the time of another SEND than this one that has used the id; null: none has. */
+  findResent(known: StoredDuplicateId): number | null {
+    const usedMs = this.#lastUseOf(known);
+    return this.#isRecent(usedMs, known.timestampMs) && usedMs !== known.timestampMs ? usedMs : null;
+  }
+
+  /** Lists the ids in no particular order, each with its latest use. */
+  all(): Iterable<StoredDuplicateId> {
+    const latest = new Map<string, StoredDuplicateId>();
+    for (const ofHost of this.capture()) {
+      for (const stored of eachId(ofHost)) {
+        const known = { ...stored, id: decodeText(stored.id) };
+        latest.set(duplicateKey(known), known);
+      }
+    }
+    return latest.values();
+  }
+
+  /** Forgets all ids of a virtual host. */
+  forgetHost(host: string): void {
+    const ids = this.#byHost.get(host);
+    if (ids !== undefined) this.#keepAtMost(ids, 0);
+    this.#byHost.delete(host);
+  }
+
+  /** Appends an id from a snapshot, in the snapshot's order. */
+  append(destination: string, id: Uint8Array, timestampMs: number): void {
+    this.#setKey(destination, id, { from: 0, length: id.length });
+    this.#add(this.#openHistory(), timestampMs);
+    this.#key.bytes = noBytes;
+  }
+
+  /** Returns the ids of each virtual host, in the order of the hosts' names. */
+  capture(): readonly CapturedDuplicateIds[] {
+    return [...this.#byHost].sort(([one], [other]) => compareNames(one, other)).map(([, ids]) => ids.capture());
+  }
+
+  /** The clocks of nodes may differ in either direction. False for NaN. */
+  #isRecent(usedMs: number, timestampMs: number): boolean {
+    return Math.abs(timestampMs - usedMs) <= this.#limits.ageMs;
+  }
+
+  /** NaN: the id is unknown. */
+  #lastUseOf({ destination, id }: StoredDuplicateId): number {
+    const bytes = encodeText(id);
+    this.#setKey(destination, bytes, { from: 0, length: bytes.length });
+    return this.#byHost.get(this.#host)?.timestampOf(this.#key) ?? NaN;
+  }
+
+  #setKey(destination: string, bytes: Uint8Array, { from, length }: ByteRange): void {
+    const key = this.#key;
+    if (destination !== key.destination) {
+      key.destination = destination;
+      this.#host = hostOf(destination);
+      this.#destinationHash = hashOfName(destination);
+    }
+    key.bytes = bytes;
+    key.from = from;
+    key.length = length;
+    key.hash = hashOfId(this.#destinationHash, bytes, from, length);
+  }
+
+  #openHistory(): IdHistory {
+    let ids = this.#byHost.get(this.#host);
+    if (ids === undefined) this.#byHost.set(this.#host, (ids = new IdHistory()));
+    return ids;
+  }
+
+  #add(ids: IdHistory, timestampMs: number): void {
+    ids.add(this.#key, timestampMs);
+    this.#costs.duplicateIdBytes += duplicateIdBytesOf(this.#key.length);
+  }
+
+  #keepAtMost(ids: IdHistory, count: number): void {
+    while (ids.length > count) this.#costs.duplicateIdBytes -= duplicateIdBytesOf(ids.forgetOldest());
+  }
+}
+
+/** Destination names contain no line feed, so the key is unique. */
+export function duplicateKey({ destination, id }: Pick<StoredDuplicateId, 'destination' | 'id'>): string {
+  return `${destination}\n${id}`;
+}

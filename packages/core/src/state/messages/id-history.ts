@@ -1,0 +1,224 @@
+import { encodeText } from '@lockstep/kernel';
+
+import type { ByteWriter } from '../../model/commands/byte-writer.ts';
+
+/** The ids in each chunk but the last. */
+const chunkLength = 256;
+
+// The numbers of an id in its chunk.
+const HASH = 0;
+/** The number of the next older id in the same bucket. */
+const OLDER = 1;
+const TIMESTAMP = 2;
+/** The offset behind its bytes. */
+const END = 3;
+const FIELDS = 4;
+
+const bucketsMin = 64;
+const firstChunkBytes = 1024;
+
+/** Consecutive ids. They never change, so that snapshots can share the chunk. */
+class IdChunk {
+  readonly destinations: string[] = [];
+  readonly numbers: Float64Array = new Float64Array(chunkLength * FIELDS);
+  /** The ids in UTF-8, one after the other. */
+  bytes: Uint8Array;
+
+  constructor(expectedBytes: number) {
+    this.bytes = new Uint8Array(expectedBytes);
+  }
+
+  startOf(index: number): number {
+    return index === 0 ? 0 : this.numbers[(index - 1) * FIELDS + END]!;
+  }
+
+  idOf(index: number): Uint8Array {
+    return this.bytes.subarray(this.startOf(index), this.startOf(index + 1));
+  }
+
+  timestampOf(index: number): number {
+    return this.numbers[index * FIELDS + TIMESTAMP]!;
+  }
+
+  push(key: IdKey, older: number, timestampMs: number): void {
+    const { bytes: source, from, length } = key;
+    const index = this.destinations.push(key.destination) - 1;
+    const start = this.startOf(index);
+    if (start + length > this.bytes.length) {
+      const grown = new Uint8Array(Math.ceil((start + length) * 1.5));
+      grown.set(this.bytes);
+      this.bytes = grown;
+    }
+    const { bytes, numbers } = this;
+    for (let i = 0; i < length; i++) bytes[start + i] = source[from + i]!;
+    numbers[index * FIELDS + HASH] = key.hash;
+    numbers[index * FIELDS + OLDER] = older;
+    numbers[index * FIELDS + TIMESTAMP] = timestampMs;
+    numbers[index * FIELDS + END] = start + length;
+  }
+
+  matches(index: number, { destination, bytes: other, from, length }: IdKey): boolean {
+    const start = this.startOf(index);
+    if (this.startOf(index + 1) - start !== length || this.destinations[index] !== destination) return false;
+    for (let i = 0; i < length; i++) if (this.bytes[start + i] !== other[from + i]) return false;
+    return true;
+  }
+}
+
+/** An id with its destination. The id is a range of `bytes`, in UTF-8. */
+export interface IdKey {
+  destination: string;
+  bytes: Uint8Array;
+  from: number;
+  length: number;
+  /** Of destination and id. */
+  hash: number;
+}
+
+/** The ids in a snapshot, which do not change any more. */
+export interface CapturedDuplicateIds {
+  readonly chunks: readonly IdChunk[];
+  /** Index of the oldest id in the first chunk, and the number of ids. */
+  readonly head: number;
+  readonly length: number;
+}
+
+/**
+ * Ids in the order of their use, with a hash table. Each message of Lockstep's client has one, so they are neither
+ * strings nor objects, which the garbage collector would have to move.
+ *
+ * The ids are numbered. A bucket has the number of its newest id, and each id that of the next older one. A search ends
+ * at a number that is forgotten, so forgetting changes no bucket.
+ */
+export class IdHistory {
+  /** The first one has the oldest id. */
+  readonly #chunks: IdChunk[] = [];
+  /** The number of the first id in the first chunk. 0 is the number of none. */
+  #base = 1;
+  #oldest = 1;
+  #next = 1;
+  #buckets = new Float64Array(bucketsMin);
+
+  get length(): number {
+    return this.#next - this.#oldest;
+  }
+
+  /** Returns the time of the id's latest use; NaN: it is unknown. */
+  timestampOf(key: IdKey): number {
+    let number = this.#buckets[key.hash & (this.#buckets.length - 1)]!;
+    while (number >= this.#oldest) {
+      const offset = (number - this.#base) | 0;
+      const chunk = this.#chunks[Math.floor(offset / chunkLength)]!;
+      const index = offset % chunkLength;
+      if (chunk.numbers[index * FIELDS + HASH] === key.hash && chunk.matches(index, key))
+        return chunk.timestampOf(index);
+      number = chunk.numbers[index * FIELDS + OLDER]!;
+    }
+    return NaN;
+  }
+
+  add(key: IdKey, timestampMs: number): void {
+    if (this.length * 2 >= this.#buckets.length) this.#grow();
+    const chunks = this.#chunks;
+    if (this.#next - this.#base === chunks.length * chunkLength)
+      chunks.push(new IdChunk(chunks.at(-1)?.startOf(chunkLength) ?? firstChunkBytes));
+    const bucket = key.hash & (this.#buckets.length - 1);
+    chunks[chunks.length - 1]!.push(key, this.#buckets[bucket]!, timestampMs);
+    this.#buckets[bucket] = this.#next++;
+  }
+
+  /** Returns the length of the id that it has forgotten, in bytes. */
+  forgetOldest(): number {
+    const chunk = this.#chunks[0]!;
+    const index = (this.#oldest++ - this.#base) | 0;
+    if (index === chunkLength - 1) {
+      this.#chunks.shift();
+      this.#base = this.#oldest;
+    }
+    return chunk.startOf(index + 1) - chunk.startOf(index);
+  }
+
+  capture(): CapturedDuplicateIds {
+    return { chunks: this.#chunks.slice(), head: this.#oldest - this.#base, length: this.length };
+  }
+
+  #grow(): void {
+    const buckets = (this.#buckets = new Float64Array(this.#buckets.length * 2));
+    for (let offset = (this.#oldest - this.#base) | 0; offset < this.#next - this.#base; offset++) {
+      const { numbers } = this.#chunks[Math.floor(offset / chunkLength)]!;
+      const at = (offset % chunkLength) * FIELDS;
+      const bucket = numbers[at + HASH]! & (buckets.length - 1);
+      numbers[at + OLDER] = buckets[bucket]!;
+      buckets[bucket] = this.#base + offset;
+    }
+  }
+}
+
+/** Writes the ids for a snapshot, oldest first. Each snapshot has all of them, so it allocates nothing for one. */
+export class IdWriter {
+  readonly #ids: CapturedDuplicateIds;
+  #next: number;
+  #destination = '';
+  #name: Uint8Array = new Uint8Array(0);
+
+  constructor(ids: CapturedDuplicateIds) {
+    this.#ids = ids;
+    this.#next = ids.head;
+  }
+
+  get isDone(): boolean {
+    return this.#next === this.#ids.head + this.#ids.length;
+  }
+
+  /** Writes destination, id and time of the next ids, until `out` has that length. */
+  write(out: ByteWriter, length: number): void {
+    for (; !this.isDone && out.length < length; this.#next++) {
+      const chunk = this.#ids.chunks[Math.floor(this.#next / chunkLength)]!;
+      const index = this.#next % chunkLength;
+      const destination = chunk.destinations[index]!;
+      if (destination !== this.#destination) [this.#destination, this.#name] = [destination, encodeText(destination)];
+      out.prefixedPart(this.#name, 0, this.#name.length);
+      out.prefixedPart(chunk.bytes, chunk.startOf(index), chunk.startOf(index + 1));
+      out.number(chunk.timestampOf(index));
+    }
+  }
+}
+
+/** Lists the ids, oldest first. */
+export function* eachId({
+  chunks,
+  head,
+  length,
+}: CapturedDuplicateIds): Generator<{ destination: string; id: Uint8Array; timestampMs: number }, void, undefined> {
+  for (let i = head; i < head + length; i++) {
+    const [chunk, index] = [chunks[Math.floor(i / chunkLength)]!, i % chunkLength];
+    yield { destination: chunk.destinations[index]!, id: chunk.idOf(index), timestampMs: chunk.timestampOf(index) };
+  }
+}
+
+/**
+ * Clients choose the ids, and must not be able to choose some with the same hash. Like the seed of a `Map`, this number
+ * affects no result, so the nodes need not agree on it.
+ */
+// oxlint-disable-next-line no-restricted-properties -- a simulation runs the same way with any seed
+const hashSeed = (Math.random() * 2 ** 32) | 0;
+
+/** One step of Jenkins' one-at-a-time hash. */
+function mix(hash: number, code: number): number {
+  const sum = Math.imul(hash + code, 1025);
+  return sum ^ (sum >>> 6);
+}
+
+export function hashOfName(destination: string): number {
+  let hash = hashSeed;
+  for (let i = 0; i < destination.length; i++) hash = mix(hash, destination.charCodeAt(i));
+  return hash;
+}
+
+/** `ofName`: the result of `hashOfName` for its destination. */
+export function hashOfId(ofName: number, bytes: Uint8Array, from: number, length: number): number {
+  let hash = ofName;
+  for (let i = from; i < from + length; i++) hash = mix(hash, bytes[i]!);
+  hash = Math.imul(hash, 9);
+  return Math.imul(hash ^ (hash >>> 11), 32_769);
+}

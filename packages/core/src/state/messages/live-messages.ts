@@ -1,0 +1,78 @@
+import type { MessageReference } from '../../model/effects.ts';
+import { QueueMerge } from '../queues/queue-merge.ts';
+import type { Queue } from '../queues/queue.ts';
+import type { BoundCopy } from '../links/replicated-link-state.ts';
+import { deliveriesIn } from './message-chunk.ts';
+import type { ReplicatedState } from '../replicated-state.ts';
+
+type UnqueuedMessage = Pick<BoundCopy, 'destination' | 'position' | 'size' | 'place'>;
+
+/** A waiting or unsettled message. `readMessage` builds the full message from it and its record. */
+export interface LiveMessage extends MessageReference {
+  /** Header block and body together, in bytes. */
+  readonly size: number;
+  /** Number of counted deliveries. */
+  readonly count: number;
+  /** The message must not be delivered before this time; 0: no restriction. */
+  readonly notBeforeMs: number;
+  /** If `destination` is a topic: the linked brokers that have not confirmed the message. */
+  readonly forLinks?: readonly string[];
+}
+
+/**
+ * Lists every live message by queue name. Messages in flight to other brokers or waiting for a copy of their record
+ * come first, then the others in queue order. The messages of streams come last, in the order of the log.
+ */
+export function* liveMessages(state: ReplicatedState): Iterable<LiveMessage> {
+  const { queues, links, copies: pending } = state;
+  const bound = new Map<string, UnqueuedMessage[]>();
+  for (const copy of [...Array.from(links.boundCopies(), (one) => one.copy), ...pending.all()]) {
+    if (state.messages.streams.isStream(copy.destination)) continue;
+    if (!bound.has(copy.destination)) bound.set(copy.destination, []);
+    bound.get(copy.destination)!.push(copy);
+  }
+  for (const destination of [...new Set([...queues.keys(), ...bound.keys()])].toSorted()) {
+    const copies = bound.get(destination) ?? [];
+    yield* copies.toSorted((left, right) => left.position - right.position).map(describeBoundCopy);
+    const queue = queues.get(destination);
+    for (let from = 0; queue?.isStream === false && queue.list.findFrom(from);) {
+      from = queue.list.position + 1;
+      yield describeFound(queue);
+    }
+  }
+  yield* streamMessages(state);
+}
+
+function* streamMessages({ queues, links, copies, messages: { streams } }: ReplicatedState): Iterable<LiveMessage> {
+  const merge = new QueueMerge();
+  const next = new Map<string, number>();
+  for (const name of Array.from(streams.filled, (queue) => queue.name).toSorted()) merge.add(name, 0);
+  // Several streams can share a record, so each continues behind its own last message.
+  const fromOf = (name: string): number => next.get(name) ?? 0;
+  for (let queue = merge.step(queues, fromOf); queue !== null; queue = merge.step(queues, fromOf)) {
+    if (queue === 'again') continue;
+    next.set(queue.name, queue.list.position + 1);
+    yield describeFound(queue);
+  }
+  for (const copy of [...Array.from(links.boundCopies(), (one) => one.copy), ...copies.all()])
+    if (streams.isStream(copy.destination)) yield describeBoundCopy(copy);
+}
+
+function describeFound({ name: destination, list }: Queue): LiveMessage {
+  const { position, size, count, deadLetter, notBeforeMs } = list;
+  return { position, destination, size, count, deadLetter, notBeforeMs };
+}
+
+/** Describes a queue message that is bound to a link. */
+export function describeBoundCopy({ position, destination, size, place }: UnqueuedMessage): LiveMessage {
+  const { counts, traits } = place!;
+  const count = deliveriesIn(counts);
+  return {
+    position,
+    destination,
+    size,
+    count,
+    deadLetter: traits?.deadLetter ?? null,
+    notBeforeMs: traits?.notBeforeMs ?? 0,
+  };
+}

@@ -1,0 +1,232 @@
+import { assert, decodeText, encodeText, isTopic } from '@lockstep/kernel';
+import type { LogPosition } from '@lockstep/kernel';
+
+import { defaultPriority } from '../../model/attributes.ts';
+import type { MessageAttributes } from '../../model/attributes.ts';
+import { readAttributes } from '../../model/commands/attributes.ts';
+import type { ByteRange } from '../../model/commands/attributes.ts';
+import type { ByteReader } from '../../model/commands/byte-reader.ts';
+import type { DestinationNames } from '../../model/commands/destination-names.ts';
+import { readSettlements } from '../../model/commands/settlements-reader.ts';
+import { readContentSize } from '../../model/commands/sequenced-message-reader.ts';
+import { splitComposite } from '../../model/destinations/composite.ts';
+import { readRouteBrokers, readRouteTopic } from '../../model/destinations/topic-route.ts';
+import type { ReconciliationOrder } from '../../model/recovery.ts';
+import { addJob, isJob } from '../../schedule/job.ts';
+import { committedTopicIdsMax, duplicateKey, unknownOriginal } from './duplicate-ids.ts';
+import { enqueueMessage } from './enqueue-message.ts';
+import { deliveriesMax, flagsOf, returnedFlag } from './message-chunk.ts';
+import { noTraits, traitsOf } from './message-traits.ts';
+import type { MessageTraits } from './message-traits.ts';
+import type { ProposalSequenceState, TransactionPart } from '../nodes/proposal-sequence-state.ts';
+import { ReconciliationEnd } from '../recovery/recovery-history.ts';
+import type { ReplicatedState } from '../replicated-state.ts';
+import type { LostEntries } from '../recovery/lost-entries.ts';
+import { MissingCounter, Settler } from '../queues/settler.ts';
+
+/**
+ * Applies the commands that add and settle messages, one by one, in transactions or as an import. `sequence` is that of a
+ * `sequenced` command; null: the command belongs to none.
+ */
+export class MessageCommands {
+  readonly #state: ReplicatedState;
+  readonly #names: DestinationNames;
+  readonly #settler: Settler;
+  readonly #missingCounter: MissingCounter;
+  readonly #lost: LostEntries;
+  /** The duplicate id of the command that `enqueue` applies. */
+  readonly #id: ByteRange = { from: 0, length: 0 };
+
+  constructor(state: ReplicatedState, names: DestinationNames, lost: LostEntries) {
+    this.#state = state;
+    this.#names = names;
+    this.#lost = lost;
+    this.#settler = new Settler(state.messages, state.copies, lost);
+    this.#missingCounter = new MissingCounter(state.messages, lost);
+  }
+
+  enqueue(position: LogPosition, input: ByteReader): void {
+    const state = this.#state;
+    input.byte();
+    const timestampMs = (state.loggedMs = input.number());
+    state.messages.streams.noteMessageTime(position, timestampMs);
+    const attributes = readAttributes(input, this.#id);
+    const destination = this.#names.read(input);
+    if (this.#id.length > 0 && !this.#isFirst(destination, timestampMs, input.bytes, this.#id)) return;
+    const priority = attributes?.priority ?? defaultPriority;
+    const size = readContentSize(input);
+    if (attributes !== null && this.#isJob(destination, attributes)) {
+      addJob(state.messages, destination, position, size, timestampMs, attributes);
+      state.messages.retain(position);
+      return;
+    }
+    const traits = traitsOf(attributes, timestampMs);
+    const isKept = enqueueMessage(
+      state,
+      destination,
+      priority,
+      position,
+      size,
+      flagsOf(attributes),
+      traits,
+      timestampMs,
+    );
+    if (isKept) state.messages.retain(position);
+    else this.#lost.addUnkept(position);
+  }
+
+  settle(input: ByteReader): void {
+    readSettlements(input, this.#names, this.#settler);
+  }
+
+  /** Reads the message of a command, starting after its type. */
+  readPart(position: LogPosition, input: ByteReader): TransactionPart {
+    input.byte();
+    const timestampMs = input.number();
+    this.#state.messages.streams.noteMessageTime(position, timestampMs);
+    const attributes = readAttributes(input);
+    return { position, destination: this.#names.read(input), size: readContentSize(input), timestampMs, attributes };
+  }
+
+  addPart(sequence: ProposalSequenceState | null, position: LogPosition, input: ByteReader): void {
+    this.#state.transactions.add(sequence, this.readPart(position, input));
+    this.#state.messages.retain(position);
+  }
+
+  /** Returns its parts. Null: the transaction has no effect, because it is incomplete or a message that it settles is gone. */
+  endTransaction(
+    sequence: ProposalSequenceState | null,
+    position: LogPosition,
+    input: ByteReader,
+  ): readonly TransactionPart[] | null {
+    const count = input.number();
+    const parts = this.#state.transactions.take(sequence);
+    const isWhole = parts.length === count;
+    assert(
+      isWhole || sequence !== null,
+      `the transaction that ends at ${position} has ${count} parts, but ${parts.length} arrived`,
+    );
+    const settlementsAt = input.at;
+    this.#missingCounter.count = 0;
+    readSettlements(input, this.#names, this.#missingCounter);
+    input.at = settlementsAt;
+    if (this.#missingCounter.count > 0 || !isWhole) {
+      this.#settler.refuse(input, this.#names, sequence !== null);
+      this.#state.transactions.release(parts);
+      return null;
+    }
+    readSettlements(input, this.#names, this.#settler);
+    return parts.map((part) => {
+      const { destination, timestampMs, attributes } = part;
+      const id = attributes?.duplicateId ? encodeText(attributes.duplicateId) : null;
+      if (id === null || this.#isFirst(destination, timestampMs, id, { from: 0, length: id.length })) {
+        this.#enqueuePart(part, 0, traitsOf(attributes, timestampMs));
+        if (sequence !== null) this.#noteTopicId(part);
+        return part;
+      }
+      this.#state.messages.release(part.position);
+      if (!isTopic(destination)) return part;
+      const key = duplicateKey({ destination: readRouteTopic(destination), id: attributes!.duplicateId });
+      return { ...part, original: this.#state.committedTopicIds.get(key) ?? unknownOriginal };
+    });
+  }
+
+  #noteTopicId({ destination, position, attributes }: TransactionPart): void {
+    const id = attributes?.duplicateId ?? '';
+    if (id === '' || !isTopic(destination) || isJob(destination, attributes)) return;
+    const ids = this.#state.committedTopicIds;
+    ids.set(duplicateKey({ destination: readRouteTopic(destination), id }), position);
+    if (ids.size > committedTopicIdsMax) ids.delete(ids.keys().next().value!);
+  }
+
+  /**
+   * Turns the parts of an import into messages. The rest of the command lists those with a delivery history from
+   * another broker. `isLocal`: the command is a `localImportEnd`.
+   */
+  endImport(position: LogPosition, input: ByteReader, isLocal: boolean): void {
+    const count = input.number();
+    const parts = this.#state.transactions.take(null);
+    assert(
+      parts.length === count,
+      `the import that ends at ${position} has ${count} parts, but ${parts.length} arrived`,
+    );
+    const order = isLocal ? decodeText(input.prefixed()) : '';
+    const end =
+      order === '' ? null : new ReconciliationEnd(this.#state, JSON.parse(order) as ReconciliationOrder, count);
+    let next = 0;
+    const enqueueNext = (deliveries: number, traits: MessageTraits | null): void => {
+      const part = parts[next++]!;
+      if (end?.admits(next - 1, part) === false) return this.#state.messages.release(part.position);
+      const { links } = this.#state;
+      const named = links.hasLinked ? readRouteBrokers(part.destination) : [];
+      const brokers = named.filter((broker) => broker !== links.self.broker);
+      // A consumer, a reader or a linked broker may have had the message from the lost site.
+      if (brokers.length > 0) links.doubtfulThrough = Math.max(links.doubtfulThrough, part.position);
+      const mark = end === null ? 0 : returnedFlag;
+      if (this.#enqueuePart(part, deliveries + mark, traits, isLocal ? brokers : undefined)) end?.count();
+    };
+    while (input.at < input.end) {
+      const part = next + input.number();
+      assert(part < parts.length, `the import that ends at ${position} has no part ${part}`);
+      while (next < part) enqueueNext(0, partTraits(parts[next]!));
+      const deliveries = Math.min(deliveriesMax, input.number());
+      const deadLetter =
+        input.byte() === 1 ? { reason: this.#names.read(input), originalDestination: this.#names.read(input) } : null;
+      const traits = partTraits(parts[next]!);
+      const group = traits?.group ?? 0;
+      enqueueNext(deliveries, deadLetter === null ? traits : { ...noTraits, deadLetter, group });
+    }
+    while (next < parts.length) enqueueNext(0, partTraits(parts[next]!));
+    end?.finish(position);
+    // An import can be too long for other producers to wait for its copies.
+    const { ordered } = this.#state.messages.streams;
+    if (ordered.size === 0) return;
+    for (const [number, part] of parts.entries()) if (end?.isLastValue(number) !== true) ordered.delete(part.position);
+  }
+
+  /** Readers cannot come back for a delayed message, so it enters a stream when it is due. */
+  #isJob(destination: string, attributes: MessageAttributes): boolean {
+    if (attributes.schedule === null) return false;
+    const { streams } = this.#state.messages;
+    return isJob(destination, attributes) || splitComposite(destination).some((queue) => streams.isDeclared(queue));
+  }
+
+  /** False: nobody receives it. `brokers`: see `enqueueMessage`. */
+  #enqueuePart(
+    part: TransactionPart,
+    deliveries: number,
+    traits: MessageTraits | null,
+    brokers?: readonly string[],
+  ): boolean {
+    const { destination, position, size, timestampMs, attributes } = part;
+    const { messages } = this.#state;
+    if (attributes !== null && this.#isJob(destination, attributes)) {
+      addJob(messages, destination, position, size, timestampMs, attributes);
+      return true;
+    }
+    const priority = attributes?.priority ?? defaultPriority;
+    const counts = deliveries + flagsOf(attributes);
+    if (enqueueMessage(this.#state, destination, priority, position, size, counts, traits, timestampMs, brokers))
+      return true;
+    messages.release(position);
+    this.#lost.addUnkept(position);
+    return false;
+  }
+
+  /** False: an earlier message has the same duplicate id, so this one has no effect. */
+  #isFirst(sentTo: string, timestampMs: number, bytes: Uint8Array, range: ByteRange): boolean {
+    // The queues that receive a topic's messages may change between two messages.
+    const destination = isTopic(sentTo) ? readRouteTopic(sentTo) : sentTo;
+    const { duplicateIds, committedTopicIds } = this.#state;
+    if (!duplicateIds.admitBytes(destination, bytes, range, timestampMs)) return false;
+    if (committedTopicIds.size === 0 || !isTopic(destination)) return true;
+    // An older transaction may have used the id.
+    const id = decodeText(bytes.subarray(range.from, range.from + range.length));
+    committedTopicIds.delete(duplicateKey({ destination, id }));
+    return true;
+  }
+}
+
+function partTraits({ attributes, timestampMs }: TransactionPart): MessageTraits | null {
+  return traitsOf(attributes, timestampMs);
+}

@@ -1,0 +1,89 @@
+import type { DeadLetter } from '../../model/effects.ts';
+import { noTraits } from './message-traits.ts';
+import type { MessageTraits } from './message-traits.ts';
+
+/**
+ * The traits of a chunk's messages, with one array per kind. An array is allocated with the first message that needs
+ * it.
+ */
+export class TraitColumns {
+  readonly #capacity: number;
+  #deadLetters: (DeadLetter | null)[] | null = null;
+  #expires: Float64Array | null = null;
+  #notBefore: Float64Array | null = null;
+  #groups: Uint32Array | null = null;
+  /** Lower bound for the expiry times in the chunk. The message that set it may be gone. */
+  #earliestExpiryMs = Infinity;
+
+  constructor(capacity: number) {
+    this.#capacity = capacity;
+  }
+
+  copy(): TraitColumns {
+    const copy = new TraitColumns(this.#capacity);
+    copy.#deadLetters = this.#deadLetters?.slice() ?? null;
+    copy.#expires = this.#expires?.slice() ?? null;
+    copy.#notBefore = this.#notBefore?.slice() ?? null;
+    copy.#groups = this.#groups?.slice() ?? null;
+    copy.#earliestExpiryMs = this.#earliestExpiryMs;
+    return copy;
+  }
+
+  get earliestExpiryMs(): number {
+    return this.#earliestExpiryMs;
+  }
+
+  /** Sets the bound after all current messages were checked. */
+  set earliestExpiryMs(timeMs: number) {
+    this.#earliestExpiryMs = timeMs;
+  }
+
+  /** True if some message has, or had, an expiry or delivery time. */
+  get hasTimes(): boolean {
+    return this.#expires !== null || this.#notBefore !== null;
+  }
+
+  deadLetter(slot: number): DeadLetter | null {
+    return this.#deadLetters?.[slot] ?? null;
+  }
+
+  expiresAtMs(slot: number): number {
+    return this.#expires === null ? 0 : this.#expires[slot]!;
+  }
+
+  notBeforeMs(slot: number): number {
+    return this.#notBefore === null ? 0 : this.#notBefore[slot]!;
+  }
+
+  group(slot: number): number {
+    return this.#groups === null ? 0 : this.#groups[slot]!;
+  }
+
+  setNotBefore(slot: number, timeMs: number): void {
+    if (timeMs !== 0) this.#notBefore ??= new Float64Array(this.#capacity);
+    if (this.#notBefore !== null) this.#notBefore[slot] = timeMs;
+  }
+
+  /** Sets all traits of a slot; null: it has none. */
+  put(slot: number, traits: MessageTraits | null): void {
+    const { deadLetter, expiresAtMs, notBeforeMs, group } = traits ?? noTraits;
+    if (deadLetter !== null) this.#deadLetters ??= Array.from({ length: this.#capacity }, () => null);
+    if (expiresAtMs !== 0) {
+      this.#expires ??= new Float64Array(this.#capacity);
+      this.#earliestExpiryMs = Math.min(this.#earliestExpiryMs, expiresAtMs);
+    }
+    if (group !== 0) this.#groups ??= new Uint32Array(this.#capacity);
+    if (this.#deadLetters !== null) this.#deadLetters[slot] = deadLetter;
+    if (this.#expires !== null) this.#expires[slot] = expiresAtMs;
+    if (this.#groups !== null) this.#groups[slot] = group;
+    this.setNotBefore(slot, notBeforeMs);
+  }
+
+  /** Moves the slots from `slot` to `used` up by one. */
+  shift(slot: number, used: number): void {
+    this.#deadLetters?.copyWithin(slot + 1, slot, used);
+    this.#expires?.copyWithin(slot + 1, slot, used);
+    this.#notBefore?.copyWithin(slot + 1, slot, used);
+    this.#groups?.copyWithin(slot + 1, slot, used);
+  }
+}

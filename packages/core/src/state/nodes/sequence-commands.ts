@@ -1,0 +1,124 @@
+import { decodeText } from '@lockstep/kernel';
+import type { ByteReader } from '../../model/commands/byte-reader.ts';
+import type { DestinationNames } from '../../model/commands/destination-names.ts';
+import { refusalCodeOf } from '../../model/refusals.ts';
+import { removeCompletedRefusals, noteRefused } from '../../protocol/refused-sessions.ts';
+import type { SequenceListener } from '../../protocol/sequence-listener.ts';
+import type { ReplicatedState } from '../replicated-state.ts';
+import type { LostEntries } from '../recovery/lost-entries.ts';
+import { ProposalSequenceState } from './proposal-sequence-state.ts';
+import type { ProposalSequences } from './proposal-sequence-state.ts';
+
+/** Applies the commands that concern the nodes' proposal sequences. */
+export class SequenceCommands {
+  readonly #state: ReplicatedState;
+  readonly #names: DestinationNames;
+  readonly #sequences: ProposalSequences;
+  readonly #lost: LostEntries;
+
+  constructor(state: ReplicatedState, names: DestinationNames, lost: LostEntries) {
+    this.#state = state;
+    this.#sequences = state.proposalSequences;
+    this.#names = names;
+    this.#lost = lost;
+  }
+
+  /** Returns the sequence of a command if the command takes effect, and marks its number as complete. */
+  acceptNumber(epoch: number, number: number): ProposalSequenceState | null {
+    const sequence = this.#sequences.open(epoch) ?? this.#restoreLost(epoch);
+    if (sequence === null) return null;
+    if (number !== sequence.number + 1 && !(sequence.acceptsGap && number > sequence.number)) return null;
+    sequence.acceptsGap = false;
+    sequence.number = number;
+    return sequence;
+  }
+
+  /** Marks a topic message as stored; false: it was stored before. */
+  publish(epoch: number, number: number): boolean {
+    const sequence = this.#sequences.open(epoch);
+    // Messages of a closed epoch are never repeated.
+    if (sequence === undefined) return true;
+    if (number <= sequence.published) return false;
+    sequence.published = number;
+    return true;
+  }
+
+  openSequence(position: number, input: ByteReader, listener: SequenceListener | null): void {
+    const node = decodeText(input.prefixed());
+    const run = decodeText(input.prefixed());
+    const old = this.#sequences.byNode.get(node);
+    // Only the process that owns the open sequence keeps its epoch.
+    if (old?.run === run) return;
+    if (old !== undefined) {
+      this.#state.transactions.drop(old);
+      this.#releaseMarks(old, position, listener);
+      this.#state.temporaryQueues.removeOwnersOf(old);
+    }
+    const sequence = new ProposalSequenceState(node, position, run);
+    this.#sequences.replace(sequence);
+    listener?.opened(node, run, position);
+  }
+
+  refuse(input: ByteReader, listener: SequenceListener | null): void {
+    const epoch = input.number();
+    const number = input.number();
+    const through = input.number();
+    const session = input.number();
+    const lastCompleted = input.number();
+    const code = refusalCodeOf(input.byte());
+    const sequence = through >= number ? this.acceptNumber(epoch, number) : null;
+    if (sequence === null) return;
+    sequence.number = through;
+    removeCompletedRefusals(sequence.refused, lastCompleted);
+    noteRefused(sequence.refused, session, through);
+    this.#state.transactions.drop(sequence);
+    // A later version may use unknown codes. The refusal itself still applies.
+    const refusal = { code: code ?? 'overloaded', message: decodeText(input.bytes.subarray(input.at, input.end)) };
+    listener?.refused(epoch, number, through, refusal);
+  }
+
+  mark(input: ByteReader, listener: SequenceListener | null): void {
+    const sequence = this.#sequences.open(input.number());
+    const on = input.byte() === 1;
+    if (sequence === undefined) return;
+    const queues: string[] = [];
+    while (input.at < input.end) {
+      const name = this.#names.read(input);
+      if (on) sequence.marks.add(name);
+      else sequence.marks.delete(name);
+      queues.push(name);
+    }
+    listener?.marked(sequence.epoch, queues, on);
+  }
+
+  expireLease(position: number, input: ByteReader, listener: SequenceListener | null): void {
+    const sequence = this.#sequences.open(input.number());
+    if (sequence === undefined) return;
+    this.#releaseMarks(sequence, position, listener);
+    if (input.byte() === 1) this.#state.temporaryQueues.removeOwnersOf(sequence);
+  }
+
+  /** For a log with a lost entry, which may have belonged to any sequence. */
+  acceptGaps(): void {
+    for (const sequence of this.#sequences.byNode.values()) sequence.acceptsGap = true;
+  }
+
+  #releaseMarks(sequence: ProposalSequenceState, position: number, listener: SequenceListener | null): void {
+    for (const name of sequence.marks) {
+      const queue = this.#state.queues.get(name);
+      if (queue !== undefined && queue.list.length > 0) queue.suspectBelow = position;
+    }
+    sequence.marks = new Set();
+    sequence.leaseExpiredAt = position;
+    listener?.leaseExpired(sequence.epoch);
+  }
+
+  /** Restores a sequence whose `openSequence` is among the lost entries. */
+  #restoreLost(epoch: number): ProposalSequenceState | null {
+    if (!this.#lost.has(epoch)) return null;
+    const sequence = new ProposalSequenceState(`lost-${epoch}`, epoch, '');
+    sequence.acceptsGap = true;
+    this.#sequences.restore(sequence);
+    return sequence;
+  }
+}

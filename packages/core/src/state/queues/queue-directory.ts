@@ -1,0 +1,89 @@
+import { NameMap } from '../../model/destinations/name-map.ts';
+import type { QueueEpochs } from './queue-messages.ts';
+import type { QueueChanges } from './queue-changes.ts';
+import { Queue } from './queue.ts';
+import { TrafficTime } from './queue-traffic.ts';
+import type { CostAccount } from '../limits/cost-account.ts';
+
+/**
+ * From this number of queue objects on, empty ones are removed; below, they are kept for their next message. Not part
+ * of the replicated state.
+ */
+const idleQueuesMin = 4096;
+
+/** Is notified of created and removed queues, on the master alone. */
+export interface QueueWatcher {
+  changed(queue: string, event: 'created' | 'destroyed'): void;
+}
+
+/** The queue objects of a state, by name. */
+export class QueueDirectory {
+  readonly #epochs: QueueEpochs;
+  readonly #changes: QueueChanges;
+  readonly #onCreated: (queue: Queue) => void;
+  readonly #byName = new NameMap<Queue>();
+  readonly #jobQueues = new Set<Queue>();
+  readonly #costs: CostAccount;
+  #dropIdleAt = idleQueuesMin;
+  readonly trafficTime: TrafficTime = new TrafficTime();
+  watcher: QueueWatcher | null = null;
+
+  constructor(epochs: QueueEpochs, changes: QueueChanges, costs: CostAccount, onCreated: (queue: Queue) => void) {
+    this.#changes = changes;
+    this.#costs = costs;
+    this.#onCreated = onCreated;
+    this.#epochs = epochs;
+  }
+
+  /** All queue objects, including empty ones. */
+  get all(): ReadonlyMap<string, Queue> {
+    return this.#byName;
+  }
+
+  /** See `NameMap.candidates`. */
+  candidates(pattern: string): Iterable<string | null> {
+    return this.#byName.candidates(pattern);
+  }
+
+  /** Returns the queue with that name and creates it if necessary. */
+  queue(name: string): Queue {
+    const known = this.#byName.get(name);
+    if (known !== undefined) return known;
+    if (this.#byName.size >= this.#dropIdleAt) this.#dropIdle();
+    const queue = new Queue(name, this.#epochs, this.trafficTime, this.#costs);
+    if (queue.isOfJobs) this.#jobQueues.add(queue);
+    this.#byName.set(name, queue);
+    this.#changes.note(queue);
+    this.#onCreated(queue);
+    this.watcher?.changed(name, 'created');
+    return queue;
+  }
+
+  /** The queues of jobs, one for each virtual host that has had some. */
+  get jobQueues(): ReadonlySet<Queue> {
+    return this.#jobQueues;
+  }
+
+  /** Returns the queue of the job at that position. Its list has then found the job. */
+  findJob(position: number): Queue | undefined {
+    for (const queue of this.#jobQueues) if (queue.list.find(position)) return queue;
+    return undefined;
+  }
+
+  /** Removes the queue object unless it is still in use. */
+  drop(queue: Queue): void {
+    if (this.#dropIfIdle(queue)) this.watcher?.changed(queue.name, 'destroyed');
+  }
+
+  #dropIfIdle(queue: Queue): boolean {
+    const { name, list, listener, paused } = queue;
+    if (list.length > 0 || listener !== null || paused || this.#jobQueues.has(queue)) return false;
+    this.#changes.note(queue);
+    return this.#byName.delete(name);
+  }
+
+  #dropIdle(): void {
+    for (const queue of this.#byName.values()) this.#dropIfIdle(queue);
+    this.#dropIdleAt = Math.max(idleQueuesMin, this.#byName.size * 2);
+  }
+}

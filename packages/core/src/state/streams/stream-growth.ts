@@ -1,0 +1,48 @@
+import { isNamedTopic, isTopic, retainedQueueName } from '@lockstep/kernel';
+
+import { retainsMessages } from '../../model/destination-policy.ts';
+import { splitComposite } from '../../model/destinations/composite.ts';
+import { isTopicNote, readRouteTopic } from '../../model/destinations/topic-route.ts';
+import type { BrokerOptions } from '../../model/options.ts';
+import { boundQueues } from '../messages/enqueue-message.ts';
+import type { ReplicatedState } from '../replicated-state.ts';
+
+type Policies = Pick<BrokerOptions, 'policyOf'>;
+
+/** Returns the queues that receive a message for this route, or for these queues. */
+export function receiversOf(state: ReplicatedState, options: Policies, destination: string): readonly string[] {
+  if (!isTopic(destination)) return splitComposite(destination).filter((name) => !isTopicNote(name));
+  const [topic, queues] = [readRouteTopic(destination), boundQueues(state, destination)];
+  if (!isNamedTopic(topic) || !retainsMessages(options.policyOf(topic))) return queues;
+  // The first message of a topic is in flight together with the declaration of its stream.
+  const stream = retainedQueueName(topic);
+  return state.declarations.get(stream) === undefined ? [...queues, stream] : queues;
+}
+
+/**
+ * Tells whether a stream grows with a message of that size. One at its own limit removes its oldest message for the new
+ * one. If another limit refused that message, the stream would stay full.
+ */
+export function streamGrowthOf(
+  state: ReplicatedState,
+  options: Policies,
+  name: string,
+  size: number,
+): { readonly keepsSize: boolean; readonly keepsCount: boolean } {
+  const queue = state.queues.get(name);
+  if (queue?.isStream !== true || !queue.list.findFrom(0)) return { keepsSize: false, keepsCount: false };
+  const oldest = queue.list.size;
+  const { retained, retainedBytes } = options.policyOf(name);
+  const isAtCount = queue.list.length >= (retained || Infinity);
+  const isAtSize = queue.bytes + size > (retainedBytes || Infinity);
+  return {
+    keepsSize: isAtSize || (isAtCount && size <= oldest),
+    keepsCount: isAtCount || (isAtSize && size >= oldest),
+  };
+}
+
+/** True if only streams receive the message, and each of them removes old messages to make room for it. */
+export function replacesOldest(state: ReplicatedState, options: Policies, destination: string, size: number): boolean {
+  const queues = receiversOf(state, options, destination);
+  return queues.length > 0 && queues.every((queue) => streamGrowthOf(state, options, queue, size).keepsSize);
+}

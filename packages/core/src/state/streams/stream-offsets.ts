@@ -1,0 +1,74 @@
+import { fromCopy, fromRepair } from '../../model/commands/streams.ts';
+
+/** From a position of the log on, offsets are higher than all that another history of the broker has handed out. */
+export interface OffsetJump {
+  /** The `origin` of that history, `fromCopy` or `fromRepair`; empty: it is unknown. */
+  readonly from: string;
+  readonly position: number;
+  /** What later offsets add to their positions. */
+  readonly base: number;
+}
+
+/** Where a reader continues. `isCertain` false: its offset may also belong to another history. */
+export interface ResumePoint {
+  readonly position: number;
+  readonly isCertain: boolean;
+}
+
+/**
+ * Translates between positions of the log and the offsets that readers see. They are equal until the broker is restored
+ * from a backup or a copy of its data. A message never changes its offset. Part of the replicated state.
+ */
+export class StreamOffsets {
+  /** Tells this broker from others, and from one that is set up in its place. Empty below feature level 6. */
+  origin = '';
+  /** Ordered by position. Only an operator adds one. */
+  readonly jumps: OffsetJump[] = [];
+
+  /** A directory that no master has continued yet holds only imported messages, so its export names their broker. */
+  get exportedOrigin(): string {
+    return this.origin || (this.jumps.findLast(({ from }) => from !== fromRepair)?.from ?? '');
+  }
+
+  offsetOf(position: number): number {
+    if (this.jumps.length === 0) return position;
+    return position + (this.jumps.findLast((jump) => jump.position < position)?.base ?? 0);
+  }
+
+  /** Null: the offset is not of this broker. `origin`: the one that the reader has seen with it. */
+  resumeAt(offset: number, origin: string | undefined): ResumePoint | null {
+    if (origin !== undefined && origin !== this.origin) return null;
+    const index = this.jumps.findLastIndex(({ position, base }) => position + base < offset);
+    const position = offset - (this.jumps[index]?.base ?? 0);
+    const later = this.jumps.slice(index + 1);
+    // A copy has the same history up to its jump, and a hole behind that.
+    const isSameHistory = ({ from }: OffsetJump): boolean =>
+      from === fromCopy || (from !== fromRepair && origin !== undefined);
+    const isCertain = later.every(isSameHistory);
+    if (position <= (later[0]?.position ?? Infinity)) return { position, isCertain };
+    return later[0]!.from === fromCopy ? { position: later[0]!.position + 1, isCertain } : null;
+  }
+
+  /** True if offsets of that broker can still be taken for this one's. */
+  needsJump(from: string): boolean {
+    return !this.isOwn(from) && !this.jumps.some((jump) => jump.from === from);
+  }
+
+  isOwn(origin: string): boolean {
+    return origin !== '' && origin === this.origin;
+  }
+
+  /** The offsets after that position exceed `unused`. */
+  jump(from: string, position: number, unused: number): void {
+    this.jumps.push({ from, position, base: Math.max(this.jumps.at(-1)?.base ?? 0, unused - position) });
+  }
+
+  /**
+   * The log skips the positions from `last` to `position`. The base falls by as much as `unused` allows: otherwise the
+   * offsets would run ahead of the clock, and those of a later restore would be lower.
+   */
+  skip(last: number, position: number, unused: number): void {
+    if (unused <= this.offsetOf(last)) this.jump(fromCopy, position, unused);
+    else this.jumps.push({ from: fromCopy, position, base: Math.max(0, unused - position) });
+  }
+}

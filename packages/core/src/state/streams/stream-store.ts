@@ -1,0 +1,136 @@
+import { isRetainedQueue } from '@lockstep/kernel';
+
+import type { Queue } from '../queues/queue.ts';
+import { StreamOffsets } from './stream-offsets.ts';
+import { StreamRecords } from './stream-records.ts';
+import { StreamTimes } from './stream-times.ts';
+
+/** Tells the readers of a node about changes. It must not search the queues. */
+export interface StreamWatcher {
+  /** The stream has a new message, or may no longer hold back its readers with a pause. */
+  onGrown(queue: string): void;
+  /** The stream's `removedThrough` may have risen. */
+  onShrunk(queue: string): void;
+  /** The queue has become a stream, or is none any more. */
+  onChanged(queue: string): void;
+}
+
+/** The messages that a queue had when it became a stream. They count as sent at that time. */
+export interface AdoptedMessages {
+  readonly through: number;
+  readonly timeMs: number;
+}
+
+/**
+ * What the replicated state knows about streams besides their messages, which are in ordinary queues. A stream is a
+ * declared queue, or the queue that retains the messages of a topic.
+ */
+export class StreamStore {
+  /** False: members may run a version without streams. Topics retain messages, but nothing else here is stored. */
+  isEnabled = false;
+  /** No message enters a stream at this position or below any more, so readers may pass it. */
+  end = 0;
+  /** The log has lost its end, and continues with the next mastership. */
+  isEndLost = false;
+  readonly times: StreamTimes = new StreamTimes();
+  /** Coarser times of all messages, also of those in queues. Only operators read them. */
+  readonly messageTimes: StreamTimes = new StreamTimes(2048, 1 / 64);
+  readonly records: StreamRecords = new StreamRecords((queue) => this.watcher?.onShrunk(queue));
+  readonly offsets: StreamOffsets = new StreamOffsets();
+  /** The rules by which the master lets topics retain messages, by virtual host: see `encodeRetention`. */
+  readonly retention: Map<string, string> = new Map();
+  readonly adopted: Map<string, AdoptedMessages> = new Map();
+  /** The positions of those `PendingCopies` that later messages must not overtake. */
+  readonly ordered: Set<number> = new Set();
+
+  // The rest follows from the declarations and the queues, or is not replicated.
+  readonly declared: ReadonlySet<string> = this.records.declared;
+  /** The streams that have messages. */
+  readonly filled: Set<Queue> = new Set();
+  watcher: StreamWatcher | null = null;
+  /** Called on the master when a stream begins, ends, gets a message (`isAdded`) or loses its last one. */
+  onActivity: ((queue: string, isAdded: boolean) => void) | null = null;
+
+  /** False: members may run a version that does not know `offsets`, `retention` and the marks that came with them. */
+  get hasOrigin(): boolean {
+    return this.offsets.origin !== '';
+  }
+
+  isStream(queue: string): boolean {
+    return isRetainedQueue(queue) || this.isDeclared(queue);
+  }
+
+  isDeclared(queue: string): boolean {
+    return this.declared.size > 0 && this.declared.has(queue);
+  }
+
+  /** True if a message with this record needs a new position, because readers may have passed it or its predecessor. */
+  isLate(position: number): boolean {
+    return this.isEnabled && (position <= this.end || this.ordered.size > 0);
+  }
+
+  /** A message enters streams at this position. `timestampMs` null: `times` has its time already. */
+  advance(position: number, timestampMs: number | null): void {
+    if (!this.isEnabled) return;
+    this.end = position;
+    if (timestampMs !== null) this.times.note(position, timestampMs);
+  }
+
+  /** The log has a message at this position. */
+  noteMessageTime(position: number, timestampMs: number): void {
+    if (!this.hasOrigin) return;
+    // The first range has the messages from before the upgrade, and no time.
+    if (this.messageTimes.isEmpty) this.messageTimes.restore(0, 0);
+    this.messageTimes.note(position, timestampMs);
+  }
+
+  /** Returns the approximate time at which the message was sent; null: it is unknown. */
+  messageTimeOf(position: number): number | null {
+    return this.messageTimes.timeOf(position) || null;
+  }
+
+  /** Counts messages that a stream has gained, or (negative) lost. */
+  count(queue: Queue, messages: number): void {
+    if (messages < 0) {
+      if (queue.list.length > 0 && queue.isStream) return;
+      this.filled.delete(queue);
+      this.onActivity?.(queue.name, false);
+      return;
+    }
+    if (queue.list.length === messages && messages > 0) this.filled.add(queue);
+    this.watcher?.onGrown(queue.name);
+    this.onActivity?.(queue.name, true);
+  }
+
+  /** See `StreamRecords.noteRemoved`. */
+  noteRemoved(queue: string, position: number): void {
+    if (this.isEnabled) this.records.noteRemoved(queue, position);
+  }
+
+  /** See `StreamRecords.noteHole`. */
+  noteHole(place: string, position: number): void {
+    if (this.isEnabled) this.records.noteHole(place, position);
+  }
+
+  /** Returns the position at which a reader starts for that second. `queue` null: it reads topics. */
+  offsetAt(queue: string | null, second: number): number {
+    const adopted = queue === null ? undefined : this.adopted.get(queue);
+    if (adopted !== undefined && second * 1000 <= adopted.timeMs) return 0;
+    return Math.min(this.times.positionAt(second), this.end + 1);
+  }
+
+  /** Any stream may have lost messages between `end` and that position. */
+  lose(position: number): void {
+    if (!this.isEnabled) return;
+    this.records.noteLoss(position, this.end);
+    this.end = position;
+    this.isEndLost = false;
+  }
+
+  /** The stream is deleted, or has become an ordinary queue. */
+  forget(queue: string): void {
+    this.records.end(queue);
+    this.adopted.delete(queue);
+    this.onActivity?.(queue, false);
+  }
+}
