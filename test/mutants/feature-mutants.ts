@@ -3,7 +3,7 @@ import type { Mutant, SourceEdit } from './mutant.ts';
 
 const dispatch = 'core/build/src/master/dispatch';
 const queueDispatch = `${dispatch}/queue-dispatch.js`;
-const sequence = 'core/build/src/edge/proposal-sequence.js';
+const sequence = 'core/build/src/edge/nodes/proposal-sequence.js';
 const distribution = 'core/build/src/master/topics/topic-distribution.js';
 
 /** A bug that is tested with clients that use the broken feature. `faults`: the faults that reveal it. Default: all. */
@@ -20,7 +20,11 @@ function broken(
 /** Bugs in features for clients. This module must not load the edited code. */
 export const featureMutants: readonly (Mutant & { readonly edits: readonly SourceEdit[] })[] = [
   broken('a reader that resumes is not told of removed messages', 'streams', [
-    { file: 'core/build/src/edge/stream-cursor.js', from: 'through > 0 && through >= this.#offset', to: 'false' },
+    {
+      file: 'core/build/src/edge/streams/stream-cursor.js',
+      from: 'through > 0 && through >= this.#offset',
+      to: 'false',
+    },
   ]),
   broken(
     'a topic retains one message too many',
@@ -31,7 +35,7 @@ export const featureMutants: readonly (Mutant & { readonly edits: readonly Sourc
         from: 'messages > (retained ||',
         to: 'messages > 1 + (retained ||',
       },
-      { file: 'core/build/src/edge/retained-replay.js', from: '>= kept;', to: '> kept;' },
+      { file: 'core/build/src/edge/streams/retained-replay.js', from: '>= kept;', to: '> kept;' },
     ],
     ['transfer'],
   ),

@@ -43,7 +43,7 @@ export const rightsMutants: readonly Mutant[] = [
   {
     name: 'A::A does not reach the consumers of /queue/A',
     trial,
-    edits: [{ file: 'core/build/src/edge/bare-subscriptions.js', from: 'queues.has(own)', to: 'false' }],
+    edits: [{ file: 'core/build/src/edge/queues/bare-subscriptions.js', from: 'queues.has(own)', to: 'false' }],
   },
   {
     name: 'a writer makes an existing queue a stream',

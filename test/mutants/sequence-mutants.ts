@@ -16,7 +16,7 @@ export const trial: NonNullable<Mutant['trial']> = {
 };
 
 const omitsCommand: SourceEdit = {
-  file: `${core}/edge/master-attachment.js`,
+  file: `${core}/edge/nodes/master-attachment.js`,
   from: 'this.#completedNumber() + 1',
   to: 'this.#completedNumber() + 2',
 };
@@ -66,7 +66,7 @@ export const sequenceMutants: readonly Mutant[] = [
     trial,
     edits: [
       {
-        file: `${core}/edge/queue-subscription.js`,
+        file: `${core}/edge/queues/queue-subscription.js`,
         from: 'positions, counts } of this.outstanding)',
         to: 'positions, counts } of [])',
       },

@@ -92,7 +92,7 @@ export { connectionHeapBytes, deliveryHeapBytes, reservedHeapBytes, stateHeapSha
 export type { HeapAccount, HeapUsage } from './model/heap-account.ts';
 export { defaultBrokerOptions } from './model/options.ts';
 export type { BrokerOptions } from './model/options.ts';
-export { localAttachment } from './edge/local-copy-subscription.ts';
+export { localAttachment } from './edge/queues/local-copy-subscription.ts';
 export { Fifo } from './model/fifo.ts';
 export { defaultPolicy, defaultPolicyOf, policyDestinationOf, retainsMessages } from './model/destination-policy.ts';
 export type { DestinationPolicy } from './model/destination-policy.ts';

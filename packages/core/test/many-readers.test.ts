@@ -1,7 +1,7 @@
 import { fc } from '@lockstep/testkit';
 import t from 'tap';
 
-import { MergeRoom, StreamMerge } from '../src/edge/stream-merge.ts';
+import { MergeRoom, StreamMerge } from '../src/edge/streams/stream-merge.ts';
 import { got, hour, read, topics } from './support/stream-readers.ts';
 import { Bench, send, settle, tags, unsubscribe } from './support/test-bench.ts';
 import type { UnsentRequest } from './support/test-bench.ts';

@@ -4,9 +4,9 @@ import type { BrokerEffect } from '../model/effects.ts';
 import type { HeapAccount } from '../model/heap-account.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
-import type { NodeOutbox } from './node-outbox.ts';
-import type { MergeRoom } from './stream-merge.ts';
-import type { SubscriptionRoom } from './subscription-room.ts';
+import type { NodeOutbox } from './nodes/node-outbox.ts';
+import type { MergeRoom } from './streams/stream-merge.ts';
+import type { SubscriptionRoom } from './limits/subscription-room.ts';
 
 export interface EdgeOptions extends BrokerOptions {
   /** A connection to the master is open, on which it will report the time. */

@@ -22,14 +22,14 @@ import type { TransactionPart } from '../state/nodes/proposal-sequence-state.ts'
 import type { HeapAccount, HeapUsage } from '../model/heap-account.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { MasterMessage, NodeMessage } from '../protocol/messages.ts';
-import { boundQueueOf } from './bound-queue.ts';
+import { boundQueueOf } from './declarations/bound-queue.ts';
 import type { EdgeOptions } from './edge-context.ts';
 import { EdgeParts } from './edge-parts.ts';
-import { EdgeSessions } from './edge-sessions.ts';
-import { localAttachment } from './local-copy-subscription.ts';
-import { MasterAttachment } from './master-attachment.ts';
-import type { SubscribedSource } from './edge-session.ts';
-import { sendStatusOf } from './queue-capacity.ts';
+import { EdgeSessions } from './sessions/edge-sessions.ts';
+import { localAttachment } from './queues/local-copy-subscription.ts';
+import { MasterAttachment } from './nodes/master-attachment.ts';
+import type { SubscribedSource } from './sessions/edge-session.ts';
+import { sendStatusOf } from './limits/queue-capacity.ts';
 
 /**
  * The edge of the broker, on every node: its sessions' requests, its proposal sequence, and its consumers with their

@@ -1,6 +1,6 @@
 import { headroomOf, withHeadroom } from '@lockstep/kernel';
 import t from 'tap';
-import { CommandArena } from '../../src/edge/command-arena.ts';
+import { CommandArena } from '../../src/edge/nodes/command-arena.ts';
 
 const chunk = 256 * 1024;
 

@@ -1,0 +1,50 @@
+import { durableQueueOf, qualifiedTopicOf, virtualTopicOf } from '@lockstep/kernel';
+import { requestDeclaration } from '../../model/declaration-encoding.ts';
+import { splitComposite } from '../../model/destinations/composite.ts';
+import { noConsumerAttributes } from '../../model/consumer-attributes.ts';
+import type { ConsumerRequest } from '../../protocol/messages.ts';
+import type { EdgeContext } from '../edge-context.ts';
+import type { EdgeSession, SubscribedSource } from '../sessions/edge-session.ts';
+
+type BoundQueue = Pick<ConsumerRequest, 'destination' | 'attributes' | 'binding'> & { readonly topic?: string };
+
+/**
+ * Whether the queue is bound to a topic that the session's client may not read. Another client can bind a queue after a
+ * SUBSCRIBE was checked, or before this node knew it, so ask before the client gets messages.
+ */
+export function isBoundToHiddenTopic({ state, options }: EdgeContext, { id }: EdgeSession, queue: string): boolean {
+  return state.declarations.bindingOf(queue) !== undefined && !options.mayRead(id, queue);
+}
+
+/** Returns the last queue `A::Q` that the subscription binds to its topic, of those that have no binding yet. */
+export function findNewlyBound({ state }: EdgeContext, { destination, options }: SubscribedSource): string | undefined {
+  if (options?.bindsQualified !== true) return undefined;
+  return splitComposite(destination).findLast(
+    (queue) => qualifiedTopicOf(queue) !== null && state.declarations.bindingOf(queue) === undefined,
+  );
+}
+
+/** Returns the queue behind a subscription that is bound to a topic or declared by the session; null: there is none. */
+export function boundQueueOf(
+  { destination, attributes, options }: SubscribedSource,
+  session: Pick<EdgeSession, 'client' | 'declared'>,
+): BoundQueue | null {
+  const name = options?.durableName ?? null;
+  if (name !== null) {
+    const notFrom = options?.noLocal === true ? session.client : '';
+    // The binding filters with the selector, so only matching messages enter the queue.
+    const { selector, ...otherAttributes } = attributes ?? noConsumerAttributes;
+    const queue = durableQueueOf(destination, name);
+    const request = requestDeclaration({ kind: 'binding', queue, topic: destination, selector, notFrom });
+    return { ...request, topic: destination, attributes: { ...otherAttributes, selector: '' } };
+  }
+  const declared = session.declared?.get(destination);
+  if (declared !== undefined) return { ...requestDeclaration(declared), attributes };
+  const topic =
+    virtualTopicOf(destination) ?? (options?.bindsQualified === true ? qualifiedTopicOf(destination) : null);
+  if (topic === null) return null;
+  return {
+    ...requestDeclaration({ kind: 'binding', queue: destination, topic, selector: '', notFrom: '' }),
+    attributes,
+  };
+}

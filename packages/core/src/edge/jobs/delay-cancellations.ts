@@ -1,0 +1,116 @@
+import { isJobQueue } from '@lockstep/kernel';
+import type { BrokerEffect } from '../../model/effects.ts';
+import { hasFeature } from '../../model/features.ts';
+import { predecessorRefused } from '../../model/refusals.ts';
+import type { Request } from '../../model/requests.ts';
+import type { EdgeContext } from '../edge-context.ts';
+import type { EdgeSession } from '../sessions/edge-session.ts';
+import type { ProposalSequence } from '../nodes/proposal-sequence.ts';
+import type { PendingSettlements } from '../queues/queue-subscription.ts';
+import type { QueueMessages } from '../../state/queues/queue-messages.ts';
+
+type CancelRequest = Extract<Request, { type: 'cancelDelayed' }>;
+
+/** A command is proposed once it has this many messages. */
+const positionsMax = 3000;
+
+interface Cancellation {
+  readonly session: EdgeSession;
+  readonly request: CancelRequest;
+  readonly epoch: number;
+  /** The number in the node's sequence for which it waits. */
+  number: number;
+  /** Yields the next messages of a queue, or null. Null: the earlier commands are not applied yet. */
+  search: Iterator<PendingSettlements | null, void> | null;
+  /** The session's last topic message before the request. */
+  published: number;
+}
+
+/**
+ * Cancels the messages that wait for their first delay. The client's node searches them, because only it knows the
+ * client's permissions. It first sends an empty command through the log: when that is applied, the node has every
+ * message that was confirmed before, and none that the session sends afterwards.
+ */
+export class DelayCancellations {
+  readonly #context: EdgeContext;
+  readonly #sequence: ProposalSequence;
+  #running: Cancellation[] = [];
+
+  constructor(context: EdgeContext, sequence: ProposalSequence) {
+    this.#context = context;
+    this.#sequence = sequence;
+  }
+
+  start(session: EdgeSession, request: CancelRequest): void {
+    const { epoch } = this.#sequence;
+    const number = epoch === 0 ? 0 : this.#sequence.settle([], [], false);
+    this.#running.push({ session, request, epoch, number, search: null, published: 0 });
+    this.#context.turns.add(this);
+  }
+
+  /** The log has just completed that number of the node's sequence. */
+  handleCompleted(number: number): void {
+    for (const cancellation of this.#running) {
+      if (cancellation.search !== null || cancellation.number > number) continue;
+      cancellation.search = this.#search(cancellation.request, this.#context.state.applied);
+      cancellation.published = cancellation.session.lastPublished;
+    }
+  }
+
+  get hasWork(): boolean {
+    return this.#running.length > 0;
+  }
+
+  flush(effects: BrokerEffect[]): void {
+    const { state, options } = this.#context;
+    const completed = state.sequences.get(options.node)?.number ?? 0;
+    // A snapshot may have skipped the command.
+    this.handleCompleted(completed);
+    this.#running = this.#running.filter((cancellation) => !this.#advance(cancellation, completed, effects));
+  }
+
+  /** Returns true once the request is answered or void. */
+  #advance(cancellation: Cancellation, completed: number, effects: BrokerEffect[]): boolean {
+    const { session, request, epoch, number, search, published } = cancellation;
+    if (session.isRefused) {
+      session.reply(request.token, predecessorRefused(), effects);
+      return true;
+    }
+    // The sessions of a void sequence are abandoned.
+    if (epoch !== this.#sequence.epoch) return true;
+    if (search === null || number > completed || session.isRefusalPending) return false;
+    const { turnBudget } = this.#context;
+    const groups: PendingSettlements[] = [];
+    let isOver = false;
+    for (let positions = 0; !isOver && positions < positionsMax && !turnBudget.isSpent;) {
+      turnBudget.spend();
+      const { done, value: group } = search.next();
+      if (done === true) isOver = true;
+      else if (group !== null) positions += groups[groups.push(group) - 1]!.positions.length;
+    }
+    if (groups.length > 0) cancellation.number = this.#sequence.settle(groups, [], false);
+    const { lastNumber, size } = this.#sequence.publications;
+    if (!isOver || groups.length > 0 || lastNumber - size < published) return false;
+    session.reply(request.token, null, effects);
+    return true;
+  }
+
+  *#search({ mayWrite }: CancelRequest, through: number): Generator<PendingSettlements | null, void> {
+    const { options } = this.#context;
+    if (!hasFeature(options, 'accounts')) return;
+    for (const destination of this.#context.state.queues.keys()) {
+      // The queue may be replaced between two steps.
+      const messages = (): QueueMessages | undefined => this.#context.state.queues.get(destination)?.list;
+      for (const priority of isJobQueue(destination) ? [] : (messages()?.priorities ?? [])) {
+        for (let from = 0; from <= through;) {
+          const found: number[] = [];
+          from = messages()?.list(priority)?.findDelayed(options.wallMs(), from, found) ?? Infinity;
+          const positions = found.length > 0 && mayWrite(destination) ? found.filter((one) => one <= through) : [];
+          yield positions.length === 0
+            ? null
+            : { consumer: 0, destination, outcome: 'cancel', positions, counts: [], state: 'proposed' };
+        }
+      }
+    }
+  }
+}

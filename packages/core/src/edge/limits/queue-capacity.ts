@@ -1,0 +1,40 @@
+import { isTopic } from '@lockstep/kernel';
+import type { MessageAmount } from '../../model/destinations/queue-amounts.ts';
+import type { DestinationSendStatus } from '../../model/status.ts';
+import type { EdgeContext } from '../edge-context.ts';
+
+/** Senders are told once a queue has reached this part of a limit. */
+const scarceFrom = 0.9;
+
+/** True if the policy limits the queue's messages or bytes. */
+export function isLimited({ options }: EdgeContext, queue: string): boolean {
+  const { messagesMax, bytesMax } = options.policyOf(queue);
+  return messagesMax !== Infinity || bytesMax !== Infinity;
+}
+
+/**
+ * Describes a queue with a limit as this node knows it: from the state that it has applied, and its own clients' messages
+ * in flight. Messages in flight on other nodes can exceed a limit. Null: the queue has enough room, or no limit that
+ * makes senders wait.
+ */
+export function sendStatusOf(
+  { options, state }: EdgeContext,
+  destination: string,
+  inFlight: MessageAmount | undefined,
+): DestinationSendStatus | null {
+  const { messagesMax, bytesMax, whenFull, countsUnacknowledged } = options.policyOf(destination);
+  if ((messagesMax === Infinity && bytesMax === Infinity) || isTopic(destination)) return null;
+  if (whenFull === 'drop-oldest' || whenFull === 'dead-letter') return null;
+  // Only the master knows which messages wait.
+  if (!countsUnacknowledged) return null;
+  const queue = state.queues.get(destination);
+  const messages = (queue?.list.length ?? 0) + (inFlight?.messages ?? 0);
+  const bytes = (queue?.bytes ?? 0) + (inFlight?.bytes ?? 0);
+  if (messages < messagesMax * scarceFrom && bytes < bytesMax * scarceFrom) return null;
+  const full = messages >= messagesMax || bytes >= bytesMax;
+  const text =
+    messages >= messagesMax * scarceFrom
+      ? `${messages} of ${messagesMax} messages (maxMessages)`
+      : `${bytes} of ${bytesMax} bytes (maxBytes)`;
+  return { isFull: full && whenFull === 'wait', reason: `the queue is ${full ? '' : 'nearly '}full: ${text}` };
+}

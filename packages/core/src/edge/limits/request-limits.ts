@@ -1,0 +1,98 @@
+import {
+  hasBareName,
+  hasHostMark,
+  hostOf,
+  isDurableQueue,
+  isNamedDestination,
+  isReadableLength,
+  isTemporary,
+  isTopic,
+} from '@lockstep/kernel';
+import { isComposite, splitComposite } from '../../model/destinations/composite.ts';
+import { hasFeature } from '../../model/features.ts';
+import { receiversOf, replacesOldest } from '../../state/streams/stream-growth.ts';
+import { badDestination, hostFull, requestTooLarge, tooLarge } from '../../model/refusals.ts';
+import type { NewMessage, Refusal } from '../../model/requests.ts';
+import type { EdgeContext } from '../edge-context.ts';
+import { messageCommandBytesMax } from '../nodes/proposal-sequence.ts';
+import type { Sent } from '../sessions/send-routing.ts';
+
+/** Reserve for data that the master adds to a command: the queues of a topic, the next run of a job. */
+const addedBytesMax = 64 * 1024;
+
+/** What follows from the name of a message's destination. */
+interface SendTarget {
+  readonly destination: string;
+  readonly kind: 'queue' | 'topic' | 'composite' | 'invalid';
+  /** It is in a virtual host other than the default one. */
+  readonly isHosted: boolean;
+}
+
+/** Checks the destinations and sizes of messages that clients send. */
+export class RequestLimits {
+  readonly #context: EdgeContext;
+  /** The last result of `describe`. Consecutive messages mostly have the same destination. */
+  #last: SendTarget = { destination: '', kind: 'invalid', isHosted: false };
+
+  constructor(context: EdgeContext) {
+    this.#context = context;
+  }
+
+  describe(destination: string): SendTarget {
+    if (destination !== this.#last.destination) {
+      const kind = isComposite(destination) ? 'composite' : isTopic(destination) ? 'topic' : 'queue';
+      this.#last = {
+        destination,
+        kind: isSendable(destination) ? kind : 'invalid',
+        isHosted: hasHostMark(destination),
+      };
+    }
+    return this.#last;
+  }
+
+  /** Null: the message is acceptable. */
+  refusalOf(destination: string, message: NewMessage): Refusal | null {
+    const { headerBlock, body } = message;
+    if (this.describe(destination).kind === 'invalid') return badDestination(destination);
+    const bytes = headerBlock.length + body.length;
+    const { messageBytesMax, commandBytesMax } = this.#context.options;
+    if (bytes > messageBytesMax) return tooLarge(destination, bytes, messageBytesMax);
+    const commandBytes = addedBytesMax + messageCommandBytesMax(destination, message);
+    return commandBytes > commandBytesMax ? tooLarge(destination, commandBytes, commandBytesMax) : null;
+  }
+
+  /** A master of version 0.4.0 leaves `maxBytes` of virtual hosts to the nodes. Later ones check it themselves. */
+  refusalOfHost(destination: string, { headerBlock, body, attributes }: NewMessage): Refusal | null {
+    const { state, options } = this.#context;
+    if (!this.describe(destination).isHosted || hasFeature(options, 'hostAdmission')) return null;
+    const [host, size] = [hostOf(destination), headerBlock.length + body.length];
+    if (state.costs.ofHost(host).bytes + size <= options.hostBytesMax(host)) return null;
+    const grows = (part: string): boolean =>
+      receiversOf(state, options, part).length > 0 && !replacesOldest(state, options, part, size);
+    return attributes?.schedule || splitComposite(destination).some(grows) ? hostFull(host, 'maxBytes') : null;
+  }
+
+  /** Checks the messages of one request together. Each topic gets its own message; all queues of one SEND share one. */
+  refusalOfAll(where: string, sends: readonly Sent[]): Refusal | null {
+    let bytes = 0;
+    for (const { destination, message } of sends) {
+      const parts = splitComposite(destination);
+      const topics = parts.reduce((count, part) => (isTopic(part) ? count + 1 : count), 0);
+      bytes += (topics + (topics < parts.length ? 1 : 0)) * messageCommandBytesMax(destination, message);
+    }
+    const { requestBytesMax } = this.#context.options;
+    return bytes > requestBytesMax ? requestTooLarge(where, bytes, requestBytesMax) : null;
+  }
+}
+
+/** Accepts `/queue/NAME`, `/topic/NAME`, temporary queues and `/dsub/NAME`, up to the maximum length. */
+export function isDestination(name: string): boolean {
+  const isKnown = isNamedDestination(name) || isTemporary(name) || isDurableQueue(name);
+  return isKnown && hasBareName(name) && isReadableLength(name);
+}
+
+/** Accepts a queue, a topic, or a composite of them. */
+function isSendable(name: string): boolean {
+  if (isComposite(name)) return splitComposite(name).every(isSendable);
+  return isDestination(name) && !isDurableQueue(name);
+}

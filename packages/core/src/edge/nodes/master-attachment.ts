@@ -1,0 +1,342 @@
+import { qualifiedTopicOf } from '@lockstep/kernel';
+import { isClientDestination } from '../../model/destinations/client-id.ts';
+import { isAuxiliaryKey, requestedDeclaration } from '../../model/declaration-encoding.ts';
+import { withCopiedBytes } from '../../model/copy-bytes.ts';
+import type { BrokerEffect } from '../../model/effects.ts';
+import { Fifo } from '../../model/fifo.ts';
+import { overloaded } from '../../model/refusals.ts';
+import type { Refusal } from '../../model/requests.ts';
+import type { EdgeMessage } from '../../protocol/messages.ts';
+import { isBoundToHiddenTopic } from '../declarations/bound-queue.ts';
+import type { EdgeParts } from '../edge-parts.ts';
+import type { EdgeSessions } from '../sessions/edge-sessions.ts';
+import type { PendingTopicRequest } from '../topics/pending-topic-requests.ts';
+import type { QueueSubscription } from '../queues/queue-subscription.ts';
+
+type Attached = Extract<EdgeMessage, { type: 'attached' }>;
+
+const noMaster = 'there is no master';
+
+/**
+ * The edge's connection to the current master: opens the node's sequence, transmits the node's state (`attach`), and
+ * handles the master's messages in order.
+ */
+export class MasterAttachment {
+  readonly #parts: EdgeParts;
+  readonly #sessions: EdgeSessions;
+  /** `opening`: the master was asked for a sequence. `attaching`: the attachment was sent and is not answered yet. */
+  #phase: 'detached' | 'opening' | 'attaching' | 'attached' = 'detached';
+  #number = 0;
+  /** `applied` of the last `attached` message; 0: there was none in this epoch. */
+  #attachedAt = 0;
+  /** Requests that are answered once the master has accepted the attachment. */
+  #answeredByAttachment: PendingTopicRequest[] = [];
+  /** Copies of master messages that wait until this node has applied enough, or for another turn. */
+  #inbox = new Fifo<EdgeMessage>();
+  #windowBytes = 0;
+  /** Why the window is reduced or closed; empty: it is not. */
+  #reason = noMaster;
+
+  constructor(parts: EdgeParts, sessions: EdgeSessions) {
+    this.#parts = parts;
+    this.#sessions = sessions;
+  }
+
+  /** Increases whenever the connection to the master opens or closes. */
+  get number(): number {
+    return this.#number;
+  }
+
+  /** True between `open` and `close`. */
+  get isOpen(): boolean {
+    return this.#phase !== 'detached';
+  }
+
+  /** True once the master has accepted the node's state. */
+  get isAccepted(): boolean {
+    return this.#phase === 'attached';
+  }
+
+  /** True if the attachment or a master message waits until this node has applied more. */
+  get waitsForApply(): boolean {
+    // Messages also wait in the inbox for the budget of a turn.
+    const next = this.#inbox.peek();
+    return this.isOpen && (!this.isAccepted || (next !== undefined && !this.#hasAppliedFor(next)));
+  }
+
+  /** True if the master has accepted the attachment and its window has room for SENDs. */
+  get hasCapacity(): boolean {
+    return this.isAccepted && this.#parts.sequence.messageBytes < this.#windowBytes;
+  }
+
+  /** Why the window is reduced or closed; empty: it is not. */
+  get windowReason(): string {
+    return this.#reason;
+  }
+
+  /** The reason why the node does not accept messages, as text for operators. */
+  get blockedReason(): string {
+    if (!this.isAccepted || this.#windowBytes === 0) return this.#reason;
+    return `${this.#parts.sequence.messageBytes} bytes in flight wait for the members' disks`;
+  }
+
+  /** See `Edge.attach`. */
+  open(effects: BrokerEffect[]): void {
+    this.close(effects);
+    this.#number++;
+    this.#reason = 'the master has not answered yet';
+    if (this.#parts.sequence.epoch === 0) this.#requestSequence();
+    else this.#sendState();
+  }
+
+  /** See `Edge.detach`. */
+  close(effects: BrokerEffect[]): void {
+    if (this.#phase === 'detached') return;
+    const { outbox, consumers, advisories, topicMessages } = this.#parts;
+    this.#phase = 'detached';
+    this.#number++;
+    outbox.close();
+    this.#windowBytes = 0;
+    this.#reason = noMaster;
+    advisories.setEnabled(false);
+    // The next master may refuse what this one has accepted.
+    this.#parts.sequence.accepted = 0;
+    // An attachment lists granted client-ids, not pending requests for them.
+    for (const claim of consumers.pendingClaims()) {
+      this.#sessions.answer(claim, overloaded('CONNECT'), effects);
+      consumers.remove(claim.key);
+    }
+    const waiting = this.#inbox;
+    this.#inbox = new Fifo();
+    for (let message = waiting.shift(); message !== undefined; message = waiting.shift()) {
+      // The messages behind it would overtake those in the log. They are unconfirmed, so they come again.
+      if (message.type === 'confirm' && message.applied > this.#parts.state.applied) break;
+      // Below feature level 3, no master repeats these messages.
+      if (message.type === 'publish') topicMessages.publish(message, true);
+      else if (message.type === 'published')
+        this.#sessions.completePublications(message.number, message.refusal, effects);
+    }
+  }
+
+  /** Sets the sequence's epoch (0: none). A change voids everything in flight in the previous epoch. */
+  setEpoch(epoch: number, effects: BrokerEffect[]): void {
+    const { sequence, outbox } = this.#parts;
+    if (epoch === sequence.epoch) return;
+    if (sequence.epoch !== 0) this.#reset(effects);
+    if (epoch !== 0) sequence.begin(epoch, this.#completedNumber());
+    if (this.#phase === 'detached') return;
+    outbox.close();
+    if (epoch === 0) this.#requestSequence();
+    else this.#sendState();
+  }
+
+  /** See `Edge.handleMasterMessage`. */
+  handleMessage(message: EdgeMessage, effects: BrokerEffect[]): void {
+    if (this.#phase === 'detached') return;
+    if (this.#inbox.size > 0 || !this.#isDue(message)) {
+      this.#inbox.push(withCopiedBytes(message));
+      this.#parts.turns.add(this);
+    } else this.#handleDue(message, false, effects);
+  }
+
+  /** Handles the waiting messages for which this node has now applied enough. */
+  flush(effects: BrokerEffect[]): void {
+    for (let next = this.#inbox.peek(); next !== undefined && this.#isDue(next); next = this.#inbox.peek()) {
+      this.#inbox.shift();
+      this.#handleDue(next, true, effects);
+    }
+  }
+
+  get hasWork(): boolean {
+    return this.#inbox.size > 0;
+  }
+
+  /** The number of the last command that the log has completed of this node's sequence. */
+  #completedNumber(): number {
+    return this.#parts.state.sequences.get(this.#parts.options.node)?.number ?? 0;
+  }
+
+  #requestSequence(): void {
+    this.#phase = 'opening';
+    this.#parts.outbox.begin(false, { type: 'open', run: this.#parts.options.run });
+  }
+
+  /** Transmits the node's whole state to the master. */
+  #sendState(): void {
+    const { state, outbox, sequence, consumers: subscriptions, settlements, topics, multiQueue } = this.#parts;
+    this.#phase = 'attaching';
+    settlements.flush();
+    multiQueue.dropIdleBeforeAttachment();
+    const consumers = subscriptions.listForAttachment((consumer) => this.#answerLater(consumer));
+    for (const { consumer: key } of consumers) this.#answerLater(subscriptions.get(key)!);
+    this.#answeredByAttachment.push(...this.#parts.topicRequests.takeAll());
+    const interests = [...topics.interests(), ...multiQueue.interests()];
+    const { epoch } = sequence;
+    outbox.begin(true, { type: 'attach', epoch, attachedAt: this.#attachedAt, consumers, topics: interests });
+    sequence.resendFrom(this.#completedNumber() + 1);
+    this.#answeredByAttachment.push(...this.#parts.unbindings.resendAll((queue) => state.declarations.get(queue)));
+    for (const { consumer: key } of consumers) subscriptions.reportDraining(subscriptions.get(key)!);
+    subscriptions.flush();
+  }
+
+  #isDue(message: EdgeMessage): boolean {
+    return !this.#parts.turnBudget.isSpent && this.#hasAppliedFor(message);
+  }
+
+  #hasAppliedFor(message: EdgeMessage): boolean {
+    return !('applied' in message) || message.applied <= this.#parts.state.applied;
+  }
+
+  /** `owned`: the message's bytes are already a copy. */
+  #handleDue(message: EdgeMessage, owned: boolean, effects: BrokerEffect[]): void {
+    const { state, consumers, localCopies } = this.#parts;
+    switch (message.type) {
+      case 'stale':
+        return this.setEpoch(0, effects);
+      case 'attached':
+        if (this.#phase === 'attaching') this.#handleAttached(message, effects);
+        return;
+      case 'window':
+        this.#windowBytes = message.bytes;
+        this.#reason = message.reason;
+        return;
+      case 'advised':
+        return this.#parts.advisories.setEnabled(message.on);
+      case 'deliver':
+        this.#parts.turnBudget.spend(message.consumers.length);
+        if (this.isAccepted) this.#deliver(message, effects);
+        return;
+      case 'deliverFromMemory':
+        if (this.isAccepted) consumers.deliverFromMemory(message, effects);
+        return;
+      case 'accepted':
+        if (this.isAccepted) this.#parts.sequence.handleAccepted(message.number, effects);
+        return;
+      case 'memory':
+        return;
+      case 'publish':
+        return this.#parts.topicMessages.publish(message, owned);
+      case 'confirm':
+        return this.#parts.outbox.send({ type: 'confirmed', number: message.number });
+      case 'confirmRefusals':
+        return this.#parts.outbox.send({ type: 'refusalsConfirmed', number: message.number });
+      case 'published':
+        return this.#sessions.completePublications(message.number, message.refusal, effects);
+      case 'interested':
+        return answer(this.#parts.topicRequests.take(message.topic), null, effects);
+      case 'unbound':
+        return answer(this.#parts.unbindings.take(message.number), message.refusal, effects);
+      case 'queueHasVolatileMessages':
+        state.messages.newlyNonEmpty?.add(message.queue);
+        return;
+      case 'synced':
+        return localCopies.handleSynced(message.number, effects);
+      case 'contested':
+        return consumers.handleContested(message.consumer, effects);
+      case 'subscribed':
+      case 'unsubscribed':
+        this.#handleConsumerAnswer(message, effects);
+    }
+  }
+
+  #deliver(message: Extract<EdgeMessage, { type: 'deliver' }>, effects: BrokerEffect[]): void {
+    const { state, consumers } = this.#parts;
+    if (!state.messages.qualified.isEmpty)
+      for (const key of new Set(message.consumers)) this.#checkAccessAfterBinding(consumers.get(key), effects);
+    consumers.deliver(message, this.#number, effects);
+  }
+
+  /**
+   * Another client may have bound a queue `A::Q` to its topic since this consumer subscribed. It then needs the permission
+   * for the topic too, which its next SUBSCRIBE is checked for.
+   */
+  #checkAccessAfterBinding(consumer: QueueSubscription | undefined, effects: BrokerEffect[]): void {
+    if (consumer?.isOpen !== true || consumer.binding !== null) return;
+    const { destination, session } = consumer;
+    if (qualifiedTopicOf(destination) !== null && isBoundToHiddenTopic(this.#parts, session, destination))
+      this.#sessions.abandon(session, `${destination} is now bound to a topic that its user may not read`, effects);
+  }
+
+  #handleAttached({ applied, number, windowBytes, leaseExpired }: Attached, effects: BrokerEffect[]): void {
+    const { state, consumers, topics, localCopies } = this.#parts;
+    this.#phase = 'attached';
+    this.#attachedAt = applied;
+    this.#windowBytes = windowBytes;
+    this.#reason = windowBytes === 0 ? 'the master accepts no messages at the moment' : '';
+    if (leaseExpired) {
+      consumers.expireLease();
+      this.#sessions.handleLeaseExpiry(state.sequences.get(this.#parts.options.node)?.leaseExpiredAt ?? 0, effects);
+      const reason = 'the lease of this node has expired, and linked brokers have stopped sending for it';
+      if (state.links.hasLinked) this.#sessions.closeSubscribers(topics.subscribers(), reason, effects);
+    }
+    consumers.handleAttached(number);
+    for (const request of this.#answeredByAttachment.splice(0)) answer(request, null, effects);
+    localCopies.handleSynced(Infinity, effects);
+  }
+
+  #handleConsumerAnswer(
+    message: Extract<EdgeMessage, { type: 'subscribed' | 'unsubscribed' }>,
+    effects: BrokerEffect[],
+  ): void {
+    const { consumers, localCopies } = this.#parts;
+    const consumer = consumers.get(message.consumer);
+    if (consumer === undefined) return;
+    if (message.type === 'unsubscribed') {
+      // The receipt waits until the log has returned the client's messages.
+      if (consumer.outstanding.length === 0) this.#sessions.answer(consumer, null, effects);
+      consumers.confirmEnd(consumer);
+    } else if (consumer.isOpen) {
+      if (message.refusal !== null && requestedDeclaration(consumer)?.kind === 'expiry')
+        this.#sessions.gate.refuseExpiry(consumer.session, message.refusal, effects);
+      // The master has no room for a consumer of a pattern or a list, which would miss its queue.
+      else if (message.refusal?.code === 'store-full' && consumer.parent !== null && consumer.token === null)
+        this.#sessions.closeOverloaded(consumer.session.id, { ...message.refusal, code: 'refused' }, effects);
+      // Another session was granted the client-id while this node was detached.
+      else if (message.refusal !== null && consumer.token === null)
+        this.#sessions.abandon(consumer.session, message.refusal.message, effects);
+      // Answer after this node has applied all durable subscriptions that earlier connections made with the client-id.
+      const { session, token } = consumer;
+      if (message.refusal === null && token !== null && isClientDestination(consumer.destination)) {
+        consumer.token = null;
+        localCopies.whenSynced((later) => session.reply(token, null, later));
+      } else this.#sessions.answer(consumer, message.refusal, effects);
+      if (message.refusal !== null) consumers.remove(consumer.key);
+      else if (isAuxiliaryKey(consumer.destination)) consumers.end(consumer, 'clean');
+      else consumers.reportDraining(consumer);
+    }
+  }
+
+  /** Answers the consumer's request together with the attachment. */
+  #answerLater(consumer: QueueSubscription): void {
+    const { session, token, hasLeft, outstanding, binding } = consumer;
+    // The master itself answers whether the queue is bound.
+    if (binding !== null && !hasLeft) return;
+    if (token === null || (hasLeft && outstanding.length > 0)) return;
+    consumer.token = null;
+    this.#answeredByAttachment.push({ session, token });
+  }
+
+  /** The sequence is void, and so are its requests in flight. All sessions are abandoned. */
+  #reset(effects: BrokerEffect[]): void {
+    const { sequence, consumers, topics, localCopies, multiQueue, topicRequests, unbindings } = this.#parts;
+    const reason = 'the master has ended the sessions of this node';
+    this.#sessions.closeSubscribers(topics.subscribers(), reason, effects);
+    this.#sessions.abandonAll(reason, effects);
+    consumers.clear();
+    topics.clear();
+    localCopies.clear();
+    multiQueue.clear();
+    this.#parts.bare.clear();
+    topicRequests.takeAll();
+    unbindings.clear();
+    this.#answeredByAttachment = [];
+    this.#inbox = new Fifo();
+    this.#attachedAt = 0;
+    this.#windowBytes = 0;
+    sequence.begin(0, 0);
+  }
+}
+
+function answer(request: PendingTopicRequest | null, refusal: Refusal | null, effects: BrokerEffect[]): void {
+  request?.session.reply(request.token, refusal, effects);
+}

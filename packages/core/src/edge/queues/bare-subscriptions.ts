@@ -1,0 +1,64 @@
+import { selfQualifiedName } from '@lockstep/kernel';
+import type { EdgeContext } from '../edge-context.ts';
+import type { QueueSubscription } from './queue-subscription.ts';
+
+/** Lets the subscription also consume these queues. The set changes with the state. */
+type Extend = (queues: Iterable<string>) => void;
+
+interface Extension {
+  readonly isBare: boolean;
+  readonly extend: Extend;
+}
+
+/**
+ * This node's subscriptions to one queue `Q`. As in Artemis, they also get the messages for `Q::Q`, and without a prefix
+ * those for each `A::Q`. These stay in `/queue/A::Q`, where released versions put them and where its own subscribers expect them. A
+ * subscription remains one to a single queue until such a queue has messages.
+ */
+export class BareSubscriptions {
+  readonly #context: EdgeContext;
+  readonly #byQueue = new Map<string, Map<QueueSubscription, Extension>>();
+
+  constructor(context: EdgeContext) {
+    this.#context = context;
+  }
+
+  add(consumer: QueueSubscription, isBare: boolean, extend: Extend): void {
+    const { destination } = consumer;
+    const consumers = this.#byQueue.get(destination) ?? new Map<QueueSubscription, Extension>();
+    this.#byQueue.set(destination, consumers.set(consumer, { isBare, extend }));
+    this.#context.turns.add(this);
+    this.recheck(consumer);
+  }
+
+  /** Looks for queues that the subscription does not consume yet. Other consumers are ignored, as by `delete`. */
+  recheck(consumer: QueueSubscription): void {
+    const queues = this.#context.state.messages.qualified.of(consumer.destination);
+    const extension = this.#byQueue.get(consumer.destination)?.get(consumer);
+    if (queues === undefined || extension === undefined) return;
+    const own = selfQualifiedName(consumer.destination);
+    if (extension.isBare) extension.extend(queues);
+    else if (queues.has(own)) extension.extend([own]);
+  }
+
+  delete(consumer: QueueSubscription): void {
+    const consumers = this.#byQueue.get(consumer.destination);
+    if (consumers?.delete(consumer) === true && consumers.size === 0) this.#byQueue.delete(consumer.destination);
+  }
+
+  clear(): void {
+    this.#byQueue.clear();
+  }
+
+  /** Any entry of the log may fill a queue. */
+  get hasWork(): boolean {
+    return this.#byQueue.size > 0;
+  }
+
+  flush(): void {
+    const { added } = this.#context.state.messages.qualified;
+    if (added.size === 0) return;
+    for (const queue of added) for (const consumer of this.#byQueue.get(queue)?.keys() ?? []) this.recheck(consumer);
+    added.clear();
+  }
+}

@@ -1,0 +1,306 @@
+import type { ConsumerAttributes } from '../../model/consumer-attributes.ts';
+import type { DeclarationTexts } from '../../model/declaration-encoding.ts';
+import type { QueueMessages } from '../../state/queues/queue-messages.ts';
+import type { ConsumerRequest, SettlementGroup } from '../../protocol/messages.ts';
+import type { EdgeSession, SessionSubscribeRequest } from '../sessions/edge-session.ts';
+import type { TopicSubscription } from '../topics/topic-subscription.ts';
+
+/** Settlements of one consumer that this node has not applied yet. */
+export interface PendingSettlements extends SettlementGroup {
+  readonly positions: number[];
+  /** The entries that the positions had in the ledger. They return there if the settlements are refused. */
+  readonly counts: number[];
+  /** For a transaction of a multi-queue subscription: the tags by position, which return with the entries. */
+  tags?: ReadonlyMap<number, number>;
+  /** `open`: not proposed yet, so that more can be added. */
+  state: 'open' | 'proposed' | 'in-transaction';
+}
+
+/** What becomes of settled messages. */
+export type LedgerAction = Pick<SettlementGroup, 'outcome' | 'delayMs' | 'error'>;
+
+/** In the place of a delivery count: the message went back to its queue when the node's lease expired. */
+const returned = 0;
+
+/** A subscription to a queue on its client's node, with the ledger of the client's unacknowledged messages. */
+export class QueueSubscription {
+  readonly kind = 'queue';
+  /** Assigned by the node; its process never reuses a key. */
+  readonly key: number;
+  readonly session: EdgeSession;
+  readonly subscription: number;
+  readonly destination: string;
+  readonly prefetchMessages: number;
+  readonly prefetchBytes: number;
+  readonly window: number;
+  readonly attributes: ConsumerAttributes | null;
+  readonly binding: DeclarationTexts | null;
+  /** The multi-queue subscription to which this consumer belongs; null: it is a subscription of its own. */
+  parent: MultiQueueSubscription | null = null;
+  #isOpen = true;
+  #isDraining = false;
+  /** How the session ended, while a pending transaction still prevents the return of the client's messages. */
+  pendingEnd: 'clean' | 'lost' | null = null;
+  /** The master knows, or learns with the next attachment, that the subscription has ended. */
+  hasLeft = false;
+  /** The master has confirmed the end of the subscription. */
+  isEndConfirmed = false;
+  /** Token of the request that waits for the master's answer about this consumer. */
+  token: number | null = null;
+  /**
+   * The unacknowledged messages by position, the longest held first, each with the delivery count that the client saw.
+   */
+  readonly ledger: Map<number, number> = new Map();
+  /** Oldest first. */
+  readonly outstanding: PendingSettlements[] = [];
+  /** By priority: the highest position written to the client, and the highest one in flight to it. */
+  readonly #newestWritten: number[] = [];
+  #newest: number[] = [];
+
+  constructor(key: number, session: EdgeSession, subscription: number, request: Omit<ConsumerRequest, 'consumer'>) {
+    this.key = key;
+    this.session = session;
+    this.subscription = subscription;
+    this.destination = request.destination;
+    this.prefetchMessages = request.prefetchMessages;
+    this.prefetchBytes = request.prefetchBytes;
+    this.window = request.window;
+    this.attributes = request.attributes;
+    this.binding = request.binding;
+  }
+
+  /** False once the client has unsubscribed or its session has ended. */
+  get isOpen(): boolean {
+    return this.#isOpen && this.parent?.isOpen !== false;
+  }
+
+  close(): void {
+    this.#isOpen = false;
+  }
+
+  /** True once the client leaves, and only waits for its messages in transit. */
+  get isDraining(): boolean {
+    return this.#isDraining || this.parent?.isDraining === true;
+  }
+
+  /** True while the master's deliveries are passed on to the client. */
+  get isReceiving(): boolean {
+    return this.isOpen && !this.isDraining;
+  }
+
+  /** `withdrawn`: messages in the ledger that the client will never see. */
+  startDraining(withdrawn: readonly number[]): void {
+    this.#isDraining = true;
+    for (const position of withdrawn) this.ledger.delete(position);
+  }
+
+  /** True if the client holds no message and nothing waits for the log or the master. */
+  get isIdle(): boolean {
+    return this.ledger.size === 0 && this.outstanding.length === 0 && this.token === null;
+  }
+
+  get isInTransaction(): boolean {
+    return this.outstanding.some(({ state }) => state === 'in-transaction');
+  }
+
+  /** Number of unacknowledged messages, without those that were returned to the queue. */
+  get unacknowledged(): number {
+    let messages = 0;
+    for (const count of this.ledger.values()) if (count !== returned) messages++;
+    return messages;
+  }
+
+  isUnsettled(position: number): boolean {
+    return this.ledger.has(position);
+  }
+
+  /** The client has the message from now on. `priority` null: it has no place in the log's order. */
+  noteWritten(tag: number, position: number, deliveryCount: number, priority: number | null): void {
+    const { ledger } = this;
+    const { size } = ledger;
+    // A message that was taken back and is delivered again moves to the end.
+    if (ledger.set(position, deliveryCount).size === size && ledger.delete(position))
+      ledger.set(position, deliveryCount);
+    if (priority !== null && position > (this.#newestWritten[priority] ?? 0)) this.#newestWritten[priority] = position;
+    this.parent?.noteWritten(tag, this, position);
+  }
+
+  /**
+   * Notes that the message is in flight to the client. Returns true if it follows a later one of its priority: it was
+   * in flight to another consumer meanwhile, which may or may not have received it. The client must then see it as
+   * redelivered, because it can't rely on the order of new messages.
+   */
+  isOutOfOrder(priority: number, position: number): boolean {
+    if (position < (this.#newest[priority] ?? 0)) return true;
+    this.#newest[priority] = position;
+    return false;
+  }
+
+  /** Discards the record of messages that were in flight to the client. */
+  voidUnwritten(): void {
+    this.#newest = this.#newestWritten.slice();
+  }
+
+  /**
+   * True if the message is in the queue, and the delivery with that count is its last one. The master may have taken it
+   * back after an acknowledgement timeout, which counts a delivery.
+   */
+  holds(
+    list: QueueMessages | undefined,
+    position: number,
+    count: number = this.ledger.get(position) ?? returned,
+  ): boolean {
+    if (count === returned || list?.find(position) !== true) return false;
+    return (this.attributes?.ackTimeoutMs ?? 0) === 0 || count === list.count + 1;
+  }
+
+  /** The unacknowledged messages that the client still `holds`, the longest held first. */
+  listHeld(list: QueueMessages | undefined): number[] {
+    return [...this.ledger.keys()].filter((position) => this.holds(list, position));
+  }
+
+  /** Like `listHeld`, with the messages whose settlements are outstanding: see `AttachedConsumer`. */
+  listForMaster(list: QueueMessages | undefined): number[] {
+    const held = this.listHeld(list);
+    for (const { positions, counts } of this.outstanding)
+      for (const [i, position] of positions.entries()) if (this.holds(list, position, counts[i])) held.push(position);
+    return held;
+  }
+
+  /** Starts a group of settlements, which is outstanding until `complete`. */
+  addGroup({ outcome, delayMs, error }: LedgerAction, state: PendingSettlements['state']): PendingSettlements {
+    const { key: consumer, destination } = this;
+    const group = { consumer, destination, outcome, delayMs, error, positions: [], counts: [], state };
+    this.outstanding.push(group);
+    return group;
+  }
+
+  /** `accepted` false: the settlements were refused, and the client holds the messages as before. */
+  complete(group: PendingSettlements, accepted: boolean): void {
+    // It is usually the first.
+    const at = this.outstanding.indexOf(group);
+    if (at !== -1) this.outstanding.splice(at, 1);
+    if (accepted) return;
+    for (const [i, position] of group.positions.entries()) {
+      if (!this.ledger.has(position)) this.ledger.set(position, group.counts[i]!);
+      this.parent?.noteWritten(group.tags?.get(position) ?? position, this, position);
+    }
+  }
+
+  /**
+   * The node's lease has expired, and all messages of its clients were returned to their queues. The client may still
+   * settle them, which the master accepts while no other consumer holds them.
+   */
+  expireLease(): void {
+    for (const position of this.ledger.keys()) this.ledger.set(position, returned);
+    for (const { counts } of this.outstanding) counts.fill(returned);
+  }
+}
+
+interface Delivered {
+  readonly consumer: QueueSubscription;
+  readonly position: number;
+}
+
+/** From this number of consumers on, idle ones of empty queues are removed. */
+export const idleMin = 1000;
+
+/**
+ * A subscription to several queues, and perhaps topics. The node and the master keep a consumer for each queue; all
+ * share one prefetch window. A message may be in two of the queues, so the subscription assigns its own delivery tags:
+ * negative ones for queues, positive ones for topics. An adopted consumer's earlier messages keep their positions as tags.
+ */
+export class MultiQueueSubscription {
+  readonly kind = 'multi-queue';
+  readonly session: EdgeSession;
+  readonly request: SessionSubscribeRequest;
+  /** `ConsumerRequest.window`. */
+  readonly window: number;
+  /** Consumers by queue. */
+  readonly consumers: Map<string, QueueSubscription> = new Map();
+  /** Queues that are named without wildcards. They keep their consumers. */
+  readonly names: ReadonlySet<string>;
+  readonly patterns: readonly string[];
+  /** The consumer of all its topics; null: it has none. */
+  topic: TopicSubscription | null = null;
+  /** False once the subscription has ended. Its consumers receive nothing from then on, and end one by one. */
+  isOpen = true;
+  /** See `QueueSubscription.isDraining`. It gets no more consumers. */
+  isDraining = false;
+  /** Number of consumers at which idle ones are searched for. */
+  sweepAt: number = idleMin;
+  /** Unacknowledged messages by tag, in the order in which they were written to the client. */
+  readonly #delivered = new Map<number, Delivered>();
+  #lastTag = 0;
+
+  constructor(
+    session: EdgeSession,
+    request: SessionSubscribeRequest,
+    window: number,
+    queues: { readonly names: readonly string[]; readonly patterns: readonly string[] },
+  ) {
+    this.session = session;
+    this.request = request;
+    this.window = window;
+    this.names = new Set(queues.names);
+    this.patterns = queues.patterns;
+  }
+
+  /** False while its request waits for the master's answer about a consumer. */
+  get isConfirmed(): boolean {
+    for (const { token } of this.consumers.values()) if (token !== null) return false;
+    return true;
+  }
+
+  /** Returns the tag for the next message in flight to the client. */
+  nextTag(): number {
+    return --this.#lastTag;
+  }
+
+  /** Notes that the client holds the message. */
+  noteWritten(tag: number, consumer: QueueSubscription, position: number): void {
+    this.#delivered.set(tag, { consumer, position });
+  }
+
+  isUnsettled(tag: number): boolean {
+    const delivered = this.#delivered.get(tag);
+    return delivered?.consumer.isUnsettled(delivered.position) === true;
+  }
+
+  /** Returns the tags by consumer and position. */
+  indexTags(tags: readonly number[]): ReadonlyMap<QueueSubscription, ReadonlyMap<number, number>> {
+    const index = new Map<QueueSubscription, Map<number, number>>();
+    for (const tag of tags) {
+      const { consumer, position = 0 } = this.#delivered.get(tag) ?? {};
+      if (consumer) index.set(consumer, (index.get(consumer) ?? new Map<number, number>()).set(position, tag));
+    }
+    return index;
+  }
+
+  /** Removes the tags and returns their positions by consumer, in order. */
+  take(tags: readonly number[]): ReadonlyMap<QueueSubscription, number[]> {
+    const taken = new Map<QueueSubscription, number[]>();
+    for (const tag of tags) {
+      const delivered = this.#delivered.get(tag);
+      if (delivered === undefined) continue;
+      this.#delivered.delete(tag);
+      const positions = taken.get(delivered.consumer);
+      if (positions === undefined) taken.set(delivered.consumer, [delivered.position]);
+      else positions.push(delivered.position);
+    }
+    return taken;
+  }
+
+  /** Returns the consumer of the message that the client has held longest. */
+  findOldestHolder(isHeld: (consumer: QueueSubscription, position: number) => boolean): QueueSubscription | undefined {
+    for (const { consumer, position } of this.#delivered.values()) if (isHeld(consumer, position)) return consumer;
+    return undefined;
+  }
+
+  /** The consumers with a message at the client. */
+  holders(): readonly QueueSubscription[] {
+    const holders = new Set<QueueSubscription>();
+    for (const { consumer } of this.#delivered.values()) holders.add(consumer);
+    return [...holders].filter((consumer) => this.consumers.get(consumer.destination) === consumer);
+  }
+}

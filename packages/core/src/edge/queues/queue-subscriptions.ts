@@ -1,0 +1,287 @@
+import { isClientDestination } from '../../model/destinations/client-id.ts';
+import { isAuxiliaryKey } from '../../model/declaration-encoding.ts';
+import type { BrokerEffect, StoredDelivery } from '../../model/effects.ts';
+import { unpackDelivery } from '../../model/packed-delivery.ts';
+import type { QueueMessages } from '../../state/queues/queue-messages.ts';
+import type { SubscriptionDetails } from '../../model/status.ts';
+import { isInMemory } from '../../protocol/messages.ts';
+import type { AttachedConsumer, ConsumerKey, ConsumerRequest, MasterMessage } from '../../protocol/messages.ts';
+import type { EdgeContext } from '../edge-context.ts';
+import { QueueSubscription } from './queue-subscription.ts';
+import type { PendingSettlements } from './queue-subscription.ts';
+import { toTopicDelivery } from '../../protocol/to-topic-delivery.ts';
+import type { SettlementBatch } from './settlement-batch.ts';
+import type { EdgeSession, SessionSubscribeRequest } from '../sessions/edge-session.ts';
+import { noConsumerAttributes } from '../../model/consumer-attributes.ts';
+import { policyDestinationOf } from '../../model/destination-policy.ts';
+import { hasFeature } from '../../model/features.ts';
+
+interface NewConsumer extends Omit<ConsumerRequest, 'consumer'>, Pick<SessionSubscribeRequest, 'acknowledges'> {
+  /** The topics of a durable subscription. */
+  readonly topic?: string;
+}
+
+/**
+ * Queue subscriptions of this node's sessions with their unacknowledged messages. An ended subscription stays until its
+ * last settlement is applied.
+ */
+export class QueueSubscriptions {
+  readonly #context: EdgeContext;
+  readonly #settlements: SettlementBatch;
+  readonly #byKey = new Map<ConsumerKey, QueueSubscription>();
+  /** Consumers that ended since the last `flush`. The master learns of them after their settlements. */
+  #ended: QueueSubscription[] = [];
+  #lastKey = 0;
+  /**
+   * Settlements that were applied while the master had not accepted the attachment, which lists their messages as held.
+   */
+  #settledSinceAttach:
+    | { readonly number: number; readonly consumer: ConsumerKey; readonly positions: readonly number[] }[]
+    | null = null;
+
+  constructor(context: EdgeContext, settlements: SettlementBatch) {
+    this.#settlements = settlements;
+    this.#context = context;
+  }
+
+  add(session: EdgeSession, asked: NewConsumer, subscription: number): QueueSubscription {
+    const request = asked.acknowledges === true ? this.#withAckTimeout(asked) : asked;
+    const { destination, prefetchMessages, prefetchBytes, window, attributes, binding } = request;
+    const key = ++this.#lastKey;
+    const consumer = new QueueSubscription(key, session, subscription, request);
+    this.#byKey.set(key, consumer);
+    const windows = { prefetchMessages, prefetchBytes, window };
+    this.#context.outbox.send({ type: 'subscribe', consumer: key, destination, ...windows, attributes, binding });
+    return consumer;
+  }
+
+  /** The node applies the policy, because it must know of the timeout as well as the master: see `holds`. */
+  #withAckTimeout(request: NewConsumer): NewConsumer {
+    const { destination, attributes, topic } = request;
+    // The binding of a new durable subscription is not in the state yet.
+    const { ackTimeoutMs } = this.#context.options.policyOf(policyDestinationOf(destination, topic ?? null));
+    if (ackTimeoutMs >= (attributes?.ackTimeoutMs || Infinity)) return request;
+    return { ...request, attributes: { ...(attributes ?? noConsumerAttributes), ackTimeoutMs } };
+  }
+
+  confirmClient({ key: consumer }: QueueSubscription): void {
+    this.#context.outbox.send({ type: 'ownerConnected', consumer });
+  }
+
+  /** Another session has requested the client-id that this consumer holds. */
+  handleContested(key: ConsumerKey, effects: BrokerEffect[]): void {
+    const holder = this.#byKey.get(key);
+    if (holder?.isOpen === true) effects.push({ type: 'contested', session: holder.session.id });
+  }
+
+  /** Client-ids that the master has not granted yet. */
+  pendingClaims(): readonly QueueSubscription[] {
+    return [...this.#byKey.values()].filter(
+      ({ token, isOpen, destination }) => token !== null && isOpen && isClientDestination(destination),
+    );
+  }
+
+  /** The open subscriptions to the selected queues. */
+  openOf(isSelected: (queue: string) => boolean): readonly QueueSubscription[] {
+    return [...this.#byKey.values()].filter(({ isOpen, destination }) => isOpen && isSelected(destination));
+  }
+
+  get(key: ConsumerKey): QueueSubscription | undefined {
+    return this.#byKey.get(key);
+  }
+
+  remove(key: ConsumerKey): void {
+    this.#byKey.delete(key);
+  }
+
+  clear(): void {
+    this.#byKey.clear();
+    this.#ended = [];
+    this.#settledSinceAttach = null;
+  }
+
+  /**
+   * Ends the subscription and returns the client's messages to the queue. `lost`: the connection broke, so the message
+   * held longest counts a delivery. If a transaction is pending, `completeSettlements` completes the end.
+   */
+  end(consumer: QueueSubscription, how: 'clean' | 'lost'): void {
+    consumer.close();
+    if (consumer.isInTransaction) {
+      consumer.pendingEnd = how;
+      return;
+    }
+    consumer.pendingEnd = null;
+    const held = consumer.listHeld(this.#context.state.queues.get(consumer.destination)?.list);
+    if (how === 'lost') this.#settlements.add(consumer, { outcome: 'lost' }, held.slice(0, 1));
+    this.#settlements.add(consumer, { outcome: 'return' }, held);
+    consumer.ledger.clear();
+    consumer.hasLeft = true;
+    this.#ended.push(consumer);
+    this.#context.turns.add(this);
+  }
+
+  /** Tells the master if the consumer is draining. Each master must be told, once it knows the consumer. */
+  reportDraining(consumer: QueueSubscription): void {
+    if (!consumer.isDraining || consumer.hasLeft) return;
+    const held = consumer.listForMaster(this.#context.state.queues.get(consumer.destination)?.list);
+    this.#context.outbox.send({ type: 'drain', consumer: consumer.key, held });
+  }
+
+  get hasWork(): boolean {
+    return this.#ended.length > 0;
+  }
+
+  /** Tells the master of ended subscriptions. Their settlements have been sent before. */
+  flush(): void {
+    for (const { key } of this.#ended) this.#context.outbox.send({ type: 'unsubscribe', consumer: key });
+    this.#ended = [];
+  }
+
+  /**
+   * Completes the settlements of that number. `accepted` false: they were refused, and the client holds the messages as
+   * before. `onEnded` is called for subscriptions that have only waited for them.
+   */
+  completeSettlements(
+    number: number,
+    groups: readonly PendingSettlements[],
+    accepted: boolean,
+    onEnded: (consumer: QueueSubscription) => void,
+  ): void {
+    for (const group of groups) {
+      const consumer = this.#byKey.get(group.consumer);
+      if (consumer === undefined) continue;
+      consumer.complete(group, accepted);
+      const removes = group.outcome === 'ack' || group.outcome === 'auto-ack' || group.outcome === 'discard';
+      if (accepted && !removes)
+        this.#settledSinceAttach?.push({ number, consumer: group.consumer, positions: group.positions });
+      if (consumer.pendingEnd !== null) this.end(consumer, consumer.pendingEnd);
+      if (this.#removeIfDone(consumer)) onEnded(consumer);
+    }
+  }
+
+  /** The master has confirmed the end of the subscription. */
+  confirmEnd(consumer: QueueSubscription): void {
+    consumer.isEndConfirmed = true;
+    this.#removeIfDone(consumer);
+  }
+
+  /** The master has accepted the attachment and ignores numbers up to `through`. */
+  handleAttached(through: number): void {
+    const type = hasFeature(this.#context.options, 'withdrawals') ? 'withdraw' : 'release';
+    for (const { number, consumer, positions } of this.#settledSinceAttach ?? []) {
+      if (number <= through) this.#context.outbox.send({ type, consumer, positions });
+    }
+    this.#settledSinceAttach = null;
+  }
+
+  /** The node's lease has expired, and its clients' messages were returned to their queues. */
+  expireLease(): void {
+    for (const consumer of this.#byKey.values()) consumer.expireLease();
+  }
+
+  /**
+   * Lists the consumers for an attachment: those with a client or with settlements in flight. Others are removed and
+   * passed to `forgotten`. Call it after the turn's settlements were proposed.
+   */
+  listForAttachment(forgotten: (consumer: QueueSubscription) => void): readonly AttachedConsumer[] {
+    this.#ended = [];
+    this.#settledSinceAttach = [];
+    const listed: AttachedConsumer[] = [];
+    for (const consumer of this.#byKey.values()) {
+      const { key, hasLeft, destination, prefetchMessages, prefetchBytes, attributes, binding, outstanding } = consumer;
+      if (hasLeft && outstanding.length === 0) {
+        this.#byKey.delete(key);
+        forgotten(consumer);
+        continue;
+      }
+      consumer.isEndConfirmed = false;
+      consumer.voidUnwritten();
+      const held = consumer.listForMaster(this.#context.state.queues.get(destination)?.list);
+      const heldInMemory = [...consumer.ledger.keys()].filter(isInMemory);
+      const [messages, window] = hasLeft || consumer.isDraining ? [0, 0] : [prefetchMessages, consumer.window];
+      const request = { destination, prefetchMessages: messages, prefetchBytes, window, attributes, binding };
+      listed.push({ consumer: key, ...request, held, heldInMemory });
+      if (hasLeft) this.#ended.push(consumer);
+    }
+    return listed;
+  }
+
+  /** Turns the master's deliveries into effects, for open subscriptions and live messages. */
+  deliver(
+    { consumers, positions, sizes, counts }: Extract<MasterMessage, { type: 'deliver' }>,
+    attachment: number,
+    effects: BrokerEffect[],
+  ): void {
+    let consumer: QueueSubscription | undefined;
+    let list: QueueMessages | undefined;
+    for (let i = 0; i < consumers.length; i++) {
+      const key = consumers[i]!;
+      if (consumer?.key !== key) {
+        consumer = this.#byKey.get(key);
+        list = consumer === undefined ? undefined : this.#context.state.queues.get(consumer.destination)?.list;
+      }
+      if (consumer === undefined || !consumer.isReceiving) continue;
+      const position = positions[i]! as StoredDelivery['position'];
+      const size = sizes[i]!;
+      const { deliveryCount, redelivered } = unpackDelivery(counts[i]!);
+      if (list === undefined || !list.find(position)) {
+        this.#context.outbox.send({ type: 'undeliverable', consumer: key, position, size });
+        continue;
+      }
+      // Messages with a group or a delivery time usually arrive behind later ones.
+      const isInTurn = list.group === 0 && list.notBeforeMs === 0;
+      const comesLate = isInTurn && consumer.isOutOfOrder(list.priority, position);
+      effects.push({
+        type: 'deliverStored',
+        session: consumer.session.id,
+        subscription: consumer.subscription,
+        tag: consumer.parent === null ? position : consumer.parent.nextTag(),
+        consumer: key,
+        attachment,
+        position,
+        destination: consumer.destination,
+        size,
+        priority: list.priority,
+        deadLetter: list.deadLetter,
+        expiresAtMs: list.expiresAtMs,
+        redelivered: comesLate || redelivered,
+        deliveryCount,
+      });
+    }
+  }
+
+  /** Delivers a message from a master of an earlier version, if the subscription is open. */
+  deliverFromMemory(message: Extract<MasterMessage, { type: 'deliverFromMemory' }>, effects: BrokerEffect[]): void {
+    const { consumer: key, position, counts, epoch, number } = message;
+    const consumer = this.#byKey.get(key);
+    // The master returns the message to the queue when it learns that the subscription has ended.
+    if (consumer === undefined || !consumer.isOpen) return;
+    const { session, subscription, parent } = consumer;
+    const tag = parent === null ? position : parent.nextTag();
+    consumer.noteWritten(tag, position, unpackDelivery(counts).deliveryCount, null);
+    effects.push({
+      type: 'deliver',
+      session: session.id,
+      subscription,
+      tag,
+      message: toTopicDelivery(epoch, number, message),
+      ...unpackDelivery(counts),
+    });
+  }
+
+  /** Describes the open subscriptions to that queue; null: to all queues. */
+  *describe(queue: string | null): Generator<SubscriptionDetails, void> {
+    for (const consumer of this.#byKey.values()) {
+      const { destination, isOpen, key, session, subscription } = consumer;
+      if ((queue !== null && destination !== queue) || !isOpen) continue;
+      if (isClientDestination(destination) || isAuxiliaryKey(destination)) continue;
+      const waiting = { waitingMessages: 0, waitingBytes: 0, droppedMessages: 0 };
+      const about = { session: session.id, destination, subscription, consumer: key };
+      yield { ...about, unsettled: consumer.unacknowledged, ...waiting };
+    }
+  }
+
+  #removeIfDone({ key, hasLeft, isEndConfirmed, outstanding }: QueueSubscription): boolean {
+    return hasLeft && isEndConfirmed && outstanding.length === 0 && this.#byKey.delete(key);
+  }
+}

@@ -1,0 +1,272 @@
+import type { SessionId } from '@lockstep/kernel';
+import { hasFeature } from '../../model/features.ts';
+import type { BrokerOptions } from '../../model/options.ts';
+import type { TransactionPart } from '../../state/nodes/proposal-sequence-state.ts';
+import type { Declaration } from '../../model/declarations.ts';
+import type { Declarations } from '../../state/declarations/declarations.ts';
+import type { BrokerEffect } from '../../model/effects.ts';
+import { copyMessage } from '../../model/copy-bytes.ts';
+import { Fifo } from '../../model/fifo.ts';
+import { predecessorRefused } from '../../model/refusals.ts';
+import type { NewMessage, Refusal, Request } from '../../model/requests.ts';
+import type { SessionKey } from '../../protocol/messages.ts';
+import { independentKeyBase } from '../../protocol/refused-sessions.ts';
+
+export type SessionSubscribeRequest = Extract<Request, { type: 'subscribe' }>;
+/** The part of that request that says what the subscription reads. */
+export type SubscribedSource = Pick<SessionSubscribeRequest, 'destination' | 'attributes' | 'options' | 'stream'>;
+
+type Reply = Extract<BrokerEffect, { type: 'reply' }>;
+
+/** A topic message that waits for its turn, with its own copy of the bytes. */
+export interface PendingTopicSend {
+  /** The session that sends the message. */
+  readonly from: SessionKey;
+  /** The client-id of the sender; empty: it has none. */
+  readonly sender: string;
+  /** See `TopicPublication`. */
+  readonly part: number | null;
+  /** Log position of the message's record if a transaction stored it; else 0. */
+  readonly stored: number;
+  readonly destination: string;
+  readonly timestampMs: number;
+  readonly message: NewMessage;
+}
+
+/** A request that takes effect without the log, after the session's earlier requests. */
+export type UnloggedStep =
+  | { readonly type: 'reply'; readonly token: number; readonly refusal: Refusal | null }
+  /** Answered once the master has published the messages. */
+  | { readonly type: 'publish'; readonly token: number; readonly sends: readonly PendingTopicSend[] }
+  | Extract<Request, { type: 'subscribe' | 'unsubscribe' | 'endDurable' }>;
+
+/**
+ * A non-persistent SEND to a queue. It is answered once the master has accepted it for its log, so that its producer
+ * does not wait for disks (ADR 0026).
+ */
+interface EarlySend {
+  readonly type: 'early';
+  readonly token: number;
+  /** Its number in the node's sequence. */
+  readonly number: number;
+  /** It has no receipt, and is answered when it is applied. */
+  readonly canWait: boolean;
+}
+
+/** A number is the token of a request that is answered when this node applies its command. */
+type PendingRequest = number | EarlySend | UnloggedStep;
+
+/**
+ * A session on this node, with the ledger of its requests in flight. Those that go through the log complete in their
+ * order, and each unlogged step runs when it has become the first.
+ */
+export class EdgeSession {
+  readonly id: SessionId;
+  /** Identifies the session to the master. */
+  readonly key: SessionKey;
+  /** The client-id; empty: there is none. */
+  client = '';
+  /** True after `endSession` or after the broker has closed the session, which then gets no more replies. */
+  hasEnded = false;
+  /** A refusal has no effect on its later requests, so `isRefused` and `isRefusalPending` stay false. */
+  readonly isIndependent: boolean;
+  /** The token of its last `subscribe` request, until that is answered. */
+  lastSubscribe: number | 'accepted' | 'refused' = 'accepted';
+  /** True once one of the session's messages or transactions was refused in its turn. */
+  isRefused = false;
+  /** True if a refusal waits until all earlier requests are complete. */
+  isRefusalPending = false;
+  /** True once a topic message was refused, or a snapshot has skipped a request. No later message may follow. */
+  hasGap = false;
+  /** Names the session's temporary queues; empty: it has none. Set by `setOwner`. */
+  owner = '';
+  /** See `ownerEntry`. */
+  ownerEntry = '';
+  /** Token of the request that registered the owner. */
+  #ownerToken = -1;
+  /** The client's queue declarations, by queue; null: there are none. */
+  declared: Map<string, Declaration<'exclusive' | 'auto-delete'>> | null = null;
+  /** True if this turn's `SettlementBatch` includes requests of this session. */
+  hasBatchedSettlements = false;
+  /** Number of its last message in the node's series of topic messages; 0: none. */
+  lastPublished = 0;
+  /** Number in the node's sequence of its last SEND that was answered before the log had it; 0: none. */
+  lastReceipted = 0;
+  /** The refusal of messages behind its first refused one, with the cause; null: the node knows none yet. */
+  #behindRefusal: Refusal | null = null;
+  /**
+   * The `storedTopicsVersion` by which the oldest topic message that waits for earlier requests was kept out of the
+   * log; 0: none waits. -1: one of them is for other brokers.
+   */
+  unloggedSince = 0;
+  /** Requests that are handled only when all earlier ones are complete, in order. Usually null: there are none. */
+  held: Request[] | null = null;
+  /** True while the `RequestGate` holds its requests. */
+  isGated = false;
+  /** Sees each reply first; false: it is not for the session. */
+  onReply: ((token: number, refusal: Refusal | null) => boolean) | null = null;
+  readonly #requests = new Fifo<PendingRequest>();
+  /** This many of the first requests are early SENDs that the master has accepted. */
+  #accepted = 0;
+  /** The unlogged steps among the requests, and the size of their messages in bytes. */
+  #waitingSteps = 0;
+  #waitingBytes = 0;
+
+  constructor(id: SessionId, key: SessionKey, isIndependent = false) {
+    this.id = id;
+    this.key = isIndependent ? independentKeyBase + key : key;
+    this.isIndependent = isIndependent;
+  }
+
+  get hasNoPendingRequests(): boolean {
+    return this.#requests.size === 0;
+  }
+
+  /**
+   * Whether the step is due: all earlier requests are complete. An exclusive queue is declared right after its owner,
+   * before the session sends a request whose reply goes to that queue.
+   */
+  mayRun(step: UnloggedStep): boolean {
+    if (this.hasNoPendingRequests) return true;
+    const waitsOnlyForOwner = this.#requests.size === 1 && this.#requests.peek() === this.#ownerToken;
+    return waitsOnlyForOwner && step.type === 'subscribe' && step.options?.declares !== undefined;
+  }
+
+  /** Adds the request that registers the owner of temporary queues in the log. */
+  setOwner(owner: string, token: number): void {
+    this.owner = owner;
+    this.#ownerToken = token;
+    this.addLogged(token);
+  }
+
+  /** True if the session has declared an exclusive queue that has not been its own ever since that log position. */
+  hasLostExclusiveQueue(declarations: Pick<Declarations, 'exclusiveOf'>, since: number): boolean {
+    return [...(this.declared ?? [])].some(([queue, declared]) => {
+      const stored = declarations.exclusiveOf(queue);
+      return declared.kind === 'exclusive' && (stored?.owner !== this.owner || stored.position > since);
+    });
+  }
+
+  /** Size in bytes of the messages that wait for their turn. */
+  get waitingBytes(): number {
+    return this.#waitingBytes;
+  }
+
+  /** Adds a request that goes through the log. */
+  addLogged(token: number): void {
+    this.#requests.push(token);
+  }
+
+  /** Like `addLogged`, for a SEND that `answerAccepted` may answer, unless a step waits before it. */
+  addEarly(token: number, number: number, canWait: boolean): void {
+    this.#requests.push(this.#waitingSteps > 0 ? token : { type: 'early', token, number, canWait });
+  }
+
+  addWaitingStep(step: UnloggedStep): void {
+    this.#requests.push(step);
+    this.#waitingSteps++;
+    this.#waitingBytes += stepBytes(step);
+  }
+
+  /** Adds a copy of the request to `held`. */
+  hold(request: Request): void {
+    (this.held ??= []).push(copyRequest(request));
+  }
+
+  /** Removes the first request, which the log has completed. Returns its token; null: it has its reply already. */
+  takeLogged(): number | null {
+    const request = this.#requests.shift()!;
+    if (typeof request === 'number') return request;
+    if (this.#accepted === 0) return request.token;
+    this.#accepted--;
+    return request.type === 'early' && request.canWait ? request.token : null;
+  }
+
+  /** Removes and returns the first request if it is a step. */
+  takeDueStep(): UnloggedStep | null {
+    const first = this.#requests.peek();
+    if (!isStep(first)) return null;
+    this.#requests.shift();
+    this.#waitingSteps--;
+    this.#waitingBytes -= stepBytes(first);
+    return first;
+  }
+
+  dropSteps(): void {
+    this.held = null;
+    if (this.#waitingSteps === 0) return;
+    for (let left = this.#requests.size; left > 0; left--) {
+      const request = this.#requests.shift()!;
+      if (!isStep(request)) this.#requests.push(request);
+    }
+    this.#waitingSteps = this.#waitingBytes = 0;
+  }
+
+  /** Answers the early SENDs up to that number of the sequence, as far as no other request is before them. */
+  answerAccepted(number: number, effects: BrokerEffect[]): void {
+    for (; !this.isRefused && this.#accepted < this.#requests.size; this.#accepted++) {
+      const next = this.#requests.at(this.#accepted);
+      if (typeof next !== 'object' || next.type !== 'early' || next.number > number) return;
+      if (next.canWait) continue;
+      this.lastReceipted = next.number;
+      this.reply(next.token, null, effects);
+    }
+  }
+
+  /** Sends nothing for the token null, or after the end of the session. */
+  reply(token: number | null, refusal: Refusal | null, effects: BrokerEffect[], start?: Reply['start']): void {
+    const explained = refusal === null ? null : this.#explain(refusal);
+    if (token === this.lastSubscribe) this.lastSubscribe = refusal === null ? 'accepted' : 'refused';
+    if (token === null || this.onReply?.(token, refusal) === false || this.hasEnded) return;
+    const reply: Reply = { type: 'reply', session: this.id, token, refusal: explained };
+    effects.push(start === undefined ? reply : { ...reply, start });
+  }
+
+  /** The first refused message may have no reply of its own, so the refusals of later ones name its cause. */
+  #explain(refusal: Refusal): Refusal {
+    if (refusal.code !== 'behind-refused') {
+      if (this.isRefused || this.hasGap) this.#behindRefusal ??= predecessorRefused(refusal);
+      return refusal;
+    }
+    if (refusal.message !== predecessorRefused().message) this.#behindRefusal ??= refusal;
+    return this.#behindRefusal ?? refusal;
+  }
+}
+
+/** Returns a request that does not share the bytes of the session's frames. */
+export function copyRequest(request: Request): Request {
+  if (request.type === 'send') return { ...request, message: copyMessage(request.message) };
+  if (request.type === 'settle')
+    return { ...request, settlement: { ...request.settlement, tags: [...request.settlement.tags] } };
+  if (request.type !== 'commit') return request;
+  const sends = request.sends.map(({ destination, message }) => ({ destination, message: copyMessage(message) }));
+  return { ...request, sends };
+}
+
+function isStep(request: PendingRequest | undefined): request is UnloggedStep {
+  return typeof request === 'object' && request.type !== 'early';
+}
+
+function stepBytes(step: UnloggedStep): number {
+  if (step.type !== 'publish') return 0;
+  let bytes = 0;
+  for (const { message } of step.sends) bytes += message.headerBlock.length + message.body.length;
+  return bytes;
+}
+
+/**
+ * Adds the positions of the messages that a transaction has stored. A duplicate takes the position of its original, so
+ * that each node delivers only one of the two.
+ */
+export function withPositions(
+  sends: readonly PendingTopicSend[],
+  parts: readonly TransactionPart[],
+  options: Pick<BrokerOptions, 'featureLevel'>,
+): PendingTopicSend[] {
+  const namesOriginals = hasFeature(options, 'topicOriginals');
+  return sends.map((send) => {
+    if (send.part === null) return send;
+    const { position = 0, original = position } = parts[send.part] ?? {};
+    return { ...send, stored: namesOriginals ? original : position };
+  });
+}

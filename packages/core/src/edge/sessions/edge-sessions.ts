@@ -1,0 +1,479 @@
+import { defaultHost } from '@lockstep/kernel';
+import type { SessionId } from '@lockstep/kernel';
+
+import type { BrokerEffect } from '../../model/effects.ts';
+import { RecentSet } from '../../model/recent-set.ts';
+import { predecessorRefused, notUnacknowledged, overloaded } from '../../model/refusals.ts';
+import type { Refusal, Request } from '../../model/requests.ts';
+import type { TransactionPart } from '../../state/nodes/proposal-sequence-state.ts';
+import { ownerEntry } from '../../state/declarations/temporary-queues.ts';
+import { isComposite } from '../../model/destinations/composite.ts';
+import { isJob } from '../../schedule/job.ts';
+import type { EdgeParts } from '../edge-parts.ts';
+import type { Proposal, ProposalSequence } from '../nodes/proposal-sequence.ts';
+import type { PendingSettlements, QueueSubscription } from '../queues/queue-subscription.ts';
+import { EdgeSession, withPositions } from './edge-session.ts';
+import type { PendingTopicSend, UnloggedStep } from './edge-session.ts';
+import { RequestGate } from './request-gate.ts';
+import { RequestLimits } from '../limits/request-limits.ts';
+import { isStoredTopic, needsNoDisk, splitSends, storedTopicsVersion } from './send-routing.ts';
+import type { Sent, TopicPublication } from './send-routing.ts';
+import { SessionSubscriptions } from './session-subscriptions.ts';
+import type { SessionSubscription } from './session-subscriptions.ts';
+import type { TopicSubscription } from '../topics/topic-subscription.ts';
+import { hasFeature } from '../../model/features.ts';
+
+type SendRequest = Extract<Request, { type: 'send' }>;
+type SettleRequest = Extract<Request, { type: 'settle' }>;
+type CommitRequest = Extract<Request, { type: 'commit' }>;
+type CloseSession = Extract<BrokerEffect, { type: 'closeSession' }>;
+
+/** Enough closed sessions to cover requests that were already in flight. */
+const closedMax = 1000;
+
+/** The sessions of this node: handles their requests and answers them once the log or the master has decided. */
+export class EdgeSessions {
+  readonly #parts: EdgeParts;
+  readonly #sequence: ProposalSequence;
+  readonly #subscriptions: SessionSubscriptions;
+  readonly #limits: RequestLimits;
+  readonly gate: RequestGate;
+  readonly #sessions = new Map<SessionId, EdgeSession>();
+  #lastKey = 0;
+  /** The last sessions that this node closed. Requests that were already in flight are ignored. */
+  readonly #closed = new RecentSet<SessionId>(closedMax);
+
+  constructor(parts: EdgeParts) {
+    this.#parts = parts;
+    this.#sequence = parts.sequence;
+    this.#subscriptions = new SessionSubscriptions(parts);
+    this.#limits = new RequestLimits(parts);
+    this.gate = new RequestGate(parts, {
+      handle: this.#handle.bind(this),
+      refuse: this.#refuse.bind(this),
+      close: ({ id }, { message }, effects) => this.#close(id, 'refused', message, effects),
+    });
+    parts.multiQueue.onFull = (id, message, effects) => this.#close(id, 'refused', message, effects);
+    parts.readers.onBroken = (id, message, effects) => this.#close(id, 'missed-messages', message, effects);
+  }
+
+  handle(request: Request, effects: BrokerEffect[]): void {
+    let session = this.#sessions.get(request.session);
+    if (session === undefined) {
+      if (this.#closed.has(request.session)) return;
+      session = new EdgeSession(request.session, ++this.#lastKey, request.type === 'beginIndependent');
+      this.#sessions.set(session.id, session);
+    }
+    if (request.type === 'drain') return this.#subscriptions.drain(session, request);
+    const isPlainSend = request.type === 'send' && !request.stream && !request.message.attributes?.schedule;
+    if (!session.isGated && (isPlainSend || request.type === 'settle')) this.#handle(session, request, effects);
+    else this.gate.pass(session, request, effects);
+  }
+
+  #handle(session: EdgeSession, request: Request, effects: BrokerEffect[]): void {
+    if (session.unloggedSince !== 0 && this.#mustHold(session, request)) {
+      session.hold(request);
+      this.#expedite(session);
+    } else if (request.type === 'send') this.#send(session, request, effects);
+    else if (request.type === 'settle') this.#settle(session, request, effects);
+    else this.#handleOther(session, request, effects);
+    if (session.lastPublished === 0) return;
+    const canWait = (request.type === 'send' || request.type === 'settle') && request.canWait === true;
+    if (!canWait) this.#sequence.publications.markAwaited(session);
+  }
+
+  /**
+   * True if the request would take a topic message into the log, while earlier ones for the same subscriber may wait
+   * outside. It would overtake them, so it and all later requests wait until they are published.
+   */
+  #mustHold(session: EdgeSession, request: Request): boolean {
+    if (session.held !== null) return request.type !== 'endSession' && request.type !== 'confirmClient';
+    const { state } = this.#parts;
+    if (session.unloggedSince === storedTopicsVersion(state)) return false;
+    if (request.type === 'send' && !isComposite(request.destination))
+      return this.#mustFollowThroughLog(session, request);
+    const sends = request.type === 'commit' ? request.sends : request.type === 'send' ? [request] : [];
+    return splitSends(sends, this.#parts).toTopics.some(({ part }) => part !== null);
+  }
+
+  #handleOther(
+    session: EdgeSession,
+    request: Exclude<Request, SendRequest | SettleRequest>,
+    effects: BrokerEffect[],
+  ): void {
+    switch (request.type) {
+      case 'endSession':
+        return this.#endSession(session, request.how);
+      case 'expedite':
+        return this.#expedite(session);
+      case 'commit':
+        return this.#commit(session, request, effects);
+      case 'registerOwner':
+        return this.#registerOwner(session, request, effects);
+      case 'claim':
+        session.client = request.clientId;
+        return this.#subscriptions.claim(session, request);
+      case 'expireQueue':
+        return this.#subscriptions.expireQueue(session, request);
+      case 'declareStream':
+        return session.reply(request.token, null, effects);
+      case 'cancelDelayed':
+        return this.#parts.cancellations.start(session, request);
+      case 'confirmClient':
+        return this.#subscriptions.confirmClient(session);
+      case 'beginIndependent':
+      case 'drain':
+        return;
+      case 'subscribe':
+      case 'unsubscribe':
+      case 'endDurable':
+        this.#runInTurn(session, request, effects);
+    }
+  }
+
+  findSubscription(id: SessionId, number: number): SessionSubscription | undefined {
+    const session = this.#sessions.get(id);
+    return session && this.#subscriptions.of(session).get(number);
+  }
+
+  /** See `Edge.recheckAccess`. */
+  recheckAccess(id: SessionId): void {
+    const session = this.#sessions.get(id);
+    if (session !== undefined) this.#subscriptions.recheckAccess(session);
+  }
+
+  /** Completes all numbers up to `through`. `refusal` null: they took effect. `parts` belong to a transaction. */
+  completeNumbers(
+    through: number,
+    refusal: Refusal | null,
+    parts: readonly TransactionPart[],
+    effects: BrokerEffect[],
+  ): void {
+    for (let proposal = this.#sequence.take(through); proposal !== null; proposal = this.#sequence.take(through)) {
+      if (proposal.type !== 'command') this.#completeSettlements(proposal, refusal === null, effects);
+      if (proposal.type === 'settle') {
+        for (const session of proposal.sessions) this.#completeRequest(session, refusal, null, effects);
+      } else if (proposal.session !== null) {
+        const sends =
+          proposal.type === 'commit' && refusal === null
+            ? withPositions(proposal.topicSends, parts, this.#parts.options)
+            : null;
+        this.#completeRequest(proposal.session, refusal, sends, effects);
+      }
+    }
+  }
+
+  /** Completes all numbers up to `through` whose outcome is unknown. The sessions that asked are abandoned. */
+  abandonSkipped(through: number, effects: BrokerEffect[]): void {
+    const asked: EdgeSession[] = [];
+    for (let proposal = this.#sequence.take(through); proposal !== null; proposal = this.#sequence.take(through)) {
+      if (proposal.type !== 'command') this.#completeSettlements(proposal, false, effects);
+      if (proposal.type === 'settle') for (const session of proposal.sessions) asked.push(session);
+      else if (proposal.session !== null) asked.push(proposal.session);
+    }
+    for (const session of asked) {
+      session.hasGap = true;
+      session.dropSteps();
+      session.takeLogged();
+      this.abandon(session, 'this node has skipped the outcome of a request with a snapshot', effects);
+    }
+  }
+
+  /** Closes the sessions of topic subscriptions that may have missed messages. */
+  closeSubscribers(consumers: readonly TopicSubscription[], reason: string, effects: BrokerEffect[]): void {
+    for (const { session, destination } of consumers) {
+      const message = `the subscription to ${destination} may have missed messages: ${reason}`;
+      this.#close(session, 'missed-messages', message, effects);
+    }
+  }
+
+  /**
+   * Other nodes may have considered this node's clients gone since that log position. Abandons the sessions that have
+   * lost an exclusive queue to another consumer, and registers the other owners of temporary queues again.
+   */
+  handleLeaseExpiry(position: number, effects: BrokerEffect[]): void {
+    const { declarations, temporaryQueues } = this.#parts.state;
+    for (const session of this.#sessions.values()) {
+      if (temporaryQueues.hasOwner(session.owner) && session.hasLostExclusiveQueue(declarations, position))
+        this.abandon(session, 'it has lost an exclusive queue while this node was away', effects);
+      else if (session.owner !== '') this.#sequence.proposeOwner(null, session.ownerEntry, true);
+    }
+  }
+
+  /** The sequence is void, and so are all requests of its sessions. Abandons the sessions. */
+  abandonAll(reason: string, effects: BrokerEffect[]): void {
+    for (const session of this.#sessions.values()) this.abandon(session, reason, effects);
+    this.#parts.settlements.clear();
+  }
+
+  /** Closes the session of a topic subscription that is too slow. */
+  closeSlow(consumer: TopicSubscription, effects: BrokerEffect[]): void {
+    const { backlogBytes, unsettled, destination } = consumer;
+    const held = backlogBytes > 0 ? `${backlogBytes} bytes` : `${unsettled} unacknowledged messages`;
+    const message = `${held} wait for the subscription to ${destination}: it does not keep up`;
+    this.#close(consumer.session, 'slow-consumer', message, effects);
+  }
+
+  /** See `Edge.relieveHeap`. The session need not have made a request. */
+  closeOverloaded(id: SessionId, reason: Pick<CloseSession, 'code' | 'message'>, effects: BrokerEffect[]): void {
+    const session = this.#sessions.get(id) ?? new EdgeSession(id, ++this.#lastKey, false);
+    this.#endByBroker({ type: 'closeSession', session: id, ...reason }, session, effects);
+  }
+
+  /** Ends a session without an ERROR, because the outcome of its requests is unknown. */
+  abandon(session: EdgeSession, reason: string, effects: BrokerEffect[]): void {
+    this.#endByBroker({ type: 'abandonSession', session: session.id, reason }, session, effects);
+  }
+
+  /** The master has accepted or refused the consumer. */
+  answer(consumer: QueueSubscription, refusal: Refusal | null, effects: BrokerEffect[]): void {
+    const { session, token } = consumer;
+    consumer.token = null;
+    if (token === null) return;
+    if (refusal !== null) this.#subscriptions.forgetRefused(consumer);
+    session.reply(token, refusal, effects);
+  }
+
+  /** Completes the node's topic messages up to `number`; `refusal` applies to the last one. */
+  completePublications(number: number, refusal: Refusal | null, effects: BrokerEffect[]): void {
+    const { publications } = this.#sequence;
+    for (let next = publications.take(number); next !== null; next = publications.take(number)) {
+      const { session, token, isCommitted } = next.request;
+      const isRefused = refusal !== null && next.number === number;
+      // The rest of its request takes effect, so neither a RECEIPT nor a refusal would be true.
+      const isPartial = isCommitted || (token === null && session.isIndependent);
+      if (isRefused && (isPartial || !session.isIndependent)) session.hasGap = true;
+      if (isRefused && isPartial)
+        this.abandon(session, `its transaction is committed without a topic message: ${refusal.message}`, effects);
+      if (isRefused && token !== null) session.isRefused = !session.isIndependent;
+      session.reply(token, isRefused ? refusal : null, effects);
+    }
+  }
+
+  #send(session: EdgeSession, request: SendRequest, effects: BrokerEffect[]): void {
+    const { token, destination, message, canWait = false } = request;
+    if (this.#parts.advisories.isEnabled) this.#parts.advisories.noteSend(session.id, destination);
+    const { kind, isHosted } = this.#limits.describe(destination);
+    const refusal =
+      this.#limits.refusalOf(destination, message) ??
+      (kind === 'composite' ? this.#limits.refusalOfAll(destination, [{ destination, message }]) : null) ??
+      this.#refusalInAdvance(session, destination) ??
+      (isHosted ? this.#limits.refusalOfHost(destination, message) : null);
+    if (refusal !== null) {
+      this.#refuse(session, token, refusal, effects);
+    } else if (kind === 'composite' || (kind === 'topic' && this.#mustFollowThroughLog(session, request))) {
+      this.#carryOut(session, token, [{ destination, message }], [], effects);
+    } else if (kind === 'topic' && !isJob(destination, message.attributes)) {
+      this.#publishSteps(session, token, [{ destination, message, part: null }], effects);
+    } else {
+      if (session.hasBatchedSettlements) this.#parts.settlements.flush();
+      const number = this.#sequence.proposeMessage(session, destination, message);
+      if (!needsNoDisk(message) || !hasFeature(this.#parts.options, 'earlyReceipts')) return session.addLogged(token);
+      session.addEarly(token, number, canWait);
+      if (!canWait) this.#sequence.askAccepted();
+    }
+  }
+
+  /**
+   * True for a topic message that the log will store, if durable requests of the session are in flight. It follows them
+   * through the log at once: if it waited here for its turn, messages that the session later sends in a transaction
+   * would overtake it.
+   */
+  #mustFollowThroughLog(session: EdgeSession, { destination, message }: Sent): boolean {
+    const { state } = this.#parts;
+    if (session.hasNoPendingRequests || !isStoredTopic(this.#parts, destination, message)) return false;
+    // Among messages that wait for other brokers anyway, it waits too, unless a queue here needs it in order.
+    return session.unloggedSince !== -1 || state.declarations.matching(destination).size > 0;
+  }
+
+  /** Records topic messages that wait outside the log for earlier requests of their session. */
+  #noteUnlogged(session: EdgeSession, messages: readonly TopicPublication[]): void {
+    const { state } = this.#parts;
+    for (const { part } of messages) {
+      if (part !== null) continue;
+      // Another broker may ask for the topic while the message waits.
+      if (state.links.hasLinked) session.unloggedSince = -1;
+      else session.unloggedSince ||= storedTopicsVersion(state);
+    }
+  }
+
+  #settle(session: EdgeSession, request: SettleRequest, effects: BrokerEffect[]): void {
+    const { token, settlement, canWait = false } = request;
+    if (this.#subscriptions.settle(session, settlement)) this.#parts.settlements.addRequest(session, token, canWait);
+    else this.#runInTurn(session, { type: 'reply', token, refusal: null }, effects);
+  }
+
+  #commit(session: EdgeSession, request: CommitRequest, effects: BrokerEffect[]): void {
+    const { token, sends, settlements } = request;
+    let refusal = request.declarations?.refusal ?? this.#refusalInAdvance(session, 'COMMIT');
+    for (const { destination, message } of sends) refusal ??= this.#limits.refusalOf(destination, message);
+    refusal ??= this.#limits.refusalOfAll('COMMIT', sends);
+    if (settlements.length === 0)
+      for (const { destination, message } of sends) refusal ??= this.#limits.refusalOfHost(destination, message);
+    if (session.hasBatchedSettlements) this.#parts.settlements.flush();
+    const held = refusal === null ? this.#subscriptions.settleInTransaction(session, settlements) : null;
+    if (held === null) return this.#refuse(session, token, refusal ?? notUnacknowledged(), effects);
+    this.#carryOut(session, token, sends, held, effects);
+  }
+
+  /** Carries out all requests in one step, as far as they go through the log. */
+  #carryOut(
+    session: EdgeSession,
+    token: number,
+    sends: readonly Sent[],
+    groups: readonly PendingSettlements[],
+    effects: BrokerEffect[],
+  ): void {
+    const { toLog, toTopics } = splitSends(sends, this.#parts);
+    const inLog = toTopics.filter(({ part }) => part !== null).length;
+    // The master itself logs a single topic message, in order with the others, unless earlier requests of the session
+    // are in flight through the log.
+    const byMaster = inLog === 0 || (toTopics.length === 1 && session.hasNoPendingRequests);
+    if (toLog.length === inLog && groups.length === 0 && byMaster)
+      return this.#publishSteps(session, token, toTopics, effects);
+    if (session.hasBatchedSettlements) this.#parts.settlements.flush();
+    session.addLogged(token);
+    this.#noteUnlogged(session, toTopics);
+    const isSingle = toLog.length === 1 && groups.length + toTopics.length === 0;
+    if (isSingle) this.#sequence.proposeMessage(session, toLog[0]!.destination, toLog[0]!.message);
+    else this.#sequence.commit(session, toLog, groups, toTopics);
+  }
+
+  #registerOwner(
+    session: EdgeSession,
+    request: Extract<Request, { type: 'registerOwner' }>,
+    effects: BrokerEffect[],
+  ): void {
+    const { token, owner, host = defaultHost } = request;
+    const refusal = this.#refusalInAdvance(session, 'temporary queues');
+    if (refusal !== null) return this.#refuse(session, token, refusal, effects);
+    if (session.hasBatchedSettlements) this.#parts.settlements.flush();
+    session.setOwner(owner, token);
+    session.ownerEntry = ownerEntry(owner, hasFeature(this.#parts.options, 'hostedOwners') ? host : null);
+    this.#sequence.proposeOwner(session, session.ownerEntry, true);
+  }
+
+  /** Refuses everything while no sequence is open, and every request after a refused one of the same session. */
+  #refusalInAdvance({ isRefused, isRefusalPending }: EdgeSession, destination: string): Refusal | null {
+    if (isRefused || isRefusalPending) return predecessorRefused();
+    return this.#sequence.epoch === 0 ? overloaded(destination) : null;
+  }
+
+  /** Refuses the request in its turn, and at once all later messages that depend on it. */
+  #refuse(session: EdgeSession, token: number, refusal: Refusal, effects: BrokerEffect[]): void {
+    session.isRefusalPending = !session.isIndependent;
+    this.#runInTurn(session, { type: 'reply', token, refusal }, effects);
+  }
+
+  #publishSteps(
+    session: EdgeSession,
+    token: number,
+    messages: readonly TopicPublication[],
+    effects: BrokerEffect[],
+  ): void {
+    const where = messages.length === 1 ? messages[0]!.destination : 'COMMIT';
+    let bytes = session.waitingBytes;
+    for (const { message } of messages) bytes += message.headerBlock.length + message.body.length;
+    const isTooMuch = !session.hasNoPendingRequests && bytes > this.#parts.options.waitingBytesMax;
+    if (isTooMuch) return this.#refuse(session, token, overloaded(where), effects);
+    if (!session.hasNoPendingRequests) this.#noteUnlogged(session, messages);
+    const sends = this.#sequence.copyTopicSends(session, messages);
+    this.#runInTurn(session, { type: 'publish', token, sends }, effects);
+  }
+
+  /** Carries out a request that does not go through the log, once the session's earlier requests are complete. */
+  #runInTurn(session: EdgeSession, step: UnloggedStep, effects: BrokerEffect[]): void {
+    if (session.mayRun(step)) return this.#runStep(session, step, effects);
+    session.addWaitingStep(step);
+    this.#expedite(session);
+  }
+
+  /** Has settlements that can wait written at once, because the session waits for their result now. */
+  #expedite(session: EdgeSession): void {
+    if (session.hasBatchedSettlements) this.#parts.settlements.expedite();
+    else this.#sequence.expedite();
+  }
+
+  #runStep(session: EdgeSession, step: UnloggedStep, effects: BrokerEffect[]): void {
+    const { token } = step;
+    switch (step.type) {
+      case 'reply':
+        if (step.refusal !== null) session.isRefused = !session.isIndependent;
+        session.reply(token, step.refusal, effects);
+        return;
+      case 'publish':
+        if (session.isRefused) session.reply(token, predecessorRefused(), effects);
+        else if (step.sends.length === 0) session.reply(token, null, effects);
+        else this.#publish(step.sends, session, token, false);
+        return;
+      case 'subscribe':
+        if (!session.hasEnded) {
+          const refusal = this.#subscriptions.subscribe(session, step);
+          if (refusal !== null) session.reply(token, refusal, effects);
+        }
+        return;
+      case 'endDurable':
+        return this.#subscriptions.endDurable(session, step);
+      case 'unsubscribe':
+        session.reply(this.#subscriptions.unsubscribe(session, step.subscription, token), null, effects);
+    }
+  }
+
+  /** Publishes the messages; the last one answers the request. */
+  #publish(sends: readonly PendingTopicSend[], session: EdgeSession, token: number | null, isCommitted: boolean): void {
+    for (const [index, send] of sends.entries())
+      this.#sequence.publish(send, { session, token: index === sends.length - 1 ? token : null, isCommitted });
+  }
+
+  /** Returns the session's unacknowledged messages. Messages that it sent still take effect in their turn. */
+  #endSession(session: EdgeSession, how: 'clean' | 'lost'): void {
+    session.hasEnded = true;
+    session.held &&= session.held.filter(({ type }) => type === 'send' || type === 'commit');
+    this.#sessions.delete(session.id);
+    this.#parts.advisories.endSession(session.id);
+    this.#subscriptions.end(session, how);
+    if (session.owner !== '') this.#sequence.proposeOwner(null, session.owner, false);
+  }
+
+  #close(id: SessionId, code: CloseSession['code'], message: string, effects: BrokerEffect[]): void {
+    this.#endByBroker({ type: 'closeSession', session: id, code, message }, this.#sessions.get(id), effects);
+  }
+
+  #endByBroker(effect: BrokerEffect, session: EdgeSession | undefined, effects: BrokerEffect[]): void {
+    if (session === undefined || session.hasEnded) return;
+    effects.push(effect);
+    this.#endSession(session, 'clean');
+    this.#closed.add(session.id);
+  }
+
+  /** Answers the session's first request, and runs the steps that have waited for it. */
+  #completeRequest(
+    session: EdgeSession,
+    refusal: Refusal | null,
+    topicSends: readonly PendingTopicSend[] | null,
+    effects: BrokerEffect[],
+  ): void {
+    const token = session.takeLogged();
+    if (refusal !== null) session.isRefused = !session.isIndependent;
+    // The RECEIPT of a transaction also covers its topic messages.
+    if (topicSends !== null && topicSends.length > 0 && !(session.hasGap && session.hasEnded))
+      this.#publish(topicSends, session, token, true);
+    else session.reply(token, refusal, effects);
+    if (this.#sequence.accepted !== 0) session.answerAccepted(this.#sequence.accepted, effects);
+    for (let step = session.takeDueStep(); step !== null; step = session.takeDueStep())
+      this.#runStep(session, step, effects);
+    if (session.lastPublished !== 0) this.#sequence.publications.markAwaited(session);
+    if (session.unloggedSince === 0 || !session.hasNoPendingRequests) return;
+    const { held } = session;
+    [session.unloggedSince, session.held] = [0, null];
+    for (const request of held ?? []) this.#handle(session, request, effects);
+  }
+
+  #completeSettlements(
+    { number, groups }: Exclude<Proposal, { type: 'command' }>,
+    accepted: boolean,
+    effects: BrokerEffect[],
+  ): void {
+    this.#parts.consumers.completeSettlements(number, groups, accepted, (ended) => this.answer(ended, null, effects));
+  }
+}

@@ -1,0 +1,321 @@
+import {
+  aliasTargetOf,
+  defaultHost,
+  durableQueueName,
+  durableQueueOf,
+  inHost,
+  isNamedQueue,
+  virtualTopicOf,
+} from '@lockstep/kernel';
+
+import { requestDeclaration, scopeAttributes } from '../../model/declaration-encoding.ts';
+import type { Declaration } from '../../model/declarations.ts';
+import { splitComposite } from '../../model/destinations/composite.ts';
+import type { BrokerEffect } from '../../model/effects.ts';
+import { Fifo } from '../../model/fifo.ts';
+import type { Refusal, Request } from '../../model/requests.ts';
+import { findConflict, isStreamByPolicy, policyStream } from '../../model/stream-rules.ts';
+import { boundQueueOf, findNewlyBound } from '../declarations/bound-queue.ts';
+import type { EdgeParts } from '../edge-parts.ts';
+import { copyRequest } from './edge-session.ts';
+import type { EdgeSession } from './edge-session.ts';
+
+/** Number of the subscriptions that declare a stream. */
+const declaringSubscription = -1;
+/** Token of their request. Sessions number theirs from 1. */
+const declaringToken = -2;
+
+export interface GatedSessions {
+  handle(session: EdgeSession, request: Request, effects: BrokerEffect[]): void;
+  /** Refuses the request, and all later messages that depend on it. */
+  refuse(session: EdgeSession, token: number, refusal: Refusal, effects: BrokerEffect[]): void;
+  /** Ends the session with an ERROR. */
+  close(session: EdgeSession, refusal: Refusal, effects: BrokerEffect[]): void;
+}
+
+interface Gate {
+  /** The requests at whose replies the gate opens. */
+  readonly tokens: Set<number>;
+  /** Those of them whose replies also wait until this node has caught up. */
+  readonly rerouting: Set<number>;
+  /** The kind of these requests if `isOvertakable` has closed the gate. The master keeps the order within one kind. */
+  changing: Request['type'] | null;
+  /** The request that has closed the gate without being passed on. */
+  first: Request | null;
+  /** The expiry for which it waits. */
+  expiry: { readonly isInTransaction: boolean; refusal: Refusal | null } | null;
+  readonly held: Fifo<Request>;
+}
+
+/**
+ * Makes a session's requests take effect in their order where the master needs several steps for one of them: it holds
+ * back the later ones while the session creates or deletes a durable subscription, declares a queue or a stream,
+ * starts to read or browse, or leaves a queue of `AliasForwarder`. A request with a `recheck` waits here until the node has caught up, a SEND while its
+ * `x-expires` could be refused, and the `x-expires` of a SUBSCRIBE until that is answered.
+ */
+export class RequestGate {
+  readonly #parts: EdgeParts;
+  readonly #sessions: GatedSessions;
+  readonly #gates = new WeakMap<EdgeSession, Gate>();
+  /** The numbers of the subscriptions to queues whose messages the master moves on when their last consumer leaves. */
+  readonly #ofAliases = new WeakMap<EdgeSession, Set<number>>();
+  /** With the refusal of the gate's `first` request. */
+  #opened: (readonly [EdgeSession, Refusal | null])[] = [];
+
+  constructor(parts: EdgeParts, sessions: GatedSessions) {
+    this.#parts = parts;
+    this.#sessions = sessions;
+  }
+
+  /** Passes the request on, now or when the gate opens. */
+  pass(session: EdgeSession, request: Request, effects: BrokerEffect[]): void {
+    const gate = session.isGated ? this.#gateOf(session) : null;
+    if (gate === null || request.type === 'confirmClient' || (gate.held.size === 0 && this.#mayJoin(gate, request)))
+      this.#run(session, request, effects);
+    else gate.held.push(copyRequest(request));
+  }
+
+  /** The master has no room for an expiry of the session. */
+  refuseExpiry(session: EdgeSession, { code, message }: Refusal, effects: BrokerEffect[]): void {
+    const { expiry } = this.#gateOf(session);
+    const refusal = { code, message: `x-expires: ${message}` };
+    if (expiry === null || expiry.isInTransaction) this.#sessions.close(session, refusal, effects);
+    else expiry.refusal = refusal;
+  }
+
+  get hasWork(): boolean {
+    return this.#opened.length > 0;
+  }
+
+  flush(effects: BrokerEffect[]): void {
+    for (const [session, refusal] of this.#opened.splice(0)) {
+      const gate = this.#gateOf(session);
+      const { first, held } = gate;
+      [session.isGated, gate.first, gate.expiry] = [false, null, null];
+      if (session.hasEnded) continue;
+      if (first !== null && refusal !== null) this.#refuse(session, first, refusal, effects);
+      else if (first !== null) this.#run(session, first, effects);
+      else if (refusal !== null) this.#refuseExpiring(session, refusal, effects);
+      while (held.size > 0 && !session.hasEnded && (!session.isGated || this.#mayJoin(gate, held.peek()!)))
+        this.#run(session, held.shift()!, effects);
+    }
+  }
+
+  #run(session: EdgeSession, request: Request, effects: BrokerEffect[]): void {
+    if (request.type === 'subscribe') session.lastSubscribe = request.token;
+    if (request.type === 'expireQueue' && !request.onlyIfNew && typeof session.lastSubscribe === 'number') {
+      this.#close(session, session.lastSubscribe, null).first = request;
+      return;
+    }
+    if (request.type === 'subscribe' || request.type === 'endDurable') {
+      const { recheck, ...checked } = request;
+      if (recheck !== undefined) return this.#recheck(session, checked, recheck);
+    }
+    if (request.type === 'expireQueue' && request.pacingToken !== undefined) {
+      const { pacingToken } = request;
+      this.#parts.localCopies.whenSynced((later) => session.reply(pacingToken, null, later));
+    }
+    if (request.type === 'expireQueue' && this.#mayBeRefused(request))
+      return this.#awaitExpiry(session, request, effects);
+    const needed = isStreamRequest(request) ? this.#findNeeded(request) : null;
+    if (needed === null) {
+      if (request.type === 'subscribe') this.#noteAlias(session, request);
+      if (request.type === 'subscribe' && this.#readsStream(request)) this.#close(session, request.token, null);
+      else if (request.type === 'unsubscribe' && this.#ofAliases.get(session)?.delete(request.subscription) === true)
+        this.#close(session, request.token, request.type);
+      else if ('token' in request && this.#reroutes(request))
+        this.#close(session, request.token, request.type).rerouting.add(request.token);
+      else if ('token' in request && isOvertakable(session, request)) this.#close(session, request.token, request.type);
+      this.#sessions.handle(session, request, effects);
+    } else if ('code' in needed) this.#refuse(session, request, needed, effects);
+    else this.#declare(session, request as StreamRequest, needed);
+  }
+
+  #refuse(session: EdgeSession, request: Request, refusal: Refusal, effects: BrokerEffect[]): void {
+    if (request.type === 'declareStream' && request.transaction !== undefined) {
+      request.transaction.refusal ??= refusal;
+      this.#sessions.handle(session, request, effects);
+    } else if ('token' in request) this.#sessions.refuse(session, request.token, refusal, effects);
+  }
+
+  /** Whether the request need not wait for those that keep the gate closed. */
+  #mayJoin({ changing, tokens }: Gate, request: Request): boolean {
+    if (changing === null || tokens.size === 0) return false;
+    const { type } = request;
+    if (type === 'settle' || type === 'expedite' || type === 'endSession') return true;
+    if (type !== changing || ('recheck' in request && request.recheck !== undefined)) return false;
+    return type !== 'subscribe' || (this.#findNeeded(request) === null && !this.#readsStream(request));
+  }
+
+  #noteAlias(session: EdgeSession, { destination, subscription }: Extract<Request, { type: 'subscribe' }>): void {
+    const { named } = this.#parts.state.declarations;
+    if (splitComposite(destination).some((queue) => aliasTargetOf(queue) !== null || named.has(queue)))
+      this.#ofAliases.set(session, (this.#ofAliases.get(session) ?? new Set<number>()).add(subscription));
+  }
+
+  /** Whether the request can change `Edge.needsLiteralName`, which the session's next SEND asks at this node. */
+  #reroutes(request: Request): boolean {
+    const hasQualifiedTopic = (queue: string): boolean =>
+      this.#parts.state.declarations.bindingOf(queue)?.topic.includes('::') === true;
+    if (request.type === 'endDurable')
+      return hasQualifiedTopic(inHost(request.host ?? defaultHost, durableQueueName(request.durableName)));
+    if (request.type !== 'subscribe') return false;
+    const { destination, options } = request;
+    if (!options?.durableName) return findNewlyBound(this.#parts, request) !== undefined;
+    return destination.includes('::') || hasQualifiedTopic(durableQueueOf(destination, options.durableName));
+  }
+
+  #readsStream(request: Extract<Request, { type: 'subscribe' }>): boolean {
+    return this.#parts.readers.sourcesOf(request) !== null;
+  }
+
+  #declare(session: EdgeSession, request: StreamRequest, stream: Declaration<'stream'>): void {
+    this.#close(session, declaringToken, null).first = copyRequest(request);
+    const window = { prefetchMessages: 1, prefetchBytes: 1, window: 0 };
+    const scope = (request.type === 'commit' ? undefined : request.stream?.scope) ?? 'any';
+    const declaring = { ...requestDeclaration(stream), ...window, attributes: scopeAttributes(scope) };
+    this.#parts.consumers.add(session, declaring, declaringSubscription).token = declaringToken;
+  }
+
+  /** Far from every bound, a SEND need not wait for its expiry. Each new queue would cost it a round through the log. */
+  #mayBeRefused({ queue, onlyIfNew }: ExpiryRequest): boolean {
+    const { state, options, heap } = this.#parts;
+    const usedBytes = state.costs.all.heapBytes + heap.lentBytes;
+    const isScarce = usedBytes * 4 * Math.max(1, options.limitedHostCount()) > options.heapBytesMax;
+    return isScarce && onlyIfNew && !state.queues.has(queue) && state.declarations.expiryOf(queue) === undefined;
+  }
+
+  #awaitExpiry(session: EdgeSession, request: ExpiryRequest, effects: BrokerEffect[]): void {
+    const expiry: Gate['expiry'] = { isInTransaction: request.isInTransaction === true, refusal: null };
+    this.#gateOf(session).expiry = expiry;
+    this.#sessions.handle(session, request, effects);
+    session.isGated = true;
+    this.#parts.localCopies.whenSynced(() => this.#open(session, expiry.refusal));
+  }
+
+  /** Refuses the SEND behind a refused expiry. */
+  #refuseExpiring(session: EdgeSession, refusal: Refusal, effects: BrokerEffect[]): void {
+    const { held } = this.#gateOf(session);
+    while (held.peek()?.type === 'expireQueue') held.shift();
+    const next = held.peek();
+    if (next?.type !== 'send') return this.#sessions.close(session, refusal, effects);
+    held.shift();
+    this.#sessions.refuse(session, next.token, refusal, effects);
+  }
+
+  #recheck(session: EdgeSession, request: Request, recheck: () => string | null): void {
+    this.#gateOf(session).first = request;
+    session.isGated = true;
+    this.#parts.localCopies.whenSynced(() => {
+      const message = recheck();
+      this.#open(session, message === null ? null : { code: 'bad-destination', message });
+    });
+  }
+
+  #gateOf(session: EdgeSession): Gate {
+    let gate = this.#gates.get(session);
+    if (gate === undefined)
+      this.#gates.set(
+        session,
+        (gate = {
+          tokens: new Set(),
+          rerouting: new Set(),
+          changing: null,
+          first: null,
+          expiry: null,
+          held: new Fifo(),
+        }),
+      );
+    return gate;
+  }
+
+  #open(session: EdgeSession, refusal: Refusal | null): void {
+    this.#opened.push([session, refusal]);
+    this.#parts.turns.add(this);
+  }
+
+  #close(session: EdgeSession, awaited: number, changing: Gate['changing']): Gate {
+    const gate = this.#gateOf(session);
+    gate.tokens.add(awaited);
+    gate.changing = changing;
+    session.isGated = true;
+    const open = (refusal: Refusal | null): void => this.#open(session, refusal);
+    session.onReply = (token, refusal) => {
+      if (gate.rerouting.delete(token) && refusal === null) {
+        this.#parts.localCopies.whenSynced((later) => session.reply(token, null, later));
+        return false;
+      }
+      if (!gate.tokens.delete(token) || gate.tokens.size > 0) return true;
+      session.onReply = null;
+      if (token !== declaringToken) open(null);
+      else if (refusal !== null) open(refusal);
+      // This node must know the declaration, too.
+      else this.#parts.localCopies.whenSynced(() => open(null));
+      return token !== declaringToken;
+    };
+    return gate;
+  }
+
+  /** Returns a declaration that the request needs and the state lacks, or why it conflicts with the state. */
+  #findNeeded(request: StreamRequest): Declaration<'stream'> | Refusal | null {
+    const { state, options } = this.#parts;
+    if (request.type === 'commit' || request.stream === undefined) return this.#findByPolicy(request);
+    const { destination, stream } = request;
+    // RabbitMQ's clients repeat the declaration with each SEND.
+    if (
+      request.type === 'send' &&
+      stream.ageMs + stream.bytesMax === 0 &&
+      state.messages.streams.isDeclared(destination)
+    )
+      return null;
+    const name = request.type === 'subscribe' ? request.options?.durableName : null;
+    const durable = name ? durableQueueOf(destination, name) : null;
+    const topic = durable === null ? '' : destination;
+    for (const queue of durable === null ? splitComposite(destination).filter(isNamedQueue) : [durable]) {
+      const existing = state.declarations.streamOf(queue);
+      if (existing === undefined || (request.type === 'subscribe' && this.#lacksBinding(queue, topic)))
+        return { kind: 'stream', queue, ...stream, isByPolicy: false, topic: topic || (virtualTopicOf(queue) ?? '') };
+      const conflict = findConflict(options, existing, stream);
+      if (conflict !== null) return conflict;
+    }
+    return null;
+  }
+
+  /** The master declares the stream of a policy behind its first message. Readers and delayed messages need it before. */
+  #findByPolicy(request: StreamRequest): Declaration<'stream'> | null {
+    const { state, options, readers } = this.#parts;
+    if (request.type === 'declareStream' || (request.type !== 'subscribe' && !options.hasStreamPolicies())) return null;
+    const queues =
+      request.type === 'subscribe'
+        ? (readers.sourcesOf(request) ?? [])
+        : (request.type === 'commit' ? request.sends : [request]).flatMap(({ destination, message }) =>
+            message.attributes?.schedule ? splitComposite(destination) : [],
+          );
+    const queue = queues.find((one) =>
+      state.messages.streams.isDeclared(one)
+        ? request.type === 'subscribe' && this.#lacksBinding(one, '')
+        : isStreamByPolicy(options, one),
+    );
+    return queue === undefined ? null : policyStream(queue);
+  }
+
+  /** A stream can exist before its first reader, which binds it to its topic. `topic` empty: it is no named stream. */
+  #lacksBinding(queue: string, topic: string): boolean {
+    return (topic !== '' || virtualTopicOf(queue) !== null) && this.#parts.state.declarations.get(queue) === undefined;
+  }
+}
+
+/** Whether the request changes a declaration or starts a browser, which the session's later messages must not overtake. */
+function isOvertakable(session: EdgeSession, request: Request): boolean {
+  if (request.type !== 'subscribe') return request.type === 'endDurable';
+  const { declares, browser = false } = request.options ?? {};
+  return browser || declares !== undefined || boundQueueOf(request, session) !== null;
+}
+
+type ExpiryRequest = Extract<Request, { type: 'expireQueue' }>;
+type StreamRequest = Extract<Request, { type: 'send' | 'commit' | 'subscribe' | 'declareStream' }>;
+
+function isStreamRequest(request: Request): request is StreamRequest {
+  const { type } = request;
+  return type === 'send' || type === 'commit' || type === 'subscribe' || type === 'declareStream';
+}

@@ -1,0 +1,70 @@
+import type { Steps } from '@lockstep/kernel';
+
+import type { Queue } from '../../state/queues/queue.ts';
+
+/** The part of a `StreamCursor` that its lag depends on. */
+export interface LaggingReader {
+  readonly sources: readonly string[];
+  /** The client lacks the messages from this position of the log on. */
+  readonly position: number;
+  /** The streams in which it is behind; null: it does not know all of them. */
+  unreadStreams(): readonly (Queue | undefined)[] | null;
+  /** Yields null for each stream that it has examined in vain. */
+  filledStreams(): Iterable<Queue | null>;
+}
+
+const streamCost = 5;
+
+/**
+ * Counts the stored messages that each reader has not got. Readers of the same pattern share one pass over its streams, so
+ * the work does not grow with readers times streams. The streams that readers know are limited by the `MergeRoom`.
+ */
+export function* countLags<Reader extends LaggingReader>(readers: readonly Reader[]): Steps<Map<Reader, number>> {
+  const lags = new Map<Reader, number>();
+  const bySources = new Map<string, Reader[]>();
+  for (const reader of readers) {
+    const streams = reader.unreadStreams();
+    if (streams === null) {
+      const key = reader.sources.join();
+      if (!bySources.has(key)) bySources.set(key, []);
+      bySources.get(key)!.push(reader);
+    } else lags.set(reader, (yield* countFromEach(streams, [reader.position]))[0]!);
+    yield 1;
+  }
+  for (const group of bySources.values()) {
+    group.sort((one, other) => one.position - other.position);
+    const positions = group.map(({ position }) => position);
+    const counts = yield* countFromEach(group[0]!.filledStreams(), positions);
+    for (const [i, reader] of group.entries()) lags.set(reader, counts[i]!);
+  }
+  return lags;
+}
+
+/** Returns the number of messages from each of the ascending positions on. */
+function* countFromEach(streams: Iterable<Queue | null | undefined>, positions: readonly number[]): Steps<number[]> {
+  // Each count as the difference from the one before. Positions without a message between them have the same count.
+  const counts = positions.map(() => 0);
+  for (const stream of streams) {
+    let cost = streamCost;
+    for (let i = 0, before = 0; stream && i < positions.length; cost += streamCost) {
+      const count = stream.list.countFrom(positions[i]!);
+      counts[i]! += count - before;
+      before = count;
+      if (!stream.list.findFrom(positions[i]!)) break;
+      i = indexAbove(positions, stream.list.position);
+    }
+    yield cost;
+  }
+  for (let i = 1; i < counts.length; i++) counts[i]! += counts[i - 1]!;
+  return counts;
+}
+
+function indexAbove(positions: readonly number[], position: number): number {
+  let [low, high] = [0, positions.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (positions[middle]! <= position) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

@@ -1,0 +1,228 @@
+import { isAdvisoryTopic, matchesAdvisories } from '@lockstep/kernel';
+import type { BrokerEffect, Message } from '../../model/effects.ts';
+import type { SubscriberDetails, SubscriptionDetails, TopicStatus } from '../../model/status.ts';
+import { splitComposite } from '../../model/destinations/composite.ts';
+import { DestinationIndex } from '../../model/destinations/destination-index.ts';
+import { hasWildcard } from '../../model/destinations/destination-pattern.ts';
+import type { SessionKey, TopicInterest } from '../../protocol/messages.ts';
+import type { EdgeContext } from '../edge-context.ts';
+import type { EdgeSession, SessionSubscribeRequest } from '../sessions/edge-session.ts';
+import { TopicSubscription } from './topic-subscription.ts';
+import { TopicFilters } from './topic-filters.ts';
+import { TopicMemory } from '../limits/topic-memory.ts';
+
+/** A full `TopicMemory` is emptied to this part, so that the search for the largest subscriptions is rare. */
+const relievedFullness = 0.8;
+
+/** Topic subscriptions of this node's sessions. Each message arrives once and is delivered to all of them. */
+export class TopicFanOut {
+  /** Consumers by the topic name or pattern to which they have subscribed. */
+  readonly #topics = new Map<string, Set<TopicSubscription>>();
+  readonly #index = new DestinationIndex<TopicSubscription>();
+  /** Only the names and patterns that bring advisories. The others need no permission for them. */
+  readonly #advisoryIndex = new DestinationIndex<TopicSubscription>();
+  readonly #filters: TopicFilters;
+  readonly #memory: TopicMemory;
+  /** Number of published messages. */
+  #round = 0;
+  #awake: TopicSubscription[] = [];
+  /** True while the session of a slow subscriber is being closed, with all its subscriptions. */
+  #isClosingSlow = false;
+  readonly #context: EdgeContext;
+  readonly #closeSlow: (consumer: TopicSubscription, effects: BrokerEffect[]) => void;
+
+  constructor(context: EdgeContext, closeSlow: (consumer: TopicSubscription, effects: BrokerEffect[]) => void) {
+    this.#context = context;
+    this.#closeSlow = closeSlow;
+    this.#memory = new TopicMemory(context.options, context.heap);
+    this.#filters = new TopicFilters(context.options.filterOf);
+  }
+
+  /** `after`: the number of this node's last message that the consumer must not receive. */
+  subscribe(session: EdgeSession, request: SessionSubscribeRequest, after: number): TopicSubscription {
+    const { destination, attributes } = request;
+    const filter = this.#filters.acquire(attributes?.selector ?? '');
+    const { onTopicDrop } = this.#context.options;
+    const consumer = new TopicSubscription(session, request, after, filter, onTopicDrop, this.#memory);
+    for (const part of splitComposite(destination)) {
+      const consumers = this.#topics.get(part);
+      if (consumers === undefined) this.#topics.set(part, new Set([consumer]));
+      else consumers.add(consumer);
+      this.#index.add(part, consumer);
+      if (matchesAdvisories(part)) this.#advisoryIndex.add(part, consumer);
+    }
+    return consumer;
+  }
+
+  unsubscribe(consumer: TopicSubscription): void {
+    consumer.end(this.#isClosingSlow);
+    this.#filters.release(consumer.filter);
+    for (const part of splitComposite(consumer.destination)) {
+      const consumers = this.#topics.get(part);
+      consumers?.delete(consumer);
+      this.#index.delete(part, consumer);
+      if (matchesAdvisories(part)) this.#advisoryIndex.delete(part, consumer);
+      if (consumers?.size === 0) this.#topics.delete(part);
+    }
+  }
+
+  interestIn(topic: string): TopicInterest {
+    return { topic, consumers: this.#topics.get(topic)?.size ?? 0 };
+  }
+
+  interests(): readonly TopicInterest[] {
+    return [...this.#topics.keys()].map((topic) => this.interestIn(topic));
+  }
+
+  get isEmpty(): boolean {
+    return this.#topics.size === 0;
+  }
+
+  /** True if the topic has a subscriber on this node. */
+  has(topic: string): boolean {
+    return this.#index.find(topic).size > 0;
+  }
+
+  /**
+   * `ownNumber`: the number in this node's series; Infinity for messages of other nodes. `from`: the session of this
+   * node that has sent it; else 0.
+   */
+  publish(message: Message, ownNumber: number, from: SessionKey): void {
+    this.#round++;
+    const shared = { message, holders: 0 };
+    const index = isAdvisoryTopic(message.destination) ? this.#advisoryIndex : this.#index;
+    for (const consumer of index.find(message.destination)) {
+      if (ownNumber <= consumer.after || !consumer.accepts(message, from, this.#round)) continue;
+      consumer.publish(shared, this.#context.options.topicBacklogBytesMax);
+      this.wake(consumer);
+    }
+  }
+
+  /** Schedules a consumer whose window may have room for waiting messages. */
+  wake(consumer: TopicSubscription): void {
+    if (consumer.isAwake) return;
+    consumer.isAwake = true;
+    this.#awake.push(consumer);
+    this.#context.turns.add(this);
+  }
+
+  get hasWork(): boolean {
+    return this.#awake.length > 0;
+  }
+
+  /** Fills the windows of all scheduled consumers until the turn's share is spent. */
+  flush(effects: BrokerEffect[]): void {
+    const { options, turnBudget: share } = this.#context;
+    const behind: TopicSubscription[] = [];
+    const consumers = this.#awake;
+    this.#awake = [];
+    for (const [i, consumer] of consumers.entries()) {
+      if (share.isSpent) {
+        this.#awake = [...consumers.slice(i), ...this.#awake];
+        break;
+      }
+      consumer.isAwake = false;
+      if (consumer.isGone) continue;
+      const before = effects.length;
+      consumer.dispatch(effects, options.wallMs);
+      share.spend(effects.length - before);
+      if (consumer.backlogMessages > 0) behind.push(consumer);
+    }
+    const slow = behind.filter((one) => this.#limitBacklog(one, options.topicBacklogBytesMax, effects));
+    for (const consumer of slow) this.#disconnect(consumer, effects);
+    this.limitMemory(effects);
+  }
+
+  /** The bound can shrink without a new message, when other uses of the heap grow. */
+  limitMemory(effects: BrokerEffect[]): void {
+    if (this.#memory.fullness > 1) this.#relieveMemory(effects);
+  }
+
+  #disconnect(consumer: TopicSubscription, effects: BrokerEffect[]): void {
+    this.#isClosingSlow = true;
+    this.#closeSlow(consumer, effects);
+    this.#isClosingSlow = false;
+  }
+
+  /** Treats the subscriptions with the most messages as slow. Their policies can drop only those that wait. */
+  #relieveMemory(effects: BrokerEffect[]): void {
+    const largest = Array.from(this.#consumersOf(null), (consumer) => ({ consumer, share: consumer.memoryShare }));
+    for (const { consumer, share } of largest.sort((one, other) => other.share - one.share)) {
+      if (this.#memory.fullness <= relievedFullness) return;
+      if (consumer.isGone) continue;
+      const isSlow = this.#limitBacklog(consumer, consumer.countedBytes / 2, effects);
+      if (isSlow || consumer.memoryShare > 0.9 * share) this.#disconnect(consumer, effects);
+    }
+  }
+
+  /** Applies the policy for slow subscribers, and reports them. True: the consumer has to be disconnected. */
+  #limitBacklog(consumer: TopicSubscription, bytesMax: number, effects: BrokerEffect[]): boolean {
+    const { policyOf } = this.#context.options;
+    const { pendingMessagesMax: messagesMax, backlogBytes: waitingBytes } = consumer;
+    if (consumer.countedBytes <= bytesMax && consumer.backlogMessages <= messagesMax) return false;
+    const { session, subscription, destination, droppedMessages: before } = consumer;
+    // A subscriber with a limit of its own has asked for the newest messages.
+    const whenSlow = messagesMax === Infinity ? policyOf(destination).whenSlow : 'drop-oldest';
+    if (whenSlow !== 'disconnect') consumer.drop(whenSlow === 'drop-oldest' ? 'oldest' : 'newest', bytesMax);
+    const { droppedMessages } = consumer;
+    // Reports the first drop, and then each doubling of the number of dropped messages.
+    if (before === 0 || Math.log2(before) < Math.floor(Math.log2(droppedMessages))) {
+      const details = { session, subscription, destination, whenSlow, waitingBytes, droppedMessages };
+      effects.push({ type: 'slowSubscriber', ...details });
+    }
+    return whenSlow === 'disconnect';
+  }
+
+  /** Returns the subscriptions to other topics than advisories. */
+  subscribers(): readonly TopicSubscription[] {
+    return [...this.#topics].flatMap(([topic, consumers]) => (isAdvisoryTopic(topic) ? [] : [...consumers]));
+  }
+
+  /** Ends all subscriptions. */
+  clear(): void {
+    for (const consumers of this.#topics.values()) for (const consumer of consumers) consumer.end(false);
+    this.#topics.clear();
+    this.#index.clear();
+    this.#advisoryIndex.clear();
+    this.#filters.clear();
+  }
+
+  /** Describes the subscriptions that receive the topic's messages; for a pattern, those to exactly that pattern. */
+  *describe(topic: string | null): Generator<SubscriptionDetails, void> {
+    for (const consumer of this.#consumersOf(topic)) yield detailsOf(consumer);
+  }
+
+  /** See `Edge.eachBusySubscriber`. */
+  *describeBusy(): Generator<SubscriberDetails | number, void> {
+    for (const consumer of this.#consumersOf(null)) {
+      const isBusy = consumer.unsettled > 0 || consumer.hasWaiting;
+      yield isBusy ? { ...detailsOf(consumer), progress: consumer.progress } : 2;
+    }
+  }
+
+  *#consumersOf(topic: string | null): Iterable<TopicSubscription> {
+    if (topic !== null) return yield* hasWildcard(topic) ? (this.#topics.get(topic) ?? []) : this.#index.find(topic);
+    for (const [name, consumers] of this.#topics)
+      for (const consumer of consumers) if (splitComposite(consumer.destination)[0] === name) yield consumer;
+  }
+
+  statuses(): readonly TopicStatus[] {
+    return [...this.#topics].map(([name, consumers]) => {
+      let waitingMessages = 0;
+      let waitingBytes = 0;
+      let droppedMessages = 0;
+      for (const { backlogMessages, backlogBytes, droppedMessages: dropped } of consumers) {
+        droppedMessages += dropped;
+        waitingMessages += backlogMessages;
+        waitingBytes += backlogBytes;
+      }
+      return { name, consumers: consumers.size, waitingMessages, waitingBytes, droppedMessages };
+    });
+  }
+}
+
+function detailsOf(consumer: TopicSubscription): SubscriptionDetails {
+  const { session, destination, subscription, unsettled, backlogMessages, backlogBytes, droppedMessages } = consumer;
+  const waiting = { waitingMessages: backlogMessages, waitingBytes: backlogBytes, droppedMessages };
+  return { session, destination, subscription, consumer: null, unsettled, ...waiting };
+}

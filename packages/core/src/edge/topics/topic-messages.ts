@@ -1,0 +1,100 @@
+import { isAdvisoryTopic, isTopic } from '@lockstep/kernel';
+import type { LogPosition } from '@lockstep/kernel';
+import { commandType, isTakeOver } from '../../model/commands/format.ts';
+import { inspectCommand } from '../../model/commands/inspect.ts';
+import { readPublicationHead } from '../../model/commands/topics.ts';
+import { copyMessage } from '../../model/copy-bytes.ts';
+import { readRouteTopic } from '../../model/destinations/topic-route.ts';
+import { readMessage } from '../../model/read-message.ts';
+import { RecentSet } from '../../model/recent-set.ts';
+import { committedTopicIdsMax, duplicateKey, unknownOriginal } from '../../state/messages/duplicate-ids.ts';
+import type { Publication } from '../../protocol/messages.ts';
+import { readJobMessage, toTopicDelivery } from '../../protocol/to-topic-delivery.ts';
+import type { EdgeContext } from '../edge-context.ts';
+import type { ProposalSequence } from '../nodes/proposal-sequence.ts';
+import type { TopicFanOut } from './topic-fan-out.ts';
+
+/** Once this many sequences are remembered, the oldest closed ones are forgotten. */
+const epochsKept = 64;
+
+/** Passes topic messages, which come from the master or the log, to this node's subscribers. */
+export class TopicMessages {
+  readonly #topics: TopicFanOut;
+  readonly #sequence: ProposalSequence;
+  readonly #context: EdgeContext;
+  /** The highest received number, by the epoch of its sequence. */
+  readonly #lastNumbers = new Map<number, number>();
+  /** The positions of delivered messages that may arrive again as their duplicates: see `committedTopicIds`. */
+  readonly #delivered = new RecentSet<number>(committedTopicIdsMax);
+
+  constructor(context: EdgeContext, topics: TopicFanOut, sequence: ProposalSequence) {
+    this.#topics = topics;
+    this.#sequence = sequence;
+    this.#context = context;
+  }
+
+  /** Handles a message that the master has forwarded. `owned`: its bytes are already a copy. */
+  publish(published: Publication, owned: boolean): void {
+    // Advisories are sent once, and may overtake the other messages of the master's series.
+    const isNew = isAdvisoryTopic(published.destination) || this.#isNew(published);
+    if (isNew && this.#topics.has(published.destination)) this.#deliverOnce(published, owned);
+  }
+
+  /** Handles an applied command whose message each node delivers to its own subscribers, if it is for a topic. */
+  publishLogged(position: LogPosition, command: Uint8Array): void {
+    const isOfJobOrLink = command[1] === commandType.fire || isTakeOver(command[1]);
+    const head = isOfJobOrLink ? null : readPublicationHead(position, command);
+    // The entries before this node's sequence are older than all its subscriptions.
+    if ((head !== null && !this.#isNew(head)) || this.#sequence.epoch === 0 || this.#topics.isEmpty) return;
+    const record = head?.record ?? command;
+    const destination = readRouteTopic(inspectCommand(record)?.queue ?? '');
+    if (!isTopic(destination) || !this.#topics.has(destination)) return;
+    if (head === null) {
+      const message = readJobMessage(position, command, destination);
+      if (message !== null) this.#topics.publish(message, Infinity, 0);
+      return;
+    }
+    const message = readMessage(record, { position, destination, deadLetter: null });
+    const published = { ...head, destination, timestampMs: message.timestampMs, message };
+    // A message in its own entry is not from a transaction.
+    if (head.stored === position) this.#deliver(published, false);
+    else this.#deliverOnce(published, false);
+  }
+
+  /** True if the message arrives for the first time. The log and a new master may repeat forwarded messages. */
+  #isNew({ epoch, number }: Pick<Publication, 'epoch' | 'number'>): boolean {
+    const numbers = this.#lastNumbers;
+    const had = numbers.get(epoch);
+    if (had !== undefined && number <= had) return false;
+    if (had === undefined && numbers.size >= epochsKept) {
+      for (const old of numbers.keys())
+        if (numbers.size >= epochsKept && this.#context.state.openSequence(old) === undefined) numbers.delete(old);
+    }
+    numbers.set(epoch, number);
+    return true;
+  }
+
+  /** Delivers either the message of a transaction or the duplicate that takes its place, whichever arrives first. */
+  #deliverOnce(published: Omit<Publication, 'type'>, owned: boolean): void {
+    const { destination, message } = published;
+    const id = message.attributes?.duplicateId ?? '';
+    if (published.stored === 0 || id === '') return this.#deliver(published, owned);
+    const stored =
+      published.stored === unknownOriginal
+        ? this.#context.state.committedTopicIds.get(duplicateKey({ destination, id }))
+        : published.stored;
+    if (stored !== undefined && this.#delivered.add(stored)) this.#deliver({ ...published, stored }, owned);
+  }
+
+  #deliver(published: Omit<Publication, 'type'>, owned: boolean): void {
+    const { epoch, number, stored, destination, timestampMs, message } = published;
+    const isOwn = epoch === this.#sequence.epoch;
+    const kept = isOwn ? this.#sequence.publications.find(number) : undefined;
+    const bytes = kept?.message ?? (owned ? message : copyMessage(message));
+    const isSame = kept !== undefined && stored === 0;
+    const shared = isSame
+      ? kept.message
+      : toTopicDelivery(epoch, number, { stored, destination, timestampMs, message: bytes });
+    this.#topics.publish(shared, isOwn ? number : Infinity, kept?.from ?? 0);
+  }
+}

@@ -1,0 +1,326 @@
+import type { SessionId } from '@lockstep/kernel';
+import type { BrokerEffect, Message } from '../../model/effects.ts';
+import type { DestinationPolicy } from '../../model/destination-policy.ts';
+import { Fifo } from '../../model/fifo.ts';
+import { PrefetchWindow } from '../../model/prefetch-window.ts';
+import type { Settlement } from '../../model/requests.ts';
+import type { TopicDropListener } from '../../model/topic-drops.ts';
+import { memoryBytesOf, memoryOverheadBytes } from '../../state/limits/costs.ts';
+import type { SessionKey } from '../../protocol/messages.ts';
+import type { LocalCopySubscription } from '../queues/local-copy-subscription.ts';
+import type { RetainedReplay } from '../streams/retained-replay.ts';
+import type { EdgeSession, SessionSubscribeRequest } from '../sessions/edge-session.ts';
+import type { TopicFilter } from './topic-filters.ts';
+import type { SharedTopicMessage, TopicMemory } from '../limits/topic-memory.ts';
+
+/** From this length on, the list of delivered messages is given up if most of them are settled. */
+const sparseLengthMin = 1024;
+
+interface Delivery {
+  readonly shared: SharedTopicMessage;
+  readonly count: number;
+}
+
+/** Unacknowledged messages of a topic subscription, by delivery tag. Tags increase by one. */
+class DeliveredMessages {
+  /** Starts with the message of `#firstTag`; null: settled. */
+  readonly #messages: (SharedTopicMessage | null)[] = [];
+  #firstTag: number;
+  /** The messages in `#messages` that are not settled. */
+  #listed = 0;
+  /** Earlier messages, by tag. In the list, one that is never settled would keep the places of all later ones. */
+  #stragglers: Map<number, SharedTopicMessage> | null = null;
+  /** Delivery counts of redelivered messages, by tag. */
+  readonly #counts = new Map<number, number>();
+
+  constructor(firstTag: number) {
+    this.#firstTag = firstTag;
+  }
+
+  get nextTag(): number {
+    return this.#firstTag + this.#messages.length;
+  }
+
+  /** `count`: deliveries of the message, including this one. Returns its tag. */
+  add(message: SharedTopicMessage, count: number): number {
+    const tag = this.nextTag;
+    if (this.#messages.length >= sparseLengthMin && this.#messages.length > 4 * this.#listed) this.#moveStragglers();
+    this.#messages.push(message);
+    this.#listed++;
+    if (count > 1) this.#counts.set(tag, count);
+    return tag;
+  }
+
+  /** Removes and returns the message with that tag; null: the tag is unknown or already settled. */
+  take(tag: number): Delivery | null {
+    const messages = this.#messages;
+    const message = (tag < this.#firstTag ? this.#stragglers?.get(tag) : messages[tag - this.#firstTag]) ?? null;
+    if (message === null) return null;
+    const count = this.#counts.get(tag) ?? 1;
+    if (count > 1) this.#counts.delete(tag);
+    if (tag < this.#firstTag) this.#stragglers!.delete(tag);
+    else {
+      messages[tag - this.#firstTag] = null;
+      this.#listed--;
+      if (messages[0] === null) this.#dropSettledPrefix();
+    }
+    return { shared: message, count };
+  }
+
+  /** Removes and returns all messages. */
+  takeAll(): Iterable<SharedTopicMessage> {
+    this.#moveStragglers();
+    const all = this.#stragglers?.values() ?? [];
+    this.#stragglers = null;
+    return all;
+  }
+
+  #moveStragglers(): void {
+    for (const [i, message] of this.#messages.entries())
+      if (message !== null) (this.#stragglers ??= new Map()).set(this.#firstTag + i, message);
+    this.#firstTag += this.#messages.length;
+    this.#messages.length = 0;
+    this.#listed = 0;
+  }
+
+  #dropSettledPrefix(): void {
+    const messages = this.#messages;
+    let settled = 1;
+    while (messages[settled] === null) settled++;
+    if (settled < 64 && settled < messages.length) return;
+    // Unlike `splice`, `pop` keeps the array's memory for the next message.
+    if (messages.length === 1) messages.pop();
+    else messages.splice(0, settled);
+    this.#firstTag += settled;
+  }
+}
+
+/** First tag of live messages in a subscription with a replay. Lower tags belong to the replay. */
+export const firstLiveTag: number = 2 ** 40;
+
+/** A topic subscription. Messages wait here while its window is full; the caller bounds their size. */
+export class TopicSubscription {
+  readonly kind = 'topic';
+  readonly session: SessionId;
+  readonly subscription: number;
+  readonly destination: string;
+  /** The number of this node's last topic message before the subscription began. It receives only later ones. */
+  readonly after: number;
+  readonly filter: TopicFilter | null;
+  /** See `SubscriptionOptions.pendingMessagesMax`; Infinity: no limit. */
+  readonly pendingMessagesMax: number;
+  /** Session whose messages the subscription excludes; 0: none. */
+  readonly #notFrom: SessionKey;
+  readonly #window: PrefetchWindow;
+  readonly #backlog = new Fifo<SharedTopicMessage>();
+  #backlogBytes = 0;
+  /** The waiting messages that exceed the limit alone; null: none. The first does not count towards it. */
+  #oversized: Message[] | null = null;
+  #dropped = 0;
+  readonly #onDrop: TopicDropListener;
+  readonly #memory: TopicMemory;
+  #delivered = new DeliveredMessages(1);
+  /** Messages that the client has returned. They are delivered before the backlog. */
+  readonly #returned = new Fifo<Delivery>();
+  /** A returned message is dropped after this number of deliveries. */
+  readonly #deliveriesMax: number | null;
+  /**
+   * The replay of retained messages and the subscription that delivers it; null: there is none. New messages wait until
+   * `goLive`.
+   */
+  #replay: { readonly source: RetainedReplay; readonly subscription: LocalCopySubscription } | null = null;
+  #isLive = true;
+  /** Set by the fan-out while the consumer is in its list of consumers with work. */
+  isAwake = false;
+  isGone = false;
+
+  constructor(
+    { id, key }: EdgeSession,
+    request: SessionSubscribeRequest,
+    after: number,
+    filter: TopicFilter | null,
+    onDrop: TopicDropListener,
+    memory: TopicMemory,
+  ) {
+    this.#memory = memory;
+    this.session = id;
+    this.#onDrop = onDrop;
+    this.#notFrom = request.options?.noLocal === true ? key : 0;
+    this.filter = filter;
+    this.subscription = request.subscription;
+    this.destination = request.destination;
+    this.after = after;
+    this.pendingMessagesMax = request.options?.pendingMessagesMax ?? Infinity;
+    this.#deliveriesMax = request.attributes?.maxDeliveries ?? null;
+    this.#window = new PrefetchWindow(request.prefetchMessages, request.prefetchBytes);
+  }
+
+  /** Memory that the waiting messages take. */
+  get backlogBytes(): number {
+    return this.#backlogBytes;
+  }
+
+  /** The part of `backlogBytes` that counts towards the limit. */
+  get countedBytes(): number {
+    return this.#backlogBytes - (this.#oversized === null ? 0 : memoryBytesOf(this.#oversized[0]!));
+  }
+
+  /** The part of the node's `TopicMemory` that its messages would take alone. */
+  get memoryShare(): number {
+    const { messages, bytes } = this.#window;
+    const held = messages + this.#backlog.size + this.#returned.size;
+    return this.#memory.shareOf(held, this.#backlogBytes + bytes + messages * memoryOverheadBytes);
+  }
+
+  get backlogMessages(): number {
+    return this.#backlog.size;
+  }
+
+  /** Messages dropped because the backlog was too large. */
+  get droppedMessages(): number {
+    return this.#dropped;
+  }
+
+  /** Delivered, unsettled messages. */
+  get unsettled(): number {
+    return this.#window.messages;
+  }
+
+  /** Rises with each delivery, also with those of a replay. */
+  get progress(): number {
+    return this.#delivered.nextTag + (this.replay?.deliveries ?? 0);
+  }
+
+  /** Whether messages wait for their delivery. */
+  get hasWaiting(): boolean {
+    return this.#backlog.size + this.#returned.size > 0;
+  }
+
+  get hasWork(): boolean {
+    return this.#isLive && this.hasWaiting && this.#window.hasCapacity;
+  }
+
+  /** Delivers the retained messages; null: there is no replay. */
+  get replay(): LocalCopySubscription | null {
+    return this.#replay?.subscription ?? null;
+  }
+
+  /** Starts with a replay. Call it before the first message arrives. */
+  startReplay(source: RetainedReplay, subscription: LocalCopySubscription): void {
+    this.#replay = { source, subscription };
+    this.#isLive = false;
+    this.#delivered = new DeliveredMessages(firstLiveTag);
+  }
+
+  /** The replay has ended. */
+  goLive(): void {
+    this.#isLive = true;
+  }
+
+  /**
+   * `from`: the session of this node that has sent the message; 0: another node's. `round` is different for each
+   * message.
+   */
+  accepts(message: Message, from: SessionKey, round: number): boolean {
+    if (from !== 0 && from === this.#notFrom) return false;
+    return this.filter === null || this.filter.matches(message, round);
+  }
+
+  /** Drops the oldest or newest waiting messages until at most `bytesMax` bytes and `pendingMessagesMax` remain. */
+  drop(which: 'oldest' | 'newest', bytesMax: number): void {
+    while (this.countedBytes > bytesMax || this.#backlog.size > this.pendingMessagesMax) {
+      const shared = (which === 'oldest' ? this.#backlog.shift() : this.#backlog.pop())!;
+      this.#subtract(shared.message);
+      this.#memory.release(shared);
+      this.#dropped++;
+      this.#onDrop(shared.message.destination, 'backlog-limit', this.session);
+    }
+  }
+
+  /** Drops all messages. `isSlow`: the client is disconnected as too slow, so the waiting ones count as missed. */
+  end(isSlow: boolean): void {
+    this.isGone = true;
+    while (this.hasWaiting) {
+      const shared = this.#returned.shift()?.shared ?? this.#backlog.shift()!;
+      this.#memory.release(shared);
+      if (isSlow) this.#onDrop(shared.message.destination, 'disconnected', this.session);
+    }
+    for (const shared of this.#delivered.takeAll()) this.#memory.release(shared);
+    this.#backlogBytes = 0;
+    this.#oversized = null;
+  }
+
+  #subtract(message: Message): void {
+    this.#backlogBytes -= memoryBytesOf(message);
+    const index = this.#oversized?.indexOf(message) ?? -1;
+    if (index === -1) return;
+    this.#oversized!.splice(index, 1);
+    if (this.#oversized!.length === 0) this.#oversized = null;
+  }
+
+  /** `bytesMax`: the limit of the backlog. */
+  publish(shared: SharedTopicMessage, bytesMax: number): void {
+    const { message } = shared;
+    if (this.#replay !== null && !this.#replay.source.admits(message)) return;
+    this.#backlog.push(shared);
+    this.#memory.hold(shared);
+    const bytes = memoryBytesOf(message);
+    this.#backlogBytes += bytes;
+    if (bytes > bytesMax) (this.#oversized ??= []).push(message);
+    // Stored messages need not wait in memory.
+    const isReplayed = this.#backlogBytes > bytesMax / 2 ? (this.#replay?.source.extend() ?? null) : null;
+    for (let left = isReplayed === null ? 0 : this.#backlog.size; left > 0; left--) {
+      const waiting = this.#backlog.shift()!;
+      if (isReplayed!(waiting.message)) {
+        this.#subtract(waiting.message);
+        this.#memory.release(waiting);
+      } else this.#backlog.push(waiting);
+    }
+  }
+
+  /**
+   * Returns the window space of that delivery. Unknown or settled tags have no effect. A returned message is
+   * delivered again, unless it has reached its maximum number of deliveries.
+   */
+  settle(tag: number, outcome: Settlement['outcome'], policyOf: (destination: string) => DestinationPolicy): void {
+    const delivered = this.#delivered.take(tag);
+    if (delivered === null) return;
+    const { shared, count } = delivered;
+    const { message } = shared;
+    this.#window.remove(messageBytes(message));
+    const comesBack = outcome === 'requeue' || outcome === 'delay';
+    if (comesBack && count < (this.#deliveriesMax ?? policyOf(message.destination).maxDeliveries))
+      return this.#returned.push({ shared, count: count + 1 });
+    this.#memory.release(shared);
+    if (comesBack || outcome === 'discard' || outcome === 'dead-letter')
+      this.#onDrop(message.destination, 'rejected', this.session);
+  }
+
+  /** `now` is called only for messages that can expire. */
+  dispatch(effects: BrokerEffect[], now: () => number): void {
+    if (!this.#isLive) return;
+    while (this.#window.hasCapacity) {
+      const returned = this.#returned.shift();
+      const shared = returned?.shared ?? this.#backlog.shift();
+      if (shared === undefined) return;
+      const { message } = shared;
+      if (returned === undefined) this.#subtract(message);
+      const expiresAtMs = message.attributes?.expiresAtMs ?? 0;
+      if (expiresAtMs !== 0 && expiresAtMs <= now()) {
+        this.#memory.release(shared);
+        this.#onDrop(message.destination, 'time-to-live', this.session);
+        continue;
+      }
+      const deliveryCount = returned?.count ?? 1;
+      const tag = this.#delivered.add(shared, deliveryCount);
+      this.#window.add(messageBytes(message));
+      const { session, subscription } = this;
+      const redelivered = deliveryCount > 1 || message.isRepeated === true;
+      effects.push({ type: 'deliver', session, subscription, tag, message, redelivered, deliveryCount });
+    }
+  }
+}
+
+function messageBytes({ headerBlock, body }: Message): number {
+  return headerBlock.length + body.length;
+}
