@@ -2,7 +2,7 @@ import type { Mutant } from './mutant.ts';
 
 const file = 'security/build/src/decide-access.js';
 const rules = 'security/build/src/permission-rules.js';
-const sendPlan = 'stomp-server/build/src/session/send-plan.js';
+const sendPlan = 'stomp-server/build/src/session/send/send-plan.js';
 const creditWatch = 'federation/build/src/master/credit-watch.js';
 
 /** The generator is imported when it runs, after the edits apply. */
@@ -64,7 +64,13 @@ export const rightsMutants: readonly Mutant[] = [
   {
     name: 'a subscriber declares a stream without create',
     trial,
-    edits: [{ file: 'stomp-server/build/src/session/subscribe-plan.js', from: 'stream === undefined ?', to: 'true ?' }],
+    edits: [
+      {
+        file: 'stomp-server/build/src/session/subscribe/subscribe-plan.js',
+        from: 'stream === undefined ?',
+        to: 'true ?',
+      },
+    ],
   },
   {
     name: "a named stream ignores its topic's limits",
@@ -96,7 +102,7 @@ export const rightsMutants: readonly Mutant[] = [
     trial,
     edits: [
       {
-        file: 'stomp-server/build/src/session/temporary-destinations.js',
+        file: 'stomp-server/build/src/session/names/temporary-destinations.js',
         from: 'this.#owner, secret)',
         to: 'this.#owner)',
       },

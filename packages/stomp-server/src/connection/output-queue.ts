@@ -3,7 +3,7 @@ import { assert } from '@lockstep/kernel';
 import type { Connection } from '@lockstep/kernel';
 import type { FrameWriter } from '../codec/index.ts';
 import type { Session } from '../session/session.ts';
-import type { Subscription, WrittenMessages } from '../session/subscription.ts';
+import type { Subscription, WrittenMessages } from '../session/subscribe/subscription.ts';
 
 /**
  * The connection gets more output only while it has less than this. What it has can't be taken back, and it reports

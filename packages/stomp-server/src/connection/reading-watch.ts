@@ -1,4 +1,4 @@
-import { findSessionObjection } from '../session/subscribe-plan.ts';
+import { findSessionObjection } from '../session/subscribe/subscribe-plan.ts';
 import type { Clock, Connection } from '@lockstep/kernel';
 import type { Session } from '../session/session.ts';
 import type { OutputQueue } from './output-queue.ts';

@@ -1,12 +1,12 @@
 import { fullAccess } from '../access.ts';
 import { findDenied, isHiddenTopic } from '../plan.ts';
 import type { Plan } from '../plan.ts';
-import { Deliveries } from './deliveries.ts';
-import { ExchangeDestinations } from './exchange-destinations.ts';
+import { Deliveries } from './deliveries/deliveries.ts';
+import { ExchangeDestinations } from './names/exchange-destinations.ts';
 import { PendingBrokerRequests } from './pending-broker-request.ts';
 import type { PendingBrokerRequest } from './pending-broker-request.ts';
-import { TemporaryDestinations } from './temporary-destinations.ts';
-import { OpenTransactions } from './transaction.ts';
+import { TemporaryDestinations } from './names/temporary-destinations.ts';
+import { OpenTransactions } from './transactions/transaction.ts';
 import type { ExchangeNames, Random, SessionId } from '@lockstep/kernel';
 import type { Access, ConnectCredentials, Action } from '../access.ts';
 import type { Frame, FrameWriter } from '../codec/index.ts';
@@ -16,9 +16,9 @@ import type { StatisticsSource } from '../statistics-source.ts';
 import type { BrokerIdentity } from './connect.ts';
 import type { FrameError } from './frame-error.ts';
 import type { StompLimits } from './limits.ts';
-import type { Subscription } from './subscription.ts';
-import { HostBroker } from './host-broker.ts';
-import type { SessionBroker } from './host-broker.ts';
+import type { Subscription } from './subscribe/subscription.ts';
+import { HostBroker } from './names/host-broker.ts';
+import type { SessionBroker } from './names/host-broker.ts';
 
 export interface SessionOptions {
   /** Never reused in the logical broker (`SessionIds`). */

@@ -3,28 +3,28 @@ import { assert, defaultHost, withPlainNames } from '@lockstep/kernel';
 
 import { writeError } from '../codec/index.ts';
 import { readConnect, refuseLink, writeConnected } from './connect.ts';
-import { findFailedDelivery, toSettlementError } from './failed-delivery.ts';
+import { findFailedDelivery, toSettlementError } from './deliveries/failed-delivery.ts';
 import { hintInHost, hostIsFull, invalidFrame, refusedByBroker, storeIsFull } from './frame-error.ts';
-import { writeStartReceipt } from './message-frame.ts';
-import { SendHandler } from './send-handler.ts';
+import { writeStartReceipt } from './deliveries/message-frame.ts';
+import { SendHandler } from './send/send-handler.ts';
 import { SessionContext } from './session-context.ts';
-import { SettleHandler } from './settle-handler.ts';
-import { StatisticsHandler } from './statistics-handler.ts';
-import { SubscribeHandler } from './subscribe-handler.ts';
-import { findSessionObjection } from './subscribe-plan.ts';
-import { TransactionHandler } from './transaction-handler.ts';
+import { SettleHandler } from './deliveries/settle-handler.ts';
+import { StatisticsHandler } from './monitoring/statistics-handler.ts';
+import { SubscribeHandler } from './subscribe/subscribe-handler.ts';
+import { findSessionObjection } from './subscribe/subscribe-plan.ts';
+import { TransactionHandler } from './transactions/transaction-handler.ts';
 
 import type { Effect, Refusal } from '@lockstep/core';
 
 import type { Access, Admission } from '../access.ts';
 import type { Frame, FrameWriter, StompError } from '../codec/index.ts';
 import type { ConnectRequest, BrokerIdentity } from './connect.ts';
-import type { FailedDelivery } from './failed-delivery.ts';
+import type { FailedDelivery } from './deliveries/failed-delivery.ts';
 import type { FrameError } from './frame-error.ts';
 import type { PendingBrokerRequest } from './pending-broker-request.ts';
 import type { SessionEvents, SessionOptions } from './session-context.ts';
-import type { WrittenMessages } from './subscription.ts';
-import type { SessionBroker } from './host-broker.ts';
+import type { WrittenMessages } from './subscribe/subscription.ts';
+import type { SessionBroker } from './names/host-broker.ts';
 
 const CONNECTING = 0;
 /** The login or the client-id check has not finished yet. */

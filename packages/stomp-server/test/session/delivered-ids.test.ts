@@ -1,6 +1,6 @@
 import { fc } from '@lockstep/testkit';
 import t from 'tap';
-import { DeliveredIds } from '../../src/session/delivered-ids.ts';
+import { DeliveredIds } from '../../src/session/deliveries/delivered-ids.ts';
 
 t.test('DeliveredIds is exact for a few positions, in any order', async () => {
   fc.assert(

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { EndedSubscriptionIds } from '../../src/session/delivered-ids.ts';
+import { EndedSubscriptionIds } from '../../src/session/deliveries/delivered-ids.ts';
 
 t.test('EndedSubscriptionIds is exact for a few ids, and never denies an ended one', async (t) => {
   const ids = new EndedSubscriptionIds();

@@ -2,7 +2,7 @@ import type { Message } from '@lockstep/core';
 import type { LogPosition } from '@lockstep/kernel';
 import t from 'tap';
 
-import { messageFilter } from '../../src/session/message-properties.ts';
+import { messageFilter } from '../../src/session/deliveries/message-properties.ts';
 
 function message(lines: string): Message {
   return {

@@ -1,6 +1,6 @@
 import { noAttributes, parseSelector, Selector } from '@lockstep/core';
 import t from 'tap';
-import { MessageProperties } from '../../src/session/message-properties.ts';
+import { MessageProperties } from '../../src/session/deliveries/message-properties.ts';
 import type { Message } from '@lockstep/core';
 import type { LogPosition } from '@lockstep/kernel';
 

@@ -1,7 +1,7 @@
 import t from 'tap';
 import { FrameWriter } from '../../src/codec/index.ts';
-import { writeMessageFrame } from '../../src/session/message-frame.ts';
-import { writeSharedFrame } from '../../src/session/shared-frame.ts';
+import { writeMessageFrame } from '../../src/session/deliveries/message-frame.ts';
+import { writeSharedFrame } from '../../src/session/deliveries/shared-frame.ts';
 import { delivery, SessionBench } from './support.ts';
 import type { Effect } from '@lockstep/core';
 import type { SessionId } from '@lockstep/kernel';

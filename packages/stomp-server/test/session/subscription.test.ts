@@ -1,7 +1,7 @@
 import { fc } from '@lockstep/testkit';
 import t from 'tap';
-import { Subscription } from '../../src/session/subscription.ts';
-import type { UnacknowledgedMessage } from '../../src/session/subscription.ts';
+import { Subscription } from '../../src/session/subscribe/subscription.ts';
+import type { UnacknowledgedMessage } from '../../src/session/subscribe/subscription.ts';
 
 function hold(subscription: Subscription, number: number): UnacknowledgedMessage {
   return subscription.hold(String(number), number, number);

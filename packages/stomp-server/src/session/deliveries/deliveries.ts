@@ -1,0 +1,269 @@
+import { isComposite } from '@lockstep/core';
+import { assert, plainName } from '@lockstep/kernel';
+import { HeaderSearch } from '../../codec/index.ts';
+import { EndedSubscriptionIds, DeliveredIds, VoidDeliveries } from './delivered-ids.ts';
+import { toExchangeAddress } from '../names/exchange-destinations.ts';
+import { missingHeader, quoteForError } from '../frame-error.ts';
+import { versionOf, writeBrowseEnd, writeMessageFrame } from './message-frame.ts';
+import { writeSharedFrame } from './shared-frame.ts';
+import type { Effect } from '@lockstep/core';
+import type { BrokerPort } from '../../broker-port.ts';
+import type { Frame, FrameWriter } from '../../codec/index.ts';
+import type { FrameError } from '../frame-error.ts';
+import type { UnacknowledgedMessage, Subscription, WrittenMessages } from '../subscribe/subscription.ts';
+import type { TemporaryDestinations } from '../names/temporary-destinations.ts';
+
+type Delivery = Extract<Effect, { type: 'deliver' }>;
+
+/** The id of the MESSAGE that ends a browse. No message has this position. */
+const BROWSE_END_ID = 0;
+const REPLY_TO = new HeaderSearch('reply-to');
+const NONE: readonly WrittenMessages[] = [];
+
+function takeTags(subscription: Subscription): WrittenMessages {
+  const tags = subscription.unsubmittedTags;
+  subscription.unsubmittedTags = [];
+  return { subscription, tags };
+}
+
+/** Keeps the messages of some topics from the client: see `isHiddenTopic`. */
+interface HiddenTopics {
+  isHidden(destination: string, topic: string | null): boolean;
+  /** Settles the message in the client's place. */
+  leaveOut(subscription: Subscription, tag: number): void;
+}
+
+/** The subscriptions of a session, and the lookup of messages named by ACK and NACK. */
+export class Deliveries {
+  readonly #writer: FrameWriter;
+  readonly #temporary: TemporaryDestinations;
+  readonly #byId = new Map<string, Subscription>();
+  readonly #byNumber = new Map<number, Subscription>();
+  /** The unacknowledged messages. The subscriptions maintain it. */
+  readonly byAckId: Map<string, UnacknowledgedMessage> = new Map();
+  readonly #deliveredIds = new DeliveredIds();
+  readonly #voidDeliveries = new VoidDeliveries();
+  readonly #broker: Pick<BrokerPort, 'appliedPosition'>;
+  readonly #endedIds = new EndedSubscriptionIds();
+  /** Subscriptions with `ack:auto` that have messages in the writer. */
+  readonly #withWritten: Subscription[] = [];
+  /** How many messages the client has got that no queue keeps for it. */
+  unrepeatable = 0;
+  #order = 0;
+  /** The subscription of the last ACK or NACK. The next one usually names its oldest message. */
+  #lastSettled: Subscription | null = null;
+  readonly #hidden: HiddenTopics;
+
+  constructor(
+    writer: FrameWriter,
+    temporary: TemporaryDestinations,
+    broker: Pick<BrokerPort, 'appliedPosition'>,
+    hidden: HiddenTopics,
+  ) {
+    this.#hidden = hidden;
+    this.#broker = broker;
+    this.#writer = writer;
+    this.#temporary = temporary;
+  }
+
+  get count(): number {
+    return this.#byId.size;
+  }
+
+  all(): IterableIterator<Subscription> {
+    return this.#byId.values();
+  }
+
+  findById(id: string): Subscription | undefined {
+    return this.#byId.get(id);
+  }
+
+  findByNumber(number: number): Subscription | undefined {
+    return this.#byNumber.get(number);
+  }
+
+  findByDestination(destination: string): Subscription | undefined {
+    for (const subscription of this.#byId.values()) if (subscription.destination === destination) return subscription;
+    return undefined;
+  }
+
+  /** The sum of the prefetch windows of all subscriptions, bytes. */
+  get prefetchBytes(): number {
+    let bytes = 0;
+    for (const subscription of this.#byId.values()) bytes += subscription.prefetchBytes;
+    return bytes;
+  }
+
+  /** Whether the client has unacknowledged messages. */
+  get hasUnacknowledged(): boolean {
+    for (const subscription of this.#byId.values()) if (subscription.oldest !== null) return true;
+    return false;
+  }
+
+  /** Whether a subscription with `ack:auto` takes messages out of queues. */
+  get consumesWithAutoAck(): boolean {
+    for (const { mode, source } of this.#byId.values()) if (mode === 'auto' && source !== 'copies') return true;
+    return false;
+  }
+
+  /** Whether some messages are acknowledged in an open transaction. */
+  get hasUnacknowledgedInTransaction(): boolean {
+    for (const subscription of this.#byId.values()) if (subscription.hasUnacknowledgedInTransaction) return true;
+    return false;
+  }
+
+  /** Returns the messages with `ack:auto` that have been written since the last call. */
+  takeWritten(): readonly WrittenMessages[] {
+    if (this.#withWritten.length === 0) return NONE;
+    if (this.#withWritten.length === 1) return [takeTags(this.#withWritten.pop()!)];
+    return this.#withWritten.splice(0).map(takeTags);
+  }
+
+  add(subscription: Subscription): void {
+    const isNew = !this.#byId.has(subscription.id) && !this.#byNumber.has(subscription.number);
+    assert(isNew, 'a subscription has an id and a number of its own');
+    this.#byId.set(subscription.id, subscription);
+    this.#byNumber.set(subscription.number, subscription);
+  }
+
+  /** Removes the subscription. The broker takes back its unacknowledged messages. */
+  remove(subscription: Subscription): void {
+    this.#byId.delete(subscription.id);
+    this.#endedIds.add(subscription.id);
+    this.#byNumber.delete(subscription.number);
+    this.#lastSettled = null;
+    if (subscription.source !== 'copies')
+      for (const { messageId } of subscription.all()) this.#voidDeliveries.add(messageId);
+    subscription.close();
+  }
+
+  /**
+   * Writes the MESSAGE. Ignores deliveries for a subscription that has ended: the broker has already taken the message
+   * back.
+   */
+  deliver(delivery: Delivery): void {
+    const subscription = this.#byNumber.get(delivery.subscription);
+    if (subscription === undefined) return;
+    if (subscription.hasUnnamedTopics) {
+      const isGap = subscription.owesGap || delivery.isGap === true;
+      const { destination, topic = null } = delivery.message;
+      const isHidden = this.#hidden.isHidden(plainName(destination), topic);
+      subscription.owesGap = isHidden && isGap;
+      if (isHidden) return this.#hidden.leaveOut(subscription, delivery.tag);
+      if (isGap) delivery = { ...delivery, isGap };
+    }
+    const { volatileId } = delivery.message;
+    const position = delivery.offset ?? delivery.message.position;
+    const messageId = volatileId ?? String(position);
+    if (volatileId === null) this.#deliveredIds.addPosition(position);
+    else this.#deliveredIds.addVolatile(volatileId);
+    let ackId: string | null = null;
+    if (subscription.mode === 'auto') {
+      if (subscription.unsubmittedTags.length > 0) subscription.unsubmittedTags.push(delivery.tag);
+      else {
+        // The first `push` would allocate room for 17 tags.
+        subscription.unsubmittedTags = [delivery.tag];
+        this.#withWritten.push(subscription);
+      }
+      subscription.unsentMessages++;
+    } else {
+      const { destination, envelope, headerBlock, body } = delivery.message;
+      const queue = subscription.source === 'copies' ? '' : destination;
+      const held = subscription.hold(messageId, delivery.tag, ++this.#order, queue, headerBlock.length + body.length);
+      if (queue !== '' && headerBlock.length > 0) held.replyTo = REPLY_TO.valueIn(headerBlock, versionOf(envelope));
+      if (held.repeated) this.#voidDeliveries.add(messageId);
+      ackId = held.ackId;
+    }
+    if (ackId === null || subscription.source !== 'queues') this.unrepeatable++;
+    const shownAckId = this.#writer.version === '1.2' ? ackId : null;
+    const { exchanges } = subscription;
+    const address = exchanges && toExchangeAddress(exchanges, delivery.message, !isComposite(subscription.destination));
+    const topic = subscription.showsTopics ? delivery.message.topic : null;
+    const destination = address ?? this.#temporary.toClientName(plainName(topic ?? delivery.message.destination));
+    if (subscription.source === 'copies' && !subscription.isBrowser)
+      return writeSharedFrame(this.#writer, delivery, messageId, subscription.id, shownAckId, destination);
+    writeMessageFrame(
+      this.#writer,
+      delivery,
+      messageId,
+      subscription.id,
+      shownAckId,
+      destination,
+      subscription.isBrowser,
+    );
+  }
+
+  /** Tells a browser that it has received all messages, by a final MESSAGE that can be acknowledged like the others. */
+  endBrowse(number: number): void {
+    const subscription = this.#byNumber.get(number);
+    if (subscription === undefined) return;
+    const { version } = this.#writer;
+    this.#deliveredIds.addPosition(BROWSE_END_ID);
+    writeBrowseEnd(
+      this.#writer,
+      subscription,
+      String(BROWSE_END_ID),
+      version === '1.2' && subscription.mode !== 'auto',
+    );
+  }
+
+  /**
+   * The message that an ACK or NACK names: by `id` in 1.2, by `message-id` and `subscription` in 1.1, and by
+   * `message-id` in 1.0. Other headers are ignored, since stompit sends all three. Some 1.1 clients omit
+   * `subscription`. Returns `settled` if the client has settled the message, and `void` if the frame has no effect
+   * because the broker has taken the message back.
+   */
+  find(frame: Frame): UnacknowledgedMessage | 'settled' | 'void' | FrameError {
+    const { command } = frame;
+    const { version } = this.#writer;
+    const name = version === '1.2' ? 'id' : 'message-id';
+    const id = frame.header(name, this.#lastSettled?.oldest?.ackId);
+    if (id === undefined) return missingHeader(command, name, version);
+    let held = this.byAckId.get(id);
+    if (version === '1.1') {
+      const named = frame.header('subscription');
+      const subscription = named === undefined ? undefined : this.#byId.get(named);
+      if (named !== undefined && subscription === undefined && !this.#endedIds.has(named)) {
+        return { message: `${command}: no subscription ${quoteForError(named)} on this connection` };
+      }
+      held = named === undefined ? this.#findInAny(id) : subscription?.find(id);
+    } else if (version === '1.0') held ??= this.#findInAny(id);
+    if (held !== undefined) {
+      this.#lastSettled = held.subscription;
+      return held;
+    }
+    const messageId = version === '1.2' ? id.replace(/\.\d{1,16}$/, '') : id;
+    if (this.#deliveredIds.has(messageId)) return this.#voidDeliveries.has(messageId) ? 'void' : 'settled';
+    // An id with `v` belongs to a topic message, which no queue delivers again.
+    if (this.#isFromEarlierConnection(messageId)) return messageId.startsWith('v') ? 'settled' : 'void';
+    return {
+      message: `${command}: unknown message: this session was never given ${name} ${quoteForError(id)}`,
+      hint: 'No message of this broker has that id.',
+    };
+  }
+
+  /**
+   * Whether the id may belong to a message that was delivered over an earlier connection of this client: after a
+   * reconnect, clients acknowledge the messages they still have. Such a message returned to its queue when that
+   * connection closed, so the acknowledgement has no effect.
+   */
+  #isFromEarlierConnection(messageId: string): boolean {
+    const [, position] = /^v?(\d{1,16})(?:-\d{1,16})?$/.exec(messageId) ?? [];
+    return position !== undefined && Number(position) > 0 && Number(position) <= this.#broker.appliedPosition;
+  }
+
+  /**
+   * Without a subscription, a message id can match several deliveries. The first ACK settles the first one, the next
+   * ACK the next.
+   */
+  #findInAny(messageId: string): UnacknowledgedMessage | undefined {
+    for (const subscription of this.#byId.values()) {
+      const held = subscription.find(messageId);
+      if (held !== undefined) {
+        this.#lastSettled = held.subscription;
+        return held;
+      }
+    }
+    return undefined;
+  }
+}

@@ -1,0 +1,41 @@
+import { deadLetterErrorBytesMax } from '@lockstep/core';
+import type { Settlement } from '@lockstep/core';
+import { escapeControls } from '@lockstep/kernel';
+import type { Frame } from '../../codec/index.ts';
+import type { SessionContext } from '../session-context.ts';
+import type { UnacknowledgedMessage } from '../subscribe/subscription.ts';
+
+/*
+ * An ERROR returns the messages that its client holds. If one of them has caused the refused frame, the next delivery
+ * causes it again, for ever. A refusal that time does not cure therefore counts as a failed delivery.
+ */
+
+/** `oldest`: the cause is not known, so each subscription's oldest message counts, as after a lost connection. */
+export type FailedDelivery = UnacknowledgedMessage | 'oldest' | null;
+
+/** The delivery that has probably caused a refused frame or request. `destination`: where a SEND goes. */
+export function findFailedDelivery(
+  { deliveries }: SessionContext,
+  command: string,
+  destination: string | undefined,
+  frame?: Frame,
+): FailedDelivery {
+  if (command === 'ACK' || command === 'NACK') {
+    const named = frame && deliveries.find(frame);
+    return typeof named === 'object' && !('message' in named) ? named : null;
+  }
+  // After a submitted COMMIT, only the broker knows the messages that it has acknowledged.
+  if (command === 'COMMIT') return frame === undefined || deliveries.hasUnacknowledged ? 'oldest' : null;
+  if (command !== 'SEND' || !deliveries.hasUnacknowledged) return null;
+  const replyTo = destination?.trim();
+  for (const held of deliveries.byAckId.values()) if (held.replyTo?.trim() === (replyTo ?? null)) return held;
+  return 'oldest';
+}
+
+/** The part of a settlement that gives a dead letter the text: one line, truncated. Empty if it cannot have one. */
+export function toSettlementError({ broker }: SessionContext, text: string): Pick<Settlement, 'error'> {
+  const line = escapeControls(text.replace(/\s+/g, ' ').trim().slice(0, deadLetterErrorBytesMax));
+  if (line === '' || !broker.hasFeature('deadLetterErrors')) return {};
+  const bytes = Buffer.alloc(deadLetterErrorBytesMax);
+  return { error: bytes.toString('utf8', 0, bytes.write(line)) };
+}

@@ -1,0 +1,215 @@
+import { plainName } from '@lockstep/kernel';
+import { defaultPriority, splitDeadLetterReason } from '@lockstep/core';
+
+import { matchesBytes } from '../../codec/bytes.ts';
+import { transcodeHeaderBlock, FrameParser, FrameWriter } from '../../codec/index.ts';
+import { writeCopyOf } from '../send/duplicate-id.ts';
+
+import type { Effect, Message } from '@lockstep/core';
+import type { SessionId } from '@lockstep/kernel';
+
+import type { Frame, StompVersion } from '../../codec/index.ts';
+import type { Subscription } from '../subscribe/subscription.ts';
+
+// The bits of `NewMessage.envelope`: the version whose escaping the header block uses, and which headers the SEND had.
+const VERSIONS: readonly StompVersion[] = ['1.0', '1.1', '1.2'];
+const VERSION_BITS = 3;
+const HAS_CONTENT_LENGTH = 4;
+const HAS_TIMESTAMP = 8;
+/** Versions up to 0.4.0 store this bit and pass it on without reading it. */
+const HAS_DECLARED_ADDRESS = 16;
+
+export function envelopeOf(frame: Frame): number {
+  return envelopeOfVersion(frame.version, frame.hasContentLength);
+}
+
+/** The envelope of a SEND, whose own `timestamp` is forwarded. `hasDeclaredAddress`: see `isSentToDeclaredQueue`. */
+export function envelopeOfSend(frame: Frame, hasDeclaredAddress: boolean = false): number {
+  const address = hasDeclaredAddress ? HAS_DECLARED_ADDRESS : 0;
+  return envelopeOf(frame) | address | (frame.header('timestamp') === undefined ? 0 : HAS_TIMESTAMP);
+}
+
+/** Whether the SEND had the destination `/amq/queue/NAME`. */
+export function isSentToDeclaredQueue({ envelope }: Pick<Message, 'envelope'>): boolean {
+  return (envelope & HAS_DECLARED_ADDRESS) !== 0;
+}
+
+/** The envelope of a header block in the escaping of that version. */
+export function envelopeOfVersion(version: StompVersion, hasContentLength: boolean): number {
+  return (version === '1.2' ? 2 : version === '1.1' ? 1 : 0) | (hasContentLength ? HAS_CONTENT_LENGTH : 0);
+}
+
+/** Whether the SEND had a content-length. */
+export function hasCountedBody(envelope: number): boolean {
+  return (envelope & HAS_CONTENT_LENGTH) !== 0;
+}
+
+/** Whether the SEND had a `timestamp`, which replaces the broker's in MESSAGE. */
+export function hasOwnTimestamp(envelope: number): boolean {
+  return (envelope & HAS_TIMESTAMP) !== 0;
+}
+
+/** The version whose escaping the message's header block uses. */
+export function versionOf(envelope: number): StompVersion {
+  return VERSIONS[envelope & VERSION_BITS] ?? '1.2';
+}
+
+// The names that every MESSAGE has are encoded once.
+const MESSAGE_ID = Buffer.from('message-id');
+const SUBSCRIPTION = Buffer.from('subscription');
+const ACK = Buffer.from('ack');
+const DESTINATION = Buffer.from('destination');
+const CONTENT_LENGTH = Buffer.from('content-length');
+const STREAM_OFFSET = Buffer.from('x-stream-offset');
+/** Headers of a sender that a reader would take for the broker's. */
+const READER_LINES = [Buffer.from('x-stream-offset:'), Buffer.from('gap:')];
+
+type Delivery = Extract<Effect, { type: 'deliver' }>;
+
+/** The last result of `deliveryLines`, and the values in it. */
+let last = {
+  redelivered: false,
+  count: -1,
+  timestampMs: 0,
+  isPersistent: false,
+  priority: 0,
+  lines: new Uint8Array(0),
+};
+
+/**
+ * Encodes the headers that are the same for all subscribers of a topic and for all messages of a burst, and so are mostly
+ * those of the previous call. None of them needs escaping.
+ */
+function deliveryLines({ message, redelivered, deliveryCount: count }: Delivery): Uint8Array {
+  const timestampMs = hasOwnTimestamp(message.envelope) ? -1 : message.timestampMs;
+  const isPersistent = message.volatileId === null && message.attributes?.persistence !== 'no';
+  const priority = message.attributes?.priority ?? defaultPriority;
+  const isSameMessage =
+    timestampMs === last.timestampMs && isPersistent === last.isPersistent && priority === last.priority;
+  if (isSameMessage && redelivered === last.redelivered && count === last.count) return last.lines;
+  const optional = `${timestampMs === -1 ? '' : `timestamp:${timestampMs}\n`}${isPersistent ? 'persistent:true\n' : ''}`;
+  const text = `redelivered:${redelivered}\ndelivery-count:${count}\n${optional}priority:${priority}\n`;
+  last = { redelivered, count, timestampMs, isPersistent, priority, lines: Buffer.from(text, 'latin1') };
+  return last.lines;
+}
+
+/**
+ * Writes a MESSAGE. The broker's headers come first, so that they take precedence (STOMP 1.2, Repeated Header
+ * Entries), followed by the sender's unchanged headers. `destination`: the name known to the client.
+ */
+export function writeMessageFrame(
+  writer: FrameWriter,
+  delivery: Delivery,
+  messageId: string,
+  subscriptionId: string,
+  ackId: string | null,
+  destination: string = plainName(delivery.message.destination),
+  isBrowser: boolean = false,
+): void {
+  const { message } = delivery;
+  const { version } = writer;
+  const { body } = message;
+  writer.begin('MESSAGE');
+  writer.header(MESSAGE_ID, messageId);
+  writer.header(SUBSCRIPTION, subscriptionId);
+  if (ackId !== null) writer.header(ACK, ackId);
+  writer.header(DESTINATION, destination);
+  // In 1.0 and 1.1, NMS.Stomp distinguishes bytes from text by this header.
+  if (version === '1.2' || (message.envelope & HAS_CONTENT_LENGTH) !== 0) writer.number(CONTENT_LENGTH, body.length);
+  writer.headerBlock(deliveryLines(delivery));
+  if (delivery.isGap !== undefined) writer.header(STREAM_OFFSET, messageId);
+  if (delivery.isGap === true) writer.header('gap', 'true');
+  // A dead letter no longer expires.
+  const expiresAtMs = message.deadLetter === null ? (message.attributes?.expiresAtMs ?? 0) : 0;
+  if (expiresAtMs !== 0) writer.number('expires', expiresAtMs);
+  const { job = 0 } = message;
+  if (job !== 0) writer.number('scheduledJobId', job);
+  if (message.deadLetter !== null) {
+    const { reason, error } = splitDeadLetterReason(message.deadLetter.reason);
+    writer.header('dead-letter-reason', reason);
+    if (error !== undefined) writer.header('dead-letter-error', error);
+    writer.header('original-destination', plainName(message.deadLetter.originalDestination));
+  } else if (message.topic) writer.header('original-destination', plainName(message.topic));
+  const sentVersion = versionOf(message.envelope);
+  if (message.attributes !== null || job !== 0) writeCopyOf(writer, delivery, messageId, sentVersion, isBrowser);
+  const block = delivery.isGap === undefined ? message.headerBlock : withoutReaderLines(message.headerBlock);
+  writer.headerBlock(transcodeHeaderBlock(block, sentVersion, version));
+  writer.end(body);
+}
+
+/** A program that sends a received message on may have copied these headers. */
+function withoutReaderLines(block: Uint8Array): Uint8Array {
+  for (let start = 0, end = 0; start < block.length; start = end) {
+    end = block.indexOf(0x0a, start) + 1 || block.length;
+    for (const line of READER_LINES) {
+      if (!matchesBytes(block, start, line)) continue;
+      block = Buffer.concat([block.subarray(0, start), block.subarray(end)]);
+      end = start;
+      break;
+    }
+  }
+  return block;
+}
+
+/** Writes the RECEIPT of a SUBSCRIBE to a stream. */
+export function writeStartReceipt(
+  writer: FrameWriter,
+  receipt: string,
+  { offset, isGap, origin }: { readonly offset: number; readonly isGap: boolean; readonly origin: string },
+): void {
+  writer.begin('RECEIPT');
+  writer.header('receipt-id', receipt);
+  writer.number(STREAM_OFFSET, offset);
+  if (origin !== '') writer.header('x-stream-origin', origin);
+  if (isGap) writer.header('gap', 'true');
+  writer.end();
+}
+
+/** Writes the MESSAGE that ends a browse, with ActiveMQ's header. */
+export function writeBrowseEnd(
+  writer: FrameWriter,
+  { id, destination }: Pick<Subscription, 'id' | 'destination'>,
+  messageId: string,
+  hasAck: boolean,
+): void {
+  writer.begin('MESSAGE');
+  writer.header(MESSAGE_ID, messageId);
+  writer.header(SUBSCRIPTION, id);
+  if (hasAck) writer.header(ACK, messageId);
+  writer.header(DESTINATION, destination);
+  writer.header('browser', 'end');
+  if (writer.version === '1.2') writer.number(CONTENT_LENGTH, 0);
+  writer.end(new Uint8Array());
+}
+
+const version = '1.2';
+const limits = { headerBytesMax: Infinity, headersMax: Infinity, bodyBytesMax: 0 };
+const noBody = new Uint8Array(0);
+
+/**
+ * The decoded headers with which a client of STOMP 1.2 would receive the message, in order, without those of its
+ * subscription. For display.
+ */
+export function messageHeaders(
+  message: Message,
+  redelivered: boolean,
+  deliveryCount: number,
+): readonly (readonly [name: string, value: string])[] {
+  const { position, volatileId, destination, timestampMs, envelope, headerBlock, attributes, deadLetter } = message;
+  const { queue = destination } = message;
+  const head = { position, volatileId, destination, queue, timestampMs, envelope, headerBlock, attributes, deadLetter };
+  const writer = new FrameWriter();
+  writer.version = version;
+  const delivery = { type: 'deliver', session: '' as SessionId, subscription: 0, tag: 0 } as const;
+  const bodiless = { ...delivery, message: { ...head, body: noBody }, redelivered, deliveryCount };
+  writeMessageFrame(writer, bodiless, volatileId ?? String(position), '', null);
+  const parser = new FrameParser(limits);
+  parser.version = version;
+  for (const chunk of writer.take()) parser.feed(chunk);
+  const headers = parser.next()?.headers() ?? [];
+  // The broker's headers come first: the second one is the subscription's id, and the first of two lengths applies.
+  headers.splice(1, 1);
+  const length = headers.find(([name]) => name === 'content-length');
+  if (length !== undefined) length[1] = String(message.body.length);
+  return headers;
+}

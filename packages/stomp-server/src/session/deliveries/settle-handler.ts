@@ -1,0 +1,143 @@
+import { readHeaders } from '../../headers/header-rule.ts';
+import { nackHeaders } from '../../headers/settle-headers.ts';
+import { toSettlementError } from './failed-delivery.ts';
+import { quoteForError } from '../frame-error.ts';
+import { committing, Transaction } from '../transactions/transaction.ts';
+import type { Frame } from '../../codec/index.ts';
+import type { FrameError } from '../frame-error.ts';
+import type { SessionContext } from '../session-context.ts';
+import type { Subscription, WrittenMessages } from '../subscribe/subscription.ts';
+import type { SettlementAction } from '../transactions/transaction.ts';
+
+const ACK: SettlementAction = { outcome: 'ack' };
+const AUTO_ACK: SettlementAction = { outcome: 'auto-ack' };
+
+/** Consecutive frames that do the same to messages of one subscription. */
+interface SettlementRun {
+  readonly subscription: Subscription;
+  readonly tags: number[];
+  readonly receipts: string[];
+}
+
+/** Handles ACK and NACK, and settles messages with `ack:auto` (STOMP 1.2, ACK, NACK, SUBSCRIBE ack Header). */
+export class SettleHandler {
+  readonly #context: SessionContext;
+  /** The latest ACKs, while they have not been submitted. */
+  #run: SettlementRun | null = null;
+
+  constructor(context: SessionContext) {
+    this.#context = context;
+  }
+
+  ack(frame: Frame): FrameError | null {
+    return this.#settle(frame, ACK);
+  }
+
+  nack(frame: Frame): FrameError | null {
+    const action = readNackAction(frame);
+    if ('message' in action) return action;
+    const text = frame.header('error');
+    return this.#settle(frame, text === undefined ? action : { ...action, ...toSettlementError(this.#context, text) });
+  }
+
+  /**
+   * Whether the ACK or NACK may take effect before earlier frames that are waiting. It must not if it belongs to a
+   * transaction, or if the end of an open transaction could change which messages it settles. Frames that are faulty or
+   * settle nothing wait, too, which costs the client nothing.
+   */
+  mayOvertake(frame: Frame): boolean {
+    if ((frame.command !== 'ACK' && frame.command !== 'NACK') || frame.header('transaction') !== undefined)
+      return false;
+    const { deliveries } = this.#context;
+    const held = deliveries.find(frame);
+    return typeof held !== 'string' && !('message' in held) && !deliveries.hasUnacknowledgedInTransaction;
+  }
+
+  #settle(frame: Frame, action: SettlementAction): FrameError | null {
+    const { command } = frame;
+    const transactionId = frame.header('transaction');
+    let transaction: Transaction | null = null;
+    if (transactionId !== undefined) {
+      const found = this.#context.transactions.addFrame(command, transactionId, 0);
+      if (!(found instanceof Transaction)) return found;
+      transaction = found;
+    }
+    const held = this.#context.deliveries.find(frame);
+    if (typeof held === 'string') {
+      if (held === 'void') transaction?.addVoidSettlement();
+      if (transaction !== null) return this.#context.writeReceipt(frame);
+      this.submitAcks();
+      return this.#context.writeReceiptInOrder(frame);
+    }
+    if ('message' in held) return held;
+    if (held.transaction === committing)
+      return { message: `${command}: message ${held.messageId} waits for the answer to a COMMIT`, isTemporary: true };
+    if (held.transaction !== null) {
+      if (held.repeated && held.transaction !== transactionId) transaction?.addVoidSettlement();
+      if (held.transaction === transactionId || held.repeated) return this.#context.writeReceipt(frame);
+      const where = `transaction ${quoteForError(held.transaction)}`;
+      return { message: `${command}: message ${held.messageId} is already settled in ${where}, which is open` };
+    }
+    const { subscription } = held;
+    const settled = subscription.settleUpTo(held, transactionId ?? null);
+    if (transaction !== null) {
+      transaction.addSettled(action, settled);
+      return this.#context.writeReceipt(frame);
+    }
+    if (action !== ACK || subscription !== this.#run?.subscription) this.submitAcks();
+    const run = this.#run ?? { subscription, tags: [], receipts: [] };
+    for (const { tag } of settled) run.tags.push(tag);
+    const receipt = frame.header('receipt');
+    if (receipt !== undefined) run.receipts.push(receipt);
+    if (action === ACK) this.#run = run;
+    else this.#submit(command, action, run);
+    return null;
+  }
+
+  /**
+   * Submits consecutive ACKs as one request, whose answer brings all their receipts. Must be called before any other
+   * request of the session, and when no more frames follow.
+   */
+  submitAcks(): void {
+    const run = this.#run;
+    if (run === null) return;
+    this.#run = null;
+    this.#submit('ACK', ACK, run);
+  }
+
+  /** The operating system has accepted these messages with `ack:auto`, so they leave their queues. */
+  settleSent(sent: readonly WrittenMessages[]): void {
+    const { broker, id } = this.#context;
+    let bySubscription: Map<Subscription, number[]> | null = null;
+    for (const { subscription, tags } of sent) {
+      subscription.unsentMessages -= tags.length;
+      if (subscription.hasEnded) continue;
+      if (subscription.source === 'copies' && broker.releaseCopies?.(id, subscription.number, tags) === true) continue;
+      bySubscription ??= new Map();
+      bySubscription.set(subscription, bySubscription.get(subscription)?.concat(tags) ?? tags);
+    }
+    if (bySubscription === null) return;
+    for (const [subscription, tags] of bySubscription)
+      this.#submit('SUBSCRIBE', AUTO_ACK, { subscription, tags, receipts: [] });
+  }
+
+  #submit(command: string, action: SettlementAction, { subscription, tags, receipts }: SettlementRun): void {
+    const settlement = { subscription: subscription.number, ...action, tags };
+    const token = this.#context.unanswered.addSettlements(command, subscription.destination, receipts);
+    const canWait = receipts.length === 0;
+    this.#context.broker.submit({ type: 'settle', session: this.#context.id, token, settlement, canWait });
+  }
+}
+
+/** The action that a NACK requests: `action`, otherwise RabbitMQ's `requeue:false`, otherwise a return to the queue. */
+function readNackAction(frame: Frame): SettlementAction | FrameError {
+  const asked = readHeaders(frame, nackHeaders);
+  if ('message' in asked) return asked;
+  const { action, delayMs, isRequeued } = asked;
+  const outcome = action ?? (isRequeued ? 'requeue' : 'dead-letter');
+  if (outcome === 'dead-letter' || outcome === 'discard') return { outcome };
+  if (delayMs !== null) return { outcome: 'delay', delayMs };
+  if (outcome === 'requeue') return { outcome };
+  const hint = 'delay is the time in milliseconds before the message can be delivered again.';
+  return { message: 'NACK: action delay without a header delay', hint };
+}

@@ -1,0 +1,42 @@
+import { jobCommandTopic } from '@lockstep/kernel';
+import { HeaderSearch } from '../../codec/index.ts';
+import { refuseRequestHeaders } from '../../headers/check-headers.ts';
+import { readHeaders } from '../../headers/header-rule.ts';
+import { jobHeaders } from '../../headers/job-headers.ts';
+import { missingHeader, unsupportedFeature } from '../frame-error.ts';
+import { versionOf } from '../deliveries/message-frame.ts';
+import type { NewMessage } from '@lockstep/core';
+import type { Frame } from '../../codec/index.ts';
+import type { FrameError } from '../frame-error.ts';
+
+const ACTION = 'AMQ_SCHEDULER_ACTION';
+const action = new HeaderSearch(ACTION);
+const job = new HeaderSearch('scheduledJobId');
+
+/** The jobs that the message deletes, by their positions in the log; null if it is not such a command. */
+export function jobsDeletedBy({ headerBlock, envelope }: NewMessage): readonly number[] | 'all' | null {
+  const version = versionOf(envelope);
+  const asked = jobHeaders.action.type.parse(action.valueIn(headerBlock, version) ?? '') ?? null;
+  if (asked === null) return null;
+  if (asked === 'REMOVEALL') return 'all';
+  const id = job.valueIn(headerBlock, version)?.trim() ?? '';
+  return /^\d{1,15}$/.test(id) ? [Number(id)] : [];
+}
+
+/**
+ * Why a job command is refused; null if it is valid or the SEND contains none. `destination` includes
+ * `jobCommandTopic`.
+ */
+export function refuseJobCommand(frame: Frame, destination: string): FrameError | null {
+  if (frame.header(ACTION) === undefined) return null;
+  const asked = readHeaders(frame, jobHeaders);
+  if ('message' in asked) return asked;
+  if (asked.action === 'REMOVE' && asked.job === null) return missingHeader('SEND', 'scheduledJobId', frame.version);
+  const alone = 'Send it only to this topic.';
+  if (destination !== jobCommandTopic) return unsupportedFeature('SEND', `${ACTION} to several destinations`, alone);
+  const fault = asked.action === null ? null : refuseRequestHeaders(frame, destination, 'jobCommand');
+  if (fault !== null) return fault;
+  const period = ['ACTION_START_TIME', 'ACTION_END_TIME'].find((name) => frame.header(name) !== undefined);
+  const each = 'Delete the jobs one by one: `lockstep jobs` lists them.';
+  return period === undefined ? null : unsupportedFeature('SEND', `${ACTION} with ${period}`, each);
+}

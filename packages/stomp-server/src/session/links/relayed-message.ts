@@ -1,0 +1,268 @@
+import {
+  deadLetterErrorBytesMax,
+  defaultPriority,
+  joinDeadLetterReason,
+  noAttributes,
+  splitDeadLetterReason,
+  withTimestamp,
+} from '@lockstep/core';
+import {
+  bareName,
+  hasBareName,
+  isNamedDestination,
+  isTemporary,
+  resemblesDeadLetterQueue,
+  routeHeader,
+} from '@lockstep/kernel';
+import { escapeText, HeaderSearch, markWithheld, stripHeaders, transcodeHeaderBlock } from '../../codec/index.ts';
+import { readSendAttributes, NOT_RELAYED } from '../send/attributes.ts';
+import { envelopeOf, hasCountedBody, versionOf } from '../deliveries/message-frame.ts';
+import type { ForwardedMessage, MessageAttributes } from '@lockstep/core';
+import type { Frame, StompVersion } from '../../codec/index.ts';
+
+/** A message that a client relays from one broker to another, in the form in which the log stores it. */
+export type RelayedMessage = Pick<
+  ForwardedMessage,
+  'timestampMs' | 'envelope' | 'headerBlock' | 'body' | 'attributes' | 'deadLetter'
+>;
+
+const replyTo = new HeaderSearch('reply-to');
+const ownOrigin = new HeaderSearch('original-destination');
+const transformation = new HeaderSearch('transformation');
+const expiration = new HeaderSearch('expiration');
+/**
+ * Preserves a `reply-to` that the other broker does not know or would refuse, such as a temporary destination of this
+ * one. It is restored if the message returns.
+ */
+const savedReplyToHeader = 'lockstep-reply-to';
+/** Preserves the time of expiry at RabbitMQ, which knows only the lifetime. */
+const savedExpiryHeader = 'lockstep-expires';
+/** Preserves a sender's own `original-destination`. Under that name, it would make the message return as a dead letter. */
+const savedOriginHeader = 'lockstep-original-destination';
+
+/** ActiveMQ's temporary destinations have the same prefixes, and colons in their names. */
+function isLockstepTemporary(name: string): boolean {
+  return isTemporary(name) && /^[\w.-]+$/.test(bareName(name));
+}
+
+/**
+ * RabbitMQ applies these headers of a SEND to its own users and queues: it refuses values that don't match, and
+ * declares a new queue with them. They are relayed under other names.
+ */
+const rabbitHeaders = (
+  'user-id durable auto-delete exclusive x-expires x-message-ttl x-max-priority x-queue-type x-max-length ' +
+  'x-max-length-bytes x-max-age x-dead-letter-exchange x-dead-letter-routing-key x-stream-max-segment-size-bytes ' +
+  'x-stream-filter-size-bytes'
+)
+  .split(' ')
+  .map((name) => ({ name, kept: `lockstep-${name}`, search: new HeaderSearch(name) }));
+
+/** These set a lifetime in a SEND here. In the MESSAGE of ActiveMQ or RabbitMQ they are the application's own. */
+const lifetimeHeaders = new Set(['ttl', 'expiration', 'x-message-ttl', 'expires']);
+
+const NUL = 0;
+/** Distinguishes seconds from milliseconds: seconds since the epoch stay below it until the year 5138. */
+const unixSecondsMax = 100_000_000_000;
+/** RabbitMQ refuses an `expiration` of more than ten years. */
+const rabbitLifetimeMsMax = 315_360_000_000;
+
+/**
+ * Reads another broker's MESSAGE. The result's bytes are views of the frame's. `nowMs`: wall clock. `rabbitReplyTo`
+ * translates RabbitMQ's `reply-to`; null: the other broker is no RabbitMQ. `mayReach`: whether the link may bring messages to
+ * a destination. A sender there can claim any origin for a dead letter, and a retry would take it there.
+ */
+export function readRelayedMessage(
+  frame: Frame,
+  nowMs: number,
+  rabbitReplyTo: ((replyTo: string) => string) | null,
+  mayReach: (destination: string) => boolean,
+): RelayedMessage {
+  const claimed = deadLetterOf(frame);
+  const deadLetter = claimed !== null && mayReach(claimed.originalDestination) ? claimed : null;
+  const origin = claimed === deadLetter ? frame.header(savedOriginHeader) : claimed?.originalDestination;
+  const isRabbit = rabbitReplyTo !== null;
+  const timestamp = numberIn(frame, 'timestamp');
+  // AMQP uses seconds, other brokers milliseconds, but clients may have sent milliseconds to RabbitMQ too.
+  const isInSeconds = isRabbit && timestamp < unixSecondsMax;
+  return {
+    timestampMs: (isInSeconds ? timestamp * 1000 : timestamp) || nowMs,
+    envelope: envelopeOf(frame),
+    headerBlock: restoreHeaders(frame, rabbitReplyTo, origin),
+    body: frame.body,
+    attributes: readRelayedAttributes(frame, isRabbit, nowMs),
+    deadLetter,
+  };
+}
+
+/** 0: the header is absent or no whole number. */
+function numberIn(frame: Frame, name: string): number {
+  const text = frame.header(name) ?? '';
+  return /^\d{1,15}$/.test(text) ? Number(text) : 0;
+}
+
+/** `origin`: the value of `original-destination` as an ordinary header. */
+function restoreHeaders(
+  frame: Frame,
+  rabbitReplyTo: ((replyTo: string) => string) | null,
+  origin: string | undefined,
+): Uint8Array {
+  const version = versionOf(envelopeOf(frame));
+  let block = stripHeaders(frame, NOT_RELAYED);
+  // The mark only keeps the message from subscribers, so a sender there gains nothing by claiming it.
+  if (frame.header(routeHeader) === 'withheld') block = markWithheld(block);
+  // ActiveMQ repeats what the subscription has requested in the messages that it has not converted.
+  if (frame.header('transformation') === 'jms-json') block = removeAll(transformation, block, version);
+  const lines: Buffer[] = [];
+  const add = (name: string, value: string | undefined): void => {
+    if (value !== undefined) lines.push(Buffer.from(`${name}:${escapeText(value, version, false)}\n`));
+  };
+  add('original-destination', origin);
+  const written = frame.header('reply-to');
+  const translated = written === undefined ? frame.header(savedReplyToHeader) : (rabbitReplyTo?.(written) ?? written);
+  if (translated !== written) {
+    block = removeAll(replyTo, block, version);
+    add('reply-to', translated);
+  }
+  if (rabbitReplyTo !== null) for (const { name, kept } of rabbitHeaders) add(name, frame.header(kept));
+  return lines.length === 0 ? block : Buffer.concat([block, ...lines]);
+}
+
+function removeAll(search: HeaderSearch, block: Uint8Array, version: StompVersion): Uint8Array {
+  const rest = search.removeFrom(block, version);
+  return rest === block ? block : removeAll(search, rest, version);
+}
+
+/** Ignores headers that can't be parsed. Drops the schedule, because the message has already been delayed. */
+function readRelayedAttributes(frame: Frame, isRabbit: boolean, nowMs: number): MessageAttributes | null {
+  const hasOwnExpiry = isRabbit || frame.header('expires') !== undefined;
+  const isIgnored = (name: string): boolean =>
+    name.startsWith('AMQ_SCHEDULED_') || name === '_AMQ_SCHED_DELIVERY' || (hasOwnExpiry && lifetimeHeaders.has(name));
+  const read = readSendAttributes({
+    command: frame.command,
+    body: frame.body,
+    header: (name) => (isIgnored(name) ? undefined : frame.header(name)),
+  });
+  const attributes = read === null || 'message' in read ? null : read;
+  const expiresAtMs = isRabbit ? rabbitExpiryOf(frame, nowMs) : numberIn(frame, 'expires');
+  // No broker delivers a message that expired decades ago, so a smaller number is a JMS property of that name.
+  if (expiresAtMs > unixSecondsMax) return { ...(attributes ?? noAttributes), expiresAtMs };
+  return withTimestamp(attributes, nowMs, Infinity);
+}
+
+/**
+ * RabbitMQ delivers the whole lifetime of a message, however long it has waited, so the time of expiry follows from
+ * when it was sent. RabbitMQ delivers no expired message: a time that would make it one is not that of sending.
+ * Returns 0 if the message does not expire.
+ */
+function rabbitExpiryOf(frame: Frame, nowMs: number): number {
+  const lifetimeMs = numberIn(frame, 'expiration');
+  if (lifetimeMs === 0) return 0;
+  const timestamp = numberIn(frame, 'timestamp');
+  const candidates = [
+    numberIn(frame, savedExpiryHeader),
+    numberIn(frame, 'timestamp_in_ms') + lifetimeMs,
+    (timestamp < unixSecondsMax ? timestamp * 1000 + 999 : timestamp) + lifetimeMs,
+  ];
+  return Math.min(candidates.find((ms) => ms > nowMs) ?? Infinity, nowMs + lifetimeMs);
+}
+
+/**
+ * ActiveMQ gives `original-destination` also to the copies of a virtual topic's message, so a dead letter needs another
+ * sign as well.
+ */
+function deadLetterOf(frame: Frame): NonNullable<RelayedMessage['deadLetter']> | null {
+  const originalDestination = frame.header('original-destination') ?? '';
+  if (!isNamedDestination(originalDestination) || !hasBareName(originalDestination)) return null;
+  const reason = frame.header('dead-letter-reason');
+  const error = frame.header('dead-letter-error')?.slice(0, deadLetterErrorBytesMax);
+  if (reason !== undefined) return { reason: joinDeadLetterReason(reason, error), originalDestination };
+  const cause = frame.header('dlqDeliveryFailureCause');
+  const hasMark = (cause ?? frame.header('originalExpiration')) !== undefined;
+  if (!hasMark && !resemblesDeadLetterQueue(frame.header('destination') ?? '')) return null;
+  return { reason: cause?.includes('Message Expired') === true ? 'expired' : 'rejected', originalDestination };
+}
+
+export interface RelayOptions {
+  /** In the other broker's syntax. */
+  readonly destination: string;
+  /** Receipt requested for the SEND; null: none. */
+  readonly receipt: string | null;
+  /** Whether the other broker must store the message durably. */
+  readonly persistent: boolean;
+  /** Additional headers. */
+  readonly headers: readonly (readonly [name: string, value: string])[];
+  /** Wall clock. */
+  readonly nowMs: number;
+  /**
+   * Translates `reply-to` for RabbitMQ, to null if it accepts no such value. null: the other broker is no RabbitMQ.
+   */
+  readonly rabbitReplyTo: ((replyTo: string) => string | null) | null;
+}
+
+/** A connection to another broker. `stored`: header lines that are escaped for `version`, and follow the other headers. */
+export interface RelayConnection {
+  readonly version: StompVersion;
+  write(
+    command: 'SEND',
+    headers: readonly (readonly [name: string, value: string])[],
+    body: Uint8Array,
+    stored: Uint8Array,
+  ): void;
+}
+
+/** Relays the message with all headers of its original sender. The body must not change until it has been sent. */
+export function sendRelayedMessage(connection: RelayConnection, message: RelayedMessage, options: RelayOptions): void {
+  const { envelope, attributes, body, deadLetter = null } = message;
+  const version = versionOf(envelope);
+  const headers: [string, string][] = [['destination', options.destination]];
+  if (options.receipt !== null) headers.push(['receipt', options.receipt]);
+  // ActiveMQ treats a message with a content-length as bytes, and any other as text.
+  if (hasCountedBody(envelope) || body.includes(NUL)) headers.push(['content-length', String(body.length)]);
+  if (options.persistent) headers.push(['persistent', 'true']);
+  const priority = attributes?.priority ?? defaultPriority;
+  if (priority !== defaultPriority) headers.push(['priority', String(priority)]);
+  const { rabbitReplyTo } = options;
+  if (deadLetter === null) headers.push(...expiryHeaders(attributes?.expiresAtMs ?? 0, options));
+  else {
+    const { reason, error } = splitDeadLetterReason(deadLetter.reason);
+    headers.push(['original-destination', deadLetter.originalDestination], ['dead-letter-reason', reason]);
+    if (error !== undefined) headers.push(['dead-letter-error', error]);
+  }
+  headers.push(...(options.headers as [string, string][]));
+  let block = message.headerBlock;
+  const origin = ownOrigin.valueIn(block, version);
+  if (origin !== null) {
+    headers.push([savedOriginHeader, origin]);
+    block = removeAll(ownOrigin, block, version);
+  }
+  const written = replyTo.valueIn(block, version);
+  if (written !== null) {
+    const translated = isLockstepTemporary(written) ? null : rabbitReplyTo === null ? written : rabbitReplyTo(written);
+    if (translated !== written) {
+      headers.push(translated === null ? [savedReplyToHeader, written] : ['reply-to', translated]);
+      block = removeAll(replyTo, block, version);
+    }
+  }
+  if (rabbitReplyTo !== null) {
+    // The sender's `expiration:0` means no limit here, and at once there.
+    block = removeAll(expiration, block, version);
+    for (const { kept, search } of rabbitHeaders) {
+      const value = search.valueIn(block, version);
+      if (value === null) continue;
+      headers.push([kept, value]);
+      block = removeAll(search, block, version);
+    }
+  }
+  connection.write('SEND', headers, body, transcodeHeaderBlock(block, version, connection.version));
+}
+
+/** RabbitMQ expects the remaining lifetime. An expired message still needs one, so it is at least 1 ms. */
+function expiryHeaders(expiresAtMs: number, { nowMs, rabbitReplyTo }: RelayOptions): [string, string][] {
+  if (expiresAtMs === 0) return [];
+  if (rabbitReplyTo === null) return [['expires', String(expiresAtMs)]];
+  const lifetimeMs = Math.min(Math.max(1, Math.ceil(expiresAtMs - nowMs)), rabbitLifetimeMsMax);
+  return [
+    ['expiration', String(lifetimeMs)],
+    [savedExpiryHeader, String(expiresAtMs)],
+  ];
+}

@@ -1,0 +1,103 @@
+// The replies of ActiveMQ's statistics plugin: JMS map messages, as its STOMP connector writes them.
+import { nonPersistentAttributes } from '@lockstep/core';
+import { toActiveMqName } from '@lockstep/kernel';
+import { escapeText } from '../../codec/index.ts';
+import { envelopeOfVersion } from '../deliveries/message-frame.ts';
+import type { NewMessage } from '@lockstep/core';
+import type { DestinationFigures, NamedFigures } from '../../statistics-source.ts';
+
+/** A key with its Java type and value. */
+export type MapEntry =
+  | readonly [key: string, type: 'string', value: string]
+  | readonly [key: string, type: 'long' | 'int' | 'double', value: number];
+
+export type MapFormat = 'xml' | 'json';
+
+/** Lockstep does not measure these. They are 0, because programs expect every key. */
+const UNMEASURED: readonly MapEntry[] = [
+  ['producerCount', 'long', 0],
+  ['messagesCached', 'long', 0],
+  ['averageEnqueueTime', 'double', 0],
+  ['minEnqueueTime', 'double', 0],
+  ['maxEnqueueTime', 'double', 0],
+];
+
+/** `bytesMax`: the limit of the destination; Infinity: none. */
+export function destinationEntries(broker: string, figures: NamedFigures, bytesMax: number): readonly MapEntry[] {
+  return [
+    ['destinationName', 'string', toActiveMqName(figures.name)],
+    ...commonEntries(broker, figures),
+    ...usageEntries('memory', figures.bytes, bytesMax === Infinity ? 0 : bytesMax),
+  ];
+}
+
+export function brokerEntries(
+  broker: string,
+  figures: DestinationFigures,
+  store: { readonly bytes: number; readonly bytesMax: number },
+): readonly MapEntry[] {
+  const places = ['openwire', 'stomp', 'ssl', 'stomp+ssl', 'vm', 'dataDirectory'];
+  return [
+    ...commonEntries(broker, figures),
+    ...usageEntries('memory', figures.bytes, 0),
+    ...usageEntries('store', store.bytes, store.bytesMax),
+    ...usageEntries('temp', 0, 0),
+    ...places.map((key): MapEntry => [key, 'string', '']),
+  ];
+}
+
+function commonEntries(broker: string, figures: DestinationFigures): readonly MapEntry[] {
+  const { messages, bytes, unsettled } = figures;
+  return [
+    ['brokerName', 'string', broker],
+    ['brokerId', 'string', broker],
+    ['size', 'long', messages],
+    ['enqueueCount', 'long', figures.entered],
+    ['dequeueCount', 'long', figures.left],
+    ['dispatchCount', 'long', figures.acknowledged + unsettled],
+    ['expiredCount', 'long', figures.expired],
+    ['inflightCount', 'long', unsettled],
+    ['consumerCount', 'long', figures.consumers],
+    ['averageMessageSize', 'long', messages === 0 ? 0 : Math.round(bytes / messages)],
+    ...UNMEASURED,
+  ];
+}
+
+function usageEntries(name: string, bytes: number, bytesMax: number): readonly MapEntry[] {
+  return [
+    [`${name}Usage`, 'long', bytes],
+    [`${name}Limit`, 'long', bytesMax],
+    [`${name}PercentUsage`, 'int', bytesMax === 0 ? 0 : Math.floor((100 * bytes) / bytesMax)],
+  ];
+}
+
+export function mapMessage(entries: readonly MapEntry[], format: MapFormat, correlationId?: string): NewMessage {
+  const correlation = correlationId === undefined ? '' : `correlation-id:${escapeText(correlationId, '1.2', false)}\n`;
+  return {
+    envelope: envelopeOfVersion('1.2', false),
+    headerBlock: Buffer.from(`type:Advisory\ntransformation:jms-map-${format}\n${correlation}`),
+    body: Buffer.from(format === 'xml' ? toXml(entries) : toJson(entries)),
+    attributes: nonPersistentAttributes,
+  };
+}
+
+function toXml(entries: readonly MapEntry[]): string {
+  if (entries.length === 0) return '<map/>';
+  const elements = entries.map(([key, type, value]) => {
+    const text = type === 'string' ? escapeXml(value) : value.toFixed(type === 'double' ? 1 : 0);
+    return `  <entry>\n    <string>${key}</string>\n    <${type}>${text}</${type}>\n  </entry>\n`;
+  });
+  return `<map>\n${elements.join('')}</map>`;
+}
+
+function escapeXml(text: string): string {
+  return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
+}
+
+/** ActiveMQ converts the XML, so two elements of the same name become an array. */
+function toJson(entries: readonly MapEntry[]): string {
+  const entry = entries.map(([key, type, value]) =>
+    type === 'string' ? { string: [key, value] } : { string: key, [type]: value },
+  );
+  return JSON.stringify({ map: entry.length === 0 ? '' : { entry } });
+}

@@ -1,0 +1,221 @@
+import { hasInnerMultiLevelWildcard, hasWildcard, joinComposite } from '@lockstep/core';
+import {
+  bareName,
+  bareNameBytesMax,
+  destinationName,
+  hasHostMark,
+  hasPrefix,
+  isAdvisoryTopic,
+  isDurableQueue,
+  isNamedTopic,
+  isOwnTemporary,
+  isReadableLength,
+  isTemporary,
+  kindOf,
+  mentionsExchange,
+  readableNameBytesMax,
+  resolveAlias,
+  withDefaultKind,
+} from '@lockstep/kernel';
+import type { DestinationKind } from '@lockstep/kernel';
+import { unknownExchange } from './exchange-destinations.ts';
+import { quoteForError, unsupportedFeature } from '../frame-error.ts';
+import type { HeaderSource } from '../../headers/header-rule.ts';
+import type { ExchangeDestination, ExchangeDestinations } from './exchange-destinations.ts';
+import type { FrameError } from '../frame-error.ts';
+import type { TemporaryNames } from './temporary-destinations.ts';
+
+/** The names that depend on the session. */
+export interface SessionNames {
+  readonly temporary: TemporaryNames;
+  readonly exchanges: ExchangeDestinations;
+}
+
+const FORMS =
+  'Destinations are /queue/NAME, /topic/NAME, /temp-queue/NAME and /temp-topic/NAME; a bare NAME is /queue/NAME.';
+const WILDCARDS =
+  '* matches one level. > (or #, as in RabbitMQ) matches any number of levels, also none, at the end or anywhere in the name of a topic.';
+
+/** The kinds that clients can name. The others are the broker's own. */
+const CLIENT_KINDS: ReadonlySet<DestinationKind> = new Set([
+  'queue',
+  'topic',
+  'temp-queue',
+  'temp-topic',
+  'remote-temp-queue',
+  'remote-temp-topic',
+  'dsub',
+]);
+
+/**
+ * Resolves a destination written by a client to its canonical name (`/queue/N`, `/topic/N`, or the name of a temporary
+ * destination), or returns the reason to refuse it.
+ */
+export function resolveDestination(
+  command: 'SEND' | 'SUBSCRIBE',
+  written: string,
+  { temporary, exchanges }: SessionNames,
+  unprefixed: 'queue' | 'topic' = 'queue',
+): string | FrameError {
+  // The caller splits composite destinations where they are allowed.
+  if (written.includes(','))
+    return unsupportedFeature(command, `a composite destination (${quoteForError(written)})`, FORMS);
+  // Clients write `destination: /queue/a`. STOMP 1.1 and 1.2 count the blank as part of the value.
+  const address = withoutOptions(written.trim());
+  const ofExchange = exchanges.resolve(command, address);
+  if (ofExchange !== null && 'message' in ofExchange) return ofExchange;
+  const text = ofExchange?.topic ?? resolveAlias(address);
+  const kind = hasPrefix(text) ? kindOf(text) : unprefixed;
+  if (kind === null || !CLIENT_KINDS.has(kind) || hasHostMark(text)) {
+    const message = `${command}: no such kind of destination: ${quoteForError(written)}`;
+    return unknownExchange(command, address) ?? { message, hint: FORMS };
+  }
+  const name = bareName(text);
+  const canonical = destinationName(kind, command === 'SUBSCRIBE' ? name.replace(/(?<=^|\.)#(?=\.|$)/g, '>') : name);
+  const fault =
+    checkName(command, written, name) ??
+    checkLength(command, written, canonical) ??
+    checkWildcards(command, written, canonical) ??
+    checkMeaning(command, canonical) ??
+    (command === 'SUBSCRIBE' ? temporary.refuseSubscribe(canonical) : null);
+  return fault ?? (isOwnTemporary(canonical) ? temporary.resolve(command, canonical) : canonical);
+}
+
+function checkName(command: string, written: string, name: string): FrameError | null {
+  if (name === '') return { message: `${command}: destination without a name: ${quoteForError(written)}`, hint: FORMS };
+  // oxlint-disable-next-line no-control-regex -- the expression must match control characters
+  if (/[\u0000-\u001f\u007f]/.test(name)) {
+    return { message: `${command}: control character in destination ${quoteForError(written)}`, hint: FORMS };
+  }
+  return null;
+}
+
+function checkLength(command: string, written: string, canonical: string): FrameError | null {
+  const isSend = command === 'SEND';
+  if (isSend ? Buffer.byteLength(bareName(canonical)) <= bareNameBytesMax : isReadableLength(canonical)) return null;
+  const bytesMax = isSend ? bareNameBytesMax : readableNameBytesMax;
+  return { message: `${command}: destination longer than ${bytesMax} bytes: ${quoteForError(written)}` };
+}
+
+function checkWildcards(command: string, written: string, canonical: string): FrameError | null {
+  if (command === 'SEND') {
+    if (!/(?:^|\.)[*>#](?:\.|$)/.test(bareName(canonical))) return null;
+    return {
+      message: `SEND: a wildcard in a destination: ${quoteForError(written)}`,
+      hint: 'SEND needs an exact name.',
+    };
+  }
+  if (hasInnerMultiLevelWildcard(canonical) && !isNamedTopic(canonical)) {
+    return { message: `${command}: more levels behind the rest: ${quoteForError(written)}`, hint: WILDCARDS };
+  }
+  if (hasWildcard(canonical) && (isOwnTemporary(canonical) || isTemporary(canonical))) {
+    return { message: `SUBSCRIBE: a wildcard in a temporary destination: ${quoteForError(written)}` };
+  }
+  if (!hasWildcard(canonical) || !isDurableQueue(canonical)) return null;
+  return { message: `SUBSCRIBE: a wildcard in the queue of a durable subscription: ${quoteForError(written)}` };
+}
+
+/** Refuses names with a special meaning to which clients can't send. */
+function checkMeaning(command: string, canonical: string): FrameError | null {
+  if (command === 'SEND' && isDurableQueue(canonical)) {
+    const hint = 'It receives messages only through its topic: send to the topic.';
+    return { message: `SEND: to the queue of a durable subscription: ${quoteForError(canonical)}`, hint };
+  }
+  if (command === 'SEND' && isAdvisoryTopic(canonical)) {
+    const hint = 'Only the broker sends advisories. Clients can subscribe to them.';
+    return { message: `SEND: to an advisory topic: ${quoteForError(canonical)}`, hint };
+  }
+  return null;
+}
+
+const NO_EXCHANGES: readonly ExchangeDestination[] = [];
+
+/** Each part costs almost as much as a frame of its own. */
+const PARTS_MAX = 100;
+
+/**
+ * Resolves a comma-separated list of destinations to their canonical names, without duplicates and with at least one
+ * element, or returns the reason to refuse it. Later names without a prefix have the type of the first: `/topic/A,B`.
+ * `unprefixed`: the type of a first name without a prefix.
+ */
+export function resolveDestinations(
+  command: 'SEND' | 'SUBSCRIBE',
+  written: string,
+  names: SessionNames,
+  unprefixed: 'queue' | 'topic' = 'queue',
+): readonly string[] | FrameError {
+  if (!written.includes(',')) {
+    const resolved = resolveDestination(command, written, names, unprefixed);
+    return typeof resolved === 'string' ? [resolved] : resolved;
+  }
+  const texts = written.split(',');
+  if (texts.length > PARTS_MAX) {
+    return { message: `${command}: more than ${PARTS_MAX} destinations in one: ${quoteForError(written)}` };
+  }
+  if (texts.some((text) => !hasPrefix(text.trim())) && findExchanges(command, written, names).length > 0) {
+    // The rest of a key would become a topic outside the exchange.
+    const hint = 'A comma separates destinations. In a list with an exchange, each of them needs its prefix.';
+    return { message: `${command}: a comma in the key of an exchange: ${quoteForError(written)}`, hint };
+  }
+  const parts = new Set<string>();
+  let kind: DestinationKind | null = unprefixed === 'topic' ? 'topic' : null;
+  for (const text of texts) {
+    const part = text.trim();
+    const resolved = resolveDestination(command, kind === null ? part : withDefaultKind(kind, part), names);
+    if (typeof resolved !== 'string') return resolved;
+    // The canonical name of a temporary destination does not show its type, but the client's name does.
+    kind ??= kindOf(isOwnTemporary(part) ? part : resolved);
+    parts.add(resolved);
+  }
+  return [...parts];
+}
+
+/** Returns the parts of a destination that use the name of a declared exchange. */
+export function findExchanges(
+  command: 'SEND' | 'SUBSCRIBE',
+  written: string,
+  { exchanges }: SessionNames,
+): readonly ExchangeDestination[] {
+  if (!mentionsExchange(written)) return NO_EXCHANGES;
+  return written.split(',').flatMap((part) => {
+    const found = exchanges.resolve(command, withoutOptions(part.trim()));
+    return found === null || 'message' in found ? [] : [found];
+  });
+}
+
+/** The single name under which the broker knows the destination or destinations of a SEND. */
+export function toSendDestination(parts: readonly string[]): string {
+  return parts.length === 1 ? parts[0]! : joinComposite(parts);
+}
+
+/**
+ * ActiveMQ's destination options after a name: `?consumer.prefetchSize=1&consumer.priority=3`. Any other `?` is part of
+ * the name.
+ */
+const OPTIONS = /\?((?:consumer|producer|jms)\.[^=&?]+=[^&?]*(?:&(?:consumer|producer|jms)\.[^=&?]+=[^&?]*)*)$/;
+
+/** False if a SUBSCRIBE with this name of a queue is refused or reaches another one, because a part of it is syntax. */
+export function isSubscribableName(queue: string): boolean {
+  return withoutOptions(queue.trim()) === queue && !/(?:^|\.)#\./.test(bareName(queue));
+}
+
+/** The destination without its options. */
+function withoutOptions(written: string): string {
+  return written.includes('?') ? written.replace(OPTIONS, '') : written;
+}
+
+/**
+ * The frame with the `consumer.` options of its destinations as additional headers. ActiveMQ uses the same names with
+ * the prefix `activemq.`. The frame's own headers take precedence. Other options concern ActiveMQ's clients only.
+ */
+export function withConsumerOptions(frame: HeaderSource, written: string): HeaderSource {
+  if (!written.includes('?')) return frame;
+  const options = new Map<string, string>();
+  for (const part of written.split(',')) {
+    const [, query = ''] = OPTIONS.exec(part.trim()) ?? [];
+    for (const [name, value] of new URLSearchParams(query)) {
+      if (name.startsWith('consumer.')) options.set(`activemq.${name.slice('consumer.'.length)}`, value);
+    }
+  }
+  return { command: frame.command, header: (name) => frame.header(name) ?? options.get(name) };
+}

@@ -1,0 +1,78 @@
+import { bareName, escapeSubscriptionName } from '@lockstep/kernel';
+
+import { declaresStream } from '../../headers/stream-headers.ts';
+import { missingHeader, quoteForError } from '../frame-error.ts';
+import type { HeaderSource } from '../../headers/header-rule.ts';
+import type { DurableHeaders } from '../../headers/subscribe-headers.ts';
+import type { FrameError } from '../frame-error.ts';
+
+/** Replaces the client-id if there is none. No escaped client-id equals it. */
+const NO_CLIENT = '_';
+const ESCAPED_NO_CLIENT = '_5f';
+/**
+ * Replace the client-id for named queues. A queue with the second prefix is deleted with its last consumer. See kernel's
+ * `isSharedSubscription` and `queueOfNamedSubscription`.
+ */
+const NAMED_QUEUE = '~';
+const AUTO_DELETE_QUEUE = '~~';
+/** Characters. */
+const NAME_LENGTH_MAX = 255;
+
+/**
+ * The name of the durable subscription that a SUBSCRIBE or UNSUBSCRIBE refers to, unique in the logical broker; null if
+ * it refers to none. ActiveMQ clients name the subscription, and themselves in CONNECT. RabbitMQ clients send
+ * `durable:true` and `auto-delete:false`: the name then consists of the topic and `id`, or of the topic and
+ * `x-queue-name`, and is shared by all clients. `topic`: undefined if unknown.
+ */
+export function toDurableName(
+  source: HeaderSource,
+  asked: DurableHeaders & { readonly isExclusiveQueue?: boolean },
+  clientId: string | null,
+  topic: string | undefined,
+): string | null | FrameError {
+  const { command } = source;
+  const { subscriptionName, queueName, isDurable, isPersistent, isDeletedWhenUnused } = asked;
+  if (subscriptionName !== null) {
+    if (clientId !== null) return durableName(clientId, subscriptionName);
+    return {
+      message: `${command}: durable subscription ${quoteForError(subscriptionName)}, but CONNECT had no client-id`,
+      hint: 'Send a client-id in CONNECT: it is part of the name of a durable subscription.',
+    };
+  }
+  // RabbitMQ's UNSUBSCRIBE ends the subscription with `durable` alone.
+  const isDurableRequested =
+    (isDurable || isPersistent) && (command === 'UNSUBSCRIBE' || isDeletedWhenUnused === false);
+  if (topic === undefined) return null;
+  if (queueName !== null && (isDurableRequested || command === 'SUBSCRIBE')) {
+    // Without `durable`, an exclusive queue must not outlive its connection.
+    const isKept =
+      isDurableRequested ||
+      declaresStream(source) ||
+      (isDeletedWhenUnused === false && asked.isExclusiveQueue !== true);
+    const kind = isKept ? NAMED_QUEUE : AUTO_DELETE_QUEUE;
+    return joinName(kind, `${queueName}.${bareName(topic)}`);
+  }
+  if (!isDurableRequested) return null;
+  const id = source.header('id');
+  if (id === undefined) return missingHeader(command, 'id', '1.2');
+  return durableName(clientId, `${id}.${bareName(topic)}`);
+}
+
+/** The name of a user's subscription if another user has taken the usual name. Escaped names have no `~`. */
+export function privateDurableName(name: string, user: string): string {
+  return `${name}~${escapeSubscriptionName(user, true).slice(0, NAME_LENGTH_MAX)}`;
+}
+
+/** Unique for each pair. Reads `CLIENT.NAME` if no character needs escaping. */
+function durableName(clientId: string | null, name: string): string | FrameError {
+  const client =
+    clientId === null ? NO_CLIENT : clientId === NO_CLIENT ? ESCAPED_NO_CLIENT : escapeSubscriptionName(clientId, true);
+  return joinName(client, name);
+}
+
+/** `owner`: already escaped. */
+function joinName(owner: string, name: string): string | FrameError {
+  const whole = `${owner}.${escapeSubscriptionName(name, false)}`;
+  if (whole.length <= NAME_LENGTH_MAX) return whole;
+  return { message: `The name of a durable subscription is too long, with its client-id: ${quoteForError(name)}` };
+}

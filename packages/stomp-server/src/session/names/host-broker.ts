@@ -1,0 +1,116 @@
+import type { DestinationPolicy, DestinationSendStatus, Feature, Request } from '@lockstep/core';
+import { defaultHost, hostOf, inHost, plainName } from '@lockstep/kernel';
+import type { SessionId } from '@lockstep/kernel';
+import type { BrokerPort, DurableChange, DurableRequest } from '../../broker-port.ts';
+
+export type SessionBroker = Pick<
+  BrokerPort,
+  | 'submit'
+  | 'releaseCopies'
+  | 'appliedPosition'
+  | 'durableChange'
+  | 'needsLiteralName'
+  | 'isStream'
+  | 'hasFeature'
+  | 'policyOf'
+  | 'sendStatusOf'
+>;
+
+/**
+ * The broker as a session sees it. A session knows only plain names, and every name that it passes on is put into its
+ * virtual host here. No frame can therefore reach another host, whatever its headers say.
+ */
+export class HostBroker implements SessionBroker {
+  /** Set by CONNECT. */
+  host: string = defaultHost;
+  readonly #broker: SessionBroker;
+  /** Producers usually repeat their destination. */
+  #lastPlain = '';
+  #lastCanonical = '';
+
+  constructor(broker: SessionBroker) {
+    this.#broker = broker;
+  }
+
+  get appliedPosition(): number {
+    return this.#broker.appliedPosition;
+  }
+
+  readonly toCanonical = (plain: string): string => {
+    if (plain !== this.#lastPlain) this.#lastCanonical = inHost(this.host, plain);
+    this.#lastPlain = plain;
+    return this.#lastCanonical;
+  };
+
+  submit(request: Request): void {
+    // Plain names are canonical in the default host, and `resolveDestination` refuses all others.
+    const isCanonical = this.host === defaultHost && request.type !== 'cancelDelayed';
+    this.#broker.submit(isCanonical ? request : this.#translate(request));
+  }
+
+  releaseCopies(session: SessionId, subscription: number, tags: readonly number[]): boolean {
+    return this.#broker.releaseCopies?.(session, subscription, tags) === true;
+  }
+
+  durableChange(request: DurableRequest, clientId: string): DurableChange {
+    return this.#broker.durableChange({ ...request, destination: this.toCanonical(request.destination) }, clientId);
+  }
+
+  needsLiteralName(destination: string): boolean {
+    return this.#broker.needsLiteralName(this.toCanonical(destination));
+  }
+
+  isStream(queue: string): boolean {
+    return this.#broker.isStream?.(this.host === defaultHost ? queue : this.toCanonical(queue)) === true;
+  }
+
+  hasFeature(feature: Feature): boolean {
+    return this.#broker.hasFeature?.(feature) === true;
+  }
+
+  policyOf(destination: string): DestinationPolicy {
+    const policy = this.#broker.policyOf(this.toCanonical(destination));
+    if (this.host === defaultHost) return policy;
+    const deadLetterQueue = policy.deadLetterQueue && plainName(policy.deadLetterQueue);
+    return { ...policy, deadLetterQueue, subscribedTopics: policy.subscribedTopics?.map(plainName) ?? null };
+  }
+
+  sendStatusOf(destination: string): DestinationSendStatus | null {
+    return this.#broker.sendStatusOf(this.host === defaultHost ? destination : this.toCanonical(destination));
+  }
+
+  /** It has no default case, so that a new kind of request does not compile until it is listed here. */
+  #translate(request: Request): Request {
+    const { host } = this;
+    switch (request.type) {
+      case 'send':
+      case 'subscribe':
+      case 'declareStream':
+        return { ...request, destination: this.toCanonical(request.destination) };
+      case 'commit':
+        return {
+          ...request,
+          sends: request.sends.map(({ destination, message }) => ({
+            destination: this.toCanonical(destination),
+            message,
+          })),
+        };
+      case 'expireQueue':
+        return { ...request, queue: this.toCanonical(request.queue) };
+      case 'cancelDelayed':
+        return { ...request, mayWrite: (queue) => hostOf(queue) === host && request.mayWrite(plainName(queue)) };
+      case 'claim':
+      case 'endDurable':
+      case 'registerOwner':
+        return { ...request, host };
+      case 'unsubscribe':
+      case 'drain':
+      case 'settle':
+      case 'expedite':
+      case 'beginIndependent':
+      case 'confirmClient':
+      case 'endSession':
+        return request;
+    }
+  }
+}

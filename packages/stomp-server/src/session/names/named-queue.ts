@@ -1,0 +1,39 @@
+import { DestinationPattern } from '@lockstep/core';
+import { isNamedTopic, queueNamed } from '@lockstep/kernel';
+import { quoteForError } from '../frame-error.ts';
+import type { DurableHeaders } from '../../headers/subscribe-headers.ts';
+import type { Plan } from '../../plan.ts';
+import type { FrameError } from '../frame-error.ts';
+import type { SessionContext } from '../session-context.ts';
+
+/** What `x-queue-name` means, which depends on `subscribeByName` in the policy of the queue with that name. */
+export interface NamedQueue {
+  /** The queue that the subscriber consumes in place of the topics; null: it collects none, so it only lends its name. */
+  readonly queue: string | null;
+  /** With the policy, all who use the name get the queue's messages, so they need its permission in any case. */
+  readonly lines: Plan;
+}
+
+/** Null: the frame names no queue. */
+export function findNamedQueue(
+  { queueName, subscriptionName }: DurableHeaders,
+  destinations: readonly string[],
+  context: Pick<SessionContext, 'broker' | 'check'>,
+): NamedQueue | null | FrameError {
+  if (queueName === null || subscriptionName !== null || !destinations.every(isNamedTopic)) return null;
+  const queue = queueNamed(queueName);
+  const collected = context.broker.policyOf(queue).subscribedTopics?.map((topic) => DestinationPattern.parse(topic));
+  // The policy can change while the subscription lasts.
+  if (collected === undefined) return { queue: null, lines: [{ action: 'borrowName', destination: queue }] };
+  const lines: Plan = [{ action: 'read', destination: queue }];
+  if (collected.length === 0) return { queue: null, lines };
+  const missing = destinations.find((topic) => !collected.some((pattern) => pattern?.covers(topic) === true));
+  if (missing === undefined) return { queue, lines };
+  // Only the queue's readers may learn what it collects.
+  return (
+    context.check('SUBSCRIBE', lines) ?? {
+      message: `SUBSCRIBE: x-queue-name names ${quoteForError(queue)}, which does not collect ${quoteForError(missing)}`,
+      hint: 'Use another name, or ask an administrator to add the topic to `topics` in the policy of the queue.',
+    }
+  );
+}

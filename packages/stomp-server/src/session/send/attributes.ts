@@ -1,0 +1,166 @@
+import { routeHeader } from '@lockstep/kernel';
+import {
+  nonPersistentAttributes,
+  persistentAttributes,
+  noAttributes,
+  endlessRepeat,
+  isCron,
+  withDuplicateId,
+} from '@lockstep/core';
+import { matchesBytes } from '../../codec/bytes.ts';
+import { HeaderNameSet } from '../../codec/index.ts';
+import { readHeaders } from '../../headers/header-rule.ts';
+import { effectiveArguments } from '../../headers/queue-arguments.ts';
+import { duplicateIdBytesMax, sendHeaders, groupHeaders } from '../../headers/send-headers.ts';
+import { duplicateKeyOf } from './duplicate-id.ts';
+import { quoteForError } from '../frame-error.ts';
+import type { MessageAttributes, MessageSchedule } from '@lockstep/core';
+import type { Frame } from '../../codec/index.ts';
+import type { HeaderSource } from '../../headers/header-rule.ts';
+import type { SendHeaders } from '../../headers/send-headers.ts';
+import type { FrameError } from '../frame-error.ts';
+
+/**
+ * Headers of a SEND that concern only the frame, or that the broker sets in MESSAGE. They are not stored with the
+ * message.
+ */
+const NOT_STORED_NAMES = (
+  'destination receipt transaction content-length persistent message-id subscription ack redelivered ' +
+  `delivery-count dead-letter-reason dead-letter-error ${routeHeader}`
+).split(' ');
+
+export const NOT_STORED: HeaderNameSet = new HeaderNameSet(NOT_STORED_NAMES, ['lockstep-']);
+
+/**
+ * MESSAGE contains these as interpreted by the broker. They apply to one SEND only, not to one that a client derives
+ * from the MESSAGE.
+ */
+const ATTRIBUTE_NAMES = [
+  'priority',
+  'expires',
+  'AMQ_SCHEDULED_DELAY',
+  'AMQ_SCHEDULED_TIME',
+  '_AMQ_SCHED_DELIVERY',
+  'AMQ_SCHEDULED_PERIOD',
+  'AMQ_SCHEDULED_REPEAT',
+  'AMQ_SCHEDULED_CRON',
+];
+
+export const NOT_STORED_WITH_ATTRIBUTES: HeaderNameSet = new HeaderNameSet(
+  [...NOT_STORED_NAMES, ...ATTRIBUTE_NAMES],
+  ['lockstep-'],
+);
+
+/** Headers of another broker's MESSAGE that are not stored, because this broker sets timestamp and expiry itself. */
+export const NOT_RELAYED: HeaderNameSet = new HeaderNameSet(
+  [...NOT_STORED_NAMES, ...ATTRIBUTE_NAMES, 'timestamp', 'original-destination', 'ttl', 'expiration'],
+  ['lockstep-'],
+);
+
+/** Many clients send one of these with each SEND. They need no further parsing. */
+const PERSISTENT = Buffer.from('persistent:true');
+const NON_PERSISTENT = Buffer.from('persistent:false');
+const DUPLICATE_ID = Buffer.from('duplicate-id:');
+const STREAM_TYPE = Buffer.from('x-queue-type:stream');
+const ORDINARY_TYPES = ['classic', 'quorum'].map((type) => Buffer.from(`x-queue-type:${type}`));
+
+const requestingNames = new HeaderNameSet([
+  ...Object.values(sendHeaders).flatMap(({ names }) => names),
+  ...Object.keys(effectiveArguments),
+  'x-queue-type',
+]);
+
+/**
+ * The attributes that a SEND requests, or the reason to refuse it. Needs only one pass over the bytes if it asks
+ * for no more than persistence and a duplicate id. `declare` is called if the frame may declare a stream or have queue arguments.
+ */
+export function readSendHeaders(
+  frame: Frame,
+  declare: (frame: Frame, hasArguments: boolean) => FrameError | null,
+): MessageAttributes | null | FrameError {
+  const { bytes, base, lines, hasBackslash, isAscii } = frame.head;
+  let hasRequests = hasBackslash;
+  let declares = false;
+  let hasId = false;
+  let attributes: MessageAttributes | null = null;
+  for (let i = 0; i < lines.length && !hasRequests; i += 3) {
+    const start = base + lines[i]!;
+    const length = lines[i + 2]! - lines[i]!;
+    if (length === PERSISTENT.length && matchesBytes(bytes, start, PERSISTENT)) attributes ??= persistentAttributes;
+    else if (length === NON_PERSISTENT.length && matchesBytes(bytes, start, NON_PERSISTENT))
+      attributes ??= nonPersistentAttributes;
+    else if (length === STREAM_TYPE.length && matchesBytes(bytes, start, STREAM_TYPE)) declares = true;
+    else if (isAscii && length <= duplicateIdBytesMax && matchesBytes(bytes, start, DUPLICATE_ID)) hasId = true;
+    else if (requestingNames.hasBytes(bytes, start, base + lines[i + 1]!))
+      hasRequests = !isOrdinaryType(bytes, start, length);
+  }
+  if (hasRequests) return declare(frame, true) ?? readSendAttributes(frame);
+  const id = hasId ? frame.header('duplicate-id') : undefined;
+  return (declares ? declare(frame, false) : null) ?? (id ? withDuplicateId(attributes, id) : attributes);
+}
+
+function isOrdinaryType(bytes: Buffer, start: number, length: number): boolean {
+  return ORDINARY_TYPES.some((line) => length === line.length && matchesBytes(bytes, start, line));
+}
+
+/** Parses the attributes that a SEND requests; null if it requests none. */
+export function readSendAttributes(
+  frame: HeaderSource & { readonly body: Uint8Array },
+): MessageAttributes | null | FrameError {
+  const headers = readHeaders(frame, sendHeaders);
+  if ('message' in headers) return headers;
+  const schedule = toSchedule(headers);
+  if (schedule !== null && 'message' in schedule) return schedule;
+  const { isPersistent, priority, expiresAtMs, group } = headers;
+  const duplicateId = duplicateKeyOf(headers, frame);
+  // Without a group, the sequence number is an ordinary header.
+  const groupValues = group === '' ? { groupSequence: 0 } : readHeaders(frame, groupHeaders);
+  if ('message' in groupValues) return groupValues;
+  const persistence = isPersistent === null ? 'unsaid' : isPersistent ? 'yes' : 'no';
+  const ttlMs = shortest(headers.ttlMs, headers.expirationMs);
+  if (priority === null && duplicateId === '' && group === '' && expiresAtMs + ttlMs === 0 && schedule === null) {
+    if (persistence !== 'no') return persistence === 'yes' ? persistentAttributes : null;
+  }
+  const groupSequence = Math.max(-1, groupValues.groupSequence);
+  return { ...noAttributes, priority, expiresAtMs, ttlMs, group, groupSequence, duplicateId, persistence, schedule };
+}
+
+/** The shorter of two lifetimes, where 0 means unlimited. */
+function shortest(firstMs: number, secondMs: number): number {
+  return firstMs === 0 || secondMs === 0 ? firstMs + secondMs : Math.min(firstMs, secondMs);
+}
+
+type ScheduleHeaders = Pick<SendHeaders, 'delayMs' | 'dueAtMs' | 'periodMs' | 'repeat' | 'cron'>;
+
+/** When and how often the message is sent; null: once, immediately. */
+function toSchedule({
+  delayMs,
+  dueAtMs,
+  periodMs,
+  repeat,
+  cron: written,
+}: ScheduleHeaders): MessageSchedule | null | FrameError {
+  const cron = written.trim();
+  if (cron !== '' && !isCron(cron)) {
+    const hint =
+      'Write five fields: minute, hour, day of the month, month, day of the week. `0 * * * *` is every hour. Times are in UTC.';
+    return { message: `SEND: bad AMQ_SCHEDULED_CRON: ${quoteForError(cron)}`, hint };
+  }
+  if (repeat > 0 && periodMs === 0) {
+    return {
+      message: 'SEND: AMQ_SCHEDULED_REPEAT without AMQ_SCHEDULED_PERIOD',
+      hint: 'AMQ_SCHEDULED_PERIOD is the time between two repetitions, in milliseconds.',
+    };
+  }
+  if (dueAtMs > 0 && cron !== '') {
+    return {
+      message: 'SEND: AMQ_SCHEDULED_CRON together with a time of delivery',
+      hint: 'Leave out either AMQ_SCHEDULED_CRON, or AMQ_SCHEDULED_TIME and _AMQ_SCHED_DELIVERY.',
+    };
+  }
+  const series = { periodMs, repeat: repeat === Infinity ? endlessRepeat : repeat, cron };
+  if (dueAtMs > 0) return { ...series, delayMs: 0, dueAtMs };
+  if (delayMs + periodMs === 0 && cron === '') return null;
+  // As in ActiveMQ, the first run without a delay of its own comes after one period.
+  return { ...series, delayMs: delayMs === 0 && cron === '' ? periodMs : delayMs };
+}

@@ -1,0 +1,84 @@
+import { crc32 } from 'node:zlib';
+import { isTopic, plainName } from '@lockstep/kernel';
+
+import { HeaderSearch } from '../../codec/index.ts';
+import type { Effect, Message } from '@lockstep/core';
+import type { FrameWriter, StompVersion } from '../../codec/index.ts';
+import type { SendHeaders } from '../../headers/send-headers.ts';
+
+/*
+ * A client that sends a received message on with all its headers copies the sender's `duplicate-id`. That SEND is a new
+ * message and no repetition of the first one. So a MESSAGE with such an id also has `lockstep-copy-of`, which
+ * identifies the message in its queue, or its delivery to a plain subscriber or a browser. The header is never stored:
+ * each copy gets its own.
+ */
+
+/** Separates the id from the rest of a copy's key. No header can contain it. */
+const SEPARATOR = '\0';
+/** The end of a session id has its random stamp and its number. The node's name before them may be long. */
+const SESSION_CHARACTERS_MAX = 32;
+const ID_HEADERS = [new HeaderSearch('duplicate-id'), new HeaderSearch('_AMQ_DUPL_ID')];
+
+const COPY_OF = Buffer.from('lockstep-copy-of');
+
+/** The queue of the last MESSAGE with an id, and its checksum. */
+let last = { queue: '', checksum: checksum('') };
+
+/** Writes `lockstep-copy-of` if the MESSAGE has a `duplicate-id`. `version`: that of the message's header block. */
+export function writeCopyOf(
+  writer: FrameWriter,
+  { message, session, subscription }: Extract<Effect, { type: 'deliver' }>,
+  messageId: string,
+  version: StompVersion,
+  isBrowser: boolean,
+): void {
+  const id = shownDuplicateId(message, version);
+  if (id === '') return;
+  // Plain subscribers and browsers all get the same message, and none gets a redelivery.
+  const hasOwnCopy = isBrowser || (message.queue === undefined && isTopic(message.destination));
+  const copy = hasOwnCopy ? `${messageId}-${session.slice(-SESSION_CHARACTERS_MAX)}-${subscription}` : messageId;
+  // Queues that have received the same SEND share its message id.
+  const { queue = message.destination } = message;
+  if (queue !== last.queue) last = { queue, checksum: checksum(plainName(queue)) };
+  writer.hyphenated(COPY_OF, copy, last.checksum, crc32OfText(id));
+}
+
+/**
+ * The key by which the broker detects repetitions of a SEND; empty: it has no `duplicate-id`. The key of a copy
+ * includes its body, because a client may derive several messages from one. A client that replaces the `duplicate-id`
+ * decides itself which messages are the same.
+ */
+export function duplicateKeyOf(
+  { duplicateId: id, copyOf }: Pick<SendHeaders, 'duplicateId' | 'copyOf'>,
+  frame: { readonly body: Uint8Array },
+): string {
+  const isCopy = id !== '' && copyOf !== '' && copyOf.endsWith(`-${checksum(id)}`);
+  return isCopy ? `${id}${SEPARATOR}${copyOf}-${checksum(frame.body)}` : id;
+}
+
+/** The `duplicate-id` that a MESSAGE shows; empty: none. `version`: that of the message's header block. */
+export function shownDuplicateId(message: Message, version: StompVersion): string {
+  const key = message.attributes?.duplicateId ?? '';
+  const end = key.indexOf(SEPARATOR);
+  if (key !== '') return end === -1 ? key : key.slice(0, end);
+  if ((message.job ?? 0) === 0) return '';
+  // The messages of a scheduled job have its headers, but are not checked for duplicates.
+  return ID_HEADERS.map((search) => search.valueIn(message.headerBlock, version)).find(Boolean) ?? '';
+}
+
+function checksum(data: string | Uint8Array): string {
+  return crc32(data).toString(36);
+}
+
+const CRC_STEPS = Int32Array.from({ length: 256 }, (_, octet) => ~crc32(Uint8Array.of(octet), 0xffff_ffff));
+
+/** Like `crc32`, whose call costs more than a loop over a short text. */
+function crc32OfText(text: string): number {
+  let crc = -1;
+  for (let i = 0; i < text.length; i++) {
+    const code = text.charCodeAt(i);
+    if (code > 0x7f) return crc32(text);
+    crc = CRC_STEPS[(crc ^ code) & 0xff]! ^ (crc >>> 8);
+  }
+  return ~crc >>> 0;
+}

@@ -1,0 +1,57 @@
+import { hasWildcard, splitComposite } from '@lockstep/core';
+import { isDurableQueue, isNamedQueue, isVirtualTopicQueue } from '@lockstep/kernel';
+
+import { readQueueExpiry } from '../../headers/queue-arguments.ts';
+import { findDenied, planUnqualified } from '../../plan.ts';
+import type { DeclaringScope, Request, StreamLimits } from '@lockstep/core';
+import type { HeaderSource } from '../../headers/header-rule.ts';
+import type { Plan, SendPlan } from '../../plan.ts';
+import type { SessionContext } from '../session-context.ts';
+
+type Expiry = Extract<Request, { type: 'expireQueue' }>;
+
+export function planSend(destination: string, { access }: SessionContext): SendPlan {
+  const unqualified = planUnqualified('write', destination);
+  // The queues of a composite share one message. If only some of them would have to withhold it, it is refused.
+  const isWithheld = unqualified.length > 0 && unqualified.every((line) => findDenied(access, [line]) !== null);
+  return { destination, lines: [{ action: 'write', destination }, ...(isWithheld ? [] : unqualified)], isWithheld };
+}
+
+/** What the headers of a SEND declare about its queues. */
+export interface DeclarationPlan {
+  readonly lines: Plan;
+  readonly stream: (StreamLimits & { readonly scope: DeclaringScope }) | null;
+  readonly expiries: readonly Expiry[];
+}
+
+/** `limits`: those of the stream that the frame declares; null: it declares none. */
+export function planDeclarations(
+  frame: HeaderSource,
+  destination: string,
+  limits: StreamLimits | null,
+  context: SessionContext,
+): DeclarationPlan {
+  const expiries = planExpiries(frame, destination, 'define', context);
+  if (limits === null) return { lines: [], stream: null, expiries };
+  const queues = splitComposite(destination).filter(isNamedQueue);
+  const permitsAll = (action: 'define' | 'redefine'): boolean => queues.every((one) => context.permits(action, one));
+  // Only the master knows whether a queue exists.
+  const scope = permitsAll('redefine') ? 'any' : permitsAll('define') ? 'new' : 'none';
+  const lines = queues.map((queue) => ({ action: 'declare' as const, destination: queue }));
+  return { lines, stream: { ...limits, scope }, expiries };
+}
+
+/** The requests for the frame's `x-expires`: one for each single queue for which the client may do the action. */
+export function planExpiries(
+  frame: HeaderSource,
+  destination: string,
+  action: 'define' | 'redefine' | 'end',
+  context: SessionContext,
+): readonly Expiry[] {
+  const unusedMs = readQueueExpiry(frame);
+  if (unusedMs === null) return [];
+  return splitComposite(destination)
+    .filter((one) => (isNamedQueue(one) || isDurableQueue(one)) && (!hasWildcard(one) || isVirtualTopicQueue(one)))
+    .filter((queue) => context.permits(action, queue))
+    .map((queue) => ({ type: 'expireQueue', session: context.id, queue, unusedMs, onlyIfNew: action === 'define' }));
+}

@@ -1,0 +1,329 @@
+import { DestinationPattern, hasWildcard, splitComposite } from '@lockstep/core';
+import {
+  durableQueueName,
+  hasPrefix,
+  isDurableQueue,
+  isNamedTopic,
+  isOfKind,
+  isTopic,
+  virtualTopicOf,
+} from '@lockstep/kernel';
+import { checkSubscribeHeaders } from '../../headers/check-headers.ts';
+import { readHeaders } from '../../headers/header-rule.ts';
+import { durableHeaders } from '../../headers/subscribe-headers.ts';
+import { resolveDestination, withConsumerOptions } from '../names/destination.ts';
+import { toDurableName } from '../names/durable-name.ts';
+import { missingHeader, quoteForError } from '../frame-error.ts';
+import { toQualifiedOptions, withQualifiedSources } from '../names/qualified-names.ts';
+import { planExpiries } from '../send/send-plan.ts';
+import { findDurableName, planSubscribe, withDurableOwner } from './subscribe-plan.ts';
+import { PREFETCH_MESSAGES_DEFAULT, readSubscribe } from './subscribe.ts';
+import { Subscription } from './subscription.ts';
+import { unresolvedTemporaryNames } from '../names/temporary-destinations.ts';
+import type { SubscriptionOptions } from '@lockstep/core';
+import type { SubscribeRequest } from '../../broker-port.ts';
+import type { Frame } from '../../codec/index.ts';
+import type { Plan } from '../../plan.ts';
+import type { FrameError } from '../frame-error.ts';
+import type { ParsedSubscribe } from './subscribe.ts';
+import type { SessionContext } from '../session-context.ts';
+import type { MessageSource } from './subscription.ts';
+
+/** The price of a subscription includes an id of this length. */
+const USUAL_ID_LENGTH = 255;
+const PREFETCH_BYTES_MAX = 16 * 1024 * 1024;
+const PREFETCH_BYTES_MIN = 64 * 1024;
+/**
+ * Limit for all subscriptions of a connection. Later subscriptions get smaller windows, so that many of them can't
+ * exhaust the node's memory.
+ */
+const CONNECTION_PREFETCH_BYTES = 128 * 1024 * 1024;
+
+/** Handles SUBSCRIBE and UNSUBSCRIBE (STOMP 1.2, SUBSCRIBE, UNSUBSCRIBE). */
+export class SubscribeHandler {
+  readonly #context: SessionContext;
+  #lastNumber = 0;
+  /** The subscriptions made by `awaitReplies`, by destination. */
+  readonly #replySubscriptions = new Map<string, Subscription>();
+  /** The destination as the client wrote it, and whether its `transformation` asks for JSON. */
+  readonly #asked = new Map<Subscription, { readonly written: string; readonly wantsJson: boolean }>();
+  /** The names of the durable subscriptions. */
+  readonly #durableNames = new Map<Subscription, string>();
+  /**
+   * UNSUBSCRIBE requests that wait for the subscription's last messages to be sent, with their receipts. Submitted at
+   * once, they would return messages to the queue that the client gets, too.
+   */
+  readonly #unsubscribing = new Map<Subscription, string | undefined>();
+
+  constructor(context: SessionContext) {
+    this.#context = context;
+  }
+
+  get hasWaitingUnsubscribes(): boolean {
+    return this.#unsubscribing.size > 0;
+  }
+
+  /** Whether a subscription, even one that the client has ended, `awaitsOutput`. */
+  get awaitsOutput(): boolean {
+    if (this.hasWaitingUnsubscribes) return true;
+    for (const subscription of this.#context.deliveries.all()) if (subscription.awaitsOutput) return true;
+    return false;
+  }
+
+  /** The messages with `ack:auto` that the client is about to get, and that an end without a wait would also return. */
+  get unsentMessages(): number {
+    const all = [...this.#unsubscribing.keys(), ...this.#context.deliveries.all()];
+    return all.reduce((sum, one) => sum + (one.awaitsOutput ? one.unsentMessages : 0), 0);
+  }
+
+  subscribe(frame: Frame): FrameError | null {
+    const context = this.#context;
+    const parsed = readSubscribe(frame, context);
+    if ('message' in parsed) return parsed;
+    const written = frame.header('destination')!;
+    const request = withDurableOwner(withQualifiedSources(parsed, written, context), context);
+    const { destination, options } = request;
+    const checked =
+      context.check('SUBSCRIBE', planSubscribe(request, context)) ??
+      checkSubscribeHeaders(withConsumerOptions(frame, written), { ...parsed, options }, context.broker);
+    if ('message' in checked) return checked;
+    const durable = options?.durableName ? durableQueueName(options.durableName) : null;
+    const namesDurable = splitComposite(destination).some(isDurableQueue);
+    // A browser, and a consumer of another client's durable subscription, have no say in how long a queue is kept.
+    const hasNoSay = options?.browser === true || namesDurable;
+    const expiries = hasNoSay ? [] : planExpiries(frame, durable ?? destination, durable ? 'end' : 'redefine', context);
+    const recheck = durable !== null || namesDurable ? context.recheckOf(() => planSubscribe(request, context)) : null;
+    const replySubscription = this.#replySubscriptions.get(destination);
+    if (replySubscription !== undefined) this.#endSubscription(replySubscription, undefined);
+    const more = { ...checked, ...toQualifiedOptions(destination, written, context), ...(recheck && { recheck }) };
+    const fault = this.#addSubscription(request, frame.header('receipt'), more);
+    if (fault !== null) return fault;
+    const wantsJson = /-json$/i.test(frame.header('transformation')?.trim() ?? '');
+    this.#asked.set(context.deliveries.findById(request.id)!, { written, wantsJson });
+    for (const expiry of expiries) context.broker.submit(expiry);
+    return null;
+  }
+
+  /**
+   * Subscribes to the client's own temporary queue until the client does so itself. RabbitMQ creates such
+   * subscriptions, too, with the same id.
+   */
+  awaitReplies(id: string, destination: string): FrameError | null {
+    if (!isOfKind('temp-queue', id) || this.#context.deliveries.findById(id) !== undefined) return null;
+    const request = {
+      prefetchMessages: PREFETCH_MESSAGES_DEFAULT,
+      prefetchBytes: Infinity,
+      attributes: null,
+      options: null,
+    };
+    const fault = this.#addSubscription({ id, destination, mode: 'auto', ...request }, undefined);
+    if (fault === null) this.#replySubscriptions.set(destination, this.#context.deliveries.findById(id)!);
+    return fault;
+  }
+
+  /** Whether the client has subscribed to the destination with a `transformation` to JSON. */
+  wantsJson(destination: string): boolean {
+    const covers = (part: string): boolean =>
+      part === destination || DestinationPattern.parse(virtualTopicOf(part) ?? part)?.covers(destination) === true;
+    for (const [one, { wantsJson }] of this.#asked)
+      if (wantsJson && splitComposite(one.destination).some(covers)) return true;
+    return false;
+  }
+
+  #addSubscription(
+    parsed: ParsedSubscribe,
+    receipt: string | undefined,
+    more: Pick<SubscribeRequest, 'qualifiedSelector' | 'isBare' | 'recheck' | 'refusalAsReader'> = {},
+  ): FrameError | null {
+    const { id, destination, mode, prefetchMessages, attributes, options, exchanges, showsTopics = false } = parsed;
+    if (this.#context.deliveries.findById(id) !== undefined) {
+      return { message: `SUBSCRIBE: subscription id ${quoteForError(id)} is already in use` };
+    }
+    if (this.#context.deliveries.count >= this.#context.limits.subscriptions) {
+      return { message: `SUBSCRIBE: more than ${this.#context.limits.subscriptions} subscriptions on one connection` };
+    }
+    const left = Math.floor((CONNECTION_PREFETCH_BYTES - this.#context.deliveries.prefetchBytes) / 2);
+    const prefetchBytes = Math.min(
+      parsed.prefetchBytes,
+      Math.max(PREFETCH_BYTES_MIN, Math.min(PREFETCH_BYTES_MAX, left)),
+    );
+    const request = {
+      type: 'subscribe' as const,
+      session: this.#context.id,
+      subscription: this.#lastNumber + 1,
+      destination,
+      prefetchMessages,
+      prefetchBytes,
+      attributes,
+      options,
+      ...more,
+      ...(parsed.stream && { stream: parsed.stream }),
+      ...(mode !== 'auto' && { acknowledges: true }),
+      ...(id.length > USUAL_ID_LENGTH && { idLength: id.length }),
+    };
+    const subscription = ++this.#lastNumber;
+    const { byAckId } = this.#context.deliveries;
+    const [isBrowser, source] = [options?.browser, sourceOf(destination, options)];
+    const added = new Subscription(byAckId, subscription, id, destination, mode, prefetchBytes, isBrowser, source);
+    if (exchanges !== undefined && exchanges.length > 0) added.exchanges = exchanges;
+    added.showsTopics = showsTopics;
+    added.hasUnnamedTopics = splitComposite(destination).some((one) => hasWildcard(one) || isDurableQueue(one));
+    added.lines = parsed.lines;
+    this.submitUnsubscribes('all');
+    this.#context.deliveries.add(added);
+    if (options !== null && options.durableName !== null) this.#durableNames.set(added, options.durableName);
+    if (options?.declares?.isExclusive === true) this.#context.temporary.ensureRegistered('SUBSCRIBE', destination);
+    const token = this.#context.unanswered.add('SUBSCRIBE', destination, receipt, 0);
+    if (options?.bindsQualified || options?.durableName || parsed.stream) this.#context.unanswered.markRerouting();
+    this.#context.completions?.set(token, (isAccepted) => {
+      const isOpen = this.#context.deliveries.findByNumber(subscription) !== undefined;
+      if (!isAccepted && isOpen) this.#endSubscription(added, undefined);
+    });
+    this.#context.temporary.setSubscribed(destination, true);
+    this.#context.broker.submit({ ...request, token });
+    return null;
+  }
+
+  unsubscribe(frame: Frame): FrameError | null {
+    const destination = frame.header('destination');
+    const id = frame.header('id') ?? (frame.version === '1.0' ? destination : undefined);
+    const [subscription, ...others] = id === undefined ? [] : this.#findSubscriptions(id);
+    const ending = subscription?.destination ?? this.#topicOf(destination);
+    // A queue must not stand for the topic of the same name, whose durable subscription may have the same id.
+    const topic = ending !== undefined && isNamedTopic(ending) ? ending : undefined;
+    const asked = readHeaders(frame, durableHeaders);
+    if ('message' in asked) return asked;
+    const durableName = toDurableName(frame, asked, this.#context.clientId, topic);
+    for (const other of others) this.#endSubscription(other, undefined);
+    // A queue that collects topics belongs to the settings, and stays.
+    if (subscription?.showsTopics === true) {
+      this.#endSubscription(subscription, frame.header('receipt'));
+      return null;
+    }
+    if (typeof durableName === 'string') {
+      const isNamed = asked.subscriptionName !== null || subscription === undefined;
+      const known = isNamed ? undefined : this.#durableNames.get(subscription);
+      return this.#endDurable(
+        known ?? findDurableName(durableName, this.#context),
+        subscription,
+        frame.header('receipt'),
+      );
+    }
+    if (durableName !== null) return durableName;
+    if (id === undefined) return missingHeader('UNSUBSCRIBE', 'id', frame.version);
+    // Spring's relay passes on the UNSUBSCRIBE frames of destinations that it serves itself.
+    if (subscription === undefined) return this.#context.writeReceiptInOrder(frame);
+    this.#endSubscription(subscription, frame.header('receipt'));
+    return null;
+  }
+
+  /** Ends all subscriptions, or those that `isEnded` selects, so that their messages return. */
+  unsubscribeAll(isEnded: (subscription: Subscription) => boolean = () => true): void {
+    for (const subscription of [...this.#context.deliveries.all()].filter(isEnded))
+      this.#endSubscription(subscription, undefined);
+  }
+
+  /** The session is finishing, and has withdrawn its waiting messages. */
+  drainAll(): void {
+    const { awaitsOutput } = this;
+    for (const subscription of this.#context.deliveries.all()) this.#drain(subscription, awaitsOutput);
+  }
+
+  /** Submits the waiting UNSUBSCRIBE requests: `all`, or those whose messages have been `sent`. */
+  submitUnsubscribes(which: 'all' | 'sent'): void {
+    for (const [subscription, receipt] of this.#unsubscribing) {
+      if (which === 'sent' && subscription.awaitsOutput) continue;
+      this.#unsubscribing.delete(subscription);
+      this.#submitUnsubscribe(subscription, receipt);
+    }
+  }
+
+  /**
+   * A destination can identify subscriptions, too: in STOMP 1.0 (UNSUBSCRIBE) the first one, and in later versions all,
+   * for programs that pass it to their library in place of the id.
+   */
+  #findSubscriptions(id: string): readonly Subscription[] {
+    const { deliveries, writer, temporary, exchanges } = this.#context;
+    const subscription = deliveries.findById(id);
+    if (subscription !== undefined) return [subscription];
+    const isOld = writer.version === '1.0';
+    const names = { temporary: unresolvedTemporaryNames, exchanges };
+    // An id such as `1` must not end a subscription to `/queue/1`.
+    const resolved = isOld || hasPrefix(id) ? resolveDestination('SUBSCRIBE', id, names) : null;
+    const found = [...deliveries.all()].filter(
+      (one) => this.#asked.get(one)?.written === id || temporary.toClientName(one.destination) === resolved,
+    );
+    return isOld ? found.slice(0, 1) : found;
+  }
+
+  #topicOf(written: string | undefined): string | undefined {
+    if (written === undefined) return undefined;
+    const resolved = resolveDestination('SUBSCRIBE', written, this.#context);
+    return typeof resolved === 'string' && isNamedTopic(resolved) ? resolved : undefined;
+  }
+
+  /** Ends the durable subscription and its consumers on this connection. The broker deletes its messages. */
+  #endDurable(durableName: string, named: Subscription | undefined, receipt: string | undefined): FrameError | null {
+    const plan: Plan = [{ action: 'end', destination: durableQueueName(durableName) }];
+    const fault = this.#context.check('UNSUBSCRIBE', plan);
+    if (fault !== null) return fault;
+    if (named !== undefined) this.#endSubscription(named, undefined);
+    for (const [subscription, name] of this.#durableNames)
+      if (name === durableName) this.#endSubscription(subscription, undefined);
+    this.submitUnsubscribes('all');
+    const token = this.#context.unanswered.add('UNSUBSCRIBE', durableQueueName(durableName), receipt, 0);
+    this.#context.unanswered.markRerouting();
+    const recheck = this.#context.recheckOf(() => plan);
+    this.#context.broker.submit({
+      type: 'endDurable',
+      session: this.#context.id,
+      token,
+      durableName,
+      ...(recheck && { recheck }),
+    });
+    return null;
+  }
+
+  #endSubscription(subscription: Subscription, receipt: string | undefined): void {
+    const { destination } = subscription;
+    this.#context.events.onUnsubscribing?.(subscription);
+    this.#context.transactions.invalidateBy(subscription);
+    this.#context.deliveries.remove(subscription);
+    const isLast = this.#context.deliveries.findByDestination(destination) === undefined;
+    if (isLast) this.#context.temporary.setSubscribed(destination, false);
+    this.#replySubscriptions.delete(destination);
+    this.#durableNames.delete(subscription);
+    this.#asked.delete(subscription);
+    this.#drain(subscription, subscription.awaitsOutput);
+    if (!subscription.awaitsOutput) return this.#submitUnsubscribe(subscription, receipt);
+    this.#unsubscribing.set(subscription, receipt);
+    this.#context.events.onUnsubscribeWaiting?.();
+  }
+
+  /**
+   * Gives a leaving subscription's messages to other consumers, except those in transit. Its end would do so later
+   * (`isEndDelayed`), and mark the withdrawn ones as redelivered.
+   */
+  #drain(subscription: Subscription, isEndDelayed: boolean): void {
+    const { mode, source, isDraining, number, withdrawnTags: withdrawn } = subscription;
+    if (mode !== 'auto' || source === 'copies' || isDraining || (!isEndDelayed && withdrawn.length === 0)) return;
+    subscription.isDraining = true;
+    subscription.withdrawnTags = [];
+    this.#context.broker.submit({ type: 'drain', session: this.#context.id, subscription: number, withdrawn });
+  }
+
+  #submitUnsubscribe(subscription: Subscription, receipt: string | undefined): void {
+    const { broker, id: session, unanswered } = this.#context;
+    const token = unanswered.add('UNSUBSCRIBE', subscription.destination, receipt, 0);
+    subscription.hasEnded = true;
+    broker.submit({ type: 'unsubscribe', session, token, subscription: subscription.number });
+  }
+}
+
+function sourceOf(destination: string, options: SubscriptionOptions | null): MessageSource {
+  if (options?.browser === true) return 'copies';
+  if (typeof options?.durableName === 'string') return 'queues';
+  const parts = splitComposite(destination);
+  if (parts.every(isTopic)) return 'copies';
+  return parts.some(isTopic) ? 'both' : 'queues';
+}

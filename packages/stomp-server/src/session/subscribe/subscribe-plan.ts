@@ -1,0 +1,62 @@
+import { allTopics, durableQueueName } from '@lockstep/kernel';
+
+import { privateDurableName } from '../names/durable-name.ts';
+import type { Access } from '../../access.ts';
+import type { DurableChange, DurableRequest } from '../../broker-port.ts';
+import type { Plan } from '../../plan.ts';
+import type { FrameError } from '../frame-error.ts';
+import type { SessionContext } from '../session-context.ts';
+import type { ParsedSubscribe } from './subscribe.ts';
+
+/** What a SUBSCRIBE would do, as far as this node knows. */
+export function planSubscribe(request: ParsedSubscribe, context: SessionContext): Plan {
+  const { destination, options, stream, lines = [] } = request;
+  const name = options?.durableName ?? null;
+  const change = name === null ? 'new' : changeOf(request, context);
+  const queue = name === null || change === 'new' ? destination : durableQueueName(name);
+  return [
+    ...lines,
+    { action: 'read', destination },
+    ...(change === 'new' ? [] : [{ action: change === 'none' ? 'share' : 'end', destination: queue } as const]),
+    ...(stream === undefined ? [] : [{ action: 'declare', destination: queue } as const]),
+  ];
+}
+
+/** Returns why a client with these permissions may not be connected, or have its subscriptions; null: it may. */
+export function findSessionObjection(context: SessionContext, access: Access): FrameError | null {
+  const { revoked } = access;
+  if (revoked !== null) return { message: revoked };
+  return context.check('SUBSCRIBE', [...context.deliveries.all()].flatMap(planContinuation), access);
+}
+
+/** What must hold as long as a subscription lasts. */
+function planContinuation({ destination, lines = [] }: Pick<ParsedSubscribe, 'destination' | 'lines'>): Plan {
+  return [...lines, { action: 'read', destination } as const].map((line) => ({ ...line, createsNothing: true }));
+}
+
+/**
+ * Gives a durable subscription its owner and its final name. Clients choose the names, so another user may have taken
+ * this one for other topics. That must not keep the user out, who gets a subscription with a private name.
+ */
+export function withDurableOwner(request: ParsedSubscribe, context: SessionContext): ParsedSubscribe {
+  const { options } = request;
+  const { owner, user } = context.access;
+  if (options === null || options.durableName === null || owner === null) return request;
+  const name = options.durableName;
+  const isTaken = changeOf(request, context) === 'moved' && !context.permits('end', durableQueueName(name));
+  const durableName = isTaken && user !== null ? privateDurableName(name, user) : findDurableName(name, context);
+  return { ...request, options: { ...options, durableName, owner } };
+}
+
+/** Returns the private name if the user has such a subscription, and otherwise the given one. */
+export function findDurableName(name: string, context: SessionContext): string {
+  const { owner, user } = context.access;
+  if (owner === null || user === null) return name;
+  const durableName = privateDurableName(name, user);
+  const options = { browser: false, noLocal: false, retroactive: false, durableName };
+  return changeOf({ destination: allTopics, attributes: null, options }, context) === 'new' ? name : durableName;
+}
+
+function changeOf(request: DurableRequest, { broker, clientId }: SessionContext): DurableChange {
+  return broker.durableChange(request, clientId ?? '');
+}

@@ -1,0 +1,186 @@
+import {
+  explainSelectorError,
+  noConsumerAttributes,
+  parseSelector,
+  Selector,
+  splitComposite,
+  hasInnerMultiLevelWildcard,
+} from '@lockstep/core';
+import { isDurableQueue, isNamedQueue, isNamedTopic, isTopic } from '@lockstep/kernel';
+
+import { readHeaders } from '../../headers/header-rule.ts';
+import { routingHeaders } from '../../headers/send-headers.ts';
+import { durableHeaders, subscribeHeaders } from '../../headers/subscribe-headers.ts';
+import { findExchanges, withConsumerOptions, resolveDestinations, toSendDestination } from '../names/destination.ts';
+import { toDurableName } from '../names/durable-name.ts';
+import { missingHeader, quoteForError } from '../frame-error.ts';
+import { findNamedQueue } from '../names/named-queue.ts';
+
+import type { AckMode, ConsumerAttributes, QueueDeclaration, StreamLimits, SubscriptionOptions } from '@lockstep/core';
+
+import type { Frame } from '../../codec/index.ts';
+import type { DurableHeaders, SubscribeHeaders } from '../../headers/subscribe-headers.ts';
+import type { Plan } from '../../plan.ts';
+import type { ExchangeDestination } from '../names/exchange-destinations.ts';
+import type { FrameError } from '../frame-error.ts';
+import type { SessionContext } from '../session-context.ts';
+import { withStreamHeaders } from '../streams/stream-subscribe.ts';
+
+/** A parsed SUBSCRIBE. */
+export interface ParsedSubscribe {
+  readonly id: string;
+  readonly destination: string;
+  readonly mode: AckMode;
+  readonly prefetchMessages: number;
+  /** The limit that the client asks for; Infinity: none. */
+  readonly prefetchBytes: number;
+  readonly attributes: ConsumerAttributes | null;
+  readonly options: SubscriptionOptions | null;
+  /** Absent: the client has not used the name of a declared exchange. */
+  readonly exchanges?: readonly ExchangeDestination[];
+  /** See `Subscription.showsTopics`. */
+  readonly showsTopics?: boolean;
+  /** The client has given one of Artemis' routing types. */
+  readonly hasRouting?: boolean;
+  /** See `SubscriptionShape`. */
+  readonly hasQueueName?: boolean;
+  /** What the frame needs besides the permissions for its destination. */
+  readonly lines?: Plan | undefined;
+  /** The limits of the stream that it declares. */
+  readonly stream?: StreamLimits;
+}
+
+type RequestedHeaders = SubscribeHeaders & DurableHeaders;
+
+const headers = { ...subscribeHeaders, ...durableHeaders, ...routingHeaders };
+
+export const PREFETCH_MESSAGES_DEFAULT = 1000;
+/** Greater values are reduced to this one, because each unacknowledged message needs memory here. */
+const PREFETCH_MESSAGES_MAX = 65_535;
+/** For clients that request no limit. In practice the byte limit is reached first. */
+const PREFETCH_MESSAGES_UNLIMITED = 1_000_000;
+
+/**
+ * STOMP 1.2, SUBSCRIBE. In 1.0, where `id` is optional, the destination replaces it. The result says what the client asks
+ * for; `checkSubscribeHeaders` decides whether that fits the destination.
+ */
+export function readSubscribe(frame: Frame, context: SessionContext): ParsedSubscribe | FrameError {
+  const { clientId } = context;
+  const written = frame.header('destination');
+  if (written === undefined) return missingHeader('SUBSCRIBE', 'destination', frame.version);
+  const id = frame.header('id') ?? (frame.version === '1.0' ? written : undefined);
+  if (id === undefined) return missingHeader('SUBSCRIBE', 'id', frame.version);
+  const source = withConsumerOptions(frame, written);
+  const asked = readHeaders(source, headers);
+  if ('message' in asked) return asked;
+  const parts = resolveDestinations('SUBSCRIBE', written, context, asked.routing === 'MULTICAST' ? 'topic' : 'queue');
+  if ('message' in parts) return parts;
+  const named = findNamedQueue(asked, parts, context);
+  if (named !== null && 'message' in named) return named;
+  const namedQueue = named?.queue ?? null;
+  const destination = namedQueue ?? toSendDestination(parts);
+  const topic = splitComposite(destination).find(isTopic) && destination;
+  const durableName = toDurableName(source, asked, clientId, topic);
+  if (durableName !== null && typeof durableName !== 'string') return durableName;
+  const fault = durableName === null ? null : refuseDurable(asked, destination, clientId);
+  if (fault !== null) return fault;
+  // These queues outlive their connections, so `exclusive` can only keep other consumers from their messages.
+  const isShared = durableName !== null || namedQueue !== null || splitComposite(destination).some(isDurableQueue);
+  const attributes = toConsumerAttributes(asked, asked.isExclusiveConsumer || (isShared && asked.isExclusiveQueue));
+  if (attributes !== null && 'message' in attributes) return attributes;
+  const options = toSubscriptionOptions(asked, durableName, toQueueDeclaration(asked, parts), destination);
+  const exchanges = findExchanges('SUBSCRIBE', written, context);
+  const showsTopics = namedQueue !== null;
+  const hasRouting = asked.routing !== null;
+  const parsed = {
+    id,
+    destination,
+    mode: asked.ackMode,
+    ...toPrefetch(asked),
+    attributes,
+    options,
+    exchanges,
+    showsTopics,
+    hasRouting,
+    hasQueueName: asked.queueName !== null && asked.subscriptionName === null,
+    lines: named?.lines,
+  };
+  return withStreamHeaders(parsed, source);
+}
+
+function toPrefetch(asked: RequestedHeaders): Pick<ParsedSubscribe, 'prefetchMessages' | 'prefetchBytes'> {
+  const { prefetchCount, windowBytes, ackMode } = asked;
+  if (windowBytes === 0) return { prefetchMessages: 1, prefetchBytes: Infinity };
+  const prefetchBytes = windowBytes === null || windowBytes === -1 ? Infinity : windowBytes;
+  // A window in bytes replaces the default number.
+  const count = prefetchCount ?? (windowBytes === null ? PREFETCH_MESSAGES_DEFAULT : 0);
+  const unlimited = ackMode === 'auto' ? PREFETCH_MESSAGES_DEFAULT : PREFETCH_MESSAGES_UNLIMITED;
+  return { prefetchMessages: Math.min(count, PREFETCH_MESSAGES_MAX) || unlimited, prefetchBytes };
+}
+
+/** More than the delivery count of any message. */
+const UNLIMITED_DELIVERIES = 2 ** 31;
+
+/** Returns null if the subscription uses the defaults only. */
+function toConsumerAttributes(asked: SubscribeHeaders, exclusive: boolean): ConsumerAttributes | null | FrameError {
+  const { priority, maxDeliveries, redeliveryDelayMs, redeliveryBackoff, ackTimeoutMs } = asked;
+  const selector = checkSelector(asked.selector);
+  if (typeof selector !== 'string') return selector;
+  const attributes: ConsumerAttributes = {
+    priority,
+    exclusive,
+    maxDeliveries: maxDeliveries === 0 ? UNLIMITED_DELIVERIES : maxDeliveries,
+    redeliveryDelayMs,
+    redeliveryBackoff,
+    ackTimeoutMs,
+    selector,
+  };
+  const names = Object.keys(attributes) as (keyof ConsumerAttributes)[];
+  return names.every((name) => attributes[name] === noConsumerAttributes[name]) ? null : attributes;
+}
+
+/** The text of a valid selector; empty if it matches all messages (JMS 2.0 §3.8.1). */
+function checkSelector(text: string): string | FrameError {
+  const selector = parseSelector(text);
+  if (selector instanceof Selector) return selector.selectsAll ? '' : selector.text;
+  const [place = '', ...lines] = explainSelectorError(text, selector).split('\n');
+  return { message: `SUBSCRIBE: ${place}`, hint: lines.join('\n') };
+}
+
+/** The queue declaration in a SUBSCRIBE, as RabbitMQ's clients send it; null if there is none. */
+function toQueueDeclaration(asked: RequestedHeaders, parts: readonly string[]): QueueDeclaration | null {
+  const isExclusive = asked.isExclusiveQueue;
+  const isAutoDelete = asked.isDeletedWhenUnused === true;
+  const isDeclared = (isExclusive || isAutoDelete) && !asked.isBrowser && parts.some(isNamedQueue);
+  return isDeclared ? { isExclusive, isAutoDelete } : null;
+}
+
+/** Options beyond a plain subscription to the canonical destination; null if there are none. */
+function toSubscriptionOptions(
+  { isBrowser: browser, isNoLocal: noLocal, isRetroactive, pendingMessagesMax }: SubscribeHeaders,
+  durableName: string | null,
+  declares: QueueDeclaration | null,
+  destination: string,
+): SubscriptionOptions | null {
+  const parts = splitComposite(destination);
+  const hasTopic = parts.some(isTopic);
+  // A queue may be a stream.
+  const retroactive = isRetroactive && (!hasTopic || parts.some(isNamedTopic));
+  const isLimited = pendingMessagesMax > 0 && hasTopic && durableName === null;
+  if (!browser && !noLocal && !retroactive && !isLimited && durableName === null && declares === null) return null;
+  const asked = { browser, noLocal, retroactive, durableName, ...(isLimited && { pendingMessagesMax }) };
+  return declares === null ? asked : { ...asked, declares };
+}
+
+/** Refuses what the binding of a durable subscription cannot express. */
+function refuseDurable(asked: SubscribeHeaders, destination: string, clientId: string | null): FrameError | null {
+  if (asked.isNoLocal && clientId === null) {
+    return {
+      message: 'SUBSCRIBE: no-local:true for a durable subscription, but CONNECT had no client-id',
+      hint: 'Send a client-id in CONNECT: the subscription omits the messages of that client-id.',
+    };
+  }
+  if (!splitComposite(destination).some(hasInnerMultiLevelWildcard)) return null;
+  const message = `SUBSCRIBE: a durable subscription to ${quoteForError(destination)}: more levels behind the rest`;
+  return { message, hint: 'Put the wildcard for several levels at the end, and select messages with a selector.' };
+}

@@ -1,0 +1,239 @@
+import { assert } from '@lockstep/kernel';
+import type { AckMode } from '@lockstep/core';
+import type { Plan } from '../../plan.ts';
+import type { ExchangeDestination } from '../names/exchange-destinations.ts';
+
+/** A message that the client has received and not settled. */
+export interface UnacknowledgedMessage {
+  readonly subscription: Subscription;
+  readonly messageId: string;
+  /** Unique within the session: the `ack` header of the MESSAGE. */
+  readonly ackId: string;
+  readonly tag: number;
+  /** The canonical name of the queue in which an ACK frees `size` bytes; empty: there is none. */
+  readonly queue: string;
+  readonly size: number;
+  /** Its header `reply-to`; null: it has none, or is in no queue. */
+  replyTo: string | null;
+  /** Increases with each delivery of the session. Earlier deliveries are settled first. */
+  readonly order: number;
+  /**
+   * Whether this is a redelivery of a message that the client had not settled yet. The client may acknowledge it twice,
+   * with the same id.
+   */
+  readonly repeated: boolean;
+  /** The id of the open transaction in which it was acknowledged, or null. */
+  transaction: string | null;
+  /** It has been settled, or delivered again: no ACK finds it. */
+  isRemoved: boolean;
+  /** Its neighbours in the subscription's order of delivery. */
+  previous: UnacknowledgedMessage | null;
+  next: UnacknowledgedMessage | null;
+}
+
+/** Messages with `ack:auto` whose frames have been written, oldest first. */
+export interface WrittenMessages {
+  readonly subscription: Subscription;
+  readonly tags: number[];
+}
+
+/**
+ * Where the messages of a subscription come from. Those of `queues`, which include durable subscriptions, return unless
+ * they are settled. `copies` are for this client alone: the messages of topics, and those that a browser sees.
+ */
+export type MessageSource = 'queues' | 'copies' | 'both';
+
+/**
+ * One SUBSCRIBE with its unacknowledged messages. It knows what is needed to check an ACK and to find its tags; the
+ * ledger that decides a message's fate is in the broker.
+ */
+export class Subscription {
+  /** The id in requests to the broker. */
+  readonly number: number;
+  /** The client's id. */
+  readonly id: string;
+  readonly destination: string;
+  readonly mode: AckMode;
+  readonly prefetchBytes: number;
+  readonly isBrowser: boolean;
+  readonly source: MessageSource;
+  /** The declared exchanges under whose names the client has subscribed, as they were then; null: none. */
+  exchanges: readonly ExchangeDestination[] | null = null;
+  /** With `ack:auto`: the tags of the messages in the writer. */
+  unsubmittedTags: number[] = [];
+  /** Messages with `ack:auto` that have been written, and may still be sent. */
+  unsentMessages = 0;
+  /** With `ack:auto`: the tags of the messages that were withdrawn from the output, until the broker is told. */
+  withdrawnTags: number[] = [];
+  /** The broker has been told that the client leaves. */
+  isDraining = false;
+  /** The broker has been told of its end, and takes no more settlements. */
+  hasEnded = false;
+  /** The client has subscribed to topics and consumes the queue that collects them, so MESSAGE names the topic. */
+  showsTopics = false;
+  /** It can get the messages of topics that it does not name. */
+  hasUnnamedTopics = false;
+  /** A gap came with a message that was left out, so the next message reports it. */
+  owesGap = false;
+  /** See `ParsedSubscribe.lines`. */
+  lines: Plan | undefined = undefined;
+  /** The unacknowledged messages of the whole session. */
+  readonly #byAckId: Map<string, UnacknowledgedMessage>;
+  /** Its messages whose `ack` id has a suffix, by message id. */
+  readonly #copies = new Map<string, UnacknowledgedMessage[]>();
+  #first: UnacknowledgedMessage | null = null;
+  #last: UnacknowledgedMessage | null = null;
+  /** All messages before this one are acknowledged in transactions. */
+  #firstFree: UnacknowledgedMessage | null = null;
+  #inTransaction = 0;
+
+  constructor(
+    byAckId: Map<string, UnacknowledgedMessage>,
+    number: number,
+    id: string,
+    destination: string,
+    mode: AckMode,
+    prefetchBytes: number,
+    isBrowser: boolean = false,
+    source: MessageSource = 'queues',
+  ) {
+    this.#byAckId = byAckId;
+    this.number = number;
+    this.id = id;
+    this.destination = destination;
+    this.mode = mode;
+    this.prefetchBytes = prefetchBytes;
+    this.isBrowser = isBrowser;
+    this.source = source;
+  }
+
+  /** Whether its end would return messages to their queues that the client is about to get. */
+  get awaitsOutput(): boolean {
+    return this.unsentMessages > 0 && this.source !== 'copies';
+  }
+
+  /** Whether an ACK also removes its earlier messages from their queues. */
+  get isCumulative(): boolean {
+    return this.mode === 'client' && this.source !== 'copies';
+  }
+
+  /** Records a delivery. A redelivery has the same tag; the same message from another destination has a different one. */
+  hold(messageId: string, tag: number, order: number, queue: string = '', size: number = 0): UnacknowledgedMessage {
+    const other = this.#byAckId.get(messageId);
+    const isSame = other?.subscription === this && other.tag === tag;
+    const before = isSame ? other : this.#copiesOf(messageId)?.find((copy) => copy.tag === tag);
+    if (before !== undefined) {
+      this.#removeId(before);
+      if (before.transaction === null) this.#unlink(before);
+    }
+    // Message ids contain no dot, so the suffix makes the ack id unique.
+    const ackId = before?.ackId ?? (other === undefined ? messageId : `${messageId}.${order}`);
+    const held: UnacknowledgedMessage = {
+      subscription: this,
+      messageId,
+      ackId,
+      tag,
+      queue,
+      size,
+      replyTo: null,
+      order,
+      repeated: before !== undefined,
+      transaction: null,
+      isRemoved: false,
+      previous: this.#last,
+      next: null,
+    };
+    if (this.#last === null) this.#first = held;
+    else this.#last.next = held;
+    this.#last = held;
+    this.#firstFree ??= held;
+    this.#byAckId.set(ackId, held);
+    if (ackId !== messageId && this.#copies.get(messageId)?.push(held) === undefined)
+      this.#copies.set(messageId, [held]);
+    return held;
+  }
+
+  find(messageId: string): UnacknowledgedMessage | undefined {
+    const held = this.#byAckId.get(messageId);
+    return held?.subscription === this && held.messageId === messageId ? held : this.#copiesOf(messageId)?.[0];
+  }
+
+  /** All unacknowledged messages, including those in transactions. */
+  *all(): Iterable<UnacknowledgedMessage> {
+    for (let held = this.#first; held !== null; held = held.next) yield held;
+  }
+
+  get oldest(): UnacknowledgedMessage | null {
+    return this.#first;
+  }
+
+  get hasUnacknowledgedInTransaction(): boolean {
+    return this.#inTransaction > 0;
+  }
+
+  /**
+   * Removes the messages that an ACK or NACK of `held` settles, and returns them, oldest first: with `ack:client` all
+   * earlier ones outside transactions, too (STOMP 1.2, SUBSCRIBE ack Header). With a transaction they are kept until
+   * `endTransaction`.
+   */
+  settleUpTo(held: UnacknowledgedMessage, transaction: string | null): UnacknowledgedMessage[] {
+    assert(held.subscription === this && held.transaction === null, 'a message is settled once, by its subscription');
+    const taken = this.mode === 'client' ? this.#takeFreeUpTo(held) : [held];
+    if (transaction !== null) this.#inTransaction += taken.length;
+    for (const one of taken) {
+      one.transaction = transaction;
+      if (transaction !== null) continue;
+      this.#removeId(one);
+      this.#unlink(one);
+    }
+    return taken;
+  }
+
+  /** Removes the message if its transaction was committed. Otherwise it is unacknowledged again, in its old place. */
+  endTransaction(held: UnacknowledgedMessage, isCommitted: boolean): void {
+    assert(held.transaction !== null && this.#inTransaction > 0, 'a transaction ends once for each of its messages');
+    this.#inTransaction--;
+    held.transaction = null;
+    if (isCommitted) this.#removeId(held);
+    if (held.isRemoved) this.#unlink(held);
+    else if (held.order < (this.#firstFree?.order ?? Infinity)) this.#firstFree = held;
+  }
+
+  /** The subscription has ended: later ACKs of its messages have no effect. */
+  close(): void {
+    for (const held of this.all()) this.#removeId(held);
+  }
+
+  #takeFreeUpTo(held: UnacknowledgedMessage): UnacknowledgedMessage[] {
+    const taken: UnacknowledgedMessage[] = [];
+    for (let older = this.#firstFree; older !== null && older.order <= held.order; older = older.next)
+      if (older.transaction === null) taken.push(older);
+    this.#firstFree = held.next;
+    return taken;
+  }
+
+  #copiesOf(messageId: string): UnacknowledgedMessage[] | undefined {
+    return this.#copies.size === 0 ? undefined : this.#copies.get(messageId);
+  }
+
+  #removeId(held: UnacknowledgedMessage): void {
+    if (held.isRemoved) return;
+    held.isRemoved = true;
+    this.#byAckId.delete(held.ackId);
+    if (held.ackId === held.messageId) return;
+    const copies = this.#copies.get(held.messageId);
+    assert(copies !== undefined, 'a message whose ack id has a suffix is among the copies');
+    if (copies.length === 1) this.#copies.delete(held.messageId);
+    else copies.splice(copies.indexOf(held), 1);
+  }
+
+  #unlink(held: UnacknowledgedMessage): void {
+    const { previous, next } = held;
+    if (previous === null) this.#first = next;
+    else previous.next = next;
+    if (next === null) this.#last = previous;
+    else next.previous = previous;
+    if (this.#firstFree === held) this.#firstFree = next;
+    held.previous = held.next = null;
+  }
+}

@@ -1,0 +1,121 @@
+import { notUnacknowledged } from '@lockstep/core';
+import { missingHeader, quoteForError } from '../frame-error.ts';
+import { Transaction } from './transaction.ts';
+import type { Frame } from '../../codec/index.ts';
+import type { FrameError } from '../frame-error.ts';
+import type { SessionContext } from '../session-context.ts';
+
+/** Handles BEGIN, COMMIT and ABORT (STOMP 1.2, BEGIN, COMMIT, ABORT). */
+export class TransactionHandler {
+  readonly #context: SessionContext;
+
+  constructor(context: SessionContext) {
+    this.#context = context;
+  }
+
+  begin(frame: Frame): FrameError | null {
+    const id = frame.header('transaction');
+    if (id === undefined) return missingHeader('BEGIN', 'transaction', frame.version);
+    const fault = this.#context.transactions.begin(id, this.#context.access.generation);
+    if (fault !== null) return fault;
+    this.#context.events.onTransactionBegun?.();
+    return this.#context.writeReceipt(frame);
+  }
+
+  /** The destinations that a COMMIT makes grow. A worker that writes back to its own full queue must not wait for room. */
+  destinationsOf(frame: Frame): readonly string[] {
+    const transaction = this.#context.transactions.find('COMMIT', frame.header('transaction') ?? '');
+    if (!(transaction instanceof Transaction)) return [];
+    const { broker } = this.#context;
+    return Array.from(transaction.growthByDestination()).flatMap(([destination, { messages, bytes }]) =>
+      messages > 0 || (bytes > 0 && broker.policyOf(destination).bytesMax !== Infinity) ? [destination] : [],
+    );
+  }
+
+  commit(frame: Frame): FrameError | null {
+    const transaction = this.#findNamed(frame);
+    if (!(transaction instanceof Transaction)) return transaction;
+    const { refusal } = transaction;
+    if (refusal !== null) return { ...refusal, message: `COMMIT: ${refusal.message}` };
+    if (transaction.invalidatedBy !== null) {
+      const where = `subscription ${quoteForError(transaction.invalidatedBy)}`;
+      const message = `COMMIT: messages acknowledged in ${quoteForError(transaction.id)} went back when ${where} ended`;
+      return { message, hint: 'The transaction had no effect.', isTemporary: true };
+    }
+    if (transaction.wouldRepeatSends) return { message: `COMMIT: ${notUnacknowledged().message}`, isTemporary: true };
+    const denied = this.#findForbidden(transaction);
+    if (denied !== null) return denied;
+    if (transaction.isEmpty) {
+      this.#context.transactions.end(transaction);
+      return this.#context.writeReceiptInOrder(frame);
+    }
+    const { sends, declarations } = transaction;
+    const settlements = transaction.settlements();
+    const where = `transaction ${transaction.id}`;
+    const receipt = frame.header('receipt');
+    const token = this.#context.unanswered.add('COMMIT', where, receipt, transaction.bytes, receipt === undefined);
+    const { completions } = this.#context;
+    if (completions === null || transaction.settlesCumulatively) transaction.endSettlements(true);
+    else completions.set(token, transaction.awaitOutcome());
+    const request = { type: 'commit', session: this.#context.id, token, sends, settlements } as const;
+    this.#context.broker.submit(declarations === null ? request : { ...request, declarations });
+    this.#context.transactions.end(transaction);
+    return null;
+  }
+
+  abort(frame: Frame): FrameError | null {
+    const transaction = this.#findNamed(frame);
+    if (!(transaction instanceof Transaction)) return transaction;
+    this.#context.transactions.end(transaction);
+    transaction.endSettlements(false);
+    return this.#context.writeReceipt(frame);
+  }
+
+  /**
+   * Whether the frame settles messages with `ack:client`. Its refusal must end the session, because the next ACK would
+   * include them.
+   */
+  settlesCumulatively(frame: Frame): boolean {
+    const { transactions, deliveries } = this.#context;
+    if (frame.command === 'COMMIT') {
+      const transaction = transactions.find('COMMIT', frame.header('transaction') ?? '');
+      return transaction instanceof Transaction && transaction.settlesCumulatively;
+    }
+    const held = frame.command === 'ACK' || frame.command === 'NACK' ? deliveries.find(frame) : null;
+    return held !== null && typeof held === 'object' && !('message' in held) && held.subscription.isCumulative;
+  }
+
+  /**
+   * For a session that outlives the refusal of the frame. A refused COMMIT aborts its transaction. Another frame makes
+   * the COMMIT of its transaction fail; true is then returned.
+   */
+  noteRefusal(frame: Frame, fault: FrameError): boolean {
+    const { transactions } = this.#context;
+    const id = frame.header('transaction');
+    const transaction = id === undefined ? null : transactions.find(frame.command, id);
+    if (!(transaction instanceof Transaction) || frame.command.endsWith('SUBSCRIBE')) return false;
+    transaction.refusal ??= fault;
+    if (frame.command !== 'COMMIT') return true;
+    transactions.end(transaction);
+    transaction.endSettlements(false);
+    return false;
+  }
+
+  /** Checks the plans of the transaction again if the permissions have changed since its SENDs. */
+  #findForbidden({ generation, plans }: Transaction): FrameError | null {
+    if (generation === this.#context.access.generation) return null;
+    const fault = this.#context.check(
+      'COMMIT: SEND',
+      plans.flatMap(({ lines }) => lines),
+    );
+    return fault && { ...fault, hint: 'The transaction had no effect.' };
+  }
+
+  /** The transaction named by a COMMIT or ABORT. */
+  #findNamed(frame: Frame): Transaction | FrameError {
+    const { command } = frame;
+    const id = frame.header('transaction');
+    if (id === undefined) return missingHeader(command, 'transaction', frame.version);
+    return this.#context.transactions.find(command, id);
+  }
+}

@@ -1,0 +1,242 @@
+import { splitComposite } from '@lockstep/core';
+import { isKeepable, plainName } from '@lockstep/kernel';
+import { BudgetShare, frameObjectBytes } from '../../input-budget.ts';
+import { quoteForError } from '../frame-error.ts';
+import type { DeclarationsOutcome, MessageTotals, NewMessage, Settlement } from '@lockstep/core';
+import type { InputBudget } from '../../input-budget.ts';
+import type { FrameError } from '../frame-error.ts';
+import type { SendPlan } from '../../plan.ts';
+import type { StompLimits } from '../limits.ts';
+import type { UnacknowledgedMessage, Subscription } from '../subscribe/subscription.ts';
+
+/** How an ACK or a NACK settles messages. */
+export type SettlementAction = Pick<Settlement, 'outcome' | 'delayMs' | 'error'>;
+
+/** Stands for the id of a transaction whose COMMIT has no answer yet. No header can contain it. */
+export const committing = '\0';
+
+/** An open transaction: the messages that COMMIT sends, and the acknowledgements that ABORT reverts. */
+export class Transaction {
+  readonly id: string;
+  readonly sends: { readonly destination: string; readonly message: NewMessage }[] = [];
+  /** The plans of its SENDs. Consecutive SENDs to one destination share theirs. */
+  readonly plans: SendPlan[] = [];
+  /** The number of consecutive idle checks without a new frame. */
+  idleChecks = 0;
+  /** The number of frames in the transaction. */
+  frameCount = 0;
+  /** The size of the messages' header blocks and bodies. */
+  bytes = 0;
+  /** The generation of the permissions with which its SENDs have been checked. */
+  readonly generation: number;
+  /** The transaction's charge to the node's budget, bytes. */
+  chargedBytes = 0;
+  /** The part of it that is in the heap. */
+  heapBytes = 0;
+  /**
+   * The ended subscription whose messages were acknowledged here and have returned to their queue. COMMIT then fails.
+   */
+  invalidatedBy: string | null = null;
+  /** The first refusal of one of its frames that the session has outlived. COMMIT then fails. */
+  refusal: FrameError | null = null;
+  /** Null unless its SENDs declare streams, and the session outlives refusals. */
+  declarations: DeclarationsOutcome | null = null;
+  #hasVoidSettlement = false;
+  readonly #settled: { readonly action: SettlementAction; readonly held: readonly UnacknowledgedMessage[] }[] = [];
+
+  constructor(id: string, generation: number) {
+    this.id = id;
+    this.generation = generation;
+  }
+
+  /** Copies the bytes of the message that would keep a received chunk alive. */
+  addSend(plan: SendPlan, message: NewMessage): void {
+    const { destination } = plan;
+    if (this.plans[this.plans.length - 1] !== plan) this.plans.push(plan);
+    const { envelope, headerBlock, body, attributes } = message;
+    const kept = isKeepable(body) ? body : new Uint8Array(body);
+    const copy = { envelope, headerBlock: new Uint8Array(headerBlock), body: kept, attributes };
+    this.sends.push({ destination, message: copy });
+    this.bytes += headerBlock.length + body.length;
+  }
+
+  addSettled(action: SettlementAction, held: readonly UnacknowledgedMessage[]): void {
+    this.#settled.push({ action, held });
+  }
+
+  /** Adds an ACK or NACK of a delivery that the broker has taken back. */
+  addVoidSettlement(): void {
+    this.#hasVoidSettlement = true;
+  }
+
+  /** True if its messages would be sent although an ACK has no effect. Another delivery would send them again. */
+  get wouldRepeatSends(): boolean {
+    return this.#hasVoidSettlement && this.sends.length > 0;
+  }
+
+  get settlesCumulatively(): boolean {
+    return this.#settled.some(({ held }) => held[0]?.subscription.isCumulative === true);
+  }
+
+  get isEmpty(): boolean {
+    return this.sends.length === 0 && this.#settled.length === 0;
+  }
+
+  /** Tells the subscriptions the outcome for the messages that were acknowledged in the transaction. */
+  endSettlements(isCommitted: boolean): void {
+    for (const { held } of this.#settled) for (const one of held) one.subscription.endTransaction(one, isCommitted);
+  }
+
+  /**
+   * Keeps its acknowledgements open until the returned function gets the outcome of the COMMIT. They must not pass for
+   * those of a later transaction with the same id.
+   */
+  awaitOutcome(): (isCommitted: boolean) => void {
+    for (const { held } of this.#settled) for (const one of held) one.transaction = committing;
+    return (isCommitted) => this.endSettlements(isCommitted);
+  }
+
+  /** What its messages add to each of their destinations, less what it acknowledges there. */
+  growthByDestination(): ReadonlyMap<string, MessageTotals> {
+    const growth = new Map<string, MessageTotals>();
+    const add = (destination: string, count: number, size: number): void => {
+      const { messages = 0, bytes = 0 } = growth.get(destination) ?? {};
+      growth.set(destination, { messages: messages + count, bytes: bytes + size });
+    };
+    for (const { destination, message } of this.sends)
+      for (const part of splitComposite(destination)) add(part, 1, message.headerBlock.length + message.body.length);
+    for (const { action, held } of this.#settled)
+      for (const { queue, size } of action.outcome === 'ack' ? held : []) add(plainName(queue), -1, -size);
+    return growth;
+  }
+
+  /** One settlement for each combination of subscription and action. */
+  settlements(): Settlement[] {
+    const groups = new Map<string, SettlementAction & { subscription: number; tags: number[] }>();
+    for (const { action, held } of this.#settled) {
+      for (const one of held) {
+        const key = `${one.subscription.number} ${action.outcome} ${action.delayMs} ${action.error}`;
+        const group = groups.get(key);
+        if (group === undefined) groups.set(key, { subscription: one.subscription.number, ...action, tags: [one.tag] });
+        else group.tags.push(one.tag);
+      }
+    }
+    return [...groups.values()];
+  }
+}
+
+/** `frameObjectBytes` includes a destination of this length. A list can be hundreds of times as long. */
+const USUAL_NAME_LENGTH = 64;
+
+/** The open transactions of a session, within its limits and the node's budget. */
+export class OpenTransactions {
+  readonly #limits: StompLimits;
+  readonly #byId = new Map<string, Transaction>();
+  readonly #share: BudgetShare;
+  #bytes = 0;
+
+  constructor(limits: StompLimits, budget: InputBudget) {
+    this.#limits = limits;
+    this.#share = new BudgetShare(budget);
+  }
+
+  /** `generation`: of the client's permissions. */
+  begin(id: string, generation: number): FrameError | null {
+    if (this.#byId.has(id)) return { message: `BEGIN: transaction ${quoteForError(id)} is already open` };
+    if (this.#byId.size >= this.#limits.transactions) {
+      const message = `BEGIN: more than ${this.#limits.transactions} open transactions on one connection`;
+      return { message, hint: hintOf('transactions') };
+    }
+    const transaction = new Transaction(id, generation);
+    this.#byId.set(id, transaction);
+    // A string takes up to two bytes per character.
+    return this.#reserve('BEGIN', transaction, frameObjectBytes + 2 * id.length, 0);
+  }
+
+  get heapBytes(): number {
+    return this.#share.heapBytes;
+  }
+
+  get size(): number {
+    return this.#byId.size;
+  }
+
+  /**
+   * Must be called at regular intervals. Returns a transaction without a new frame since at least `looksMax` calls;
+   * otherwise null.
+   */
+  findIdle(looksMax: number): Transaction | null {
+    for (const transaction of this.#byId.values()) if (transaction.idleChecks++ >= looksMax) return transaction;
+    return null;
+  }
+
+  find(command: string, id: string): Transaction | FrameError {
+    return this.#byId.get(id) ?? unknownTransaction(command, id);
+  }
+
+  /** Finds the open transaction and adds a frame of `bytes` bytes to its count. `plan`: that of a SEND. */
+  addFrame(command: string, id: string, bytes: number, plan?: SendPlan): Transaction | FrameError {
+    const transaction = this.find(command, id);
+    if (!(transaction instanceof Transaction)) return transaction;
+    const { transactionFrames, transactionBytes } = this.#limits;
+    if (transaction.frameCount >= transactionFrames) {
+      const message = `${command}: more than ${transactionFrames} frames in transaction ${quoteForError(id)}`;
+      return { message, hint: hintOf('transactionFrames') };
+    }
+    if (this.#bytes + bytes > transactionBytes) {
+      const message = `${command}: more than ${transactionBytes} bytes in open transactions, with ${quoteForError(id)}`;
+      return { message, hint: hintOf('transactionBytes') };
+    }
+    const isNewPlan = plan !== undefined && plan !== transaction.plans.at(-1);
+    const nameBytes = isNewPlan ? 2 * Math.max(0, plan.destination.length - USUAL_NAME_LENGTH) : 0;
+    const refused = this.#reserve(command, transaction, frameObjectBytes + nameBytes, bytes);
+    if (refused !== null) return refused;
+    transaction.frameCount++;
+    transaction.idleChecks = 0;
+    this.#bytes += bytes;
+    return transaction;
+  }
+
+  /** Closes the transaction. Does nothing if it is not open. */
+  end(transaction: Transaction): void {
+    if (this.#byId.get(transaction.id) !== transaction) return;
+    this.#byId.delete(transaction.id);
+    this.#bytes -= transaction.bytes;
+    this.#share.resize(this.#share.bytes - transaction.chargedBytes, this.heapBytes - transaction.heapBytes);
+  }
+
+  /** Closes all transactions when the session ends. */
+  endAll(): void {
+    this.#byId.clear();
+    this.#bytes = 0;
+    this.#share.release();
+  }
+
+  #reserve(command: string, transaction: Transaction, heapBytes: number, otherBytes: number): FrameError | null {
+    const bytes = heapBytes + otherBytes;
+    if (!this.#share.resize(this.#share.bytes + bytes, this.heapBytes + heapBytes))
+      return { message: `${command}: ${this.#share.refusal}`, isTemporary: true };
+    transaction.chargedBytes += bytes;
+    transaction.heapBytes += heapBytes;
+    return null;
+  }
+
+  /**
+   * When a subscription ends, its unacknowledged messages return to the queue. Transactions that acknowledged some of
+   * them can no longer be committed.
+   */
+  invalidateBy(subscription: Subscription): void {
+    for (const held of subscription.all()) {
+      const transaction = held.transaction === null ? undefined : this.#byId.get(held.transaction);
+      if (transaction !== undefined) transaction.invalidatedBy = subscription.id;
+    }
+  }
+}
+
+function unknownTransaction(command: string, id: string): FrameError {
+  return { message: `${command}: unknown transaction ${quoteForError(id)}`, hint: 'A transaction is opened by BEGIN.' };
+}
+
+function hintOf(limit: keyof StompLimits): string {
+  return `The limit is limits.${limit} in the configuration of this node.`;
+}
