@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 
 import { featureLevels } from '@lockstep/core';
+import { supportedLevels } from '@lockstep/raft-log';
 import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 import type { Test } from 'tap';
@@ -18,8 +19,14 @@ import { accountOf, askAccount, checkCounts, useCountedQueue } from './counts.ts
 
 const today: Launch = {};
 /** The feature level of each released version. */
-const levels: Readonly<Record<ReleasedVersion, number>> = { '0.1.0': 2, '0.2.0': 2, '0.3.0': 4, '0.4.0': 5 };
-const newestLevel = Math.max(...Object.values(featureLevels));
+const levels: Readonly<Record<ReleasedVersion, number>> = {
+  '0.1.0': 2,
+  '0.2.0': 2,
+  '0.3.0': 4,
+  '0.4.0': 5,
+  '0.5.0': 6,
+};
+const newestLevel = supportedLevels.max;
 /** A modest flow is enough, because each restart also meets a burst of messages and open transactions. */
 const paceMs = 200;
 const logOf = (node: ProcessNode): string => readFileSync(`${node.data}.log`, 'utf8');
