@@ -134,7 +134,7 @@ export const subscribeHeaders: HeaderTable<SubscribeHeaders> = {
     ['activemq.noLocal', 'no-local', 'noLocal'],
     booleanType,
     false,
-    'For a topic: exclude messages that this connection sends. A durable or named subscription excludes those of its `client-id`, and needs one.',
+    'For a topic: exclude messages that this connection sends. A durable or named subscription excludes those of its `client-id`; without one, it excludes nothing.',
   ),
   isRetroactive: headerRule(
     ['activemq.retroactive', 'retroactive'],

@@ -84,8 +84,13 @@ t.test('an invalid durable subscription is answered with an ERROR that has the r
   );
   t.match(error(connectedAs('c'), { 'activemq.subscriptionName': 'n'.repeat(300) }), /too long/);
   t.match(error(connectedAs('c'), { destination: '/topic/ActiveMQ.Advisory.Queue' }), /is an advisory topic$/);
-  const anonymous = { ...topic, durable: 'true', 'auto-delete': 'false', 'no-local': 'true' };
-  t.match(errorOf(SessionBench.connected('1.2').client('SUBSCRIBE', anonymous).written()), 'CONNECT had no client-id');
+});
+
+t.test('a durable subscription accepts no-local without a client-id', async (t) => {
+  const headers = { ...topic, durable: 'true', 'auto-delete': 'false', 'no-local': 'true' };
+  const bench = SessionBench.connected('1.2').client('SUBSCRIBE', headers);
+  t.match(bench.requests(), [{ type: 'subscribe', options: { noLocal: true, durableName: String } }]);
+  t.same(bench.written(), []);
 });
 
 t.test('an UNSUBSCRIBE that names a durable subscription deletes it, and one with only the id keeps it', async (t) => {

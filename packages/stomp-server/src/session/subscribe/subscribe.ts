@@ -82,7 +82,7 @@ export function readSubscribe(frame: Frame, context: SessionContext): ParsedSubs
   const topic = splitComposite(destination).find(isTopic) && destination;
   const durableName = toDurableName(source, asked, clientId, topic);
   if (durableName !== null && typeof durableName !== 'string') return durableName;
-  const fault = durableName === null ? null : refuseDurable(asked, destination, clientId);
+  const fault = durableName === null ? null : refuseDurable(destination);
   if (fault !== null) return fault;
   // These queues outlive their connections, so `exclusive` can only keep other consumers from their messages.
   const isShared = durableName !== null || namedQueue !== null || splitComposite(destination).some(isDurableQueue);
@@ -173,13 +173,7 @@ function toSubscriptionOptions(
 }
 
 /** Refuses what the binding of a durable subscription cannot express. */
-function refuseDurable(asked: SubscribeHeaders, destination: string, clientId: string | null): FrameError | null {
-  if (asked.isNoLocal && clientId === null) {
-    return {
-      message: 'SUBSCRIBE: no-local:true for a durable subscription, but CONNECT had no client-id',
-      hint: 'Send a client-id in CONNECT: the subscription omits the messages of that client-id.',
-    };
-  }
+function refuseDurable(destination: string): FrameError | null {
   if (!splitComposite(destination).some(hasInnerMultiLevelWildcard)) return null;
   const message = `SUBSCRIBE: a durable subscription to ${quoteForError(destination)}: more levels behind the rest`;
   return { message, hint: 'Put the wildcard for several levels at the end, and select messages with a selector.' };
