@@ -52,14 +52,14 @@ const config: RolldownOptions = defineConfig({
   input: { main: './packages/cli/src/main.ts', 'reload-signal': './packages/cli/src/reload-signal.ts' },
   external: (id) => isBuiltin(id) || unusedModules.has(id),
   resolve: { alias: packageSources(process.cwd()) },
-  transform: { define: { BUNDLED_CLIENT_WORKER: clientWorkerLiteral, BUNDLED_ADMIN_SERVER: '"./admin-server.js"' } },
+  transform: { define: { BUNDLED_CLIENT_WORKER: clientWorkerLiteral } },
   // hdr-histogram-js uses `eval` in functions that the program never calls.
   checks: { eval: false, ineffectiveChunkOptimization: false },
   plugins: [licenses, asciiOnly],
   output: {
     dir: 'build/program',
     cleanDir: true,
-    // A running process still finds the modules that it loads later when the program has been bundled again.
+    // A running command still finds the modules that it loads later when the program has been bundled again.
     chunkFileNames: '[name].js',
     comments: { legal: true, annotation: false, jsdoc: false },
     sourcemap: true,

@@ -11,7 +11,6 @@ import { auditChanges } from './audit-changes.ts';
 import type { ConsoleFile } from './console-files.ts';
 import { guardHosts } from './guards.ts';
 import type { AdminHosts } from './guards.ts';
-import { describeReadiness, processHealth, securityHeaders, startingReadiness } from './health-checks.ts';
 import { checkInput } from './inputs.ts';
 import type { AdminAuthenticator } from './login/admin-authenticator.ts';
 import { requireLogin } from './login/require-login.ts';
@@ -35,7 +34,7 @@ import { addQueueAdminRoutes, addPublishRoutes } from './routes/queue-operations
 import { addQueueRoutes } from './routes/queues.ts';
 import { addSettingsRoutes } from './routes/settings.ts';
 import { addTimeRoutes } from './routes/time.ts';
-import { requireNode } from './typed-server.ts';
+import { requireNode, stillStarting } from './typed-server.ts';
 import type { TypedServer, ZodTypes, AdminNode } from './typed-server.ts';
 import { visibleStatus } from './hosts/host-view.ts';
 import { addHostRoutes } from './routes/hosts.ts';
@@ -97,6 +96,17 @@ const OTHER_BROKERS_HINT =
 const NOT_BUILT =
   'The files of the console are missing. In a clone of the repository, run `npx --yes pnpm@12 build` and restart this node. In a bundled application, mark the package lockstep as external.\nThe API is available: /api/v1/status\n';
 
+/** Pages load resources only from this server, and no page may frame them. */
+const securityHeaders = {
+  'content-security-policy':
+    "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
+  'x-content-type-options': 'nosniff',
+  'referrer-policy': 'no-referrer',
+};
+
+/** The readiness of a node that has not started yet. */
+const startingReadiness = { ready: false, reason: stillStarting } as const;
+
 /** Stands for fastify's compilers of JSON Schema, which no route uses, and which take long to load. */
 function unusedCompiler(): never {
   throw new Error('the admin API has no JSON Schemas for requests and answers');
@@ -142,12 +152,13 @@ export function adminServer(options: AdminOptions): TypedServer {
   if (audit !== undefined) auditChanges(server, audit);
   guardHosts(server, hosts ?? { names: [], isComplete: false });
 
-  server.get('/healthz', { schema: healthz }, () => processHealth);
+  server.get('/healthz', { schema: healthz }, () => ({ status: 'well' }) as const);
 
   server.get('/readyz', { schema: readyz }, (_request, reply) => {
-    const readiness = describeReadiness(subject());
-    reply.code(readiness.ready ? 200 : 503);
-    return readiness;
+    const node = subject();
+    const { ready, ...rest } = node?.readiness() ?? startingReadiness;
+    reply.code(ready ? 200 : 503);
+    return { ready, role: node?.status().role ?? null, ...rest };
   });
 
   server.get('/api/v1/status', { schema: status }, ({ hostScope }, reply) => {

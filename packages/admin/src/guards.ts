@@ -40,7 +40,7 @@ export function guardHosts(server: TypedServer, hosts: AdminHosts): void {
 }
 
 /** See `FastifyRequest.isForOwnHost`. Browsers always send `Host`; clients older than HTTP/1.1 may not. */
-export function isOwnHost(host: string, { names }: AdminHosts): boolean {
+function isOwnHost(host: string, { names }: AdminHosts): boolean {
   const name = hostNameIn(host);
   return name === '' || addressOrLocalhost.test(name) || names.some((known) => known.toLowerCase() === name);
 }

@@ -1,8 +1,7 @@
-/** What a node needs of the admin API before it loads `@lockstep/admin/server`. */
+/** What commands and nodes need of the admin API without the libraries of `@lockstep/admin/server`. */
 export { missingMembersHeader } from './answers.ts';
 export { consoleFiles } from './console-files.ts';
 export type { AdminHosts } from './guards.ts';
-export { answerHealthCheck } from './health-checks.ts';
 export { AdminAuthenticator } from './login/admin-authenticator.ts';
 export type { AdminAuthenticatorOptions } from './login/admin-authenticator.ts';
 export { parseQueueName, parseTargetQueue } from './queue-names.ts';

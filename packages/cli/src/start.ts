@@ -11,7 +11,6 @@ import { logOutput, NodeInstance, startFailure } from '@lockstep/server';
 import type { StartedNode, StartNode } from '@lockstep/server';
 
 import { endsWithStdin } from './cluster/node-process.ts';
-import { keptAdminServer } from './kept-admin-server.ts';
 import { reloadSignal } from './reload-signal.ts';
 import { Shutdown } from './shutdown.ts';
 
@@ -37,8 +36,6 @@ export async function start(
   const shutdown = new Shutdown(instance);
   shutdown.watchProcess();
   if (process.env[endsWithStdin] !== undefined) shutdown.watchParent();
-  const adminServer = keptAdminServer();
-  instance.importAdmin = adminServer?.run;
   let started: StartedNode;
   try {
     started = await instance.start(startNode, read);
@@ -52,8 +49,7 @@ export async function start(
   node.onFailure((error) => shutdown.fail(error));
   node.onRoleChange((role, master) => log.info('role', { role, master }));
   reloadSignal.begin(() => void reloader.reload().then((outcome) => logs.audit.record(reloadEvent(outcome))));
-  if (admin !== null) await adminServer?.read();
-  if (!shutdown.isStopping) log.always('ready', readyFields(node, admin));
+  log.always('ready', readyFields(node, admin));
 }
 
 function reloadEvent(outcome: ReloadOutcome): AuditEvent {

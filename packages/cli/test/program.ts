@@ -1,6 +1,5 @@
 import { spawn } from 'node:child_process';
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
-import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
 import type { Test } from 'tap';
@@ -34,9 +33,13 @@ export class Program {
     let stdout = '';
     let stderr = '';
     this.child.stderr.setEncoding('utf8').on('data', (text: string) => (stderr += text));
-    createInterface({ input: this.child.stdout }).on('line', (text) => {
-      stdout += `${text}\n`;
-      if (text.startsWith('{"')) this.#take(JSON.parse(text) as Line);
+    let taken = 0;
+    this.child.stdout.setEncoding('utf8').on('data', (text: string) => {
+      stdout += text;
+      // A killed program can leave its last line incomplete.
+      const lines = stdout.slice(taken).split('\n').slice(0, -1);
+      taken = stdout.lastIndexOf('\n') + 1;
+      for (const line of lines) if (line.startsWith('{"')) this.#take(JSON.parse(line) as Line);
     });
     this.ended = new Promise((resolve) => {
       this.child.on('close', (code) => resolve({ code, stdout, stderr }));
@@ -69,7 +72,7 @@ export class Program {
 }
 
 /** Like `t.testdir`, but the directory is removed after the test's teardowns, which end the nodes that write to it. */
-export function directoryForNodes(t: Test, content: Readonly<Record<string, string>> = {}): string {
+export function directoryForNodes(t: Test, content: Parameters<Test['testdir']>[0] = {}): string {
   // Tap runs the two in the order of their first use.
   t.teardown(() => {});
   return t.testdir(content);

@@ -20,14 +20,11 @@ export interface HttpPortOptions {
   readonly clock: Pick<Clock, 'setTimer'>;
   readonly keepAlive: KeepAlive;
   readonly slots: SocketSlots;
-  /** Answers a request that does not need the application, as long as that is not loaded. False: it needs it. */
-  readonly answerAlone: (request: IncomingMessage, response: ServerResponse) => boolean;
-  /** If it rejects, the next request calls it again. */
-  readonly load: (server: Server) => Promise<HttpApplication>;
-  readonly onLoadError: (error: Error) => void;
+  /** Creates the application for the server, which does not listen yet. */
+  readonly createApplication: (server: Server) => Promise<HttpApplication>;
 }
 
-/** An HTTP port that can be open before the application behind it has been loaded. The first request that needs it loads it. */
+/** An HTTP port with limits for its connections and for the time that a request's body takes. */
 export class HttpPort {
   readonly #options: HttpPortOptions;
   readonly #server: Server;
@@ -35,12 +32,14 @@ export class HttpPort {
   readonly #others: SocketServer[] = [];
   /** `closeAllConnections` of an HTTPS server knows only those that have finished their handshake. */
   readonly #sockets = new Set<Socket>();
-  #loading: Promise<HttpApplication> | null = null;
-  #application: HttpApplication | null = null;
+  #application!: HttpApplication;
 
   private constructor(options: HttpPortOptions) {
     this.#options = options;
-    this.#server = options.createServer((request, response) => this.#answer(request, response));
+    this.#server = options.createServer((request, response) => {
+      limitBodyTime(request, response, options.clock);
+      this.#application.answer(request, response);
+    });
     this.#server.on('connection', (socket) => {
       options.keepAlive.watch(socket);
       this.#sockets.add(socket);
@@ -52,6 +51,7 @@ export class HttpPort {
   /** Rejects with the system's error (`EADDRINUSE`, …). */
   static async open({ host, port }: Address, options: HttpPortOptions): Promise<HttpPort> {
     const opened = new HttpPort(options);
+    opened.#application = await options.createApplication(opened.#server);
     opened.#server.listen({ host, port, exclusive: true });
     await once(opened.#server, 'listening');
     if (host === 'localhost') await opened.#listenAtOtherAddresses();
@@ -64,40 +64,10 @@ export class HttpPort {
 
   async close(): Promise<void> {
     const closed = [this.#server, ...this.#others].map((server) => once(server.close(), 'close'));
-    const application = await this.#loading?.catch(() => null);
-    await application?.close();
+    await this.#application.close();
     this.#server.closeAllConnections();
     for (const socket of this.#sockets) socket.destroy();
     await Promise.all(closed);
-  }
-
-  #answer(request: IncomingMessage, response: ServerResponse): void {
-    limitBodyTime(request, response, this.#options.clock);
-    if (this.#application !== null) {
-      this.#application.answer(request, response);
-      return;
-    }
-    if (this.#options.answerAlone(request, response)) return;
-    this.#load().then(
-      ({ answer }) => answer(request, response),
-      () => {
-        // The reason may name files, and nobody has logged in yet.
-        response.writeHead(500, { 'content-type': 'application/json' });
-        response.end(JSON.stringify({ error: 'this server could not be loaded: its log has the reason' }));
-      },
-    );
-  }
-
-  #load(): Promise<HttpApplication> {
-    this.#loading ??= this.#options.load(this.#server).then(
-      (application) => (this.#application = application),
-      (error: Error) => {
-        this.#loading = null;
-        this.#options.onLoadError(error);
-        throw error;
-      },
-    );
-    return this.#loading;
   }
 
   /** Closes idle connections to free slots for new ones. */

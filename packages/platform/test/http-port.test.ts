@@ -21,9 +21,7 @@ function open(more: Partial<HttpPortOptions>, host = '127.0.0.1'): Promise<HttpP
     clock: { setTimer: () => ({ cancel: () => {} }) },
     keepAlive: new KeepAlive(),
     slots: new SocketSlots(10),
-    load: async () => ({ answer, close: async () => {} }),
-    answerAlone: () => false,
-    onLoadError: () => {},
+    createApplication: async () => ({ answer, close: async () => {} }),
     ...more,
   };
   return HttpPort.open({ host, port: 0 }, options);
@@ -34,56 +32,9 @@ async function ask(port: HttpPort, path: string, host = '127.0.0.1'): Promise<[n
   return [response.status, await response.text()];
 }
 
-t.test('the first requests wait while the application is loaded once', async (t) => {
-  let loaded = 0;
-  let finish = (): void => {};
-  const isFinished = new Promise<void>((resolve) => (finish = resolve));
-  const port = await open({
-    load: async () => {
-      loaded++;
-      await isFinished;
-      return { answer, close: async () => {} };
-    },
-  });
-  t.teardown(() => port.close());
-  t.equal(loaded, 0);
-  const answers = Promise.all([ask(port, '/a'), ask(port, '/b')]);
-  while (loaded === 0) await new Promise((resolve) => void setImmediate(resolve));
-  finish();
-  t.same(await answers, [
-    [200, 'answer to /a'],
-    [200, 'answer to /b'],
-  ]);
-  t.same(await ask(port, '/c'), [200, 'answer to /c']);
-  t.equal(loaded, 1);
-});
-
-t.test('an application that could not be loaded is loaded again by the next request', async (t) => {
-  const errors: string[] = [];
-  let isBroken = true;
-  const port = await open({
-    load: async () => {
-      if (isBroken) throw new Error('a file is missing');
-      return { answer, close: async () => {} };
-    },
-    onLoadError: ({ message }) => errors.push(message),
-  });
-  t.teardown(() => port.close());
-  t.same(await ask(port, '/a'), [500, '{"error":"this server could not be loaded: its log has the reason"}']);
-  isBroken = false;
-  t.same(await ask(port, '/a'), [200, 'answer to /a']);
-  t.same(errors, ['a file is missing']);
-});
-
-t.test('`close` ends open connections and loads nothing', async (t) => {
-  let loaded = 0;
-  const load: HttpPortOptions['load'] = async () => {
-    loaded++;
-    return { answer, close: async () => {} };
-  };
+t.test('`close` ends open connections', async (t) => {
   let accepted: Promise<unknown> = Promise.resolve();
   const port = await open({
-    load,
     createServer: (listener) => {
       const server = createServer(listener);
       accepted = once(server, 'connection');
@@ -95,8 +46,7 @@ t.test('`close` ends open connections and loads nothing', async (t) => {
   await Promise.all([once(idle, 'connect'), accepted]);
   const ended = once(idle.resume(), 'close');
   await port.close();
-  await ended;
-  t.equal(loaded, 0);
+  await t.resolves(ended);
 });
 
 t.test('a port of `localhost` is open at all its addresses', async (t) => {
@@ -139,7 +89,7 @@ async function upload(bytes: number, isSilent: boolean, isRefused: boolean): Pro
   };
   const port = await open({
     clock: { setTimer: (_ms, callback) => (timers.push(callback), { cancel: () => {} }) },
-    load: async () => ({ answer: wait, close: async () => {} }),
+    createApplication: async () => ({ answer: wait, close: async () => {} }),
   });
   const client = connect(port.port, '127.0.0.1');
   const answered = text(client).catch(() => '');

@@ -34,13 +34,18 @@ export interface LoginService {
   readonly failures: ReadonlyMap<string, string>;
 }
 
-/** Creates the services. A function is called only if its section is configured, and may load a library. */
+/** Creates the services. A function is called only if its section is configured. */
 export interface LoginServices {
-  ldap(settings: LdapSettings): Promise<LoginService>;
-  oidc(settings: OidcSettings): Promise<LoginService>;
+  ldap(settings: LdapSettings): LoginService;
+  oidc(settings: OidcSettings): LoginService;
   /** Absent: nothing is logged. */
   readonly log?: Pick<Logger, 'warn'>;
 }
+
+const noService: LoginService = { check: async () => 'unavailable', probe: async () => {}, failures: new Map() };
+
+/** For previews, which ask no directory and no issuer. */
+export const noLoginServices: LoginServices = { ldap: () => noService, oidc: () => noService };
 
 type Kind = 'ldap' | 'oidc';
 
@@ -63,26 +68,24 @@ const probeIntervalMs = { working: 30_000, failing: 3000 };
 /** A service with the settings that it was created from. */
 class Source<Settings> {
   readonly settings: Settings;
-  readonly #loading: Promise<LoginService>;
-  #service: LoginService | null = null;
+  readonly #service: LoginService;
   #probedAtMs = -Infinity;
 
-  constructor(settings: Settings, create: (settings: Settings) => Promise<LoginService>) {
+  constructor(settings: Settings, create: (settings: Settings) => LoginService) {
     this.settings = settings;
-    this.#loading = create(settings).then((service) => (this.#service = service));
+    this.#service = create(settings);
   }
 
   async check(login: string, passcode: string, trace?: LoginTrace): Promise<LoginVerdict> {
-    return (await this.#loading).check(login, passcode, trace);
+    return this.#service.check(login, passcode, trace);
   }
 
   forgetRefusals(): void {
-    this.#service?.forgetRefusals?.();
+    this.#service.forgetRefusals?.();
   }
 
   /** Returns the failures, and starts a probe if one is due, so that alarms begin and end without logins. */
   findFailures(clock: Clock): readonly (readonly [server: string, reason: string])[] {
-    if (this.#service === null) return [];
     const { failures } = this.#service;
     if (clock.monotonicMs() - this.#probedAtMs >= probeIntervalMs[failures.size === 0 ? 'working' : 'failing']) {
       this.#probedAtMs = Infinity;
@@ -369,7 +372,7 @@ function isPlausible(passcode: string): boolean {
 function renewSource<Settings>(
   source: Source<Settings> | null,
   settings: Settings | undefined,
-  create: (settings: Settings) => Promise<LoginService>,
+  create: (settings: Settings) => LoginService,
 ): Source<Settings> | null {
   if (settings === undefined) return null;
   return JSON.stringify(source?.settings) === JSON.stringify(settings) ? source : new Source(settings, create);

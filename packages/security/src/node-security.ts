@@ -16,7 +16,7 @@ import type { Requester } from './decide-access.ts';
 import { decideAdmission } from './decide-admission.ts';
 import type { Admitted, Entrance, NodeSituation, EntranceRefusal } from './decide-admission.ts';
 import { digestUsers } from './digest-users.ts';
-import { ExternalLogins } from './external-logins.ts';
+import { ExternalLogins, noLoginServices } from './external-logins.ts';
 import type { LoginServices } from './external-logins.ts';
 import { noDirectory } from '@lockstep/node';
 import type { AccessPreview, DestinationDirectory, NodeAccess, OtherMembers } from '@lockstep/node';
@@ -73,8 +73,6 @@ const readyPollMs = 10;
 /** For the log only. Many clients send the name of the server as `host`. */
 const hostsAdvice =
   '; if it is a name of this broker, make it an alias of the default host with `lockstep hosts aliases add`';
-/** A preview asks no directory and no issuer. */
-const neverLoaded = (): Promise<never> => new Promise(() => {});
 
 /** Users and permissions of a node. They can change while it runs. */
 export class NodeSecurity implements NodeAccess {
@@ -133,7 +131,7 @@ export class NodeSecurity implements NodeAccess {
 
   /** Returns what `reload` would do. `directory`: the destinations under the same settings. */
   preview(settings: SecuritySettings, directory: DestinationDirectory): AccessPreview {
-    const next = new NodeSecurity(settings, this.#hasher, this.#clock, { ldap: neverLoaded, oidc: neverLoaded });
+    const next = new NodeSecurity(settings, this.#hasher, this.#clock, noLoginServices);
     [next.#directory, next.#members, next.#progress] = [directory, this.#members, this.#progress];
     return new SettingsPreview(this, next);
   }

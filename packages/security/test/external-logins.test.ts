@@ -29,7 +29,7 @@ class Bench {
       failures: new Map(),
     };
     const hasher = { matches() {}, fingerprint: (...parts: string[]) => JSON.stringify(parts) };
-    const create = async (): Promise<LoginService> => service;
+    const create = (): LoginService => service;
     this.security = new NodeSecurity(settings, hasher, clock, { ldap: create, oidc: create });
   }
 

@@ -50,7 +50,9 @@ const settings: SecuritySettings = {
   hosts: null,
 };
 
-const noService = (): Promise<never> => Promise.reject(new Error('not configured'));
+function noService(): never {
+  throw new Error('not configured');
+}
 const noServices = { ldap: noService, oidc: noService };
 
 class Bench {

@@ -29,7 +29,7 @@ async function startSession() {
     probe: async () => {},
     failures: new Map(),
   };
-  const create = async (): Promise<LoginService> => service;
+  const create = (): LoginService => service;
   const permissions = {
     generation: 0,
     denies: () => null,

@@ -8,5 +8,4 @@ export { adviceFor, startFailure } from './instance/failures.ts';
 export { logOutput } from './instance/log-output.ts';
 export { NodeInstance, progressOf } from './instance/node-instance.ts';
 export type { StartedNode, StartNode } from './instance/node-instance.ts';
-export type { AdminServerImport } from './instance/open-admin.ts';
 export { Reloader } from './instance/reload.ts';

@@ -15,7 +15,9 @@ export const stompPort = 61_613;
 
 const noExchanges = exchangesByHost([]);
 const ignore = (): void => {};
-const noService = (): Promise<never> => Promise.reject(new Error('the simulation has no directory and no issuer'));
+function noService(): never {
+  throw new Error('the simulation has no directory and no issuer');
+}
 
 /** Reads the file of a node. @throws ConfigError */
 function readFile(run: Run, broker: BrokerName, node: string): NodeSettings {

@@ -14,6 +14,9 @@ import type { ClientSockets, ClientTls, ListenerLayers, ListenerState } from '@l
 import { NodeSecurity, ScryptHasher } from '@lockstep/security';
 import type { LoginServices } from '@lockstep/security';
 
+import { LdapDirectory } from '../logins/ldap-directory.ts';
+import { TokenIssuer } from '../logins/token-issuer.ts';
+
 /** Room in a WebSocket message for frames that arrive together with a STOMP frame of the maximum size. */
 const MORE_MESSAGE_BYTES = 64 * 1024;
 
@@ -88,18 +91,12 @@ export class ClientTransports {
   }
 }
 
-/** The libraries are loaded on demand, so that other nodes start faster. */
 function loginServices(log: Logger, clock: Clock): LoginServices {
   return {
     log,
-    async ldap(settings) {
-      const { LdapDirectory } = await import('../logins/ldap-directory.ts');
-      return new LdapDirectory(settings, createHostLookups(), log, clock);
-    },
-    async oidc(settings) {
-      const { TokenIssuer } = await import('../logins/token-issuer.ts');
-      return new TokenIssuer(settings, { lookups: createHostLookups(), environment: process.env }, log, clock);
-    },
+    ldap: (settings) => new LdapDirectory(settings, createHostLookups(), log, clock),
+    oidc: (settings) =>
+      new TokenIssuer(settings, { lookups: createHostLookups(), environment: process.env }, log, clock),
   };
 }
 

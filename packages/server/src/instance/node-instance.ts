@@ -38,7 +38,7 @@ import type { LogOutput } from './log-output.ts';
 import { openLogs } from './logs.ts';
 import type { OpenLogs } from './logs.ts';
 import { hostNameOf, openAdmin, programDetails } from './open-admin.ts';
-import type { AdminPortOptions, AdminServerImport } from './open-admin.ts';
+import type { AdminPortOptions } from './open-admin.ts';
 import { lookupAlarms, processAlarms } from './process-alarms.ts';
 import { Reloader } from './reload.ts';
 import type { ReloadOptions } from './reload.ts';
@@ -75,8 +75,6 @@ export class NodeInstance {
   readonly #eventLoopDelay = new EventLoopDelay();
   #node: RunningNode | null = null;
   #clientTransports: ClientTransports | null = null;
-  /** Set it before `start` to load the admin server in another way than by its module's name. */
-  importAdmin: AdminServerImport | undefined;
   #admin: HttpPort | null = null;
   #overrides: FileOverrides | null = null;
 
@@ -246,9 +244,7 @@ export class NodeInstance {
   ): Promise<void> {
     const { settings, reloader, logs } = this;
     if (settings.admin === null) return;
-    const onLoadError = ({ message }: Error): void =>
-      this.log.error('the admin server could not be loaded', { reason: message });
-    const port = { ...sockets, clock: this.#clock, onLoadError, importServer: this.importAdmin };
+    const port = { ...sockets, clock: this.#clock };
     this.#admin = await openAdmin({ ...settings, admin: settings.admin }, port, {
       ...options,
       subject: () => this.#node,

@@ -2,11 +2,11 @@ import type { Server } from 'node:http';
 import { Session } from 'node:inspector/promises';
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
-import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
+import { setTimeout as pause } from 'node:timers/promises';
 
-import { answerHealthCheck, consoleFiles } from '@lockstep/admin';
+import { consoleFiles } from '@lockstep/admin';
 import type { AdminHosts, ProgramDetails } from '@lockstep/admin';
-import type { AdminOptions, adminServer } from '@lockstep/admin/server';
+import type { AdminOptions } from '@lockstep/admin/server';
 import { withoutSecrets } from '@lockstep/config';
 import type { NodeSettings } from '@lockstep/config';
 import { formatAddress, isLoopback } from '@lockstep/kernel';
@@ -18,42 +18,33 @@ import type { RecentLogLines } from '../logging/program-log.ts';
 
 export type AdminPortOptions = Omit<AdminOptions, 'page' | 'trustedProxies' | 'hosts' | 'serverFactory'>;
 
-export type AdminServerImport = () => Promise<{ readonly adminServer: typeof adminServer }>;
-
-interface AdminSockets extends Omit<HttpPortOptions, 'load' | 'answerAlone'> {
-  readonly importServer?: AdminServerImport | undefined;
-}
+type AdminSockets = Omit<HttpPortOptions, 'createApplication'>;
 
 /**
- * Opens the admin port. The first request that is no health check loads the server behind it, which takes much of
- * an idle node's memory.
+ * Loads the admin server, and opens its port. Call it before the node takes part in its cluster: loading blocks the
+ * process for so long that slaves could elect another master.
  * @throws NetworkError
  */
 export async function openAdmin(
   settings: NodeSettings & { readonly admin: Address },
-  { importServer = () => import('@lockstep/admin/server'), ...sockets }: AdminSockets,
+  sockets: AdminSockets,
   options: AdminPortOptions,
 ): Promise<HttpPort> {
-  const hosts = hostsOf(settings);
-  const answerAlone: HttpPortOptions['answerAlone'] = (request, response) =>
-    answerHealthCheck(request, response, options.subject(), hosts);
-  const load = async (port: Server): Promise<HttpApplication> => {
-    const loaded = await importServer();
-    // Clients are served between the steps.
-    await nextTurn();
-    const server = loaded.adminServer({
+  // A node without an admin port does without its memory.
+  const { adminServer } = await import('@lockstep/admin/server');
+  const createApplication = async (port: Server): Promise<HttpApplication> => {
+    const server = adminServer({
       ...options,
       page: consoleFiles(),
       trustedProxies: settings.adminProxies,
-      hosts,
+      hosts: hostsOf(settings),
       serverFactory: () => port,
     });
-    await nextTurn();
     await server.ready();
     return { answer: server.routing, close: () => server.close() };
   };
   try {
-    return await HttpPort.open(settings.admin, { ...sockets, answerAlone, load });
+    return await HttpPort.open(settings.admin, { ...sockets, createApplication });
   } catch (error) {
     throw toNetworkError(error as Error, `listen ${formatAddress(settings.admin)}`);
   }
