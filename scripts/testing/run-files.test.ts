@@ -31,3 +31,14 @@ t.test('a shared process that fails after all its files passed is reported', (t)
   t.equal(report(['a.test.js', 'b.test.js'], output, 'exit code 1').counts().failed, 1);
   t.end();
 });
+
+t.test('the report of a failed file has its standard error, where tap writes the error of a teardown', (t) => {
+  for (const files of [['a.test.js'], ['a.test.js', 'b.test.js']]) {
+    const printed: string[] = [];
+    const report = new TapReport((line) => printed.push(line));
+    const ended = { output: '# error thrown in teardown\n', errors: 'Error: reset\n', failure: 'exit code 1', ms: 5 };
+    for (const line of asSubtests(files, ended)) report.line(line);
+    t.ok(printed.includes('# standard error: Error: reset'));
+  }
+  t.end();
+});

@@ -9,7 +9,7 @@ import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { cpuSecondsOfChildren } from '../shared/cpu-time.ts';
-import { repeatPrefix } from './tap-report.ts';
+import { errorPrefix, repeatPrefix } from './tap-report.ts';
 import type { Group } from './test-files.ts';
 
 export interface RunOptions {
@@ -31,6 +31,8 @@ export interface GroupResult {
 
 interface Ended {
   readonly output: string;
+  /** Its standard error, if that is not part of `output`. tap writes there what a file throws after its last check. */
+  readonly errors?: string;
   /** Null when the process ended well. */
   readonly failure: string | null;
   readonly ms: number;
@@ -90,23 +92,24 @@ export class ProcessRunner {
       ...(usesRegistry ? {} : { NODE_EXTRA_CA_CERTS: undefined }),
       ...suite.env,
       TEST_FIRST_PORT: String(firstPort + this.#ports),
-      TAP_SAVE_FIXTURE: isAlone ? '1' : '0',
+      TAP_SAVE_FIXTURE: '1',
       TAP_TIMEOUT: String(seconds),
       TAP_FAIL_SKIP: '1',
     };
     const flags = ['--enable-source-maps', ...lateOptimisation(suite.node ?? process.versions.node)];
     const args = [...flags, ...(isAlone ? files : [join(root, togetherProgram), ...files])];
     const node = suite.node === undefined ? process.execPath : nodes.get(suite.node)!;
-    const ended = await this.#run([node, ...args], env, seconds + graceSeconds, 'inherit');
+    const ended = await this.#run([node, ...args], env, seconds + graceSeconds, 'apart');
     const failure = ended.failure ?? (hasFulfilledPlan(ended.output) ? null : 'ended before its tests did');
-    if (isAlone) await removeFixtures(root, files[0]!);
-    const { ms, cpuSeconds } = ended;
+    await removeFixtures(root, isAlone ? files : files.map((file) => `${togetherProgram} ${file}`));
+    const { ms, cpuSeconds, errors = '' } = ended;
+    if (failure === null) process.stderr.write(errors);
     return { lines: [...asSubtests(files, { ...ended, failure }, cpuSeconds)], ms, cpuSeconds };
   }
 
   /** Runs Node.js with these arguments. The output includes that of standard error. */
   async runProgram(args: readonly string[], secondsMax: number): Promise<Measured> {
-    return this.#run([process.execPath, ...lateOptimisation(process.versions.node), ...args], {}, secondsMax, 'pipe');
+    return this.#run([process.execPath, ...lateOptimisation(process.versions.node), ...args], {}, secondsMax, 'joined');
   }
 
   close(): void {
@@ -122,20 +125,23 @@ export class ProcessRunner {
     [program, ...args]: readonly [string, ...string[]],
     env: NodeJS.ProcessEnv,
     secondsMax: number,
-    errors: 'inherit' | 'pipe',
+    standardError: 'apart' | 'joined',
   ): Promise<Measured> {
     const started = performance.now();
     const child = spawn(program, args, {
       cwd: this.#options.root,
       env: { ...process.env, ...this.#options.env, ...env },
-      stdio: ['ignore', 'pipe', errors],
+      stdio: ['ignore', 'pipe', 'pipe'],
       timeout: secondsMax * 1000,
       killSignal: 'SIGKILL',
     });
     this.#children.add(child);
-    let output = '';
-    for (const stream of [child.stdout, child.stderr])
-      stream?.setEncoding('utf8').on('data', (text: string) => (output += text));
+    let [output, errors] = ['', ''];
+    child.stdout.setEncoding('utf8').on('data', (text: string) => (output += text));
+    child.stderr.setEncoding('utf8').on('data', (text: string) => {
+      if (standardError === 'joined') output += text;
+      else errors += text;
+    });
     const [code, signal] = (await once(child, 'close')) as [number | null, NodeJS.Signals | null];
     this.#children.delete(child);
     const failure = code === 0 ? null : signal === null ? `exit code ${code}` : `ended by ${signal}`;
@@ -143,19 +149,20 @@ export class ProcessRunner {
     const cpu = (await cpuSecondsOfChildren()) ?? 0;
     const cpuSeconds = cpu - this.#cpuCounted;
     this.#cpuCounted = cpu;
-    return { output, failure, ms: performance.now() - started, cpuSeconds };
+    return { output, errors, failure, ms: performance.now() - started, cpuSeconds };
   }
 }
 
 /**
- * Removes the folders of a file's `t.testdir`. tap would do so before the teardown has ended the programs that write there,
+ * Removes the folders that these tests have made with `t.testdir`. tap would do so before the teardown has ended the programs that write there,
  * and would skip the teardown if that failed.
  */
-async function removeFixtures(root: string, file: string): Promise<void> {
+async function removeFixtures(root: string, tests: readonly string[]): Promise<void> {
   const folder = join(root, '.tap/fixtures');
-  const prefix = file.replaceAll(/[^\w.-]+/g, '-');
+  const prefixes = tests.map((test) => test.replaceAll(/[^\w.-]+/g, '-'));
   for (const name of await readdir(folder).catch(() => []))
-    if (name.startsWith(prefix)) await rm(join(folder, name), { recursive: true, force: true }).catch(() => {});
+    if (prefixes.some((prefix) => name.startsWith(prefix)))
+      await rm(join(folder, name), { recursive: true, force: true }).catch(() => {});
 }
 
 /** Exit code 0 does not suffice: a test may end its process early. */
@@ -167,15 +174,17 @@ function hasFulfilledPlan(output: string): boolean {
 /** The lines of a group's output, with a result for each of its files. */
 export function* asSubtests(
   group: readonly string[],
-  { output, failure, ms }: Ended,
+  { output, errors = '', failure, ms }: Ended,
   cpuSeconds = 0,
 ): Generator<string> {
   const [first = ''] = group;
+  const errorLines = errors.split('\n').flatMap((text) => (text === '' ? [] : `${errorPrefix}${text}`));
   if (group.length === 1) {
     yield `# Subtest: ${first}`;
     for (const text of output.split('\n')) yield `    ${text}`;
     if (failure !== null) yield `    # ${failure}`;
     yield `${failure === null ? 'ok' : 'not ok'} 1 - ${first} # time=${Math.round(ms)}ms cpu=${cpuSeconds.toFixed(1)}s`;
+    if (failure !== null) yield* errorLines;
     return;
   }
   yield* output.split('\n');
@@ -191,5 +200,6 @@ export function* asSubtests(
   // All files passed, yet the process failed, for example because something kept it from ending.
   const isUnexplained = unfinished.length === 0 && ![...results.values()].includes('not ok');
   if (isUnexplained) yield* [`# Subtest: ${first}`, `    # ${failure}`, `not ok 1 - ${first} and the files after it`];
+  yield* errorLines;
   yield `${repeatPrefix}node ${togetherProgram} ${group.join(' ')}`;
 }

@@ -21,6 +21,9 @@ const PASSED_WITHIN = /^(?: {4})+ok \d+ - /;
 /** Begins the line with the command that repeats a failed process. */
 export const repeatPrefix = '# to repeat: ';
 
+/** Begins each line that a failed process has written to its standard error. */
+export const errorPrefix = '# standard error: ';
+
 export class TapReport {
   readonly #print: (line: string) => void;
   #block: string[] = [];
@@ -38,7 +41,7 @@ export class TapReport {
     const file = RESULT.exec(line);
     if (file !== null) this.#fileEnded(line, file);
     else if (line.startsWith('# Subtest: ')) this.#block = [];
-    else if (line.startsWith(repeatPrefix)) this.#print(line);
+    else if (line.startsWith(repeatPrefix) || line.startsWith(errorPrefix)) this.#print(line);
     else if (line.startsWith(' ') || line === '') this.#block.push(line);
   }
 

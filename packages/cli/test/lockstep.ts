@@ -4,6 +4,8 @@ import { runCommand } from '../src/main.ts';
 import type { Ended } from './program.ts';
 
 interface Output {
+  /** Once the command has returned, what it has left running writes to the test's own output, errors included. */
+  hasEnded: boolean;
   stdout: string;
   stderr: string;
 }
@@ -16,7 +18,7 @@ for (const name of ['stdout', 'stderr'] as const) {
   const write = stream.write.bind(stream);
   stream.write = (chunk: Uint8Array | string, ...rest: unknown[]): boolean => {
     const output = capturing.getStore();
-    if (output === undefined) return Reflect.apply(write, stream, [chunk, ...rest]) as boolean;
+    if (output === undefined || output.hasEnded) return Reflect.apply(write, stream, [chunk, ...rest]) as boolean;
     output[name] += typeof chunk === 'string' ? chunk : Buffer.from(chunk).toString();
     const done = rest.findLast((one) => typeof one === 'function');
     if (done !== undefined) process.nextTick(done as () => void);
@@ -34,8 +36,9 @@ export async function lockstep(
   // Settings of this shell must not affect the command.
   for (const name of Object.keys(process.env)) if (name.startsWith('LOCKSTEP_')) delete process.env[name];
   Object.assign(process.env, environment);
-  const output: Output = { stdout: '', stderr: '' };
+  const output: Output = { hasEnded: false, stdout: '', stderr: '' };
   const code = await capturing.run(output, () => runCommand(args));
+  output.hasEnded = true;
   for (const name of Object.keys(environment)) delete process.env[name];
-  return { code, ...output };
+  return { code, stdout: output.stdout, stderr: output.stderr };
 }
