@@ -17,7 +17,7 @@ const pieces = planPieces(input);
 /** The words of an array in `.ci/run`, without keys. */
 function arrayOf(name: string): readonly string[] {
   const [, words] = new RegExp(`^(?:declare -A )?${name}=\\((.*)\\)$`, 'm').exec(script)!;
-  return words!.replaceAll(/\[\w+\]=/g, '').split(' ');
+  return words!.replaceAll(/\[\w+\]=|"/g, '').split(' ');
 }
 
 const gateSuites = [...arrayOf('gate').filter((part) => part !== 'check'), ...arrayOf('further_suites')];

@@ -7,6 +7,8 @@ export interface Suite {
   readonly files?: readonly string[];
   /** Further folders, of which only those files belong to the suite that search less in a short run. */
   readonly searchesIn?: readonly string[];
+  /** If present, only the files whose paths begin so. */
+  readonly only?: readonly string[];
   /** Exceptions: beginnings and ends of paths. */
   readonly without?: readonly string[];
   /** Files that a short run (`SHORT_RUN=1`) leaves to the nightly run, unless they are named; beginnings of paths. */
@@ -40,6 +42,20 @@ const chaos = ['test/build/chaos/gate.test.js', 'scripts/build/endurance/short-r
 
 /** Minutes of real nodes that grow and lie idle. */
 const growth = ['growth', 'full-heap'].map((name) => `scripts/build/growth/${name}.test.js`);
+
+/** The tests of commands that start many nodes. */
+const longCommands = [
+  'audit.',
+  'backup.',
+  'destinations.',
+  'entrances.',
+  'offline/',
+  'operating.',
+  'virtual-host.',
+].map((name) => `packages/cli/build/test/${name}`);
+
+/** One seed of each kind of simulation. */
+const firstSeeds = 'test/build/simulation/first-seeds.test.js';
 
 /** It has the gate's numbers of seeds. */
 const furtherSeeds = 'test/build/simulation/further-seeds.test.js';
@@ -86,15 +102,29 @@ export const suites: readonly [Suite, ...Suite[]] = [
       'test/build/history',
       'test/build/fences',
       'test/build/docs',
-      'test/build/fuzz',
-      'test/build/simulation',
     ],
-    files: ['test/build/deploy/manifests.test.js'],
-    without: [...chaos, ...growth, furtherSeeds, 'test/build/simulation/steady'],
-    slowest: named('simulation', 'seeds', 'headers/header-matrix'),
+    files: ['test/build/deploy/manifests.test.js', firstSeeds],
+    without: [...chaos, ...growth, ...longCommands],
+    slowest: [firstSeeds],
     ...sharing,
     startsProgram: commands,
     fileSecondsMax: 600,
+    env: { SHORT_RUN: '1' },
+  },
+  {
+    name: 'scenarios',
+    folders: ['test/build/simulation', 'test/build/fuzz'],
+    without: [firstSeeds, furtherSeeds, 'test/build/simulation/steady'],
+    slowest: named('simulation', 'seeds', 'headers/header-matrix'),
+    fileSecondsMax: 900,
+    env: { SHORT_RUN: '1' },
+  },
+  {
+    name: 'commands',
+    folders: commands,
+    only: longCommands,
+    startsProgram: commands,
+    fileSecondsMax: 900,
     env: { SHORT_RUN: '1' },
   },
   // Nightly, for other versions of Node.js.

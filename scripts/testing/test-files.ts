@@ -58,6 +58,7 @@ export function filesOf(root: string, suite: Suite, parts: readonly string[] = [
   for (const file of (suite.searchesIn ?? []).flatMap((folder) => filesBelow(root, folder)))
     if (hasShortRun(root, file)) files.add(file);
   const isIn = (file: string): boolean =>
+    (suite.only ?? ['']).some((start) => file.startsWith(start)) &&
     !(suite.without ?? []).some((part) => file.startsWith(part) || file.endsWith(part));
   const isNamed = (file: string): boolean => parts.length === 0 || parts.some((part) => isNamedBy(file, part));
   return [...files].filter((file) => isIn(file) && isNamed(file)).toSorted();

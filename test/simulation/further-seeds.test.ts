@@ -1,4 +1,4 @@
-/** The seeds that the gate runs besides those of the unit tests and of the files of each kind. */
+/** The seeds that the gate runs besides those of the files of each kind. */
 import t from 'tap';
 
 import { runSeeds } from '../harness/seed-pool.ts';
