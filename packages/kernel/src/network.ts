@@ -50,6 +50,11 @@ export const messageFragmentsMax = 16_384;
 export interface ConnectionHandlers {
   /** The receiver owns the bytes. Not called while paused. */
   data(chunk: Uint8Array): void;
+  /**
+   * A part of a message has arrived, on a transport that delivers only whole ones. It shows that the peer is alive. All
+   * earlier messages have been delivered. Not called while paused.
+   */
+  receiving?(): void;
   /** After `write` returned false: the buffer is empty, and more may be written. */
   drain(): void;
   /** `sentBytes` has grown. Growth during a call of the connection need not be reported. */

@@ -37,6 +37,9 @@ export class ResumedConnection implements Connection {
       if (this.#isPassingThrough) this.#handlers?.data(chunk);
       else this.#bufferedChunks.push(chunk);
     },
+    receiving: () => {
+      if (this.#isPassingThrough) this.#handlers?.receiving?.();
+    },
     drain: () => this.#handlers?.drain(),
     sent: () => this.#handlers?.sent?.(),
     outputClosed: () => this.#handlers?.outputClosed?.(),

@@ -243,6 +243,7 @@ export class ClientConnection<Parsed extends ReceivedFrame = Frame> {
       };
       this.#connection.start({
         data: (chunk) => this.#handleData(chunk),
+        receiving: () => (this.#successor === null ? this.#heartBeats?.noteReceived() : this.#successor.receiving?.()),
         drain: () => this.#handleDrain(),
         end: () => (this.#successor === null ? this.#connection.end() : this.#successor.end()),
         close: (error) => {

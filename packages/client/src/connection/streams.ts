@@ -30,6 +30,8 @@ export interface ClientTimer {
 export interface StreamHandlers<Failure extends Error = Error> {
   /** The receiver owns the bytes. */
   data(chunk: Uint8Array): void;
+  /** A part of a WebSocket message has arrived, which shows that the broker is alive. */
+  receiving?(): void;
   /** After `write` returned false: more may be written. */
   drain(): void;
   /** The broker has finished sending. */

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import { WebSocket } from 'ws';
 
 import type { BrokerEndpoint, ClientStream, StreamHandlers } from '../connection/streams.ts';
+import { watchMessageParts } from './message-parts.ts';
 import { addressesOf } from './socket-stream.ts';
 
 /** RFC 6455, §7.4.1. */
@@ -31,6 +32,7 @@ export class MessageSocketStream implements ClientStream {
   start(handlers: StreamHandlers): void {
     this.#socket.on('drain', () => handlers.drain());
     this.#webSocket.on('message', (data) => handlers.data(data as Buffer));
+    watchMessageParts(this.#webSocket, this.#socket, () => handlers.receiving?.());
     this.#webSocket.on('close', () => handlers.close(this.#error));
   }
 

@@ -79,6 +79,7 @@ export class LinkConnection {
     this.#parser.version = '1.2';
     connection.start({
       data: (chunk) => this.#receive(chunk),
+      receiving: () => this.#beats?.noteReceived(),
       drain() {},
       end: () => this.#abort('the remote broker closed the connection', null),
       close: (error) => this.#abort(error?.message ?? 'the connection was lost', null),

@@ -9,6 +9,8 @@ import type { NodeRequests } from '../requests/node-requests.ts';
 import type { BrokerRunner } from '../broker-runner.ts';
 import type { NodeLinks } from './node-links.ts';
 
+const heartBeat = encodeText('\n');
+
 export interface LinkedNode {
   readonly options: BrokerNodeOptions;
   readonly log: ReplicatedLog;
@@ -97,5 +99,6 @@ function relayConnections(incoming: Connection, master: Connection, host: string
   master.start(relayTo(incoming, master));
   // See `LinkConnectionEvents.relayed`.
   if (host !== defaultHost) master.write(encodeText(`SEND\n\n${host}\0`));
-  incoming.start(relayTo(master, incoming));
+  // A link puts whole frames into its WebSocket messages, so the master is between two frames while one arrives.
+  incoming.start({ ...relayTo(master, incoming), receiving: () => void master.write(heartBeat) });
 }

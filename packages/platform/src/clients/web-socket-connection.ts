@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import type { Socket } from 'node:net';
 
 import { WebSocket } from 'ws';
-import { addressesOf } from '@lockstep/client/sockets';
+import { addressesOf, watchMessageParts } from '@lockstep/client/sockets';
 import { Fifo } from '@lockstep/core';
 import { assert, messageFragmentsMax, NetworkError } from '@lockstep/kernel';
 import type { Address, Connection, ConnectionHandlers } from '@lockstep/kernel';
@@ -125,6 +125,9 @@ export class WebSocketConnection implements Connection {
     });
     if (webSocket instanceof ExplainingWebSocket) webSocket.onTooLong = (unit) => this.#onTooLong(unit);
     webSocket.on('message', (data, isBinary) => this.#onMessage(data as Buffer, isBinary));
+    watchMessageParts(webSocket, socket, () => {
+      if (!this.#isPaused && this.#heldMessages.length === 0) this.#handlers?.receiving?.();
+    });
     webSocket.on('error', (error) => {
       this.#error ??= toNetworkError(error, 'connection');
       this.#checkClosing();

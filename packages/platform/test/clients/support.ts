@@ -28,6 +28,8 @@ export class AcceptedConnection {
   closed = false;
   error: NetworkError | null = null;
   drains = 0;
+  /** Calls of `receiving`. */
+  parts = 0;
   /** Called with each chunk. */
   onData: () => void = () => {};
   hasTooLong = false;
@@ -42,6 +44,7 @@ export class AcceptedConnection {
         this.onData();
         this.#note(() => this.chunks.push(chunk));
       },
+      receiving: () => this.#note(() => (this.parts += 1)),
       drain: () => this.#note(() => (this.drains += 1)),
       end: () => this.#note(() => (this.ended = true)),
       tooLong: () => {

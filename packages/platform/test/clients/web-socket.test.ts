@@ -48,6 +48,21 @@ testInBothPlaces(
   },
 );
 
+testInBothPlaces(t, 'a part of a message is a sign of life, and a ping is none', async (t, openListener) => {
+  const { address, next } = await openListener(t, { webSocket: anyOrigin() });
+  const client = webSocket(t, address);
+  await once(client, 'open');
+  const accepted = await next();
+  client.ping();
+  await once(client, 'pong');
+  client.send('whole');
+  await accepted.until(() => accepted.received === 'whole');
+  t.equal(accepted.parts, 0);
+  client.send('part', { fin: false });
+  await accepted.until(() => accepted.parts > 0);
+  t.equal(accepted.received, 'whole');
+});
+
 testInBothPlaces(t, 'the Close frame has the reason of an end, and follows the output', async (t, openListener) => {
   const { address, next } = await openListener(t, { webSocket: anyOrigin() });
   const client = webSocket(t, address);

@@ -125,6 +125,7 @@ export class StompConnection implements SessionEndpoint {
   #start(turns: InputScheduler): void {
     this.#connection.start({
       data: (chunk) => (this.#link === null ? this.#handleData(chunk) : this.#link.handlers.data(chunk)),
+      receiving: () => (this.#link === null ? this.#heartBeats?.noteReceived() : this.#link.handlers.receiving?.()),
       drain: () => this.#link?.handlers.drain(),
       sent: () => (this.#link === null ? this.#handleSent() : this.#link.handlers.sent?.()),
       outputClosed: () => (this.#link === null ? this.#handleOutputClosed() : this.#link.handlers.outputClosed?.()),

@@ -51,6 +51,8 @@ export const ToMain = {
   /** With a `ListenResult`. */
   done: 9,
   pong: 10,
+  /** See `ConnectionHandlers.receiving`. */
+  receiving: 11,
 } as const;
 
 /** Input of one connection that a client thread may always send ahead of what the main thread has consumed, bytes. */

@@ -44,6 +44,7 @@ export class SocketRelay {
         this.#countInput(chunk.length);
         channel.addStream(ToMain.data, id, chunk);
       },
+      receiving: () => channel.add(ToMain.receiving, id),
       drain() {},
       sent: () => this.reportOutput(),
       outputClosed: () => {

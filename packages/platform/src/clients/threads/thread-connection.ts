@@ -119,6 +119,7 @@ export class ThreadConnection implements Connection {
   /** Handles a record from the thread. */
   handle(type: number, value: number, content: unknown): void {
     if (type === ToMain.data) this.#receive(content as Uint8Array);
+    else if (type === ToMain.receiving) this.#reportReceiving();
     else if (type === ToMain.end) this.#receive('end');
     else if (type === ToMain.tooLong) this.#receive(value === 1 ? 'fragments' : 'bytes');
     else if (type === ToMain.sent) this.#handleSent(value);
@@ -185,6 +186,10 @@ export class ThreadConnection implements Connection {
     this.#held.push(input);
     if (typeof input !== 'string') this.#heldBytes += input.length;
     this.#deliver();
+  }
+
+  #reportReceiving(): void {
+    if (!this.#isPaused && !this.#isDestroyed && this.#held.length === 0) this.#handlers?.receiving?.();
   }
 
   #discardInput(): void {
