@@ -136,11 +136,11 @@ export const link: z.ZodObject = sectionKey('', {
   ).prefault('100ms'),
   bytesPerSecond: bytesKey(
     '1KiB',
-    'Maximum bandwidth for messages, on average over a second or longer. Default: no limit.',
+    'Maximum bandwidth for messages in each direction, on average over a second or longer. Default: no limit.',
   ).optional(),
   messageBytes: bytesKey(
     '1KiB',
-    'Maximum size of a message, headers and body. Larger messages do not use this link. Default: no limit.',
+    'Maximum size of a message, headers and body. Larger messages do not use this link, in either direction. Default: no limit.',
   ).optional(),
 });
 

@@ -43,6 +43,11 @@ function readNatural(value: unknown): number {
   return value as number;
 }
 
+function readPositive(value: unknown): number {
+  check(readNatural(value) > 0);
+  return value as number;
+}
+
 function readArray<T>(value: unknown, read: (item: unknown) => T): readonly T[] {
   check(Array.isArray(value));
   return value.map(read);
@@ -185,7 +190,7 @@ export function readControl(text: string): ControlMessage | null {
 }
 
 function readMessage(fields: Fields): ControlMessage | null {
-  const { type } = fields;
+  const { type, bytesPerSecondMax, messageBytesMax } = fields;
   switch (type) {
     case 'hello':
       return {
@@ -200,6 +205,8 @@ function readMessage(fields: Fields): ControlMessage | null {
         ...(fields['takesParts'] === true ? { takesParts: true } : {}),
         ...(fields['formerClaims'] === undefined ? {} : { formerClaims: readFormerClaims(fields['formerClaims']) }),
         ...(fields['filter'] === undefined ? {} : { filter: readFilter(fields['filter']) }),
+        ...(bytesPerSecondMax === undefined ? {} : { bytesPerSecondMax: readPositive(bytesPerSecondMax) }),
+        ...(messageBytesMax === undefined ? {} : { messageBytesMax: readPositive(messageBytesMax) }),
       };
     case 'demand':
       return { type, announcement: readAnnouncement(fields['advert']) };

@@ -24,6 +24,9 @@ export interface LinkHello {
   readonly formerClaims?: FormerClaims;
   /** The filter of a duplex link, from the connecting side. Absent: everything passes, or it runs an older program. */
   readonly filter?: LinkFilterOptions;
+  /** The limits of a duplex link, from the connecting side. Absent: it has none, or runs an older program. */
+  readonly bytesPerSecondMax?: number;
+  readonly messageBytesMax?: number;
 }
 
 /**

@@ -99,21 +99,27 @@ function productOf({ peer }: LinkSettings, { server, session }: ConnectedHeaders
   return server.startsWith('ActiveMQ/') || (peer === 'activemq' && !server.includes('Artemis')) ? 'activemq' : 'other';
 }
 
-/** Adds the filter of a duplex link to its hello: only the broker that sends a message can hold it back. */
-export function withFilter(hello: LinkHello, link: LinkSettings | undefined): LinkHello {
-  if (link?.peer !== 'lockstep' || !link.duplex || link.include.length + link.exclude.length === 0) return hello;
-  return { ...hello, filter: filterOf(link) };
+/** Adds the filter and limits of a duplex link to its hello: only the broker that sends a message can hold it back. */
+export function withRestrictions(hello: LinkHello, link: LinkSettings | undefined): LinkHello {
+  if (link?.peer !== 'lockstep' || !link.duplex) return hello;
+  const { include, exclude, bytesPerSecondMax, messageBytesMax } = link;
+  return {
+    ...hello,
+    ...(include.length + exclude.length > 0 && { filter: filterOf(link) }),
+    ...(bytesPerSecondMax !== Infinity && { bytesPerSecondMax }),
+    ...(messageBytesMax !== Infinity && { messageBytesMax }),
+  };
 }
 
 /**
- * Options of the local end of a link that another broker has opened. That broker decides about directions and filters.
+ * Options of the local end of a link that another broker has opened. That broker sets directions, filters and limits.
  */
 export function incomingLinkOptions(name: string, hello: LinkHello, host: string): BrokerLink {
   return {
     ...commonLinkOptions,
     inFlightMax,
-    bytesPerSecondMax: Infinity,
-    messageBytesMax: Infinity,
+    bytesPerSecondMax: hello.bytesPerSecondMax ?? Infinity,
+    messageBytesMax: hello.messageBytesMax ?? Infinity,
     name,
     connects: false,
     sends: hello.takes,

@@ -22,7 +22,7 @@ import type { LinkConnector } from './link-connector.ts';
 import type { LinkObstacle } from './link-obstacle.ts';
 import type { LinkSettings } from './link-settings.ts';
 import type { LinkTransport, LinkTransportEvents, LinkWirePorts, EstablishedTransport } from './link-transport.ts';
-import { incomingLinkOptions, networkOptions, outgoingLinkOptions, withFilter } from './link-options.ts';
+import { incomingLinkOptions, networkOptions, outgoingLinkOptions, withRestrictions } from './link-options.ts';
 import { WakeTimer } from '../wake-timer.ts';
 import { LinkLogger } from './link-logger.ts';
 import { MessageLocator } from './message-locator.ts';
@@ -92,7 +92,7 @@ export class NodeLinks implements ConnectionPort {
    * value is the hello.
    */
   readonly #unnamed = new Map<LinkTransport, LinkHello | null>();
-  /** Links that other brokers have opened, each with its directions and filter. */
+  /** Links that other brokers have opened, each with its directions, filter and limits. */
   readonly #incomingDirections = new Map<string, string>();
   readonly #incomingNames: IncomingNames;
   /** Attempts to connect, by link. Only the latest attempt counts. */
@@ -312,7 +312,7 @@ export class NodeLinks implements ConnectionPort {
   send(name: string, message: LinkMessage<ForwardedMessage>): void {
     this.#connections
       .get(name)
-      ?.send(message.type === 'hello' ? withFilter(message, this.#settings.get(name)) : message);
+      ?.send(message.type === 'hello' ? withRestrictions(message, this.#settings.get(name)) : message);
   }
 
   countUnsentBytes(name: string): number {
@@ -407,7 +407,8 @@ export class NodeLinks implements ConnectionPort {
     const claim = this.#incomingNames.claim(hello, host);
     if ('refusal' in claim) return connection.close(claim.refusal);
     const { name } = claim;
-    const directions = JSON.stringify([hello.sends, hello.takes, hello.filter, host]);
+    const { sends, takes, filter, bytesPerSecondMax, messageBytesMax } = hello;
+    const directions = JSON.stringify([sends, takes, filter, bytesPerSecondMax, messageBytesMax, host]);
     const previous = this.#connections.get(name);
     if (previous !== undefined) {
       this.#connections.delete(name);

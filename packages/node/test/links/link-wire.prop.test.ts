@@ -77,6 +77,8 @@ const control: fc.Arbitrary<Message> = fc.oneof(
     takes: fc.boolean(),
     closesCredit: fc.constant(true),
     takesParts: fc.constant(true),
+    bytesPerSecondMax: fc.integer({ min: 1 }),
+    messageBytesMax: fc.integer({ min: 1 }),
     formerClaims: objectOf({
       broker: id,
       queues: list(fc.tuple(text, objectOf({ priority: fc.integer(), sinceMs: natural }))),
