@@ -49,7 +49,7 @@ const policies: Readonly<Record<string, object>> = {
   '/queue/rejected1': { maxDeliveries: 1 },
   '/queue/rejected2': { maxDeliveries: 1 },
 };
-const destinations: NonNullable<BrokerNodeOptions['destinations']> = {
+export const destinations: NonNullable<BrokerNodeOptions['destinations']> = {
   ...featurePolicies([]),
   retainedTopics: [],
   limitsQueues: true,
@@ -70,6 +70,8 @@ export class TwoSites {
   check: () => void = () => {};
   /** A node that stops with such an error exits, as a process would. All other errors end the run. */
   isExpected: (error: Error) => boolean = () => false;
+  /** The policies in the files of the nodes that start from now on. */
+  destinations: typeof destinations = destinations;
   /** The error with which each node has exited since its last start. */
   readonly exits: Map<SiteNode, Error> = new Map();
   readonly #options: SitesOptions;
@@ -229,7 +231,7 @@ export class TwoSites {
     const node = await BrokerNode.start({
       ...options,
       cluster,
-      destinations,
+      destinations: this.destinations,
       access: { ...hostAccess, virtualHosts: new Map([['shop', { maxConnections: 0, maxBytes: 0 }]]) },
       ...(this.#options.acceptsLinks === true && { links: { settings: [] } }),
       checksInvariants: true,

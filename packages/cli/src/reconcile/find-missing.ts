@@ -8,6 +8,7 @@ import { entryIdAt, includes, joinAncestors, KnownLog, sharedEnd } from './compa
 import type { EntryId, Lineage, SharedEnd } from './compare-logs.ts';
 import { MissedRuns } from './missed-runs.ts';
 import type { OldLog } from './old-log.ts';
+import type { LogSummary } from './saved-log.ts';
 
 /** A message of an old log that the broker has never had. */
 export interface MissingMessage {
@@ -57,10 +58,22 @@ export class MissingMessages {
     const { lineage } = this.#broker;
     const shared = sharedEnd(own, lineage)?.position;
     if (shared !== undefined && shared !== Infinity) return { clusterId: own.clusterId, ancestors: own.ancestors };
-    if (fromEntry === null || head.broker !== this.#broker.basis.broker) return null;
+    if (head.broker !== this.#broker.basis.broker) return null;
+    const from = shared === undefined && this.#isFoundedAnew(own, fromEntry) ? 1 : fromEntry;
+    if (from === null) return null;
     // A branch of the broker's own log counts as a cluster of its own.
-    const clusterId = shared === undefined ? own.clusterId : `${own.clusterId} from ${fromEntry}`;
-    return { clusterId, ancestors: [{ clusterId: lineage.clusterId, position: fromEntry - 1, term: 0 }] };
+    const clusterId = shared === undefined ? own.clusterId : `${own.clusterId} from ${from}`;
+    return { clusterId, ancestors: [{ clusterId: lineage.clusterId, position: from - 1, term: 0 }] };
+  }
+
+  /**
+   * Whether a log without a common ancestor is that of a first site which has started with empty disks. It shares no entry
+   * with the broker, whatever entry the takeover has named.
+   */
+  #isFoundedAnew({ ancestors, isBackup }: LogSummary, fromEntry: number | null): boolean {
+    const { formers } = this.#broker.basis;
+    if (fromEntry !== null) return formers.some(({ position }) => position === fromEntry - 1);
+    return formers.length > 0 && ancestors.length === 0 && isBackup !== true;
   }
 
   /** `log` has loaded its base. Null: the logs before it have dealt with all of it. */

@@ -1,12 +1,14 @@
 import { readMessage, toRanges } from '@lockstep/core';
 import type { FurtherSend, ReconciliationOrder } from '@lockstep/core';
 import {
+  defaultHost,
   endsWithConsumers,
   hostOf,
   isDurableQueue,
   isRetainedQueue,
   isTopicBacklog,
   plainName,
+  topicOfRetained,
 } from '@lockstep/kernel';
 import { topicMatcher } from '@lockstep/node';
 import type { BrokerQueueFacts, ExportedBinding, ExportedStream } from '@lockstep/node';
@@ -63,7 +65,7 @@ export class ImportPlan {
   /** The time of the SEND that has each duplicate id in this import. */
   readonly #sendsById = new Map<string, number>();
 
-  /** `isPartial`: the operator gives up the messages of a subscription whose change the broker lacks. */
+  /** `isPartial`: the operator gives up the messages that depend on a change which the broker lacks. */
   constructor(broker: BrokerView, isPartial: boolean) {
     this.#isPartial = isPartial;
     this.#broker = broker;
@@ -86,6 +88,7 @@ export class ImportPlan {
     const chosen = new Map<MissingMessage['live'], PlannedMessage>();
     for (const [i, [queue, all]] of [...byQueue].entries()) {
       const reason = this.#declare(difference, queue, facts[i]!);
+      if (reason === 'notRetained' && all.length > 0) this.#requireRetention(difference, queue);
       if (reason !== null) this.#leaveOut(queue, reason, all.length);
       const matching = reason === null ? await this.#matchBinding(queue, all) : [];
       if (reason === null && all.length > 0) this.#requireChange(difference, queue, facts[i]!);
@@ -236,6 +239,19 @@ export class ImportPlan {
     const change = old.topic === binding.topic ? '' : ` to ${plainName(old.topic)}`;
     const text = `the lost site has changed ${plainName(queue)}${change}, and the broker lacks that change`;
     const remedy = 'let its consumer subscribe and run the command again, or give these messages up with `--partial`';
+    throw new CommandError(exitCodes.failed, `nothing was imported: ${text}; ${remedy}`);
+  }
+
+  /** The lost site may have begun to retain the topic. No later run would bring these messages again. @throws CommandError */
+  #requireRetention({ log, hasHad }: LogDifference, queue: string): void {
+    const old = log.replica.state.declarations.bindingOf(queue);
+    // The broker has had the stream, so its own operator has ended the retention.
+    if (this.#isPartial || (old !== undefined && hasHad(old.position))) return;
+    const topic = topicOfRetained(plainName(queue));
+    const host = hostOf(queue) === defaultHost ? '' : ` in the virtual host ${hostOf(queue)}`;
+    const text = `the lost site has retained messages of ${topic}${host}, and the broker has no policy that retains them`;
+    const remedy =
+      'set it again with `lockstep policies set` and run the command again, or give these messages up with `--partial`';
     throw new CommandError(exitCodes.failed, `nothing was imported: ${text}; ${remedy}`);
   }
 

@@ -1,7 +1,7 @@
 import { basename, dirname, resolve } from 'node:path';
 
 import { isAncestor, openParts, partEpochOf, Replica, sourcesOf } from '@lockstep/core';
-import { arrayOf, decodeText, isCount, isFlag, isObject, isText, orNull, withFields } from '@lockstep/kernel';
+import { arrayOf, decodeText, isCount, isFlag, isObject, isText, orAbsent, orNull, withFields } from '@lockstep/kernel';
 import type { DiskFile } from '@lockstep/kernel';
 import { ExportFileError, ExportFileReader, readLines } from '@lockstep/node';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
@@ -26,6 +26,7 @@ const isSummary = withFields<LogSummary>({
   clusterId: isText,
   ancestors: arrayOf(isAncestor),
   fromEntry: orNull(isCount),
+  isBackup: orAbsent(isFlag),
   voters: arrayOf(arrayOf(isText)),
   isIntact: isFlag,
   baseIndex: isCount,

@@ -14,6 +14,8 @@ export interface LogSummary {
   readonly ancestors: readonly Ancestor[];
   /** The first entry that the other site lacks, as the node or its operator knew it; null: neither did. */
   readonly fromEntry: number | null;
+  /** It is a backup, which may have been imported before. */
+  readonly isBackup?: boolean;
   /** An entry was committed by a majority of each of these groups. */
   readonly voters: readonly (readonly string[])[];
   /** It has every entry that it has acknowledged. */

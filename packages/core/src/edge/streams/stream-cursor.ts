@@ -194,9 +194,9 @@ export class StreamCursor implements CopySource, Replay, LaggingReader {
     if (expiresAtMs !== 0 && expiresAtMs <= options.wallMs()) return 2;
     this.#isCostDue = isOld;
     const destination = queue.name;
-    // A message from a lost site has a new offset, so only its mark shows a repetition. A takeover also marks the older ones.
-    const redelivered =
-      position > (state.recoveries.successions[0]?.position ?? Infinity) && queue.list.found.isReturned;
+    // A message that comes again, from a lost site or over a link, has a new offset, so only its mark shows the repetition.
+    // The takeovers of version 0.5 have also marked the older ones.
+    const redelivered = position > (state.recoveries.successions[0]?.position ?? 0) && queue.list.found.isReturned;
     return { position, destination, deadLetter, size, priority, expiresAtMs, redelivered, deliveryCount: 1 };
   }
 

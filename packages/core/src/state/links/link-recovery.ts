@@ -1,4 +1,4 @@
-import { isJobQueue, isRetainedQueue, isTopicBacklog } from '@lockstep/kernel';
+import { isJobQueue, isTopicBacklog } from '@lockstep/kernel';
 import { BoundSeries } from '../../links/bound-series.ts';
 import { renumberedFrom } from '../../links/forwarded-message.ts';
 import type { ForwardingTarget } from '../../links/forwarded-message.ts';
@@ -140,7 +140,8 @@ export class LinkRecovery {
   /** Marks all waiting messages as redelivered, for a log that may have lost the only trace of a delivery. */
   markAllWaiting(): void {
     const { links, copies, proposalSequences } = this.#state;
-    this.#markQueued(Infinity, isRetainedQueue);
+    // The offsets of a stream show its readers what they have had.
+    this.#markQueued(Infinity, (queue) => this.#state.messages.streams.isStream(queue));
     for (const link of links.bound.keys()) this.#markBound(link, Infinity);
     copies.setReturned();
     // No new epoch ends a sequence whose `openSequence` is lost. The end of its lease would mark new messages too.
