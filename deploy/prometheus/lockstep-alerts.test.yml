@@ -9,7 +9,12 @@ tests:
       - { series: 'up{job="lockstep-paris",instance="b"}', values: '1x28' }
       - { series: 'lockstep_role{job="lockstep-paris",instance="a",role="master"}', values: '1x8 stale' }
       - { series: 'lockstep_role{job="lockstep-paris",instance="b",role="master"}', values: '0x28' }
+      - {
+          series: 'lockstep_alarms{job="lockstep-paris",instance="b",code="no-majority",severity="critical"}',
+          values: '_x9 1x19',
+        }
     alert_rule_test:
+      - { eval_time: 6m, alertname: LockstepAlarmCritical }
       - { eval_time: 2m, alertname: LockstepNodeDown }
       - { eval_time: 2m, alertname: LockstepNoMaster }
       - eval_time: 4m
@@ -22,7 +27,7 @@ tests:
       - eval_time: 4m
         alertname: LockstepNoMaster
         exp_alerts:
-          - exp_labels: { severity: critical, job: lockstep-paris }
+          - exp_labels: { severity: critical, job: lockstep-paris, code: no-majority }
             exp_annotations:
               summary: 'broker lockstep-paris has no master'
               description: 'No message is acknowledged or delivered, or Prometheus can reach no node. `lockstep status` shows which members are missing.'
@@ -42,7 +47,7 @@ tests:
       - eval_time: 4m
         alertname: LockstepNoMaster
         exp_alerts:
-          - exp_labels: { severity: critical, namespace: north, job: lockstep-nodes }
+          - exp_labels: { severity: critical, namespace: north, job: lockstep-nodes, code: no-majority }
             exp_annotations:
               summary: 'broker lockstep-nodes has no master'
               description: 'No message is acknowledged or delivered, or Prometheus can reach no node. `lockstep status` shows which members are missing.'
@@ -86,22 +91,26 @@ tests:
           series: 'lockstep_sends_refused_total{job="lockstep-paris",instance="a",reason="store-full"}',
           values: '0+3x40',
         }
+      - {
+          series: 'lockstep_sends_refused_total{job="lockstep-paris",instance="a",reason="too-large"}',
+          values: '0+3x40',
+        }
       - { series: 'lockstep_failed_logins_total{job="lockstep-paris",instance="a"}', values: '0+3x40' }
     alert_rule_test:
       - eval_time: 2m
         alertname: LockstepAlarmCritical
         exp_alerts:
-          - exp_labels: { severity: critical, job: lockstep-paris, instance: a, code: disk-full }
+          - exp_labels: { severity: critical, job: lockstep-paris, code: disk-full }
             exp_annotations:
-              summary: 'a: disk-full'
-              description: '`lockstep alarms` shows the reason and the remedy.'
+              summary: 'lockstep-paris: disk-full'
+              description: '`lockstep alarms` shows the node, the reason and the remedy.'
       - { eval_time: 10m, alertname: LockstepAlarm } # it ended within five minutes
       - eval_time: 10m
         alertname: LockstepSendsRefused
         exp_alerts:
-          - exp_labels: { severity: warning, job: lockstep-paris, instance: a, reason: store-full }
+          - exp_labels: { severity: warning, job: lockstep-paris, reason: too-large } # the full disk has its alert
             exp_annotations:
-              summary: 'a refuses messages: store-full'
+              summary: 'lockstep-paris refuses messages: too-large'
               description: '`lockstep explain QUEUE` names the reason.'
       - { eval_time: 10m, alertname: LockstepFailedLogins } # a few typing errors are normal
 
@@ -238,3 +247,54 @@ tests:
             exp_annotations:
               summary: 'waiting messages take 90% of the journal of lockstep-paris'
               description: 'SENDs are refused at journal.hardLimitBytes. `lockstep queues` shows the size of each queue.'
+
+  - name: an alarm moves to a new master, which takes 90 s to find it, and then ends
+    interval: 15s
+    input_series:
+      - { series: 'lockstep_alarms{job="p",instance="a",code="no-consumer",severity="warning"}', values: '1x27 stale' }
+      - {
+          series: 'lockstep_alarms{job="p",instance="b",code="no-consumer",severity="warning"}',
+          values: '_x34 1x25 stale',
+        }
+      - {
+          series: 'lockstep_destination_alarms{job="p",instance="a",destination="/queue/a",code="no-consumer"}',
+          values: '1x27 stale',
+        }
+      - {
+          series: 'lockstep_destination_alarms{job="p",instance="b",destination="/queue/a",code="no-consumer"}',
+          values: '_x34 1x25 stale',
+        }
+      - { series: 'lockstep_alarms{job="p",instance="a",code="link-down",severity="warning"}', values: '1x27 stale' }
+      - {
+          series: 'lockstep_alarms{job="p",instance="b",code="link-down",severity="warning"}',
+          values: '_x34 1x25 stale',
+        }
+      - { series: 'up{job="p",instance="a"}', values: '1x80' }
+      - { series: 'lockstep_term{job="p",instance="a"}', values: '1x80' }
+      - { series: 'lockstep_role{job="p",instance="a",role="master"}', values: '1x80' }
+    promql_expr_test:
+      - expr: sum by (alertname, code) (count_over_time(ALERTS{alertstate="firing"}[599s]))
+        eval_time: 15m
+        exp_samples: # one alert for each cause, in all 40 evaluations
+          - { labels: '{alertname="LockstepMessagesStuck",code="no-consumer"}', value: 40 }
+          - { labels: '{alertname="LockstepAlarm",code="link-down"}', value: 40 }
+      - { expr: ALERTS, eval_time: 19m }
+
+  - name: a dead slave of a job with any name is one alert, and other targets are none
+    interval: 15s
+    input_series:
+      - { series: 'up{job="shop-nodes",instance="a"}', values: '1x40' }
+      - { series: 'up{job="shop-nodes",instance="b"}', values: '1x4 0x36' }
+      - { series: 'up{job="kubernetes-nodes",instance="c"}', values: '0x40' }
+      - { series: 'lockstep_term{job="shop-nodes",instance="a"}', values: '1x40' }
+      - { series: 'lockstep_term{job="shop-nodes",instance="b"}', values: '1x4 stale' }
+      - { series: 'lockstep_role{job="shop-nodes",instance="a",role="master"}', values: '1x40' }
+      - {
+          series: 'lockstep_alarms{job="shop-nodes",instance="a",code="member-down",severity="warning"}',
+          values: '_x5 1x35',
+        }
+    promql_expr_test:
+      - { expr: ALERTS, eval_time: 1m }
+      - expr: count by (alertname, instance) (ALERTS)
+        eval_time: 10m
+        exp_samples: [{ labels: '{alertname="LockstepNodeDown",instance="b"}', value: 1 }]

@@ -92,7 +92,7 @@ async function startPrometheus(
 
 /** An alarm about a destination must reach Prometheus with its name. */
 function isFiring(alerts: readonly Alert[], scene: string, { subject, alarm, about = subject }: Incident): boolean {
-  const destination = about?.startsWith('/') === true && alarm !== 'dead-letters' ? about : undefined;
+  const destination = about?.startsWith('/') === true ? about : undefined;
   return alerts.some(
     ({ state, labels }) =>
       state === 'firing' &&

@@ -122,8 +122,8 @@ export const destinationKey: z.ZodObject = sectionKey('', {
   ).prefault(0),
   alarmAfter: timeKey(
     'never',
-    'How long messages can wait before an alarm names the reason. Raise it for long jobs, and for queues that are filled for later.',
-  ).prefault(defaultPolicy.alarmAfterMs),
+    'How long a message can wait, or stay unacknowledged, before an alarm names the reason. Without it, only faults raise alarms: see docs/operate/monitoring.md#messages-that-do-not-move.',
+  ).optional(),
   deadLetter: choiceKey(
     ['shared', 'individual', 'none'],
     '`shared`: all dead letters go to `deadLetterQueue`. `individual`: those of the queue NAME go to `/queue/DLQ.NAME`. `none`: they are dropped. A dead letter is never moved again automatically.',

@@ -65,7 +65,7 @@ export { effectLines } from './settings/effect-text.ts';
 export { FileOverrides, findPrevailing } from './settings/file-overrides.ts';
 export { explainOpenings, findOpenings } from './settings/find-openings.ts';
 export { findValuesAboveLevel } from './settings/needed-level.ts';
-export { describePolicy, policySchema } from './settings/policy-in-force.ts';
+export { adviseAlarmAfter, describePolicy, policySchema } from './settings/policy-in-force.ts';
 export type { PolicyInForce } from './settings/policy-in-force.ts';
 export { environmentName, getIn, settings } from './sources.ts';
 export type { Texts } from './sources.ts';

@@ -180,7 +180,13 @@ export type { Steps } from './turn-budget.ts';
 export { BoundedCache, limitCaches } from './bounded-cache.ts';
 export { TurnList } from './turn-list.ts';
 export type { TurnTask } from './turn-list.ts';
-export { escapeControls, escapeControlsInJson, escapeControlsInLines, withoutCredentials } from './shown-text.ts';
+export {
+  escapeControls,
+  escapeControlsInJson,
+  escapeControlsInLines,
+  quoteForShell,
+  withoutCredentials,
+} from './shown-text.ts';
 export { compareNames, decodeText, decodeTextStrictly, encodeText } from './text.ts';
 export { suggestName } from './suggest-name.ts';
 export { matchVarint, readVarint, skipVarint, varintBytesMax, writeVarint } from './varint.ts';

@@ -25,6 +25,11 @@ export function escapeControlsInJson(json: string): string {
   return json.replace(controlsInLine, (character) => `\\u${codeOf(character).padStart(4, '0')}`);
 }
 
+/** An operator copies the command into a shell, and its words come from a client. */
+export function quoteForShell(word: string): string {
+  return /^[\w./=-]+$/.test(word) ? word : `'${word.replaceAll(/\p{Cc}/gu, '?').replaceAll("'", "'\\''")}'`;
+}
+
 function codeOf(character: string): string {
   return character.charCodeAt(0).toString(16);
 }

@@ -1,4 +1,4 @@
-import { defaultPolicy, defaultPolicyOf, hasWildcard, parsePolicyPattern } from '@lockstep/core';
+import { defaultPolicyOf, hasWildcard, parsePolicyPattern } from '@lockstep/core';
 import type { Collector, DestinationPattern, DestinationPolicy, RetentionRule } from '@lockstep/core';
 import {
   aliasTargetOf,
@@ -220,7 +220,7 @@ function createPolicy(
     maxDeliveries: orUnlimited(rule.maxDeliveries),
     countsLostConnections: rule.countLostConnections,
     ackTimeoutMs: orUnlimited(rule.ackTimeout ?? 0),
-    alarmAfterMs: orUnlimited(rule.alarmAfter ?? defaultPolicy.alarmAfterMs),
+    alarmAfterMs: rule.alarmAfter === undefined ? null : orUnlimited(rule.alarmAfter),
     deadLetterQueue: deadLetterQueues[rule.deadLetter],
     redeliveryDelayMs: rule.redeliveryDelay,
     redeliveryBackoff: rule.redeliveryBackoff,

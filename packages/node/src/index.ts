@@ -98,3 +98,4 @@ export type { TopicDropView } from './watch/topic-drops.ts';
 export type { HostView } from './host-limits.ts';
 export { reasonAlarms } from './alarms/reason-alarms.ts';
 export { hostOfAlarm, withoutLargestQueues } from './alarms/types.ts';
+export { faultAlarmMs } from './alarms/alarm-policy.ts';

@@ -234,4 +234,6 @@ export interface AlarmOptions {
   readonly finders: readonly AlarmCheck[];
   /** The check for host names whose lookups are slow or fail, which may explain a missing master. */
   readonly lookups?: AlarmCheck;
+  /** Tells an operator how to set `alarmAfter`, in milliseconds, for a queue or topic. Absent: alarms give no command. */
+  readonly adviseAlarmAfter?: (destination: string, alarmAfterMs: number) => string;
 }

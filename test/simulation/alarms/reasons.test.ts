@@ -39,6 +39,10 @@ for (const scene of [...scenes, ...faultScenes]) {
       t.ok(findAlarm(alarms, incident), `and the alarm is ${alarm}`, { found });
       for (const reason of reasons) if (reasonAlarms[reason].includes(alarm)) staged.add(reason);
     }
+    const abouts = alarms.flatMap(({ about, code }) =>
+      about?.startsWith('/') && code !== 'link-refused' ? [about] : [],
+    );
+    t.same(abouts, [...new Set(abouts)], 'a destination has one alarm');
     t.same(
       quiet.filter((name) => ever.has(name)),
       [],

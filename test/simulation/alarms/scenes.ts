@@ -1,5 +1,6 @@
 /** An incident for each reason of `explain`. They are played on simulated nodes, and on real ones with Prometheus. */
 import { linkUser } from '../laws/run.ts';
+import type { Entry } from '../laws/run.ts';
 import { complete, connectTo, createAcknowledger, messagesOf, sendFrames, subscribeFrame } from './site.ts';
 import type { Incident, MachineFaults, Scene, Site, SiteClient } from './site.ts';
 
@@ -7,6 +8,11 @@ const oneAtATime = 'ack:client-individual\nprefetch-count:1\n';
 const later = 'AMQ_SCHEDULED_DELAY:3600000\n';
 const culprit = /user ann, client-id billing-1\)/;
 const longLease = { cluster: { lease: '1h', masterWait: '1h' }, limits: { sendWait: '1h' } };
+
+/** Without these policies, a few messages may wait in the queues. */
+function limitWaits(...queues: readonly string[]): readonly Entry[] {
+  return queues.map((name) => ({ match: `/queue/${name}`, alarmAfter: '1m' }));
+}
 
 async function stageConsumers(site: Site, slave: number, producer: SiteClient): Promise<readonly Incident[]> {
   const worker = await connectTo(site, slave, 'client-id:billing-1\n', 'ann');
@@ -77,6 +83,7 @@ const clients: Scene = {
       { match: '/queue/full', maxMessages: 3 },
       { match: '/queue/later', alarmAfter: 0 },
       { match: '/queue/long-job', alarmAfter: '1h' },
+      ...limitWaits('picky', 'lonely', 'paused', 'outpaced'),
     ],
   }),
   async stage(site) {
@@ -284,6 +291,7 @@ const nodes: readonly Scene[] = [
 ];
 
 const linkTo = (uri: string) => ({
+  destinations: limitWaits('far', 'bound'),
   links: [{ name: 'far', uri, host: '/', login: linkUser, passcode: { secret: 'link' } }],
 });
 
@@ -292,7 +300,10 @@ const links: readonly Scene[] = [
     name: 'slow-broker',
     nodes: 1,
     other: { destinations: [{ match: '/queue/refused', maxMessages: 1, whenFull: 'reject' }] },
-    settings: (uri) => ({ links: linkTo(uri).links.map((link) => ({ ...link, static: ['/queue/refused'] })) }),
+    settings: (uri) => ({
+      ...linkTo(uri),
+      links: linkTo(uri).links.map((link) => ({ ...link, static: ['/queue/refused'] })),
+    }),
     async stage(site, other) {
       await complete(other, await connectTo(other, 0), subscribeFrame('/queue/far', oneAtATime));
       await complete(site, await connectTo(site, 0), sendFrames('/queue/far', 3000) + sendFrames('/queue/refused', 3));

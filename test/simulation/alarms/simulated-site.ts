@@ -1,4 +1,4 @@
-import { decodeText, encodeText } from '@lockstep/kernel';
+import { decodeText, encodeText, silentLogger } from '@lockstep/kernel';
 import type { Connection } from '@lockstep/kernel';
 import { FrameParser } from '@lockstep/stomp-server/codec';
 import { SimWorld } from '@lockstep/testkit';
@@ -39,13 +39,16 @@ function startClient(connection: Connection): SiteClient {
 export class SimulatedSite implements Site, MachineFaults {
   readonly uri: string;
   readonly broker: LawBroker;
+  /** The warnings and errors in the logs of its nodes. */
+  readonly warnings: string[] = [];
   readonly #world: SimWorld;
   readonly #clients: SimProcess;
 
   private constructor(world: SimWorld, clients: SimProcess, run: Run, name: BrokerName) {
     this.#world = world;
     this.#clients = clients;
-    this.broker = new LawBroker(world, run, name, null);
+    const warn = (message: string): void => void this.warnings.push(message);
+    this.broker = new LawBroker(world, run, name, () => ({ ...silentLogger, warn, error: warn }));
     this.uri = `tcp://${name}1:${stompPort}`;
   }
 

@@ -92,7 +92,7 @@ export class LawNode {
       log,
       destinations,
       exchangeNames: this.exchanges,
-      alarms: { finders: [] },
+      alarms: { finders: [], adviseAlarmAfter: (name, ms) => this.#reloader.adviseAlarmAfter(destinations, name, ms) },
       links: { settings: [] },
       access: security,
       cluster: { ...file.cluster, secret: null },

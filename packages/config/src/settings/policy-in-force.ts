@@ -1,6 +1,6 @@
 import { policyDestinationOf } from '@lockstep/core';
-import { isNamedTopic } from '@lockstep/kernel';
-import { formatByteCount, formatQuantity } from '@lockstep/node';
+import { defaultHost, hostOf, hostOption, isNamedTopic, plainName, quoteForShell } from '@lockstep/kernel';
+import { faultAlarmMs, formatByteCount, formatQuantity } from '@lockstep/node';
 import type { DestinationPolicies, DestinationRule } from '@lockstep/node';
 import { z } from 'zod';
 
@@ -47,8 +47,10 @@ export const policySchema: z.ZodType<PolicyInForce> = z
 
 type Key = Exclude<keyof DestinationRule, 'host' | 'match' | 'topics' | 'selector'>;
 
-export const defaultRule = destinationKey.parse({ match: '>' }) as unknown as Required<DestinationRule>;
-export const policyKeys = Object.keys(defaultRule).filter((key) => key !== 'match') as readonly Key[];
+export const defaultRule = destinationKey.parse({ match: '>' }) as unknown as DestinationRule;
+export const policyKeys = Object.keys(destinationKey.shape).filter(
+  (key) => !['host', 'match', 'topics', 'selector'].includes(key),
+) as readonly Key[];
 const topicKeys: ReadonlySet<Key> = new Set(['slowSubscriber', 'sharedSubscriptions'] as const);
 const streamKeys: ReadonlySet<Key> = new Set(['retain', 'retainFor', 'retainBytes'] as const);
 const queueKeys: ReadonlySet<Key> = new Set([
@@ -74,7 +76,8 @@ const timeUnits = [
   ['ms', 1],
 ] as const;
 
-function formatValue(key: Key, value: string | number | boolean): string {
+function formatValue(key: Key, value: DestinationRule[Key]): string {
+  if (value === undefined) return 'not set';
   if (typeof value !== 'number') return String(value);
   if (value === 0 && (key === 'deleteIdle' || key === 'alarmAfter')) return 'never';
   if (value === 0) return key === 'redeliveryDelay' || streamKeys.has(key) ? 'none' : 'no limit';
@@ -90,7 +93,7 @@ const byteUnits = [
 ] as const;
 
 /** Formats a value without rounding, so that different values have different texts. */
-export function formatWithUnit(key: Key, value: string | number | boolean): string {
+export function formatWithUnit(key: Key, value: DestinationRule[Key]): string {
   if (typeof value !== 'number' || value === 0) return formatValue(key, value);
   if (key === 'maxMessages' || key === 'retain') return formatQuantity(value, 'message');
   if (key === 'maxDeliveries') return formatQuantity(value, 'delivery', 'deliveries');
@@ -111,7 +114,9 @@ export function describePolicy(policies: DestinationPolicies, name: string, topi
     .filter((key) => !streamKeys.has(key) || isNamedTopic(destination) || (rule?.[key] ?? 0) !== 0)
     .map((key) => {
       const value = rule?.[key] ?? defaultRule[key];
-      return { key, value, text: formatValue(key, value), entry: value === defaultRule[key] ? null : entry };
+      const text = formatValue(key, value);
+      // Only `alarmAfter` has no default.
+      return { key, value: value ?? faultAlarmMs, text, entry: value === defaultRule[key] ? null : entry };
     });
   const collected = policies.rulesNaming(destination).flatMap((one) => {
     const { topics = [], selector = '' } = one;
@@ -122,4 +127,40 @@ export function describePolicy(policies: DestinationPolicies, name: string, topi
       : [...rows, { key: 'selector', value: selector, text: selector, entry: entryOf(one) }];
   });
   return { entry, keys: [...keys, ...collected] };
+}
+
+/**
+ * Tells an operator how to set `alarmAfter` for one queue or topic. Entries inherit nothing, so the advice repeats the
+ * values that apply now. `isInFile`: the nodes' files have the policies, and `lockstep policies` cannot change them.
+ */
+export function adviseAlarmAfter(
+  policies: DestinationPolicies,
+  destination: string,
+  alarmAfter: number,
+  isInFile: boolean,
+): string {
+  const [host, match] = [hostOf(destination), plainName(destination)];
+  const rule = policies.ruleOf(destination);
+  const wanted = { ...(rule ?? defaultRule), alarmAfter };
+  // The command changes this entry, even if an earlier one hides it.
+  const own = policies.rulesNaming(destination).find((one) => (one.host ?? defaultHost) === host);
+  const base = (isInFile ? undefined : own) ?? defaultRule;
+  const values = policyKeys
+    .filter((key) => key !== 'glob' && wanted[key] !== base[key])
+    .map((key) => [key, formatForInput(key, wanted[key])] as const);
+  if (isInFile) {
+    const entry = [...(host === defaultHost ? [] : [['host', host] as const]), ['match', match] as const, ...values];
+    const pairs = entry.map(([key, text]) => `${key}: ${/^[\w./-]+$/.test(text) ? text : JSON.stringify(text)}`);
+    const place = rule === undefined ? 'at the end' : `before entry ${policies.rules.indexOf(rule) + 1}`;
+    if (own !== undefined && own === rule)
+      return `set \`alarmAfter: ${formatForInput('alarmAfter', alarmAfter)}\` for ${match} in the file of each node, and reload it`;
+    return `add \`{ ${pairs.join(', ')} }\` ${place} of \`destinations\` in the file of each node, and reload it`;
+  }
+  const words = [match, ...values.map((pair) => pair.join('='))].map(quoteForShell);
+  const position = own === undefined || own === rule ? '' : ` --position ${policies.rules.indexOf(rule!) + 1}`;
+  return `run \`lockstep policies set ${words.join(' ')}${position}${hostOption(host)}\``;
+}
+
+function formatForInput(key: Key, value: DestinationRule[Key]): string {
+  return timeKeys.has(key) && value !== 0 ? formatValue(key, value) : String(value);
 }

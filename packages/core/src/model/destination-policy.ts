@@ -13,8 +13,11 @@ export interface DestinationPolicy {
   readonly countsLostConnections: boolean;
   /** The longest `ack-timeout` of new consumers that acknowledge messages, in milliseconds; Infinity: no limit. */
   readonly ackTimeoutMs: number;
-  /** How long messages may wait before an alarm names the reason, in milliseconds; Infinity: for ever. */
-  readonly alarmAfterMs: number;
+  /**
+   * How long messages may wait before an alarm names the reason, in milliseconds; Infinity: for ever. Null: only faults
+   * raise alarms.
+   */
+  readonly alarmAfterMs: number | null;
   /** Destination of dead letters, `/queue/…`; null: they are dropped. */
   readonly deadLetterQueue: string | null;
   /**
@@ -70,7 +73,7 @@ export const defaultPolicy: DestinationPolicy = {
   maxDeliveries: 6,
   countsLostConnections: true,
   ackTimeoutMs: Infinity,
-  alarmAfterMs: 60_000,
+  alarmAfterMs: null,
   deadLetterQueue: sharedDeadLetterQueue,
   redeliveryDelayMs: 0,
   redeliveryBackoff: 1,

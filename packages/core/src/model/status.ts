@@ -184,6 +184,8 @@ export interface ConsumerDetails {
   readonly longestSinceMs: number | null;
   /** The number of that delivery in this mastership; 0: it holds none. */
   readonly oldestDelivery?: number;
+  /** The time of its last settlement; absent: there was none in this mastership. */
+  readonly settledAtMs?: number;
   /** Empty: it has none. */
   readonly selector: string;
   /** True if it has examined all waiting messages and its selector matches none. */

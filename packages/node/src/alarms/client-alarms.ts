@@ -4,6 +4,8 @@ import { runInTurns } from '@lockstep/kernel';
 import type { Clock, NodeId, Steps } from '@lockstep/kernel';
 
 import type { Explainer } from '../explain/explainer.ts';
+import { backlogMin, faultAlarmMs, formatLongerWait } from './alarm-policy.ts';
+import type { AlarmPolicies } from './alarm-policy.ts';
 import { keepLargest } from './keep-largest.ts';
 import type { Ranked } from './keep-largest.ts';
 import { LastingReasons } from './reason-alarms.ts';
@@ -13,17 +15,14 @@ const checkIntervalMs = 10_000;
 /** In the units of `Steps`: the work of one check, and the price of a subscriber that holds messages. */
 const checkCost = 20_000;
 const subscriberCost = 10;
-/** A subscriber that is this far behind must also catch up. For others it is enough to get messages. */
-const farBehindMin = 1000;
 /** How long the clients of a node may wait without progress. */
 const nodeWaitMs = 30_000;
 
-export interface SubscriberAlarmsPorts {
+export interface SubscriberAlarmsPorts extends AlarmPolicies {
   readonly clock: Clock;
   readonly explainer: Pick<Explainer, 'examineSubscriber'>;
   /** See `Edge.eachBusySubscriber`. */
   readonly subscribers: () => Iterable<SubscriberDetails | number>;
-  readonly alarmAfterMs: (destination: string) => number;
 }
 
 /**
@@ -78,12 +77,13 @@ export class SubscriberAlarms {
       const name = splitComposite(subscriber.destination)[0]!;
       const key = `${session} ${subscription}`;
       const reasons = this.#behind.get(key) ?? new LastingReasons();
-      const backlog = { level: depth >= farBehindMin ? depth : -progress };
+      // A subscriber that is far behind must catch up. For others it is enough to get messages.
+      const backlog = { level: depth >= backlogMin ? depth : -progress };
       const [lasting] = reasons.update(
         explainer.examineSubscriber(subscriber),
         ({ alarm }) => (alarm === 'subscriber-slow' ? backlog : null),
         clock.monotonicMs(),
-        alarmAfterMs(name),
+        alarmAfterMs(name) ?? faultAlarmMs,
       );
       if (!reasons.isEmpty) behind.set(key, reasons);
       if (lasting === undefined || depth <= (worst.get(name)?.depth ?? -1)) continue;
@@ -92,7 +92,7 @@ export class SubscriberAlarms {
         severity: 'warning',
         about: name,
         reason: `${name}: ${lasting.reason.text}`,
-        remedy: 'restart that client or make it faster; if it may stay behind, raise `alarmAfter` in the policy',
+        remedy: `restart that client or make it faster${formatLongerWait(this.#ports, name)}`,
         connection: session,
       };
       worst.set(name, { name, depth, finding });

@@ -1,9 +1,9 @@
-import { defaultPolicy } from '@lockstep/core';
 import type { QueueCounters, QueueFeed } from '@lockstep/core';
 import { runInTurns } from '@lockstep/kernel';
 import type { Steps } from '@lockstep/kernel';
 
 import { formatCommand, formatQuantity } from '../explain/wording.ts';
+import { backlogMin, faultAlarmMs, formatLongerWait } from './alarm-policy.ts';
 import { keepLargest } from './keep-largest.ts';
 import { StalledQueues } from './stalled-queues.ts';
 import type { StalledQueuesPorts } from './stalled-queues.ts';
@@ -12,10 +12,8 @@ import type { AlarmCondition } from './types.ts';
 const checkIntervalMs = 10_000;
 /** To check a queue, in the units of `Steps`. */
 const queueCost = 5;
-/** Fewer messages may wait for a consumer that is about to connect. */
-const depthMin = 1000;
-/** How long the alarm lasts after the latest dead letter. */
-const deadLetterMs = 600_000;
+/** How long an alarm lasts after its queue has grown. */
+const growthAlarmMs = 600_000;
 
 export interface QueueAlarmsPorts extends StalledQueuesPorts {
   /** Whether this node is the master. Other nodes know no consumers. */
@@ -71,7 +69,9 @@ export class QueueAlarms {
   async #update(): Promise<void> {
     const grown = await runInTurns(this.#ports.clock, this.#check());
     await this.#stalled.nameConsumers();
-    this.#findings = [...this.#stalled.findings, ...grown];
+    const stalled = this.#stalled.findings;
+    const explained = new Set(stalled.map(({ about }) => about));
+    this.#findings = [...stalled, ...grown.filter(({ about }) => !explained.has(about))];
     this.#isChecking = false;
   }
 
@@ -87,15 +87,18 @@ export class QueueAlarms {
     }
     const [withoutConsumer, withDeadLetters]: [GrownQueue[], GrownQueue[]] = [[], []];
     for (const queue of this.#grown.values()) {
-      const holdsDeadLetters = isForDeadLetters(queue.name);
-      if (holdsDeadLetters ? now - queue.grewAtMs >= deadLetterMs : !isAbandoned(queue)) this.#grown.delete(queue.name);
-      else if (holdsDeadLetters) withDeadLetters.push(queue);
+      const afterMs = alarmAfterMs(queue.name) ?? faultAlarmMs;
+      if (now - queue.grewAtMs >= growthAlarmMs || afterMs === Infinity) this.#grown.delete(queue.name);
+      else if (isForDeadLetters(queue.name)) withDeadLetters.push(queue);
       // A longer time says that the queue is filled for later.
-      else if (alarmAfterMs(queue.name) <= defaultPolicy.alarmAfterMs) withoutConsumer.push(queue);
+      else if (afterMs <= faultAlarmMs && isAbandoned(queue)) withoutConsumer.push(queue);
       yield queueCost;
     }
     yield* this.#stalled.check();
-    return [...keepLargest(withoutConsumer).map(noConsumerAlarm), ...keepLargest(withDeadLetters).map(deadLetterAlarm)];
+    return [
+      ...keepLargest(withoutConsumer).map((queue) => noConsumerAlarm(queue, this.#ports)),
+      ...keepLargest(withDeadLetters).map(deadLetterAlarm),
+    ];
   }
 
   #observe(name: string, queue: QueueCounters | undefined, isFirst: boolean, now: number): void {
@@ -113,16 +116,17 @@ export class QueueAlarms {
 }
 
 function isAbandoned({ depth, consumers, isStream }: QueueCounters): boolean {
-  return consumers === 0 && depth >= depthMin && !isStream;
+  return consumers === 0 && depth >= backlogMin && !isStream;
 }
 
-function noConsumerAlarm({ name, depth }: GrownQueue): AlarmCondition {
+function noConsumerAlarm({ name, depth }: GrownQueue, ports: QueueAlarmsPorts): AlarmCondition {
+  const longerWait = formatLongerWait(ports, name, ports.oldestOf(name)?.ageMs ?? 0);
   return {
     code: 'no-consumer',
     severity: 'warning',
     about: name,
     reason: `${name} grows and has no consumer: ${formatQuantity(depth, 'message')} ${depth === 1 ? 'waits' : 'wait'}`,
-    remedy: 'start a consumer, or stop the senders and purge or delete the queue',
+    remedy: `start a consumer, or stop the senders and purge or delete the queue${longerWait}`,
   };
 }
 

@@ -1,9 +1,12 @@
-import type { OldestMessage, QueueCounters, QueueDetails } from '@lockstep/core';
+import type { ConsumerDetails, OldestMessage, QueueCounters, QueueDetails } from '@lockstep/core';
 import type { Clock, Steps } from '@lockstep/kernel';
 
+import { takeoverMs } from '../explain/consumer-text.ts';
 import type { Explainer } from '../explain/explainer.ts';
 import type { NodeClientsView, Reason } from '../explain/types.ts';
 import { formatCommand, formatDuration } from '../explain/wording.ts';
+import { backlogMin, faultAlarmMs, formatLongerWait } from './alarm-policy.ts';
+import type { AlarmPolicies } from './alarm-policy.ts';
 import { keepLargest } from './keep-largest.ts';
 import { LastingReasons } from './reason-alarms.ts';
 import type { AlarmingReason, ProgressMeasure } from './reason-alarms.ts';
@@ -15,19 +18,26 @@ const lastingMsMax = 30_000;
 const checkCost = 20_000;
 const ageCost = 5;
 const reasonsCost = 100;
-/** A queue with this many messages is checked as often as one with consumers. */
-const deepMin = 1000;
 /** The nodes are asked for the names of this many consumers in one check. */
 const namedMax = 20;
 /** In a busy queue, these apply at any moment, each time to other messages or consumers. */
 const passingCodes: ReadonlySet<Reason['code']> = new Set(['settling', 'consumer-joining']);
 
-export interface StalledQueuesPorts {
+/** A queue has one alarm: the first of these that applies, because it causes the later ones. */
+const causeOrder: readonly AlarmCode[] = [
+  'queue-paused',
+  'queue-blocked',
+  'consumer-stuck',
+  'queue-full',
+  'link-stuck',
+  'no-consumer',
+  'consumers-slow',
+];
+
+export interface StalledQueuesPorts extends AlarmPolicies {
   readonly clock: Clock;
   readonly explainer: Pick<Explainer, 'examineQueue' | 'viewClients'>;
   readonly oldestOf: (queue: string) => OldestMessage | null;
-  /** See `DestinationPolicy.alarmAfterMs`. */
-  readonly alarmAfterMs: (queue: string) => number;
   readonly isForDeadLetters: (queue: string) => boolean;
 }
 
@@ -82,7 +92,7 @@ export class StalledQueues {
   /** Takes a change from a `QueueFeed`. */
   observe(name: string, queue: QueueCounters | undefined): void {
     const waits = queue !== undefined && queue.depth > 0 && (!queue.isStream || queue.isPaused === true);
-    const own = !waits ? null : queue.consumers > 0 || queue.depth >= deepMin ? this.#inUse : this.#unused;
+    const own = !waits ? null : queue.consumers > 0 || queue.depth >= backlogMin ? this.#inUse : this.#unused;
     for (const rotation of [this.#inUse, this.#unused]) {
       if (rotation === own) rotation.names.add(name);
       else rotation.names.delete(name);
@@ -134,12 +144,13 @@ export class StalledQueues {
   /** Null: its messages may still wait. */
   #timesOf(name: string): Times | null {
     const oldest = this.#ports.oldestOf(name);
-    const afterMs = this.#ports.alarmAfterMs(name);
+    const limitMs = this.#ports.alarmAfterMs(name);
+    const afterMs = limitMs ?? faultAlarmMs;
     const ageMs = oldest?.ageMs ?? null;
     const waitMs = ageMs === null ? afterMs : Math.min(afterMs / 2, lastingMsMax);
     return afterMs === Infinity || (ageMs ?? 0) < afterMs - waitMs
       ? null
-      : { oldest, waitMs, ageMinMs: afterMs - waitMs };
+      : { oldest, waitMs, ageMinMs: afterMs - waitMs, hasLimit: limitMs !== null };
   }
 
   /** Returns its cost. */
@@ -165,13 +176,11 @@ export class StalledQueues {
     const blocking = hasMoved ? reasons.filter(({ code }) => !passingCodes.has(code)) : reasons;
     suspect.taken = taken;
     const lasting = suspect.reasons.update(blocking, measure, nowMs, times.waitMs);
-    const isStuck = lasting.some(({ alarm }) => alarm === 'consumer-stuck');
+    const [cause] = lasting.toSorted((a, b) => causeOrder.indexOf(a.alarm) - causeOrder.indexOf(b.alarm));
     suspect.depth = queue.depth;
     suspect.kind = kinds[0] === undefined ? '' : `${kinds[0]} ${suspect.reasons.isStill(kinds[0])}`;
-    suspect.findings = lasting
-      .filter(({ alarm }) => !isStuck || alarm !== 'consumers-slow')
-      .map((found) => queueAlarm(queue, found));
-    if (!isStuck) suspect.clients = null;
+    suspect.findings = cause === undefined ? [] : [queueAlarm(queue, cause, this.#ports)];
+    if (!hasStuckConsumer(suspect)) suspect.clients = null;
     // The delayed messages of a queue without consumers are counted one by one.
     return reasonsCost + Math.min(queue.depth, 10_000) / 10 + 10 * (queue.dispatch?.consumers.length ?? 0);
   }
@@ -181,6 +190,8 @@ interface Times {
   readonly oldest: OldestMessage | null;
   readonly ageMinMs: number;
   readonly waitMs: number;
+  /** The policy sets `alarmAfter`, so any message that waits too long raises an alarm. */
+  readonly hasLimit: boolean;
 }
 
 function hasStuckConsumer({ findings }: Suspect): boolean {
@@ -192,24 +203,44 @@ function countTaken({ account }: QueueDetails): number {
   return acknowledged + autoAcknowledged + forwarded;
 }
 
-/** Says for each alarm about a queue what counts as progress. */
+/** Says for each alarm about a queue what counts as progress. Null: the alarm does not apply. */
 function backlogOf(alarm: AlarmCode, queue: QueueDetails, times: Times, wallMs: number): ProgressMeasure | null {
-  const consumers = queue.dispatch?.consumers ?? [];
-  const taken = countTaken(queue);
+  const { consumers = [], sinceMs = 0 } = queue.dispatch ?? {};
   if (alarm === 'consumer-stuck') {
-    const holders = consumers.filter(({ longestSinceMs }) => wallMs - (longestSinceMs ?? Infinity) >= times.ageMinMs);
+    const holders = consumers.filter((one) => wallMs - stuckSinceMs(one, times, sinceMs) >= times.ageMinMs);
     const oldest = holders.reduce((lowest, { oldestDelivery = 0 }) => Math.min(lowest, oldestDelivery), Infinity);
     return holders.length === 0 ? null : { level: -oldest };
   }
-  if (alarm === 'consumers-slow') return { level: queue.depth, mustRise: true };
-  // Some programs connect for each message.
-  if (alarm === 'no-consumer') return { level: consumers.length === 0 ? -taken : 0 };
-  if (alarm === 'link-stuck') return queue.account ? { level: -taken } : null;
   if (alarm === 'queue-blocked') return { level: -(times.oldest?.position ?? 0) };
-  return alarm === 'queue-paused' || alarm === 'queue-full' ? { level: 0 } : null;
+  if (alarm === 'queue-full') return { level: 0 };
+  if (!causeOrder.includes(alarm)) return null;
+  // The others say only that messages wait.
+  const growth = { level: queue.depth, mustRise: true } as const;
+  if (!times.hasLimit) {
+    // `QueueAlarms` reports a growing queue without any consumer.
+    return queue.depth < backlogMin || (alarm === 'no-consumer' && consumers.length === 0) ? null : growth;
+  }
+  if (alarm === 'consumers-slow') return growth;
+  // Some programs connect for each message.
+  if (alarm === 'no-consumer') return { level: consumers.length === 0 ? -countTaken(queue) : 0 };
+  if (alarm === 'link-stuck') return queue.account ? { level: -countTaken(queue) } : null;
+  return { level: 0 };
 }
 
-function queueAlarm({ name, oldestAgeMs }: QueueDetails, { alarm, reason }: AlarmingReason): AlarmCondition {
+/** Without a limit, a consumer is stuck only while it settles nothing. `masterSinceMs`: the start of the mastership. */
+function stuckSinceMs(
+  { longestSinceMs, settledAtMs = 0 }: ConsumerDetails,
+  times: Times,
+  masterSinceMs: number,
+): number {
+  if (longestSinceMs === null) return Infinity;
+  if (!times.hasLimit) return Math.max(longestSinceMs, settledAtMs);
+  // An earlier master has delivered the message, and a long `alarmAfter` must not begin again.
+  return longestSinceMs < masterSinceMs + takeoverMs ? -Infinity : longestSinceMs;
+}
+
+function queueAlarm(queue: QueueDetails, { alarm, reason }: AlarmingReason, policies: AlarmPolicies): AlarmCondition {
+  const { name, oldestAgeMs } = queue;
   const age = oldestAgeMs === undefined ? '' : ` has messages from ${formatDuration(oldestAgeMs)} ago`;
   const connection = alarm === 'consumer-stuck' ? sessionOf(reason) : null;
   const first =
@@ -222,7 +253,7 @@ function queueAlarm({ name, oldestAgeMs }: QueueDetails, { alarm, reason }: Alar
     severity: 'warning',
     about: name,
     reason: `${name}${age}: ${reason.text}`,
-    remedy: `${first}; if the messages may wait this long, raise \`alarmAfter\` in the policy`,
+    remedy: first + formatLongerWait(policies, name, oldestAgeMs),
     ...(connection !== null && { connection }),
   };
 }

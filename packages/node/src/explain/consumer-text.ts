@@ -11,7 +11,7 @@ const consumersMax = 20;
  * Messages that consumers hold at the start of a master's term were delivered earlier, at an unknown time. They are
  * found within this time after the start.
  */
-const takeoverMs = 2000;
+export const takeoverMs = 2000;
 
 /** A client with this many unsent bytes does not read. */
 export const slowBytes: number = 64 * 1024;
@@ -65,7 +65,8 @@ export function describeConsumers(
   consumers: readonly ConsumerDetails[],
 ): readonly ConsumerDescription[] {
   const since = ({ longestSinceMs }: ConsumerDetails): number => longestSinceMs ?? Number.MAX_SAFE_INTEGER;
-  const sorted = consumers.toSorted((one, other) => since(one) - since(other));
+  const settled = ({ settledAtMs = 0 }: ConsumerDetails): number => settledAtMs;
+  const sorted = consumers.toSorted((one, other) => since(one) - since(other) || settled(one) - settled(other));
   return sorted.slice(0, consumersMax).map((one) => describeConsumer(input, dispatch, one));
 }
 

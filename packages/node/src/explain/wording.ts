@@ -1,4 +1,4 @@
-import { hostOf, hostOption, plainName } from '@lockstep/kernel';
+import { hostOf, hostOption, plainName, quoteForShell } from '@lockstep/kernel';
 
 /** Rounds to a useful precision, for example `12 s`. */
 export function formatDuration(ms: number): string {
@@ -33,5 +33,5 @@ export function formatTimestamp(ms: number): string {
 
 /** Returns the command for the virtual host of a destination, in backticks. By default that is also its argument. */
 export function formatCommand(command: string, destination: string, argument: string = plainName(destination)): string {
-  return `\`lockstep ${command}${argument && ` ${argument}`}${hostOption(hostOf(destination))}\``;
+  return `\`lockstep ${command}${argument && ` ${quoteForShell(argument)}`}${hostOption(hostOf(destination))}\``;
 }

@@ -1,7 +1,8 @@
-import { featureLevels } from '@lockstep/core';
-import { isDefaultDeadLetterQueue } from '@lockstep/kernel';
+import { featureLevels, policyDestinationOf } from '@lockstep/core';
+import { isDefaultDeadLetterQueue, isNamedDestination, topicOfRetained } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
 
+import type { AlarmPolicies } from '../alarms/alarm-policy.ts';
 import { AlarmRegistry } from '../alarms/alarm-registry.ts';
 import { AlarmService } from '../alarms/alarm-service.ts';
 import { ClockAlarms, clockDifferenceAlarms } from '../alarms/clock-alarms.ts';
@@ -148,8 +149,15 @@ function createSpaceCheck({ options, log, broker }: NodeParts): AlarmCheck {
 /** The checks that ask `explain` why messages do not move. */
 function createStallChecks({ options, log, broker }: NodeParts, explainer: Explainer): readonly AlarmCheck[] {
   const { node, clock } = options;
-  const alarmAfterMs = (destination: string): number => broker.edge.policyOf(destination).alarmAfterMs;
-  const common = { clock, explainer, alarmAfterMs };
+  const policies: AlarmPolicies = {
+    alarmAfterMs: (destination) => broker.edge.policyOf(destination).alarmAfterMs,
+    adviseAlarmAfter(name, alarmAfterMs) {
+      const destination = policyDestinationOf(name, topicOfRetained(name) ?? broker.replica.topicOf(name));
+      if (!isNamedDestination(destination)) return null;
+      return options.alarms?.adviseAlarmAfter?.(destination, alarmAfterMs) ?? null;
+    },
+  };
+  const common = { clock, explainer, ...policies };
   const queues = new QueueAlarms({
     ...common,
     isMaster: () => broker.isMaster,

@@ -29,6 +29,7 @@ class Bench {
       },
       oldestOf: () => ({ position: 1, ageMs: 600_000 }),
       alarmAfterMs: () => 60_000,
+      adviseAlarmAfter: () => null,
       isForDeadLetters: () => false,
     });
   }

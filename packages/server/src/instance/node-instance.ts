@@ -178,17 +178,17 @@ export class NodeInstance {
       },
     );
     const disk = this.#resources.lock.protect(new NodeDisk(settings.data, (tookMs) => syncTimes.add(tookMs)));
-    const finders = [
-      await this.#watchOverrides(disk),
-      ...processAlarms(security, reloader, clock, slots, this.#eventLoopDelay),
-      ...(clientTransports.threads?.alarms() ?? []),
-    ];
+    const finders = await this.#createChecks(disk, clientTransports, slots);
     const node = await startNode({
       ...settings,
       journal: await fitJournal(settings.journal, disk, log),
       destinations,
       exchangeNames: (host) => (reloader.exchangeNames ?? exchangeNames).of(host),
-      alarms: { finders: [...finders, () => security.external.findAlarms()], lookups: () => lookupAlarms(lookups) },
+      alarms: {
+        finders,
+        lookups: () => lookupAlarms(lookups),
+        adviseAlarmAfter: (name, ms) => reloader.adviseAlarmAfter(destinations, name, ms),
+      },
       describeProcess: createProcessReader(settings, this.#admin?.port, clock),
       links: { settings: settings.links, dialOf: links.dialOf },
       version,
@@ -214,6 +214,20 @@ export class NodeInstance {
   #witnessOptions(): Pick<AdminAuthenticatorOptions, 'fetchPermissions'> {
     if (this.settings.cluster.witness !== true) return {};
     return { fetchPermissions: followPermissions(() => this.#node, this.reloader) };
+  }
+
+  async #createChecks(
+    disk: Disk,
+    transports: ClientTransports,
+    slots: ConnectionSlots,
+  ): Promise<readonly AlarmCheck[]> {
+    const { security, threads } = transports;
+    return [
+      await this.#watchOverrides(disk),
+      ...processAlarms(security, this.reloader, this.#clock, slots, this.#eventLoopDelay),
+      ...(threads?.alarms() ?? []),
+      () => security.external.findAlarms(),
+    ];
   }
 
   async #watchOverrides(disk: Disk): Promise<AlarmCheck> {

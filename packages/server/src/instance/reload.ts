@@ -1,6 +1,7 @@
 import { stillStarting } from '@lockstep/admin';
 import type { ReloadOutcome } from '@lockstep/admin';
 import {
+  adviseAlarmAfter,
   ConfigError,
   documentKeys,
   findPrevailing,
@@ -107,6 +108,12 @@ export class Reloader implements SettingsFollower {
   /** Why parts of the broker's settings are not in force at this node. */
   get gaps(): readonly string[] {
     return this.#gaps;
+  }
+
+  /** See `AlarmOptions.adviseAlarmAfter`. */
+  adviseAlarmAfter(policies: DestinationPolicies, destination: string, alarmAfterMs: number): string {
+    const isInFile = this.#local?.localKeys.includes('destinations') === true;
+    return adviseAlarmAfter(policies, destination, alarmAfterMs, isInFile);
   }
 
   /** Enables reloads. Call it when the node runs. */

@@ -1,8 +1,8 @@
 import { defaultPolicy } from '@lockstep/core';
 import type { DestinationPolicy } from '@lockstep/core';
-import { isNamedDestination, queueNamed } from '@lockstep/kernel';
+import { isNamedDestination, queueNamed, quoteForShell } from '@lockstep/kernel';
 
-import { quoteForError, quoteForShell, unsupportedFeature } from '../session/frame-error.ts';
+import { quoteForError, unsupportedFeature } from '../session/frame-error.ts';
 import type { FrameError } from '../session/frame-error.ts';
 import type { Target } from './destination-kinds.ts';
 import { headerRule, readHeaders } from './header-rule.ts';

@@ -21,11 +21,6 @@ export function quoteForError(text: string): string {
   return clean.length > QUOTED_LENGTH_MAX ? `${clean.slice(0, QUOTED_LENGTH_MAX)}...` : clean;
 }
 
-/** An operator copies the command into a shell, and its words come from a client. */
-export function quoteForShell(word: string): string {
-  return /^[\w./=-]+$/.test(word) ? word : `'${word.replaceAll(/\p{Cc}/gu, '?').replaceAll("'", "'\\''")}'`;
-}
-
 /** Makes the command that a hint suggests work in the client's virtual host. */
 export function hintInHost(host: string, hint: string): string {
   return hint.replace(

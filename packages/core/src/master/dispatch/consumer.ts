@@ -56,6 +56,8 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   ackTimeout: AckTimeout | null = null;
   /** The last delivery number when its node reported the messages that it holds; 0: it has reported none. */
   lastReported = 0;
+  /** The broker's time of its last settlement in this mastership; 0: there was none. */
+  settledAtMs = 0;
   /** Deliveries in order. Settled ones stay until `#compact`, which recognizes them by their holder. */
   #positions: number[] = [];
   #deliveries: number[] = [];

@@ -37,6 +37,7 @@ function consumerDetails(consumer: DispatchConsumer, timeOf: TimeOf): ConsumerDe
     isFull: !window.hasCapacity,
     longestSinceMs: oldestDelivery === 0 ? null : timeOf(oldestDelivery),
     oldestDelivery,
+    ...(consumer.settledAtMs > 0 && { settledAtMs: consumer.settledAtMs }),
     selector: consumer.attributes.selector,
     // Delayed messages have not been matched against the selector yet.
     selectsNone: consumer.view.filter !== null && consumer.view.isDry && queue.delayed.count === 0,

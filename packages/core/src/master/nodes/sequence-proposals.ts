@@ -273,6 +273,7 @@ export class SequenceProposals {
     // No consumer holds a message that waits for its first delay, not even one of a node that has yet to attach.
     if (outcome === 'cancel') return positions;
     const consumer = consumerOf(attachedNode, group);
+    if (consumer !== null) consumer.settledAtMs = this.#dispatcher.now();
     const comesBack = outcome === 'requeue' || outcome === 'lost';
     let admitted: number[] | null = null;
     for (let i = 0; i < positions.length; i++) {

@@ -5,10 +5,11 @@ import {
   patternOfKey,
   plainName,
   topicOfKey,
+  quoteForShell,
 } from '@lockstep/kernel';
 import type { Exchange } from '@lockstep/kernel';
 import type { Message } from '@lockstep/core';
-import { quoteForError, quoteForShell } from '../frame-error.ts';
+import { quoteForError } from '../frame-error.ts';
 import type { FrameError } from '../frame-error.ts';
 
 /** A destination that a client has written under the name of a declared exchange. */

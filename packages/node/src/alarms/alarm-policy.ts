@@ -1,0 +1,22 @@
+/** Without `alarmAfter` in the policy, a fault raises its alarm after this time. */
+export const faultAlarmMs = 60_000;
+/** Without `alarmAfter` in the policy, fewer messages than this may wait for any time. */
+export const backlogMin = 1000;
+
+const hourMs = 3_600_000;
+const advisedTimesMs = [hourMs, 24 * hourMs, 30 * 24 * hourMs];
+
+/** The policy `alarmAfter` of destinations. A durable subscription has that of its topic. */
+export interface AlarmPolicies {
+  /** See `DestinationPolicy.alarmAfterMs`. */
+  readonly alarmAfterMs: (destination: string) => number | null;
+  /** Tells an operator how to set it; null: no policy can name the destination. */
+  readonly adviseAlarmAfter: (destination: string, alarmAfterMs: number) => string | null;
+}
+
+/** Returns the end of a remedy: how to allow much more than the time that messages have waited. */
+export function formatLongerWait(policies: AlarmPolicies, destination: string, waitedMs: number = 0): string {
+  const leastMs = 2 * Math.max(waitedMs, policies.alarmAfterMs(destination) ?? 0);
+  const advice = policies.adviseAlarmAfter(destination, advisedTimesMs.find((ms) => ms > leastMs) ?? 0);
+  return advice === null ? '' : `; if the messages may wait this long, ${advice}`;
+}
