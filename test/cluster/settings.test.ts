@@ -90,7 +90,7 @@ t.test('a file is adopted, and no node is open after a restart, as a new member 
   );
   t.match(await run(a, 'import', backup!, '--json'), {
     code: 0,
-    stderr: /other settings; only --settings imports them/,
+    stderr: /other settings, which stay out: `lockstep settings apply /,
   });
   t.equal(await statusOf(c, 'bob:secret'), 401, 'an import alone brings back no user');
 
@@ -113,7 +113,7 @@ t.test('a file is adopted, and no node is open after a restart, as a new member 
   await writeFile(config!, `data: ${single}\nlisteners: [{ stomp: '0.0.0.0:0' }]`);
   t.match((await lockstep('check-config', config!)).stderr, 'is beyond loopback');
   const { code, stderr } = await lockstep('import', single, backup!, '--settings');
-  t.same([code, stderr.includes('only --settings')], [0, false]);
+  t.same([code, stderr.includes('settings apply')], [0, false]);
   t.equal((await lockstep('check-config', config!)).code, 0, "the broker's users count");
   await writeFile(`${single}/settings.json`, '{');
   t.equal((await lockstep('check-config', config!)).code, 0, 'also if only its log has them');

@@ -31,6 +31,7 @@ const everything = {
   image: 'registry.example/lockstep:1',
   imagePullSecrets: [{ name: 'registry' }],
   replicas: 5,
+  restore: true,
   storage: { size: '50Gi', className: 'fast' },
   tls: { enabled: true },
   advertise: { stomp: 'shop.example:61613' },

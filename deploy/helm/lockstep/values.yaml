@@ -46,6 +46,9 @@ settingsJob:
   # An existing secret with the keys `login` and `passcode` of an administrator. Default: that of `secretName`.
   secretName: ''
 
+# The first pod waits until a backup has been restored into its empty volume. Switch it off afterwards.
+restore: false
+
 # Node.js takes half of the limit as its heap. 10,000 connections need at least 1Gi.
 resources:
   requests: { cpu: 500m, memory: 1Gi }

@@ -176,7 +176,7 @@ export function adminServer(options: AdminOptions): TypedServer {
     addHostRoutes(nodeServer);
     addExchangeRoute(nodeServer, options.exchanges ?? (() => ExchangeNames.none), policies);
     addClientRoutes(nodeServer);
-    addBackupRoutes(nodeServer);
+    addBackupRoutes(nodeServer, options.settings);
     addTimeRoutes(nodeServer);
     if (options.settings !== undefined) addSettingsRoutes(nodeServer, options.settings);
     addLinkRoutes(nodeServer);

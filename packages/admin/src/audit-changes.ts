@@ -66,9 +66,11 @@ export function auditChanges(server: TypedServer, record: (event: AuditEvent) =>
   server.addHook('onSend', async (request, { statusCode }) => {
     const action = actionOf(request);
     if (action === null || isRecordedByLogin(action, request, statusCode)) return;
-    const { changed, revision, differences } = (request.answer ?? {}) as Partial<ChangeResult>;
+    // An import can change the settings too.
+    const { settings } = (request.answer ?? {}) as { readonly settings?: ChangeResult };
+    const { changed, revision, differences } = (settings ?? request.answer ?? {}) as Partial<ChangeResult>;
     // A dry run, or the same settings again.
-    if (changed === false) return;
+    if (changed === false && settings === undefined) return;
     const { reason, messages, user } = (request.answer ?? {}) as {
       readonly reason?: string;
       readonly messages?: number;

@@ -22,7 +22,7 @@ import type { BrowseFlags, ReceiveFlags } from './client/receive.ts';
 import type { SendFlags } from './client/send.ts';
 import type { ClusterFlags } from './cluster.ts';
 import { defaultClusterDirectory } from './cluster/cluster-file.ts';
-import { addOfflineCommands } from './offline/commands.ts';
+import { addOfflineCommands, addRestoreCommand } from './offline/commands.ts';
 import { reloadSignal } from './reload-signal.ts';
 
 interface StartFlags {
@@ -264,6 +264,7 @@ function makeProgram(startNode: StartNode | undefined): Command {
   addQueueCommands(program);
   addSettingsCommands(program);
   addMemberCommands(program);
+  addRestoreCommand(program);
   addOfflineCommands(program);
   addOperatingCommands(program);
   addConfigCommands(program);

@@ -5,6 +5,7 @@ import { lockDataDirectory, NodeDisk } from '@lockstep/platform';
 import { CommandError, exitCodes, fileErrorText, printText } from '@lockstep/platform/program';
 import { CorruptionError, NewerFormatError } from '@lockstep/raft-log';
 import {
+  admitConfiguredNodes,
   keptPosition,
   otherSiteOf,
   readIdentity,
@@ -31,6 +32,11 @@ export interface RecoverFlags {
   readonly partial?: boolean;
 }
 
+export interface RecoveryOptions extends RecoverFlags {
+  /** For `restore`: a preview is no failure, the caller says what comes next, and the configured nodes join by themselves. */
+  readonly isRestore?: boolean;
+}
+
 export interface RecoverPorts extends OfflinePorts {
   readonly disk: Disk;
   readonly print: (line: string) => void;
@@ -46,6 +52,15 @@ export async function recover(data: string, flags: RecoverFlags): Promise<void> 
       'add `--sole-member` to confirm that this node becomes the only member of its broker',
     );
   }
+  await recoverDirectory(data, flags);
+}
+
+/** @throws CommandError */
+export async function recoverDirectory(
+  data: string,
+  flags: RecoveryOptions,
+  print: RecoverPorts['print'] = printText,
+): Promise<void> {
   const directory = await requireStoppedNode(data);
   try {
     await requireKnownFormats(directory);
@@ -53,7 +68,7 @@ export async function recover(data: string, flags: RecoverFlags): Promise<void> 
     const lock = flags.yes === true ? await lockDataDirectory(directory) : null;
     try {
       const disk = lock?.protect(files) ?? files;
-      await recoverDisk(directory, flags, { ...systemPorts(), disk, print: printText, keep: keepIn(directory) });
+      await recoverDisk(directory, flags, { ...systemPorts(), disk, print, keep: keepIn(directory) });
     } finally {
       await lock?.release();
     }
@@ -66,7 +81,7 @@ export async function recover(data: string, flags: RecoverFlags): Promise<void> 
 }
 
 /** Does the work of `recover` on any disk. `directory` is its name in the output. @throws CommandError */
-export async function recoverDisk(directory: string, flags: RecoverFlags, ports: RecoverPorts): Promise<void> {
+export async function recoverDisk(directory: string, flags: RecoveryOptions, ports: RecoverPorts): Promise<void> {
   const { disk, clock, random, print } = ports;
   const refuse = (why: string): never => {
     throw new CommandError(exitCodes.failed, `${directory} was not changed: ${why}`);
@@ -93,9 +108,11 @@ export async function recoverDisk(directory: string, flags: RecoverFlags, ports:
     const count = new Set(state.bodiless.map(({ position }) => position)).size;
     print(`  lacking: ${formatCount(count, 'message')}, whose records this node has not received or has lost`);
   }
+  if (flags.yes !== true && flags.isRestore === true) return;
   if (flags.yes !== true) refuse('if the other members are permanently lost, copy the directory, then add `--yes`');
   if (damage !== undefined || survey.isUncut) await repairDisk(disk, data, ports.keep, ports, undefined, true);
   else await takeOver({ disk, clock, random, log: silentLogger }, createRecoveryMachine(clock, lossesOfCopy));
+  if (flags.isRestore === true) return admitConfiguredNodes({ disk, clock, log: silentLogger });
   const { clusterId } = (await readIdentity(disk))!;
   print(
     `${directory} is now the data of the only member of cluster ${clusterId}: start the node, then add empty nodes with \`lockstep members add\``,

@@ -50,7 +50,8 @@ t.test('commands for the admin port name a node that does not answer', async (t)
 
 t.test('a backup fails when the node becomes silent', async (t) => {
   const server = createHttpServer((request, response) => {
-    if (request.url === '/api/v1/backup') response.write('{"lockstep":"export","version":1,"broker":"paris"}\n');
+    if (request.url === '/api/v1/backup?state=true')
+      response.write('{"lockstep":"export","version":1,"broker":"paris"}\n');
   });
   const admin = await addressOf(t, server);
   const file = join(t.testdir({}), 'backup');

@@ -1,7 +1,7 @@
 /** One node of a logical broker, on the kernel's ports: nothing here is specific to Node.js. */
 export type { Backup } from './admin/backup-service.ts';
 export type { AccessEffect, AccessPreview, ProposedSettings } from './admin/effect-types.ts';
-export { explainMissingHost } from './admin/import-service.ts';
+export { explainMissingHost, ImportService } from './admin/import-service.ts';
 export { queuePages } from './admin/queue-pages.ts';
 export type { JobView } from './admin/job-service.ts';
 export { PageMaker, readCursor } from './admin/paging.ts';
@@ -44,7 +44,9 @@ export type { ExportBlock } from './export/export-blocks.ts';
 export { ExportFileError, ExportFileReader, headLine, topicMatcher } from './export/export-file.ts';
 export type { ExportedBinding } from './export/export-file.ts';
 export type { ExportedStream } from './export/export-streams.ts';
-export { ExportRewriter, redirectMessage } from './export/export-rewriter.ts';
+export { ExportRewriter } from './export/export-rewriter.ts';
+export { entryInLine, isBackupSummary, logLine, positionInLine, toBase64 } from './export/saved-state.ts';
+export type { BackupSummary } from './export/saved-state.ts';
 export { comparedAtOnceMax } from './admin/comparison-service.ts';
 export type { BrokerAnswers, BrokerBasis, BrokerQueueFacts, ComparisonOutcome } from './admin/comparison-types.ts';
 export { readLines } from './export/decode-file.ts';

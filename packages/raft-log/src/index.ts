@@ -58,4 +58,7 @@ export type {
   Standing,
 } from './node/index.ts';
 export type { TakeoverPlan, TakeoverRequest, TakeoverResult } from './driver/standby/takeover-plan.ts';
-export type { RemovedEntries } from './driver/history.ts';
+export { findDivergence, isHistory } from './driver/history.ts';
+export type { History, RemovedEntries } from './driver/history.ts';
+export { LiveSet } from './driver/live-set.ts';
+export { termOfPayload } from './driver/storage/record.ts';

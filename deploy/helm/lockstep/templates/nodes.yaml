@@ -35,6 +35,36 @@ spec:
           whenUnsatisfiable: {{ . }}
           labelSelector: { matchLabels: { {{ include "lockstep.label" $ }} } }
         {{- end }}
+      {{- if .Values.restore }}
+      initContainers:
+        - name: restore
+          image: {{ .Values.image }}
+          # `lockstep restore` runs in this container, which must outlast it.
+          command:
+            - sh
+            - -c
+            - |
+              [ "$LOCKSTEP_NODE" = {{ .Release.Name }}-0 ] || exit 0
+              cd "$0"
+              until [ -e identity.json ] && [ ! -e restore.unfinished ]; do sleep 1; done
+              for second in 1 2 3 4 5 6 7 8 9 10; do sleep 1; ls -d restore-input-* > /dev/null 2>&1 || break; done
+            - /var/lib/lockstep
+          env:
+            - { name: LOCKSTEP_NODE, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: LOCKSTEP_SECRET, valueFrom: { secretKeyRef: { name: {{ include "lockstep.secret" . }}, key: secret } } }
+            {{- range .Values.env }}
+            - {{ toJson . }}
+            {{- end }}
+          resources:
+            {{- toYaml .Values.resources | nindent 12 }}
+          {{- include "lockstep.containerSecurity" . | nindent 10 }}
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/lockstep }
+            - { name: config, mountPath: /etc/lockstep }
+            {{- if .Values.tls.enabled }}
+            - { name: tls, mountPath: /etc/lockstep-tls }
+            {{- end }}
+      {{- end }}
       containers:
         - name: lockstep
           image: {{ .Values.image }}

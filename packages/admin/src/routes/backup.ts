@@ -1,17 +1,32 @@
 import { z } from 'zod';
+import { changeSettings, SettingsRefusal } from '@lockstep/config';
+import type { SettingsPorts } from '@lockstep/config';
 import { encodeText } from '@lockstep/kernel';
 import { comparedAtOnceMax } from '@lockstep/node';
 import type { Backup } from '@lockstep/node';
 
 import { sendOutcome } from '../answers.ts';
 import { refuseCrossOriginRequests, requireJson } from '../guards.ts';
-import { inputOf } from '../inputs.ts';
+import { inputOf, textWhere } from '../inputs.ts';
 import type { TypedServer } from '../typed-server.ts';
+import { changed } from './settings.ts';
 
 const backupSchema = {
   summary: 'All messages of the broker',
   description:
     'Lines of JSON in the format of `lockstep export`. The header `lockstep-from` names the node that made the copy: a slave, if there is one.',
+  querystring: z.object({
+    state: textWhere(
+      (given) => given === 'true' || given === 'false',
+      'true or false',
+      'true: also the saved state, which `lockstep restore` reads',
+    ).optional(),
+    queue: textWhere(
+      () => true,
+      'the full name of a queue',
+      'Only the messages of this queue, such as /queue/orders',
+    ).optional(),
+  }),
   answers: { 200: z.string().meta({ contentMediaType: 'application/jsonl' }) },
 };
 
@@ -49,11 +64,20 @@ const importSchema = {
       .string({ error: 'must be a string' })
       .optional()
       .meta({ description: 'Set by `lockstep reconcile` in its first block' }),
+    settings: inputOf({
+      document: z.record(z.string(), z.unknown(), { error: 'must be an object' }),
+      allowOpen: z.boolean({ error: 'must be true or false' }).default(false),
+    })
+      .optional()
+      .meta({
+        description: 'In the last block: replaces the settings of the broker just before the messages become visible',
+      }),
   }),
   answers: {
     200: z.object({
       done: z.literal(true),
       messages: z.int().meta({ description: 'Number of messages received so far' }),
+      settings: changed.optional(),
     }),
   },
 };
@@ -94,12 +118,12 @@ const comparisonSchema = {
 };
 
 /** Adds the routes for backups and imports. Every node accepts them, and forwards imports to the master. */
-export function addBackupRoutes(server: TypedServer): void {
+export function addBackupRoutes(server: TypedServer, ports: SettingsPorts | undefined): void {
   server.get(
     '/api/v1/backup',
     { preValidation: refuseCrossOriginRequests, schema: backupSchema },
-    async ({ node }, reply) => {
-      const backup = await node.services.backups.begin();
+    async ({ node, query }, reply) => {
+      const backup = await node.services.backups.begin({ state: query.state === 'true', queue: query.queue });
       if (backup === null) return reply.code(503).send({ reason: 'no master answers: try again later' });
       return reply
         .type('application/jsonl')
@@ -113,9 +137,33 @@ export function addBackupRoutes(server: TypedServer): void {
     bodyLimit: blockBytesMax,
     schema: importSchema,
   };
-  server.post('/api/v1/import', options, async ({ body, node }, reply) =>
-    sendOutcome(reply, await node.services.imports.take(body)),
-  );
+  server.post('/api/v1/import', options, async ({ body: { settings, ...block }, node, access }, reply) => {
+    const { imports } = node.services;
+    if (settings === undefined) return sendOutcome(reply, await imports.take(block));
+    // One request makes both changes, because the new settings may lock its user out.
+    try {
+      if (!block.last || ports === undefined)
+        throw new SettingsRefusal('refused', 'settings: only the last block can have them');
+      const { document, allowOpen } = settings;
+      const request = {
+        kind: 'document',
+        edit: () => document,
+        author: access.user,
+        dryRun: false,
+        allowOpen,
+      } as const;
+      const change = await changeSettings(node, ports, request);
+      const outcome = await imports.take(block);
+      const more = outcome.done ? { settings: change } : { reason: `${outcome.reason}; the settings are in force` };
+      return await sendOutcome(reply, { ...outcome, ...more });
+    } catch (error) {
+      if (!(error instanceof SettingsRefusal)) throw error;
+      // An invalid line ends the import, so that the next one need not wait for it.
+      await imports.take({ ...block, text: 'refused' });
+      const refusal = { done: false, why: error.why, reason: `${error.message}: nothing was imported` } as const;
+      return sendOutcome(reply, refusal);
+    }
+  });
   server.post('/api/v1/import/comparison', { ...options, schema: comparisonSchema }, async ({ body, node }, reply) =>
     sendOutcome(reply, await node.services.comparisons.compare(body.query ?? null)),
   );

@@ -80,7 +80,7 @@ const result = z.object({
     .meta({ description: 'The nodes whose own configuration overrides the change' }),
   pending: texts('Members that have not confirmed the new revision. They get it when they catch up.'),
 });
-const changed: z.ZodType<ChangeResult> = result.meta({ id: 'SettingsChange' });
+export const changed: z.ZodType<ChangeResult> = result.meta({ id: 'SettingsChange' });
 
 const changeOptions = {
   baseRevision: wholeNumber

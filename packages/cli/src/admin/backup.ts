@@ -54,7 +54,7 @@ async function backupToOutput(flags: AdminFlags): Promise<void> {
 }
 
 async function requestBackup(flags: AdminFlags): Promise<{ body: AsyncIterable<Uint8Array>; from: string }> {
-  const { headers, body } = await readAdmin(adminUrlOf(flags), '/api/v1/backup');
+  const { headers, body } = await readAdmin(adminUrlOf(flags), '/api/v1/backup?state=true');
   return { body, from: String(headers['lockstep-from'] ?? '') };
 }
 

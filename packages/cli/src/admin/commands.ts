@@ -194,8 +194,8 @@ export function addMemberCommands(program: Command): void {
 
 /** Adds commands that operate on a running broker as a whole. */
 export function addOperatingCommands(program: Command): void {
-  addJsonCommand(program, 'backup', 'write all messages of a running broker to a file, in the format of `export`')
-    .argument('<file>', 'the new file, which `lockstep import` reads; - for standard output')
+  addJsonCommand(program, 'backup', 'save the state of a running broker, with all messages, in a file')
+    .argument('<file>', 'the new file, which `lockstep restore` reads; - for standard output')
     .action(async (file: string, flags: AdminFlags) => (await import('./backup.ts')).backup(file, flags));
   withAdmin(program.command('collect').description('collect diagnostic data of a node in an archive, without secrets'))
     .argument('<file>', 'the new archive (.tar.gz); - for standard output')

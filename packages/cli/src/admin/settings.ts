@@ -75,6 +75,11 @@ export async function showHistory(flags: SettingsFlags): Promise<void> {
 export async function applySettings(file: string | undefined, flags: SettingsFlags): Promise<void> {
   if ((file === undefined) === (flags.revision === undefined))
     throw new CommandError(exitCodes.usage, 'name either a file, or an earlier revision with --revision');
+  const { isExport, readExportedSettings, checkExport } = await import('../offline/check-export.ts');
+  if (file !== undefined && (await isExport(file))) {
+    await checkExport(file, { settings: true, json: true });
+    return void (await confirmChange('/api/v1/settings', { document: await readExportedSettings(file, []) }, flags));
+  }
   const yaml = file === undefined ? null : (await readYamlFile(file, 'settings')).yaml;
   // Here, the errors have their positions in the file.
   if (yaml !== null) checkDocument(yaml.values, yaml);

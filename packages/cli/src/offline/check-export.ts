@@ -1,9 +1,12 @@
+import { statSync } from 'node:fs';
+
 import { checkDocument } from '@lockstep/config';
 import type { SettingsDocument } from '@lockstep/config';
-import { readLines } from '@lockstep/node';
+import { isObject } from '@lockstep/kernel';
 import type { ExportFileError } from '@lockstep/node';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
 
+import { readHead } from '../reconcile/log-file.ts';
 import { thisMachine } from './command-ports.ts';
 import type { MachinePorts } from './command-ports.ts';
 import { eachExportLine, needsPolicy, readItemFilter } from './export-lines.ts';
@@ -86,7 +89,9 @@ export async function checkExport(
   }
   const takesAll = flags.only === undefined && flags.queue === undefined && flags.host === undefined && count === 0;
   if (takesAll && flags.settings !== true && (await findSettings(file, machine)) !== null)
-    machine.warn(`${file} also has users, policies or other settings; only --settings imports them`);
+    machine.warn(
+      `${file} also has users, policies or other settings, which stay out: \`lockstep settings apply ${file}\` applies them to the running broker; a second import would double the messages`,
+    );
   if (streamItems > 0 && flags.settings !== true && flags.queue === undefined)
     machine.warn(
       `${file} has streams that need a policy: if the broker lacks it, they become ordinary queues, and a topic loses its retained messages at its next SEND`,
@@ -100,10 +105,17 @@ export async function readExportedSettings(file: string, damages: readonly Expor
     new CommandError(exitCodes.failed, `${file} ${why}: nothing was imported; omit --settings to import its messages`);
   // Only the checksum of the whole file shows that they are unchanged.
   if (damages.length > 0) throw refuse('is damaged, so its settings cannot be trusted');
-  const settings = await findSettings(file, thisMachine);
+  const settings = await findSettings(file);
   if (settings === null) throw refuse('has no settings');
   checkDocument(settings);
   return settings;
+}
+
+/** Whether the file begins like a backup or an export. A pipe does not, because it can be read only once. */
+export async function isExport(file: string): Promise<boolean> {
+  return (
+    statSync(file, { throwIfNoEntry: false })?.isFile() === true && 'lockstep' in (await readHead(file, thisMachine))
+  );
 }
 
 /** For exported settings that lack a virtual host with messages. */
@@ -114,12 +126,8 @@ export function refuseHostRemoval(host: string, messages: number): CommandError 
   );
 }
 
-/** Reads the first line of an intact export. */
-async function findSettings(file: string, machine: MachinePorts): Promise<SettingsDocument | null> {
-  for await (const line of readLines(machine.read(file).chunks)) {
-    if (line === '') continue;
-    const { settings } = JSON.parse(line) as { readonly settings?: SettingsDocument | null };
-    return typeof settings === 'object' ? settings : null;
-  }
-  return null;
+/** Reads the first line of an export. Null: the file is none, or has no settings. */
+async function findSettings(file: string, machine: MachinePorts = thisMachine): Promise<SettingsDocument | null> {
+  const { settings } = await readHead(file, machine);
+  return isObject(settings) ? settings : null;
 }

@@ -2,10 +2,37 @@ import type { Command } from 'commander';
 
 import type { AdminFlags } from '../admin-client.ts';
 import { withAdmin } from '../admin-options.ts';
+import type { RestoreFlags } from '../restore/restore.ts';
 import type { ExportFlags } from './export.ts';
 import type { ImportFlags } from './import.ts';
 import type { RepairFlags } from './repair.ts';
 import type { VerifyFlags } from './verify.ts';
+
+export function addRestoreCommand(program: Command): void {
+  withAdmin(program.command('restore'))
+    .description(
+      'after a disaster, bring back what is left: into an empty node, or into a running broker that lacks it',
+    )
+    .argument('<source...>', 'backups, data directories, or files of `lockstep members rejoin`; - for standard input')
+    .option('--yes', 'restore; without this option, only describe what would be restored and what would be lost')
+    .option('--data <dir>', 'restore into this data directory, which is empty or one of the sources')
+    .option('--config <file>', 'restore into the node of this configuration file')
+    .option('--node <id>', 'id of the restored node (LOCKSTEP_NODE; default: that of a single node)')
+    .option('--broker <id>', 'id of the restored broker (default: that of the sources)')
+    .option('--only <queue>', 'add the messages of this queue that the running broker lacks now, as after a purge')
+    .option('--partial', 'give up what is damaged or cannot be restored, instead of refusing')
+    .option('--from-entry <number>', 'first entry that the running broker lacks, if the sources do not show it')
+    .option('--json', 'print one line of JSON')
+    .addHelpText(
+      'after',
+      '\nWithout --admin, --data and --config, a data directory among the sources becomes the broker, unless its node knows of' +
+        '\na takeover. Other sources are compared with the broker at http://127.0.0.1:8161.',
+    )
+    .action(async (sources: string[], flags: RestoreFlags) => {
+      const { restore } = await import('../restore/restore.ts');
+      await restore(sources, flags);
+    });
+}
 
 /** Adds commands that work on the data directory of a stopped node. */
 export function addOfflineCommands(program: Command): void {

@@ -39,20 +39,16 @@ export function needsPolicy(item: ExportedItem): boolean {
 export function readItemFilter(flags: ItemFlags): (item: ExportedItem) => boolean {
   const { only, host = defaultHost } = flags;
   if ((only ?? flags.queue ?? flags.host) === undefined) return () => true;
-  if (only === undefined) return (item) => item !== null && hostOf(item.queue) === host;
-  const name = parseQueueName(only);
-  if (name === null) throw new CommandError(exitCodes.usage, `--only: '${only}': must be one queue, such as orders`);
-  return (item) => item?.queue === inHost(host, name);
+  const queue = readOnlyQueue(flags);
+  return (item) => item !== null && (queue === null ? hostOf(item.queue) === host : item.queue === queue);
 }
 
-/** Returns the origin in the first line of an export that has been checked; empty: it has none. */
-export async function readExportOrigin(file: string, machine: MachinePorts = thisMachine): Promise<string> {
-  const reader = new ExportFileReader(() => {});
-  for await (const line of readLines(machine.read(file).chunks)) {
-    reader.parseLine(line);
-    if (line !== '') break;
-  }
-  return reader.origin;
+/** Returns the queue that `--only` names, or null without this option. @throws CommandError */
+export function readOnlyQueue({ only, host = defaultHost }: ItemFlags): string | null {
+  if (only === undefined) return null;
+  const name = parseQueueName(only);
+  if (name !== null) return inHost(host, name);
+  throw new CommandError(exitCodes.usage, `--only: '${only}': must be one queue, such as orders`);
 }
 
 /**

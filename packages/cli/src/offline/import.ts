@@ -3,9 +3,10 @@ import { resolve } from 'node:path';
 
 import { entriesOf, explainOpenings, findOpenings, parseBytes } from '@lockstep/config';
 import type { SettingsDocument } from '@lockstep/config';
-import { defaultHost, DiskError, hostOf } from '@lockstep/kernel';
+import { defaultHost, DiskError } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
-import { explainMissingHost, redirectMessage, writeSettingsFile } from '@lockstep/node';
+import { explainMissingHost, writeSettingsFile } from '@lockstep/node';
+import type { ImportService } from '@lockstep/node';
 import { NodeDisk } from '@lockstep/platform';
 import { CommandError, exitCodes, fileErrorText, jsonText, printError, printText } from '@lockstep/platform/program';
 import { CorruptionError } from '@lockstep/raft-log';
@@ -13,11 +14,13 @@ import { surveyData } from '@lockstep/raft-log/offline';
 import { claimDataDirectory, readDataOwner } from '@lockstep/server';
 import type { DataOwner } from '@lockstep/server';
 
+import { BlockSender } from '../block-sender.ts';
+import { sendExport } from '../import-running.ts';
 import { requireKnownFormats, requireStoppedNode, resolveDataDirectory } from './offline-data.ts';
 import { checkExport, readExportedSettings, refuseHostRemoval } from './check-export.ts';
-import type { CheckExportFlags } from './check-export.ts';
-import { eachExportLine, readExportOrigin, readItemFilter, readTargetQueue } from './export-lines.ts';
-import type { ExportedItem } from './export-lines.ts';
+import type { CheckExportFlags, ExportDamage } from './check-export.ts';
+import { thisMachine } from './command-ports.ts';
+import { readTargetQueue } from './export-lines.ts';
 import { SingleMemberLog } from './single-member-log.ts';
 import { ProgressBar } from './progress-bar.ts';
 import { describeFullHost, formatCount } from './texts.ts';
@@ -29,6 +32,8 @@ export interface ImportFlags extends CheckExportFlags {
 }
 
 const newOwner: DataOwner = { broker: 'lockstep', node: 'a' };
+/** Each block waits for the disk. */
+const blockCharacters = 8 * 1024 * 1024;
 
 /**
  * Imports all messages of an export into a data directory, in one transaction: all or none. `--partial` omits those that
@@ -36,7 +41,6 @@ const newOwner: DataOwner = { broker: 'lockstep', node: 'a' };
  */
 export async function importMessages(data: string, file: string, flags: ImportFlags): Promise<void> {
   const queue = readTargetQueue(flags);
-  const isWanted = readItemFilter(flags);
   const directory = resolveDataDirectory(data);
   const quiet = flags.json === true;
   const damages = await checkExport(file, flags);
@@ -46,18 +50,7 @@ export async function importMessages(data: string, file: string, flags: ImportFl
     const owner = await ownerOf(directory, flags);
     const lock = await claimDataDirectory(directory, owner);
     try {
-      messages = await storeMessages(lock.protect(new NodeDisk(directory)), owner, settings, flags, async (log) => {
-        await log.separateOffsets(await readExportOrigin(file));
-        const importing = new ProgressBar('importing', quiet);
-        const take = (_line: string, one: ExportedItem): Promise<void> | null => {
-          if (one === null || !isWanted(one)) return null;
-          requireHost(hostOf(queue ?? one.queue), settings ?? log.settings, log.removingHosts);
-          if ('body' in one) return log.add(queue === null ? one : redirectMessage(one, queue));
-          return queue === null ? log.bind(one) : null;
-        };
-        await eachExportLine(file, importing, take, damages.length === 0 ? null : () => {}, queue !== null);
-        importing.end();
-      });
+      messages = await importIntoDisk(lock.protect(new NodeDisk(directory)), owner, { file, damages, settings }, flags);
     } finally {
       await lock.release();
     }
@@ -76,13 +69,13 @@ export async function importMessages(data: string, file: string, flags: ImportFl
 }
 
 /** Settings without `virtualHosts` leave that key to the node's file, which is unknown here. @throws CommandError */
-function requireHost(host: string, settings: SettingsDocument, removing: readonly string[]): void {
+function requireHost(host: string, settings: SettingsDocument, removing: readonly string[]): true {
   if (removing.includes(host)) {
     const text = `the virtual host ${host} is being removed: start the node, which finishes that, and add the host again`;
     throw new CommandError(exitCodes.failed, `nothing was imported: ${text}`);
   }
-  if (host === defaultHost || settings['virtualHosts'] === undefined) return;
-  if (entriesOf(settings, 'virtualHosts').some(({ name }) => String(name) === host)) return;
+  if (host === defaultHost || settings['virtualHosts'] === undefined) return true;
+  if (entriesOf(settings, 'virtualHosts').some(({ name }) => String(name) === host)) return true;
   throw new CommandError(exitCodes.failed, `nothing was imported: ${explainMissingHost(host)}`);
 }
 
@@ -91,42 +84,60 @@ function requireUsedHosts(log: SingleMemberLog, settings: SettingsDocument): voi
   const hostsOf = (document: SettingsDocument): string[] =>
     entriesOf(document, 'virtualHosts').map(({ name }) => String(name));
   const kept = new Set(hostsOf(settings));
-  const host = hostsOf(log.settings).find((name) => !kept.has(name) && log.countMessagesOf(name) > 0);
-  if (host !== undefined) throw refuseHostRemoval(host, log.countMessagesOf(host));
+  const host = hostsOf(log.settings).find((name) => !kept.has(name) && log.replica.usageOf(name).messages > 0);
+  if (host !== undefined) throw refuseHostRemoval(host, log.replica.usageOf(host).messages);
 }
 
 /** No `maxBytes` stops an import, because a restore must be whole. */
 function warnOfHostLimits(log: SingleMemberLog, settings: SettingsDocument): void {
   for (const { name, maxBytes } of entriesOf(settings, 'virtualHosts')) {
-    const [bytes, limit = 0] = [log.countBytesOf(String(name)), parseBytes(maxBytes)];
+    const [bytes, limit = 0] = [log.replica.usageOf(String(name)).bytes, parseBytes(maxBytes)];
     if (limit > 0 && bytes > limit) printError(describeFullHost(String(name), bytes, limit));
   }
 }
 
-/** Passes the log of the data directory to `add`, and returns the number of messages that it has imported. */
-async function storeMessages(
+/** An export that `checkExport` has read. `settings`: those to import. */
+export interface CheckedExport {
+  readonly file: string;
+  readonly damages: readonly ExportDamage[];
+  readonly settings: SettingsDocument | null;
+}
+
+/** Returns the number of imported messages. `isRestoring`: see `restorePath`. @throws CommandError, DiskError */
+export async function importIntoDisk(
   disk: Disk,
   owner: DataOwner,
-  settings: SettingsDocument | null,
-  { allowOpen = false }: ImportFlags,
-  add: (log: SingleMemberLog) => Promise<void>,
+  { file, damages, settings }: CheckedExport,
+  flags: CheckExportFlags,
+  isRestoring = false,
 ): Promise<number> {
-  const log = await SingleMemberLog.open(disk, owner);
+  const log = await SingleMemberLog.open(disk, owner, undefined, isRestoring);
+  let imports: ImportService | null = null;
   try {
     // The node's file is unknown here.
     const change = { before: log.settings, isSingleEntry: false, withoutLocalLogins: [owner.node] };
-    const openings = settings === null || allowOpen ? [] : findOpenings({ ...change, after: settings });
+    const openings = settings === null || flags.allowOpen === true ? [] : findOpenings({ ...change, after: settings });
     if (openings.length > 0)
       throw new CommandError(exitCodes.failed, `nothing was imported: ${explainOpenings(openings)}`);
     if (settings !== null) requireUsedHosts(log, settings);
-    await log.beginImport();
-    await add(log);
-    await log.endImport();
+    const document = settings ?? log.settings;
+    imports = await log.openImports((host) => requireHost(host, document, log.replica.removingHosts));
+    const post = async (_path: string, block: object): Promise<unknown> => {
+      const outcome = await imports!.take(block as Parameters<ImportService['take']>[0]);
+      await log.flush();
+      if (outcome.done) return outcome;
+      throw new CommandError(exitCodes.failed, outcome.reason);
+    };
+    const blocks = new BlockSender({ post }, blockCharacters);
+    const messages = await blocks.end(
+      (await sendExport(file, flags, damages.length > 0, blocks, thisMachine)).closingLine,
+    );
     // The node decides by this file whether it may listen beyond loopback.
     if (settings !== null) await writeSettingsFile(disk, await log.addSettings(settings));
-    warnOfHostLimits(log, settings ?? log.settings);
-    return log.messages;
+    warnOfHostLimits(log, document);
+    return messages;
   } finally {
+    imports?.close();
     await log.close();
   }
 }

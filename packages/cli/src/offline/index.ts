@@ -10,5 +10,6 @@ export { SingleMemberLog } from './single-member-log.ts';
 export { findObstacle } from './verify.ts';
 export { importIntoRunning } from '../import-running.ts';
 export { reconcile } from '../reconcile/reconcile.ts';
+export { restoreIntoBroker } from '../restore/into-broker.ts';
 export { rejoinDisk } from './rejoin.ts';
 export type { CommandPorts } from './command-ports.ts';

@@ -133,7 +133,10 @@ async function holdsLog(file: string, log: SavedLog, machine: MachinePorts): Pro
   const saved = (await hasLog(file, machine)) ? await openLogFile(file, machine).catch(() => null) : null;
   await saved?.close();
   // The file `committed` is not synced, so a power failure between two runs can lower its index.
-  return saved !== null && JSON.stringify({ ...saved, committedIndex: log.committedIndex }) === JSON.stringify(log);
+  return (
+    saved !== null &&
+    JSON.stringify({ ...saved, committedIndex: log.committedIndex, history: log.history }) === JSON.stringify(log)
+  );
 }
 
 function findFirstEntry(directory: string, { identity }: Survey, { fromEntry }: RejoinFlags): string {

@@ -7,20 +7,21 @@ import {
   featureLevels,
   fromRepair,
   ImportWriter,
+  MessageImport,
   offsetJumpCommand,
   Replica,
   settingsCommand,
   storedFormats,
   streamLossCommand,
 } from '@lockstep/core';
-import type { ImportedMessage, SettingsRevision } from '@lockstep/core';
-import { isRetainedQueue, plainName, silentLogger } from '@lockstep/kernel';
-import type { Clock, Disk, Network, NodeId, Random } from '@lockstep/kernel';
-import { createRecoveryMachine, entryBytesMax } from '@lockstep/node';
-import type { ExportedBinding, ExportedStream, RecoveryLosses } from '@lockstep/node';
+import type { ImportedMessage, ImportTarget, SettingsRevision } from '@lockstep/core';
+import { plainName, silentLogger } from '@lockstep/kernel';
+import type { Clock, Disk, LogPosition, Network, NodeId, Random } from '@lockstep/kernel';
+import { createRecoveryMachine, entryBytesMax, ImportService } from '@lockstep/node';
+import type { RecoveryLosses } from '@lockstep/node';
 import { NodeClock, NodeNetwork, NodeRandom } from '@lockstep/platform';
 import { CommandError, exitCodes, programVersion } from '@lockstep/platform/program';
-import { ReplicatedLog } from '@lockstep/raft-log';
+import { ReplicatedLog, supportedLevels } from '@lockstep/raft-log';
 import type { StateMachine } from '@lockstep/raft-log';
 import { skipLostEntries } from '@lockstep/raft-log/offline';
 import type { DataOwner } from '@lockstep/server';
@@ -40,6 +41,13 @@ export function systemPorts(): OfflinePorts {
   return { clock: new NodeClock(), random: new NodeRandom(), network: new NodeNetwork() };
 }
 
+/** Only a master applies the selectors of a topic. */
+function refuseOwnMessage({ queue }: ImportedMessage): never {
+  const text = `a message of ${plainName(queue)} waits for the subscriptions of this very broker`;
+  const remedy = 'start the node, and import into the running broker with `lockstep import FILE`';
+  throw new CommandError(exitCodes.failed, `nothing was imported: ${text}; ${remedy}`);
+}
+
 /**
  * The replicated log of a broker with a single member, run by a command instead of a node: without clients or a
  * network.
@@ -48,17 +56,12 @@ export class SingleMemberLog {
   readonly #replica = new Replica();
   readonly #clock: Clock;
   readonly #broker: string;
-  readonly #writer = new ImportWriter();
   #log: ReplicatedLog | null = null;
   #isLeader = false;
   #failure: Error | null = null;
   #wake: (() => void) | null = null;
   #proposed = 0;
   #inFlightBytes = 0;
-  #messages = 0;
-  #hasBegunStreams = false;
-  /** The import has the messages of another broker. */
-  #isForeign = false;
 
   private constructor(clock: Clock, broker: string) {
     this.#broker = broker;
@@ -107,23 +110,8 @@ export class SingleMemberLog {
     await skipLostEntries({ disk, clock, log: silentLogger }, createRecoveryMachine(clock, losses));
   }
 
-  get messages(): number {
-    return this.#messages;
-  }
-
-  /** The next master deletes the contents of these virtual hosts. */
-  get removingHosts(): readonly string[] {
-    return this.#replica.removingHosts;
-  }
-
-  /** Counts the messages and jobs of a virtual host. */
-  countMessagesOf(host: string): number {
-    return this.#replica.usageOf(host).messages;
-  }
-
-  /** What the `maxBytes` of a virtual host limits. */
-  countBytesOf(host: string): number {
-    return this.#replica.usageOf(host).bytes;
+  get replica(): Replica {
+    return this.#replica;
   }
 
   /** The latest revision of the broker's settings. */
@@ -131,16 +119,69 @@ export class SingleMemberLog {
     return JSON.parse(this.#replica.settings.at(-1)?.document ?? '{}') as SettingsDocument;
   }
 
-  async beginImport(): Promise<void> {
-    await this.#propose(this.#writer.begin(this.#clock.wallMs()));
+  /**
+   * Returns the service that imports into this log, as it does into a master's. Close it afterwards.
+   * `hasHost`: see `ImportServicePorts`. If it reports an interruption, `flush` throws the cause.
+   */
+  async openImports(hasHost: (host: string) => boolean): Promise<ImportService> {
+    await this.#waitForLevel(supportedLevels.max);
+    // From here on, the state notes the times of the messages in streams.
+    if (!this.#replica.state.messages.streams.isEnabled) await this.#propose(beginStreamsCommand());
+    await this.flush();
+    const [log, replica, clock] = [this.#log!, this.#replica, this.#clock];
+    const [writer, hasFailed] = [new ImportWriter(), (): boolean => this.#failure !== null];
+    const propose = (commands: readonly Uint8Array[]): LogPosition | null => {
+      if (hasFailed()) return null;
+      for (const command of commands) this.#append(command);
+      return (this.#proposed - commands.length + 1) as LogPosition;
+    };
+    let start = 0;
+    const target: ImportTarget = {
+      state: replica.state,
+      level: () => log.level,
+      now: () => clock.wallMs(),
+      lastStart: () => start,
+      propose,
+      declare: (declaration) => propose([writer.declaration(declaration, clock.wallMs())]) !== null,
+      isInFlight: () => false,
+      isQueueInUse: () => false,
+      route: refuseOwnMessage,
+      roomOf: () => null,
+    };
+    const beginImport = (bytesMax: number): MessageImport | null => {
+      start = propose([writer.begin(clock.wallMs(), replica.state.duplicateIds.limits)]) ?? 0;
+      return start === 0 ? null : new MessageImport(target, start, bytesMax, null);
+    };
+    return new ImportService({
+      clock,
+      hasHost,
+      requests: null,
+      records: log,
+      broker: {
+        replica,
+        master: { queueAdmin: { beginImport } },
+        get mastershipNumber() {
+          return hasFailed() ? 0 : 1;
+        },
+      },
+      // The node's configuration is unknown here.
+      limits: {
+        commandBytesMax: entryBytesMax,
+        storeBytesMax: Infinity,
+        indexBytesMax: Infinity,
+        heapBytesMax: Infinity,
+      },
+      level: target.level,
+      clusterId: () => null,
+      openLinks: () => void propose([writer.linkIdentity(this.#broker, clock.wallMs())]),
+      takeAnnouncedHosts: () => [],
+      sendsRefused: () => null,
+    });
   }
 
-  /** For an import from the broker with that origin, whose readers may come back with its offsets. Call it first. */
-  async separateOffsets(origin: string): Promise<void> {
-    const { offsets } = this.#replica;
-    this.#isForeign = !offsets.isOwn(origin);
-    await this.#waitForLevel(featureLevels.streamRecords);
-    if (offsets.needsJump(origin)) await this.#propose(offsetJumpCommand(origin, this.#clock.wallMs()));
+  /** Resolves when all proposals are applied. @throws the error with which the log has failed */
+  async flush(): Promise<void> {
+    await this.#waitUntil(() => this.#replica.applied >= this.#proposed);
   }
 
   /** Tells all readers that resume at an earlier offset of a gap. */
@@ -148,82 +189,13 @@ export class SingleMemberLog {
     await this.#waitForLevel(featureLevels.streamRecords);
     await this.#propose(offsetJumpCommand(fromRepair, 0));
     await this.#propose(streamLossCommand());
-    await this.#waitUntil(() => this.#replica.applied >= this.#proposed);
+    await this.flush();
   }
 
   /** The log raises its feature level by itself, and tells nobody. */
   async #waitForLevel(level: number): Promise<void> {
     while (this.#log!.level < level && this.#failure === null)
       await new Promise<void>((resolve) => void this.#clock.setTimer(10, resolve));
-  }
-
-  /**
-   * Returns null when the caller can continue at once.
-   * @throws CommandError when the queue is bound to another topic
-   */
-  bind(binding: ExportedBinding | ExportedStream): Promise<void> | null {
-    if ('kind' in binding) return this.#declareStream(binding);
-    const { queue, topic, selector, notFrom } = binding;
-    const known = this.#replica.bindings().find((one) => one.queue === queue);
-    if (known === undefined) return this.#createBinding(binding);
-    if (known.topic === topic && known.selector === selector && known.notFrom === notFrom) return null;
-    const text = `${queue} already exists with another binding (${known.topic}): nothing was imported`;
-    throw new CommandError(exitCodes.failed, text);
-  }
-
-  async #createBinding({ owner, ...binding }: ExportedBinding): Promise<void> {
-    const now = this.#clock.wallMs();
-    if (isRetainedQueue(binding.queue) && this.#log!.level >= featureLevels.streams) await this.#beginStreams();
-    if (owner !== null) await this.#propose(this.#writer.owner(binding.queue, owner, now));
-    await this.#propose(this.#writer.binding(binding, now));
-  }
-
-  async #declareStream(stream: ExportedStream): Promise<void> {
-    if (this.#replica.isStream(stream.queue)) return;
-    await this.#beginStreams();
-    await this.#propose(this.#writer.stream(stream, this.#clock.wallMs()));
-  }
-
-  /** From here on, the state notes the times of the messages in streams. */
-  async #beginStreams(): Promise<void> {
-    if (this.#hasBegunStreams) return;
-    this.#hasBegunStreams = true;
-    await this.#waitForLevel(featureLevels.streams);
-    await this.#propose(beginStreamsCommand());
-  }
-
-  /**
-   * Returns null when the caller can continue at once.
-   * @throws CommandError when the message waits for this very broker: only a master applies the selectors of a topic
-   */
-  add(message: ImportedMessage): Promise<void> | null {
-    if (message.forLinks?.includes(this.#broker) === true) {
-      const text = `a message of ${plainName(message.queue)} waits for the subscriptions of this very broker`;
-      const remedy = 'start the node, and import into the running broker with `lockstep import FILE`';
-      throw new CommandError(exitCodes.failed, `nothing was imported: ${text}; ${remedy}`);
-    }
-    if (message.forLinks !== undefined && !this.#mayKeepForLinks)
-      return this.#prepareLinks().then(async () => void (await this.add(message)));
-    this.#messages++;
-    return this.#propose(this.#writer.message(message));
-  }
-
-  get #mayKeepForLinks(): boolean {
-    return this.#replica.hasLinked && this.#log!.level >= featureLevels.reconciliations;
-  }
-
-  async #prepareLinks(): Promise<void> {
-    await this.#waitForLevel(featureLevels.reconciliations);
-    await this.#propose(this.#writer.linkIdentity(this.#broker, this.#clock.wallMs()));
-    await this.#waitUntil(() => this.#replica.applied >= this.#proposed);
-  }
-
-  /** Resolves when the whole import is committed and applied. */
-  async endImport(): Promise<void> {
-    await this.#propose(this.#writer.end(this.#mayKeepForLinks ? '' : null));
-    // That broker may have had further messages after its export.
-    if (this.#isForeign) await this.#propose(streamLossCommand());
-    await this.#waitUntil(() => this.#replica.applied >= this.#proposed);
   }
 
   /** Makes the document the latest revision of the broker's settings, and returns that. */
@@ -240,7 +212,7 @@ export class SingleMemberLog {
       document: JSON.stringify(document),
     };
     await this.#propose(settingsCommand(added));
-    await this.#waitUntil(() => this.#replica.applied >= this.#proposed);
+    await this.flush();
     return added;
   }
 
@@ -258,26 +230,30 @@ export class SingleMemberLog {
         await this.#propose(discardCommand(queue, positions.slice(from, from + discardBatchMax), reason));
       }
     }
-    await this.#waitUntil(() => this.#replica.applied >= this.#proposed);
+    await this.flush();
   }
 
   /** Counts the messages of lost entries in the accounts of their queues. Resolves when that is applied. */
   async countLost(messages: readonly { readonly position: number; readonly destination: string }[]): Promise<void> {
     if (this.#log!.level < featureLevels.accounts) return;
     for (const { position, destination } of messages) await this.#propose(countLostCommand(position, destination));
-    await this.#waitUntil(() => this.#replica.applied >= this.#proposed);
+    await this.flush();
   }
 
   async close(): Promise<void> {
     await this.#log?.close();
   }
 
-  #propose(command: Uint8Array): Promise<void> | null {
-    if (this.#failure !== null) throw this.#failure;
+  #append(command: Uint8Array): void {
     const first = this.#log!.propose([command]);
     if (typeof first !== 'number') throw new Error(`the log refused a proposal: ${first.reason}`);
     this.#proposed = first;
     this.#inFlightBytes += command.length;
+  }
+
+  #propose(command: Uint8Array): Promise<void> | null {
+    if (this.#failure !== null) throw this.#failure;
+    this.#append(command);
     return this.#inFlightBytes < inFlightBytesMax
       ? null
       : this.#waitUntil(() => this.#inFlightBytes < inFlightBytesMax / 2);

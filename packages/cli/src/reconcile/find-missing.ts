@@ -35,6 +35,8 @@ export interface LogDifference {
   readonly unreadable: number;
   /** Whether the broker has had the declaration that the log makes at this position. */
   readonly hasHad: (position: number) => boolean;
+  /** An operator has asked for these messages, although the broker may have had them. */
+  readonly isRequested?: boolean;
 }
 
 /** Compares old logs with the broker, the latest first, and remembers what it has dealt with. */
@@ -70,10 +72,11 @@ export class MissingMessages {
    * Whether a log without a common ancestor is that of a first site which has started with empty disks. It shares no entry
    * with the broker, whatever entry the takeover has named.
    */
-  #isFoundedAnew({ ancestors, isBackup }: LogSummary, fromEntry: number | null): boolean {
+  #isFoundedAnew({ ancestors, savedAtMs }: LogSummary, fromEntry: number | null): boolean {
     const { formers } = this.#broker.basis;
     if (fromEntry !== null) return formers.some(({ position }) => position === fromEntry - 1);
-    return formers.length > 0 && ancestors.length === 0 && isBackup !== true;
+    // A backup may have been imported before.
+    return formers.length > 0 && ancestors.length === 0 && savedAtMs === undefined;
   }
 
   /** `log` has loaded its base. Null: the logs before it have dealt with all of it. */
@@ -131,7 +134,9 @@ export class MissingMessages {
     const imported: [number, number][] = [];
     for (const { from, position, logs } of replica.state.recoveries.reconciliations) {
       if (position <= shared) continue;
-      const isKnown = logs.every((log) => this.#known.some((known) => !known.isInherited && includes(known, log)));
+      // `restore --only` has compared no log.
+      const isKnown =
+        logs.length > 0 && logs.every((log) => this.#known.some((known) => !known.isInherited && includes(known, log)));
       if (isKnown) imported.push([from, position]);
       else for (const log of logs) this.#add({ ...log, isInherited: true });
     }

@@ -191,11 +191,11 @@ export class ImportPlan {
 
   /** Plans the binding and the stream of a queue. Returns the reason if it gets no messages. */
   #declare(
-    { log: { replica }, shared, hasHad }: LogDifference,
+    { log: { replica }, shared, hasHad, isRequested = false }: LogDifference,
     queue: string,
     facts: BrokerQueueFacts,
   ): OmissionReason | null {
-    if (facts.isHostRemoved) return 'hostRemoved';
+    if (facts.isHostRemoved && !isRequested) return 'hostRemoved';
     if (!facts.hasHost) {
       const remedy = 'add it with `lockstep hosts add`, and run the command again';
       const text = `the logs have messages or subscriptions of the virtual host ${hostOf(queue)}, which the broker lacks`;

@@ -1,12 +1,25 @@
 import { basename, dirname, resolve } from 'node:path';
 
-import { isAncestor, openParts, partEpochOf, Replica, sourcesOf } from '@lockstep/core';
+import { isAncestor, openParts, partEpochOf, Replica, sourcesOf, storedFormats } from '@lockstep/core';
 import { arrayOf, decodeText, isCount, isFlag, isObject, isText, orAbsent, orNull, withFields } from '@lockstep/kernel';
 import type { DiskFile } from '@lockstep/kernel';
-import { ExportFileError, ExportFileReader, readLines } from '@lockstep/node';
+import {
+  entryInLine,
+  ExportFileError,
+  ExportFileReader,
+  formatTimestamp,
+  isBackupSummary,
+  logLine,
+  positionInLine,
+  readLines,
+  toBase64,
+} from '@lockstep/node';
+import type { BackupSummary } from '@lockstep/node';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
+import { isHistory } from '@lockstep/raft-log';
 
 import type { MachinePorts } from '../offline/command-ports.ts';
+import { batchBytes } from './saved-log.ts';
 import type { LogSummary, SavedEntry, SavedLog, TermRun } from './saved-log.ts';
 
 /*
@@ -15,9 +28,13 @@ import type { LogSummary, SavedEntry, SavedLog, TermRun } from './saved-log.ts';
  *   {"lockstep":"log","summary":{…}}                          a `LogSummary`
  *   {"lockstep":"log","state":"…"}                            a chunk of the snapshot, in Base64
  *   {"lockstep":"log","index":7,"term":2,"command":"…"}       in ascending order; an entry of the log itself has no command
+ *
+ * A backup has the same form, with most records in the lines of their messages: see `saved-state.ts` in `node`.
  */
 const logPrefix = '{"lockstep":"log",';
 const readAheadBytes = 256 * 1024;
+/** Lines with less than this between them are read together. */
+const gapBytesMax = 16 * 1024;
 const blockCharacters = 1024 * 1024;
 
 const isSummary = withFields<LogSummary>({
@@ -26,7 +43,6 @@ const isSummary = withFields<LogSummary>({
   clusterId: isText,
   ancestors: arrayOf(isAncestor),
   fromEntry: orNull(isCount),
-  isBackup: orAbsent(isFlag),
   voters: arrayOf(arrayOf(isText)),
   isIntact: isFlag,
   baseIndex: isCount,
@@ -34,15 +50,9 @@ const isSummary = withFields<LogSummary>({
   lastIndex: isCount,
   committedIndex: isCount,
   terms: arrayOf((json): json is TermRun => arrayOf(isCount)(json) && json.length === 3),
+  history: orAbsent(isHistory),
+  savedAtMs: orAbsent(isCount),
 });
-
-function logLine(fields: object): string {
-  return `${JSON.stringify({ lockstep: 'log', ...fields })}\n`;
-}
-
-function base64(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('base64');
-}
 
 /** Yields the lines of a log in blocks. Of the records before `log.fromEntry`, it has only those that the other site may lack. */
 export async function* logLines(log: SavedLog): AsyncGenerator<string, void> {
@@ -54,7 +64,7 @@ export async function* logLines(log: SavedLog): AsyncGenerator<string, void> {
     const chunks: string[] = [];
     await log.readState((chunk) => {
       restore.write(chunk);
-      chunks.push(logLine({ state: base64(chunk) }));
+      chunks.push(logLine({ state: toBase64(chunk) }));
     });
     restore.finish();
     yield* chunks;
@@ -64,7 +74,7 @@ export async function* logLines(log: SavedLog): AsyncGenerator<string, void> {
   for (const index of [...(await selectRecords(log, live, new Set(openParts(replica.state)))), ...entries]) {
     const entry = await log.read(index);
     if (entry !== null)
-      text += logLine({ index, term: entry.term, ...(entry.command && { command: base64(entry.command) }) });
+      text += logLine({ index, term: entry.term, ...(entry.command && { command: toBase64(entry.command) }) });
     if (text.length < blockCharacters) continue;
     yield text;
     text = '';
@@ -87,15 +97,29 @@ async function selectRecords(log: SavedLog, live: readonly number[], open: Reado
   return Float64Array.from(selected).sort();
 }
 
-/** Whether the file begins like one of `members rejoin`, with a log. False if it cannot be read. */
-export async function hasLog(file: string, machine: MachinePorts): Promise<boolean> {
+/** Returns the fields of the first line. Empty if it cannot be read: the caller's next attempt reports the reason. */
+export async function readHead(file: string, machine: MachinePorts): Promise<Readonly<Record<string, unknown>>> {
   try {
-    for await (const line of readLines(machine.read(file).chunks))
-      return line.startsWith('{"lockstep":"export","version":3,');
+    for await (const line of readLines(machine.read(file).chunks)) {
+      if (line === '') continue;
+      const head: unknown = JSON.parse(line);
+      return isObject(head) && head['lockstep'] === 'export' ? head : {};
+    }
   } catch {
-    // The caller's next attempt reports the reason.
+    // See above.
   }
-  return false;
+  return {};
+}
+
+/** Whether the file begins like one of `members rejoin`, with a log. */
+export async function hasLog(file: string, machine: MachinePorts): Promise<boolean> {
+  return (await readHead(file, machine))['version'] === 3;
+}
+
+/** Whether the file begins like one that `openLogFile` reads. */
+export async function hasLogOrState(file: string, machine: MachinePorts): Promise<boolean> {
+  const { version, cluster } = await readHead(file, machine);
+  return version === 3 || isText(cluster);
 }
 
 /** Reads lines by their places in a file. */
@@ -108,95 +132,182 @@ class LineReader {
     this.#file = file;
   }
 
-  /** Yields each line with its offset and its length in bytes. */
-  async *lines(): AsyncGenerator<readonly [text: string, offset: number, length: number], void> {
+  /** Passes each line on, with its offset and its length in bytes. */
+  async each(take: (text: string, offset: number, length: number) => void): Promise<void> {
     let start = 0;
-    for (let offset = 0; ;) {
-      const bytes = await this.#read(offset, 1);
-      if (bytes.length === 0) break;
-      for (let at = bytes.indexOf(10); at !== -1; at = bytes.indexOf(10, at + 1)) {
-        yield [await this.text(start, offset + at - start), start, offset + at - start];
+    for (let offset = 0; ; offset += this.#bytes.length) {
+      // A line that does not end in the buffer is read again from its start, with twice as many bytes.
+      const rest = offset - start;
+      await this.#fill(start, Math.max(2 * rest, readAheadBytes));
+      offset = start;
+      if (this.#bytes.length === rest) return take(this.#text(start, rest), start, rest);
+      for (let at = this.#bytes.indexOf(10, rest); at !== -1; at = this.#bytes.indexOf(10, at + 1)) {
+        take(this.#text(start, offset + at - start), start, offset + at - start);
         start = offset + at + 1;
       }
-      offset += bytes.length;
     }
-    const rest = (await this.#file.size()) - start;
-    yield [await this.text(start, rest), start, rest];
   }
 
-  async text(offset: number, length: number): Promise<string> {
-    return decodeText((await this.#read(offset, length)).subarray(0, length)).replace(/\r$/, '');
+  /** `aheadBytes`: what to read at least, if the line is not in memory. */
+  async read(offset: number, length: number, aheadBytes = readAheadBytes): Promise<string> {
+    if (offset < this.#from || offset + length > this.#from + this.#bytes.length)
+      await this.#fill(offset, Math.max(length, aheadBytes));
+    return this.#text(offset, length);
   }
 
-  /** Returns at least `length` bytes, unless the file ends. */
-  async #read(offset: number, length: number): Promise<Uint8Array> {
-    if (offset < this.#from || offset + length > this.#from + this.#bytes.length) {
-      const bytes = Buffer.allocUnsafe(Math.max(length, readAheadBytes));
-      [this.#bytes, this.#from] = [bytes.subarray(0, await this.#file.read(bytes, offset)), offset];
-    }
-    return this.#bytes.subarray(offset - this.#from);
+  #text(offset: number, length: number): string {
+    const text = decodeText(this.#bytes.subarray(offset - this.#from, offset - this.#from + length));
+    return text.endsWith('\r') ? text.slice(0, -1) : text;
+  }
+
+  async #fill(offset: number, length: number): Promise<void> {
+    const bytes = Buffer.allocUnsafe(length);
+    [this.#bytes, this.#from] = [bytes.subarray(0, await this.#file.read(bytes, offset)), offset];
   }
 }
 
-/** Checks the whole file. @throws CommandError, DiskError */
+/** The places of the lines with records. A backup has them in the order of its queues. */
+class RecordLines {
+  readonly #positions: number[] = [];
+  readonly offsets: number[] = [];
+  readonly lengths: number[] = [];
+  #sorted: Uint32Array | null = null;
+
+  add(position: number, offset: number, length: number): void {
+    this.#positions.push(position);
+    this.offsets.push(offset);
+    this.lengths.push(length);
+  }
+
+  /** Returns the number of the line among these; -1: none has the record. Call it after the last `add`. */
+  find(position: number): number {
+    const positions = this.#positions;
+    this.#sorted ??= Uint32Array.from(positions.keys()).sort((one, other) => positions[one]! - positions[other]!);
+    let [low, high] = [0, positions.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (positions[this.#sorted[middle]!]! < position) low = middle + 1;
+      else high = middle;
+    }
+    const line = this.#sorted[low] ?? -1;
+    return positions[line] === position ? line : -1;
+  }
+}
+
+/** Opens a backup, or a file of `members rejoin`, and checks all of it. @throws CommandError, DiskError */
 export async function openLogFile(path: string, machine: MachinePorts): Promise<SavedLog> {
   const file = await machine.diskOf(dirname(resolve(path))).open(basename(path), 'read');
   try {
     const lines = new LineReader(file);
-    const { summary, states, indexes, places } = await indexLines(lines);
-    const fieldsAt = async (offset: number, length: number): Promise<Record<string, unknown>> =>
-      JSON.parse(await lines.text(offset, length)) as Record<string, unknown>;
-    const read = async (position: number): Promise<SavedEntry | null> => {
-      const at = findIndex(indexes, position);
-      if (at === -1) return null;
-      const { term, command } = await fieldsAt(places[2 * at]!, places[2 * at + 1]!);
-      return { term: term as number, command: isText(command) ? Buffer.from(command, 'base64') : null };
+    const { summary, states, records } = await indexLines(lines);
+    const readLine = async (line: number, aheadBytes?: number): Promise<SavedEntry | null> => {
+      if (line === -1) return null;
+      const entry = entryInLine(await lines.read(records.offsets[line]!, records.lengths[line]!, aheadBytes));
+      if (entry !== null) return entry;
+      throw new CommandError(
+        exitCodes.failed,
+        `a message in ${path} was edited: only \`lockstep import\` loads such a file`,
+      );
     };
     const readState = async (onChunk: (chunk: Uint8Array) => void): Promise<void> => {
-      for (const place of states) onChunk(Buffer.from((await fieldsAt(...place))['state'] as string, 'base64'));
+      for (const place of states) {
+        const chunk = Buffer.from((JSON.parse(await lines.read(...place)) as { state: string }).state, 'base64');
+        const unknown = place === states[0] ? storedFormats.unknownInSnapshot(chunk) : null;
+        if (unknown !== null)
+          throw new CommandError(exitCodes.failed, `${path} holds ${unknown}: it needs a newer version of Lockstep`);
+        onChunk(chunk);
+      }
     };
-    return { ...summary, read, readState, close: () => file.close() };
+    return {
+      ...summary,
+      readState,
+      read: (position) => readLine(records.find(position)),
+      has: (position) => records.find(position) !== -1,
+      readSome: (positions) => readInFileOrder(records, positions, readLine),
+      close: () => file.close(),
+    };
   } catch (error) {
     await file.close();
     if (!(error instanceof ExportFileError)) throw error;
-    const remedy = 'copy it again, or name the folder `replaced-…` in the data directory of its node instead';
-    throw new CommandError(exitCodes.failed, `${path}, ${error.message}: ${remedy}`, error);
+    const remedy = (await hasLog(path, machine))
+      ? 'name the folder `replaced-…` in the data directory of its node instead'
+      : 'load its intact messages with `lockstep import --partial`';
+    throw new CommandError(exitCodes.failed, `${path}, ${error.message}: copy it again, or ${remedy}`, error);
   }
+}
+
+/** See `SavedLog.readSome`. Neighbouring positions can be far apart in the file, so it reads no more than it needs. */
+async function readInFileOrder(
+  records: RecordLines,
+  positions: Float64Array,
+  readLine: (line: number, aheadBytes: number) => Promise<SavedEntry | null>,
+): Promise<readonly (SavedEntry | null)[]> {
+  const { offsets, lengths } = records;
+  const lines: number[] = [];
+  for (let bytes = 0; bytes < batchBytes && lines.length < positions.length; bytes += lengths[lines.at(-1)!] ?? 0)
+    lines.push(records.find(positions[lines.length]!));
+  const order = [...lines.keys()].filter((i) => lines[i] !== -1).sort((one, other) => lines[one]! - lines[other]!);
+  const entries = lines.map((): SavedEntry | null => null);
+  let [next, end] = [0, 0];
+  for (const [n, i] of order.entries()) {
+    const offset = offsets[lines[i]!]!;
+    for (const isFirst = n === next; isFirst && next < order.length; next++) {
+      const line = lines[order[next]!]!;
+      if (next > n && (offsets[line]! - end > gapBytesMax || end - offset > batchBytes)) break;
+      end = offsets[line]! + lengths[line]!;
+    }
+    entries[i] = await readLine(lines[i]!, end - offset);
+  }
+  return entries;
 }
 
 interface FileIndex {
   readonly summary: LogSummary;
   readonly states: readonly (readonly [offset: number, length: number])[];
-  /** Of the entries, and the offset and length of each one's line. */
-  readonly indexes: readonly number[];
-  readonly places: readonly number[];
+  readonly records: RecordLines;
 }
 
 async function indexLines(lines: LineReader): Promise<FileIndex> {
-  const reader = new ExportFileReader();
-  const [states, indexes, places]: [[number, number][], number[], number[]] = [[], [], []];
+  const [reader, records] = [new ExportFileReader(), new RecordLines()];
+  const states: [number, number][] = [];
   let summary: unknown = null;
-  for await (const [text, offset, length] of lines.lines()) {
-    reader.parseLine(text);
+  await lines.each((text, offset, length) => {
+    const item = reader.parseLine(offset === 0 ? text.replace(/^\uFEFF/, '') : text);
     const fields: unknown = text.startsWith(logPrefix) ? JSON.parse(text) : null;
-    if (!isObject(fields)) continue;
-    summary ??= fields['summary'];
-    if (isText(fields['state'])) states.push([offset, length]);
-    if (!isCount(fields['index']) || !isCount(fields['term'])) continue;
-    indexes.push(fields['index']);
-    places.push(offset, length);
-  }
+    if (isObject(fields)) {
+      summary ??= isBackupSummary(fields['backup']) ? summarizeBackup(fields['backup']) : fields['summary'];
+      if (isText(fields['state'])) states.push([offset, length]);
+    }
+    const hasRecord = isObject(fields) ? 'index' in fields : item !== null && 'body' in item;
+    const position = hasRecord ? positionInLine(text) : 0;
+    if (position > 0) records.add(position, offset, length);
+  });
   reader.finish();
   if (!isSummary(summary)) throw new ExportFileError(null, 'the description of its log is missing');
-  return { summary, states, indexes, places };
+  return { summary, states, records };
 }
 
-function findIndex(sorted: readonly number[], wanted: number): number {
-  let [low, high] = [0, sorted.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (sorted[middle]! < wanted) low = middle + 1;
-    else high = middle;
-  }
-  return sorted[low] === wanted ? low : -1;
+/** A backup is a log without entries after its snapshot. */
+function summarizeBackup({ broker, clusterId, history, voters, atMs }: BackupSummary): LogSummary {
+  const { last, starts } = history;
+  const terms = starts.map(({ term, index }, i): TermRun => {
+    const next = starts[i + 1] ?? { index: last.index + 1, previousTerm: last.term };
+    return [term, index, next.previousTerm === term ? next.index - 1 : index];
+  });
+  return {
+    broker,
+    node: `the backup of ${formatTimestamp(atMs)}`,
+    clusterId,
+    ancestors: [],
+    fromEntry: null,
+    voters: [voters],
+    isIntact: false,
+    baseIndex: last.index,
+    hasState: true,
+    lastIndex: last.index,
+    committedIndex: last.index,
+    terms: starts.at(-1)?.term === last.term ? terms : [...terms, [last.term, last.index, last.index]],
+    history,
+    savedAtMs: atMs,
+  };
 }

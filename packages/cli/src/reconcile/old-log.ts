@@ -2,6 +2,7 @@ import { inspectCommand, Replica, sourcesOf } from '@lockstep/core';
 import type { LiveRecords, LogExtent, Ranges } from '@lockstep/core';
 import { isNamedTopic, retainedQueueName } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
+import type { SavedRecord } from '@lockstep/raft-log/offline';
 
 import type { BrokerView } from './broker-view.ts';
 import { entryIdAt, isMajority, lastSharedIndex, lastTermOf } from './compare-logs.ts';
@@ -21,10 +22,10 @@ export class OldLog {
   readonly #base: SavedLog | null;
   readonly #holes: [number, number][] = [];
 
-  /** `logs`: all of its cluster, with `head`. Call `loadBase`, and then `replay`. */
+  /** Those of `logs` that are of its cluster complete `head`. Call `loadBase`, and then `replay`. */
   constructor(head: SavedLog, logs: readonly SavedLog[]) {
     this.head = head;
-    this.#logs = [head, ...logs.filter((log) => log !== head)].map((log) => [
+    this.#logs = [head, ...logs.filter((log) => log !== head && log.clusterId === head.clusterId)].map((log) => [
       log,
       log === head ? head.lastIndex : Math.min(head.lastIndex, lastSharedIndex(head, log)),
     ]);
@@ -35,6 +36,11 @@ export class OldLog {
   /** The state is that at this entry, after `loadBase`. */
   get baseIndex(): number {
     return this.#base?.baseIndex ?? 0;
+  }
+
+  /** False: no log has a state from which the entries continue. */
+  get hasBase(): boolean {
+    return this.#base !== null;
   }
 
   get holes(): Ranges {
@@ -60,6 +66,25 @@ export class OldLog {
     return null;
   }
 
+  has(position: number): boolean {
+    return this.#logs.some(([log, through]) => position <= through && log.has(position));
+  }
+
+  /** Yields the records at these ascending positions in batches, without those that none of the nodes has. */
+  async *readRecords(positions: Float64Array): AsyncGenerator<readonly SavedRecord[], void> {
+    for (let from = 0; from < positions.length;) {
+      const first = positions[from]!;
+      const [log, through] = this.#logs.find(([one, last]) => first <= last && one.has(first)) ?? this.#logs[0]!;
+      const batch: SavedRecord[] = [];
+      for (const found of await log.readSome(positions.subarray(from))) {
+        const index = positions[from++]!;
+        const { term = 0, command = null } = (index <= through ? found : null) ?? (await this.read(index)) ?? {};
+        if (command !== null) batch.push({ index, term, command });
+      }
+      if (batch.length > 0) yield batch;
+    }
+  }
+
   /** Returns the entry of a message, and then those from which it was made, as far as they are known. */
   async lineageOf(position: number, entry: SavedEntry | null): Promise<readonly EntryId[]> {
     if (!entry?.command) return [entryIdAt(this.head, position)];
@@ -79,6 +104,16 @@ export class OldLog {
     const restore = this.replica.restore(() => {});
     await this.#base!.readState((chunk) => restore.write(chunk));
     restore.finish();
+  }
+
+  /** In place of `replay`: applies the entries after the base up to the first that is missing. Returns the last one. */
+  async replayUnbroken(): Promise<{ readonly index: number; readonly term: number }> {
+    let [index, term] = [this.baseIndex, entryIdAt(this.#base!, this.baseIndex).termMin];
+    for (let entry; (entry = await this.read(index + 1)) !== null; term = entry.term) {
+      index++;
+      if (entry.command !== null) this.replica.apply(index as LogPosition, entry.command, noRecords);
+    }
+    return { index, term };
   }
 
   /** Applies the entries after the base. `onShared` is called with the state at the last one that the broker has. */

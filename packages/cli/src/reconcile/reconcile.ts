@@ -5,9 +5,10 @@ import type { LogExtent, ReconciliationOrder } from '@lockstep/core';
 import { DiskError } from '@lockstep/kernel';
 import { exportMessage, ExportRewriter } from '@lockstep/node';
 import { CommandError, exitCodes, fileErrorText, jsonText } from '@lockstep/platform/program';
+import { findDivergence } from '@lockstep/raft-log';
 
 import { BlockSender } from '../block-sender.ts';
-import type { CommandPorts } from '../offline/command-ports.ts';
+import type { CommandPorts, MachinePorts } from '../offline/command-ports.ts';
 import { readEntry } from '../offline/export.ts';
 import { ProgressBar } from '../offline/progress-bar.ts';
 import { BrokerView } from './broker-view.ts';
@@ -15,7 +16,7 @@ import { byLatestEnd } from './compare-logs.ts';
 import { MissingMessages } from './find-missing.ts';
 import type { LogDifference } from './find-missing.ts';
 import { ImportPlan } from './import-plan.ts';
-import { hasLog, openLogFile } from './log-file.ts';
+import { hasLogOrState, openLogFile } from './log-file.ts';
 import { OldLog } from './old-log.ts';
 import { describeReport, makeReport } from './report.ts';
 import type { ReconcileReport } from './report.ts';
@@ -39,49 +40,83 @@ export async function reconcile(sources: readonly string[], flags: ReconcileFlag
   if (flags.host !== undefined)
     throw new CommandError(exitCodes.usage, '--host: a reconciliation is for all virtual hosts: omit the option');
   const fromEntry = flags.fromEntry === undefined ? null : readEntry(flags.fromEntry);
-  const broker = await BrokerView.open(ports);
-  if (broker === null) {
-    const level = featureLevels.reconciliations;
-    throw new CommandError(
-      exitCodes.failed,
-      `the broker needs feature level ${level} for this: upgrade and start all members first`,
-    );
-  }
-  const report = await reconcileWith(broker, sources, { ...flags, fromEntry }, ports);
+  const report = await reconcileWith(await requireBroker(ports), sources, { ...flags, fromEntry }, ports);
   if (typeof report === 'string') throw new CommandError(exitCodes.failed, `nothing was imported: ${report}`);
   ports.print(flags.json === true ? jsonText(report) : describeReport(report));
+}
+
+/** @throws CommandError */
+export async function requireBroker(ports: CommandPorts): Promise<BrokerView> {
+  const broker = await BrokerView.open(ports);
+  if (broker !== null) return broker;
+  const text = `the broker needs feature level ${featureLevels.reconciliations} for this: upgrade and start all members first`;
+  throw new CommandError(exitCodes.failed, text);
+}
+
+interface Source extends SavedLog {
+  /** Absolute. */
+  readonly path: string;
+}
+
+/** Opens the sources for the time of `work`, which gets them with the latest end first. @throws CommandError */
+export async function withSources<Result>(
+  sources: readonly string[],
+  { json = false }: Pick<ReconcileFlags, 'json'>,
+  ports: MachinePorts,
+  work: (logs: readonly Source[]) => Promise<Result>,
+): Promise<Result> {
+  const logs: Source[] = [];
+  try {
+    for (const path of new Set(sources.map((one) => resolve(one))))
+      logs.push({ ...(await openSource(path, json, ports)), path });
+    return await work(logs.toSorted(byLatestEnd));
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    throw new CommandError(exitCodes.failed, `nothing was imported: ${fileErrorText(error) ?? error.message}`, error);
+  } finally {
+    for (const log of logs) await log.close();
+  }
 }
 
 interface Options extends Pick<ReconcileFlags, 'yes' | 'json' | 'partial'> {
   readonly fromEntry: number | null;
   /** What a file says about its first entry does not count: only a broker that has replaced its cluster is compared. */
   readonly isForSuccessors?: boolean;
+  /** It is no mistake if the broker's own log contains a node's. */
+  readonly acceptsContained?: boolean;
 }
 
 /** Returns the reason if the broker has no known part of one of the logs. @throws CommandError */
-export async function reconcileWith(
+export function reconcileWith(
   broker: BrokerView,
   sources: readonly string[],
   options: Options,
   ports: CommandPorts,
 ): Promise<ReconcileReport | string> {
-  const logs: SavedLog[] = [];
-  try {
-    for (const source of new Set(sources.map((one) => resolve(one))))
-      logs.push(await openSource(source, options, ports));
+  return withSources(sources, options, ports, async (logs) => {
+    const contained: SavedLog[] = [];
     const missing = new MissingMessages(broker);
     const plan = new ImportPlan(broker, options.partial === true);
     const differences: LogDifference[] = [];
-    for (const head of logs.toSorted(byLatestEnd)) {
-      const log = new OldLog(
-        head,
-        logs.filter(({ clusterId }) => clusterId === head.clusterId),
-      );
+    for (const head of logs) {
+      const isOwn = head.clusterId === broker.basis.clusterId;
+      const { history = null } = broker.basis;
+      // The broker may have been started with an old copy of its data.
+      const divergence = isOwn && history !== null && head.history ? findDivergence(head.history, history) : undefined;
+      const mayBeContained =
+        head.savedAtMs !== undefined || (options.acceptsContained === true && head.fromEntry === null);
+      if (divergence === null && mayBeContained && options.fromEntry === null) {
+        contained.push(head);
+        continue;
+      }
+      const log = new OldLog(head, logs);
       await log.loadBase();
       // The entry that a file names is that of a takeover. Its own cluster has the later entries too.
-      const isOwn = head.clusterId === broker.basis.clusterId;
       const isTrusted = !isOwn && options.isForSuccessors !== true;
-      const lineage = missing.lineageOf(log, options.fromEntry ?? (isTrusted ? head.fromEntry : null));
+      const lineage = missing.lineageOf(
+        log,
+        options.fromEntry ?? divergence?.fromIndex ?? (isTrusted ? head.fromEntry : null),
+      );
       if (lineage === null && isOwn)
         throw new CommandError(exitCodes.failed, `nothing was imported: ${describeStranger(head, broker)}`);
       if (lineage === null) return describeStranger(head, broker);
@@ -93,26 +128,21 @@ export async function reconcileWith(
     const isNeeded = missing.added.length + plan.messages.length > 0;
     const imported =
       options.yes !== true ? null : isNeeded ? await importPlan(broker, plan, missing.added, options, ports) : 0;
-    return makeReport(logs, differences, plan, imported);
-  } catch (error) {
-    if (!(error instanceof DiskError)) throw error;
-    throw new CommandError(exitCodes.failed, `nothing was imported: ${fileErrorText(error) ?? error.message}`, error);
-  } finally {
-    for (const log of logs) await log.close();
-  }
+    return makeReport(logs, differences, plan, imported, contained);
+  });
 }
 
-async function openSource(path: string, { json }: Options, ports: CommandPorts): Promise<SavedLog> {
+async function openSource(path: string, quiet: boolean, ports: MachinePorts): Promise<SavedLog> {
   if (!ports.isDirectory(path)) {
-    if (await hasLog(path, ports)) return openLogFile(path, ports);
+    if (await hasLogOrState(path, ports)) return openLogFile(path, ports);
     const remedy =
-      'if an earlier version has written it, name the folder `replaced-…` in the data directory of its node';
+      'if an earlier `rejoin` has written it, name the folder `replaced-…` in the data directory of its node; `lockstep import` adds all messages of an export or an older backup, without a comparison';
     throw new CommandError(
       exitCodes.usage,
-      `${path} is not a file of \`lockstep members rejoin\` with a log: ${remedy}`,
+      `${path} is not a file of \`lockstep members rejoin\` with a log, nor a backup with a saved state: ${remedy}`,
     );
   }
-  const { disk, survey } = await ports.survey(path, json === true);
+  const { disk, survey } = await ports.survey(path, quiet);
   if (survey.identity !== null) return openDataLog(disk, survey, null);
   const remedy = 'after `lockstep members rejoin`, name its folder `replaced-…`';
   throw new CommandError(
@@ -121,7 +151,12 @@ async function openSource(path: string, { json }: Options, ports: CommandPorts):
   );
 }
 
-function describeStranger({ node, broker: name, clusterId }: SavedLog, { basis }: BrokerView): string {
+export function describeStranger(
+  { node, broker: name, clusterId, savedAtMs }: SavedLog,
+  { basis }: BrokerView,
+): string {
+  if (savedAtMs !== undefined && clusterId !== basis.clusterId)
+    return `${node} has no history in common with this broker; restore it into an empty node with \`--data\`, or add its messages to these with \`lockstep import\``;
   if (name !== basis.broker)
     return `the log of node ${node} belongs to the broker ${name}, and this is ${basis.broker}`;
   const why =
@@ -132,11 +167,11 @@ function describeStranger({ node, broker: name, clusterId }: SavedLog, { basis }
 }
 
 /** Returns the number of imported messages. */
-async function importPlan(
+export async function importPlan(
   broker: BrokerView,
   plan: ImportPlan,
   logs: readonly LogExtent[],
-  { json }: Options,
+  { json }: Pick<Options, 'json'>,
   ports: CommandPorts,
 ): Promise<number> {
   const bar = new ProgressBar('importing', json === true);

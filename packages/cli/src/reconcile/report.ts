@@ -24,6 +24,8 @@ export interface ReconcileReport {
   /** False: it is a preview. */
   readonly done: boolean;
   readonly nodes: readonly string[];
+  /** Such as `the backup of 2026-03-01 02:00:00 UTC`. */
+  readonly backups: readonly string[];
   readonly messages: number;
   readonly queues: readonly { readonly host: string; readonly queue: string; readonly messages: number }[];
   /** Subscriptions and streams that were made at the lost site. */
@@ -46,12 +48,17 @@ function nameOf(queue: string): { readonly host: string; readonly queue: string 
   return { host: hostOf(queue), queue: plainName(queue) };
 }
 
-/** `imported`: null for a preview. */
+function namesOf(logs: readonly LogSummary[]): readonly string[] {
+  return [...new Set(logs.map(({ node }) => node))].toSorted();
+}
+
+/** `imported`: null for a preview. `contained`: those of the logs of which the broker has had every entry. */
 export function makeReport(
   logs: readonly LogSummary[],
   differences: readonly LogDifference[],
   plan: ImportPlan,
   imported: number | null,
+  contained: readonly LogSummary[],
 ): ReconcileReport {
   const counts = new Map<string, number>();
   for (const { live } of plan.messages) counts.set(live.destination, (counts.get(live.destination) ?? 0) + 1);
@@ -65,14 +72,18 @@ export function makeReport(
   const lostEntries = sum(({ log, shared }) =>
     log.holes.reduce((all, [first, last]) => all + Math.max(0, last - Math.max(first - 1, shared)), 0),
   );
-  const absent = logs.toSorted(byLatestEnd).flatMap((head, i, sorted) => {
-    const ofCluster = sorted.filter(({ clusterId }) => clusterId === head.clusterId);
-    if (ofCluster[0] !== sorted[i] || (isMajority(head, ofCluster) && lostEntries === 0)) return [];
-    return head.voters.flat().filter((id) => !ofCluster.some(({ node }) => node === id));
-  });
+  const absent = logs
+    .filter((log) => !contained.includes(log))
+    .toSorted(byLatestEnd)
+    .flatMap((head, i, sorted) => {
+      const ofCluster = sorted.filter(({ clusterId }) => clusterId === head.clusterId);
+      if (ofCluster[0] !== sorted[i] || (isMajority(head, ofCluster) && lostEntries === 0)) return [];
+      return head.voters.flat().filter((id) => !ofCluster.some(({ node }) => node === id));
+    });
   return {
     done: imported !== null,
-    nodes: [...new Set(logs.map(({ node }) => node))].toSorted(),
+    nodes: namesOf(logs.filter(({ savedAtMs }) => savedAtMs === undefined)),
+    backups: namesOf(logs.filter(({ savedAtMs }) => savedAtMs !== undefined)),
     messages: imported ?? plan.messages.length,
     queues: Array.from(counts, ([queue, messages]) => ({ ...nameOf(queue), messages })),
     declared: Array.from(declared, nameOf),
@@ -132,7 +143,8 @@ export function describeDetails(report: ReconcileReport): readonly string[] {
 
 export function describeReport(report: ReconcileReport): string {
   const { done, nodes, messages, declared } = report;
-  const sources = `${nodes.length === 1 ? 'the log' : 'the logs'} of ${formatList(nodes)}`;
+  const logs = nodes.length === 0 ? [] : [`${nodes.length === 1 ? 'the log' : 'the logs'} of ${formatList(nodes)}`];
+  const sources = [...logs, ...report.backups].join(', and ');
   const head = `${formatCount(messages, 'message')} ${done ? 'imported' : 'would be imported'} from ${sources}`;
   const hint = done || messages + declared.length === 0 ? [] : ['nothing was changed: to go on, add `--yes`'];
   return [head, ...describeDetails(report), ...hint].join('\n');

@@ -1,4 +1,5 @@
 import type { Ancestor } from '@lockstep/core';
+import type { History } from '@lockstep/raft-log';
 import { entryKind, entryPayload, readHistory, readSnapshotChunks, RecordFinder } from '@lockstep/raft-log/offline';
 import type { ReadableDisk, Survey } from '@lockstep/raft-log/offline';
 
@@ -14,8 +15,6 @@ export interface LogSummary {
   readonly ancestors: readonly Ancestor[];
   /** The first entry that the other site lacks, as the node or its operator knew it; null: neither did. */
   readonly fromEntry: number | null;
-  /** It is a backup, which may have been imported before. */
-  readonly isBackup?: boolean;
   /** An entry was committed by a majority of each of these groups. */
   readonly voters: readonly (readonly string[])[];
   /** It has every entry that it has acknowledged. */
@@ -29,6 +28,10 @@ export interface LogSummary {
   readonly committedIndex: number;
   /** In ascending order. */
   readonly terms: readonly TermRun[];
+  /** What it knows to be committed. Files of version 0.5 lack it. */
+  readonly history?: History | undefined;
+  /** Only a backup has it. */
+  readonly savedAtMs?: number | undefined;
 }
 
 /** `command` is null for the entries of the log itself, such as a change of the members. */
@@ -37,14 +40,21 @@ export interface SavedEntry {
   readonly command: Uint8Array | null;
 }
 
-/** The log of one node, from its data directory or from the file of `members rejoin`. */
+/** The log of one node, from its data directory or from the file of `members rejoin`; or a backup. */
 export interface SavedLog extends LogSummary {
   /** Passes the snapshot at `baseIndex` on. It has no chunks if that is 0. */
   readState(onChunk: (chunk: Uint8Array) => void): Promise<void>;
   /** An entry after `baseIndex`, or an earlier record. Null: it is not here. */
   read(position: number): Promise<SavedEntry | null>;
+  /** Whether `read` finds it. */
+  has(position: number): boolean;
+  /** Like `read` for the first of these ascending positions, and for as many more as some megabytes hold. */
+  readSome(positions: Float64Array): Promise<readonly (SavedEntry | null)[]>;
   close(): Promise<void>;
 }
+
+/** See `SavedLog.readSome`. */
+export const batchBytes: number = 16 * 1024 * 1024;
 
 export function isOfWitness({ identity }: Survey): boolean {
   return identity?.witnesses?.includes(identity.node) === true;
@@ -61,6 +71,10 @@ export async function openDataLog(disk: ReadableDisk, survey: Survey, fromEntry:
   const baseIndex = log.firstIndex - 1;
   const hasSnapshot = snapshot?.intact === true && !isOfWitness(survey);
   const finder = new RecordFinder(disk, survey);
+  const read = async (position: number): Promise<SavedEntry | null> => {
+    const entry = await finder.read(position);
+    return entry && { term: entry.term, command: entry.kind === entryKind.command ? entryPayload(entry) : null };
+  };
   return {
     broker,
     node,
@@ -74,9 +88,15 @@ export async function openDataLog(disk: ReadableDisk, survey: Survey, fromEntry:
     lastIndex: log.lastIndex,
     ...(await readTerms(disk, survey)),
     readState: async (onChunk) => (hasSnapshot ? readSnapshotChunks(disk, snapshot, onChunk) : undefined),
-    read: async (position) => {
-      const entry = await finder.read(position);
-      return entry && { term: entry.term, command: entry.kind === entryKind.command ? entryPayload(entry) : null };
+    read,
+    has: (position) => finder.bytesOf(position) > 0,
+    readSome: async (positions) => {
+      const entries: (SavedEntry | null)[] = [];
+      for (let bytes = 0; bytes < batchBytes && entries.length < positions.length;) {
+        entries.push(await read(positions[entries.length]!));
+        bytes += entries.at(-1)?.command?.length ?? 0;
+      }
+      return entries;
     },
     close: () => finder.close(),
   };
@@ -85,7 +105,7 @@ export async function openDataLog(disk: ReadableDisk, survey: Survey, fromEntry:
 async function readTerms(
   disk: ReadableDisk,
   { snapshot, log, records }: Survey,
-): Promise<Pick<LogSummary, 'terms' | 'committedIndex'>> {
+): Promise<Pick<LogSummary, 'terms' | 'committedIndex' | 'history'>> {
   const runs = new Map<number, TermRun>();
   const note = (index: number, term: number): void => {
     const [, first = index, last = index] = runs.get(term) ?? [];
@@ -108,5 +128,11 @@ async function readTerms(
     note(index, term);
     committedIndex = Math.max(committedIndex, index);
   }
-  return { terms: [...runs.values()].toSorted(([one], [other]) => one - other), committedIndex };
+  const terms = [...runs.values()].toSorted(([one], [other]) => one - other);
+  const term = terms.findLast(([, first]) => first <= committedIndex)?.[0] ?? 0;
+  const history = {
+    last: { index: committedIndex, term },
+    starts: starts.filter(({ index }) => index <= committedIndex),
+  };
+  return { terms, committedIndex, history };
 }

@@ -151,18 +151,10 @@ t.test('an interrupted import adds no messages and can be repeated', async (t) =
   writeFileSync(join(directory, 'empty.jsonl'), fileOf([]));
   t.equal((await lockstep(['import', data, join(directory, 'empty.jsonl')])).code, 0);
   const log = await SingleMemberLog.open(new NodeDisk(data), { broker: 'lockstep', node: 'a' });
-  await log.beginImport();
-  await log.add({
-    queue: '/queue/a',
-    topic: null,
-    timestampMs: 1,
-    count: 0,
-    deadLetter: null,
-    envelope: 0,
-    headerBlock: new Uint8Array(0),
-    attributes: null,
-    body: new Uint8Array(9),
-  });
+  const imports = await log.openImports(() => true);
+  const text = fileOf(lines).split('\n').slice(0, 3).join('\n');
+  t.match(await imports.take({ id: 'interrupted', number: 0, text, last: false }), { done: true, messages: 2 });
+  imports.close();
   await log.close();
   t.same(await exportedMessages(t, data), []);
   t.equal((await lockstep(args)).code, 0);

@@ -74,6 +74,11 @@ export const featureLevels = {
   deadLetterErrors: 6,
   /** A node tells the master of a leaving consumer that only waits for its messages in transit. */
   drainingConsumers: 6,
+
+  /** Every node can make a backup with the saved state. */
+  savedStates: 7,
+  /** The end of an import can leave out the messages that would displace newer ones. */
+  importOmissions: 7,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

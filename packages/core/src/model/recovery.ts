@@ -96,6 +96,11 @@ export interface ReconciliationOrder {
   readonly furtherSends: readonly FurtherSend[];
 }
 
+/** In the place of an order: the messages of a plain import that would displace newer ones. */
+export interface ImportOmissions {
+  readonly omitted: Ranges;
+}
+
 /**
  * A stream or queue that drops its oldest messages. Those that it has got since `comparedAt` fill the `spare` places, and
  * then take the places of the first of `messages`.

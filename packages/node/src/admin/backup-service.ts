@@ -2,10 +2,12 @@ import type { NodeId, Timer, Clock, LogPosition } from '@lockstep/kernel';
 
 import type { ExportBlock } from '../export/export-blocks.ts';
 import type { AskingNode } from '../requests/node-requests.ts';
-import { Replica } from '@lockstep/core';
+import { featureLevels, Replica } from '@lockstep/core';
+import { LiveSet } from '@lockstep/raft-log';
 import type { ReplicatedLog } from '@lockstep/raft-log';
 import { exportBlocks } from '../export/export-blocks.ts';
-import type { BackupPage, BackupPageRequest } from './types.ts';
+import { StateWriter } from '../export/saved-state.ts';
+import type { BackupContent, BackupPage, BackupPageRequest } from './types.ts';
 
 /** A backup of all messages of the broker that is being made. */
 export interface Backup {
@@ -20,7 +22,7 @@ export interface BackupServicePorts extends AskingNode {
   readonly replica: Pick<Replica, 'snapshot' | 'applied'>;
   /** Id of the logical broker. */
   readonly id: string;
-  readonly records: Pick<ReplicatedLog, 'readPayloads' | 'pinRecords'>;
+  readonly records: Pick<ReplicatedLog, 'readPayloads' | 'pinRecords' | 'appliedHistory' | 'status' | 'level'>;
   readonly isMaster: () => boolean;
   /** A witness has no messages, so another node makes the copy. */
   readonly isWitness: boolean;
@@ -54,13 +56,14 @@ export class BackupService {
   }
 
   /** Returns null if there is no master, because then nobody knows what has been acknowledged. */
-  async begin(): Promise<Backup | null> {
-    const { node, requests, isMaster, isWitness } = this.#ports;
+  async begin(content: BackupContent = {}): Promise<Backup | null> {
+    const { node, requests, records, isMaster, isWitness } = this.#ports;
     const { reply: applied, failure } = await requests.appliedPosition.ask();
     if (failure !== undefined) return null;
-    const other = isMaster() || isWitness ? this.#bestOtherVoter() : null;
-    if (other !== null) return { from: other, blocks: this.#copyFrom(other, applied) };
-    return isWitness ? null : { from: node, blocks: backupCopy(this.#ports, applied) };
+    const isUnderstood = content.state !== true || records.level >= featureLevels.savedStates;
+    const other = (isMaster() && isUnderstood) || isWitness ? this.#bestOtherVoter() : null;
+    if (other !== null) return { from: other, blocks: this.#copyFrom(other, applied, content) };
+    return isWitness ? null : { from: node, blocks: backupCopy(this.#ports, applied, content) };
   }
 
   #bestOtherVoter(): NodeId | null {
@@ -70,11 +73,11 @@ export class BackupService {
     return best?.id ?? null;
   }
 
-  async *#copyFrom(slave: NodeId, applied: number): AsyncGenerator<ExportBlock, void> {
+  async *#copyFrom(slave: NodeId, applied: number, content: BackupContent): AsyncGenerator<ExportBlock, void> {
     const { node, clock } = this.#ports;
     const id = `${node}-${clock.wallMs()}-${this.#backups++}`;
     for (let page = 0; ; page++) {
-      const { block, failed } = await this.#requestPage(slave, { id, applied, page });
+      const { block, failed } = await this.#requestPage(slave, { ...content, id, applied, page });
       if (failed !== undefined) throw new Error(failed);
       if (block === null) return;
       yield block;
@@ -95,12 +98,12 @@ export class BackupService {
   }
 
   /** Returns a page of a copy that this node makes. */
-  #nextPage({ id, applied, page }: BackupPageRequest): Promise<BackupPage> {
+  #nextPage({ id, applied, page, ...content }: BackupPageRequest): Promise<BackupPage> {
     const { clock } = this.#ports;
     let backup = this.#backupsInProgress.get(id);
     if (backup === undefined) {
       if (page !== 0) return Promise.resolve({ block: null, failed: 'the node that makes the copy was restarted' });
-      const blocks = backupCopy(this.#ports, applied);
+      const blocks = backupCopy(this.#ports, applied, content);
       backup = { blocks, page, answer: readNext(blocks), timer: clock.setTimer(silenceMs, () => this.#drop(id)) };
       this.#backupsInProgress.set(id, backup);
     }
@@ -141,10 +144,11 @@ const goneText =
 async function* backupCopy(
   { clock, replica, id, records }: BackupServicePorts,
   applied: number,
+  { state: hasState = false, queue }: BackupContent,
 ): AsyncGenerator<ExportBlock, void> {
   const pause = (ms: number): Promise<void> => new Promise((resolve) => void clock.setTimer(ms, resolve));
   const untilMs = clock.monotonicMs() + catchUpTimeoutMs;
-  while (replica.applied < applied) {
+  while (replica.applied < applied || records.appliedHistory === null) {
     if (clock.monotonicMs() > untilMs)
       throw new Error('the node that should make the copy is too far behind the master');
     await pause(pollMs);
@@ -162,15 +166,32 @@ async function* backupCopy(
   // A released record need not mean a settled message: a job that fires and a copy replace the record of a waiting one.
   const unpin = records.pinRecords();
   try {
-    const copy = new Replica();
-    const restore = copy.restore(() => {});
+    const [copy, live] = [new Replica(), new LiveSet()];
+    const { clusterId, raft } = records.status;
+    const { voters } = raft!.configuration.configuration;
+    const summary = {
+      broker: id,
+      clusterId: clusterId!,
+      history: records.appliedHistory,
+      voters,
+      atMs: Math.floor(clock.wallMs()),
+    };
+    // Below that level, the file must be readable for versions that take a state for damage.
+    const savesState = hasState && queue === undefined && records.level >= featureLevels.reconciliations;
+    const restore = copy.restore((position) => live.retain(position));
     for (const chunk of replica.snapshot()) {
       restore.write(chunk);
       // Lets the broker process messages in between.
       await pause(0);
     }
     restore.finish();
-    yield* exportBlocks({ replica: copy, id, read });
+    yield* exportBlocks({
+      replica: copy,
+      id,
+      read,
+      queue,
+      state: savesState ? new StateWriter(summary, live) : undefined,
+    });
   } finally {
     unpin();
   }

@@ -12,7 +12,7 @@ export const comparedAtOnceMax = 500;
 export interface ComparisonServicePorts {
   readonly id: string;
   readonly broker: { readonly master: Pick<Mastership, 'queueAdmin'> | null };
-  readonly log: Pick<ReplicatedLog, 'level' | 'status' | 'readPayloads'>;
+  readonly log: Pick<ReplicatedLog, 'level' | 'status' | 'readPayloads' | 'appliedHistory'>;
   readonly requests: NodeRequests;
   readonly hasHost: (host: string) => boolean;
 }
@@ -47,7 +47,7 @@ export class ComparisonService {
     if (query === null) {
       const { clusterId, site } = log.status;
       const basis = { ...admin.describeBasis(), broker: id, clusterId: clusterId!, formers: site?.formers ?? [] };
-      return { done: true, basis, answers: null };
+      return { done: true, basis: { ...basis, history: log.appliedHistory }, answers: null };
     }
     const answers = admin.answerComparison(query);
     const positions = answers.queues.flatMap(({ lastPosition }) => (lastPosition === 0 ? [] : [lastPosition]));

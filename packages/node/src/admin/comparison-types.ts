@@ -1,10 +1,13 @@
 import type { ComparisonAnswers, ComparisonBasis, QueueFacts } from '@lockstep/core';
+import type { History } from '@lockstep/raft-log';
 
 export interface BrokerBasis extends ComparisonBasis {
   readonly broker: string;
   readonly clusterId: string;
   /** The clusters that takeovers have replaced, oldest first. They include those from before feature level 6. */
   readonly formers: readonly { readonly clusterId: string; readonly position: number }[];
+  /** Version 0.5 sends none. */
+  readonly history?: History | null;
 }
 
 export interface BrokerQueueFacts extends QueueFacts {

@@ -124,6 +124,7 @@ function createImportServices(
     openLinks: () => nodeLinks.open(),
     clock: options.clock,
     broker,
+    records: log,
     requests,
     limits: {
       commandBytesMax: nodeLimits(options.limits).broker.commandBytesMax,

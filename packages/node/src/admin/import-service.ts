@@ -1,13 +1,19 @@
-import { featureLevels, isReconciliationOrder } from '@lockstep/core';
+import { featureLevels, isReconciliationOrder, readMessage } from '@lockstep/core';
 import { hasHostMark, hostOf } from '@lockstep/kernel';
-import type { ImportedMessage, Mastership, MessageImport, ReconciliationOrder, Replica } from '@lockstep/core';
+import type { ImportedMessage, MessageImport, ReconciliationOrder, Replica } from '@lockstep/core';
 import type { Clock, Timer } from '@lockstep/kernel';
+import type { ReplicatedLog } from '@lockstep/raft-log';
 
 import { ExportFileError, ExportFileReader } from '../export/export-file.ts';
 import type { ExportedBinding } from '../export/export-file.ts';
 import type { ExportedStream } from '../export/export-streams.ts';
 import type { NodeRequests } from '../requests/node-requests.ts';
 import type { ImportBlock, ImportOutcome } from './types.ts';
+
+/** See `QueueAdmin.beginImport`. */
+interface ImportStart {
+  beginImport(commandBytesMax: number, order?: ReconciliationOrder | null): MessageImport | null;
+}
 
 export interface ImportServicePorts {
   /** See `NodeLinks.open`. */
@@ -21,11 +27,13 @@ export interface ImportServicePorts {
   readonly takeAnnouncedHosts: () => readonly string[];
   readonly clock: Clock;
   readonly broker: {
-    readonly master: Pick<Mastership, 'queueAdmin'> | null;
+    readonly master: { readonly queueAdmin: ImportStart | null } | null;
     readonly mastershipNumber: number;
     readonly replica: Pick<Replica, 'applied' | 'state' | 'storeBytes' | 'indexBytes'>;
   };
-  readonly requests: NodeRequests;
+  readonly records: Pick<ReplicatedLog, 'readPayloads'>;
+  /** Null: the log is that of a stopped node. */
+  readonly requests: NodeRequests | null;
   /** Bytes; see `BrokerOptions`. */
   readonly limits: {
     readonly commandBytesMax: number;
@@ -84,7 +92,7 @@ const unknown: Failure = {
   reason: 'the master was lost during the last step, so either all messages were imported or none: check the queues',
 };
 
-/** Imports an export into the running broker, through any node: all messages or none. */
+/** Imports an export into the running broker through any node, or into the log of a stopped one: all messages or none. */
 export class ImportService {
   readonly #ports: ImportServicePorts;
   #running: RunningImport | null = null;
@@ -92,7 +100,7 @@ export class ImportService {
 
   constructor(ports: ImportServicePorts) {
     this.#ports = ports;
-    ports.requests.importBlock.serve((block) => this.#answer(block));
+    ports.requests?.importBlock.serve((block) => this.#answer(block));
   }
 
   /** Cancels the timer. */
@@ -102,8 +110,10 @@ export class ImportService {
 
   /** Resolves when a majority has stored the block; for the last block, when the messages are visible. */
   async take(block: ImportBlock): Promise<ImportOutcome> {
+    const { requests } = this.#ports;
+    if (requests === null) return this.#answer(block);
     for (let tries = 1; ; tries++) {
-      const { reply: outcome, failure } = await this.#ports.requests.importBlock.ask(block);
+      const { reply: outcome, failure } = await requests.importBlock.ask(block);
       // The new master does not know whether the previous one completed the import.
       if (outcome?.done === false && outcome.why === 'interrupted' && block.last && tries > 1) return unknown;
       if (failure === undefined) return outcome;
@@ -195,11 +205,13 @@ export class ImportService {
   }
 
   async #store(running: RunningImport, { text, last }: ImportBlock): Promise<ImportOutcome> {
-    const failure = (await this.#addLines(running, text)) ?? (last ? await this.#end(running) : null);
+    const failure =
+      (await this.#addLines(running, text)) ?? (await (last ? this.#end(running) : this.#prepareEnd(running)));
     // The end of a reconciliation drops the messages that have come by another way meanwhile.
     const { reconciliations } = this.#ports.broker.replica.state.recoveries;
     const reconciled = last && running.messages.order !== null ? reconciliations.at(-1) : undefined;
-    if (failure === null) return { done: true, messages: reconciled?.messages ?? running.reader.messages };
+    if (failure === null)
+      return { done: true, messages: reconciled?.messages ?? running.reader.messages - running.messages.omitted };
     this.#drop(running.id);
     return failure;
   }
@@ -281,6 +293,27 @@ export class ImportService {
     return failure ?? (added === 'too-large' ? refusal(`a message for ${message.queue} is too large`) : null);
   }
 
+  /** A closing line before the last block announces a change of the settings, which may open links. */
+  async #prepareEnd(running: RunningImport): Promise<Failure | null> {
+    if (!running.reader.hasEnded) return null;
+    let obstacle = null as ReturnType<MessageImport['declareSubscriptions']>;
+    const failure = await this.#until(running, () => (obstacle = running.messages.declareSubscriptions()) !== 'later');
+    return failure ?? (obstacle === null || obstacle === 'later' ? null : refusal(obstacle.conflict));
+  }
+
+  /** Older messages must not take the places of newer ones. */
+  async #protectNewer({ messages }: RunningImport): Promise<void> {
+    const newer: string[] = [];
+    for (const { queue, lastPosition: position, importedMs } of messages.findLimitedQueues()) {
+      const [record] = await this.#ports.records.readPayloads([position]);
+      const last =
+        record instanceof Uint8Array ? readMessage(record, { position, destination: queue, deadLetter: null }) : null;
+      if ((last?.timestampMs ?? Infinity) > importedMs) newer.push(queue);
+      await this.#yieldIfDue();
+    }
+    messages.protect(newer);
+  }
+
   async #end(running: RunningImport): Promise<Failure | null> {
     const { broker } = this.#ports;
     try {
@@ -291,7 +324,8 @@ export class ImportService {
     }
     const missing = this.#findMissingHost(running);
     if (missing !== null) return missing;
-    let ended = running.messages.end();
+    await this.#protectNewer(running);
+    let ended = 'later' as ReturnType<MessageImport['end']>;
     const failure = await this.#until(running, () => {
       if (ended === 'later') ended = running.messages.end();
       return ended !== 'later';

@@ -128,8 +128,8 @@ export class SettingsService {
   }
 
   /**
-   * Returns the virtual hosts that a dry run has just proposed to add, once. `import --settings` of version 0.4 makes such a
-   * dry run, sends the messages, and adds their hosts afterwards.
+   * Returns the virtual hosts that a dry run has just proposed to add, once. `import --settings` makes such a dry run,
+   * sends the messages, and adds their hosts afterwards.
    */
   takeAnnouncedHosts(): readonly string[] {
     const { applied, clock, replica } = this.#ports;

@@ -186,8 +186,16 @@ export interface CloseRequest {
   readonly forget?: string | null;
 }
 
+/** What a backup contains. By default, that is all messages. A node of version 0.5 or earlier ignores both fields. */
+export interface BackupContent {
+  /** Also the saved state, from feature level 6 on. */
+  readonly state?: boolean | undefined;
+  /** Only the messages of this queue, and no saved state. */
+  readonly queue?: string | undefined;
+}
+
 /** Asks the node that makes a backup for a page. The same page may be requested again. */
-export interface BackupPageRequest {
+export interface BackupPageRequest extends BackupContent {
   readonly id: string;
   /** The backup begins when the node has applied the log up to this position. */
   readonly applied: number;

@@ -15,6 +15,7 @@ import {
   withLogVersion,
 } from './export-file.ts';
 import { streamLine } from './export-streams.ts';
+import type { StateWriter } from './saved-state.ts';
 
 export interface ExportBlock {
   /** Complete lines. */
@@ -28,6 +29,7 @@ export interface ExportSource {
   readonly replica: Pick<
     Replica,
     | 'messages'
+    | 'snapshot'
     | 'state'
     | 'linkRecovery'
     | 'bindings'
@@ -43,6 +45,10 @@ export interface ExportSource {
   readonly read: (positions: readonly LogPosition[]) => Promise<readonly (Uint8Array | null)[]>;
   /** Complete lines with the node's log, which follow the messages. */
   readonly log?: AsyncIterable<string> | undefined;
+  /** Makes the export a backup. */
+  readonly state?: StateWriter | undefined;
+  /** The only queue whose messages are exported. */
+  readonly queue?: string | undefined;
 }
 
 const blockBytes = 1024 * 1024;
@@ -53,7 +59,8 @@ const readMessagesMax = 1000;
  * Exports all live messages in blocks of about one mebibyte or one message each. The last block contains the closing
  * line.
  */
-export async function* exportBlocks({ replica, id, read, log }: ExportSource): AsyncGenerator<ExportBlock, void> {
+export async function* exportBlocks(source: ExportSource): AsyncGenerator<ExportBlock, void> {
+  const { replica, id, read, log, state } = source;
   const hash = createHash('sha256');
   let messages = 0;
   const block = (text: string): ExportBlock => {
@@ -64,20 +71,27 @@ export async function* exportBlocks({ replica, id, read, log }: ExportSource): A
   const streams = replica.streams().map(streamLine);
   const isExtended = streams.length > 0 || replica.usesVirtualHosts;
   const head = headLine(id, replica.settings.at(-1)?.document, isExtended, replica.offsets.exportedOrigin);
-  yield block([log === undefined ? head : withLogVersion(head), ...streams, ...bindings, ''].join('\n'));
+  yield block(
+    [log === undefined ? (state?.headLine(head) ?? head) : withLogVersion(head), ...streams, ...bindings, ''].join(
+      '\n',
+    ),
+  );
   const backlogs = replica.bindings().filter(({ queue }) => isTopicBacklog(queue));
   const boundTopics = new Map(backlogs.map(({ queue, topic }) => [queue, topic]));
   for (const batch of batches(exportedMessages(replica))) {
-    const records = await read(batch.map(({ position }) => position));
-    const lines = batch.flatMap((live, i) => {
+    const wanted = source.queue === undefined ? batch : batch.filter(({ destination }) => destination === source.queue);
+    const records = await read(wanted.map(({ position }) => position));
+    const lines = wanted.flatMap((live, i) => {
       const record = records[i] ?? null;
       const message = record === null ? null : exportMessage(live, record, boundTopics);
-      return message === null ? [] : [`${messageLine(message)}\n`];
+      if (message === null) return [];
+      const line = messageLine(message);
+      return [`${state?.messageLine(line, message, live.position, record!) ?? line}\n`];
     });
     messages += lines.length;
     yield block(lines.join(''));
   }
-  for await (const text of log ?? []) yield block(text);
+  for await (const text of log ?? state?.logLines(replica.snapshot(), read) ?? []) yield block(text);
   yield { text: `${endLine(messages, hash.digest('hex'))}\n`, messages };
 }
 

@@ -38,7 +38,8 @@ import type { ExportedStream } from './export-streams.ts';
  *   {"queue":"/queue/a","timestamp":1790000000000,"envelope":2,"headers":"k:v\n","body":"text"}
  *   {"lockstep":"end","messages":1,"sha256":"…"}          of all bytes before this line
  *
- * The file of `lockstep members rejoin` has version 3, and lines `{"lockstep":"log",…}` that only a reconciliation reads.
+ * An import ignores the lines `{"lockstep":"log",…}` of a backup (`saved-state.ts`), and those of the file of
+ * `lockstep members rejoin`, which has version 3.
  *
  * Bindings are queues that receive messages from topics; they precede all messages. A message has these optional
  * fields:
@@ -295,6 +296,10 @@ export class ExportFileReader {
 
   get messages(): number {
     return this.#messages;
+  }
+
+  get hasEnded(): boolean {
+    return this.#hasEnded;
   }
 
   /** Returns null for a line that is no message, binding or stream. @throws ExportFileError */

@@ -11,7 +11,7 @@ import type { ExportedStream } from './export-streams.ts';
  * Puts a message of an export into another queue. Like a move, this restarts its delivery count and makes a dead letter
  * an ordinary message.
  */
-export function redirectMessage(message: ImportedMessage, queue: string): ImportedMessage {
+function redirectMessage(message: ImportedMessage, queue: string): ImportedMessage {
   const redirected = { ...message, queue, topic: null, count: 0, deadLetter: null };
   delete redirected.forLinks;
   return redirected;
@@ -40,6 +40,12 @@ export class ExportRewriter {
     if (!('body' in one)) return this.#queue === null ? this.#line(bindingLine(one)) : '';
     this.#messages++;
     return this.#line(messageLine(this.#queue === null ? one : redirectMessage(one, this.#queue)));
+  }
+
+  /** Like `rewrite`, for an item that stays as it is in `line`. */
+  keep(line: string, one: ImportedMessage | ExportedBinding | ExportedStream): string {
+    if ('body' in one) this.#messages++;
+    return this.#line(line);
   }
 
   /** Returns the closing line. */

@@ -201,6 +201,8 @@ export const isBackupPageRequest: JsonCheck<admin.BackupPageRequest> = withField
   id: isText,
   applied: isCount,
   page: isCount,
+  state: orAbsent(isFlag),
+  queue: orAbsent(isText),
 });
 export const isBackupPage: JsonCheck<admin.BackupPage> = withFields<admin.BackupPage>({
   block: orNull(withFields<ExportBlock>({ text: isText, messages: isCount })),

@@ -37,6 +37,7 @@ class Bench {
         },
       } as unknown as Clock,
       broker: this.broker,
+      records: { readPayloads: async (positions) => positions.map((position) => this.#log[position - 1]!) },
       limits: { commandBytesMax: 10_000, storeBytesMax: Infinity, indexBytesMax: Infinity, heapBytesMax },
       sendsRefused: () => this.refused,
       requests: this.network.join('a'),

@@ -1,3 +1,6 @@
+import { arrayOf, isCount, withFields } from '@lockstep/kernel';
+import type { JsonCheck } from '@lockstep/kernel';
+
 import type { RecoveredLog } from '../node/index.ts';
 
 /** A committed entry. */
@@ -22,6 +25,11 @@ export interface History {
   /** Oldest first. Lacks very old terms, and those that the member skipped with a snapshot. */
   readonly starts: readonly TermStart[];
 }
+
+export const isHistory: JsonCheck<History> = withFields<History>({
+  last: withFields<HistoryPoint>({ index: isCount, term: isCount }),
+  starts: arrayOf(withFields<TermStart>({ index: isCount, term: isCount, previousTerm: isCount, checksum: isCount })),
+});
 
 /** Two histories contradict each other. */
 export interface Divergence {

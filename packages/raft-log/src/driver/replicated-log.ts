@@ -5,7 +5,7 @@ import { Cluster } from './cluster/cluster.ts';
 import type { ChannelHandler } from './cluster/cluster.ts';
 import type { LeaderHistory } from './cluster/election-logger.ts';
 import { DriverContext } from './context.ts';
-import type { RemovedEntries } from './history.ts';
+import type { History, RemovedEntries } from './history.ts';
 import type { DiskLimits } from './disk-limits/disk-limits.ts';
 import { SlowDiskMonitor } from './disk-limits/slow-disk-monitor.ts';
 import { LogDamageError } from './loop/peer-reads.ts';
@@ -199,6 +199,13 @@ export class ReplicatedLog {
       ...(site === null ? {} : { site }),
       ...(this.#lostEnd === undefined ? {} : { lostEnd: this.#lostEnd }),
     };
+  }
+
+  /** Its last entry is the one that the state machine has applied last. Null while a snapshot is being installed. */
+  get appliedHistory(): History | null {
+    const { appliedIndex: index, raft, history } = this.#context;
+    const term = raft?.termAt(index) ?? null;
+    return term === null ? null : { last: { index, term }, starts: history.starts.filter((one) => one.index <= index) };
   }
 
   /** The text that this member last sent about itself (`ReplicatedLogOptions.about`); null until it has connected. */

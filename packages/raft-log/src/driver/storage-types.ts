@@ -29,6 +29,8 @@ export interface Identity extends TakeoverIdentity {
   readonly state: 'founding' | 'founded';
   /** Describes what the journal has lost at its end. It stays until the log has skipped the lost positions. */
   readonly lostEnd?: string;
+  /** After a restore, until the configured nodes have joined: those that have been members since. */
+  readonly admitted?: readonly NodeId[];
 }
 
 export interface StorageOptions {

@@ -11,7 +11,7 @@ import { JobRemoval } from '../jobs/job-removal.ts';
 import type { ReconciliationOrder } from '../../model/recovery.ts';
 import { answerComparison, describeBasis } from '../recovery/describe-for-comparison.ts';
 import type { ComparisonAnswers, ComparisonBasis, ComparisonQuery } from '../recovery/describe-for-comparison.ts';
-import { MessageImport } from '../recovery/message-import.ts';
+import { importTargetOf, MessageImport } from '../recovery/message-import.ts';
 import { hostRemovedCommand, settingsCommand } from '../../state/settings-history.ts';
 import type { SettingsRevision } from '../../state/settings-history.ts';
 import type { MasterContext } from '../master-context.ts';
@@ -158,7 +158,9 @@ export class QueueAdmin {
   /** Begins an import and voids an unfinished earlier one. Returns null if the log accepts nothing now. */
   beginImport(commandBytesMax: number, order: ReconciliationOrder | null = null): MessageImport | null {
     const startPosition = this.#context.starts.renew();
-    return startPosition === null ? null : new MessageImport(this.#context, startPosition, commandBytesMax, order);
+    return startPosition === null
+      ? null
+      : new MessageImport(importTargetOf(this.#context), startPosition, commandBytesMax, order);
   }
 
   describeBasis(): ComparisonBasis {

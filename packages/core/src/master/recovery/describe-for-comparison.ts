@@ -85,7 +85,7 @@ export function answerComparison(context: MasterContext, query: ComparisonQuery)
   };
 }
 
-function describeQueue(context: MasterContext, name: string, shared: number): QueueFacts {
+export function describeQueue(context: MasterContext, name: string, shared: number): QueueFacts {
   const { state, options, attachments, dispatcher } = context;
   const queue = state.queues.get(name);
   const bound = state.declarations.bindingOf(name);

@@ -7,8 +7,9 @@ import { offsetJumpCommand, streamLossCommand } from '../../model/commands/strea
 import { deadLetterBytesOf } from '../../model/dead-letter-reason.ts';
 import type { Binding, Declaration } from '../../model/declarations.ts';
 import { isSameDeclaration, streamKey } from '../../model/declaration-encoding.ts';
-import { hasFeature } from '../../model/features.ts';
-import type { ReconciliationOrder } from '../../model/recovery.ts';
+import { featureLevels } from '../../model/features.ts';
+import { toRanges } from '../../model/recovery.ts';
+import type { ImportOmissions, ReconciliationOrder } from '../../model/recovery.ts';
 import { streamsUnavailable } from '../../model/refusals.ts';
 import { isStreamByPolicy } from '../../model/stream-rules.ts';
 import {
@@ -19,7 +20,10 @@ import {
   unqueuedHeapBytes,
 } from '../../state/limits/costs.ts';
 import { boundQueues } from '../../state/messages/enqueue-message.ts';
+import type { ReplicatedState } from '../../state/replicated-state.ts';
 import type { MasterContext } from '../master-context.ts';
+import { describeQueue } from './describe-for-comparison.ts';
+import type { QueueFacts } from './describe-for-comparison.ts';
 
 /** A queue with its binding to topics. */
 export interface ImportedBinding extends Binding {
@@ -27,56 +31,110 @@ export interface ImportedBinding extends Binding {
   readonly owner: string | null;
 }
 
+type Wanted = ImportedBinding | Declaration<'stream'>;
+
+/** The log that an import writes to: that of a master (`importTargetOf`), or that of a stopped node. */
+export interface ImportTarget {
+  readonly state: ReplicatedState;
+  readonly level: () => number;
+  readonly now: () => number;
+  /** The position of the latest start entry. */
+  readonly lastStart: () => number;
+  /** Returns the position of the first command; null: the log accepts nothing now. */
+  readonly propose: (commands: readonly Uint8Array[]) => LogPosition | null;
+  /** False: the log accepts nothing now. */
+  readonly declare: (declaration: Declaration) => boolean;
+  /** Whether a declaration with that key is proposed, and not applied yet. */
+  readonly isInFlight: (key: string) => boolean;
+  /** Whether it has messages or consumers, and no policy makes it a stream. */
+  readonly isQueueInUse: (queue: string) => boolean;
+  /** The queues that get a message that has waited for this very broker. Null: ask again later. */
+  readonly route: (message: ImportedMessage) => readonly string[] | null;
+  /** What the queue can take without destroying a message. Null: its policy is not known. */
+  readonly roomOf: (queue: string) => Pick<QueueFacts, 'roomMessages' | 'roomBytes' | 'lastPosition'> | null;
+}
+
+export function importTargetOf(context: MasterContext): ImportTarget {
+  const { state, options, starts, proposer, changes, attachments, router } = context;
+  return {
+    state,
+    level: () => options.featureLevel(),
+    now: () => context.now(),
+    lastStart: () => starts.last,
+    propose: (commands) => proposer.propose(commands),
+    declare: (declaration) => changes.declare(declaration),
+    isInFlight: (key) => changes.isInFlight(key),
+    isQueueInUse: (queue) =>
+      ((state.queues.get(queue)?.list.length ?? 0) > 0 || attachments.isUsed(queue)) &&
+      !isStreamByPolicy(options, queue),
+    route: (message) => {
+      const { queue: topic } = message;
+      if (router.isRouteUncertain(topic)) return null;
+      const route = router.route(topic, { ...message, position: 0, volatileId: null, destination: topic }, '');
+      router.reportMissed();
+      // The route names its queues, because the subscriptions that the import brings have their own messages.
+      return route === null ? [] : boundQueues(state, route);
+    },
+    roomOf: (queue) => describeQueue(context, queue, 0),
+  };
+}
+
+/** A stream, or a queue that drops its oldest messages, that has messages and gets more from an import. */
+export interface LimitedQueue {
+  readonly queue: string;
+  /** The position of the last message that it has. */
+  readonly lastPosition: LogPosition;
+  /** When the last of the imported messages was sent. */
+  readonly importedMs: number;
+}
+
 /**
- * Imports messages into the log of a running broker. All of them become visible when the command of `end` is applied.
- * The commands are those of an import into a stopped broker: parts of a transaction outside of sequences, which any
- * mastership start entry voids.
+ * Imports messages into a log. All of them become visible when the command of `end` is applied. Until then, they are
+ * parts of a transaction outside of sequences, which any mastership start entry voids.
  */
 export class MessageImport {
   /** `StreamOffsets.origin` of the broker that has made the export; empty: unknown. Set it before the first message. */
   origin = '';
   /** Null: this is no reconciliation. */
   readonly order: ReconciliationOrder | null;
-  readonly #context: MasterContext;
+  readonly #target: ImportTarget;
   readonly #bound: ReadonlySet<string> | null;
   readonly #writer = new ImportWriter();
   /** The bindings and streams that its end declares. Clients can declare the same queues until then. */
-  readonly #wanted: (ImportedBinding | Declaration<'stream'>)[] = [];
+  #wanted: Wanted[] = [];
   /** Position of the start entry that began this import. */
   readonly #startPosition: number;
   readonly #commandBytesMax: number;
   /** The empty queues that it fills. */
   readonly #opened = new Set<string>();
   #heapBytes = 0;
-  #messages = 0;
+  /** The queue of each message. */
+  readonly #queues: string[] = [];
+  /** The numbers of the messages that its end leaves out. */
+  #omitted: readonly number[] = [];
   /** Whether the messages are those of another broker; null: it is not decided yet. */
   #isForeign: boolean | null = null;
   #last: number;
   /** An encoded command that the log has not accepted yet. */
   #command: Uint8Array | null = null;
 
-  constructor(
-    context: MasterContext,
-    startPosition: number,
-    commandBytesMax: number,
-    order: ReconciliationOrder | null,
-  ) {
+  constructor(target: ImportTarget, startPosition: number, commandBytesMax: number, order: ReconciliationOrder | null) {
     this.order = order;
     this.#bound = order && new Set(order.bound);
     this.#commandBytesMax = commandBytesMax;
-    this.#context = context;
+    this.#target = target;
     this.#startPosition = startPosition;
     this.#last = startPosition;
   }
 
   /** All added messages are committed, and applied on this node. */
   get isStored(): boolean {
-    return this.#context.state.applied >= this.#last;
+    return this.#target.state.applied >= this.#last;
   }
 
   /** A later start entry has voided the added messages. */
   get isVoid(): boolean {
-    return this.#context.starts.last !== this.#startPosition;
+    return this.#target.lastStart() !== this.#startPosition;
   }
 
   /** The heap that each node needs for the import until it has ended. The account of costs has none of it before. */
@@ -85,9 +143,7 @@ export class MessageImport {
   }
 
   get #isOutdated(): boolean {
-    return (
-      (this.#context.state.recoveries.reconciliations.at(-1)?.position ?? 0) > (this.order?.comparedAt ?? Infinity)
-    );
+    return (this.#target.state.recoveries.reconciliations.at(-1)?.position ?? 0) > (this.order?.comparedAt ?? Infinity);
   }
 
   /**
@@ -95,46 +151,36 @@ export class MessageImport {
    * import has failed.
    */
   add(message: ImportedMessage): 'accepted' | 'later' | 'too-large' {
-    const { proposer } = this.#context;
     if (this.#command === null) {
-      const ownQueues = this.#findOwnQueues(message);
+      const isForSelf = message.forLinks?.includes(this.#target.state.links.self.broker) === true;
+      const ownQueues = isForSelf ? this.#target.route(message) : [];
       if (ownQueues === null) return 'later';
       this.#command = this.#writer.message(message, ownQueues);
     }
     if (this.#command.length > this.#commandBytesMax) return 'too-large';
-    const position = this.#separateOffsets() ? proposer.propose([this.#command]) : null;
+    const position = this.#separateOffsets() ? this.#target.propose([this.#command]) : null;
     if (position === null) return 'later';
     this.#command = null;
-    this.#messages++;
+    // Consecutive messages of a queue share its name.
+    const before = this.#queues.at(-1);
+    this.#queues.push(before === message.queue ? before : message.queue);
     this.#last = position;
     this.#countHeap(message);
     return 'accepted';
-  }
-
-  /** A message that has waited for this very broker is routed as if a link had brought it. Null: ask again later. */
-  #findOwnQueues(message: ImportedMessage): readonly string[] | null {
-    const { state, router } = this.#context;
-    const { queue: topic, forLinks } = message;
-    if (forLinks?.includes(state.links.self.broker) !== true) return [];
-    if (router.isRouteUncertain(topic)) return null;
-    const route = router.route(topic, { ...message, position: 0, volatileId: null, destination: topic }, '');
-    router.reportMissed();
-    // The route names its queues, because the subscriptions that the import brings have their own messages.
-    return route === null ? [] : boundQueues(state, route);
   }
 
   #countHeap({ queue, forLinks, attributes, deadLetter }: ImportedMessage): void {
     this.#heapBytes += importedHeapBytesOf(attributes) + deadLetterBytesOf(deadLetter?.reason ?? '');
     if (isJobQueue(queue)) this.#heapBytes += jobHeapBytes;
     if (forLinks !== undefined) this.#heapBytes += unqueuedHeapBytes;
-    else if (!this.#opened.has(queue) && (this.#context.state.queues.get(queue)?.list.length ?? 0) === 0) {
+    else if (!this.#opened.has(queue) && (this.#target.state.queues.get(queue)?.list.length ?? 0) === 0) {
       this.#opened.add(queue);
       this.#heapBytes += queueHeapBytesOf(queue);
     }
   }
 
   /** Takes effect just before the messages become visible. Returns the reason if the queue cannot get it. */
-  declare(wanted: ImportedBinding | Declaration<'stream'>): string | null {
+  declare(wanted: Wanted): string | null {
     if (!('kind' in wanted) && this.#bound?.has(wanted.queue) === false) return null;
     const missing = this.#findMissing(wanted);
     if (typeof missing === 'string') return missing;
@@ -144,15 +190,13 @@ export class MessageImport {
   }
 
   /** Returns the declarations that the state lacks for it, or the conflict. A stream that exists keeps its limits. */
-  #findMissing(wanted: ImportedBinding | Declaration<'stream'>): readonly Declaration[] | string {
-    const { state, options, attachments } = this.#context;
+  #findMissing(wanted: Wanted): readonly Declaration[] | string {
+    const { state, level, isQueueInUse } = this.#target;
     const { queue } = wanted;
     if ('kind' in wanted) {
-      if (!hasFeature(options, 'streams')) return streamsUnavailable(queue).message;
+      if (level() < featureLevels.streams) return streamsUnavailable(queue).message;
       if (state.messages.streams.isDeclared(queue)) return [];
-      const isUsed = (state.queues.get(queue)?.list.length ?? 0) > 0 || attachments.isUsed(queue);
-      const isQueue = isUsed && !isStreamByPolicy(options, queue);
-      return isQueue ? `${queue} is a stream in the export, but a queue in use here` : [wanted];
+      return isQueueInUse(queue) ? `${queue} is a stream in the export, but a queue in use here` : [wanted];
     }
     const { topic, selector, notFrom, owner } = wanted;
     const binding: Declaration = { kind: 'binding', queue, topic, selector, notFrom };
@@ -164,11 +208,19 @@ export class MessageImport {
     return owner === null ? [binding] : [{ kind: 'durable-owner', queue, login: owner }, binding];
   }
 
+  /**
+   * Declares the subscriptions ahead of the end, so that they get what links bring once new settings open them. Returns
+   * the same as `end`; null: all are proposed.
+   */
+  declareSubscriptions(): 'later' | { readonly conflict: string } | null {
+    return this.#declareWanted(this.#wanted.filter((one) => !('kind' in one) && !isRetainedQueue(one.queue)));
+  }
+
   /** Null: all are proposed. A conflict is found before the first of them. */
-  #declareWanted(): 'later' | { readonly conflict: string } | null {
-    const { changes } = this.#context;
+  #declareWanted(some: readonly Wanted[]): 'later' | { readonly conflict: string } | null {
+    const changes = this.#target;
     const missing: (readonly Declaration[])[] = [];
-    for (const wanted of this.#wanted) {
+    for (const wanted of some) {
       const { queue } = wanted;
       if (!isRetainedQueue(queue) && (changes.isInFlight(queue) || changes.isInFlight(streamKey(queue))))
         return 'later';
@@ -177,8 +229,43 @@ export class MessageImport {
       missing.push(found);
     }
     const refused = missing.findIndex((ofOne) => !ofOne.every((declaration) => changes.declare(declaration)));
-    this.#wanted.splice(0, refused === -1 ? missing.length : refused);
+    const declared = new Set(refused === -1 ? some : some.slice(0, refused));
+    this.#wanted = this.#wanted.filter((one) => !declared.has(one));
     return refused === -1 ? null : 'later';
+  }
+
+  /** Call it when all messages are stored. A reconciliation has its own rooms. */
+  findLimitedQueues(): readonly LimitedQueue[] {
+    const { state, level, roomOf } = this.#target;
+    if (this.order !== null || this.isVoid || level() < featureLevels.importOmissions) return [];
+    const importedMs = new Map<string, number>();
+    for (const [i, { timestampMs }] of state.transactions.unsequenced.entries())
+      importedMs.set(this.#queues[i]!, timestampMs);
+    return [...importedMs].flatMap(([queue, ms]) => {
+      const lastPosition = state.queues.get(queue)?.list.length ? roomOf(queue)?.lastPosition : undefined;
+      return lastPosition ? [{ queue, lastPosition, importedMs: ms }] : [];
+    });
+  }
+
+  /** Leaves out the first messages of these queues, as far as they would displace those that are there. */
+  protect(queues: readonly string[]): void {
+    const { state, roomOf } = this.#target;
+    const rooms = new Map(queues.map((queue) => [queue, { ...roomOf(queue)! }]));
+    const parts = state.transactions.unsequenced;
+    const omitted: number[] = [];
+    for (let i = rooms.size === 0 ? -1 : parts.length - 1; i >= 0; i--) {
+      const room = rooms.get(this.#queues[i]!);
+      if (room === undefined) continue;
+      room.roomMessages = (room.roomMessages ?? Infinity) - 1;
+      room.roomBytes = (room.roomBytes ?? Infinity) - parts[i]!.size;
+      if (room.roomMessages < 0 || room.roomBytes < 0) omitted.push(i);
+    }
+    this.#omitted = omitted;
+  }
+
+  /** The number of messages that `protect` leaves out. */
+  get omitted(): number {
+    return this.#omitted.length;
   }
 
   /**
@@ -187,31 +274,33 @@ export class MessageImport {
    * `add`.
    */
   end(): LogPosition | 'later' | 'void' | 'outdated' | 'too-large' | { readonly conflict: string } {
-    const { state, proposer } = this.#context;
+    const { state, level, propose } = this.#target;
     if (!this.isStored) return 'later';
     // Every member would stop at a command that names other parts than the log contains.
-    if (this.isVoid || state.transactions.unsequenced.length !== this.#messages) return 'void';
+    if (this.isVoid || state.transactions.unsequenced.length !== this.#queues.length) return 'void';
     if (this.#isOutdated) return 'outdated';
     if (!this.#separateOffsets()) return 'later';
     // A queue's message from a topic was published long ago, so linked brokers must not get it.
-    const isLocal = state.links.hasLinked && hasFeature(this.#context.options, 'reconciliations');
-    this.#command ??= this.#writer.end(this.order === null ? (isLocal ? '' : null) : JSON.stringify(this.order));
+    const isLocal = state.links.hasLinked && level() >= featureLevels.reconciliations;
+    const order =
+      this.order ?? (this.omitted > 0 ? ({ omitted: toRanges(this.#omitted) } satisfies ImportOmissions) : null);
+    this.#command ??= this.#writer.end(order === null ? (isLocal ? '' : null) : JSON.stringify(order));
     if (this.#command.length > this.#commandBytesMax) return 'too-large';
-    const obstacle = this.#declareWanted();
+    const obstacle = this.#declareWanted(this.#wanted);
     if (obstacle !== null) return obstacle;
     // That broker may have had further messages after its export.
-    return proposer.propose(this.#isForeign ? [this.#command, streamLossCommand()] : [this.#command]) ?? 'later';
+    return propose(this.#isForeign ? [this.#command, streamLossCommand()] : [this.#command]) ?? 'later';
   }
 
   /** Readers of the other broker may come back with its offsets. False: the log accepts nothing now. */
   #separateOffsets(): boolean {
     if (this.#isForeign !== null) return true;
-    const { state, options, proposer, now } = this.#context;
+    const { state, level, propose, now } = this.#target;
     const { offsets } = state.messages.streams;
     // A reconciliation brings messages of the broker's own past.
-    const isForeign = this.order === null && hasFeature(options, 'streamRecords') && !offsets.isOwn(this.origin);
+    const isForeign = this.order === null && level() >= featureLevels.streamRecords && !offsets.isOwn(this.origin);
     const mustJump = isForeign && offsets.needsJump(this.origin);
-    if (mustJump && proposer.propose([offsetJumpCommand(this.origin, now())]) === null) return false;
+    if (mustJump && propose([offsetJumpCommand(this.origin, now())]) === null) return false;
     this.#isForeign = isForeign;
     return true;
   }

@@ -163,7 +163,7 @@ export interface ImportedHistory {
 
 /**
  * Ends an import: the previous `parts` become messages, all or none. `pasts` lists those with a delivery history,
- * ordered by part. `order` makes it a `localImportEnd`: a `ReconciliationOrder` as JSON, or empty.
+ * ordered by part. `order` makes it a `localImportEnd`: a `ReconciliationOrder` or `ImportOmissions` as JSON, or empty.
  */
 export function writeImportEnd(
   out: ByteWriter,

@@ -5,10 +5,11 @@ import type { ImportedHistory } from './encoder.ts';
 import { commandType } from './format.ts';
 import { linkCommand } from './links.ts';
 import { nextIncarnation } from '../../links/series-id.ts';
-import type { Binding, Declaration } from '../declarations.ts';
+import type { Declaration } from '../declarations.ts';
 import { writeBind } from './declarations.ts';
 import { encodeLinksRoute, encodeNotedRoute, encodeSingleQueueRoute } from '../destinations/topic-route.ts';
 import type { Message } from '../effects.ts';
+import type { DuplicateLimits } from '../../state/messages/duplicate-ids.ts';
 import type { NewMessage } from '../requests.ts';
 
 const scratchBytesKept = 4 * 1024 * 1024;
@@ -38,29 +39,11 @@ export class ImportWriter {
   readonly #histories: ImportedHistory[] = [];
   #partCount = 0;
 
-  /** Discards the parts of an import that was interrupted. */
-  begin(wallMs: number): Uint8Array {
+  /** Discards the parts of an import that was interrupted. The next master sets its own `limits`. */
+  begin(wallMs: number, limits: DuplicateLimits = { idsMax: 0, ageMs: 0 }): Uint8Array {
     this.#out.clear();
-    // The next master sets the real values.
-    writeMastershipStart(this.#out, wallMs, { idsMax: 0, ageMs: 0 });
+    writeMastershipStart(this.#out, wallMs, limits);
     return this.#written();
-  }
-
-  /** Binds a queue to topics, between `begin` and the first message. The binding takes effect at once. */
-  binding(binding: Binding, wallMs: number): Uint8Array {
-    return this.#declare({ ...binding, kind: 'binding' }, wallMs);
-  }
-
-  /**
-   * Assigns the durable subscription of that queue to a login (`Replica.durableOwnerOf`). Call it before its `binding`.
-   */
-  owner(queue: string, login: string, wallMs: number): Uint8Array {
-    return this.#declare({ kind: 'durable-owner', queue, login }, wallMs);
-  }
-
-  /** Declares a stream, like `binding`. */
-  stream(stream: Declaration<'stream'>, wallMs: number): Uint8Array {
-    return this.#declare(stream, wallMs);
   }
 
   /** Lets a broker that has never had a link keep messages for others. It has no effect on any other broker. */
@@ -68,7 +51,8 @@ export class ImportWriter {
     return linkCommand({ type: 'setIncarnation', after: 0, self: { broker, incarnation: nextIncarnation(0, wallMs) } });
   }
 
-  #declare(declaration: Declaration, wallMs: number): Uint8Array {
+  /** For a log without a master. The declaration takes effect at once. */
+  declaration(declaration: Declaration, wallMs: number): Uint8Array {
     this.#out.clear();
     writeBind(this.#out, declaration, wallMs);
     return this.#written();

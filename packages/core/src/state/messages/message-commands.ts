@@ -11,7 +11,8 @@ import { readSettlements } from '../../model/commands/settlements-reader.ts';
 import { readContentSize } from '../../model/commands/sequenced-message-reader.ts';
 import { splitComposite } from '../../model/destinations/composite.ts';
 import { readRouteBrokers, readRouteTopic } from '../../model/destinations/topic-route.ts';
-import type { ReconciliationOrder } from '../../model/recovery.ts';
+import { isInRanges } from '../../model/recovery.ts';
+import type { ImportOmissions, ReconciliationOrder } from '../../model/recovery.ts';
 import { addJob, isJob } from '../../schedule/job.ts';
 import { committedTopicIdsMax, duplicateKey, unknownOriginal } from './duplicate-ids.ts';
 import { enqueueMessage } from './enqueue-message.ts';
@@ -150,13 +151,14 @@ export class MessageCommands {
       parts.length === count,
       `the import that ends at ${position} has ${count} parts, but ${parts.length} arrived`,
     );
-    const order = isLocal ? decodeText(input.prefixed()) : '';
-    const end =
-      order === '' ? null : new ReconciliationEnd(this.#state, JSON.parse(order) as ReconciliationOrder, count);
+    const text = isLocal ? decodeText(input.prefixed()) : '';
+    const order = text === '' ? { omitted: [] } : (JSON.parse(text) as ReconciliationOrder | ImportOmissions);
+    const end = 'logs' in order ? new ReconciliationEnd(this.#state, order, count) : null;
     let next = 0;
     const enqueueNext = (deliveries: number, traits: MessageTraits | null): void => {
       const part = parts[next++]!;
-      if (end?.admits(next - 1, part) === false) return this.#state.messages.release(part.position);
+      const isOmitted = 'logs' in order ? !end!.admits(next - 1, part) : isInRanges(order.omitted, next - 1);
+      if (isOmitted) return this.#state.messages.release(part.position);
       const { links } = this.#state;
       const named = links.hasLinked ? readRouteBrokers(part.destination) : [];
       const brokers = named.filter((broker) => broker !== links.self.broker);

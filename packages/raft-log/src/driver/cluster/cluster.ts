@@ -7,6 +7,7 @@ import { decodeConfiguration } from '../membership/configuration-codec.ts';
 import { recoveredConfiguration } from '../membership/founding-configuration.ts';
 import { MembershipDriver } from '../membership/membership-driver.ts';
 import { OperatorRequests } from '../membership/operator-requests.ts';
+import { RestoredMembers } from '../membership/restored-members.ts';
 import { isMemberMessage, isRequestMessage } from '../peers/messages.ts';
 import type { MeaningfulMessage, RecordsMessage, SnapshotMessage } from '../peers/messages.ts';
 import type { ChannelKind, LocalIdentity } from '../peers/peer-hello.ts';
@@ -66,6 +67,7 @@ export class Cluster {
   readonly #divergent: DivergentPeers;
   readonly #standbyLag: StandbyLag;
   readonly #leftBehind: LeftBehind;
+  readonly #restoredMembers: RestoredMembers;
   readonly #transferWait: LeadershipTransferWait;
   #loop: Loop | null = null;
 
@@ -100,6 +102,7 @@ export class Cluster {
     this.#leftBehind = new LeftBehind(context, () => this.site.isReplaced);
     this.membership = new MembershipDriver(context, (member) => lag.of(member));
     this.requests = new OperatorRequests(context, this.membership, this.reads, (to) => this.transferLeadership(to));
+    this.#restoredMembers = new RestoredMembers(context, this.requests);
     const { requests, membership, site: watch } = this;
     this.takeovers = new Takeovers(context, { ...reopening, requests, membership, watch, lag });
   }
@@ -167,6 +170,7 @@ export class Cluster {
     }
     this.requests.tick();
     this.membership.tick(status);
+    this.#restoredMembers.tick(status?.configurationCommitted === true);
     this.site.tick(status);
   }
 
@@ -242,6 +246,7 @@ export class Cluster {
       greeted: (hello) => {
         bootstrap.greeted(hello);
         this.site.greeted(hello);
+        this.#restoredMembers.greeted(hello);
       },
       rejected: (peer, refusal) => this.takeovers.rejected(peer, refusal),
       duplicate: (node, text) => membership.handleDuplicate(node, text),

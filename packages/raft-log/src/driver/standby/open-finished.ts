@@ -9,7 +9,7 @@ import type { LocalIdentity, PeerHello } from '../peers/peer-hello.ts';
 import type { ReplicatedLogOptions, ReplicatedLogSettings } from '../replicated-log-options.ts';
 import type { Identity } from '../storage-types.ts';
 import { readIdentity } from '../storage/identity-file.ts';
-import { InterruptedRepairError, repairPath } from '../storage/repair-file.ts';
+import { InterruptedRepairError, InterruptedRestoreError, repairPath, restorePath } from '../storage/repair-file.ts';
 import type { Storage } from '../storage/storage.ts';
 import { finishTakeover, skipLostEntries } from './take-over.ts';
 import { keptPosition, skippedEntries } from './takeover-notice.ts';
@@ -43,6 +43,7 @@ export async function openFinishedDirectory(
   const { disk, node, broker, log, recoveryMachine } = options;
   const names = await disk.list('.');
   if (options.isRepairing !== true && names.includes(repairPath)) throw new InterruptedRepairError();
+  if (options.isRepairing !== true && names.includes(restorePath)) throw new InterruptedRestoreError();
   // `openDataDirectory` reports an identity that can't be read.
   const identity = await readIdentity(disk, names).catch(() => null);
   if (identity?.abandoned !== undefined) throw new AbandonedTakeoverError(identity.abandoned);

@@ -110,7 +110,7 @@ export function skipLostEntries(ports: ClosedLogPorts, machine: RecoveryMachine)
   });
 }
 
-async function withStorage<Result>(
+export async function withStorage<Result>(
   { disk, clock, log }: ClosedLogPorts,
   work: (storage: Storage) => Promise<Result>,
 ): Promise<Result> {

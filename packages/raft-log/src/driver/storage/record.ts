@@ -96,6 +96,11 @@ export function entryPayload(entry: Entry): Uint8Array {
   return entry.record.subarray(recordHeaderBytes);
 }
 
+/** Returns the term of the entry whose `entryPayload` this is. */
+export function termOfPayload({ buffer, byteOffset }: Uint8Array): number {
+  return readU64(Buffer.from(buffer, byteOffset - recordHeaderBytes, recordHeaderBytes), 16);
+}
+
 /** Describes why bytes are not a valid record. */
 export type RecordFault = string;
 

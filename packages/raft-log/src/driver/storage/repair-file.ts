@@ -27,3 +27,13 @@ export async function removeRepairFile(disk: Disk): Promise<void> {
   await disk.remove(repairPath);
   await disk.syncDirectory('.');
 }
+
+/** Exists from the first change of a restore into an empty directory to its end. */
+export const restorePath = 'restore.unfinished';
+
+export class InterruptedRestoreError extends CorruptionError {
+  constructor() {
+    super(restorePath, 0, 'a restore was interrupted');
+    this.message = 'a restore into this data directory was interrupted: repeat "lockstep restore"';
+  }
+}

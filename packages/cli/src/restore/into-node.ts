@@ -1,0 +1,309 @@
+import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+
+import { readConfig } from '@lockstep/config';
+import { Replica } from '@lockstep/core';
+import { DiskError, isJobQueue, isText, silentLogger } from '@lockstep/kernel';
+import type { Disk, NodeId } from '@lockstep/kernel';
+import { createRecoveryMachine, formatList, lossesOfCopy, writeSettingsFile } from '@lockstep/node';
+import { NodeDisk } from '@lockstep/platform';
+import { CommandError, exitCodes, fileErrorText, jsonText, printText } from '@lockstep/platform/program';
+import { admitConfiguredNodes, installState, restorePath, surveyData } from '@lockstep/raft-log/offline';
+import { claimDataDirectory, readDataOwner } from '@lockstep/server';
+import type { DataOwner } from '@lockstep/server';
+
+import { checkExport, readExportedSettings } from '../offline/check-export.ts';
+import { thisMachine } from '../offline/command-ports.ts';
+import { importIntoDisk } from '../offline/import.ts';
+import { requireStoppedNode, resolveDataDirectory } from '../offline/offline-data.ts';
+import { systemPorts } from '../offline/single-member-log.ts';
+import { formatCount } from '../offline/texts.ts';
+import { hasLogOrState, readHead } from '../reconcile/log-file.ts';
+import { OldLog } from '../reconcile/old-log.ts';
+import { withSources } from '../reconcile/reconcile.ts';
+import type { SavedLog } from '../reconcile/saved-log.ts';
+import { recoverDirectory } from '../recover.ts';
+import { withSetAside } from './sources.ts';
+
+export interface NodeRestoreFlags {
+  readonly yes?: boolean;
+  readonly json?: boolean;
+  readonly partial?: boolean;
+  readonly data?: string;
+  readonly config?: string;
+  readonly node?: string;
+  readonly broker?: string;
+}
+
+/** What flags, variables and configuration say about the restored node. Undefined: the sources decide. */
+export interface RestoreTarget {
+  readonly directory: string | undefined;
+  readonly node: string | undefined;
+  readonly broker: string | undefined;
+}
+
+/** A restore that is described, and not made yet. */
+interface NodePlan {
+  readonly directory: string;
+  readonly lines: readonly string[];
+  /** The other sources may have messages that this plan does not bring. */
+  readonly isIncomplete: boolean;
+  readonly carryOut: () => Promise<void>;
+}
+
+/** What a node writes before it has an entry, and what a restore writes. */
+const nodeFiles = /^(?:journal|records|snapshot|hard-state|committed|(?:identity|settings|rejoin)\.json)$/;
+
+/** Reads the options as `lockstep start` does. @throws CommandError, ConfigError */
+export async function readTarget({ config, data, node, broker }: NodeRestoreFlags): Promise<RestoreTarget> {
+  const { env } = process;
+  const file = config ?? env['LOCKSTEP_CONFIG'];
+  if (data !== undefined) resolveDataDirectory(data);
+  // The users that let a node listen beyond loopback may come with the sources.
+  const settings = await readConfig(file, { data, node, broker }, env, true);
+  return {
+    directory: (data ?? config) === undefined ? undefined : settings.data,
+    node: (node ?? file ?? env['LOCKSTEP_NODE']) === undefined ? undefined : settings.node,
+    broker: (broker ?? file ?? env['LOCKSTEP_BROKER']) === undefined ? undefined : settings.broker,
+  };
+}
+
+/** Makes a stopped node the only member of a new cluster that continues the latest of the sources. @throws CommandError */
+export async function restoreIntoNode(
+  named: readonly string[],
+  target: RestoreTarget,
+  flags: NodeRestoreFlags,
+): Promise<void> {
+  const [first] = named as [string];
+  const isExport = named.length === 1 && !thisMachine.isDirectory(first) && !(await isRestorable(first, flags));
+  if (isExport) return follow(await planImport(first, target, flags), flags);
+  const sources = await withSetAside(named, thisMachine);
+  await withSources(sources, flags, thisMachine, async (logs) => {
+    const brokers = [...new Set(logs.map(({ broker }) => broker))];
+    if (brokers.length > 1)
+      throw refusal(`the sources belong to the brokers ${formatList(brokers)}: name those of one`);
+    // Positions jump when a cluster replaces another one, so the highest one is of the latest cluster.
+    const { clusterId } = logs.toSorted((one, other) => other.lastIndex - one.lastIndex)[0]!;
+    const ordered = logs.toSorted(
+      (one, other) => Number(other.clusterId === clusterId) - Number(one.clusterId === clusterId),
+    );
+    const own = ordered.filter(({ path }) => named.includes(path) && thisMachine.isDirectory(path));
+    const directory = target.directory ?? (own.find(({ hasState }) => hasState) ?? own[0])?.path;
+    if (directory === undefined)
+      throw new CommandError(exitCodes.usage, 'name the directory of the restored node with `--data`');
+    const isInPlace = own.some(({ path }) => path === resolve(directory)) && !existsSync(join(directory, restorePath));
+    const plan = isInPlace
+      ? await planRecovery(directory, flags)
+      : await planInstall(ordered, { ...target, directory });
+    await follow({ ...plan, isIncomplete: plan.isIncomplete || logs.length > 1 }, flags);
+  });
+}
+
+/** False for exports and older backups, and with `--partial` for a damaged file, whose state cannot be trusted. */
+async function isRestorable(file: string, { partial = false }: NodeRestoreFlags): Promise<boolean> {
+  if (!(await hasLogOrState(file, thisMachine))) return false;
+  return !partial || (await checkExport(file, { partial, json: true }, { ...thisMachine, warn() {} })).length === 0;
+}
+
+async function follow(
+  { directory, lines, isIncomplete, carryOut }: NodePlan,
+  { yes = false, json = false }: NodeRestoreFlags,
+): Promise<void> {
+  const print = (text: string): void => void (json || printText(text));
+  print(lines.join('\n'));
+  if (yes) await carryOut();
+  if (json) printText(jsonText({ done: yes, data: directory, description: lines, isIncomplete }));
+  if (!yes) {
+    print(
+      'make sure that the other nodes of this broker are lost or stay stopped; if it still runs somewhere, name it with `--admin` instead',
+    );
+    return print('nothing was changed: to go on, add `--yes`');
+  }
+  print(
+    `${directory} is restored: start its node, and start the other nodes of its configuration with empty directories; they join by themselves`,
+  );
+  if (isIncomplete)
+    print(
+      'then run `lockstep restore SOURCE... --admin URL` with the other sources: it adds the messages that only they have',
+    );
+}
+
+async function planRecovery(directory: string, { partial = false }: NodeRestoreFlags): Promise<NodePlan> {
+  const lines: string[] = [];
+  await recoverDirectory(directory, { partial, isRestore: true }, (line) => void lines.push(line));
+  const carryOut = (): Promise<void> => recoverDirectory(directory, { partial, isRestore: true, yes: true }, () => {});
+  return { directory, lines, isIncomplete: false, carryOut };
+}
+
+/** `logs`: the preferred ones first. */
+async function planInstall(
+  logs: readonly SavedLog[],
+  target: RestoreTarget & { readonly directory: string },
+): Promise<NodePlan> {
+  const log = logs.map((head) => new OldLog(head, logs)).find(({ hasBase }) => hasBase);
+  if (log === undefined)
+    throw refusal(
+      'none of the sources has a state, because they are of witnesses or their snapshots are damaged: add a backup, or save the messages with `lockstep export --partial` and restore that file',
+    );
+  const { head, replica } = log;
+  const { directory } = target;
+  await requireEmpty(directory);
+  const members = [...new Set(head.voters.flat())];
+  const owner = ownerOf(target, head.broker, members.length === 1 ? members[0] : undefined);
+  await log.loadBase();
+  const { index, term } = await log.replayUnbroken();
+  const chunks = Array.from(replica.snapshot(), (chunk) => chunk.slice());
+  const live = findRecords(chunks);
+  const lines = [
+    `${directory}: node ${owner.node} of broker ${owner.broker} gets the state of ${head.savedAtMs === undefined ? `node ${head.node}` : head.node}, up to entry ${index}`,
+    ...describeState(log, index),
+  ];
+  const carryOut = (): Promise<void> =>
+    fillDirectory(directory, owner, async (disk) => {
+      const ports = { ...systemPorts(), disk, log: silentLogger };
+      const state = { clusterId: head.clusterId, index, term, chunks, records: log.readRecords(live) };
+      await installState(
+        ports,
+        { ...owner, node: owner.node as NodeId },
+        state,
+        createRecoveryMachine(ports.clock, lossesOfCopy),
+      );
+      // The node decides by this file whether it may listen beyond loopback.
+      if (replica.settings.length > 0) await writeSettingsFile(disk, replica.settings.at(-1)!);
+    });
+  return { directory, lines, isIncomplete: index < head.lastIndex, carryOut };
+}
+
+/** Returns the positions of the records that a snapshot refers to, in ascending order. */
+function findRecords(chunks: readonly Uint8Array[]): Float64Array {
+  const positions: number[] = [];
+  const restore = new Replica().restore((position) => void positions.push(position));
+  for (const chunk of chunks) restore.write(chunk);
+  return Float64Array.from(positions)
+    .sort()
+    .filter((position, i, all) => position !== all[i - 1]);
+}
+
+function describeState(log: OldLog, index: number): readonly string[] {
+  const { replica, head } = log;
+  let [messages, jobs, lacking] = [0, 0, 0];
+  for (const { position, destination } of replica.messages()) {
+    if (!log.has(position)) lacking++;
+    else if (isJobQueue(destination)) jobs++;
+    else messages++;
+  }
+  const revision = replica.settings.at(-1)?.revision;
+  const kept = [
+    formatCount(messages, 'message'),
+    ...(jobs === 0 ? [] : [formatCount(jobs, 'scheduled job')]),
+    ...(revision === undefined ? [] : [`revision ${revision} of the settings`]),
+  ];
+  return [
+    `  kept: ${formatList(kept)}; waiting messages are marked as redelivered`,
+    '  lost: messages and changes that came later; messages that were consumed later come again',
+    ...(lacking === 0
+      ? []
+      : [`  lacking: ${formatCount(lacking, 'message')}, whose records are damaged or not in these sources`]),
+    ...(index === head.lastIndex
+      ? []
+      : [`  lacking: entry ${index + 1}, so the later entries wait for a comparison with the running broker`]),
+  ];
+}
+
+/** A file without a state is imported, with its settings. */
+async function planImport(
+  file: string,
+  target: RestoreTarget,
+  { partial = false, json = false }: NodeRestoreFlags,
+): Promise<NodePlan> {
+  const { directory } = target;
+  if (directory === undefined)
+    throw new CommandError(exitCodes.usage, 'name the directory of the restored node with `--data`');
+  await requireEmpty(directory);
+  const damages = await checkExport(file, { partial, json, settings: true });
+  const head = await readHead(file, thisMachine);
+  const settings =
+    head['settings'] === undefined || damages.length > 0 ? null : await readExportedSettings(file, damages);
+  const { broker } = head;
+  const owner = ownerOf(
+    { ...target, directory },
+    isText(broker) && /^[\w.-]+$/.test(broker) ? broker : 'lockstep',
+    'a',
+  );
+  const lines = [
+    `${directory}: node ${owner.node} of broker ${owner.broker} gets the messages of ${file}, with new ids`,
+    `  kept: messages, subscriptions and jobs${settings === null ? '' : ', and the settings'}`,
+    `  lost: pauses and duplicate ids, because the file has no intact state; messages and changes that came later`,
+    ...(head['settings'] !== undefined && settings === null
+      ? ['  lost: the settings, including all users, because the file is damaged']
+      : []),
+  ];
+  const carryOut = (): Promise<void> =>
+    fillDirectory(directory, owner, async (disk) => {
+      await importIntoDisk(disk, owner, { file, damages, settings }, { json, allowOpen: true }, true);
+    });
+  return { directory, lines, isIncomplete: false, carryOut };
+}
+
+function ownerOf(
+  target: RestoreTarget & { readonly directory: string },
+  broker: string,
+  soleNode: string | undefined,
+): DataOwner {
+  const known = existsSync(target.directory) ? readDataOwner(target.directory) : null;
+  const node = target.node ?? known?.node ?? soleNode;
+  if (node !== undefined) return { broker: target.broker ?? known?.broker ?? broker, node };
+  throw new CommandError(
+    exitCodes.usage,
+    'the broker has several nodes: name the restored one with `--node`, or its configuration with `--config`',
+  );
+}
+
+/** A node that has only waited for the others is empty, and so is the rest of an interrupted restore. @throws CommandError */
+async function requireEmpty(directory: string): Promise<void> {
+  if (!existsSync(directory)) return;
+  await requireStoppedNode(directory);
+  if (await isEmpty(directory)) return;
+  throw refusal(
+    `${directory} has the data of a node: if that is left of this broker, name it as a source too; otherwise stop all nodes, and move their data directories away`,
+  );
+}
+
+async function isEmpty(directory: string): Promise<boolean> {
+  const names = readdirSync(directory);
+  if (names.includes(restorePath) || !names.some((name) => nodeFiles.test(name))) return true;
+  const { log, snapshot, stored, damages } = await surveyData(new NodeDisk(directory), () => {});
+  return (
+    log.lastIndex === 0 && snapshot === null && stored.length === 0 && damages.every(({ kind }) => kind === 'torn')
+  );
+}
+
+/** No node starts from the directory until `write` has finished. After a crash, the next restore begins anew. */
+async function fillDirectory(directory: string, owner: DataOwner, write: (disk: Disk) => Promise<void>): Promise<void> {
+  const lock = await claimDataDirectory(directory, owner);
+  try {
+    if (!(await isEmpty(directory))) throw refusal(`a node has used ${directory} meanwhile`);
+    const disk = lock.protect(new NodeDisk(directory));
+    writeFileSync(join(directory, restorePath), '', { flush: true });
+    await disk.syncDirectory('.');
+    for (const name of readdirSync(directory))
+      if (nodeFiles.test(name)) rmSync(join(directory, name), { recursive: true });
+    await write(disk);
+    await admitConfiguredNodes({ ...systemPorts(), disk, log: silentLogger });
+    await disk.remove(restorePath);
+    await disk.syncDirectory('.');
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    throw new CommandError(
+      exitCodes.failed,
+      `the restore failed: ${fileErrorText(error, directory) ?? error.message}; run it again`,
+      error,
+    );
+  } finally {
+    await lock.release();
+  }
+}
+
+function refusal(reason: string): CommandError {
+  return new CommandError(exitCodes.failed, `nothing was restored: ${reason}`);
+}

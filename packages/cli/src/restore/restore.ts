@@ -1,0 +1,91 @@
+import { createWriteStream, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+
+import { readLines } from '@lockstep/node';
+import { CommandError, exitCodes } from '@lockstep/platform/program';
+import { keptPosition, readIdentity } from '@lockstep/raft-log/offline';
+
+import { commandPorts, thisMachine } from '../offline/command-ports.ts';
+import { restoreIntoBroker } from './into-broker.ts';
+import type { BrokerRestoreFlags } from './into-broker.ts';
+import { readTarget, restoreIntoNode } from './into-node.ts';
+import type { NodeRestoreFlags } from './into-node.ts';
+
+export interface RestoreFlags extends BrokerRestoreFlags, NodeRestoreFlags {}
+
+/** Chooses between a stopped node and a running broker, and restores the sources into it (ADR 0047). @throws CommandError */
+export async function restore(named: readonly string[], flags: RestoreFlags): Promise<void> {
+  const ofNode = (['data', 'config', 'node', 'broker'] as const).find((name) => flags[name] !== undefined);
+  const ofBroker = (['admin', 'only', 'host', 'fromEntry'] as const).find((name) => flags[name] !== undefined);
+  if (ofNode !== undefined && ofBroker !== undefined) {
+    const other = ofBroker === 'fromEntry' ? 'from-entry' : ofBroker;
+    throw new CommandError(
+      exitCodes.usage,
+      `--${ofNode} is for a stopped node, and --${other} for a running broker: omit one`,
+    );
+  }
+  const hasBroker = (ofBroker ?? process.env['LOCKSTEP_ADMIN_URL']) !== undefined;
+  const isForNode = ofNode !== undefined || (!hasBroker && (await hasSurvivor(named)));
+  const target = isForNode ? await readTarget(flags) : null;
+  const copies = new SourceCopies(target?.directory ?? tmpdir());
+  try {
+    const sources: string[] = [];
+    for (const source of named) sources.push(await copies.readable(source));
+    if (target !== null) return await restoreIntoNode(sources, target, flags);
+    await restoreIntoBroker(sources, flags, commandPorts(flags)).catch((error: unknown) => {
+      if (!(error instanceof CommandError) || (error.exitCode !== exitCodes.unreachable && error.cause !== 503))
+        throw error;
+      const remedy =
+        'name the running broker with `--admin`; if it is lost for good, restore into a stopped node with `--data DIR`';
+      throw new CommandError(error.exitCode, `${error.message}\n${remedy}`, error);
+    });
+  } finally {
+    copies.remove();
+  }
+}
+
+/** Whether there are data directories of members among the sources, and none of them knows of a successor. */
+async function hasSurvivor(sources: readonly string[]): Promise<boolean> {
+  const directories = sources.filter((source) => source !== '-' && thisMachine.isDirectory(source));
+  for (const directory of directories) {
+    // `restoreIntoNode` describes the damage.
+    const identity = await readIdentity(thisMachine.diskOf(directory)).catch(() => undefined);
+    if (identity === null || (identity && keptPosition(identity.takeover, identity.clusterId) !== null)) return false;
+  }
+  return directories.length > 0;
+}
+
+/** Records are read by their places in a file of UTF-8, so standard input and files in UTF-16 are copied first. */
+class SourceCopies {
+  readonly #parent: string;
+  readonly #folders: string[] = [];
+
+  constructor(parent: string) {
+    this.#parent = parent;
+  }
+
+  /** Returns the absolute path of the source or of its copy. */
+  async readable(source: string): Promise<string> {
+    if (source !== '-' && (thisMachine.isDirectory(source) || !(await isUtf16(source)))) return resolve(source);
+    mkdirSync(this.#parent, { recursive: true, mode: 0o700 });
+    this.#folders.push(mkdtempSync(join(this.#parent, 'restore-input-')));
+    const copy = join(this.#folders.at(-1)!, 'backup.jsonl');
+    const chunks = source === '-' ? process.stdin : thisMachine.read(source).chunks;
+    async function* lines(): AsyncGenerator<string, void> {
+      for await (const line of readLines(chunks)) yield `${line}\n`;
+    }
+    await pipeline(lines, createWriteStream(copy, { highWaterMark: 1024 * 1024 }));
+    return copy;
+  }
+
+  remove(): void {
+    for (const folder of this.#folders) rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+async function isUtf16(file: string): Promise<boolean> {
+  for await (const chunk of thisMachine.read(file).chunks) return chunk.subarray(0, 4).includes(0);
+  return false;
+}

@@ -1,0 +1,53 @@
+import { formatAddress } from '@lockstep/kernel';
+
+import type { DriverContext } from '../context.ts';
+import type { PeerHello } from '../peers/peer-hello.ts';
+import type { OperatorRequests } from './operator-requests.ts';
+
+/**
+ * A restored node is the only member of its cluster. It adds each node of its configuration once, when that connects with
+ * an empty disk. Such a node connects again and again, which repeats a change that has failed.
+ */
+export class RestoredMembers {
+  readonly #context: DriverContext;
+  readonly #requests: Pick<OperatorRequests, 'change'>;
+  #isAdding = false;
+  #isWriting = false;
+
+  constructor(context: DriverContext, requests: Pick<OperatorRequests, 'change'>) {
+    this.#context = context;
+    this.#requests = requests;
+  }
+
+  /** Call it for each node that has proved who it is. */
+  greeted({ node: id, state, clusterId, witness }: PeerHello): void {
+    const { storage, options, members, log } = this.#context;
+    const configured = options.members.find((one) => one.id === id);
+    if (storage.identity?.admitted?.includes(id) !== false || configured === undefined) return;
+    // An empty node takes the id of the cluster from any member that does not know the others yet.
+    if (state === 'founded' && clusterId !== storage.identity.clusterId) return;
+    // The new member must learn where this one is.
+    if (this.#isAdding || members.configuration?.addresses[options.node] === undefined) return;
+    if (members.members.some((member) => member.id === id)) return;
+    this.#isAdding = true;
+    const added = { id, role: 'voter', witness, address: formatAddress(configured.address) } as const;
+    void this.#requests.change({ add: [added] }).then(({ done }) => {
+      this.#isAdding = false;
+      if (done) log.info(`node ${id} has an empty disk, and is added to the restored broker`);
+    });
+  }
+
+  /** Notes the members, so that a node that an operator removes stays away. */
+  tick(isCommitted: boolean): void {
+    const { storage, options, members, fail } = this.#context;
+    const before = storage.identity?.admitted;
+    if (before === undefined || !isCommitted || this.#isWriting) return;
+    const admitted = [...new Set([...before, ...members.members.map(({ id }) => id)])];
+    if (admitted.length === before.length) return;
+    const isComplete = options.members.every(({ id }) => admitted.includes(id));
+    this.#isWriting = true;
+    storage
+      .changeIdentity(({ admitted: _before, ...identity }) => (isComplete ? identity : { ...identity, admitted }))
+      .then(() => void (this.#isWriting = false), fail);
+  }
+}
