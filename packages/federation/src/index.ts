@@ -24,7 +24,7 @@ export { NetworkDemand, isTopicDemand } from './demand/network-demand.ts';
 export { LinkFilter, passAll } from './demand/link-filter.ts';
 export type { LinkFilterOptions } from './demand/link-filter.ts';
 export { isPresence, presenceDestination, presenceIn } from './demand/demand-route.ts';
-export type { BrokerDemand } from './demand/demand-route.ts';
+export type { BrokerDemand, DemandRoute } from './demand/demand-route.ts';
 export type { LinkAction, LinkHello, LinkMessage } from './link/messages.ts';
 export { Link } from './link/link.ts';
 export type { LinkDetails, LinkInput, LinkOptions, LinkPhase, LinkStore } from './link/link-types.ts';

@@ -18,6 +18,11 @@ export interface LocalDemand {
   readonly durable: boolean;
   /** Their selectors, of which any may match; null: some client accepts all messages. */
   readonly selectors: readonly string[] | null;
+  /**
+   * The queues that a pattern does not ask for: the paused ones, and the declared ones, which have no demand under their
+   * names either. Absent: there are none.
+   */
+  readonly except?: readonly string[];
   /** The highest priority of its exclusive consumers, and whether one holds messages. Absent: there are none. */
   readonly exclusive?: { readonly priority: number; readonly holdsMessages: boolean };
 }

@@ -79,6 +79,8 @@ export const featureLevels = {
   savedStates: 7,
   /** The end of an import can leave out the messages that would displace newer ones. */
   importOmissions: 7,
+  /** A node names the selectors of its subscribers to a pattern of queues. */
+  patternSelectors: 7,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -65,6 +65,8 @@ export interface AttachedConsumer extends ConsumerRequest {
 export interface TopicInterest {
   readonly topic: string;
   readonly consumers: number;
+  /** Those of a pattern's subscribers, if each has one. Needs the feature `patternSelectors`. */
+  readonly selectors?: readonly string[];
 }
 
 /** A message in its node's own series. Its id is `v<epoch>-<number>`, unless it is stored. */

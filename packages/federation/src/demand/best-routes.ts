@@ -63,7 +63,8 @@ export class BestRoutes {
     if (known !== undefined) return known;
     const found = [...this.routesNamed(destination)];
     for (const [text, pattern] of this.#patterns)
-      if (pattern.covers(destination)) found.push(...this.routesNamed(text));
+      if (pattern.covers(destination))
+        found.push(...this.routesNamed(text).filter(({ route }) => !isExcepted(destination, route)));
     this.#cache.set(destination, found, arrayBytes + found.length * routeBytes);
     return found;
   }
@@ -71,6 +72,15 @@ export class BestRoutes {
   *all(): IterableIterator<FoundRoute> {
     for (const brokers of this.#byDestination.values()) yield* brokers.values();
   }
+}
+
+const exceptSets = new WeakMap<readonly string[], ReadonlySet<string>>();
+
+function isExcepted(queue: string, { want }: DemandRoute): boolean {
+  const names = want?.except;
+  if (names === undefined) return false;
+  if (!exceptSets.has(names)) exceptSets.set(names, new Set(names));
+  return exceptSets.get(names)!.has(queue);
 }
 
 const routesMax = 1000;

@@ -10,6 +10,7 @@ const linkShare = 0.8;
 const routeBytes = 512;
 const bytesPerLink = { topic: 64, queue: 320 } as const;
 const interestBytes = 640;
+const exceptedQueueBytes = 64;
 const bytesPerLevel = 32;
 const bytesPerSelectorCharacter = 16;
 
@@ -22,7 +23,8 @@ export class RouteCost {
     if (route === undefined) return;
     const { destination, want } = route;
     const characters = want?.selectors?.reduce((sum, selector) => sum + selector.length, 0) ?? 0;
-    this.#bytes += sign * (routeBytes + nameBytesOf(destination) + characters * bytesPerSelectorCharacter);
+    const exceptBytes = want?.except?.reduce((sum, queue) => sum + exceptedQueueBytes + nameBytesOf(queue), 0) ?? 0;
+    this.#bytes += sign * (routeBytes + nameBytesOf(destination) + characters * bytesPerSelectorCharacter + exceptBytes);
     this.#bytesPerLink += sign * (isTopic(destination) ? bytesPerLink.topic : bytesPerLink.queue);
   }
 

@@ -26,6 +26,8 @@ export interface BrokerDemand {
   readonly durable: boolean;
   /** Selectors of the consumers, of which any may match; null: some consumer takes everything. */
   readonly selectors: readonly string[] | null;
+  /** The queues that a pattern does not ask for. Absent: none, or a broker of version 0.5.0 or older is on the way. */
+  readonly except?: readonly string[];
   /** Absent: no consumer asks to be exclusive, or a broker of version 0.2.0 or older is on the way. */
   readonly exclusive?: ExclusiveClaim;
 }
@@ -82,13 +84,14 @@ export function completesDemand({ isComplete, isLastPart }: DemandAnnouncement):
 }
 
 export function isSameDemand(left: BrokerDemand, right: BrokerDemand): boolean {
-  const [ours, theirs] = [left.selectors, right.selectors];
-  const sameSelectors =
-    ours === theirs ||
-    (ours !== null && theirs !== null && ours.length === theirs.length && ours.every((one, i) => one === theirs[i]));
+  const sameMessages = isSameList(left.selectors, right.selectors) && isSameList(left.except, right.except);
   const sameClaim =
     left.exclusive?.priority === right.exclusive?.priority && left.exclusive?.sinceMs === right.exclusive?.sinceMs;
-  return left.credit === right.credit && left.durable === right.durable && sameSelectors && sameClaim;
+  return left.credit === right.credit && left.durable === right.durable && sameMessages && sameClaim;
+}
+
+function isSameList(left?: readonly string[] | null, right?: readonly string[] | null): boolean {
+  return left && right ? left.length === right.length && left.every((one, i) => one === right[i]) : left === right;
 }
 
 /**

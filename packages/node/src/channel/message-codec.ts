@@ -125,8 +125,23 @@ const consumerRequest: Fields<ConsumerRequest> = {
   ),
 };
 const attachedConsumer = struct<AttachedConsumer>({ ...consumerRequest, held: numbers, heldInMemory: list(float) });
-const interest: Fields<TopicInterest> = { topic: text, consumers: number };
-const attachedTopic = struct(interest);
+const texts = list(text);
+/** From feature level 7 on, an empty text and the selectors can precede the topic. */
+const interest: FrameField<TopicInterest> = {
+  write(out, { topic, consumers, selectors }) {
+    if (selectors !== undefined) {
+      out.text('');
+      texts.write(out, selectors);
+    }
+    out.text(topic);
+    out.number(consumers);
+  },
+  read(frame) {
+    const first = frame.text();
+    if (first !== '') return { topic: first, consumers: frame.number() };
+    return { selectors: texts.read(frame), topic: frame.text(), consumers: frame.number() };
+  },
+};
 
 const attributes = encoded(encodeAttributes, decodeAttributes, null);
 const published: Fields<PublishedMessage> = {
@@ -176,7 +191,7 @@ const fromNode = codecOf<Exclude<NodeMessage, Attach>>({
   commit: [6, { number, session: number, sender: text, lastCompleted: number, commands, groups }],
   subscribe: [7, consumerRequest],
   unsubscribe: [8, { consumer: number }],
-  interest: [9, interest],
+  interest: [9, { write: interest.write, read: (frame) => ({ type: 'interest', ...interest.read(frame) }) }],
   publish: [10, { from: number, sender: text, ...published }],
   undeliverable: [11, { consumer: number, position: number as unknown as FrameField<LogPosition>, size: number }],
   release: [12, { consumer: number, positions: numbers }],
@@ -282,7 +297,7 @@ function* writeAttach(out: ChannelFrameWriter, message: Attach): Generator<void,
   out.number(message.epoch);
   out.number(message.attachedAt);
   yield* writeInSteps(out, attachedConsumer, message.consumers);
-  yield* writeInSteps(out, attachedTopic, message.topics);
+  yield* writeInSteps(out, interest, message.topics);
   out.end();
   return null;
 }
@@ -302,7 +317,7 @@ function* writeInSteps<Item>(
 function* readAttach(frame: ChannelFrameReader): Generator<void, Attach | null> {
   const [epoch, attachedAt] = [frame.number(), frame.number()];
   const consumers = yield* frame.listInSteps(attachItemsPerTurn, () => attachedConsumer.read(frame));
-  const topics = yield* frame.listInSteps(attachItemsPerTurn, () => attachedTopic.read(frame));
+  const topics = yield* frame.listInSteps(attachItemsPerTurn, () => interest.read(frame));
   return frame.isComplete ? { type: 'attach', epoch, attachedAt, consumers, topics } : null;
 }
 

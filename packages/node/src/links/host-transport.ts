@@ -1,7 +1,7 @@
 import { seriesInHost, seriesWithoutHost, splitComposite } from '@lockstep/core';
 import type { ForwardedMessage } from '@lockstep/core';
 import { isPresence, presenceDestination, presenceIn } from '@lockstep/federation';
-import type { LinkMessage } from '@lockstep/federation';
+import type { DemandRoute, LinkMessage } from '@lockstep/federation';
 import { defaultHost, hasHostMark, hostOf, inHost, plainName } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
 import type { LinkTransport, LinkTransportEvents } from './link-transport.ts';
@@ -142,7 +142,7 @@ function renameAll(message: Message, rename: Rename): Message {
     case 'demand': {
       const brokers = message.announcement.brokers.map(({ broker, set, unset }) => ({
         broker,
-        set: set.map((route) => ({ ...route, destination: rename(route.destination) })),
+        set: set.map((route) => renameRoute(route, rename)),
         unset: unset.map(rename),
       }));
       return { ...message, announcement: { ...message.announcement, brokers } };
@@ -167,6 +167,12 @@ function renameAll(message: Message, rename: Rename): Message {
     case 'located':
       return message;
   }
+}
+
+function renameRoute(route: DemandRoute, rename: Rename): DemandRoute {
+  const { destination, want } = route;
+  const renamed = want?.except === undefined ? want : { ...want, except: want.except.map(rename) };
+  return { ...route, destination: rename(destination), want: renamed };
 }
 
 function renameCarried(message: ForwardedMessage, rename: Rename): ForwardedMessage {

@@ -61,7 +61,9 @@ const sent = fc.array(fc.tuple(bytes, natural), { maxLength: 5 }).map((rows) => 
   commands: rows.map(([command]) => command),
   sessions: rows.map(([, session]) => session),
 }));
-const topics = fc.array(objectOf({ topic: text, consumers: natural }), { maxLength: 3 });
+const interest = { topic: text.filter((topic) => topic !== ''), consumers: natural };
+const selective = { ...interest, selectors: fc.array(text, { maxLength: 3 }) };
+const topics = fc.array(fc.oneof(objectOf(interest), objectOf(selective)), { maxLength: 3 });
 const attributes = objectOf<MessageAttributes>({
   priority: fc.option(fc.nat({ max: priorityMax })),
   expiresAtMs: natural,
@@ -118,7 +120,8 @@ const nodeMessage: fc.Arbitrary<NodeMessage> = fc.oneof(
   objectOf({ type: typed('subscribe'), ...subscription }),
   objectOf({ type: typed('unsubscribe'), consumer: natural }),
   objectOf({ type: typed('ownerConnected'), consumer: natural }),
-  objectOf({ type: typed('interest'), topic: text, consumers: natural }),
+  objectOf({ type: typed('interest'), ...interest }),
+  objectOf({ type: typed('interest'), ...selective }),
   objectOf({ type: typed('release'), consumer: natural, positions: naturals }),
   objectOf({ type: typed('withdraw'), consumer: natural, positions: naturals }),
   objectOf({ type: typed('publish'), from: natural, sender: text, ...published }),

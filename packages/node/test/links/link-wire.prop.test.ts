@@ -24,7 +24,8 @@ const refused = list(
   objectOf({ number: natural, reason: fc.constantFrom('gone' as const, 'message' as const, 'destination' as const) }),
 );
 const progress = objectOf({ id: series, received: natural, ended: fc.boolean(), refused });
-const want = objectOf({ credit: fc.option(natural), durable: fc.boolean(), selectors: fc.option(list(text)) });
+const demand = { credit: fc.option(natural), durable: fc.boolean(), selectors: fc.option(list(text)) };
+const want = fc.oneof(objectOf(demand), objectOf({ ...demand, except: list(text) }));
 const route = objectOf({
   destination: text,
   want: fc.option(want),

@@ -1,10 +1,11 @@
-import { compareNames, sortInSteps, stepCostPerTurn, TurnBudget } from '@lockstep/kernel';
+import { compareNames, isVirtualTopicQueue, sortInSteps, stepCostPerTurn, TurnBudget } from '@lockstep/kernel';
 import type { SessionId, Steps } from '@lockstep/kernel';
 import { DestinationIndex } from '../../model/destinations/destination-index.ts';
 import { DestinationPattern, hasWildcard } from '../../model/destinations/destination-pattern.ts';
 import { noConsumerAttributes } from '../../model/consumer-attributes.ts';
 import type { ConsumerAttributes } from '../../model/consumer-attributes.ts';
 import type { BrokerEffect } from '../../model/effects.ts';
+import { hasFeature } from '../../model/features.ts';
 import { Fifo } from '../../model/fifo.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
 import type { TopicInterest } from '../../protocol/messages.ts';
@@ -21,6 +22,8 @@ const checkCost = 4;
 const consumerCost = 40;
 /** Every heap has room for the idle consumers of fewer queues. */
 const emptiedMin = 64;
+/** Each change of a pattern's subscribers repeats all their selectors. If these are longer, it asks for all messages. */
+const selectorsLengthMax = 64 * 1024;
 
 const outOfRoom =
   "subscriptions to patterns take their share of this node's heap: let fewer of them match each queue, or enlarge the heap";
@@ -39,8 +42,8 @@ export class MultiQueueSubscriptions {
   /** Subscriptions with patterns. */
   readonly #index = new DestinationIndex<MultiQueueSubscription>();
   readonly #withPatterns = new Set<MultiQueueSubscription>();
-  /** Number of subscriptions by pattern. */
-  readonly #patterns = new Map<string, number>();
+  /** Number of subscriptions by pattern and selector; empty: none. */
+  readonly #patterns = new Map<string, Map<string, number>>();
   /** Subscriptions that have found no room for a consumer. They would miss its queue, so their sessions end. */
   readonly #outOfRoom = new Set<MultiQueueSubscription>();
   #lastWindow = 0;
@@ -77,7 +80,7 @@ export class MultiQueueSubscriptions {
     this.#withPatterns.add(subscription);
     for (const pattern of patterns) {
       this.#index.add(pattern, subscription);
-      this.#patterns.set(pattern, (this.#patterns.get(pattern) ?? 0) + 1);
+      this.#count(pattern, subscription, 1);
     }
     this.#start(this.#addMatching(subscription));
     return subscription;
@@ -145,7 +148,14 @@ export class MultiQueueSubscriptions {
 
   /** Interest for the master, which reports it to linked brokers. */
   interestIn(pattern: string): TopicInterest {
-    return { topic: pattern, consumers: this.#patterns.get(pattern) ?? 0 };
+    const bySelector = this.#patterns.get(pattern) ?? new Map<string, number>();
+    let [consumers, length] = [0, 0];
+    for (const [selector, count] of bySelector) {
+      consumers += count;
+      length += selector === '' ? Infinity : selector.length;
+    }
+    const selects = consumers > 0 && length <= selectorsLengthMax && hasFeature(this.#context.options, 'patternSelectors');
+    return { topic: pattern, consumers, ...(selects && { selectors: [...bySelector.keys()] }) };
   }
 
   interests(): readonly TopicInterest[] {
@@ -218,11 +228,19 @@ export class MultiQueueSubscriptions {
     if (!this.#withPatterns.delete(subscription)) return;
     for (const pattern of subscription.patterns) {
       this.#index.delete(pattern, subscription);
-      const left = this.#patterns.get(pattern)! - 1;
-      if (left > 0) this.#patterns.set(pattern, left);
-      else this.#patterns.delete(pattern);
+      this.#count(pattern, subscription, -1);
     }
     if (this.#patterns.size === 0) this.#context.state.messages.newlyNonEmpty = null;
+  }
+
+  #count(pattern: string, { request }: MultiQueueSubscription, change: 1 | -1): void {
+    const bySelector = this.#patterns.get(pattern) ?? new Map<string, number>();
+    const selector = request.attributes?.selector ?? '';
+    const count = (bySelector.get(selector) ?? 0) + change;
+    if (count > 0) bySelector.set(selector, count);
+    else bySelector.delete(selector);
+    if (bySelector.size > 0) this.#patterns.set(pattern, bySelector);
+    else this.#patterns.delete(pattern);
   }
 
   #start(task: Steps): void {
@@ -404,7 +422,11 @@ export class MultiQueueSubscriptions {
       return consumerCost;
     }
     const part = { ...request, destination: queue, attributes };
-    const consumerRequest = { binding: null, window, ...part, ...boundQueueOf(part, session) };
+    // A link may have filled the queue of a virtual topic. Once bound here, it would get no more from the other broker.
+    const { links, declarations } = this.#context.state;
+    const isOfOtherBroker = links.hasLinked && isVirtualTopicQueue(queue) && !declarations.keeps(queue);
+    const bound = isOfOtherBroker && !subscription.names.has(queue) ? null : boundQueueOf(part, session);
+    const consumerRequest = { binding: null, window, ...part, ...bound };
     const consumer = this.#consumers.add(session, consumerRequest, request.subscription);
     consumer.parent = subscription;
     consumers.set(queue, consumer);

@@ -6,9 +6,7 @@ import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
 import type { LocalDemand, LocalCapacity } from '../../links/link-port.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
 import type { MasterContext } from '../master-context.ts';
-
-/** Capacity that a subscriber of a queue pattern announces for queues without local messages. */
-const patternCredit = 100;
+import { PatternDemand } from './pattern-demand.ts';
 
 /** Summarizes the demand of all clients of this broker, for linked brokers. */
 export class LocalDemandTracker {
@@ -17,16 +15,13 @@ export class LocalDemandTracker {
   #changed = new Set<string>();
   /** See `BrokerOptions.retainedTopics`. */
   #retained: ReadonlySet<string> = new Set();
-  /** For each pattern with subscribers, the matching queues that may still hold messages from other brokers. */
-  readonly #matchingQueues = new Map<
-    string,
-    { readonly pattern: DestinationPattern | undefined; readonly queues: Set<string> }
-  >();
+  readonly patterns: PatternDemand;
 
   constructor(context: MasterContext) {
     const { state, dispatcher, connections } = context;
     this.#context = context;
     this.#incoming = new IncomingLinkMessages(state);
+    this.patterns = new PatternDemand(context, (pattern) => this.#changed.add(pattern));
     for (const { topics, formerTopics } of connections.values())
       for (const topic of [...topics.keys(), ...formerTopics]) this.#changed.add(topic);
     for (const one of state.declarations.all())
@@ -51,6 +46,8 @@ export class LocalDemandTracker {
   /** Returns the destinations whose demand may have changed since the last call. */
   takeChanged(): readonly string[] {
     const topics = this.#context.state.links.changes?.topics;
+    for (const name of topics ?? []) this.patterns.noteQueueChange(name);
+    this.patterns.advance();
     if (this.#changed.size === 0 && (topics === undefined || topics.size === 0)) return [];
     const changed = [...this.#changed, ...(topics ?? [])].filter(isShared);
     topics?.clear();
@@ -76,13 +73,7 @@ export class LocalDemandTracker {
     // The messages that a topic puts into a bound queue are on this broker already, and likewise on brokers where
     // others consume it. A declared queue belongs to this broker alone, and is deleted with its messages.
     if (this.#context.state.declarations.keeps(destination)) return null;
-    if (hasWildcard(destination)) {
-      const count = this.#countSubscribers(destination);
-      if (count === 0) this.#matchingQueues.delete(destination);
-      else if (!this.#matchingQueues.has(destination))
-        this.#matchingQueues.set(destination, { pattern: DestinationPattern.parse(destination), queues: new Set() });
-      return count === 0 ? null : { credit: count * patternCredit, durable: false, selectors: null };
-    }
+    if (hasWildcard(destination)) return this.patterns.demandFor(destination);
     const consumers = this.#consumersOf(destination);
     if (consumers.length === 0) return null;
     const credit = consumers.reduce((sum, { window }) => sum + window.messagesMax, 0);
@@ -97,8 +88,7 @@ export class LocalDemandTracker {
   /** A message from another broker has been proposed for the queue at that position. */
   noteArrival(queue: string, position: number): void {
     this.#incoming.add(queue, position);
-    for (const { pattern, queues } of this.#matchingQueues.values())
-      if (pattern?.covers(queue) === true) queues.add(queue);
+    this.patterns.noteArrival(queue);
   }
 
   capacityFor(destination: string): Omit<LocalCapacity, 'queueSpace'> {
@@ -117,16 +107,8 @@ export class LocalDemandTracker {
       }
       return { arriving, freeCapacity, totalCapacity, waiting };
     }
-    const totalCapacity = this.#countSubscribers(destination) * patternCredit;
-    const queues = this.#matchingQueues.get(destination)?.queues;
-    let freeCapacity = totalCapacity;
-    for (const queue of queues ?? []) {
-      const total = this.#context.state.queues.get(queue)?.list.length ?? 0;
-      if (total === 0 && this.#incoming.countFor(queue) === 0) queues!.delete(queue);
-      freeCapacity -= total;
-      if (freeCapacity <= 0) break;
-    }
-    return { arriving, freeCapacity: Math.max(0, freeCapacity), totalCapacity, waiting: 0 };
+    const freeCapacity = this.patterns.freeCapacityOf(destination, (queue) => this.#incoming.countFor(queue) > 0);
+    return { arriving, freeCapacity, totalCapacity: this.patterns.totalCapacityOf(destination), waiting: 0 };
   }
 
   #noteChanges(): void {

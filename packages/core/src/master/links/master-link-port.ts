@@ -218,7 +218,7 @@ export class MasterLinkPort implements LinkPort {
     // Also here, because a master that has no answer from a majority does not dispatch.
     const isOutdated = this.#outdated.size > 0 || this.#searches.length > 0;
     if (isOutdated) this.#updateDemand();
-    return this.#linkConsumers?.resume(resumed) === true || isOutdated;
+    return this.#linkConsumers?.resume(resumed) === true || isOutdated || this.#localDemand.patterns.isSearching;
   }
 
   propose(entry: LinkEntry): boolean {

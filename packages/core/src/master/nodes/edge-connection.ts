@@ -17,6 +17,8 @@ export class EdgeConnection {
   #messages: MasterMessage[] = [];
   /** Number of its clients' subscriptions by topic or queue pattern. */
   readonly topics: Map<string, number> = new Map();
+  /** See `TopicInterest.selectors`. */
+  readonly patternSelectors: Map<string, readonly string[]> = new Map();
   /** Approximate memory for `topics`. */
   topicBytes = 0;
   /** Its topics when it was last attached. Other brokers keep sending their messages until its lease expires. */
@@ -54,6 +56,7 @@ export class EdgeConnection {
     this.#messages = [];
     while (this.waiting.shift() !== undefined);
     this.topics.clear();
+    this.patternSelectors.clear();
     this.topicBytes = 0;
   }
 }

@@ -24,11 +24,13 @@ export class TopicDispatcher {
     this.#early = early;
   }
 
-  updateInterest(connection: EdgeConnection, { topic, consumers }: TopicInterest): void {
+  updateInterest(connection: EdgeConnection, { topic, consumers, selectors }: TopicInterest): void {
     const isKnown = connection.topics.has(topic);
     this.changedDestinations?.add(topic);
     if (consumers > 0) connection.topics.set(topic, consumers);
     else connection.topics.delete(topic);
+    if (selectors === undefined) connection.patternSelectors.delete(topic);
+    else connection.patternSelectors.set(topic, selectors);
     if (consumers > 0 === isKnown) return;
     const bytes = subscriptionPrices.topic.atMaster + topic.length + levelBytesOf([topic]);
     connection.topicBytes += isKnown ? -bytes : bytes;

@@ -54,7 +54,7 @@ export interface LinkChanges {
   readonly missed: { readonly link: string; readonly creditKey: string | null }[];
   /** Messages that the remote broker refused individually and that were returned. */
   readonly refused: { readonly queue: string; readonly position: number; readonly count: number }[];
-  /** Topics whose demand has changed with a binding. */
+  /** Topics and queues whose demand has changed with a declaration or a pause. */
   readonly topics: Set<string>;
 }
 

@@ -1,0 +1,150 @@
+import type { LocalDemand } from '../../links/link-port.ts';
+import { DestinationPattern } from '../../model/destinations/destination-pattern.ts';
+import type { MasterContext } from '../master-context.ts';
+
+/** Messages that each subscriber of a pattern asks for at a time. */
+const creditPerSubscriber = 100;
+/** Queues and declarations that are examined for new patterns in one turn. */
+const examinedPerTurn = 1000;
+
+interface Subscribed {
+  readonly pattern: DestinationPattern | undefined;
+  /** The matching queues that may still hold messages from other brokers for the subscribers. */
+  readonly filled: Set<string>;
+  /** See `LocalDemand.except`. */
+  readonly except: Set<string>;
+  /** The names that may still have to be added to `except`; null: it is complete. */
+  search: Iterator<string | null> | null;
+}
+
+/** The demand and the capacity of this broker's subscribers to patterns of queues. */
+export class PatternDemand {
+  readonly #context: MasterContext;
+  readonly #subscribed = new Map<string, Subscribed>();
+  readonly #onChange: (pattern: string) => void;
+
+  /** `onChange`: the demand for the pattern has changed, although its subscribers have not. */
+  constructor(context: MasterContext, onChange: (pattern: string) => void) {
+    this.#context = context;
+    this.#onChange = onChange;
+  }
+
+  /** True if a pattern has no demand until `advance` has been called again. */
+  get isSearching(): boolean {
+    for (const { search } of this.#subscribed.values()) if (search !== null) return true;
+    return false;
+  }
+
+  /** Call it once in each turn. */
+  advance(): void {
+    for (const [text, one] of this.#subscribed) {
+      if (one.search === null) continue;
+      if (this.#search(one)) this.#onChange(text);
+      return;
+    }
+  }
+
+  /** The queue was declared, paused or resumed, or has lost a declaration. */
+  noteQueueChange(queue: string): void {
+    for (const [text, one] of this.#subscribed) if (this.#examine(one, queue)) this.#onChange(text);
+  }
+
+  /** A message from another broker has been proposed for the queue. */
+  noteArrival(queue: string): void {
+    for (const { pattern, filled } of this.#subscribed.values()) if (pattern?.covers(queue) === true) filled.add(queue);
+  }
+
+  demandFor(text: string): LocalDemand | null {
+    const credit = this.totalCapacityOf(text);
+    if (credit === 0) {
+      this.#subscribed.delete(text);
+      return null;
+    }
+    const { except, search } = this.#subscribed.get(text) ?? this.#add(text);
+    if (search !== null) return null;
+    const demand = { credit, durable: false, selectors: this.#selectorsOf(text) };
+    return except.size === 0 ? demand : { ...demand, except: [...except] };
+  }
+
+  totalCapacityOf(text: string): number {
+    let subscribers = 0;
+    for (const { topics } of this.#context.connections.values()) subscribers += topics.get(text) ?? 0;
+    return subscribers * creditPerSubscriber;
+  }
+
+  /** `isArriving`: whether messages for the queue are in flight in the log. */
+  freeCapacityOf(text: string, isArriving: (queue: string) => boolean): number {
+    const filled = this.#subscribed.get(text)?.filled;
+    let free = this.totalCapacityOf(text);
+    for (const queue of filled ?? []) {
+      const messages = this.#countDeliverable(queue);
+      if (messages === 0 && !isArriving(queue)) filled!.delete(queue);
+      free -= messages;
+      if (free <= 0) return 0;
+    }
+    return free;
+  }
+
+  /** The messages that consumers hold or will get. One with room in its window has passed over those that still wait. */
+  #countDeliverable(name: string): number {
+    const { state, dispatcher } = this.#context;
+    const queue = state.queues.get(name);
+    if (queue === undefined) return 0;
+    const hasIdleClient = [...dispatcher.consumersOf(name)].some(
+      (consumer) =>
+        consumer.receiver.node !== '' &&
+        consumer.isServed &&
+        consumer.window.hasCapacity &&
+        !consumer.queue.exclusive.isStandby(consumer),
+    );
+    const isPassedOver = queue.paused || (hasIdleClient && !dispatcher.isDispatching(name));
+    return isPassedOver ? dispatcher.countConsumers(name).inFlight : queue.list.length;
+  }
+
+  #selectorsOf(text: string): readonly string[] | null {
+    const selectors = new Set<string>();
+    for (const { topics, patternSelectors } of this.#context.connections.values()) {
+      if (!topics.has(text)) continue;
+      const ofNode = patternSelectors.get(text);
+      if (ofNode === undefined) return null;
+      for (const selector of ofNode) selectors.add(selector);
+    }
+    return [...selectors].toSorted();
+  }
+
+  #add(text: string): Subscribed {
+    const pattern = DestinationPattern.parse(text);
+    const one: Subscribed = { pattern, filled: new Set(), except: new Set(), search: this.#candidates(text) };
+    const mayStart = !this.isSearching;
+    this.#subscribed.set(text, one);
+    if (mayStart) this.#search(one);
+    return one;
+  }
+
+  *#candidates(text: string): Iterator<string | null> {
+    const { declarations, messages } = this.#context.state;
+    yield* messages.directory.candidates(text);
+    // The directory forgets a declared queue while it is empty.
+    for (const { queue } of declarations.all()) yield queue;
+  }
+
+  /** Returns true if the search has ended. */
+  #search(one: Subscribed): boolean {
+    for (let examined = 0; one.search !== null && examined < examinedPerTurn; examined++) {
+      const next = one.search.next();
+      if (next.done === true) one.search = null;
+      else if (next.value !== null) this.#examine(one, next.value);
+    }
+    return one.search === null;
+  }
+
+  /** Returns true if `except` has changed. */
+  #examine({ pattern, except }: Subscribed, queue: string): boolean {
+    const { declarations, queues } = this.#context.state;
+    const isClosed = declarations.keeps(queue) || queues.get(queue)?.paused === true;
+    if (!isClosed) return except.delete(queue);
+    if (except.has(queue) || pattern?.covers(queue) !== true) return false;
+    except.add(queue);
+    return true;
+  }
+}
