@@ -75,3 +75,59 @@ t.test('an interest does not expire while demand with an earlier time is announc
   t.same(bench.at(5000), ['c']);
   t.end();
 });
+
+/** Passes the announcements of `from` to `to`, in parts of 100 routes. `parts`: how many at most. */
+function announce(from: NetworkDemand, to: NetworkDemand, link: string, parts = Infinity): void {
+  for (let i = 0; i < parts && from.hasAnnouncement(link); i++) {
+    const announcement = from.nextAnnouncement(link, 100);
+    if (announcement !== null) to.applyAnnouncement(link, announcement);
+  }
+}
+
+const durable = { credit: null, durable: true, selectors: null };
+const brokerNamed = (broker: string, mastership = 1): NetworkDemand =>
+  new NetworkDemand({ broker, incarnation: 1, mastership, networkTtl: 8 });
+
+t.test('all interests end that have ended while their broker was away, however many', (t) => {
+  const [bench, b] = [new Bench(), brokerNamed('b')];
+  const topics = Array.from({ length: 2500 }, (_, i) => `/topic/${i}`);
+  for (const topic of ['/topic/t', ...topics]) b.setDemand(topic, durable);
+  const connect = (): void => {
+    b.openLink('l', 'a', passAll);
+    bench.demand.openLink('l', 'b', passAll);
+    announce(b, bench.demand, 'l');
+    do bench.at(0);
+    while (bench.keeper.nextMs === 0 || bench.demand.hasMoreChanges);
+  };
+  connect();
+  for (const side of [b, bench.demand]) side.closeLink('l');
+  for (const topic of topics) b.setDemand(topic, null);
+  connect();
+  t.same([...bench.interests.all()].map(({ destination }) => destination), ['/topic/t']);
+  t.end();
+});
+
+t.test('a later general route does not overtake the demand before it at a broker that passes it on', (t) => {
+  const bench = new Bench([{ destination: '/topic/t', broker: 'c', since: [1, 1, 5], durable: true }]);
+  const b = brokerNamed('b');
+  const connect = (c: NetworkDemand): void => {
+    c.openLink('m', 'b', passAll);
+    b.openLink('m', 'c', passAll);
+    announce(c, b, 'm');
+  };
+  const [earlier, later] = [brokerNamed('c'), brokerNamed('c', 2)];
+  for (const c of [earlier, later]) {
+    c.setDemand('/topic/t', durable);
+    for (let i = 0; i < 300; i++) c.setDemand(`/queue/${i}`, { ...durable, durable: false });
+  }
+  connect(earlier);
+  b.applyAnnouncement('m', { isComplete: false, brokers: [{ broker: 'c', set: [], unset: ['/topic/t'] }] });
+  b.openLink('l', 'a', passAll);
+  announce(b, bench.demand, 'l', 1);
+  connect(later);
+  while (b.hasAnnouncement('l')) {
+    announce(b, bench.demand, 'l', 1);
+    t.same(bench.at(0), ['c']);
+  }
+  t.end();
+});

@@ -16,6 +16,8 @@ export interface RemoteInterest {
   readonly since: DemandStamp;
   /** True if messages are kept for the broker however long it is unreachable. */
   readonly durable: boolean;
+  /** The brokers on the way to a durable one, the next one first. Absent: none, or it was stored below feature level 7. */
+  readonly via?: readonly string[];
 }
 
 /**

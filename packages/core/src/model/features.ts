@@ -81,6 +81,8 @@ export const featureLevels = {
   importOmissions: 7,
   /** A node names the selectors of its subscribers to a pattern of queues. */
   patternSelectors: 7,
+  /** A durable interest of another broker has the brokers on the way to it. */
+  interestPaths: 7,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -75,12 +75,13 @@ function readFilter(value: unknown): LinkFilterOptions {
 
 function readWant(value: unknown): BrokerDemand | null {
   if (value === null) return null;
-  const { credit, durable, selectors, except, exclusive } = readObject(value);
+  const { credit, durable, selectors, except, filters, exclusive } = readObject(value);
   return {
     credit: credit === null ? null : readNatural(credit),
     durable: readBoolean(durable),
     selectors: selectors === null ? null : readArray(selectors, readString),
     ...(except === undefined ? {} : { except: readArray(except, readString) }),
+    ...(filters === undefined ? {} : { filters: readArray(filters, readFilter) }),
     ...(exclusive === undefined ? {} : { exclusive: readClaim(exclusive) }),
   };
 }

@@ -117,7 +117,9 @@ export class Announcements implements AnnouncementProgress {
       }
       if (destinations.size === 0) continue;
       if (left-- === 0) return;
-      moveChange(this.#batch, parts, broker, this.#presence);
+      // If it has changed again, it must also follow the routes of the next batch.
+      const isOutdated = this.#changes.get(broker)?.has(this.#presence) === true;
+      moveChange(this.#batch, isOutdated ? this.#changes : parts, broker, this.#presence);
     }
   }
 
@@ -221,15 +223,19 @@ export class AnnouncedRoutes {
     if (routes.size === 0) brokers.delete(broker);
   }
 
+  /** The routes to that broker that have arrived, one for each link. */
+  *findAll(broker: string, destination: string): IterableIterator<FoundRoute> {
+    for (const [link, brokers] of this.#byLink) {
+      const route = brokers.get(broker)?.get(destination);
+      if (route !== undefined) yield { broker, link, route };
+    }
+  }
+
   /** The latest route to that broker that has arrived; among equally recent ones, the shortest. */
   findBest(broker: string, destination: string): FoundRoute | undefined {
     let best: FoundRoute | undefined;
-    for (const [link, brokers] of this.#byLink) {
-      const route = brokers.get(broker)?.get(destination);
-      if (route === undefined) continue;
-      const found = { broker, link, route };
+    for (const found of this.findAll(broker, destination))
       if (best === undefined || compareFound(found, best) < 0) best = found;
-    }
     return best;
   }
 }

@@ -10,7 +10,7 @@ const linkShare = 0.8;
 const routeBytes = 512;
 const bytesPerLink = { topic: 64, queue: 320 } as const;
 const interestBytes = 640;
-const exceptedQueueBytes = 64;
+const listedNameBytes = 64;
 const bytesPerLevel = 32;
 const bytesPerSelectorCharacter = 16;
 
@@ -23,8 +23,9 @@ export class RouteCost {
     if (route === undefined) return;
     const { destination, want } = route;
     const characters = want?.selectors?.reduce((sum, selector) => sum + selector.length, 0) ?? 0;
-    const exceptBytes = want?.except?.reduce((sum, queue) => sum + exceptedQueueBytes + nameBytesOf(queue), 0) ?? 0;
-    this.#bytes += sign * (routeBytes + nameBytesOf(destination) + characters * bytesPerSelectorCharacter + exceptBytes);
+    const listed = want?.except ?? want?.filters?.flatMap(({ include, exclude }) => [...include, ...exclude]);
+    const listBytes = listed?.reduce((sum, name) => sum + listedNameBytes + nameBytesOf(name), 0) ?? 0;
+    this.#bytes += sign * (routeBytes + nameBytesOf(destination) + characters * bytesPerSelectorCharacter + listBytes);
     this.#bytesPerLink += sign * (isTopic(destination) ? bytesPerLink.topic : bytesPerLink.queue);
   }
 

@@ -1,5 +1,7 @@
-import type { DemandStamp } from '@lockstep/core';
+import type { DemandStamp, RemoteInterest } from '@lockstep/core';
 import { defaultHost, inHost, plainName } from '@lockstep/kernel';
+
+import type { LinkFilterOptions } from './link-filter.ts';
 
 /** The destination of the general route between every two brokers that can reach each other, independent of demand. */
 export const presenceDestination = '';
@@ -28,6 +30,11 @@ export interface BrokerDemand {
   readonly selectors: readonly string[] | null;
   /** The queues that a pattern does not ask for. Absent: none, or a broker of version 0.5.0 or older is on the way. */
   readonly except?: readonly string[];
+  /**
+   * Only in a general route: the filters of the links that it has passed. The broker's durable demand that they admit
+   * has been announced before, and is not older than this route. Absent: a broker of version 0.5.0 or older is on the way.
+   */
+  readonly filters?: readonly LinkFilterOptions[];
   /** Absent: no consumer asks to be exclusive, or a broker of version 0.2.0 or older is on the way. */
   readonly exclusive?: ExclusiveClaim;
 }
@@ -59,6 +66,20 @@ export interface DemandRoute {
    * The brokers on the path, from the next one to the one with the demand. Never empty; many routes share one array.
    */
   readonly path: readonly string[];
+}
+
+/**
+ * Returns the route with which a broker passes on a durable interest whose own route is gone. No change has the number 0,
+ * so it also ranks below a real route in brokers that do not know such routes.
+ */
+export function toStoredRoute({ destination, broker, since, via = [] }: RemoteInterest): DemandRoute {
+  return { destination, want: storedDemand, since: [since[0], since[1], 0], path: [...via, broker] };
+}
+
+const storedDemand: BrokerDemand = { credit: null, durable: true, selectors: null };
+
+export function isStoredRoute({ want, since }: DemandRoute): boolean {
+  return since[2] === 0 && want?.durable === true;
 }
 
 /** Changes in one broker's demand, as a neighbour announces them. */

@@ -14,9 +14,9 @@ export interface LinkFilterOptions {
 /** Decides which destinations may use a link, in either direction. */
 export class LinkFilter {
   readonly host: string;
+  readonly options: LinkFilterOptions;
   readonly #include: readonly DestinationPattern[];
   readonly #exclude: readonly DestinationPattern[];
-  readonly #included: readonly string[];
 
   /** The patterns are plain, and invalid ones are ignored. Only destinations of `host` pass. */
   constructor({ include, exclude }: LinkFilterOptions, host: string = defaultHost) {
@@ -24,7 +24,7 @@ export class LinkFilter {
     const parse = (texts: readonly string[]): readonly DestinationPattern[] =>
       texts.map((text) => DestinationPattern.parse(text)).filter((pattern) => pattern !== undefined);
     this.#include = parse(include);
-    this.#included = include;
+    this.options = { include, exclude };
     this.#exclude = parse(exclude);
   }
 
@@ -46,7 +46,7 @@ export class LinkFilter {
     if (!hasWildcard(destination)) return this.passes(destination) ? [destination] : [];
     const pattern = DestinationPattern.parse(destination);
     const isWhole = this.#include.length === 0 || this.#include.some((included) => included.covers(destination));
-    const parts = isWhole ? [destination] : this.#included.filter((included) => pattern?.covers(included) === true);
+    const parts = isWhole ? [destination] : this.options.include.filter((included) => pattern?.covers(included) === true);
     return parts.filter((part) => !this.#exclude.some((excluded) => excluded.overlaps(part)));
   }
 

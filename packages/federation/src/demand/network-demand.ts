@@ -1,4 +1,5 @@
-import type { DemandStamp, LocalDemand } from '@lockstep/core';
+import { compareStamps } from '@lockstep/core';
+import type { DemandStamp, LocalDemand, RemoteInterest } from '@lockstep/core';
 import { assert, hostOf, inHost, isNamedTopic, plainName, temporaryDestinationDemand } from '@lockstep/kernel';
 
 import { BestRoutes, LostRoutes } from './best-routes.ts';
@@ -6,8 +7,8 @@ import type { FoundRoute } from './best-routes.ts';
 import { AnnouncedRoutes, Announcements } from './announcements.ts';
 import type { AnnouncementProgress } from './announcements.ts';
 import type { DemandUsage } from './demand-room.ts';
-import type { LinkFilter } from './link-filter.ts';
-import { isPresence, isSameDemand, presenceDestination, presenceIn } from './demand-route.ts';
+import { LinkFilter } from './link-filter.ts';
+import { isPresence, isSameDemand, isStoredRoute, presenceDestination, presenceIn } from './demand-route.ts';
 import type { DemandAnnouncement, DemandRoute, BrokerDemand, ExclusiveClaim, FormerClaims } from './demand-route.ts';
 
 export interface NetworkDemandOptions {
@@ -33,16 +34,13 @@ export interface DemandChange {
   readonly destination: string;
 }
 
-/**
- * Ended topics that are still announced as such. A broker that was unreachable does not learn about those that ended
- * before them.
- */
+/** Ended topics that are still announced as such. The general route stands for those that ended before them. */
 const endedMax = 1000;
 
 /** Routes of a broken link that `takeChanges` reports at a time. */
 const brokenPerTakeMax = 2000;
 
-const presence: BrokerDemand = { credit: null, durable: true, selectors: null };
+const presence: BrokerDemand = { credit: null, durable: true, selectors: null, filters: [] };
 
 export const isTopicDemand = (destination: string): boolean =>
   isNamedTopic(destination) || plainName(destination) === temporaryDestinationDemand;
@@ -57,9 +55,17 @@ export class NetworkDemand {
   readonly #options: NetworkDemandOptions;
   readonly #localRoutes = new Map<string, DemandRoute>();
   readonly #localPath: readonly string[];
-  /** Topics without local demand that had some, the earliest end first. */
-  readonly #ended = new Set<string>();
+  /** Topics without local demand that had some, the earliest end first, and whether it was durable. */
+  readonly #ended = new Map<string, boolean>();
   #changeCount = 0;
+  /** The stamp of this broker's general routes. None of its durable demand is older. */
+  #presenceSince: DemandStamp;
+  /** The interests that this broker passes on because they have no route; by broker, then destination. */
+  readonly #stored = new Map<string, Map<string, DemandRoute>>();
+  /** Those that neighbours have passed on. They lead nowhere, so they are not among the routes. */
+  #receivedStored: FoundRoute[] = [];
+  /** The filters on the way of each general route. */
+  readonly #filters = new WeakMap<DemandRoute, readonly LinkFilter[]>();
   readonly #neighbours = new Map<string, Neighbour>();
   readonly #announced = new AnnouncedRoutes();
   readonly #best = new BestRoutes();
@@ -76,7 +82,8 @@ export class NetworkDemand {
   constructor(options: NetworkDemandOptions) {
     this.#options = options;
     this.#localPath = [options.broker];
-    this.setDemand(presenceDestination, presence);
+    this.#presenceSince = this.#nextStamp();
+    this.#setPresence(presenceDestination);
   }
 
   /** Sets the demand of this broker's own consumers for the destination; null: there is none. */
@@ -86,7 +93,7 @@ export class NetworkDemand {
     if (want === null ? wanted === null : wanted !== null && isSameDemand(want, wanted)) return;
     if (want === null) this.endDemand(destination);
     else {
-      const since = wanted === null ? this.#nextStamp() : before!.since;
+      const since = wanted === null || (want.durable && !wanted.durable) ? this.#nextStamp() : before!.since;
       this.#ended.delete(destination);
       this.#setLocalRoute({ destination, want, since, path: this.#localPath });
     }
@@ -102,23 +109,55 @@ export class NetworkDemand {
       this.#markChanged(this.#options.broker, destination);
       return;
     }
-    this.#ended.add(destination);
+    this.#ended.set(destination, this.localDemand(destination)?.durable === true);
     this.#setLocalRoute({ destination, want: null, since: this.#nextStamp(), path: this.#localPath });
     if (this.#ended.size <= endedMax) return;
-    const [earliest] = this.#ended;
-    this.#ended.delete(earliest!);
-    this.#localRoutes.delete(earliest!);
-    this.#markChanged(this.#options.broker, earliest!);
+    const [earliest, wasDurable] = this.#ended.entries().next().value!;
+    const { since } = this.#localRoutes.get(earliest)!;
+    this.#ended.delete(earliest);
+    this.#localRoutes.delete(earliest);
+    this.#markChanged(this.#options.broker, earliest);
+    if (wasDurable && compareStamps(since, this.#presenceSince) > 0) this.#renewPresence();
+  }
+
+  /** Passes on another broker's interest that has no route (`toStoredRoute`); undefined: no longer. */
+  setStored(broker: string, destination: string, route: DemandRoute | undefined): void {
+    const routes = this.#stored.get(broker) ?? new Map<string, DemandRoute>();
+    // Announcing the same one again would restore it at a neighbour that has discarded it.
+    if (route !== undefined && compareStamps(route.since, routes.get(destination)?.since ?? [0, 0, 0]) === 0) return;
+    if (route !== undefined) this.#stored.set(broker, routes.set(destination, route));
+    else if (!routes.delete(destination)) return;
+    if (routes.size === 0) this.#stored.delete(broker);
+    this.#markChanged(broker, destination);
+  }
+
+  /** The interests that neighbours have passed on since the last call. */
+  takeStored(): readonly FoundRoute[] {
+    return this.#receivedStored.length === 0 ? this.#receivedStored : this.#receivedStored.splice(0);
+  }
+
+  /** Whether a later announcement of the broker has not named this durable interest, although it could have. */
+  isWithdrawn({ broker, destination, since }: RemoteInterest): boolean {
+    for (const { link, route } of this.#announced.findAll(broker, presenceIn(hostOf(destination)))) {
+      if (route.want?.filters === undefined || compareStamps(since, route.since) >= 0) continue;
+      const last = this.#neighbours.get(link)!.filter;
+      if (!this.#filters.has(route))
+        this.#filters.set(route, [last, ...route.want.filters.map((one) => new LinkFilter(one, last.host))]);
+      if (this.#filters.get(route)!.every((filter) => filter.passes(destination))) return true;
+    }
+    return false;
   }
 
   /** Adds a link that has connected. It has received and sent no announcements yet. `announces`: it will send some. */
   openLink(link: string, peer: string, filter: LinkFilter, announces: boolean = true): void {
     this.closeLink(link);
-    this.setDemand(presenceIn(filter.host), presence);
+    if (!this.#localRoutes.has(presenceIn(filter.host))) this.#setPresence(presenceIn(filter.host));
     const announcements = announces ? new Announcements(filter.host) : null;
     this.#neighbours.set(link, { peer, filter, announcements });
     if (announcements === null) return;
     for (const { broker, route } of this.#best.all()) announcements.markChanged(broker, route.destination);
+    for (const [broker, routes] of this.#stored)
+      for (const destination of routes.keys()) announcements.markChanged(broker, destination);
     for (const destination of this.#localRoutes.keys()) announcements.markChanged(this.#options.broker, destination);
   }
 
@@ -131,11 +170,13 @@ export class NetworkDemand {
   applyAnnouncement(link: string, { isComplete, brokers }: DemandAnnouncement): void {
     if (!this.#neighbours.has(link)) return;
     if (isComplete) this.#removeRoutes(link);
-    const mayUse = (route: DemandRoute): boolean => this.mayUse(link, route);
+    const mayUse = (route: DemandRoute): boolean => !isStoredRoute(route) && this.mayUse(link, route);
     for (const announcement of brokers) {
       const { broker, set, unset } = announcement;
       if (broker === this.#options.broker) continue;
       this.#announced.applyAnnouncement(link, announcement, mayUse);
+      for (const route of set)
+        if (isStoredRoute(route) && this.mayUse(link, route)) this.#receivedStored.push({ broker, link, route });
       const destinations = [...unset, ...set.map(({ destination }) => destination)];
       this.#updateBest(broker, destinations);
       this.#noteChanges(broker, destinations);
@@ -330,6 +371,18 @@ export class NetworkDemand {
     return [this.#options.incarnation, this.#options.mastership, ++this.#changeCount];
   }
 
+  #setPresence(destination: string): void {
+    this.#setLocalRoute({ destination, want: presence, since: this.#presenceSince, path: this.#localPath });
+  }
+
+  /** Announces all durable demand again, so that other brokers end the rest. */
+  #renewPresence(): void {
+    this.#presenceSince = this.#nextStamp();
+    for (const route of this.#localRoutes.values())
+      if (isPresence(route.destination)) this.#setPresence(route.destination);
+      else if (route.want?.durable === true) this.#setLocalRoute({ ...route, since: this.#nextStamp() });
+  }
+
   #setLocalRoute(route: DemandRoute): void {
     this.#localRoutes.set(route.destination, route);
     this.#markChanged(this.#options.broker, route.destination, route);
@@ -376,19 +429,23 @@ export class NetworkDemand {
   /** The route as announced to that neighbour; undefined: the neighbour does not learn about it. */
   #routeFor({ peer, filter }: Neighbour, broker: string, destination: string): DemandRoute | undefined {
     const isLocal = broker === this.#options.broker;
-    const route = isLocal ? this.#localRoutes.get(destination) : this.#best.get(destination, broker)?.route;
+    const best = this.#best.get(destination, broker);
+    const route = isLocal ? this.#localRoutes.get(destination) : (best?.route ?? this.#stored.get(broker)?.get(destination));
     if (route === undefined || broker === peer || !this.isRouteAround(route.path, peer)) return undefined;
     if (!isAnnounced(destination, filter)) return undefined;
     if (isLocal) return route;
-    return route.path.length < this.#options.networkTtl ? this.#forwardRoute(route) : undefined;
+    return route.path.length < this.#options.networkTtl ? this.#forwardRoute(route, best?.link) : undefined;
   }
 
-  #forwardRoute(route: DemandRoute): DemandRoute {
+  /** `link`: the one that has announced the route. */
+  #forwardRoute(route: DemandRoute, link: string | undefined): DemandRoute {
     const known = this.#forwardedRoutes.get(route);
     if (known !== undefined) return known;
     const path = this.#forwardedPaths.get(route.path) ?? [this.#options.broker, ...route.path];
     this.#forwardedPaths.set(route.path, path);
-    const forwarded = { ...route, path };
+    const { want } = route;
+    const filters = want?.filters && [...want.filters, this.#neighbours.get(link!)!.filter.options];
+    const forwarded = { ...route, path, ...(filters && { want: { ...want, filters } }) };
     this.#forwardedRoutes.set(route, forwarded);
     return forwarded;
   }

@@ -1,10 +1,12 @@
 import { compareStamps, RemoteInterests } from '@lockstep/core';
 import type { InterestChange, RemoteInterest } from '@lockstep/core';
-import { assert, hostOf } from '@lockstep/kernel';
+import { assert, hostOf, isNamedTopic } from '@lockstep/kernel';
 
 import { interestBytesOf } from '../demand/demand-room.ts';
 import type { DemandUsage } from '../demand/demand-room.ts';
-import type { DemandAnnouncement } from '../demand/demand-route.ts';
+import type { FoundRoute } from '../demand/best-routes.ts';
+import { isPresence, toStoredRoute } from '../demand/demand-route.ts';
+import type { DemandAnnouncement, DemandRoute } from '../demand/demand-route.ts';
 import { isTopicDemand } from '../demand/network-demand.ts';
 import type { NetworkDemand, DemandChange } from '../demand/network-demand.ts';
 
@@ -14,7 +16,7 @@ const expiredPerCallMax = 1000;
 /**
  * Keeps the replicated interests consistent with the demand that the master learns from other brokers. A route
  * disappears when its link goes down, but an interest stays until its broker withdraws it, so a subscriber behind a
- * broken link misses nothing. Interests without a durable subscription also end after `holdMs`.
+ * broken link misses nothing. Meanwhile, the durable ones are passed on to neighbours. The others end after `holdMs`.
  */
 export class InterestSynchronizer {
   readonly #demand: NetworkDemand;
@@ -55,10 +57,13 @@ export class InterestSynchronizer {
   ): readonly InterestChange[] {
     const changes: InterestChange[] = [];
     for (const { destination, broker } of demanded) {
+      // It is the last part of an announcement, and may have withdrawn interests.
+      if (isPresence(destination)) this.#nextMs = Math.min(this.#nextMs, nowMs);
       if (!isTopicDemand(destination)) continue;
       const change = this.#updateInterest(destination, broker, nowMs);
       if (change !== null) changes.push(change);
     }
+    for (const stored of this.#demand.takeStored()) this.#adopt(stored, nowMs, changes);
     if (nowMs >= this.#nextMs) this.#endExpired(nowMs, changes);
     return changes;
   }
@@ -127,7 +132,7 @@ export class InterestSynchronizer {
       }
       for (const [broker, sinceMs] of brokers) {
         const interest = this.#interests.get(destination, broker)!;
-        if (this.hasExpired(interest, nowMs - sinceMs)) changes.push(this.#end(destination, broker));
+        if (this.#hasEnded(interest, nowMs - sinceMs)) changes.push(this.#end(destination, broker));
         else if (!interest.durable) this.#nextMs = Math.min(this.#nextMs, sinceMs + this.#holdMs);
       }
     }
@@ -138,13 +143,29 @@ export class InterestSynchronizer {
     return !durable && unreachableMs >= this.#holdMs;
   }
 
+  #hasEnded(interest: RemoteInterest, unreachableMs: number): boolean {
+    return this.hasExpired(interest, unreachableMs) || (interest.durable && this.#demand.isWithdrawn(interest));
+  }
+
+  /** Stores an interest that a neighbour has passed on, unless this broker knows better. */
+  #adopt({ broker, route }: FoundRoute, nowMs: number, changes: InterestChange[]): void {
+    const { destination } = route;
+    if (!isNamedTopic(destination) || this.#demand.findRoute(destination, broker) !== undefined) return;
+    const known = this.#interests.get(destination, broker);
+    if (known?.durable === true && compareStamps(known.since, route.since) >= 0) return;
+    const interest = interestOf(broker, route);
+    if (this.#demand.isWithdrawn(interest)) return;
+    changes.push(this.#set(interest));
+    this.#markUnreachable(destination, broker, nowMs);
+  }
+
   /** Updates the interest after a change of its route. */
   #updateInterest(destination: string, broker: string, nowMs: number): InterestChange | null {
     const known = this.#interests.get(destination, broker);
     const route = this.#demand.findRoute(destination, broker)?.route;
     if (route === undefined) {
       if (known === undefined) return null;
-      if (this.hasExpired(known, 0)) return this.#end(destination, broker);
+      if (this.#hasEnded(known, 0)) return this.#end(destination, broker);
       this.#markUnreachable(destination, broker, nowMs);
       return null;
     }
@@ -156,9 +177,13 @@ export class InterestSynchronizer {
     if (order < 0) return null;
     if (want === null) return known === undefined ? null : this.#end(destination, broker);
     if (order === 0 && known!.durable === want.durable) return null;
-    const interest = { destination, broker, since, durable: want.durable };
+    return this.#set(interestOf(broker, route));
+  }
+
+  #set(interest: RemoteInterest): InterestChange {
+    const { destination, broker } = interest;
+    if (this.#interests.get(destination, broker) === undefined) this.#count(destination, broker, 1);
     this.#interests.set(interest);
-    if (known === undefined) this.#count(destination, broker, 1);
     return { destination, broker, interest };
   }
 
@@ -176,15 +201,22 @@ export class InterestSynchronizer {
   }
 
   #markReachable(destination: string, broker: string): void {
+    this.#demand.setStored(broker, destination, undefined);
     const brokers = this.#unreachableSince.get(destination);
     if (brokers?.delete(broker) === true && brokers.size === 0) this.#unreachableSince.delete(destination);
   }
 
   #markUnreachable(destination: string, broker: string, nowMs: number): void {
-    if (this.#interests.get(destination, broker)?.durable === false)
-      this.#nextMs = Math.min(this.#nextMs, nowMs + this.#holdMs);
+    const interest = this.#interests.get(destination, broker)!;
+    if (interest.durable) this.#demand.setStored(broker, destination, toStoredRoute(interest));
+    else this.#nextMs = Math.min(this.#nextMs, nowMs + this.#holdMs);
     const brokers = this.#unreachableSince.get(destination);
     if (brokers === undefined) this.#unreachableSince.set(destination, new Map([[broker, nowMs]]));
     else if (!brokers.has(broker)) brokers.set(broker, nowMs);
   }
+}
+
+function interestOf(broker: string, { destination, since, want, path }: DemandRoute): RemoteInterest {
+  const { durable } = want!;
+  return { destination, broker, since, durable, ...(durable && path.length > 1 && { via: path.slice(0, -1) }) };
 }

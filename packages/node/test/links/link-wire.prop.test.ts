@@ -25,7 +25,8 @@ const refused = list(
 );
 const progress = objectOf({ id: series, received: natural, ended: fc.boolean(), refused });
 const demand = { credit: fc.option(natural), durable: fc.boolean(), selectors: fc.option(list(text)) };
-const want = fc.oneof(objectOf(demand), objectOf({ ...demand, except: list(text) }));
+const filters = list(objectOf({ include: list(text), exclude: list(text) }));
+const want = fc.oneof(objectOf(demand), objectOf({ ...demand, except: list(text), filters }));
 const route = objectOf({
   destination: text,
   want: fc.option(want),

@@ -1,4 +1,4 @@
-import type { TopicBinding } from '../../links/link-command.ts';
+import type { InterestChange, TopicBinding } from '../../links/link-command.ts';
 import type { BoundSeries } from '../../links/bound-series.ts';
 import { linkCommand } from '../../model/commands/links.ts';
 import type { LinkEntry, SeriesNote } from '../../model/commands/links.ts';
@@ -18,6 +18,12 @@ interface SeriesProposals {
   lastRefused: number;
 }
 
+function withoutPath(change: InterestChange): InterestChange {
+  if (change.interest?.via === undefined) return change;
+  const { via: _, ...interest } = change.interest;
+  return { ...change, interest };
+}
+
 /** Proposes the entries about links, so that the loss of one of them does not change the meaning of the others. */
 export class LinkProposer {
   readonly #ports: MasterPorts;
@@ -33,7 +39,8 @@ export class LinkProposer {
     if (entry.type === 'endSeries' && !hasFeature(this.#ports.options, 'doubtfulTransfers'))
       return this.#proposeNoted({ ...entry, isDoubtful: false }, entry.series.link);
     if ('refused' in entry) return this.#proposeNoted(entry, entry.series.link);
-    const command = linkCommand(entry);
+    const lacksPaths = entry.type === 'interests' && !hasFeature(this.#ports.options, 'interestPaths');
+    const command = linkCommand(lacksPaths ? { ...entry, changes: entry.changes.map(withoutPath) } : entry);
     // All later messages of the topics depend on it, and a repetition has no effect.
     return this.#ports.proposer.propose(entry.type === 'interests' ? [command, command] : [command]) !== null;
   }

@@ -204,11 +204,15 @@ function readBindings(input: ByteReader): readonly QueueBinding[] {
   });
 }
 
+/** An interest with `via` needs the feature `interestPaths`. */
 export function writeInterest(out: ByteWriter, { destination, broker, interest }: InterestChange): void {
   writeText(out, destination);
   writeText(out, broker);
-  out.byte(interest === null ? 0 : interest.durable ? 2 : 1);
-  if (interest !== null) for (const number of interest.since) out.number(number);
+  if (interest === null) return out.byte(0);
+  const { durable, since, via } = interest;
+  out.byte(via !== undefined ? 3 : durable ? 2 : 1);
+  for (const number of since) out.number(number);
+  if (via !== undefined) writeList(out, via, (one) => writeText(out, one));
 }
 
 export function readInterest(input: ByteReader): InterestChange {
@@ -216,7 +220,8 @@ export function readInterest(input: ByteReader): InterestChange {
   const code = input.byte();
   if (code === 0) return { destination, broker, interest: null };
   const since = [input.number(), input.number(), input.number()] as const;
-  return { destination, broker, interest: { destination, broker, since, durable: code === 2 } };
+  const via = code === 3 && { via: readList(input, () => readText(input)) };
+  return { destination, broker, interest: { destination, broker, since, durable: code >= 2, ...via } };
 }
 
 /** Reused for each `takeOver`. */
