@@ -42,7 +42,7 @@ function waitingLines({ waiting }: NodeStatus): readonly string[] {
 function droppedLines({ droppedReplies }: NodeStatus): readonly string[] {
   return droppedReplies === 0
     ? []
-    : [`${formatQuantity(droppedReplies, 'reply', 'replies')} dropped, because their clients had disconnected`];
+    : [`${formatQuantity(droppedReplies, 'reply', 'replies')} dropped, because their clients had disconnected or were unreachable`];
 }
 
 /** Formats the status as text. */

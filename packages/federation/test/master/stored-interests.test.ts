@@ -120,3 +120,20 @@ t.test('a general route that has passed an older broker ends no interest', async
   net.run(2500);
   t.same(wantedAt(net.at('hub'), 'branch'), [topic]);
 });
+
+t.test('a reply is counted if it is dropped because its broker has been away for too long', async (t) => {
+  const net = network(['away-hub']);
+  const hub = net.at('hub');
+  const reply = (): void => {
+    for (const kind of ['queue', 'topic'])
+      for (const home of ['away', 'hub']) hub.publish(`/remote-temp-${kind}/1.a-0123456789abcdef-1.${home}`, 'reply');
+    net.run();
+  };
+  cut(net, 'away-hub');
+  reply();
+  t.same(hub.drops, []);
+  net.nowMs += 600_000;
+  net.run();
+  reply();
+  t.same(hub.drops.toSorted(), ['/remote-temp-queue/> link-down away', '/remote-temp-topic/> link-down away']);
+});

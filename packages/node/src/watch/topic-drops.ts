@@ -40,7 +40,7 @@ const causes: Readonly<Record<TopicDropCause, readonly [reason: TopicDropReason,
   ],
   'link-down': [
     'dropped',
-    'they had persistent:false, and no link led to the broker of a subscriber; see `lockstep links`, or send them as persistent',
+    'no link led to the broker of a subscriber, and they had persistent:false or were replies after the first minute; see `lockstep links`, or send them as persistent to a named destination',
   ],
   'link-refused': [
     'dropped',

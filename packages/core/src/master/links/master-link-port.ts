@@ -27,6 +27,7 @@ import { LocalDemandTracker } from './local-demand-tracker.ts';
 import { copyMessage } from '../../model/copy-bytes.ts';
 import { OutgoingTopicMessages } from './outgoing-topic-messages.ts';
 import { LinkProposer } from './link-proposer.ts';
+import { countIfUnreachable } from './unreachable-replies.ts';
 import { MasterRecordReader } from '../messages/master-record-reader.ts';
 import { RefusedTopicTransfers } from './refused-topic-transfers.ts';
 import { RemoteBacklogs } from './forward-removal.ts';
@@ -84,6 +85,7 @@ export class MasterLinkPort implements LinkPort {
     this.topicMessages = new OutgoingTopicMessages(context);
     this.#changes = { forwards: this.topicMessages.forwards, missed: [], refused: [], topics: new Set() };
     state.links.changes = this.#changes;
+    state.temporaryQueues.onDropped = (queue) => countIfUnreachable(context, queue);
     this.#proposer = new LinkProposer(context);
     this.#refusedTopics = new RefusedTopicTransfers(context);
     this.#localDemand = new LocalDemandTracker(context);
@@ -97,6 +99,7 @@ export class MasterLinkPort implements LinkPort {
     this.#localDemand.close();
     this.#context.topicDispatcher.outgoing = null;
     this.#state.links.changes = null;
+    this.#state.temporaryQueues.onDropped = null;
     this.#context.dispatcher.changedQueues = null;
     this.#context.dispatcher.changedCapacity = null;
     this.#linkConsumers?.close();

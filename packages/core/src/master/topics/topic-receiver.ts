@@ -13,6 +13,7 @@ import { JobRemoval } from '../jobs/job-removal.ts';
 import { copyMessage } from '../../model/copy-bytes.ts';
 import { RecentSet } from '../../model/recent-set.ts';
 import { predecessorRefused } from '../../model/refusals.ts';
+import { countIfUnreachable } from '../links/unreachable-replies.ts';
 import type { MasterContext } from '../master-context.ts';
 import { hasFeature } from '../../model/features.ts';
 
@@ -133,6 +134,7 @@ export class TopicReceiver {
       if (publication.number <= publisher.awaited) this.#context.distribution.expedite();
       if (typeof decided === 'number') publication.position = decided;
       else publication.message = null;
+      if (typeof decided === 'number') countIfUnreachable(this.#context, message!.destination);
       if (decided === 0) publication.unstored = this.#context.topicDispatcher.outgoing?.addPublished(message!) ?? null;
       if (typeof decided !== 'object') continue;
       publication.refusal = decided;

@@ -29,6 +29,8 @@ export class TemporaryQueues {
   readonly #owners = new Map<string, Owner>();
   #dropped = 0;
   #ended = 0;
+  /** Tells the master of each message that `admits` drops. */
+  onDropped: ((queue: string) => void) | null = null;
 
   constructor(messages: MessageStore) {
     this.#messages = messages;
@@ -64,7 +66,9 @@ export class TemporaryQueues {
    */
   admits(queue: string): boolean {
     if (this.accepts(queue)) return true;
-    if (!isTopicNote(queue)) this.#dropped++;
+    if (isTopicNote(queue)) return false;
+    this.#dropped++;
+    this.onDropped?.(queue);
     return false;
   }
 
