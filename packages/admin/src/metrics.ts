@@ -183,7 +183,10 @@ function addStatus(metrics: Metrics, status: NodeStatus): void {
     .set(parkedBytes);
   metrics.counter('producer_holds', 'Number of times that flow control blocked a connection of this node.').inc(holds);
   metrics
-    .counter('dropped_replies', 'Messages dropped because the client of their temporary queue had disconnected or was unreachable.')
+    .counter(
+      'dropped_replies',
+      'Messages dropped because the client of their temporary queue had disconnected or was unreachable.',
+    )
     .inc(status.droppedReplies);
   const sends = metrics.counter('sends_refused', 'SEND and COMMIT frames that this node refused, by reason.', 'reason');
   for (const [reason, count] of Object.entries(refused)) sends.inc({ reason }, count);

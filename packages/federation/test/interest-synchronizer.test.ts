@@ -103,7 +103,10 @@ t.test('all interests end that have ended while their broker was away, however m
   for (const side of [b, bench.demand]) side.closeLink('l');
   for (const topic of topics) b.setDemand(topic, null);
   connect();
-  t.same([...bench.interests.all()].map(({ destination }) => destination), ['/topic/t']);
+  t.same(
+    [...bench.interests.all()].map(({ destination }) => destination),
+    ['/topic/t'],
+  );
   t.end();
 });
 

@@ -107,7 +107,9 @@ export const nodeStatusSchema: z.ZodType<NodeStatus> = z
           .meta({ description: 'Refused SEND and COMMIT frames, by the code of the reason' }),
       })
       .meta({ description: 'Flow control and refusals for clients of this node' }),
-    droppedReplies: countSchema('Messages dropped because the client of their temporary queue had disconnected or was unreachable'),
+    droppedReplies: countSchema(
+      'Messages dropped because the client of their temporary queue had disconnected or was unreachable',
+    ),
     failover: z.string().meta({ description: 'URI with which clients can connect to any node' }),
     disk: z
       .object({

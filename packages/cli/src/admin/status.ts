@@ -42,7 +42,9 @@ function waitingLines({ waiting }: NodeStatus): readonly string[] {
 function droppedLines({ droppedReplies }: NodeStatus): readonly string[] {
   return droppedReplies === 0
     ? []
-    : [`${formatQuantity(droppedReplies, 'reply', 'replies')} dropped, because their clients had disconnected or were unreachable`];
+    : [
+        `${formatQuantity(droppedReplies, 'reply', 'replies')} dropped, because their clients had disconnected or were unreachable`,
+      ];
 }
 
 /** Formats the status as text. */

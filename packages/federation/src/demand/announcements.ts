@@ -4,7 +4,7 @@ import { inHost, temporaryDestinationDemand } from '@lockstep/kernel';
 import type { FoundRoute } from './best-routes.ts';
 import { RouteCost } from './demand-room.ts';
 import type { DemandUsage } from './demand-room.ts';
-import { comparePaths, presenceIn } from './demand-route.ts';
+import { comparePaths, isStoredRoute, presenceIn } from './demand-route.ts';
 
 type RouteOf = (broker: string, destination: string) => DemandRoute | undefined;
 
@@ -231,11 +231,11 @@ export class AnnouncedRoutes {
     }
   }
 
-  /** The latest route to that broker that has arrived; among equally recent ones, the shortest. */
+  /** The latest route to that broker that has arrived; among equally recent ones, the shortest. A stored one leads nowhere. */
   findBest(broker: string, destination: string): FoundRoute | undefined {
     let best: FoundRoute | undefined;
     for (const found of this.findAll(broker, destination))
-      if (best === undefined || compareFound(found, best) < 0) best = found;
+      if (!isStoredRoute(found.route) && (best === undefined || compareFound(found, best) < 0)) best = found;
     return best;
   }
 }

@@ -46,7 +46,9 @@ export class LinkFilter {
     if (!hasWildcard(destination)) return this.passes(destination) ? [destination] : [];
     const pattern = DestinationPattern.parse(destination);
     const isWhole = this.#include.length === 0 || this.#include.some((included) => included.covers(destination));
-    const parts = isWhole ? [destination] : this.options.include.filter((included) => pattern?.covers(included) === true);
+    const parts = isWhole
+      ? [destination]
+      : this.options.include.filter((included) => pattern?.covers(included) === true);
     return parts.filter((part) => !this.#exclude.some((excluded) => excluded.overlaps(part)));
   }
 

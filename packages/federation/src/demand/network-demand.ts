@@ -62,7 +62,7 @@ export class NetworkDemand {
   #presenceSince: DemandStamp;
   /** The interests that this broker passes on because they have no route; by broker, then destination. */
   readonly #stored = new Map<string, Map<string, DemandRoute>>();
-  /** Those that neighbours have passed on. They lead nowhere, so they are not among the routes. */
+  /** Those that neighbours have passed on since `takeStored`. */
   #receivedStored: FoundRoute[] = [];
   /** The filters on the way of each general route. */
   readonly #filters = new WeakMap<DemandRoute, readonly LinkFilter[]>();
@@ -136,16 +136,16 @@ export class NetworkDemand {
     return this.#receivedStored.length === 0 ? this.#receivedStored : this.#receivedStored.splice(0);
   }
 
-  /** Whether a later announcement of the broker has not named this durable interest, although it could have. */
-  isWithdrawn({ broker, destination, since }: RemoteInterest): boolean {
-    for (const { link, route } of this.#announced.findAll(broker, presenceIn(hostOf(destination)))) {
-      if (route.want?.filters === undefined || compareStamps(since, route.since) >= 0) continue;
-      const last = this.#neighbours.get(link)!.filter;
-      if (!this.#filters.has(route))
-        this.#filters.set(route, [last, ...route.want.filters.map((one) => new LinkFilter(one, last.host))]);
-      if (this.#filters.get(route)!.every((filter) => filter.passes(destination))) return true;
-    }
-    return false;
+  /**
+   * Whether an announcement has not named this durable interest, although it could have: a later one of its broker, or
+   * one of the neighbour that has passed it on.
+   */
+  isWithdrawn({ broker, destination, since, via = [] }: RemoteInterest): boolean {
+    if (this.#findAdmitting(broker, destination).some((route) => compareStamps(since, route.since) < 0)) return true;
+    if (since[2] !== 0 || via.length === 0 || this.#announced.findAll(broker, destination).next().done !== true)
+      return false;
+    // A neighbour announces its own routes last.
+    return this.#findAdmitting(via[0]!, destination).some(({ path }) => path.length === 1);
   }
 
   /** Adds a link that has connected. It has received and sent no announcements yet. `announces`: it will send some. */
@@ -170,13 +170,13 @@ export class NetworkDemand {
   applyAnnouncement(link: string, { isComplete, brokers }: DemandAnnouncement): void {
     if (!this.#neighbours.has(link)) return;
     if (isComplete) this.#removeRoutes(link);
-    const mayUse = (route: DemandRoute): boolean => !isStoredRoute(route) && this.mayUse(link, route);
+    const mayUse = (route: DemandRoute): boolean => this.mayUse(link, route);
     for (const announcement of brokers) {
       const { broker, set, unset } = announcement;
       if (broker === this.#options.broker) continue;
       this.#announced.applyAnnouncement(link, announcement, mayUse);
       for (const route of set)
-        if (isStoredRoute(route) && this.mayUse(link, route)) this.#receivedStored.push({ broker, link, route });
+        if (isStoredRoute(route) && mayUse(route)) this.#receivedStored.push({ broker, link, route });
       const destinations = [...unset, ...set.map(({ destination }) => destination)];
       this.#updateBest(broker, destinations);
       this.#noteChanges(broker, destinations);
@@ -371,6 +371,17 @@ export class NetworkDemand {
     return [this.#options.incarnation, this.#options.mastership, ++this.#changeCount];
   }
 
+  /** The general routes to the broker whose filters are known, and admit the destination. */
+  #findAdmitting(broker: string, destination: string): readonly DemandRoute[] {
+    return [...this.#announced.findAll(broker, presenceIn(hostOf(destination)))].flatMap(({ link, route }) => {
+      if (route.want?.filters === undefined) return [];
+      const last = this.#neighbours.get(link)!.filter;
+      if (!this.#filters.has(route))
+        this.#filters.set(route, [last, ...route.want.filters.map((one) => new LinkFilter(one, last.host))]);
+      return this.#filters.get(route)!.every((filter) => filter.passes(destination)) ? [route] : [];
+    });
+  }
+
   #setPresence(destination: string): void {
     this.#setLocalRoute({ destination, want: presence, since: this.#presenceSince, path: this.#localPath });
   }
@@ -430,7 +441,9 @@ export class NetworkDemand {
   #routeFor({ peer, filter }: Neighbour, broker: string, destination: string): DemandRoute | undefined {
     const isLocal = broker === this.#options.broker;
     const best = this.#best.get(destination, broker);
-    const route = isLocal ? this.#localRoutes.get(destination) : (best?.route ?? this.#stored.get(broker)?.get(destination));
+    const route = isLocal
+      ? this.#localRoutes.get(destination)
+      : (best?.route ?? this.#stored.get(broker)?.get(destination));
     if (route === undefined || broker === peer || !this.isRouteAround(route.path, peer)) return undefined;
     if (!isAnnounced(destination, filter)) return undefined;
     if (isLocal) return route;

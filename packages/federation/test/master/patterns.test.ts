@@ -93,30 +93,36 @@ function bind(site: Site): void {
 }
 
 for (const isBoundFirst of [true, false])
-  t.test(`a pattern leaves out the queue of a virtual topic that is bound ${isBoundFirst ? 'before' : 'later'}`, async (t) => {
+  t.test(
+    `a pattern leaves out the queue of a virtual topic that is bound ${isBoundFirst ? 'before' : 'later'}`,
+    async (t) => {
+      const [net, hub, branch] = chain();
+      bind(hub);
+      // The search for the queues of the pattern then takes several turns.
+      if (isBoundFirst) for (let i = 0; i < 1100; i++) branch.publish(`/queue/Consumer.a.other.${i}`, 'local');
+      if (isBoundFirst) bind(branch);
+      net.run();
+      branch.subscribe('worker', '/queue/Consumer.a.*.x');
+      net.run();
+      if (!isBoundFirst) bind(branch);
+      net.run();
+      hub.publish('/topic/VirtualTopic.x', 'once');
+      hub.publish('/queue/Consumer.a.plain.x', 'plain');
+      net.run();
+      t.same(branch.given.toSorted(), ['worker once', 'worker plain']);
+    },
+  );
+
+t.test(
+  'a pattern takes the queue of a virtual topic that only the other broker has, and does not bind it',
+  async (t) => {
     const [net, hub, branch] = chain();
     bind(hub);
-    // The search for the queues of the pattern then takes several turns.
-    if (isBoundFirst) for (let i = 0; i < 1100; i++) branch.publish(`/queue/Consumer.a.other.${i}`, 'local');
-    if (isBoundFirst) bind(branch);
-    net.run();
-    branch.subscribe('worker', '/queue/Consumer.a.*.x');
-    net.run();
-    if (!isBoundFirst) bind(branch);
-    net.run();
-    hub.publish('/topic/VirtualTopic.x', 'once');
-    hub.publish('/queue/Consumer.a.plain.x', 'plain');
-    net.run();
-    t.same(branch.given.toSorted(), ['worker once', 'worker plain']);
-  });
-
-t.test('a pattern takes the queue of a virtual topic that only the other broker has, and does not bind it', async (t) => {
-  const [net, hub, branch] = chain();
-  bind(hub);
-  branch.subscribe('worker', '/queue/Consumer.a.>');
-  for (const body of ['1', '2', '3']) {
-    hub.publish('/topic/VirtualTopic.x', body);
-    net.run();
-  }
-  t.same([branch.given, depthOf(hub, queue)], [['worker 1', 'worker 2', 'worker 3'], 0]);
-});
+    branch.subscribe('worker', '/queue/Consumer.a.>');
+    for (const body of ['1', '2', '3']) {
+      hub.publish('/topic/VirtualTopic.x', body);
+      net.run();
+    }
+    t.same([branch.given, depthOf(hub, queue)], [['worker 1', 'worker 2', 'worker 3'], 0]);
+  },
+);

@@ -73,6 +73,34 @@ t.test('a discarded interest does not return from the brokers that have learned 
   t.same([wantedAt(hub, 'away'), wantedAt(other, 'away')], [[], [topic]]);
 });
 
+for (const isConnected of [true, false])
+  t.test(`an interest that was passed on ends when it is discarded, link ${isConnected ? 'up' : 'down'}`, async (t) => {
+    const net = network(['away-hub', 'new-hub', 'behind-new'], ['new-hub']);
+    const wanted = (): unknown => ['new', 'behind'].map((name) => wantedAt(net.at(name), 'away'));
+    net.at('away').subscribeDurably('s', topic, 'n');
+    net.run();
+    cut(net, 'away-hub');
+    heal(net, 'new-hub');
+    for (const name of ['hub', 'new']) net.at(name).replace();
+    net.run(2500);
+    if (!isConnected) cut(net, 'new-hub');
+    t.same(wanted(), [[topic], [topic]]);
+    net.at('hub').links!.discardBacklog('away');
+    heal(net, 'new-hub');
+    t.same(wanted(), [[], []]);
+  });
+
+t.test('an interest is not passed on over a link that excludes it, or belongs to another virtual host', async (t) => {
+  const net = new Net('away', 'hub', 'filtered', 'tenant');
+  net.link('away', 'hub');
+  net.link('filtered', 'hub', { filter: new LinkFilter({ include: [], exclude: [topic] }) });
+  net.link('tenant', 'hub', { filter: new LinkFilter({ include: [], exclude: [] }, 'shop') });
+  net.at('away').subscribeDurably('s', topic, 'n');
+  net.run();
+  cut(net, 'away-hub');
+  t.same(['hub', 'filtered', 'tenant'].map((name) => wantedAt(net.at(name), 'away')), [[topic], [], []]);
+});
+
 t.test('two neighbours of a lost broker can discard it one after the other', async (t) => {
   const net = network(['away-a', 'away-b', 'a-b']);
   net.at('away').subscribeDurably('s', topic, 'n');
@@ -108,14 +136,19 @@ t.test('an announcement does not end an interest that a filter on its way has ke
   cut(net, 'branch-hub');
   net.at('branch').changeMaster(false);
   net.run(2500);
-  t.same(['hub', 'other'].map((name) => wantedAt(net.at(name), 'branch')), [[topic], [topic]]);
+  t.same(
+    ['hub', 'other'].map((name) => wantedAt(net.at(name), 'branch')),
+    [[topic], [topic]],
+  );
 });
 
 t.test('a general route that has passed an older broker ends no interest', async (t) => {
   const net = network(['branch-hub']);
   net.at('branch').subscribeDurably('s', topic, 'n');
   net.run();
-  net.tamper = (_, said) => [JSON.parse(JSON.stringify(said, (key, value: unknown) => (key === 'filters' ? undefined : value))) as typeof said];
+  net.tamper = (_, said) => [
+    JSON.parse(JSON.stringify(said, (key, value: unknown) => (key === 'filters' ? undefined : value))) as typeof said,
+  ];
   empty(net.at('branch'));
   net.run(2500);
   t.same(wantedAt(net.at('hub'), 'branch'), [topic]);

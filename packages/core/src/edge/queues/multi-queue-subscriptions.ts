@@ -154,7 +154,8 @@ export class MultiQueueSubscriptions {
       consumers += count;
       length += selector === '' ? Infinity : selector.length;
     }
-    const selects = consumers > 0 && length <= selectorsLengthMax && hasFeature(this.#context.options, 'patternSelectors');
+    const selects =
+      consumers > 0 && length <= selectorsLengthMax && hasFeature(this.#context.options, 'patternSelectors');
     return { topic: pattern, consumers, ...(selects && { selectors: [...bySelector.keys()] }) };
   }
 

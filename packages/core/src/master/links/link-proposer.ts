@@ -19,9 +19,9 @@ interface SeriesProposals {
 }
 
 function withoutPath(change: InterestChange): InterestChange {
-  if (change.interest?.via === undefined) return change;
-  const { via: _, ...interest } = change.interest;
-  return { ...change, interest };
+  if (change.interest === null) return change;
+  const { destination, broker, since, durable } = change.interest;
+  return { ...change, interest: { destination, broker, since, durable } };
 }
 
 /** Proposes the entries about links, so that the loss of one of them does not change the meaning of the others. */
