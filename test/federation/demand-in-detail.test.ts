@@ -99,6 +99,7 @@ t.test('the limits of a duplex link hold for the broker that has accepted it', a
   await until('the small messages', () => worker.count('MESSAGE') >= 200);
   t.ok(performance.now() - beganMs > 1900, 'the first 200 KiB leave at once, and the other 400 take two seconds');
   t.same([worker.count('MESSAGE'), bodiesOf(worker)[0]!.length], [200, 3072]);
+  t.match(await command('hub', 'explain', '/queue/limited'), /none above 4.* raise `messageBytes`/s);
 });
 
 t.test('a durable subscription gets the messages of a branch that has joined in its absence', async (t) => {

@@ -71,6 +71,8 @@ export interface RemoteCapacity {
   readonly room: number;
   /** The link takes the queue's messages without demand. */
   readonly isStatic: boolean;
+  /** The largest message that takes the link. Absent: there is no limit. */
+  readonly messageBytesMax?: number;
   /**
    * Milliseconds until the link sends messages of the queue again, because that broker has refused some; null: it has
    * not.

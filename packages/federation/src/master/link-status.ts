@@ -75,7 +75,9 @@ export function remoteCapacityFor(
       .get(link)
       ?.refusals(nowMs)
       .find(({ destination }) => destination === queue);
-    if (refusal === undefined) return { link, broker, room, isStatic, refusedForMs: null };
+    const messageBytesMax = links.get(link)?.messageBytesMax ?? Infinity;
+    const limit = messageBytesMax !== Infinity && { messageBytesMax };
+    if (refusal === undefined) return { link, broker, room, isStatic, refusedForMs: null, ...limit };
     return { link, broker, room: 0, isStatic, refusedForMs: Math.max(0, refusal.retryMs - nowMs) };
   };
   const wanted = demand

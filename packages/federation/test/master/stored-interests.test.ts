@@ -98,7 +98,10 @@ t.test('an interest is not passed on over a link that excludes it, or belongs to
   net.at('away').subscribeDurably('s', topic, 'n');
   net.run();
   cut(net, 'away-hub');
-  t.same(['hub', 'filtered', 'tenant'].map((name) => wantedAt(net.at(name), 'away')), [[topic], [], []]);
+  t.same(
+    ['hub', 'filtered', 'tenant'].map((name) => wantedAt(net.at(name), 'away')),
+    [[topic], [], []],
+  );
 });
 
 t.test('two neighbours of a lost broker can discard it one after the other', async (t) => {

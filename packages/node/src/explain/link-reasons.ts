@@ -5,7 +5,7 @@ import { describeObstacle } from '../links/link-obstacle.ts';
 import type { NodeRequests } from '../requests/node-requests.ts';
 import type { ExplainInput, AskableLinks, DepartedMessage } from './explain-input.ts';
 import type { Reason } from './types.ts';
-import { formatQuantity, formatList, formatDuration } from './wording.ts';
+import { formatByteCount, formatQuantity, formatList, formatDuration } from './wording.ts';
 
 const beyondLink = '; consumers beyond it are unknown and get no messages';
 
@@ -21,7 +21,8 @@ export function linkReasons(
   const standby = isExclusiveElsewhere
     ? '. The exclusive consumer (activemq.exclusive) is at another broker, and those here are on standby'
     : '';
-  const remoteDemand = links.remoteDemand(queue).map(({ link, broker, room, isStatic, refusedForMs }): Reason => {
+  const remoteDemand = links.remoteDemand(queue).map((remote): Reason => {
+    const { link, broker, room, isStatic, refusedForMs, messageBytesMax } = remote;
     const obstacle = links.obstacles
       ?.filter((one) => one.link === link && one.destination === queue)
       .map(describeObstacle)
@@ -34,10 +35,11 @@ export function linkReasons(
       const text = `broker ${broker} refuses messages of ${queue} (through link ${link}), probably because the queue or the storage there is full: check it on that broker with \`lockstep explain ${queue}\`. The link tries again in ${formatDuration(refusedForMs)}`;
       return { code: 'link-refused', text, link, broker, retryMs: refusedForMs };
     }
-    const capacity =
-      room > 0
-        ? `can take ${formatQuantity(room, 'message')}, which are about to be sent there`
-        : 'can take no more now';
+    const next =
+      messageBytesMax === undefined
+        ? 'which are about to be sent there'
+        : `but none above ${formatByteCount(messageBytesMax)}: for larger ones, raise \`messageBytes\` at the broker that opens the link`;
+    const capacity = room > 0 ? `can take ${formatQuantity(room, 'message')}, ${next}` : 'can take no more now';
     const text = isStatic
       ? `link ${link} forwards messages of ${queue} without demand (\`static\`) and ${capacity}`
       : `consumers of broker ${broker} want messages of ${queue} (through link ${link}) and ${capacity}`;
