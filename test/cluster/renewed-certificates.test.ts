@@ -1,6 +1,8 @@
-import { readFileSync } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
+import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import { mkdir, readFile, rename, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { connect } from 'node:tls';
 
 import t from 'tap';
 
@@ -8,46 +10,57 @@ import { Authority } from '../harness/certificates.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 
-function linesOf(node: ProcessNode): readonly string[] {
-  return readFileSync(`${node.data}.log`, 'utf8').split('\n');
+/** Replaces the files of a node as the kubelet does: they are links through `..data`, which it exchanges. */
+async function mountSecret(directory: string, id: string, version: string, by: Authority, ca: string): Promise<void> {
+  const [secret, folder] = [join(directory, `${id}-secret`), join(directory, `${id}-secret`, version)];
+  await mkdir(folder, { recursive: true });
+  await by.certify(folder, id, id);
+  await writeFile(join(folder, `${id}.ca`), ca);
+  await symlink(version, join(secret, '..new'));
+  await rename(join(secret, '..new'), join(secret, '..data'));
+  for (const name of [`${id}.crt`, `${id}.key`, `${id}.ca`]) {
+    await symlink(join(secret, '..data', name), join(directory, `${name}.new`));
+    await rename(join(directory, `${name}.new`), join(directory, name));
+  }
 }
 
-t.test('SIGHUP reloads the certificates of members without closing their connections', async (t) => {
-  const [former, next] = [await Authority.create('former'), await Authority.create('next')];
-  const trustBoth = (directory: string, id: string): Promise<void> =>
-    writeFile(join(directory, `${id}.ca`), `${former.cert}\n${next.cert}`);
-  const cluster = await ProcessCluster.start({
-    flagsOf: async (id, directory) => {
-      const config = await former.configure(directory, id);
-      await trustBoth(directory, id);
-      return ['--config', config];
-    },
-  });
+t.test('nodes use renewed certificates on all ports without a signal, and keep their connections', async (t) => {
+  const cluster = await ProcessCluster.start({ secured: true });
   t.teardown(async () => cluster.stop(!t.passing()));
   t.comment(`logs in ${cluster.directory} if this fails`);
   const master = await cluster.connected();
   await cluster.logged(master, /all members support feature level/);
+  const { directory, nodes, secured } = cluster;
+  const linesOf = (node: ProcessNode): readonly string[] => cluster.log(node).split('\n').slice(0, -1);
   // A log is in order, so the lines about the start come before those of this reload, which changes nothing.
-  for (const node of cluster.nodes) await cluster.reload(node);
-  const before = cluster.nodes.map((node) => linesOf(node).length - 1);
-  for (const node of cluster.nodes) {
-    await next.configure(cluster.directory, node.id);
-    await trustBoth(cluster.directory, node.id);
-    await cluster.reload(node);
-  }
-  t.equal(await cluster.settled(), master);
-  for (const [i, node] of cluster.nodes.entries()) {
-    const since = linesOf(node).slice(before[i], -1);
-    const told = since.filter((line) => !line.includes('"alarm"') && !line.includes('"msg":"audit"'));
-    t.equal(told.length, 1, `the node logs only that it has read its certificates: ${told.join('\n')}`);
-    t.match(told[0], 'certificates');
+  for (const node of nodes) await cluster.reload(node);
+  const before = nodes.map((node) => linesOf(node).length);
+
+  const next = await Authority.create('next');
+  for (const { id } of nodes) await mountSecret(directory, id, 'second', next, `${secured!.ca}\n${next.cert}`);
+  for (const node of nodes) await cluster.logged(node, /(?:renewed certificates[^]*){2}/);
+  for (const { id } of nodes) await mountSecret(directory, id, 'third', next, next.cert);
+  for (const [i, node] of nodes.entries()) {
+    await cluster.logged(node, /(?:renewed certificates[^]*){4}/);
+    const { serialNumber } = new X509Certificate(await readFile(join(directory, `${node.id}.crt`)));
+    for (const port of [node.stompPort, node.wsPort, node.adminPort]) {
+      const socket = connect({ host: '127.0.0.1', port, ca: next.cert });
+      await once(socket, 'secureConnect');
+      t.equal(socket.getPeerX509Certificate()?.serialNumber, serialNumber);
+      socket.destroy();
+    }
+    const since = linesOf(node).slice(before[i]);
+    t.same(
+      since.filter((line) => !/"alarm"|"msg":"audit"|renewed certificates/.test(line)),
+      [],
+      'nothing else happens',
+    );
   }
 
-  // Restarts one node that trusts only the new authority.
-  const other = cluster.nodes.find((node) => node !== master)!;
+  const other = nodes.find((node) => node !== master)!;
   await cluster.kill(other);
-  await writeFile(join(cluster.directory, `${other.id}.ca`), next.cert);
+  const { length } = cluster.log(other);
   cluster.revive(other);
-  await cluster.settled();
-  t.notOk(linesOf(other).some((line) => line.includes('authority')));
+  await cluster.logged(other, new RegExp(`^[^]{${length}}[^]*"role":"slave"`));
+  t.notMatch(cluster.log(other), 'authority', 'a node that trusts only the new authority joins the others');
 });

@@ -117,7 +117,6 @@ t.test('the production guide installs three nodes with TLS and users, and adds a
   await terminals
     .get('a')!
     .run('until curl -sf --cacert /etc/lockstep/ca.crt https://broker-a.example:8161/readyz; do :; done');
-  await terminals.get('a')!.run(`kill -HUP $(pgrep -f 'lockstep start')`);
   await terminals
     .get('a')!
     .run(`until [ "$(${served})" = "$(openssl x509 -noout -serial -in /etc/lockstep/node.crt)" ]; do :; done`);

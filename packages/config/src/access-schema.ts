@@ -84,7 +84,7 @@ export const listener: z.ZodObject = sectionKey('', {
 });
 
 export const tls: z.ZodObject = sectionKey(
-  'Certificate for the listeners `stomps` and `wss`, and for `admin` with `tls: true`. SIGHUP reloads it.',
+  'Certificate for the listeners `stomps` and `wss`, and for `admin` with `tls: true`. The node notices when its files change.',
   {
     cert: pathKey('PEM file with the certificate and any intermediate certificates.'),
     key: pathKey('PEM file with the private key of `cert`.'),

@@ -64,7 +64,7 @@ export const clusterSection: z.ZodObject = sectionKey('Without `members`, the lo
   tls: clusterTlsSection
     .meta({
       description:
-        'Mutual TLS between the members. Either all of them use it, or none. SIGHUP reloads the certificates.',
+        'Mutual TLS between the members. Either all of them use it, or none. The node notices when the files change.',
       allowed: 'a map with the keys cert, key, ca',
     })
     .optional(),

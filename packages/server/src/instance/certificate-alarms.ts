@@ -44,7 +44,7 @@ export function certificateAlarms(files: readonly CertificateFile[], clock: Cloc
           severity: 'critical',
           about: file.about,
           reason: `the file of \`${file.about}\` (${file.path}) ${damage}`,
-          remedy: 'replace the file with an intact one, then send SIGHUP to the process',
+          remedy: 'replace the file with an intact one',
         },
       ];
     }
@@ -63,7 +63,7 @@ export function certificateAlarms(files: readonly CertificateFile[], clock: Cloc
         severity: wrongDate !== null || days < criticalDays ? 'critical' : 'warning',
         about: file.about,
         reason,
-        remedy: 'replace the file with a renewed certificate, then send SIGHUP to the process',
+        remedy: 'replace the file with a renewed certificate',
       },
     ];
   });
@@ -107,8 +107,7 @@ export function peerCertificateAlarms(files: readonly CertificateFile[]): readon
       severity: 'critical',
       about: certificate.about,
       reason: `no authority in \`cluster.tls.ca\` (${authorities.path}) has signed the certificate of \`cluster.tls\` (${certificate.path}): members with the same authorities refuse new connections with this node`,
-      remedy:
-        'add the authority that signed the certificate to `cluster.tls.ca` of all members, then send SIGHUP to them',
+      remedy: 'add the authority that signed the certificate to `cluster.tls.ca` of all members',
     },
   ];
 }

@@ -11,7 +11,7 @@ import { CommandError, exitCodes } from '@lockstep/platform/program';
 import { certifies } from '@lockstep/raft-log';
 
 import { parseKeysFile } from '../logins/keys-file.ts';
-import { findDamage } from './certificate-alarms.ts';
+import { findDamage, findWrongDate, peerCertificateAlarms } from './certificate-alarms.ts';
 import type { CertificateFile } from './certificate-alarms.ts';
 
 /** All configured certificates and keys, from a single read. */
@@ -72,6 +72,26 @@ export function requireIntact({ files }: Pick<Certificates, 'files'>): void {
   }
 }
 
+/**
+ * Refuses files that would work less well than those in force. Nobody has asked the node to use them, so they may be
+ * half of a renewal.
+ * @throws CommandError with exit code 2
+ */
+export function requireUsable(
+  files: readonly CertificateFile[],
+  inForce: readonly CertificateFile[],
+  nowMs: number,
+): void {
+  const changed = files.filter(({ pem }) => !inForce.some((old) => Buffer.compare(old.pem, pem) === 0));
+  requireIntact({ files: changed });
+  const distrust = peerCertificateAlarms(inForce).length > 0 ? [] : peerCertificateAlarms(files);
+  const [problem] = [
+    ...changed.flatMap((file) => findWrongDate(file, nowMs) ?? []),
+    ...distrust.map(({ reason }) => reason),
+  ];
+  if (problem !== undefined) throw new CommandError(exitCodes.usage, problem);
+}
+
 interface Paths {
   readonly cert: string | null;
   readonly ca: string | null;
@@ -99,7 +119,7 @@ export function filesOf(section: string, paths: Paths | null, contents: Contents
  * Reads and checks the files in `cluster.tls`. A node whose certificate the other members would refuse does not start.
  * @throws CommandError with exit code 2
  */
-function readClusterTls({
+export function readClusterTls({
   clusterTls,
   broker,
   node,
@@ -169,12 +189,11 @@ function isKeyOf(certificate: Buffer, pem: Buffer): boolean {
 
 /** Reads the files named in `tls` of each link. @throws CommandError with exit code 2 */
 export function readLinkTrust(links: readonly LinkSettings[]): LinkTrust {
-  return new Map(
-    links.map(({ name, tls }, i): [string, ClientTrust] => {
-      const section = `links.${i}.tls`;
-      const { ca, cert, key } = tls;
-      if (cert !== null && key !== null) return [name, readPem(section, { ca, cert, key })];
-      return [name, { ca: ca === null ? null : readConfigOrExit(ca, `${section}.ca`), cert: null, key: null }];
-    }),
-  );
+  return new Map(links.map((link, i) => [link.name, readTrust(`links.${i}.tls`, link)]));
+}
+
+/** @throws CommandError with exit code 2 */
+export function readTrust(section: string, { tls: { ca, cert, key } }: LinkSettings): ClientTrust {
+  if (cert !== null && key !== null) return readPem(section, { ca, cert, key });
+  return { ca: ca === null ? null : readConfigOrExit(ca, `${section}.ca`), cert: null, key: null };
 }

@@ -29,6 +29,7 @@ import type { ProgramLog } from '../logging/program-log.ts';
 import { claimDataDirectory, fitJournal } from './data-directory.ts';
 import { createProcessReader } from './describe-process.ts';
 import { findDamage, findWrongDate } from './certificate-alarms.ts';
+import { CertificateWatch } from './certificate-watch.ts';
 import { readCertificates } from './certificates.ts';
 import type { Certificates } from './certificates.ts';
 import { ClientTransports } from './client-transports.ts';
@@ -73,6 +74,7 @@ export class NodeInstance {
   readonly #resources: InstanceResources;
   readonly #clock: NodeClock;
   readonly #eventLoopDelay = new EventLoopDelay();
+  readonly #certificateWatch: CertificateWatch;
   #node: RunningNode | null = null;
   #clientTransports: ClientTransports | null = null;
   #admin: HttpPort | null = null;
@@ -83,7 +85,8 @@ export class NodeInstance {
     this.#resources = resources;
     this.#clock = clock;
     this.logs = logs;
-    this.reloader = new Reloader(resources.certificates.files);
+    this.reloader = new Reloader(resources.certificates.files, resources.certificates.links);
+    this.#certificateWatch = new CertificateWatch(clock, this.reloader);
   }
 
   /**
@@ -116,6 +119,7 @@ export class NodeInstance {
   /** Steps that release everything, also after an incomplete start. They run one after another. */
   get closingSteps(): readonly (() => Promise<void>)[] {
     return [
+      async () => this.#certificateWatch.stop(),
       async () => this.#node?.stop(),
       async () => this.#overrides?.close(),
       async () => this.#clientTransports?.threads?.stop(),
@@ -179,16 +183,13 @@ export class NodeInstance {
     );
     const disk = this.#resources.lock.protect(new NodeDisk(settings.data, (tookMs) => syncTimes.add(tookMs)));
     const finders = await this.#createChecks(disk, clientTransports, slots);
+    const adviseAlarmAfter = reloader.adviseAlarmAfter.bind(reloader, destinations);
     const node = await startNode({
       ...settings,
       journal: await fitJournal(settings.journal, disk, log),
       destinations,
       exchangeNames: (host) => (reloader.exchangeNames ?? exchangeNames).of(host),
-      alarms: {
-        finders,
-        lookups: () => lookupAlarms(lookups),
-        adviseAlarmAfter: (name, ms) => reloader.adviseAlarmAfter(destinations, name, ms),
-      },
+      alarms: { finders, lookups: () => lookupAlarms(lookups), adviseAlarmAfter },
       describeProcess: createProcessReader(settings, this.#admin?.port, clock),
       links: { settings: settings.links, dialOf: links.dialOf },
       version,
@@ -207,6 +208,7 @@ export class NodeInstance {
     const reloaded = { clientTransports, https, peers, destinations, links, node, log };
     reloader.begin({ ...reloaded, settings, read, secret, auditFile: this.logs.auditFile });
     node.appliedSettings.follow(reloader);
+    this.#certificateWatch.start();
     const admin = settings.admin && { host: settings.admin.host, port: this.#admin!.port };
     return { settings, node, admin };
   }
@@ -227,6 +229,7 @@ export class NodeInstance {
       ...processAlarms(security, this.reloader, this.#clock, slots, this.#eventLoopDelay),
       ...(threads?.alarms() ?? []),
       () => security.external.findAlarms(),
+      () => this.#certificateWatch.alarms,
     ];
   }
 

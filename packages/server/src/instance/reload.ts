@@ -20,7 +20,7 @@ import type {
   SettingsCheck,
   SettingsFollower,
 } from '@lockstep/node';
-import type { HttpsListener, LinkDialler, NodeNetwork } from '@lockstep/platform';
+import type { ClientTls, HttpsListener, LinkDialler, LinkTrust, NodeNetwork } from '@lockstep/platform';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
 import { hasLogins } from '@lockstep/security';
 import type { SecuritySettings } from '@lockstep/security';
@@ -29,7 +29,18 @@ import { Lock } from '@rocicorp/lock';
 import type { ProgramLog } from '../logging/program-log.ts';
 import type { ClientTransports } from './client-transports.ts';
 import type { CertificateFile } from './certificate-alarms.ts';
-import { filesOf, readCertificates, requireIntact, readLinkTrust, readLoginFile } from './certificates.ts';
+import { sectionOf } from './certificate-watch.ts';
+import {
+  filesOf,
+  readCertificates,
+  readClusterTls,
+  readLinkTrust,
+  readLoginFile,
+  readPem,
+  readTrust,
+  requireIntact,
+  requireUsable,
+} from './certificates.ts';
 import type { AuditFile } from './logs.ts';
 
 export interface ReloadOptions {
@@ -72,12 +83,14 @@ export class Reloader implements SettingsFollower {
   #settings: NodeSettings | null = null;
   #exchangeNames: ReturnType<typeof exchangesByHost> | null = null;
   #certificates: readonly CertificateFile[];
+  #trust: LinkTrust;
   #refusal: string | null = null;
   #gaps: readonly string[] = [];
 
-  /** `certificates`: those read at the start. */
-  constructor(certificates: readonly CertificateFile[]) {
+  /** `certificates`, `trust`: those read at the start. */
+  constructor(certificates: readonly CertificateFile[], trust: LinkTrust = new Map()) {
     this.#certificates = certificates;
+    this.#trust = trust;
   }
 
   /** The settings in force; null: those of the start. */
@@ -134,6 +147,40 @@ export class Reloader implements SettingsFollower {
       this.#refusal = outcome.done ? null : outcome.reason;
       return outcome;
     });
+  }
+
+  /** Reads the files of one section again, and nothing else. @throws CommandError, and then changes nothing */
+  renewCertificates(section: string, nowMs: number): void {
+    const options = this.#options!;
+    const [files, use] = this.#readSection(options, section);
+    requireUsable(
+      files,
+      this.#certificates.filter((file) => sectionOf(file) === section),
+      nowMs,
+    );
+    use();
+    this.#certificates = [...this.#certificates.filter((file) => sectionOf(file) !== section), ...files];
+    options.log.info('new connections use the renewed certificates', { key: section });
+  }
+
+  /** Returns the files of a section, and the function that puts them in force. @throws CommandError */
+  #readSection(options: ReloadOptions, section: string): readonly [readonly CertificateFile[], () => void] {
+    const { tls, clusterTls, links, loginFiles } = this.#settings ?? options.settings;
+    if (section === 'tls') {
+      const pem = readPem(section, tls!);
+      return [filesOf(section, tls, pem), () => renewListeners(options, pem)];
+    }
+    if (section === 'cluster.tls') {
+      const pem = readClusterTls({ ...options.settings, clusterTls })!;
+      return [filesOf(section, clusterTls, pem), () => options.peers.renewTls(pem)];
+    }
+    const link = links.find((_, i) => section === `links.${i}.tls`);
+    // Logins read their authorities for each connection.
+    if (link === undefined)
+      return [loginFiles.filter(({ key }) => key === `${section}.ca`).flatMap(readLoginFile), () => {}];
+    const trust = readTrust(section, link);
+    const use = (): void => options.links.renew((this.#trust = new Map(this.#trust).set(link.name, trust)));
+    return [filesOf(section, link.tls, trust), use];
   }
 
   /** A revision is committed, so the node takes as much of it as it can. */
@@ -221,7 +268,7 @@ export class Reloader implements SettingsFollower {
     destinations.reload(fresh.destinations, fresh.security.virtualHosts);
     clientTransports.security.reload(fresh.security);
     this.#exchangeNames = exchangesByHost(fresh.exchanges);
-    links.renew(trust);
+    links.renew((this.#trust = trust));
     node.services.links.reload(fresh.links.filter(({ name }) => trust.has(name)));
     [this.#settings, this.#gaps] = [fresh, gaps];
     const ofLinks = fresh.links.flatMap((link, i) => filesOf(`links.${i}.tls`, link.tls, trust.get(link.name) ?? null));
@@ -235,7 +282,7 @@ export class Reloader implements SettingsFollower {
   }
 
   async #reload(options: ReloadOptions): Promise<ReloadOutcome> {
-    const { settings, read, clientTransports, https, peers, log, auditFile } = options;
+    const { settings, read, clientTransports, peers, log, auditFile } = options;
     // Also if the configuration is invalid, because log rotation may have moved the old file.
     auditFile.reopen();
     let fresh: NodeSettings;
@@ -252,8 +299,7 @@ export class Reloader implements SettingsFollower {
       auditFile.open(fresh.log.auditFile);
       log.setLevel(fresh.log.level);
       const { listeners, peers: ofPeers } = certificates;
-      if (listeners !== null) clientTransports.renewTls(listeners);
-      if (listeners !== null) https?.replaceCertificate(listeners);
+      if (listeners !== null) renewListeners(options, listeners);
       if (ofPeers !== null) peers.renewTls(ofPeers);
       [this.#local, this.#certificates] = [local, certificates.files];
       warnIfOpened(log, (this.#settings ?? settings).security, fresh.security);
@@ -267,6 +313,11 @@ export class Reloader implements SettingsFollower {
     }
     return reportReload(options, fresh);
   }
+}
+
+function renewListeners({ clientTransports, https }: ReloadOptions, tls: ClientTls): void {
+  clientTransports.renewTls(tls);
+  https?.replaceCertificate(tls);
 }
 
 function warnIfOpened(log: ProgramLog, before: SecuritySettings, after: SecuritySettings): void {

@@ -1,0 +1,94 @@
+import { readFile } from 'node:fs/promises';
+
+import type { Clock, Timer } from '@lockstep/kernel';
+import type { AlarmCondition } from '@lockstep/node';
+import { CommandError } from '@lockstep/platform/program';
+
+import type { CertificateFile } from './certificate-alarms.ts';
+
+const readIntervalMs = 2000;
+/** Programs replace a certificate and its key within this time. */
+const replacementMs = 60_000;
+
+export interface RenewedCertificates {
+  /** The certificates in force. */
+  readonly certificates: readonly CertificateFile[];
+  /** Puts the files of a section of the configuration in force. @throws CommandError if they cannot be used */
+  renewCertificates(section: string, nowMs: number): void;
+}
+
+/** The section of the configuration that names the file, such as `cluster.tls`. */
+export function sectionOf({ about }: CertificateFile): string {
+  return about.replace(/\.ca$/, '');
+}
+
+/**
+ * Renews certificates whose files have changed. It compares their contents, because notifications of the file system
+ * miss the symbolic links that Kubernetes and certbot exchange.
+ */
+export class CertificateWatch {
+  readonly #clock: Pick<Clock, 'setTimer' | 'wallMs'>;
+  readonly #renewed: RenewedCertificates;
+  #timer: Timer | null = null;
+  /** The contents of the files that differed at the last reading, by section. */
+  #changed: ReadonlyMap<string, string> = new Map();
+  #alarms: readonly AlarmCondition[] = [];
+
+  constructor(clock: Pick<Clock, 'setTimer' | 'wallMs'>, renewed: RenewedCertificates) {
+    this.#clock = clock;
+    this.#renewed = renewed;
+  }
+
+  /** One for each section whose changed files cannot be used. */
+  get alarms(): readonly AlarmCondition[] {
+    return this.#alarms;
+  }
+
+  start(): void {
+    this.#timer = this.#clock.setTimer(readIntervalMs, () => void this.#check());
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#timer = null;
+  }
+
+  async #check(): Promise<void> {
+    const files = this.#renewed.certificates;
+    const changed = new Map<string, string>();
+    for (const file of files) {
+      // A file that is gone has nothing new.
+      const pem = await readFile(file.path).catch(() => null);
+      const section = sectionOf(file);
+      if (pem?.equals(file.pem) === false) changed.set(section, (changed.get(section) ?? '') + pem.toString('latin1'));
+    }
+    if (this.#timer === null) return;
+    // A reload may have come in between.
+    if (files === this.#renewed.certificates) {
+      // A chain that is still being written can look whole, so two readings must agree.
+      const settled = [...changed].filter(([section, text]) => this.#changed.get(section) === text);
+      this.#alarms = settled.flatMap(([section]) => this.#renew(section));
+      this.#changed = changed;
+    }
+    this.start();
+  }
+
+  #renew(section: string): readonly AlarmCondition[] {
+    try {
+      this.#renewed.renewCertificates(section, this.#clock.wallMs());
+      return [];
+    } catch (error) {
+      if (!(error instanceof CommandError)) throw error;
+      return [
+        {
+          code: 'reload-refused',
+          severity: 'warning',
+          about: section,
+          reason: `the files of \`${section}\` have changed, but the node keeps the earlier ones: ${error.message}`,
+          remedy: 'correct the files; the node may not start again with them',
+          afterMs: replacementMs,
+        },
+      ];
+    }
+  }
+}
