@@ -103,12 +103,12 @@ groups:
       - alert: LockstepMessagesDestroyed
         expr: >-
           (
-            max by (job, queue, reason) (lockstep_queue_left_total{reason=~"expired|displaced|dropped|lost",queue!~"/retained/.*"})
-            - (max by (job, queue, reason) (lockstep_queue_left_total offset 10m) or max by (job, queue, reason) (lockstep_queue_left_total) * 0)
+            max by (namespace, job, host, queue, reason) (lockstep_queue_left_total{reason=~"expired|displaced|dropped|lost",queue!~"/retained/.*"})
+            - (max by (namespace, job, host, queue, reason) (lockstep_queue_left_total offset 10m) or max by (namespace, job, host, queue, reason) (lockstep_queue_left_total) * 0)
             > 0
           )
-          and on (job, reason)
-          max by (job, reason) (lockstep_messages_left_total) > max by (job, reason) (lockstep_messages_left_total offset 10m)
+          and on (namespace, job, reason)
+          max by (namespace, job, reason) (lockstep_messages_left_total) > max by (namespace, job, reason) (lockstep_messages_left_total offset 10m)
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.queue }} of {{ $labels.job }} has destroyed {{ $value }} messages: {{ $labels.reason }}'
@@ -141,7 +141,7 @@ groups:
           summary: 'the disk of {{ $labels.instance }} takes {{ $value | humanizeDuration }} for a write'
           description: 'Give the data directory a faster disk, or one that no other program uses.'
       - alert: LockstepReplicationSlow
-        expr: histogram_quantile(0.99, sum by (job, member, le) (rate(lockstep_replication_seconds_bucket[5m]))) > 5
+        expr: histogram_quantile(0.99, sum by (namespace, job, member, le) (rate(lockstep_replication_seconds_bucket[5m]))) > 5
         for: 5m
         labels: { severity: warning }
         annotations:

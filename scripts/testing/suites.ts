@@ -171,7 +171,11 @@ export const suites: readonly [Suite, ...Suite[]] = [
     nightly: named('browser/console', 'connection', 'growing-queues', 'incident', 'many-queues'),
   }),
   processSuite('cluster', ['test/build/cluster'], {
-    files: ['test/build/deploy/rolling-update.test.js', 'test/build/deploy/chart.test.js'],
+    files: [
+      'test/build/deploy/rolling-update.test.js',
+      'test/build/deploy/chart.test.js',
+      'test/build/deploy/alert-rules.test.js',
+    ],
     slowest: named('cluster', 'alarms', 'bad-input', 'member-alarms', 'members', 'settings', 'surviving-clients'),
     // Full loads, and files that start many clusters for what the simulation also tries.
     nightly: [

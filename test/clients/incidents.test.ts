@@ -1,13 +1,10 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 import t from 'tap';
 
-import { freePorts } from '../harness/free-ports.ts';
 import { mayMount, ProcessCluster } from '../harness/process-cluster.ts';
+import { startPrometheus } from '../harness/prometheus.ts';
+import type { Alert } from '../harness/prometheus.ts';
 import { RawClient } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
 import { scenes } from '../simulation/alarms/scenes.ts';
@@ -21,11 +18,6 @@ const firingMsMax = 800_000;
 
 interface RealSite extends Site {
   readonly cluster: ProcessCluster;
-}
-
-interface Alert {
-  readonly state: string;
-  readonly labels: Readonly<Record<string, string>>;
 }
 
 async function startSite(broker: string, scene: Omit<Scene, 'name' | 'stage'>): Promise<RealSite> {
@@ -64,30 +56,16 @@ async function startSite(broker: string, scene: Omit<Scene, 'name' | 'stage'>): 
 }
 
 /** Returns a function that lists the alerts of the shipped rules. */
-async function startPrometheus(
-  sites: readonly (readonly [string, RealSite])[],
-): Promise<() => Promise<readonly Alert[]>> {
-  const directory = t.testdir();
+async function watchSites(sites: readonly (readonly [string, RealSite])[]): Promise<() => Promise<readonly Alert[]>> {
   const jobs = sites.map(([name, { cluster }]) => ({
     job_name: `lockstep-${name}`,
     basic_auth: { username: operator, password: passcode },
     static_configs: [{ targets: cluster.nodes.map(({ adminPort }) => `127.0.0.1:${adminPort}`) }],
   }));
   const global = { scrape_interval: '15s', evaluation_interval: '5s' };
-  await writeFile(
-    join(directory, 'prometheus.yml'),
-    JSON.stringify({ global, rule_files: [rules], scrape_configs: jobs }),
-  );
-  const address = `127.0.0.1:${(await freePorts(1))[0]}`;
-  const args = ['--config.file=prometheus.yml', '--storage.tsdb.path=data', `--web.listen-address=${address}`];
-  const prometheus = spawn('prometheus', args, { cwd: directory, stdio: 'ignore' });
-  await once(prometheus, 'spawn');
-  t.teardown(async () => void (prometheus.kill('SIGKILL') && (await once(prometheus, 'exit'))));
-  await until('Prometheus', async () => (await fetch(`http://${address}/-/ready`).catch(() => null))?.ok ?? false);
-  return async () => {
-    const response = await fetch(`http://${address}/api/v1/alerts`);
-    return ((await response.json()) as { readonly data: { readonly alerts: readonly Alert[] } }).data.alerts;
-  };
+  const prometheus = await startPrometheus(t.testdir(), { global, rule_files: [rules], scrape_configs: jobs });
+  t.teardown(() => prometheus.stop());
+  return () => prometheus.alerts();
 }
 
 /** An alarm about a destination must reach Prometheus with its name. */
@@ -112,7 +90,7 @@ const played = await Promise.all(
       return { name: scene.name, site, other, scene };
     }),
 );
-const listAlerts = await startPrometheus(played.map(({ name, site }) => [name, site]));
+const listAlerts = await watchSites(played.map(({ name, site }) => [name, site]));
 
 t.test('the shipped rules fire for each reason that lasts, and for no healthy destination', async (t) => {
   const stage = async (one: (typeof played)[number]): Promise<typeof one & Staged> => ({

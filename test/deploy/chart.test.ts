@@ -14,7 +14,7 @@ import { isShortRun } from '@lockstep/testkit';
 import { Authority } from '../harness/certificates.ts';
 import { PrivateHosts } from '../harness/private-hosts.ts';
 import { until } from '../harness/until.ts';
-import { helmProgram, lintChart, plainManifests, renderChart } from './helm.ts';
+import { alertRules, helmProgram, lintChart, plainManifests, renderChart } from './helm.ts';
 import { ImitatedPod } from './imitated-pod.ts';
 import type { Ended, Stores } from './imitated-pod.ts';
 import { compileAsTypes, validate } from './kubernetes-schemas.ts';
@@ -47,6 +47,7 @@ const everything = {
 t.test('the plain manifests are those of the chart: run `pnpm run manifests`', async (t) => {
   for (const [name, text] of Object.entries(plainManifests()))
     t.equal(readFileSync(join(root, 'deploy/kubernetes', name), 'utf8'), text, name);
+  t.equal(readFileSync(alertRules.copy, 'utf8'), readFileSync(alertRules.source, 'utf8'), 'the alert rules');
 });
 
 t.test('Helm and the schemas of Kubernetes accept the chart with all its options', async (t) => {
@@ -56,6 +57,7 @@ t.test('Helm and the schemas of Kubernetes accept the chart with all its options
     'ConfigMap',
     'Job',
     'PodDisruptionBudget',
+    'PrometheusRule',
     'Secret',
     'Service',
     'Service',
@@ -108,8 +110,10 @@ t.test('the chart of a release has its version, and names the image after the re
     execFileSync(program, args, { cwd: root, env: { ...env, GITHUB_REF_NAME: tag }, encoding: 'utf8', stdio: 'pipe' });
   t.throws(() => run('v0.0.1', 'bash', '.ci/release', 'pack-chart'), /the tag is v0\.0\.1, but package\.json has/);
   run(`v${version}`, 'bash', '.ci/release', 'pack-chart');
-  const rendered = run('', helmProgram, 'template', 'shop', join(directory, `lockstep-${version}.tgz`));
-  t.match(rendered, `image: registry.example/owner/name:${version}\n`);
+  const chart = join(directory, `lockstep-${version}.tgz`);
+  t.match(run('', helmProgram, 'template', 'shop', chart), `image: registry.example/owner/name:${version}\n`);
+  t.notMatch(run('', helmProgram, 'show', 'values', chart), version, '`--reuse-values` keeps no version');
+  t.match(run('', helmProgram, 'template', 'shop', chart, '--set=image=mine:1'), 'image: mine:1\n');
 });
 
 const nodes = ['shop-0', 'shop-1', 'shop-2'];

@@ -27,6 +27,12 @@ export function renderChart(release: string, values: object, only?: string): str
   return helm(['template', release, ...(only === undefined ? [] : [`--show-only=templates/${only}`])], values);
 }
 
+/** A chart can read only its own files, so it has a copy of the alert rules. */
+export const alertRules: { readonly source: string; readonly copy: string } = {
+  source: join(root, 'deploy/prometheus/lockstep-alerts.yml'),
+  copy: join(chart, 'files/lockstep-alerts.yml'),
+};
+
 /** Returns the files of `deploy/kubernetes` by name. */
 export function plainManifests(): Readonly<Record<string, string>> {
   const head = '# Generated from deploy/helm/lockstep by `pnpm run manifests`. See docs/start/containers.md.\n';

@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { PrometheusRule } from '@kubernetes-models/prometheus-operator/monitoring.coreos.com/v1/PrometheusRule';
 import { ServiceMonitor } from '@kubernetes-models/prometheus-operator/monitoring.coreos.com/v1/ServiceMonitor';
 import { StatefulSet } from 'kubernetes-models/apps/v1';
 import { Job } from 'kubernetes-models/batch/v1';
@@ -19,6 +20,10 @@ const models = {
   Service: { Model: Service, source: core },
   PodDisruptionBudget: { Model: PodDisruptionBudget, source: 'kubernetes-models/policy/v1' },
   StatefulSet: { Model: StatefulSet, source: 'kubernetes-models/apps/v1' },
+  PrometheusRule: {
+    Model: PrometheusRule,
+    source: '@kubernetes-models/prometheus-operator/monitoring.coreos.com/v1/PrometheusRule',
+  },
   ServiceMonitor: {
     Model: ServiceMonitor,
     source: '@kubernetes-models/prometheus-operator/monitoring.coreos.com/v1/ServiceMonitor',
@@ -35,7 +40,9 @@ export function compileAsTypes(objects: readonly Manifest[]): string {
   const folder = mkdtempSync(join(root, 'test/build/manifests-'));
   const lines = objects.map((object, i) => {
     const { source } = models[object.kind as keyof typeof models];
-    return `export const object${i}: import('${source}').I${object.kind} = ${JSON.stringify(object)};`;
+    // The Operator has `keep_firing_for`, but the models that know it need Node.js 22.
+    const text = JSON.stringify(object, (key, value: unknown) => (key === 'keep_firing_for' ? undefined : value));
+    return `export const object${i}: import('${source}').I${object.kind} = ${text};`;
   });
   writeFileSync(join(folder, 'manifests.ts'), lines.join('\n'));
   const options = ['--ignoreConfig', '--noEmit', '--strict', '--skipLibCheck', '--types', '', '--module', 'nodenext'];

@@ -1,7 +1,7 @@
 # See docs/start/containers.md. The objects have the name of the release, and so do the secrets unless they are named here.
 
-# A released chart names the image of its version. In a clone, build one, and push it to a registry that your cluster can reach.
-image: lockstep
+# Empty: the image of the chart's version. In a clone, build one, and push it to a registry that your cluster can reach.
+image: ''
 imagePullSecrets: []
 
 # The founding members. Later, also add or remove each node with `lockstep members`.
@@ -71,5 +71,7 @@ serviceMonitor:
   enabled: false
   # An existing secret with the keys `username` and `password` of a user with `watch`. Default: RELEASE-prometheus.
   secretName: ''
+  # The alert rules for this release. They need Prometheus 2.42 or newer.
+  alertRules: true
   # For an Operator that selects its objects by a label.
   labels: {}

@@ -3,6 +3,11 @@
 app.kubernetes.io/name: {{ .Release.Name }}
 {{- end }}
 
+{{/* A released chart names its image in Chart.yaml, because `helm upgrade --reuse-values` keeps the earlier values.yaml. */}}
+{{- define "lockstep.image" -}}
+{{ .Values.image | default (index .Chart.Annotations "lockstep/image") | default "lockstep" }}
+{{- end }}
+
 {{- define "lockstep.secret" -}}
 {{ .Values.secretName | default .Release.Name }}
 {{- end }}

@@ -67,7 +67,7 @@ spec:
       {{- end }}
       containers:
         - name: lockstep
-          image: {{ .Values.image }}
+          image: {{ include "lockstep.image" . }}
           env:
             - { name: LOCKSTEP_NODE, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: LOCKSTEP_USERS, valueFrom: { secretKeyRef: { name: {{ include "lockstep.secret" . }}, key: users } } }

@@ -31,7 +31,7 @@ spec:
       {{- include "lockstep.podSecurity" . | nindent 6 }}
       containers:
         - name: apply
-          image: {{ .Values.image }}
+          image: {{ include "lockstep.image" . }}
           args:
             - settings
             - apply
