@@ -18,6 +18,8 @@ export interface Ended {
 export interface Launch {
   /** `lockstep.js` of another build. Default: this checkout. */
   readonly build?: string;
+  /** The path of another Node.js. Default: that of the test. */
+  readonly node?: string;
   /** A command that runs Node in its own process, such as valgrind. */
   readonly wrapper?: readonly string[];
   /** Options for Node itself. */
@@ -44,7 +46,7 @@ const defaultNodeOptions = isShortRun ? process.execArgv.filter((flag) => flag.s
  */
 export function spawnProgram(
   args: readonly string[],
-  { build = program, wrapper = [], nodeOptions, variables = {} }: Launch = {},
+  { build = program, node = process.execPath, wrapper = [], nodeOptions, variables = {} }: Launch = {},
 ): ChildProcessByStdio<Writable | null, Readable, Readable> {
   const isNode = args[0] === 'start';
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('LOCKSTEP_')));
@@ -54,7 +56,7 @@ export function spawnProgram(
   if (isNode) assignments.push(endsWithParent);
   if (isNode && clientThreads !== undefined) assignments.unshift(`LOCKSTEP_CLIENT_THREADS=${clientThreads}`);
   const options = nodeOptions ?? (isNode ? defaultNodeOptions : []);
-  const command = ['-u', 'NODE_OPTIONS', ...assignments, ...wrapper, process.execPath, ...options, build, ...args];
+  const command = ['-u', 'NODE_OPTIONS', ...assignments, ...wrapper, node, ...options, build, ...args];
   return isNode
     ? spawn('env', command, { env, stdio: ['pipe', 'pipe', 'pipe'] })
     : spawn('env', command, { env, stdio: ['ignore', 'pipe', 'pipe'] });

@@ -4,7 +4,7 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -16,6 +16,9 @@ import type { Test } from 'tap';
 import { isShortRun } from '@lockstep/testkit';
 
 import { freeBasePort } from '../harness/free-ports.ts';
+import { ProcessCluster } from '../harness/process-cluster.ts';
+import { RawClient } from '../harness/raw-client.ts';
+import { until } from '../harness/until.ts';
 import { findNode, freshEnvironment, root, runCommand, testedTarball } from './run-command.ts';
 
 // The suite's runner limits the time of this file.
@@ -30,6 +33,8 @@ const combinations = [
   { node: '24', manager: 'npm', source: costlySource },
   { node: '26', manager: 'pnpm', source: costlySource },
 ] as const;
+
+const [, imageNode] = /^FROM node:(\d+)\S*$/m.exec(readFileSync(join(root, 'deploy/container/Dockerfile'), 'utf8'))!;
 
 const program = `
   import { createBroker } from 'lockstep';
@@ -75,7 +80,31 @@ async function readConsoleOfCluster(cwd: string, node: string): Promise<string> 
   }
 }
 
+/** Kills the master of three installed nodes while a client at a slave sends and receives. */
+async function failOver(t: Test, folder: string, node: string): Promise<void> {
+  const build = join(folder, 'node_modules/lockstep/packages/broker/bin/lockstep.js');
+  const cluster = await ProcessCluster.start({ launch: { build, node, nodeOptions: [] } });
+  t.teardown(() => cluster.stop(!t.passing()));
+  const master = await cluster.settled();
+  t.equal(realpathSync(`/proc/${master.process!.pid}/exe`), realpathSync(node));
+  const client = await RawClient.connected(cluster.nodes.find((one) => one !== master)!.stompPort);
+  t.teardown(() => client.drop());
+  const bodies = Array.from({ length: 200 }, (_, i) => `${i}`);
+  const frames = bodies.map((body) => `SEND\ndestination:/queue/orders\nreceipt:${body}\n\n${body}\0`);
+  client.say(frames.slice(0, 100).join(''));
+  await client.receipt('0');
+  await cluster.kill(master);
+  client.say(`${frames.slice(100).join('')}SUBSCRIBE\nid:0\ndestination:/queue/orders\n\n\0`);
+  await until('all messages and receipts', () => client.count('MESSAGE') >= 200 && client.count('RECEIPT') === 200);
+  const received = client.frames.filter(({ command }) => command === 'MESSAGE').map(({ body }) => body.toString());
+  t.same(received, bodies, 'a fail-over keeps all messages, and their order');
+}
+
 t.test('the package can be installed and used outside the repository', async (t) => {
+  t.ok(
+    combinations.some(({ node }) => node === imageNode),
+    'one version is that of the image',
+  );
   const tarball = await testedTarball(temporaryFolder(t));
   for (const { node: major, manager, source } of combinations) {
     await t.test(`the package works with Node.js ${major}, installed by ${manager} from ${source}`, async (t) => {
@@ -101,6 +130,7 @@ t.test('the package can be installed and used outside the repository', async (t)
         /^[^{\n]/m,
         'the node prints only JSON',
       );
+      if (major === imageNode) await t.test('three nodes', (t) => failOver(t, folder, node));
     });
   }
 });
