@@ -26,13 +26,13 @@ jobs:
       image: node:20-bookworm
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           # Tests of upgrades build the released versions.
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - if: matrix.part == 'federation' || matrix.part == 'cluster'
-        uses: mamba-org/setup-micromamba@v2
+        uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - run: bash .ci/run ${{ matrix.part }}
@@ -49,7 +49,7 @@ jobs:
       image: node:20-bookworm
       options: --cap-add=SYS_PTRACE --init
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           # The base is built from the history.
           fetch-depth: 0
@@ -71,12 +71,12 @@ jobs:
       image: node:20-bookworm
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - if: matrix.part == 'full' || matrix.part == 'conversion'
-        uses: mamba-org/setup-micromamba@v2
+        uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - run: bash .ci/run ${{ matrix.part }}
