@@ -104,6 +104,13 @@ export class Frame {
     return value === '' && this.rule === '1.0' ? undefined : value;
   }
 
+  /** The value of the first header of that name as it was received; undefined if absent. */
+  headerBytes(name: string): Uint8Array | undefined {
+    const line = this.#findLine(name);
+    const { bytes, base, lines } = this.head;
+    return line < 0 ? undefined : bytes.subarray(base + lines[line + 1]! + 1, base + lines[line + 2]!);
+  }
+
   /**
    * Returns a value other than `allowed` ones that a receiver could take for this header; undefined: there is none. Some
    * libraries use the last repetition, or trim names, and a receiver of 1.0 gets no empty header.

@@ -98,3 +98,15 @@ t.test('`lockstep-copy-of` has the checksums that earlier versions write and exp
   }
   t.throws(() => sent({ 'duplicate-id': 'x'.repeat(256) }), /refused/);
 });
+
+t.test('ids that differ only in bytes that are not UTF-8 are different, and UTF-8 keeps its key', async (t) => {
+  const keyOf = (line: string, encoding: 'latin1' | 'utf8'): string | undefined => {
+    const frame = Buffer.from(`SEND\ndestination:/queue/a\n${line}\n\n\0`, encoding);
+    const [request] = SessionBench.connected('1.2').bytes(frame).requests();
+    return request?.type === 'send' ? request.message.attributes?.duplicateId : undefined;
+  };
+  const key = keyOf('duplicate-id:order-Müller', 'latin1');
+  t.not(keyOf('duplicate-id:order-Möller', 'latin1'), key);
+  t.equal(keyOf('_AMQ_DUPL_ID:order-Müller', 'latin1'), key);
+  t.equal(keyOf('duplicate-id:order-M\ufffdller', 'utf8'), 'order-M\ufffdller');
+});

@@ -140,6 +140,7 @@ function readRelayedAttributes(frame: Frame, isRabbit: boolean, nowMs: number): 
   const read = readSendAttributes({
     command: frame.command,
     body: frame.body,
+    headerBytes: (name) => frame.headerBytes(name),
     header: (name) => (isIgnored(name) ? undefined : frame.header(name)),
   });
   const attributes = read === null || 'message' in read ? null : read;

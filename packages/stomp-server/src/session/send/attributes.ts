@@ -105,7 +105,7 @@ function isOrdinaryType(bytes: Buffer, start: number, length: number): boolean {
 
 /** Parses the attributes that a SEND requests; null if it requests none. */
 export function readSendAttributes(
-  frame: HeaderSource & { readonly body: Uint8Array },
+  frame: HeaderSource & Pick<Frame, 'body' | 'headerBytes'>,
 ): MessageAttributes | null | FrameError {
   const headers = readHeaders(frame, sendHeaders);
   if ('message' in headers) return headers;

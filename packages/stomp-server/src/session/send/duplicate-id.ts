@@ -1,9 +1,10 @@
+import { isUtf8 } from 'node:buffer';
 import { crc32 } from 'node:zlib';
 import { isTopic, plainName } from '@lockstep/kernel';
 
 import { HeaderSearch } from '../../codec/index.ts';
 import type { Effect, Message } from '@lockstep/core';
-import type { FrameWriter, StompVersion } from '../../codec/index.ts';
+import type { Frame, FrameWriter, StompVersion } from '../../codec/index.ts';
 import type { SendHeaders } from '../../headers/send-headers.ts';
 
 /*
@@ -17,7 +18,8 @@ import type { SendHeaders } from '../../headers/send-headers.ts';
 const SEPARATOR = '\0';
 /** The end of a session id has its random stamp and its number. The node's name before them may be long. */
 const SESSION_CHARACTERS_MAX = 32;
-const ID_HEADERS = [new HeaderSearch('duplicate-id'), new HeaderSearch('_AMQ_DUPL_ID')];
+const ID_NAMES = ['duplicate-id', '_AMQ_DUPL_ID'];
+const ID_HEADERS = ID_NAMES.map((name) => new HeaderSearch(name));
 
 const COPY_OF = Buffer.from('lockstep-copy-of');
 
@@ -50,10 +52,22 @@ export function writeCopyOf(
  */
 export function duplicateKeyOf(
   { duplicateId: id, copyOf }: Pick<SendHeaders, 'duplicateId' | 'copyOf'>,
-  frame: { readonly body: Uint8Array },
+  frame: Pick<Frame, 'body' | 'headerBytes'>,
 ): string {
   const isCopy = id !== '' && copyOf !== '' && copyOf.endsWith(`-${checksum(id)}`);
-  return isCopy ? `${id}${SEPARATOR}${copyOf}-${checksum(frame.body)}` : id;
+  if (isCopy) return `${id}${SEPARATOR}${copyOf}-${checksum(frame.body)}`;
+  return id.includes('\ufffd') ? `${id}${undecodedPartOf(frame)}` : id;
+}
+
+/** Decoding replaces all bytes that are not UTF-8 by one character, so the key of such an id ends in its non-ASCII bytes. */
+function undecodedPartOf(frame: Pick<Frame, 'headerBytes'>): string {
+  const bytes = ID_NAMES.map((name) => frame.headerBytes(name)).find((value) => value?.some(isBeyondAscii));
+  if (bytes === undefined || isUtf8(bytes)) return '';
+  return `${SEPARATOR}${Buffer.from(Array.from(bytes).filter(isBeyondAscii)).toString('base64')}`;
+}
+
+function isBeyondAscii(octet: number): boolean {
+  return octet > 0x7f;
 }
 
 /** The `duplicate-id` that a MESSAGE shows; empty: none. `version`: that of the message's header block. */
