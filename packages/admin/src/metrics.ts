@@ -105,10 +105,13 @@ export function addMetricsRoute(server: TypedServer, measured: MeasuredProcess):
     addQueues(metrics, node.appliedSettings.isKnown ? queues : { ...queues, items: [] });
     // While a node replays its log, its counts are lower than before the restart, and would seem to be reset.
     if (node.appliedSettings.isCaughtUp) addAccounts(metrics, await node.services.queueAdmin.localAccounts(seriesMax));
-    const { counts, times, amounts, stateBytes, expired, refused } = node.measurements();
+    const { counts, times, amounts, stateBytes, duplicateWindowMs, expired, refused } = node.measurements();
     metrics.gauge('messages', 'Messages in all queues and durable subscriptions.').set(amounts.messages);
     metrics.gauge('message_bytes', 'Size of the headers and bodies of these messages.').set(amounts.bytes);
     metrics.gauge('state_bytes', 'Estimated memory for messages, queues and declarations.').set(stateBytes);
+    const windowHelp =
+      'How far back a repeated duplicate-id is detected, in the virtual host with the shortest window.';
+    metrics.gauge('duplicate_window_seconds', windowHelp).set(duplicateWindowMs / 1000);
     const { connections, topics } = await node.services.clients.local(largestFirst('waitingMessages'));
     addClients(metrics, connections);
     addTopics(metrics, topics);

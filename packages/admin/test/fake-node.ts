@@ -272,7 +272,15 @@ export class FakeNode implements RunningNode {
     const times = { receipt, endToEnd, replication: new Map([['b' as NodeId, replication]]) };
     const refused = { connections: 0, halfSent: 0 };
     const amounts = { messages: 2, bytes: 10 };
-    return { counts: { received: 11, delivered: 12 }, times, amounts, stateBytes: 1600, expired: 5, refused };
+    return {
+      counts: { received: 11, delivered: 12 },
+      times,
+      amounts,
+      stateBytes: 1600,
+      duplicateWindowMs: 2500,
+      expired: 5,
+      refused,
+    };
   }
   published: PublishOutcome = { done: true };
   readonly alarms: OperatorServices['alarms'] = {

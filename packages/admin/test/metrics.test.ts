@@ -25,6 +25,7 @@ t.test('/metrics returns the figures of a node in the format of Prometheus', asy
       'lockstep_queue_unsettled{queue="/queue/a"} 1',
       'lockstep_messages 2',
       'lockstep_state_bytes 1600',
+      'lockstep_duplicate_window_seconds 2.5',
       'lockstep_clients_unsettled 2',
       'lockstep_topic_waiting_messages{topic="/topic/t"} 3',
       'lockstep_member_match_index{member="a"} 7',

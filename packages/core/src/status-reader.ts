@@ -246,6 +246,11 @@ export class StatusReader {
     return { messages: messages.counts.messages, bytes: costs.all.bytes - transactions.bytes };
   }
 
+  /** See `DuplicateIds.windowMs`. */
+  get duplicateWindowMs(): number {
+    return this.#ports.state().duplicateIds.windowMs(this.#ports.wallMs());
+  }
+
   /**
    * Counts the reasons why messages of that queue are dead letters. It reads the queue, so call it only on an
    * operator's request.

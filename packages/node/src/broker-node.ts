@@ -206,14 +206,8 @@ export class BrokerNode implements RunningNode {
     const { counts, times } = this.#runner.traffic;
     const { status, replica, expiredMessages: expired } = this.#broker;
     const refused = { connections: this.#clients.connections.refused, halfSent: this.#clients.budget.refused };
-    return {
-      counts,
-      times,
-      amounts: status.messageTotals,
-      stateBytes: replica.state.costs.memoryBytes,
-      expired,
-      refused,
-    };
+    const { messageTotals: amounts, duplicateWindowMs } = status;
+    return { counts, times, amounts, stateBytes: replica.state.costs.memoryBytes, duplicateWindowMs, expired, refused };
   }
 
   async members(): Promise<MembersAnswer> {

@@ -130,6 +130,8 @@ export interface NodeMeasurements {
   readonly amounts: MessageTotals;
   /** The memory for the replicated state, by the account that the limits use. */
   readonly stateBytes: number;
+  /** How far back a repeated `duplicate-id` is detected. */
+  readonly duplicateWindowMs: number;
   /**
    * Refusals since the process started, for limits that all clients of the node share: connections
    * (`limits.connections`) and frames (`limits.halfSentBytes`).

@@ -60,3 +60,14 @@ t.test('two ids with the same hash are different ids', async (t) => {
   const admit = (one: number): boolean => ids.admit({ destination, id: decodeText(idOf(one)), timestampMs: 0 });
   t.same([admit(other), admit(number), admit(other), admit(number)], [true, true, false, false]);
 });
+
+t.test('the window reaches back to the oldest id of the busiest host that has forgotten some', async (t) => {
+  const ids = new DuplicateIds(new CostAccount());
+  t.equal(ids.windowMs(0), 0);
+  ids.limit({ idsMax: 300, ageMs });
+  ids.admit({ destination: '/queue/a', id: 'only', timestampMs: 500 });
+  t.equal(ids.windowMs(600), ageMs);
+  for (let timestampMs = 0; timestampMs < 600; timestampMs++)
+    ids.admit({ destination: '/queue@shop/a', id: `${timestampMs}`, timestampMs });
+  t.same([ids.windowMs(600), ids.windowMs(60_000)], [300, ageMs]);
+});

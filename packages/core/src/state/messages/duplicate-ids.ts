@@ -60,6 +60,16 @@ export class DuplicateIds {
     this.#limits = limits;
   }
 
+  /** How far back duplicates are detected in all virtual hosts, in milliseconds. */
+  windowMs(nowMs: number): number {
+    const { idsMax, ageMs } = this.#limits;
+    if (idsMax === 0) return 0;
+    let windowMs = ageMs;
+    for (const ids of this.#byHost.values())
+      if (ids.length >= idsMax) windowMs = Math.min(windowMs, nowMs - ids.oldestTimestampMs);
+    return Math.max(0, windowMs);
+  }
+
   /** Remembers the id of a new message; false: the message is a duplicate. */
   admit({ destination, id, timestampMs }: StoredDuplicateId): boolean {
     const bytes = encodeText(id);

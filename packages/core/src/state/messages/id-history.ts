@@ -103,6 +103,11 @@ export class IdHistory {
     return this.#next - this.#oldest;
   }
 
+  /** When the oldest id was used; the history must have one. */
+  get oldestTimestampMs(): number {
+    return this.#chunks[0]!.timestampOf(this.#oldest - this.#base);
+  }
+
   /** Returns the time of the id's latest use; NaN: it is unknown. */
   timestampOf(key: IdKey): number {
     let number = this.#buckets[key.hash & (this.#buckets.length - 1)]!;
