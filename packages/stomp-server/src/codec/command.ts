@@ -21,12 +21,26 @@ export type ServerCommand = 'CONNECTED' | 'MESSAGE' | 'RECEIPT' | 'ERROR';
 /** Bytes read of a first line before it is rejected as an unknown command. */
 export const COMMAND_BYTES_MAX = 24;
 
-const byLength: Command[][] = Array.from({ length: COMMAND_BYTES_MAX + 1 }, () => []);
-for (const command of [
-  ...(['SEND', 'NACK', 'ACK', 'MESSAGE', 'RECEIPT', 'CONNECT', 'SUBSCRIBE', 'CONNECTED', 'UNSUBSCRIBE'] as const),
-  ...(['BEGIN', 'ABORT', 'STOMP', 'ERROR', 'COMMIT', 'DISCONNECT'] as const),
-]) {
-  byLength[command.length]!.push(command);
+const byLength = /* @__PURE__ */ groupByLength([
+  'SEND',
+  'NACK',
+  'ACK',
+  'MESSAGE',
+  'RECEIPT',
+  'CONNECT',
+  'SUBSCRIBE',
+  'CONNECTED',
+  'UNSUBSCRIBE',
+  'BEGIN',
+  'ABORT',
+  'STOMP',
+  'ERROR',
+  'COMMIT',
+  'DISCONNECT',
+]);
+
+function groupByLength(commands: readonly Command[]): readonly (readonly Command[])[] {
+  return Array.from({ length: COMMAND_BYTES_MAX + 1 }, (_, bytes) => commands.filter(({ length }) => length === bytes));
 }
 
 /**
