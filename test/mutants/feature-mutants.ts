@@ -39,6 +39,13 @@ export const featureMutants: readonly (Mutant & { readonly edits: readonly Sourc
     ],
     ['transfer'],
   ),
+  broken('all deliveries of a message have the same ack value', 'ack-timeout', [
+    {
+      file: 'stomp-server/build/src/session/subscribe/subscribe-handler.js',
+      from: 'if (added.isCumulative)',
+      to: 'if (false)',
+    },
+  ]),
   broken('a node overlooks the data of a client, and misses its heart-beats', 'groups', [
     {
       file: 'stomp-server/build/src/connection/heart-beats.js',

@@ -118,7 +118,7 @@ export const destinationKey: z.ZodObject = sectionKey('', {
   ).prefault(defaultPolicy.countsLostConnections),
   ackTimeout: timeKey(
     'no limit',
-    'After this time an unacknowledged message is delivered to another consumer. It applies to later SUBSCRIBE frames without `ack:auto`, which can set a shorter time with `ack-timeout`.',
+    'The oldest unacknowledged message of a consumer goes to another one after this time. It applies to later SUBSCRIBE frames without `ack:auto`, which can set a shorter time with `ack-timeout`.',
   ).prefault(0),
   alarmAfter: timeKey(
     'never',
@@ -136,7 +136,7 @@ export const destinationKey: z.ZodObject = sectionKey('', {
   redeliveryBackoff: factor('Factor by which `redeliveryDelay` grows with each redelivery.').prefault(
     defaultPolicy.redeliveryBackoff,
   ),
-  redeliveryDelayMax: timeKey('no limit', 'Maximum delay before a redelivery.').prefault(
+  redeliveryDelayMax: timeKey('no limit', 'Maximum delay before a redelivery, unless its NACK has a `delay`.').prefault(
     defaultPolicy.redeliveryDelayMaxMs,
   ),
   timeToLive: timeKey(

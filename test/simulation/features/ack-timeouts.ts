@@ -3,14 +3,17 @@ import type { ProducerScript } from '../sim-workload.ts';
 import { duplicateIdHeader, startProducer } from './feature.ts';
 import type { Feature, FeatureContext } from './feature.ts';
 import { FeatureConsumer } from './feature-consumer.ts';
+import { LateWorker } from './late-workers.ts';
 
 /**
  * Consumers with an `ack-timeout` that never settle some of their messages. Other consumers must get these messages.
+ * Two more workers acknowledge late.
  */
 export class AckTimeouts implements Feature {
   readonly histories: readonly History[] = [new History({ isUnique: true })];
   readonly #consumers: readonly FeatureConsumer[];
   readonly #producer: ProducerScript;
+  readonly #workers: readonly LateWorker[];
   #ignored = 0;
 
   constructor(context: FeatureContext) {
@@ -35,23 +38,27 @@ export class AckTimeouts implements Feature {
     });
     const headersOf = (id: string): [readonly [string, string]] => [duplicateIdHeader(id)];
     this.#producer = startProducer(context, 'overdue', { destination, history, headersOf, messages: 80 });
+    this.#workers = [new LateWorker(context, 'reconnects'), new LateWorker(context, 'is slow')];
   }
 
   close(): void {
     for (const consumer of this.#consumers) consumer.isDraining = true;
     this.#producer.close();
+    for (const worker of this.#workers) worker.close();
   }
 
   get missing(): string | null {
     if (!this.#producer.done) return 'the producer for consumers with an ack-timeout still waits for receipts';
-    return this.histories[0]!.isComplete ? null : 'a message that a consumer ignored has not been delivered again';
+    if (!this.histories[0]!.isComplete) return 'a message that a consumer ignored has not been delivered again';
+    return this.#workers.flatMap(({ missing }) => missing ?? []).join('; ') || null;
   }
 
   get errors(): readonly string[] {
-    return [...this.#producer.errors, ...this.#consumers.flatMap(({ errors }) => errors)];
+    return [this.#producer, ...this.#consumers, ...this.#workers].flatMap(({ errors }) => errors);
   }
 
   get seen(): Readonly<Record<string, number>> {
-    return { 'messages without an ACK before the ack-timeout': this.#ignored };
+    const lateAcks = this.#workers.reduce((sum, worker) => sum + worker.lateAcks, 0);
+    return { 'messages without an ACK before the ack-timeout': this.#ignored, 'late cumulative ACKs': lateAcks };
   }
 }

@@ -258,7 +258,17 @@ function ending(isLate: boolean): Story {
   };
 }
 
+/** Whether the subscription still exists, and which messages it has got. */
+const draining: Story = async (trial) => {
+  const headers = { ...manual, ...trial.form.headers };
+  const inbox = await trial.open(headers, plain(1));
+  await trial.client.request('UNSUBSCRIBE', { id: 's', ...trial.probed });
+  await trial.feed('later');
+  return [inbox.labels, await attempt(trial.client.request('SUBSCRIBE', { id: 's', destination: '/queue/next' }))];
+};
+
 export const unsubscribeProbes: Probes = {
+  drain: story(draining),
   'activemq.subscriptionName': story(ending(false)),
   'x-queue-name': story(ending(true), { holdsAnyway: ['x-queue-name'] }),
   durable: story(ending(false)),

@@ -122,7 +122,7 @@ export class Edge {
 
   /**
    * Confirms a delivery right before it is written to its client, which then holds the message. False: the delivery is
-   * void. Its attachment or subscription has ended, the message does not match, or it has expired. The caller drops it;
+   * void. Its attachment or subscription has ended, it is revoked, the message does not match, or it has expired. The caller drops it;
    * the next `flush` may deliver other messages.
    */
   confirmDelivery(delivery: StoredDelivery, record: Uint8Array): boolean {
@@ -131,6 +131,7 @@ export class Edge {
     if (attachment === localAttachment) return localCopies.confirmDelivery(delivery, record);
     const consumer = attachment === this.#attachment.number ? consumers.get(key) : undefined;
     if (consumer === undefined || !consumer.isReceiving || !multiQueue.confirmAccess(consumer)) return false;
+    if (delivery.revocations !== consumer.revocations) return false;
     if (this.holdsBack) {
       this.#heldBackIn = attachment;
       return false;

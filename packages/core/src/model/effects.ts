@@ -116,6 +116,8 @@ export interface StoredDelivery extends MessageReference {
    */
   readonly consumer: number;
   readonly attachment: number;
+  /** See `QueueSubscription.revocations`. Absent: it is a local copy. */
+  readonly revocations?: number;
   /** Header block and body together, in bytes. */
   readonly size: number;
   /** The queue orders its messages by priority. */

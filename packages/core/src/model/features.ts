@@ -83,6 +83,8 @@ export const featureLevels = {
   patternSelectors: 7,
   /** A durable interest of another broker has the brokers on the way to it. */
   interestPaths: 7,
+  /** Nodes and master tell each other of stalled consumers, of late acknowledgements and of draining workers. */
+  workers: 7,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

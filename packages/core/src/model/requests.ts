@@ -73,7 +73,8 @@ export interface Settlement {
   /** The session's number of the subscription. */
   readonly subscription: number;
   /** `ack`, the same for a subscription with `ack:auto`, or the action requested by NACK. */
-  readonly outcome: 'ack' | 'auto-ack' | NackAction;
+  /** `return`: like `requeue`, but the delivery is not counted, and no delay applies. */
+  readonly outcome: 'ack' | 'auto-ack' | 'return' | NackAction;
   /** Delay in milliseconds, for `delay` only. */
   readonly delayMs?: number;
   /** Why the consumer has failed, for messages that become dead letters. It needs the feature `deadLetterErrors`. */
@@ -167,8 +168,9 @@ export type Request =
   /** Returns the subscription's unacknowledged messages to their old places at once. No delivery is counted. */
   | { readonly type: 'unsubscribe'; readonly session: SessionId; readonly token: number; readonly subscription: number }
   /**
-   * The client of a subscription with `ack:auto` leaves, and gets no more messages. It keeps those in transit until
-   * `unsubscribe` or `endSession`. `withdrawn`: the tags of messages that it will never see, which return unmarked.
+   * The client of a subscription leaves, and gets no more messages. It keeps those that it has or that are in transit until
+   * it settles them, or until `unsubscribe` or `endSession`. Without `ack:auto`, it needs the feature `workers`.
+   * `withdrawn`: the tags of messages that it will never see, which return unmarked.
    * It overtakes the session's waiting requests, and has no effect without the feature `drainingConsumers`.
    */
   | {
@@ -189,6 +191,7 @@ export type Request =
     }
   /**
    * Messages that the subscription no longer holds (already settled, or delivered to another consumer) are ignored.
+   * A settlement without such messages still shows that the client makes progress.
    * `canWait`: the client has not asked for a receipt.
    */
   | {

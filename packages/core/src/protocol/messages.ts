@@ -53,7 +53,7 @@ export interface ConsumerRequest {
 /**
  * A consumer with its unacknowledged messages. They include every message that was written to its client and is
  * unsettled in the node's applied state, also if a settlement is in flight. A consumer that only waits for its last
- * settlements has no `prefetchMessages`; its `unsubscribe` or `drain` follows.
+ * settlements has no `prefetchMessages`; its `unsubscribe`, `drain` or `drainWorker` follows.
  */
 export interface AttachedConsumer extends ConsumerRequest {
   readonly held: readonly number[];
@@ -136,6 +136,13 @@ export type NodeMessage =
    * until its `unsubscribe`. Its other messages have not left the node. Needs feature level 6.
    */
   | { readonly type: 'drain'; readonly consumer: ConsumerKey; readonly held: readonly number[] }
+  /** Like `drain`, for a consumer that acknowledges: it keeps its groups and its exclusive place. Needs feature level 7. */
+  | { readonly type: 'drainWorker'; readonly consumer: ConsumerKey; readonly held: readonly number[] }
+  /**
+   * The client of a consumer with an acknowledgement timeout has settled another delivery of a message that it had
+   * settled before. Needs feature level 7.
+   */
+  | { readonly type: 'settledLate'; readonly consumer: ConsumerKey }
   /**
    * Unbinds the queue from all topics and deletes its messages. `number`: the node's own number of this request, which
    * `unbound` repeats.
@@ -227,6 +234,8 @@ export type MasterMessage =
    * connected.
    */
   | { readonly type: 'contested'; readonly consumer: ConsumerKey }
+  /** The consumer has stalled, and has lost all messages of earlier `deliver` messages. Needs feature level 7. */
+  | { readonly type: 'revoked'; readonly consumer: ConsumerKey }
   /** Answers each `interest`, also those with 0 consumers. */
   | { readonly type: 'interested'; readonly topic: string }
   /** From earlier versions: a queue that matches one of the node's patterns has messages in the master's memory. */

@@ -19,6 +19,10 @@ function subscribeWithTimeout(of: string, subscription = 1, prefetch = 10): Unse
   return subscribe(of, subscription, q, prefetch, 1e6, { ackTimeoutMs: 1000 });
 }
 
+function sends(...bodies: string[]): UnsentRequest[] {
+  return bodies.map((body) => send('p', q, body));
+}
+
 t.test('a message goes to another consumer after the acknowledgement timeout', async (t) => {
   const bench = new Bench();
   t.same(deliveries(bench.do(subscribeWithTimeout('slow'), send('p', q, 'a'), send('p', q, 'b'))), [
@@ -27,7 +31,7 @@ t.test('a message goes to another consumer after the acknowledgement timeout', a
   ]);
   bench.do(subscribe('other', 1, q));
   t.same(deliveries(bench.pass(999)), []);
-  t.same(deliveries(bench.pass(1)), ['other/1 a again #2', 'other/1 b again #2']);
+  t.same(deliveries(bench.pass(1)), ['other/1 a again #2', 'other/1 b again']);
   t.same(deliveries(bench.pass(10_000)), [], 'a consumer without a timeout keeps its messages');
   t.equal(bench.broker.nextTimerMs, Infinity);
 });
@@ -87,7 +91,7 @@ t.test('after a timeout, a consumer gets messages only if no other has room', as
   const bench = new Bench();
   const [a, b] = tags(bench.do(subscribeWithTimeout('slow'), send('p', q, 'a'), send('p', q, 'b')));
   bench.do(subscribe('other', 1, q, 3));
-  t.same(deliveries(bench.pass(1000)), ['other/1 a again #2', 'other/1 b again #2']);
+  t.same(deliveries(bench.pass(1000)), ['other/1 a again #2', 'other/1 b again']);
   t.same(deliveries(bench.do(send('p', q, 'c'), send('p', q, 'd'))), ['other/1 c', 'slow/1 d']);
   bench.do(settle('other', 1, 'ack', [a!, b!]), settle('slow', 1, 'ack', [tags(bench.do(send('p', q, 'e')))[0]!]));
   t.ok(a);
@@ -145,10 +149,122 @@ t.test('a lost connection does not count a delivery that has already timed out',
 
 t.test('a lost connection counts the oldest delivery, not the message that was sent first', async (t) => {
   const bench = new Bench();
-  bench.do(subscribeWithTimeout('slow'), send('p', q, 'a'));
-  bench.pass(500);
-  bench.do(send('p', q, 'b'));
-  t.same(deliveries(bench.pass(700)), ['slow/1 a again #2']);
+  const [, , c] = tags(bench.do(subscribeWithTimeout('slow'), ...sends('a', 'b', 'c')));
+  bench.do(settle('slow', 1, 'ack', [c!]));
+  t.same(deliveries(bench.pass(1000)), ['slow/1 a again #2']);
   bench.do(end('slow', 'lost'));
   t.same(deliveries(bench.do(subscribe('other', 1, q))), ['other/1 a again #2', 'other/1 b again #2']);
+});
+
+t.test('the time of a message starts when no older one is open', async (t) => {
+  const bench = new Bench();
+  const held = tags(bench.do(subscribeWithTimeout('c'), ...sends('a', 'b', 'c', 'd')));
+  for (const tag of held.slice(0, 3))
+    t.same(deliveries([...bench.pass(999), ...bench.do(settle('c', 1, 'ack', [tag]))]), []);
+  t.same(deliveries(bench.pass(999)), []);
+  t.same(deliveries(bench.pass(1)), ['c/1 d again #2']);
+});
+
+t.test('a job that hangs among others that end times out alone', async (t) => {
+  const bench = new Bench();
+  const [, b] = tags(bench.do(subscribeWithTimeout('c'), ...sends('a', 'b', 'c')));
+  bench.do(subscribe('other', 1, q));
+  bench.pass(900);
+  bench.do(settle('c', 1, 'ack', [b!]));
+  t.same(deliveries(bench.pass(100)), ['other/1 a again #2']);
+  t.same(deliveries(bench.pass(999)), []);
+  t.same(deliveries(bench.pass(1)), ['other/1 c again #2']);
+});
+
+t.test('a stalled consumer gets one message at a time while the queue has another consumer', async (t) => {
+  const bench = new Bench();
+  bench.do(subscribeWithTimeout('slow'), ...sends('a', 'b', 'c', 'd'));
+  bench.do(subscribe('other', 1, q, 1));
+  const delivered = bench.pass(1000);
+  t.same(deliveries(delivered), ['other/1 a again #2', 'slow/1 b again']);
+  t.same(deliveries(bench.do(settle('slow', 1, 'ack', tags(delivered).slice(1)))), [
+    'slow/1 c again',
+    'slow/1 d again',
+  ]);
+});
+
+t.test('while the only consumer hangs on a message, no other one counts a delivery', async (t) => {
+  const bench = new Bench(everywhere({ maxDeliveries: 2, redeliveryDelayMs: 1500 }));
+  bench.do(subscribeWithTimeout('c', 1, 1), ...sends('a', 'b'), subscribe('d', 1, '/queue/ActiveMQ.DLQ'));
+  t.same(deliveries([1, 2, 3, 4].flatMap(() => bench.pass(1000))).sort(), [
+    'c/1 a again #2',
+    'c/1 b',
+    'c/1 b again',
+    'c/1 b again',
+    'd/1 a again #3',
+  ]);
+});
+
+t.test('the only consumer gets its lost messages again before later ones', async (t) => {
+  const bench = new Bench();
+  bench.do(subscribeWithTimeout('c', 1, 2), ...sends('a', 'b', 'c'));
+  t.same(deliveries(bench.pass(1000)), ['c/1 a again #2', 'c/1 b again']);
+});
+
+t.test('a stalled consumer loses its exclusive place, to a candidate or else to the others', async (t) => {
+  for (const exclusive of [true, false]) {
+    const bench = new Bench();
+    bench.do(subscribe('slow', 1, q, 10, 1e6, { ackTimeoutMs: 1000, exclusive: true }), ...sends('a', 'b'));
+    bench.do(subscribe('next', 1, q, 10, 1e6, { exclusive }));
+    t.same(deliveries([...bench.pass(1000), ...bench.do(...sends('c'))]), [
+      'next/1 a again #2',
+      'next/1 b again',
+      'next/1 c',
+    ]);
+  }
+});
+
+t.test('a stalled consumer loses its groups, also those without open messages', async (t) => {
+  const bench = new Bench();
+  const inGroup = (group: string): UnsentRequest => send('p', q, group, { group });
+  const [g] = tags(bench.do(subscribeWithTimeout('slow'), inGroup('g'), inGroup('h')));
+  // Its lower priority gives it no share of the groups.
+  bench.do(settle('slow', 1, 'ack', [g!]), subscribe('other', 1, q, 10, 1e6, { priority: -1 }));
+  t.same(deliveries([...bench.pass(1000), ...bench.do(inGroup('g'))]), ['other/1 h again #2', 'other/1 g']);
+});
+
+t.test('a late ACK restarts the time of the messages that wait behind it', async (t) => {
+  const bench = new Bench();
+  const [a, b] = tags(bench.do(subscribeWithTimeout('slow'), ...sends('a', 'b')));
+  bench.do(subscribe('other', 1, q, 2));
+  t.same(deliveries([...bench.pass(1000), ...bench.do(...sends('c'))]).at(-1), 'slow/1 c');
+  // Without tags, it is the ACK of a second copy.
+  for (const late of [[a!], [b!], []])
+    t.same(deliveries([...bench.pass(999), ...bench.do(settle('slow', 1, 'ack', late))]), []);
+  t.same(deliveries(bench.pass(999)), []);
+  t.same(deliveries(bench.pass(1)), ['slow/1 c again #2']);
+});
+
+t.test('the next master does not give a stalled consumer the messages that it has lost uncounted', async (t) => {
+  const bench = new Bench();
+  bench.do(subscribeWithTimeout('slow'), ...sends('a', 'b'));
+  const delivered = [...bench.do(subscribe('other', 1, q)), ...bench.pass(1000)];
+  bench.changeMaster();
+  bench.rest();
+  bench.do(settle('other', 1, 'ack', tags(delivered)));
+  t.equal(bench.broker.status.describeQueue(q).depth, 0);
+});
+
+t.test('below feature level 7, all messages of a stalled consumer count a delivery', async (t) => {
+  const bench = new Bench({ featureLevel: () => 6 });
+  bench.do(subscribeWithTimeout('slow'), ...sends('a', 'b'));
+  t.same(deliveries(bench.pass(1000)), ['slow/1 a again #2', 'slow/1 b again #2']);
+});
+
+t.test("the consumer's delay does not let a group overtake the message that it has failed on", async (t) => {
+  const bench = new Bench();
+  const inGroup = (body: string): UnsentRequest => send('p', q, body, { group: 'g' });
+  bench.do(subscribe('c', 1, q, 10, 1e6, { redeliveryDelayMs: 1000 }), inGroup('a'), inGroup('b'));
+  t.same(deliveries(bench.do(end('c', 'lost'), subscribe('d', 1, q))), ['d/1 a again #2', 'd/1 b again']);
+});
+
+t.test("the policy caps the consumer's delays, also the first one", async (t) => {
+  const bench = new Bench(everywhere({ redeliveryDelayMaxMs: 1000 }));
+  const held = tags(bench.do(subscribe('c', 1, q, 10, 1e6, { redeliveryDelayMs: 3000 }), ...sends('a')));
+  t.same(deliveries([...bench.do(settle('c', 1, 'requeue', held)), ...bench.pass(1000)]), ['c/1 a again #2']);
 });

@@ -209,6 +209,8 @@ const fromNode = codecOf<Exclude<NodeMessage, Attach>>({
   receipted: [85, { session: number, number }],
   withdraw: [78, { consumer: number, positions: numbers }],
   drain: [95, { consumer: number, held: numbers }],
+  drainWorker: [110, { consumer: number, held: numbers }],
+  settledLate: [112, { consumer: number }],
 });
 
 const fromMaster = codecOf<MasterMessage>({
@@ -232,6 +234,7 @@ const fromMaster = codecOf<MasterMessage>({
   confirm: [60, { number, applied: number }],
   confirmRefusals: [63, { number }],
   accepted: [76, { number }],
+  revoked: [111, { consumer: number }],
 });
 
 export function writeHello(out: ChannelFrameWriter, { node, run }: Omit<ChannelHello, 'type'>): void {

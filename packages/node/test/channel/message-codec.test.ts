@@ -74,6 +74,8 @@ const fromNode: readonly [NodeMessage, string][] = [
   [{ type: 'receipted', session: 1, number: 2 }, '550102'],
   [{ type: 'withdraw', consumer: 1, positions: [2] }, '4e010102'],
   [{ type: 'drain', consumer: 1, held: [2] }, '5f010102'],
+  [{ type: 'drainWorker', consumer: 1, held: [2] }, '6e010102'],
+  [{ type: 'settledLate', consumer: 1 }, '7001'],
 ];
 const fromMaster: readonly [MasterMessage, string][] = [
   [
@@ -96,6 +98,7 @@ const fromMaster: readonly [MasterMessage, string][] = [
   [{ type: 'memory', isFull: true }, '2b01'],
   [{ type: 'advised', on: true }, '2c01'],
   [{ type: 'contested', consumer: 1 }, '2d01'],
+  [{ type: 'revoked', consumer: 1 }, '6f01'],
   [{ type: 'queueHasVolatileMessages', queue: 'q' }, '2e0171'],
   [{ type: 'unbound', number: 1, refusal }, '3201010166'],
   [{ type: 'time', timeMs: 1 }, '333ff0000000000000'],

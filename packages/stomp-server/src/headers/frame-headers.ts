@@ -124,7 +124,10 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
     [
       ['message-id', 'Identifies the message in the logical broker. The same on redelivery.'],
       ['subscription', '`id` of the SUBSCRIBE.'],
-      ['ack', 'STOMP 1.2, unless `ack:auto`: `id` for ACK and NACK.'],
+      [
+        'ack',
+        'STOMP 1.2, unless `ack:auto`: `id` for ACK and NACK. With `ack:client`, each delivery from a queue has its own.',
+      ],
       ['destination', 'The queue or topic to which the message was sent.'],
       ['content-length', 'Length of the body. For clients of 1.0 and 1.1 only if the SEND had it.'],
       ['redelivered', '`true` if a client may have received the message before.'],

@@ -4,18 +4,27 @@ import type { NackAction } from '@lockstep/core';
 import type { HeaderTable } from './header-rule.ts';
 
 export interface NackHeaders {
-  readonly action: NackAction | null;
+  readonly action: NackAction | 'release' | null;
   readonly delayMs: number | null;
   readonly isRequeued: boolean;
   readonly error: string | null;
 }
 
+export const drainHeaders: HeaderTable<{ readonly drains: boolean }> = {
+  drains: headerRule(
+    'drain',
+    booleanType,
+    false,
+    'The subscription gets no more messages, and the client can still settle those that it has: see [stop a worker](../clients/queues.md#stop-a-worker). Another UNSUBSCRIBE ends it. Without effect with `ack:auto`.',
+  ),
+};
+
 /** How a NACK asks the broker to handle the message. */
 export const nackHeaders: HeaderTable<NackHeaders> = {
   action: optionalHeader(
     'action',
-    choiceType(['requeue', 'delay', 'dead-letter', 'discard']),
-    'Return the message to its place in the queue (the default), return it after `delay`, move it to the dead letters, or discard it. A subscriber of a topic has no dead letters, so its message is dropped.',
+    choiceType(['requeue', 'delay', 'dead-letter', 'discard', 'release']),
+    'Return the message to its place in the queue (the default), return it after `delay`, move it to the dead letters, or discard it. `release` returns it at once, and counts no delivery. A subscriber of a topic has no dead letters, so its message is dropped.',
   ),
   delayMs: optionalHeader(
     'delay',

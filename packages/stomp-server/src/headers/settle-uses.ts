@@ -4,7 +4,7 @@ import type { SubscriptionKind } from './destination-kinds.ts';
 import { transactionHeaders } from './frame-headers.ts';
 import { forConsumers, forSubscribers, forSubscriptions, noEffect, obeyed, rowsOf } from './header-use.ts';
 import type { Acceptance, HeaderRow, HeaderUses } from './header-use.ts';
-import { nackHeaders } from './settle-headers.ts';
+import { drainHeaders, nackHeaders } from './settle-headers.ts';
 import { durableHeaders } from './subscribe-headers.ts';
 
 type Uses<Table> = HeaderUses<Table, SubscriptionKind, Acceptance>;
@@ -24,6 +24,7 @@ const nackUses: Uses<typeof nackHeaders> = {
   action: [
     { example: 'discard', treatments: removal },
     { example: 'dead-letter', treatments: removal },
+    { example: 'release', treatments: removal },
   ],
   delayMs: { example: '1000', treatments: delay },
   isRequeued: { example: 'false', treatments: removal },
@@ -49,6 +50,11 @@ const unsubscribeUses: Uses<typeof durableHeaders> = {
   isDeletedWhenUnused: { example: 'false', treatments: forSubscriptions(noEffect('`durable` decides alone.')) },
 };
 
+const drainUses: Uses<typeof drainHeaders> = { drains: { example: 'true', treatments: forSubscriptions(obeyed) } };
+
 export const ackRows: readonly HeaderRow<SubscriptionKind>[] = rowsOf(transactionHeaders, transactionUses);
 export const nackRows: readonly HeaderRow<SubscriptionKind>[] = [...ackRows, ...rowsOf(nackHeaders, nackUses)];
-export const unsubscribeRows: readonly HeaderRow<SubscriptionKind>[] = rowsOf(durableHeaders, unsubscribeUses);
+export const unsubscribeRows: readonly HeaderRow<SubscriptionKind>[] = [
+  ...rowsOf(durableHeaders, unsubscribeUses),
+  ...rowsOf(drainHeaders, drainUses),
+];

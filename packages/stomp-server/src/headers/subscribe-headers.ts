@@ -152,7 +152,7 @@ export const subscribeHeaders: HeaderTable<SubscribeHeaders> = {
     'ack-timeout',
     millisecondsType,
     0,
-    'After this time an unacknowledged message is delivered to another consumer; 0: never. The policy `ackTimeout` can shorten it.',
+    'The oldest unacknowledged message [goes to another consumer](../clients/queues.md#acknowledgement-timeout) after this time; 0: never. The policy `ackTimeout` can shorten it.',
   ),
   maxDeliveries: optionalHeader(
     'max-deliveries',
@@ -162,7 +162,7 @@ export const subscribeHeaders: HeaderTable<SubscribeHeaders> = {
   redeliveryDelayMs: optionalHeader(
     ['redelivery-delay', 'activemq.redeliveryDelay'],
     millisecondsType,
-    'Delay before a message that this consumer returns is delivered again. The default is the policy of the queue.',
+    'Delay before a message that this consumer returns is delivered again. The default is the policy of the queue, whose `redeliveryDelayMax` caps it.',
   ),
   redeliveryBackoff: optionalHeader(
     'redelivery-backoff',

@@ -11,7 +11,12 @@ function message(version: StompVersion, mode: string, settings: DeliverySettings
 
 t.test("a MESSAGE has the broker's headers first, and then the sender's headers in order", async () => {
   t.equal(
-    message('1.2', 'client', { position: 7, headerBlock: 'b:1\na:x\\cy\n', redelivered: true, deliveryCount: 2 }),
+    message('1.2', 'client-individual', {
+      position: 7,
+      headerBlock: 'b:1\na:x\\cy\n',
+      redelivered: true,
+      deliveryCount: 2,
+    }),
     [
       'MESSAGE\nmessage-id:7\nsubscription:s\nack:7\ndestination:/queue/a\ncontent-length:5\nredelivered:true',
       'delivery-count:2\ntimestamp:1700000000000\npersistent:true\npriority:4\nb:1\na:x:y\n\nhello',
@@ -66,7 +71,7 @@ t.test('a MESSAGE has a content-length in 1.2, and in older versions only if the
 });
 
 t.test('a MESSAGE has an ack header only in 1.2', async () => {
-  t.match(message('1.2', 'client', { position: 3 }), /\nack:3\n/);
+  t.match(message('1.2', 'client', { position: 3 }), /\nack:3\.\d+\n/);
   t.notMatch(message('1.1', 'client', { position: 3 }), /\nack:/);
   t.notMatch(message('1.0', 'client', { position: 3 }), /\nack:/);
 });

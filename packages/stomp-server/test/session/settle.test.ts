@@ -264,3 +264,73 @@ t.test('a receipt that waits for an earlier ACK makes the broker write that ACK 
     .client('DISCONNECT', { receipt: 'r' });
   t.equal(sending.requests().length, 2, 'a later SEND with a receipt makes this unnecessary');
 });
+
+/** Delivers the messages to the subscription, and returns their `ack` values. */
+function ackValues(bench: SessionBench, positions: readonly number[], subscription = 1): string[] {
+  for (const position of positions) bench.deliver({ position, subscription });
+  return bench.written().map((frame) => /\nack:(.*)/.exec(frame)![1]!);
+}
+
+function cumulative(session = 'a-1-1'): SessionBench {
+  const bench = new SessionBench({}, undefined, undefined, session).client('CONNECT', { 'accept-version': '1.2' });
+  bench.appliedPosition = 100;
+  bench.client('SUBSCRIBE', { id: 's', destination: '/queue/a', ack: 'client' }).answer().written();
+  return bench;
+}
+
+t.test(
+  'the ack value of another connection or of an ended subscription has no effect, and gets its RECEIPT',
+  async () => {
+    const [old] = ackValues(cumulative(), [12, 11]).slice(1);
+    const renewed = cumulative();
+    ackValues(renewed, [12, 11]);
+    renewed.client('UNSUBSCRIBE', { id: 's' }).client('SUBSCRIBE', { id: 's', destination: '/queue/a', ack: 'client' });
+    // Another connection, a restart of the node, another node, and the same connection.
+    for (const bench of [cumulative('a-1-2'), cumulative('a-2-1'), cumulative('b-1-1'), renewed.answer()]) {
+      ackValues(bench, [12, 11], bench === renewed ? 2 : 1);
+      bench.client('ACK', { id: old!, receipt: 'r' }).client('NACK', { id: old! });
+      const settled = bench.requests().flatMap((request) => (request.type === 'settle' ? request.settlement.tags : []));
+      t.same([settled, errorOf(bench.written())], [[], undefined]);
+    }
+  },
+);
+
+t.test('an ACK or NACK reaches only as far as its delivery', async () => {
+  for (const [command, outcome] of [
+    ['ACK', 'ack'],
+    ['NACK', 'requeue'],
+  ] as const) {
+    const bench = cumulative();
+    const [first, , third, again] = ackValues(bench, [11, 12, 13, 11]);
+    t.not(again, first);
+    t.same(bench.client(command, { id: third! }).asked(), [`settle 1 ${outcome} 12,13`], 'not the later copy of 11');
+  }
+});
+
+t.test('the ack value of a delivery that has ended settles its own message at most', async () => {
+  const bench = cumulative();
+  const [first, , , again] = ackValues(bench, [11, 12, 13, 11]);
+  t.same(bench.client('ACK', { id: first! }).asked(), ['settle 1 ack 11']);
+  t.same(bench.client('ACK', { id: again! }).asked(), ['settle 1 ack '], 'the broker learns of the progress');
+  const [returned] = ackValues(bench, [14]);
+  t.same(bench.client('NACK', { id: returned! }).asked(), ['settle 1 requeue 12,13,14']);
+  ackValues(bench, [12, 13, 14]);
+  t.same(bench.client('ACK', { id: returned! }).asked(), []);
+});
+
+t.test('a transaction cannot answer messages that its ACK of an ended delivery leaves open', async () => {
+  const bench = cumulative();
+  const [, second] = ackValues(bench, [11, 12, 11, 12]);
+  const transaction = 't';
+  bench.client('BEGIN', { transaction }).client('ACK', { id: second!, transaction });
+  bench.client('SEND', { destination: '/queue/b', transaction }).client('COMMIT', { transaction });
+  t.match(errorOf(bench.written()), /^COMMIT: .*no longer holds/);
+});
+
+t.test('a subscription that drains gets no more messages, and settles or releases those that it has', async () => {
+  const bench = withMessages('1.2', 'client-individual');
+  bench.client('UNSUBSCRIBE', { id: 's', drain: 'true', receipt: 'r' }).deliver({ position: 15 });
+  t.same([bench.asked(), bench.written()], [['drain 1'], ['RECEIPT\nreceipt-id:r']]);
+  bench.client('NACK', { id: '12', action: 'release' }).client('ACK', { id: '11' }).client('UNSUBSCRIBE', { id: 's' });
+  t.same(bench.asked(), ['settle 1 return 12', 'settle 1 ack 11', 'unsubscribe 1']);
+});

@@ -231,6 +231,8 @@ export class MasterAttachment {
         return;
       case 'synced':
         return localCopies.handleSynced(message.number, effects);
+      case 'revoked':
+        return consumers.get(message.consumer)?.revoke();
       case 'contested':
         return consumers.handleContested(message.consumer, effects);
       case 'subscribed':

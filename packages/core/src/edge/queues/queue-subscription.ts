@@ -16,10 +16,15 @@ export interface PendingSettlements extends SettlementGroup {
   state: 'open' | 'proposed' | 'in-transaction';
 }
 
+export interface NewConsumer extends Omit<ConsumerRequest, 'consumer'>, Pick<SessionSubscribeRequest, 'acknowledges'> {
+  /** The topics of a durable subscription. */
+  readonly topic?: string;
+}
+
 /** What becomes of settled messages. */
 export type LedgerAction = Pick<SettlementGroup, 'outcome' | 'delayMs' | 'error'>;
 
-/** In the place of a delivery count: the message went back to its queue when the node's lease expired. */
+/** In the place of a delivery count: the message has gone back to its queue: see `revoke`. */
 const returned = 0;
 
 /** A subscription to a queue on its client's node, with the ledger of the client's unacknowledged messages. */
@@ -35,6 +40,10 @@ export class QueueSubscription {
   readonly window: number;
   readonly attributes: ConsumerAttributes | null;
   readonly binding: DeclarationTexts | null;
+  /** The client settles its messages itself. */
+  readonly acknowledges: boolean;
+  /** Counts the calls of `revoke`. Each voids the deliveries that have not been written yet. */
+  revocations = 0;
   /** The multi-queue subscription to which this consumer belongs; null: it is a subscription of its own. */
   parent: MultiQueueSubscription | null = null;
   #isOpen = true;
@@ -57,7 +66,7 @@ export class QueueSubscription {
   readonly #newestWritten: number[] = [];
   #newest: number[] = [];
 
-  constructor(key: number, session: EdgeSession, subscription: number, request: Omit<ConsumerRequest, 'consumer'>) {
+  constructor(key: number, session: EdgeSession, subscription: number, request: NewConsumer) {
     this.key = key;
     this.session = session;
     this.subscription = subscription;
@@ -67,6 +76,7 @@ export class QueueSubscription {
     this.window = request.window;
     this.attributes = request.attributes;
     this.binding = request.binding;
+    this.acknowledges = request.acknowledges === true;
   }
 
   /** False once the client has unsubscribed or its session has ended. */
@@ -78,7 +88,7 @@ export class QueueSubscription {
     this.#isOpen = false;
   }
 
-  /** True once the client leaves, and only waits for its messages in transit. */
+  /** True once the client leaves, and only waits for its messages in transit or finishes its jobs. */
   get isDraining(): boolean {
     return this.#isDraining || this.parent?.isDraining === true;
   }
@@ -188,10 +198,11 @@ export class QueueSubscription {
   }
 
   /**
-   * The node's lease has expired, and all messages of its clients were returned to their queues. The client may still
-   * settle them, which the master accepts while no other consumer holds them.
+   * All its messages were returned to the queue, because it has stalled or the node's lease has expired. The client may
+   * still settle them, which the master accepts while no other consumer holds them.
    */
-  expireLease(): void {
+  revoke(): void {
+    this.revocations++;
     for (const position of this.ledger.keys()) this.ledger.set(position, returned);
     for (const { counts } of this.outstanding) counts.fill(returned);
   }

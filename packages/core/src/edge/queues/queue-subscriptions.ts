@@ -5,21 +5,16 @@ import { unpackDelivery } from '../../model/packed-delivery.ts';
 import type { QueueMessages } from '../../state/queues/queue-messages.ts';
 import type { SubscriptionDetails } from '../../model/status.ts';
 import { isInMemory } from '../../protocol/messages.ts';
-import type { AttachedConsumer, ConsumerKey, ConsumerRequest, MasterMessage } from '../../protocol/messages.ts';
+import type { AttachedConsumer, ConsumerKey, MasterMessage } from '../../protocol/messages.ts';
 import type { EdgeContext } from '../edge-context.ts';
 import { QueueSubscription } from './queue-subscription.ts';
-import type { PendingSettlements } from './queue-subscription.ts';
+import type { NewConsumer, PendingSettlements } from './queue-subscription.ts';
 import { toTopicDelivery } from '../../protocol/to-topic-delivery.ts';
 import type { SettlementBatch } from './settlement-batch.ts';
-import type { EdgeSession, SessionSubscribeRequest } from '../sessions/edge-session.ts';
+import type { EdgeSession } from '../sessions/edge-session.ts';
 import { noConsumerAttributes } from '../../model/consumer-attributes.ts';
 import { policyDestinationOf } from '../../model/destination-policy.ts';
 import { hasFeature } from '../../model/features.ts';
-
-interface NewConsumer extends Omit<ConsumerRequest, 'consumer'>, Pick<SessionSubscribeRequest, 'acknowledges'> {
-  /** The topics of a durable subscription. */
-  readonly topic?: string;
-}
 
 /**
  * Queue subscriptions of this node's sessions with their unacknowledged messages. An ended subscription stays until its
@@ -124,7 +119,7 @@ export class QueueSubscriptions {
   reportDraining(consumer: QueueSubscription): void {
     if (!consumer.isDraining || consumer.hasLeft) return;
     const held = consumer.listForMaster(this.#context.state.queues.get(consumer.destination)?.list);
-    this.#context.outbox.send({ type: 'drain', consumer: consumer.key, held });
+    this.#context.outbox.send({ type: consumer.acknowledges ? 'drainWorker' : 'drain', consumer: consumer.key, held });
   }
 
   get hasWork(): boolean {
@@ -176,7 +171,7 @@ export class QueueSubscriptions {
 
   /** The node's lease has expired, and its clients' messages were returned to their queues. */
   expireLease(): void {
-    for (const consumer of this.#byKey.values()) consumer.expireLease();
+    for (const consumer of this.#byKey.values()) consumer.revoke();
   }
 
   /**
@@ -238,6 +233,7 @@ export class QueueSubscriptions {
         tag: consumer.parent === null ? position : consumer.parent.nextTag(),
         consumer: key,
         attachment,
+        revocations: consumer.revocations,
         position,
         destination: consumer.destination,
         size,

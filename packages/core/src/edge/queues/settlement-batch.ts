@@ -46,6 +46,9 @@ export class SettlementBatch {
       group.positions.push(position);
       group.counts.push(count);
     }
+    const isTimed = group === null && consumer.isOpen && (consumer.attributes?.ackTimeoutMs ?? 0) > 0;
+    if (isTimed && hasFeature(this.#context.options, 'workers'))
+      this.#context.outbox.send({ type: 'settledLate', consumer: consumer.key });
     return group !== null;
   }
 

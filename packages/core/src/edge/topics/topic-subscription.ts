@@ -288,6 +288,7 @@ export class TopicSubscription {
     const { shared, count } = delivered;
     const { message } = shared;
     this.#window.remove(messageBytes(message));
+    if (outcome === 'return') return this.#returned.push({ shared, count });
     const comesBack = outcome === 'requeue' || outcome === 'delay';
     if (comesBack && count < (this.#deliveriesMax ?? policyOf(message.destination).maxDeliveries))
       return this.#returned.push({ shared, count: count + 1 });

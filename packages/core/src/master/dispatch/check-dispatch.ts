@@ -48,6 +48,6 @@ function checkConsumer(consumer: DispatchConsumer, dispatch: QueueDispatch): voi
   assert(!consumer.isServed || !consumer.isClosing, 'a closing consumer is served');
   // Links and shared windows call their consumers when they have capacity again.
   const hasOwnWindow = consumer.window.constructor === PrefetchWindow;
-  const isReady = hasOwnWindow && consumer.isServed && consumer.window.hasCapacity;
+  const isReady = hasOwnWindow && consumer.isServed && consumer.window.hasCapacity && !dispatch.isRationed(consumer);
   assert(consumer.isListedReady || !isReady || dispatch.exclusive.excludes(consumer), 'a ready consumer is not listed');
 }

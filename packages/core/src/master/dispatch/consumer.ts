@@ -14,15 +14,14 @@ export interface ConsumerNode {
   readonly isAttached: boolean;
   /** `counts`: see `packDelivery`. */
   deliver(consumer: ConsumerKey, position: number, size: number, counts: number): void;
+  /** Voids all deliveries to the consumer so far. Absent: the consumers have no acknowledgement timeout. */
+  revoke?(consumer: ConsumerKey): void;
 }
 
 /** A `QueueDispatch`, of which its own parts need to know no more. */
 export interface ConsumerQueue extends InspectionClient {
   joinView(selector: string): SelectorView;
 }
-
-/** Overdue messages returned at a time. */
-const overdueMax = 4096;
 
 /**
  * One subscription to a queue, as the master sees it. Each message names its own holder (`QueueMessages.holder`), so a
@@ -54,6 +53,11 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   currentPriority: number;
   /** Null: unacknowledged messages never time out. */
   ackTimeout: AckTimeout | null = null;
+  /**
+   * Set if it has settled nothing within its timeout, until it settles a message in time. `position`: the message that it
+   * hangs on; 0 after a late settlement. `lastDelivery`: the dispatcher's, at its latest timeout.
+   */
+  stall: { readonly position: number; readonly lastDelivery: number } | null = null;
   /** The last delivery number when its node reported the messages that it holds; 0: it has reported none. */
   lastReported = 0;
   /** The broker's time of its last settlement in this mastership; 0: there was none. */
@@ -98,7 +102,7 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
     this.window.add(found.size);
     this.#positions.push(found.position);
     this.#deliveries.push(delivery);
-    this.ackTimeout?.noteDelivery();
+    if (this.window.messages === 1) this.ackTimeout?.watch(delivery);
     if (this.#positions.length > 2 * this.window.messages + 64) this.#compact(list);
   }
 
@@ -119,36 +123,29 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
     return this.#positions.slice();
   }
 
-  /** Returns the delivery of its oldest unacknowledged message; 0: it has none. */
+  /** Returns the delivery of its oldest unacknowledged message, which `list` has then found; 0: it has none. */
   oldestDelivery(list: QueueMessages): number {
-    this.#compact(list);
-    return this.#deliveries[0] ?? 0;
+    while (this.#head < this.#positions.length && !this.#isOpen(list, this.#head)) this.#head++;
+    return this.#deliveries[this.#head] ?? 0;
   }
 
-  /** Returns messages held for longer than the ack timeout, the oldest first; at most `overdueMax`. */
-  findOverdue(list: QueueMessages): number[] {
-    if (this.ackTimeout === null) return [];
-    this.#compact(list);
-    const { deliveredAtMs, overdueBeforeMs } = this.ackTimeout;
-    let count = 0;
-    while (count < overdueMax && count < deliveredAtMs.length && deliveredAtMs[count]! <= overdueBeforeMs) count++;
-    return this.#positions.slice(0, count);
+  #isOpen(list: QueueMessages, index: number): boolean {
+    return (
+      list.find(this.#positions[index]!) &&
+      list.holder === this.holderId &&
+      list.deliveryNumber === this.#deliveries[index]
+    );
   }
 
   #compact(list: QueueMessages): void {
-    const deliveredAtMs = this.ackTimeout?.deliveredAtMs;
     let kept = 0;
     for (let i = this.#head; i < this.#positions.length; i++) {
-      const position = this.#positions[i]!;
-      const delivery = this.#deliveries[i]!;
-      if (!list.find(position) || list.holder !== this.holderId || list.deliveryNumber !== delivery) continue;
-      if (deliveredAtMs !== undefined) deliveredAtMs[kept] = deliveredAtMs[i]!;
-      this.#positions[kept] = position;
-      this.#deliveries[kept++] = delivery;
+      if (!this.#isOpen(list, i)) continue;
+      this.#positions[kept] = this.#positions[i]!;
+      this.#deliveries[kept++] = this.#deliveries[i]!;
     }
     this.#positions.length = kept;
     this.#deliveries.length = kept;
-    if (deliveredAtMs !== undefined) deliveredAtMs.length = kept;
     this.#head = 0;
   }
 }

@@ -34,7 +34,7 @@ function consumerDetails(consumer: DispatchConsumer, timeOf: TimeOf): ConsumerDe
     bytes: window.bytes,
     messagesMax: window.messagesMax,
     bytesMax: window.bytesMax,
-    isFull: !window.hasCapacity,
+    isFull: !window.hasCapacity || queue.isRationed(consumer),
     longestSinceMs: oldestDelivery === 0 ? null : timeOf(oldestDelivery),
     oldestDelivery,
     ...(consumer.settledAtMs > 0 && { settledAtMs: consumer.settledAtMs }),

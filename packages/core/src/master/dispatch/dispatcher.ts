@@ -175,13 +175,17 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     }
   }
 
-  /** Stops the deliveries to a consumer with `ack:auto` that leaves, and takes back all its messages but `held`. */
-  drain(consumer: DispatchConsumer, held: readonly number[]): void {
+  /**
+   * Stops the deliveries to a consumer that leaves, and takes back all its messages but `held`. A worker keeps the groups
+   * of these, and its exclusive place. A consumer with `ack:auto` hands them over.
+   */
+  drain(consumer: DispatchConsumer, held: readonly number[], isWorker: boolean): void {
     const { queue } = consumer;
     consumer.isClosing = true;
     queue.setServed(consumer, false);
     queue.releaseOthers(consumer, new Set(held));
     this.changedDestinations?.add(queue.queue.name);
+    if (isWorker) return;
     if (consumer.window.messages === 0) queue.handOver(consumer);
     else this.timers.after(handOverMs, () => queue.handOver(consumer));
   }

@@ -25,26 +25,33 @@ export class ExclusiveConsumer {
 
   /** The consumer receives nothing, because another consumer is or will be exclusive. */
   excludes(consumer: Consumer): boolean {
-    return this.#candidates > 0 && consumer !== this.#exclusive;
+    if (this.#candidates === 0 || consumer === this.#exclusive) return false;
+    // If all candidates have stalled, the other consumers go on.
+    return this.#exclusive === null || this.#exclusive.stall === null || consumer.attributes.exclusive;
   }
 
   /** Like `excludes`, for display: no consumer is on standby before the exclusive one is chosen. */
   isStandby(consumer: Consumer): boolean {
-    return this.#exclusive !== null && consumer !== this.#exclusive;
+    return this.#exclusive !== null && this.excludes(consumer);
   }
 
-  /** Adds a consumer of the queue. One with a higher priority than the exclusive consumer causes a new choice. */
+  /** Adds a consumer of the queue. One that takes precedence over the exclusive consumer causes a new choice. */
   add({ attributes: { exclusive, priority } }: Consumer): void {
     if (!exclusive) return;
     this.#candidates++;
-    if (priority > (this.#exclusive?.attributes.priority ?? 0)) this.#exclusive = null;
+    if (priority > (this.#exclusive?.attributes.priority ?? 0) || this.#exclusive?.stall) this.#exclusive = null;
+  }
+
+  /** Causes a new choice if the consumer is the exclusive one. */
+  vacate(consumer: Consumer): void {
+    if (this.#exclusive === consumer) this.#exclusive = null;
   }
 
   /** Removes a consumer of the queue. */
   remove(consumer: Consumer): void {
     if (!consumer.attributes.exclusive) return;
     this.#candidates--;
-    if (this.#exclusive === consumer) this.#exclusive = null;
+    this.vacate(consumer);
   }
 
   /** For `checkDispatch`. */
@@ -56,7 +63,7 @@ export class ExclusiveConsumer {
 
   /**
    * Chooses the highest priority. Among equals, a consumer with unacknowledged messages wins: it was exclusive under
-   * the previous master.
+   * the previous master. Stalled consumers come last, and take turns.
    */
   assign(): void {
     let first: Consumer | null = null;
@@ -69,6 +76,8 @@ export class ExclusiveConsumer {
 
 /** Compares two exclusive consumers, of which `later` subscribed later. */
 function takesPrecedence(later: Consumer, earlier: Consumer): boolean {
+  if (later.stall !== null || earlier.stall !== null)
+    return (later.stall?.lastDelivery ?? -1) < (earlier.stall?.lastDelivery ?? -1);
   const difference = later.attributes.priority - earlier.attributes.priority;
   return difference > 0 || (difference === 0 && earlier.window.messages === 0 && later.window.messages > 0);
 }

@@ -170,7 +170,7 @@ export class MessageGroups {
     if (!this.#groups.has(key)) this.#shares.assign(this.#add(key), consumer);
   }
 
-  /** Releases the groups of consumers that are gone or no longer served, as far as nothing of them is in flight. */
+  /** Releases the groups of consumers that are gone, stalled or not served, as far as nothing of them is in flight. */
   releaseInactive(): void {
     const { isActive } = this.#ports;
     for (const group of [...this.#groups.values()]) {
@@ -179,7 +179,7 @@ export class MessageGroups {
         this.#shares.assign(group, owner);
         this.#updateFirstWaiting(group);
       }
-      if (owner === null || isActive(owner)) continue;
+      if (owner === null || (isActive(owner) && owner.stall === null)) continue;
       if (inFlight === 0) this.#forget(group);
       else if (owner.isGone) this.#shares.assign(group, null);
     }

@@ -32,6 +32,8 @@ export class QueueDispatch implements QueueListener {
   #inFlight = 0;
   #inFlightBytes = 0;
   #setAside = 0;
+  /** The only consumer has stalled, and gets its messages again before any later ones. */
+  #awaitsReturns = false;
   #unreadable: UnreadableMessages | null = null;
   /** Created with the first delayed message that is found. */
   #delayed: DelayedMessages | null = null;
@@ -141,6 +143,30 @@ export class QueueDispatch implements QueueListener {
     this.#readyConsumers.setPriority(consumer, -Infinity);
   }
 
+  /** Takes the groups and the exclusive place from a consumer that hangs on the message. */
+  stall(consumer: Consumer, position: number): void {
+    consumer.stall = { position, lastDelivery: this.#context.lastDelivery };
+    this.#awaitsReturns = this.consumers.size === 1;
+    this.exclusive.vacate(consumer);
+    this.picker.releaseInactive();
+    for (const other of consumer.attributes.exclusive ? this.consumers : [consumer]) this.#listIfReady(other);
+  }
+
+  /** True if the consumer has stalled, and has the one message that it gets while others can take the rest. */
+  isRationed({ stall, window }: Consumer): boolean {
+    return stall !== null && window.messages > 0 && this.consumers.size > 1;
+  }
+
+  /** The client has settled deliveries: `isTimely` if it still held any of them, `isLate` if it had lost any. */
+  noteSettlement(consumer: Consumer, isTimely: boolean, isLate: boolean): void {
+    consumer.ackTimeout?.noteSettlement(consumer.oldestDelivery(this.queue.list), isLate);
+    if (isLate) consumer.stall &&= { ...consumer.stall, position: 0 };
+    if (!isTimely || !consumer.isServedLast) return;
+    consumer.stall = null;
+    this.#readyConsumers.setPriority(consumer, consumer.attributes.priority);
+    if (consumer.attributes.exclusive) this.picker.releaseInactive();
+  }
+
   /**
    * Makes the consumer's unacknowledged messages equal to those that its node reports. Messages that another consumer
    * holds or that are being settled do not change.
@@ -188,8 +214,9 @@ export class QueueDispatch implements QueueListener {
     for (const position of consumer.unacknowledged(list)) if (list.find(position)) this.#makeReady();
     this.exclusive.remove(consumer);
     this.picker.removeConsumer(consumer);
-    // Consumers on standby are not listed as ready.
-    if (consumer.attributes.exclusive) for (const other of this.consumers) this.#listIfReady(other);
+    // Consumers on standby are not listed as ready, and neither is one that was rationed.
+    if (consumer.attributes.exclusive || this.consumers.size === 1)
+      for (const other of this.consumers) this.#listIfReady(other);
     // Messages of its groups may have waited for it.
     if (this.hasWork) this.#context.wake(this);
     this.#releaseIfIdle();
@@ -199,6 +226,8 @@ export class QueueDispatch implements QueueListener {
   dispatch(): void {
     if (this.queue.paused || !this.#context.canDispatch(this.queue.name)) return;
     if (this.#context.awaitedLinks.holds(this.queue.name) || this.#context.isStream(this.queue)) return;
+    this.#awaitsReturns &&= this.settling > 0;
+    if (this.#awaitsReturns) return;
     if (this.exclusive.isUnassigned) {
       // Messages that the previous exclusive consumer returns must come first.
       if (this.settling > 0) return;
@@ -238,7 +267,8 @@ export class QueueDispatch implements QueueListener {
   readonly #isActive = (consumer: Consumer): boolean =>
     !consumer.isGone && consumer.isServed && !this.exclusive.excludes(consumer);
 
-  readonly #mayReceive = (consumer: Consumer): boolean => this.#isActive(consumer) && consumer.window.admits();
+  readonly #mayReceive = (consumer: Consumer): boolean =>
+    this.#isActive(consumer) && !this.isRationed(consumer) && consumer.window.admits();
 
   /** Delivers the message that the list has found. */
   #deliver(consumer: Consumer): void {
@@ -293,8 +323,6 @@ export class QueueDispatch implements QueueListener {
     const { list } = this.queue;
     if (consumer?.startSettlement(list, position) === true) {
       if (comesBack) this.picker.noteReturning();
-      if (consumer.currentPriority !== consumer.attributes.priority)
-        this.#readyConsumers.setPriority(consumer, consumer.attributes.priority);
       if (!consumer.isGone) this.#listIfReady(consumer);
       return true;
     }
@@ -383,7 +411,7 @@ export class QueueDispatch implements QueueListener {
       consumer.window.remove(size);
       this.#listIfReady(consumer);
     }
-    if (this.exclusive.hasCandidates || this.picker.hasGroups) this.#context.wake(this);
+    if (this.exclusive.hasCandidates || this.picker.hasGroups || this.#awaitsReturns) this.#context.wake(this);
     this.#releaseIfIdle();
   }
 

@@ -42,6 +42,7 @@ export class AttachedNode implements ConsumerNode {
   #positions: number[] = [];
   #sizes: number[] = [];
   #counts: number[] = [];
+  #revoked: ConsumerKey[] = [];
 
   /** `sequence`: all proposed commands of the sequence must be applied. */
   constructor({ node, epoch, number, refused }: ProposalSequenceView) {
@@ -80,8 +81,20 @@ export class AttachedNode implements ConsumerNode {
     this.#counts.push(counts);
   }
 
+  revoke(consumer: ConsumerKey): void {
+    const consumers = this.#consumers;
+    const isKept = (_: number, index: number): boolean => consumers[index] !== consumer;
+    this.#consumers = consumers.filter(isKept);
+    this.#positions = this.#positions.filter(isKept);
+    this.#sizes = this.#sizes.filter(isKept);
+    this.#counts = this.#counts.filter(isKept);
+    this.#revoked.push(consumer);
+  }
+
   /** Ends the turn: appends the collected deliveries to `messages`. */
   collectMessages(applied: number, messages: MasterMessage[]): void {
+    if (this.#revoked.length > 0)
+      for (const consumer of this.#revoked.splice(0)) messages.push({ type: 'revoked', consumer });
     if (this.#positions.length > 0) {
       const consumers = this.#consumers;
       const positions = this.#positions;
@@ -99,6 +112,7 @@ export class AttachedNode implements ConsumerNode {
     this.isAttached = false;
     this.publisher.detach();
     this.receipted.clear();
+    this.#revoked = [];
     this.#clear();
     for (const consumer of this.consumers.values()) consumer.queue.setServed(consumer, false);
   }

@@ -10,6 +10,7 @@ import { ConsumerRoom } from '../limits/consumer-room.ts';
 import type { MasterPorts } from '../master-ports.ts';
 
 type Attach = Extract<NodeMessage, { type: 'attach' }>;
+type Drain = Extract<NodeMessage, { type: 'drain' | 'drainWorker' }>;
 type Release = Extract<NodeMessage, { type: 'release' | 'withdraw' }>;
 
 /**
@@ -131,9 +132,9 @@ export class Attachments {
   }
 
   /** See `Dispatcher.drain`. */
-  drain(attachedNode: AttachedNode, key: ConsumerKey, held: readonly number[]): void {
+  drain(attachedNode: AttachedNode, { type, consumer: key, held }: Drain): void {
     const consumer = attachedNode.consumers.get(key);
-    if (consumer !== undefined) this.#dispatcher.drain(consumer, held);
+    if (consumer !== undefined) this.#dispatcher.drain(consumer, held, type === 'drainWorker');
   }
 
   /** See `QueueDispatch.release`. */

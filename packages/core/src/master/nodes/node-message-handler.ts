@@ -59,13 +59,12 @@ export class NodeMessageHandler {
       case 'unsubscribe':
         return this.#unsubscribe(connection, attachedNode, message.consumer);
       case 'drain':
-        this.#context.attachments.drain(attachedNode, message.consumer, message.held);
+      case 'drainWorker':
+        this.#context.attachments.drain(attachedNode, message);
         return 'accepted';
-      case 'ownerConnected': {
-        const owner = attachedNode.consumers.get(message.consumer);
-        if (owner !== undefined) this.clientIds.confirmOwner(owner);
-        return 'accepted';
-      }
+      case 'ownerConnected':
+      case 'settledLate':
+        return this.#noteLiveClient(attachedNode, message);
       case 'release':
       case 'withdraw':
         this.#context.attachments.release(attachedNode, message);
@@ -107,6 +106,17 @@ export class NodeMessageHandler {
         this.#context.advisories.handleNodeEvent(connection.node, message.event);
         return 'accepted';
     }
+  }
+
+  #noteLiveClient(
+    attachedNode: AttachedNode,
+    message: Extract<NodeMessage, { type: 'ownerConnected' | 'settledLate' }>,
+  ): ProposalAcceptance {
+    const consumer = attachedNode.consumers.get(message.consumer);
+    if (consumer === undefined) return 'accepted';
+    if (message.type === 'settledLate') consumer.queue.noteSettlement(consumer, false, true);
+    else this.clientIds.confirmOwner(consumer);
+    return 'accepted';
   }
 
   #updateInterest(connection: EdgeConnection, message: Extract<NodeMessage, { type: 'interest' }>): ProposalAcceptance {

@@ -274,13 +274,18 @@ export class SequenceProposals {
     if (outcome === 'cancel') return positions;
     const consumer = consumerOf(attachedNode, group);
     if (consumer !== null) consumer.settledAtMs = this.#dispatcher.now();
-    const comesBack = outcome === 'requeue' || outcome === 'lost';
+    const comesBack = outcome === 'requeue' || outcome === 'lost' || outcome === 'return';
+    const heldBefore = consumer?.window.messages ?? 0;
     let admitted: number[] | null = null;
     for (let i = 0; i < positions.length; i++) {
       const position = positions[i]!;
       const isAdmitted = this.#dispatcher.startSettlement(consumer, destination, position, comesBack);
       if (!isAdmitted) admitted ??= positions.slice(0, i);
       else admitted?.push(position);
+    }
+    if (consumer?.ackTimeout) {
+      const timely = heldBefore - consumer.window.messages;
+      consumer.queue.noteSettlement(consumer, timely > 0, timely < positions.length);
     }
     return admitted ?? positions;
   }

@@ -5,10 +5,14 @@ import type { Dispatcher } from '../dispatch/dispatcher.ts';
 import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
 import type { SettlementWriter } from './settlement-writer.ts';
 import type { MasterPorts } from '../master-ports.ts';
+import { hasFeature } from '../../model/features.ts';
 import type { LeaveReason } from '../../model/queue-account.ts';
 
 /** Above this number, messages become dead letters only at a client's request. The others wait in their queues. */
 const pendingCopiesMax = 20_000;
+
+/** Messages of a stalled consumer in one command. */
+const returnedMax = 4000;
 
 /** Settles messages without a request of their consumer. */
 export class MasterSettlements {
@@ -43,24 +47,52 @@ export class MasterSettlements {
   }
 
   /**
-   * Returns messages to their queue that the consumer held for longer than its `ack-timeout`. Each counts as a delivery.
-   * Until such a consumer settles a message, it is served only when no other consumer has capacity.
+   * Returns the consumer's oldest message to its queue if its `ack-timeout` has passed, and all others too if the consumer
+   * has settled nothing in that time. Until it settles a message, it is served only when no other consumer has capacity.
    */
   returnOverdue(consumer: DispatchConsumer): void {
-    if (consumer.isGone) return;
-    const { name: destination, list } = consumer.queue.queue;
-    const positions = consumer.findOverdue(list);
-    if (positions.length > 0) {
-      for (const position of positions) this.#dispatcher.startSettlement(consumer, destination, position, true);
-      const group = { consumer: consumer.key, destination, outcome: 'requeue' as const, positions };
-      const proposed = this.#ports.proposer.proposeOne((out) => {
-        writeSettleHead(out);
-        this.#writer.write(out, group, positions, consumer);
-      });
-      // The log does not accept commands at present: the ack timeout of these messages starts again.
-      if (proposed === null) for (const position of positions) this.#dispatcher.cancelSettlement(destination, position);
-      consumer.queue.serveLast(consumer);
+    const { ackTimeout, queue } = consumer;
+    if (consumer.isGone || ackTimeout === null) return;
+    const { list } = queue.queue;
+    if (ackTimeout.isOverdue(consumer.oldestDelivery(list))) {
+      if (ackTimeout.hasSettledOthers) this.#takeBack(consumer, [list.position], () => true);
+      else this.#takeBackAll(consumer);
     }
-    consumer.ackTimeout?.restartTimer();
+    ackTimeout.watch(consumer.oldestDelivery(list));
+  }
+
+  #takeBackAll(consumer: DispatchConsumer): void {
+    const { queue, receiver, stall } = consumer;
+    const { list } = queue.queue;
+    const positions = consumer.unacknowledged(list);
+    // The client has not got beyond the message that it hangs on, whatever it has been sent since.
+    const stillHangs =
+      stall !== null && list.find(stall.position) && (list.expiresAtMs || Infinity) > this.#ports.now();
+    const culprit = stillHangs ? stall.position : positions[0]!;
+    // A node that gets no `revoked` knows only by their counts that its client has lost the messages.
+    const revokes = receiver.isAttached && hasFeature(this.#ports.options, 'workers');
+    if (!this.#takeBack(consumer, positions, (position) => position === culprit || !revokes)) return;
+    if (revokes) receiver.revoke?.(consumer.key);
+    queue.stall(consumer, culprit);
+  }
+
+  /** False: the log does not accept commands at present, and the time of the messages starts again. */
+  #takeBack(consumer: DispatchConsumer, positions: readonly number[], counts: (position: number) => boolean): boolean {
+    const destination = consumer.queue.queue.name;
+    for (const position of positions) this.#dispatcher.startSettlement(consumer, destination, position, true);
+    const commands: Uint8Array[] = [];
+    for (let from = 0; from < positions.length; from += returnedMax) {
+      const part = positions.slice(from, from + returnedMax);
+      const out = new ByteWriter(0);
+      writeSettleHead(out);
+      const [counted, others] = [part.filter(counts), part.filter((position) => !counts(position))];
+      this.#writer.write(out, { destination, outcome: 'timeout' }, counted, consumer);
+      this.#writer.write(out, { destination, outcome: 'return' }, others, consumer);
+      commands.push(out.view(0, out.length));
+    }
+    const isProposed = this.#ports.proposer.propose(commands) !== null;
+    if (isProposed) consumer.queue.serveLast(consumer);
+    else for (const position of positions) this.#dispatcher.cancelSettlement(destination, position);
+    return isProposed;
   }
 }

@@ -3,6 +3,7 @@ import { writeDeadLetters, writeDelays, writeRemovals, writeSettlementGroup } fr
 import { outcomeCode } from '../../model/commands/format.ts';
 import { noConsumerAttributes } from '../../model/consumer-attributes.ts';
 import { deadLetterBytesOf, joinDeadLetterReason } from '../../model/dead-letter-reason.ts';
+import { defaultPolicy } from '../../model/destination-policy.ts';
 import type { DestinationPolicy } from '../../model/destination-policy.ts';
 import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
 import type { SettlementGroup } from '../../protocol/messages.ts';
@@ -13,6 +14,11 @@ import type { LeaveReason } from '../../model/queue-account.ts';
 
 /** New dead letters keep their errors while less than this part of the heap's bound is in use. */
 const errorsHeapShare = 0.25;
+
+/** `timeout`: like `requeue`, because the acknowledgement timeout has passed. */
+interface WrittenGroup extends Pick<SettlementGroup, 'destination' | 'delayMs' | 'error'> {
+  readonly outcome: SettlementGroup['outcome'] | 'timeout';
+}
 
 /** The decision about each message of one group. */
 interface GroupDecisions {
@@ -37,7 +43,7 @@ export class SettlementWriter {
   /** `positions`: the settled messages of the group. `consumer`: the consumer that settles them, if it is known. */
   write(
     out: ByteWriter,
-    { destination, outcome, delayMs, error }: SettlementGroup,
+    { destination, outcome, delayMs, error }: WrittenGroup,
     positions: readonly number[],
     consumer: DispatchConsumer | null,
   ): void {
@@ -57,9 +63,17 @@ export class SettlementWriter {
     }
     const isRejected = outcome === 'dead-letter';
     const decisions: GroupDecisions = { requeued: [], delayed: new Map(), dead: [], discarded: [] };
-    const terms = redeliveryPolicyOf(policy, consumer?.attributes ?? noConsumerAttributes, isRejected, delayMs);
+    const attributes = consumer?.attributes ?? noConsumerAttributes;
+    const terms = redeliveryPolicyOf(policy, attributes, isRejected, delayMs);
+    // The successor of a consumer that has failed gets groups and exclusive queues in order, which a delay would break.
+    const hasFailed = outcome === 'lost' || outcome === 'timeout';
+    const orderedTerms = hasFailed && policy.redeliveryDelayMs === 0 ? { ...terms, delayMs: 0 } : terms;
+    const list = this.#ports.state.queues.get(destination)?.list;
     const nowMs = this.#ports.now();
-    for (const position of positions) this.#decide(destination, position, terms, outcome === 'lost', nowMs, decisions);
+    for (const position of positions) {
+      const isOrdered = attributes.exclusive || (list?.find(position) === true && list.group !== 0);
+      this.#decide(destination, position, isOrdered ? orderedTerms : terms, outcome === 'lost', nowMs, decisions);
+    }
     const { requeued, delayed, dead, discarded } = decisions;
     writeSettlementGroup(out, queue, outcomeCode.requeue, requeued, 0, requeued.length);
     for (const [notBeforeMs, delayedPositions] of delayed) writeDelays(out, queue, notBeforeMs, delayedPositions);
@@ -127,7 +141,7 @@ export class SettlementWriter {
 
 /**
  * The treatment of messages that a consumer returns. The consumer's own attributes take precedence over the queue's
- * policy.
+ * policy, which only caps the delay.
  */
 export interface RedeliveryPolicy {
   readonly policy: DestinationPolicy;
@@ -149,10 +163,13 @@ function redeliveryPolicyOf(
   if (rejected) return { policy, maxDeliveries: 0, delayMs: 0, backoff: 1, delayMaxMs: 0 };
   const deliveriesMax = maxDeliveries ?? policy.maxDeliveries;
   if (delayMs !== undefined) return { policy, maxDeliveries: deliveriesMax, delayMs, backoff: 1, delayMaxMs: Infinity };
+  // The default maximum only ends the growth of a delay.
+  const hasOwnMax = policy.redeliveryDelayMaxMs !== defaultPolicy.redeliveryDelayMaxMs;
+  const askedMs = redeliveryDelayMs && Math.min(redeliveryDelayMs, hasOwnMax ? policy.redeliveryDelayMaxMs : Infinity);
   return {
     policy,
     maxDeliveries: deliveriesMax,
-    delayMs: redeliveryDelayMs ?? policy.redeliveryDelayMs,
+    delayMs: askedMs ?? policy.redeliveryDelayMs,
     backoff: redeliveryBackoff ?? policy.redeliveryBackoff,
     delayMaxMs: policy.redeliveryDelayMaxMs,
   };

@@ -245,7 +245,7 @@ t.test('an acknowledgement timeout moves the message and its group to another co
   const bench = new Bench();
   bench.do(subscribe('stuck', 1, queue, 10, 1e6, { ackTimeoutMs: 1000 }), ...sends('a1', 'a2'));
   bench.do(subscribe('other', 1, queue));
-  t.same(deliveries(bench.pass(1000)), ['other/1 a1 again #2', 'other/1 a2 again #2']);
+  t.same(deliveries(bench.pass(1000)), ['other/1 a1 again #2', 'other/1 a2 again']);
   t.same(deliveries(bench.do(...sends('a3'))), ['other/1 a3']);
 });
 

@@ -53,8 +53,9 @@ export class DeliveryChecker {
       require(delivery.redelivered === isMarked, `${what}: the redelivered mark is wrong`);
       require((delivery.message.deadLetter !== null) === copy.isDead, `${what}: the dead letter properties are wrong`);
       this.#checkGroup(one, copy, what);
-      Object.assign(copy, { holder: one, heldSince: this.#model.now });
+      copy.holder = one;
       one.held.push({ tag: delivery.tag, body, copy, waited: null });
+      this.#model.timeoutOf(one, copy.queue);
       taken.push({ one, copy });
     }
     // The deliveries of one turn are in no order. Only messages that are still in their queues were skipped.
@@ -91,7 +92,10 @@ export class DeliveryChecker {
       require(other === undefined, `${what}: ${other?.holder?.session} has ${other?.body} of its group`);
       const { owner } = ownership;
       const mayLose =
-        ownership.canMove || owner.isLast || !subscriptions.includes(owner) || !this.#model.mayGet(owner, copy);
+        ownership.canMove ||
+        this.#model.timeoutOf(owner, copy.queue).isLast ||
+        !subscriptions.includes(owner) ||
+        !this.#model.mayGet(owner, copy);
       require(mayLose || this.#alone.has(copy.queue), `${what}: its group is with ${owner.session}/${owner.number}`);
     }
     if (ownership?.owner !== one) ownerships.set(key, { owner: one, canMove: false, latest: 0 });
@@ -115,6 +119,9 @@ export class DeliveryChecker {
     const others = this.#model.subscriptions.filter((each) => each !== one && this.#model.reads(each, copy.queue));
     const exclusive = others.filter(({ isExclusive }) => isExclusive);
     if (one.isExclusive || exclusive.length > 0) {
+      if (!one.isExclusive && exclusive.every((each) => this.#model.isStalled(each, copy.queue))) return;
+      // It has the place only until another consumer asks for it.
+      if (this.#model.isStalled(one, copy.queue)) return;
       const alone = this.#alone.get(copy.queue) ?? one;
       require(one.isExclusive, `${what}: ${exclusive[0]?.session} is exclusive`);
       require(alone === one || !others.includes(alone), `${what}: ${alone.session} has the queue`);
@@ -124,13 +131,20 @@ export class DeliveryChecker {
       const better = others.find(
         (each) =>
           each.rank > one.rank &&
-          !each.isLast &&
+          !this.#model.timeoutOf(each, copy.queue).isLast &&
           this.#model.hasRoom(each, false) &&
           this.#model.reads(each, copy.queue),
       );
       const wants = better !== undefined && this.#model.mayGet(better, { ...copy, holder: null });
       require(!wants, `${what}: ${better?.session} is served first`);
     }
+  }
+
+  /** The consumer loses its groups and its exclusive place. */
+  stalled(one: Subscription, queue: string): void {
+    if (this.#alone.get(queue) === one) this.#alone.delete(queue);
+    for (const [key, { owner }] of this.#model.ownerships)
+      if (owner === one && key.startsWith(`${queue} `)) this.#model.ownerships.delete(key);
   }
 
   /** A new master may serve another one of several exclusive consumers. */
@@ -154,7 +168,7 @@ export class DeliveryChecker {
       const late = one.waiting.find(({ expiresAt, isSure }) => isSure && expiresAt > this.#model.now);
       require(late === undefined || !this.#model.hasRoom(one, true), `${late?.body} waits, and ${name} has room`);
       for (const copy of this.#model.hasRoom(one, false) ? copies : []) {
-        if (!this.#model.mayGet(one, copy)) continue;
+        if (!this.#model.mayGet(one, copy) || this.#model.isRationed(one, copy.queue)) continue;
         const rivals = subscriptions.filter((each) => each !== one && this.#model.reads(each, copy.queue));
         if (rivals.some(({ isExclusive }) => isExclusive)) continue;
         const ownership = ownerships.get(`${copy.queue} ${copy.group}`);

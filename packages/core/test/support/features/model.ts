@@ -25,7 +25,6 @@ export interface Copy {
   had: boolean;
   isDead: boolean;
   holder: Subscription | null;
-  heldSince: number;
   /** The ownership of its group when it was delivered. */
   ownership: GroupOwnership | null;
 }
@@ -76,8 +75,20 @@ export interface Subscription extends SubscribeOptions {
   held: Held[];
   /** Topic messages that wait for it, in order. */
   waiting: Waiting[];
-  /** It has exceeded its acknowledgement timeout, and is served last. */
+  /** Its acknowledgement timeouts by queue. */
+  readonly timeouts: Map<string, Timeout>;
+}
+
+/** The acknowledgement timeout of a subscription in one queue. */
+export interface Timeout {
+  /** The oldest open delivery, and when it became that. */
+  oldest: Held | undefined;
+  since: number;
+  hasSettledOthers: boolean;
+  /** It has exceeded the timeout, and is served last. */
   isLast: boolean;
+  /** It has settled nothing since it got this message, which was in that queue. */
+  hangsOn: Copy | null;
 }
 
 /** A queue that gets the messages of a topic. */
@@ -198,7 +209,6 @@ export class Model {
       had: false,
       isDead: false,
       holder: null,
-      heldSince: 0,
       ownership: null,
     };
     this.copies.push(copy);
@@ -288,6 +298,29 @@ export class Model {
     return taken.length < prefetch;
   }
 
+  heldIn({ held }: Subscription, queue: string): Held[] {
+    return held.filter(({ copy }) => copy?.queue === queue && this.copies.includes(copy));
+  }
+
+  /** Call it whenever the subscription's oldest message of the queue may have changed. */
+  timeoutOf(one: Subscription, queue: string): Timeout {
+    const [oldest] = this.heldIn(one, queue);
+    const start = { oldest, since: this.now, hasSettledOthers: false };
+    const timeout = one.timeouts.get(queue) ?? { ...start, isLast: false, hangsOn: null };
+    one.timeouts.set(queue, timeout);
+    return timeout.oldest === oldest ? timeout : Object.assign(timeout, start);
+  }
+
+  isStalled(one: Subscription, queue: string): boolean {
+    return this.timeoutOf(one, queue).hangsOn !== null;
+  }
+
+  /** True if the subscription has stalled in the queue, and has the one message that it gets beside other consumers. */
+  isRationed(one: Subscription, queue: string): boolean {
+    const hasRival = this.subscriptions.some((other) => other !== one && this.reads(other, queue));
+    return hasRival && this.isStalled(one, queue) && this.heldIn(one, queue).length > 0;
+  }
+
   leave(one: Subscription, isLost: boolean): void {
     const oldest = one.held.find(({ copy }) => copy !== null && this.copies.includes(copy));
     for (const held of one.held) this.settle(held, isLost && held === oldest ? 'lost' : 'return', 0);
@@ -301,8 +334,11 @@ export class Model {
 
   /** Groups keep their owners only while these have messages of them. */
   masterChanged(): void {
-    for (const copy of this.copies) copy.heldSince = this.now;
-    for (const one of this.subscriptions) one.isLast = false;
+    for (const one of this.subscriptions) {
+      const queues = [...one.timeouts.keys()];
+      one.timeouts.clear();
+      for (const queue of queues) this.timeoutOf(one, queue);
+    }
     for (const [key, ownership] of this.ownerships) {
       const isHeld = this.copies.some((copy) => copy.holder !== null && copy.ownership === ownership);
       if (isHeld) ownership.canMove = true;

@@ -191,7 +191,7 @@ export class Scenario {
       attributes: { ...noConsumerAttributes, selector, priority, exclusive, ackTimeoutMs },
       options: { browser: false, noLocal, retroactive: false, durableName },
     });
-    subscriptions.push({ ...own, session, number, held: [], waiting: [], isLast: false });
+    subscriptions.push({ ...own, session, number, held: [], waiting: [], timeouts: new Map() });
     for (const ownership of this.#model.ownerships.values()) ownership.canMove = true;
   }
 
@@ -234,8 +234,17 @@ export class Scenario {
   }
 
   #settled(one: Subscription, held: readonly Held[], outcome: SettleStep['outcome']): void {
+    const queues = [...one.timeouts.keys()].filter((queue) =>
+      this.#model.heldIn(one, queue).some((each) => held.includes(each)),
+    );
+    for (const queue of queues)
+      Object.assign(this.#model.timeoutOf(one, queue), { hasSettledOthers: true, isLast: false, hangsOn: null });
+    this.#endDeliveries(one, held, outcome);
+    for (const queue of queues) this.#model.timeoutOf(one, queue);
+  }
+
+  #endDeliveries(one: Subscription, held: readonly Held[], outcome: SettleStep['outcome'] | 'return'): void {
     one.held = one.held.filter((each) => !held.includes(each));
-    one.isLast = false;
     for (const each of held) {
       if (each.copy !== null) this.#deliveryChecker.moved.add(each.copy);
       const isBack = outcome === 'requeue' || outcome === 'delay';
@@ -326,16 +335,27 @@ export class Scenario {
   /** Time has passed: sends delayed topic messages, and applies acknowledgement timeouts. */
   #moment(): void {
     const { subscriptions } = this.#model;
-    const now = (this.#model.now = this.#cluster.now);
+    this.#model.now = this.#cluster.now;
     const before = new Set(this.#model.copies);
     this.#model.sendDue();
     for (const copy of this.#model.copies) if (!before.has(copy)) this.#deliveryChecker.moved.add(copy);
-    for (const one of subscriptions.filter(({ ackTimeoutMs }) => ackTimeoutMs > 0)) {
-      const overdue = one.held.filter(({ copy }) => copy !== null && copy.heldSince + one.ackTimeoutMs <= now);
-      if (overdue.length === 0) continue;
-      this.#settled(one, overdue, 'requeue');
-      one.isLast = true;
-    }
+    // The timeouts of one moment are decided before any of them takes effect.
+    const places = new Map(this.#model.copies.map((copy) => [copy, copy.queue]));
+    for (const one of subscriptions.filter(({ ackTimeoutMs }) => ackTimeoutMs > 0))
+      for (const queue of one.timeouts.keys()) this.#applyTimeout(one, queue, places);
+  }
+
+  #applyTimeout(one: Subscription, queue: string, places: ReadonlyMap<Copy, string>): void {
+    const model = this.#model;
+    const timeout = model.timeoutOf(one, queue);
+    const { oldest, since, hasSettledOthers, hangsOn } = timeout;
+    if (oldest === undefined || since + one.ackTimeoutMs > model.now) return;
+    const lost = hasSettledOthers ? [oldest] : model.heldIn(one, queue);
+    const stillHangs = hangsOn !== null && places.get(hangsOn) === queue && hangsOn.expiresAt > model.now;
+    const culprit = stillHangs ? hangsOn : oldest.copy;
+    for (const held of lost) this.#endDeliveries(one, [held], held.copy === culprit ? 'requeue' : 'return');
+    Object.assign(model.timeoutOf(one, queue), { isLast: true, hangsOn: hasSettledOthers ? null : culprit });
+    if (!hasSettledOthers) this.#deliveryChecker.stalled(one, queue);
   }
 
   #take(effects: readonly Effect[]): void {

@@ -129,14 +129,16 @@ const VOID_IDS_MAX = 10_000;
  * to its queue, or was delivered again.
  */
 export class VoidDeliveries {
-  readonly #ids = new Set<string>();
+  /** The number of the subscription by message id. */
+  readonly #ids = new Map<string, number>();
 
-  add(messageId: string): void {
-    if (this.#ids.add(messageId).size > VOID_IDS_MAX) this.#ids.delete(this.#ids.values().next().value!);
+  add(messageId: string, subscription: number): void {
+    if (this.#ids.set(messageId, subscription).size > VOID_IDS_MAX) this.#ids.delete(this.#ids.keys().next().value!);
   }
 
-  has(messageId: string): boolean {
-    return this.#ids.has(messageId);
+  /** Returns the number of its subscription; undefined: the message has no such delivery. */
+  find(messageId: string): number | undefined {
+    return this.#ids.get(messageId);
   }
 }
 

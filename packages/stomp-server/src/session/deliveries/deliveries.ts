@@ -18,6 +18,8 @@ type Delivery = Extract<Effect, { type: 'deliver' }>;
 /** The id of the MESSAGE that ends a browse. No message has this position. */
 const BROWSE_END_ID = 0;
 const REPLY_TO = new HeaderSearch('reply-to');
+/** What follows the message id in an `ack` value. */
+const SUFFIX = /\.\d{1,25}$/;
 const NONE: readonly WrittenMessages[] = [];
 
 function takeTags(subscription: Subscription): WrittenMessages {
@@ -133,17 +135,17 @@ export class Deliveries {
     this.#byNumber.delete(subscription.number);
     this.#lastSettled = null;
     if (subscription.source !== 'copies')
-      for (const { messageId } of subscription.all()) this.#voidDeliveries.add(messageId);
+      for (const { messageId } of subscription.all()) this.#voidDeliveries.add(messageId, subscription.number);
     subscription.close();
   }
 
   /**
    * Writes the MESSAGE. Ignores deliveries for a subscription that has ended: the broker has already taken the message
-   * back.
+   * back. For one that drains, it does so at its end.
    */
   deliver(delivery: Delivery): void {
     const subscription = this.#byNumber.get(delivery.subscription);
-    if (subscription === undefined) return;
+    if (subscription === undefined || subscription.isDraining) return;
     if (subscription.hasUnnamedTopics) {
       const isGap = subscription.owesGap || delivery.isGap === true;
       const { destination, topic = null } = delivery.message;
@@ -171,8 +173,8 @@ export class Deliveries {
       const queue = subscription.source === 'copies' ? '' : destination;
       const held = subscription.hold(messageId, delivery.tag, ++this.#order, queue, headerBlock.length + body.length);
       if (queue !== '' && headerBlock.length > 0) held.replyTo = REPLY_TO.valueIn(headerBlock, versionOf(envelope));
-      if (held.repeated) this.#voidDeliveries.add(messageId);
-      ackId = held.ackId;
+      if (held.repeated) this.#voidDeliveries.add(messageId, subscription.number);
+      ackId = held.ackValue;
     }
     if (ackId === null || subscription.source !== 'queues') this.unrepeatable++;
     const shownAckId = this.#writer.version === '1.2' ? ackId : null;
@@ -217,9 +219,10 @@ export class Deliveries {
     const { command } = frame;
     const { version } = this.#writer;
     const name = version === '1.2' ? 'id' : 'message-id';
-    const id = frame.header(name, this.#lastSettled?.oldest?.ackId);
+    const oldest = this.#lastSettled?.oldest;
+    const id = frame.header(name, oldest?.ackValue);
     if (id === undefined) return missingHeader(command, name, version);
-    let held = this.byAckId.get(id);
+    let held = id === oldest?.ackValue ? oldest : this.byAckId.get(id);
     if (version === '1.1') {
       const named = frame.header('subscription');
       const subscription = named === undefined ? undefined : this.#byId.get(named);
@@ -228,18 +231,43 @@ export class Deliveries {
       }
       held = named === undefined ? this.#findInAny(id) : subscription?.find(id);
     } else if (version === '1.0') held ??= this.#findInAny(id);
+    else held ??= this.#findDelivery(id);
     if (held !== undefined) {
       this.#lastSettled = held.subscription;
       return held;
     }
-    const messageId = version === '1.2' ? id.replace(/\.\d{1,16}$/, '') : id;
-    if (this.#deliveredIds.has(messageId)) return this.#voidDeliveries.has(messageId) ? 'void' : 'settled';
+    const messageId = version === '1.2' ? id.replace(SUFFIX, '') : id;
+    if (this.#deliveredIds.has(messageId))
+      return this.#voidDeliveries.find(messageId) === undefined ? 'settled' : 'void';
     // An id with `v` belongs to a topic message, which no queue delivers again.
     if (this.#isFromEarlierConnection(messageId)) return messageId.startsWith('v') ? 'settled' : 'void';
     return {
       message: `${command}: unknown message: this session was never given ${name} ${quoteForError(id)}`,
       hint: 'No message of this broker has that id.',
     };
+  }
+
+  /** For a frame that `find` calls `void`: the subscription that has got the message more than once. */
+  findRepeating(frame: Frame): Subscription | undefined {
+    const id = frame.header(this.#writer.version === '1.2' ? 'id' : 'message-id') ?? '';
+    return this.#byNumber.get(this.#voidDeliveries.find(id.replace(SUFFIX, '')) ?? 0);
+  }
+
+  /** Whether the frame, for which `find` has returned the message, names a delivery of it that has ended. */
+  namesEarlierDelivery(frame: Frame, held: UnacknowledgedMessage): boolean {
+    if (!held.repeated || this.#writer.version !== '1.2') return false;
+    const id = frame.header('id');
+    return id !== held.ackValue && id !== held.ackId;
+  }
+
+  #findDelivery(ackValue: string): UnacknowledgedMessage | undefined {
+    const dot = ackValue.indexOf('.');
+    if (dot === -1) return undefined;
+    const isOwner = ({ stamp }: Subscription): boolean => stamp !== '' && ackValue.startsWith(stamp, dot);
+    const messageId = ackValue.slice(0, dot);
+    const usual = this.byAckId.get(messageId)?.subscription;
+    const owner = usual === undefined || !isOwner(usual) ? [...this.#byId.values()].find(isOwner) : usual;
+    return owner?.findDelivery(messageId, Number(ackValue.slice(dot + owner.stamp.length)));
   }
 
   /**

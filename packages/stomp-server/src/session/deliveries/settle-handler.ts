@@ -67,6 +67,9 @@ export class SettleHandler {
       if (held === 'void') transaction?.addVoidSettlement();
       if (transaction !== null) return this.#context.writeReceipt(frame);
       this.submitAcks();
+      // The acknowledgement timeout must know that the client works through the copies in its buffer.
+      const subscription = held === 'void' ? this.#context.deliveries.findRepeating(frame) : undefined;
+      if (subscription !== undefined) this.#submit(command, ACK, { subscription, tags: [], receipts: [] });
       return this.#context.writeReceiptInOrder(frame);
     }
     if ('message' in held) return held;
@@ -79,8 +82,11 @@ export class SettleHandler {
       return { message: `${command}: message ${held.messageId} is already settled in ${where}, which is open` };
     }
     const { subscription } = held;
-    const settled = subscription.settleUpTo(held, transactionId ?? null);
+    const isAlone = this.#context.deliveries.namesEarlierDelivery(frame, held);
+    const settled = subscription.settleUpTo(held, transactionId ?? null, isAlone);
     if (transaction !== null) {
+      // The client means the earlier messages too, and its SENDs may answer them.
+      if (isAlone && subscription.hasOpenBefore(held)) transaction.addVoidSettlement();
       transaction.addSettled(action, settled);
       return this.#context.writeReceipt(frame);
     }
@@ -135,6 +141,7 @@ function readNackAction(frame: Frame): SettlementAction | FrameError {
   if ('message' in asked) return asked;
   const { action, delayMs, isRequeued } = asked;
   const outcome = action ?? (isRequeued ? 'requeue' : 'dead-letter');
+  if (outcome === 'release') return { outcome: 'return' };
   if (outcome === 'dead-letter' || outcome === 'discard') return { outcome };
   if (delayMs !== null) return { outcome: 'delay', delayMs };
   if (outcome === 'requeue') return { outcome };

@@ -10,6 +10,7 @@ import {
 } from '@lockstep/kernel';
 import { checkSubscribeHeaders } from '../../headers/check-headers.ts';
 import { readHeaders } from '../../headers/header-rule.ts';
+import { drainHeaders } from '../../headers/settle-headers.ts';
 import { durableHeaders } from '../../headers/subscribe-headers.ts';
 import { resolveDestination, withConsumerOptions } from '../names/destination.ts';
 import { toDurableName } from '../names/durable-name.ts';
@@ -18,7 +19,7 @@ import { toQualifiedOptions, withQualifiedSources } from '../names/qualified-nam
 import { planExpiries } from '../send/send-plan.ts';
 import { findDurableName, planSubscribe, withDurableOwner } from './subscribe-plan.ts';
 import { PREFETCH_MESSAGES_DEFAULT, readSubscribe } from './subscribe.ts';
-import { Subscription } from './subscription.ts';
+import { stampOf, Subscription } from './subscription.ts';
 import { unresolvedTemporaryNames } from '../names/temporary-destinations.ts';
 import type { SubscriptionOptions } from '@lockstep/core';
 import type { SubscribeRequest } from '../../broker-port.ts';
@@ -38,6 +39,8 @@ const PREFETCH_BYTES_MIN = 64 * 1024;
  * exhaust the node's memory.
  */
 const CONNECTION_PREFETCH_BYTES = 128 * 1024 * 1024;
+
+const unsubscribeHeaders = { ...durableHeaders, ...drainHeaders };
 
 /** Handles SUBSCRIBE and UNSUBSCRIBE (STOMP 1.2, SUBSCRIBE, UNSUBSCRIBE). */
 export class SubscribeHandler {
@@ -166,6 +169,7 @@ export class SubscribeHandler {
     const [isBrowser, source] = [options?.browser, sourceOf(destination, options)];
     const added = new Subscription(byAckId, subscription, id, destination, mode, prefetchBytes, isBrowser, source);
     if (exchanges !== undefined && exchanges.length > 0) added.exchanges = exchanges;
+    if (added.isCumulative) added.stamp = stampOf(this.#context.id, subscription);
     added.showsTopics = showsTopics;
     added.hasUnnamedTopics = splitComposite(destination).some((one) => hasWildcard(one) || isDurableQueue(one));
     added.lines = parsed.lines;
@@ -191,8 +195,12 @@ export class SubscribeHandler {
     const ending = subscription?.destination ?? this.#topicOf(destination);
     // A queue must not stand for the topic of the same name, whose durable subscription may have the same id.
     const topic = ending !== undefined && isNamedTopic(ending) ? ending : undefined;
-    const asked = readHeaders(frame, durableHeaders);
+    const asked = readHeaders(frame, unsubscribeHeaders);
     if ('message' in asked) return asked;
+    if (asked.drains && subscription !== undefined && subscription.mode !== 'auto') {
+      for (const one of [subscription, ...others]) this.#drainWorker(one);
+      return this.#context.writeReceiptInOrder(frame);
+    }
     const durableName = toDurableName(frame, asked, this.#context.clientId, topic);
     for (const other of others) this.#endSubscription(other, undefined);
     // A queue that collects topics belongs to the settings, and stays.
@@ -310,6 +318,15 @@ export class SubscribeHandler {
     subscription.isDraining = true;
     subscription.withdrawnTags = [];
     this.#context.broker.submit({ type: 'drain', session: this.#context.id, subscription: number, withdrawn });
+  }
+
+  /** Stops the deliveries. The client settles its messages, and then ends the subscription. */
+  #drainWorker(subscription: Subscription): void {
+    const { broker, id: session } = this.#context;
+    if (subscription.mode === 'auto') return this.#endSubscription(subscription, undefined);
+    if (!subscription.isDraining && broker.hasFeature('workers'))
+      broker.submit({ type: 'drain', session, subscription: subscription.number, withdrawn: [] });
+    subscription.isDraining = true;
   }
 
   #submitUnsubscribe(subscription: Subscription, receipt: string | undefined): void {

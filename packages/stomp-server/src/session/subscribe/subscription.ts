@@ -1,3 +1,4 @@
+import { crc32 } from 'node:zlib';
 import { assert } from '@lockstep/kernel';
 import type { AckMode } from '@lockstep/core';
 import type { Plan } from '../../plan.ts';
@@ -7,8 +8,10 @@ import type { ExchangeDestination } from '../names/exchange-destinations.ts';
 export interface UnacknowledgedMessage {
   readonly subscription: Subscription;
   readonly messageId: string;
-  /** Unique within the session: the `ack` header of the MESSAGE. */
+  /** Unique within the session, and the same when the message is delivered again. */
   readonly ackId: string;
+  /** The `ack` header of the MESSAGE: `ackId`, or with a `Subscription.stamp` a value for this delivery alone. */
+  readonly ackValue: string;
   readonly tag: number;
   /** The canonical name of the queue in which an ACK frees `size` bytes; empty: there is none. */
   readonly queue: string;
@@ -17,10 +20,9 @@ export interface UnacknowledgedMessage {
   replyTo: string | null;
   /** Increases with each delivery of the session. Earlier deliveries are settled first. */
   readonly order: number;
-  /**
-   * Whether this is a redelivery of a message that the client had not settled yet. The client may acknowledge it twice,
-   * with the same id.
-   */
+  /** The `order` of the first delivery that this one repeats; otherwise its own. */
+  readonly firstOrder: number;
+  /** Whether this is a redelivery of a message that the client had not settled yet. The client may acknowledge it twice. */
   readonly repeated: boolean;
   /** The id of the open transaction in which it was acknowledged, or null. */
   transaction: string | null;
@@ -43,6 +45,11 @@ export interface WrittenMessages {
  */
 export type MessageSource = 'queues' | 'copies' | 'both';
 
+/** A dot and nine digits. Earlier versions ignore an ACK whose id ends in a dot and up to 16 digits. */
+export function stampOf(session: string, subscription: number): string {
+  return `.${1e8 + (crc32(`${session} ${subscription}`) % 9e8)}`;
+}
+
 /**
  * One SUBSCRIBE with its unacknowledged messages. It knows what is needed to check an ACK and to find its tags; the
  * ledger that decides a message's fate is in the broker.
@@ -57,6 +64,11 @@ export class Subscription {
   readonly prefetchBytes: number;
   readonly isBrowser: boolean;
   readonly source: MessageSource;
+  /**
+   * Marks the `ack` values of a subscription that `isCumulative`, so that those of other connections find nothing here.
+   * Empty: it has none.
+   */
+  stamp = '';
   /** The declared exchanges under whose names the client has subscribed, as they were then; null: none. */
   exchanges: readonly ExchangeDestination[] | null = null;
   /** With `ack:auto`: the tags of the messages in the writer. */
@@ -65,7 +77,7 @@ export class Subscription {
   unsentMessages = 0;
   /** With `ack:auto`: the tags of the messages that were withdrawn from the output, until the broker is told. */
   withdrawnTags: number[] = [];
-  /** The broker has been told that the client leaves. */
+  /** The client leaves, and gets no more messages. */
   isDraining = false;
   /** The broker has been told of its end, and takes no more settlements. */
   hasEnded = false;
@@ -132,11 +144,13 @@ export class Subscription {
       subscription: this,
       messageId,
       ackId,
+      ackValue: this.stamp === '' ? ackId : `${messageId}${this.stamp}${order}`,
       tag,
       queue,
       size,
       replyTo: null,
       order,
+      firstOrder: before?.firstOrder ?? order,
       repeated: before !== undefined,
       transaction: null,
       isRemoved: false,
@@ -158,6 +172,18 @@ export class Subscription {
     return held?.subscription === this && held.messageId === messageId ? held : this.#copiesOf(messageId)?.[0];
   }
 
+  /** Finds the delivery with that `order`, or the one that repeats it. */
+  findDelivery(messageId: string, order: number): UnacknowledgedMessage | undefined {
+    const candidates = [this.#byAckId.get(messageId), ...(this.#copiesOf(messageId) ?? [])];
+    return candidates.find((held) => held?.subscription === this && held.firstOrder <= order && order <= held.order);
+  }
+
+  /** Whether a message that the client got before this one is open outside of transactions. */
+  hasOpenBefore({ firstOrder }: UnacknowledgedMessage): boolean {
+    for (const held of this.all()) if (held.transaction === null && held.firstOrder < firstOrder) return true;
+    return false;
+  }
+
   /** All unacknowledged messages, including those in transactions. */
   *all(): Iterable<UnacknowledgedMessage> {
     for (let held = this.#first; held !== null; held = held.next) yield held;
@@ -174,11 +200,11 @@ export class Subscription {
   /**
    * Removes the messages that an ACK or NACK of `held` settles, and returns them, oldest first: with `ack:client` all
    * earlier ones outside transactions, too (STOMP 1.2, SUBSCRIBE ack Header). With a transaction they are kept until
-   * `endTransaction`.
+   * `endTransaction`. `isAlone`: the frame names an earlier delivery of the message, and covers no other.
    */
-  settleUpTo(held: UnacknowledgedMessage, transaction: string | null): UnacknowledgedMessage[] {
+  settleUpTo(held: UnacknowledgedMessage, transaction: string | null, isAlone = false): UnacknowledgedMessage[] {
     assert(held.subscription === this && held.transaction === null, 'a message is settled once, by its subscription');
-    const taken = this.mode === 'client' ? this.#takeFreeUpTo(held) : [held];
+    const taken = this.mode === 'client' && !isAlone ? this.#takeFreeUpTo(held) : [held];
     if (transaction !== null) this.#inTransaction += taken.length;
     for (const one of taken) {
       one.transaction = transaction;
