@@ -116,7 +116,7 @@ export interface SubscribeOptions {
    * acknowledge the messages to get more than `prefetch` of them; `StompClient.read` does that for it.
    */
   readonly from?: 'first' | 'last' | 'next' | number | Date | StreamPlace;
-  /** Further headers of SUBSCRIBE, such as `selector`. */
+  /** Further headers of SUBSCRIBE, such as `selector`, or the `id` that names a durable subscription. */
   readonly headers?: HeaderValues;
   /**
    * Ends the iteration, without an error. The program can still acknowledge the messages that it has taken. The client
@@ -140,20 +140,20 @@ export type MessageHandler<Data = unknown, Result = unknown> = (
 ) => Result | Promise<Result>;
 
 export interface RespondOptions extends Pick<SubscribeOptions, 'headers'> {
-  /** Maximum number of handlers that run at a time. Default: 1 for `work`, 100 for `respond`. */
+  /** Maximum number of handlers that run at a time, one for each message group. Default: 1 for `work`, 100 for `respond`. */
   readonly concurrency?: number;
   /** Maximum number of unacknowledged messages. More than `concurrency`, the default, makes short jobs faster. */
   readonly prefetch?: number;
   /** Stops the worker, like `stop`. */
   readonly signal?: AbortSignal;
-  /** For logs: called with each error of the handler, and if the broker refuses a reply or an acknowledgement. */
+  /** For logs: called with each error of the handler, if the broker refuses a reply, and if an acknowledgement is refused or `lost`. */
   readonly onError?: (error: unknown, message: ReceivedMessage) => void;
 }
 
 export interface WorkOptions extends RespondOptions {
   /** A job that has failed this often becomes a dead letter. Default: `maxDeliveries` of the queue's policy, which is 6. */
   readonly attempts?: number;
-  /** Milliseconds before the second attempt. Each further delay is twice as long, up to an hour. Default 1,000. */
+  /** Milliseconds before the second attempt. Each further delay is twice as long, up to the queue's `redeliveryDelayMax`. Default 1,000. */
   readonly retryDelayMs?: number;
 }
 
@@ -164,7 +164,10 @@ export interface ClientWorker {
    * the program handles that, Node.js ends the process.
    */
   readonly done: Promise<void>;
-  /** Starts no further job, and resolves when the running ones have ended and are acknowledged. Never rejects. A handler must not await it. */
+  /**
+   * Returns the jobs that have not started, and resolves when the running ones have ended and are acknowledged. Never
+   * rejects. A handler must not await it.
+   */
   stop(): Promise<void>;
   /** Calls `stop`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void>;

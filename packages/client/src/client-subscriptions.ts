@@ -1,10 +1,11 @@
 import { checkDestination } from './check-arguments.ts';
 import { REFUSAL_PAUSE_MS, StompClientError } from './connection/client-error.ts';
 import { readOffset } from './incoming-message.ts';
-import { toHeaderList } from './outgoing-message.ts';
+import { hasHeader, toHeaderList } from './outgoing-message.ts';
 import { MessageStream } from './message-stream.ts';
 import { abortable, checkNotAborted, onAbort } from './abort.ts';
 import type { StreamPlace, SubscribeOptions } from './api.ts';
+import type { BrokerAbilities } from './broker-abilities.ts';
 import type { HeaderList, OutgoingFrame } from './connection/client-connection.ts';
 import type { ReceivedFrame } from './connection/client-parser.ts';
 import type { ClientClock, ClientTimer } from './connection/streams.ts';
@@ -37,12 +38,21 @@ export class ClientSubscriptions {
   readonly #clock: ClientClock;
   readonly #submit: (request: ClientRequest) => Promise<void>;
   readonly #active = new Map<string, ActiveSubscription>();
+  /** The UNSUBSCRIBE frames without a receipt, by id. Messages of their subscriptions may still arrive. */
+  readonly #ending = new Map<string, Promise<unknown>>();
+  readonly #broker: () => BrokerAbilities;
   #bufferedBytes = 0;
   #isFull = false;
   readonly #onRelief: () => void;
 
   /** `onRelief`: the program has read enough, or waits for a message, so that reading should go on. */
-  constructor(clock: ClientClock, submit: (request: ClientRequest) => Promise<void>, onRelief: () => void) {
+  constructor(
+    clock: ClientClock,
+    submit: (request: ClientRequest) => Promise<void>,
+    onRelief: () => void,
+    broker: () => BrokerAbilities,
+  ) {
+    this.#broker = broker;
     this.#clock = clock;
     this.#submit = submit;
     this.#onRelief = onRelief;
@@ -57,22 +67,27 @@ export class ClientSubscriptions {
     return this.#active.get(id)?.stream;
   }
 
-  /** `call` names the method of the client in errors. */
+  /** `call` names the method of the client in errors. `ownId` applies unless the program gives a header `id`. */
   async add(
     call: string,
-    id: string,
+    ownId: string,
     destination: string,
     options: SubscribeOptions,
     ack: AcknowledgedBy,
   ): Promise<MessageStream> {
     checkDestination(call, destination);
     const { signal } = options;
+    const given = toHeaderList(options.headers);
+    const askedId = given.find(([name]) => name === 'id')?.[1] || ownId;
+    if (this.#ending.has(askedId)) await this.#ending.get(askedId);
     checkNotAborted(signal);
+    const id = this.#active.has(askedId) ? this.#replaceId(call, askedId, ownId, given) : askedId;
     const stream = new MessageStream(id, destination, ack, this.#clock, {
       changed: (bytes) => this.#countBuffered(bytes),
+      drain: () => this.#drain(id),
       unsubscribe: () => this.#remove(id),
     });
-    const headers = subscribeHeaders(call, id, destination, options);
+    const headers = subscribeHeaders(call, id, destination, options, given);
     // RabbitMQ's RECEIPT does not tell that the queue is a stream.
     stream.isReader = headers.some(
       ([name, value]) => name === OFFSET || (name === 'x-queue-type' && value === 'stream'),
@@ -144,6 +159,28 @@ export class ClientSubscriptions {
     });
   }
 
+  /** An id is in use. @throws StompClientError `misuse` if the program has chosen it to name a durable subscription */
+  #replaceId(call: string, askedId: string, ownId: string, given: HeaderList): string {
+    if (askedId !== ownId && hasHeader(given, 'auto-delete') && !hasHeader(given, 'x-queue-name')) {
+      const message = `${call}: another subscription of this client has the id ${askedId}`;
+      throw new StompClientError('misuse', message, undefined, 'Give each subscription an id of its own.');
+    }
+    let id = ownId;
+    while (this.#active.has(id)) id += '+';
+    return id;
+  }
+
+  #drain(id: string): boolean {
+    if (!this.#broker().drains) return false;
+    const headers = [
+      ['id', id],
+      ['drain', 'true'],
+    ] as const;
+    // It fails only with its connection.
+    this.#submit({ frames: [{ command: 'UNSUBSCRIBE', headers }], isRepeatable: false }).catch(() => {});
+    return true;
+  }
+
   async #remove(id: string): Promise<void> {
     const subscription = this.#active.get(id);
     if (subscription === undefined) return;
@@ -152,8 +189,11 @@ export class ClientSubscriptions {
     this.#forget(id);
     // The broker does not have it.
     if (subscription.retry !== undefined) return;
+    const ending = this.#submit({ frames: [{ command: 'UNSUBSCRIBE', headers: [['id', id]] }], isRepeatable: false });
+    const release = (): boolean => this.#ending.delete(id);
+    this.#ending.set(id, ending.then(release, release));
     try {
-      await this.#submit({ frames: [{ command: 'UNSUBSCRIBE', headers: [['id', id]] }], isRepeatable: false });
+      await ending;
     } catch (error) {
       // Without its connection, the subscription has ended anyway.
       if (!(error instanceof StompClientError) || error.code === 'refused') throw error;
@@ -176,9 +216,14 @@ export class ClientSubscriptions {
   }
 }
 
-function subscribeHeaders(call: string, id: string, destination: string, options: SubscribeOptions): HeaderList {
+function subscribeHeaders(
+  call: string,
+  id: string,
+  destination: string,
+  options: SubscribeOptions,
+  given: HeaderList,
+): HeaderList {
   const { ack = 'client-individual', prefetch = PREFETCH } = options;
-  const given = toHeaderList(options.headers);
   const names = ['prefetch-count', 'activemq.prefetchSize'];
   const limits = ack === 'auto' || prefetch === null || given.some(([name]) => names.includes(name)) ? [] : names;
   return [
@@ -187,7 +232,7 @@ function subscribeHeaders(call: string, id: string, destination: string, options
     ['ack', ack],
     ...limits.map((name) => [name, String(prefetch)] as const),
     ...(options.from === undefined ? [] : startHeaders(call, options.from)),
-    ...given,
+    ...given.filter(([name]) => name !== 'id'),
   ];
 }
 

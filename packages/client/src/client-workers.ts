@@ -2,14 +2,15 @@ import { pauseUnlessAborted } from './abort.ts';
 import { checkCount, checkMs, checkOptions } from './check-arguments.ts';
 import { REFUSAL_PAUSE_MS, StompClientError } from './connection/client-error.ts';
 import { JobWorker } from './job-worker.ts';
-import { messageOfError, toHeaderList } from './outgoing-message.ts';
+import { hasHeader, messageOfError, toHeaderList } from './outgoing-message.ts';
 import { Responder } from './responder.ts';
 import type { ClientWorker, MessageHandler, RespondOptions, SubscribeOptions, WorkOptions } from './api.ts';
 import type { BrokerAbilities } from './broker-abilities.ts';
 import type { ClientClock } from './connection/streams.ts';
+import type { IncomingMessage } from './incoming-message.ts';
 import type { JobRunner } from './job-worker.ts';
 import type { MessageStream } from './message-stream.ts';
-import type { OutgoingFrame } from './connection/client-connection.ts';
+import type { HeaderList, OutgoingFrame } from './connection/client-connection.ts';
 
 export interface ClientWorkersPorts {
   readonly clock: ClientClock;
@@ -21,7 +22,8 @@ export interface ClientWorkersPorts {
 
 const RESPOND_CONCURRENCY = 100;
 const RETRY_DELAY_MS = 1000;
-const RETRY_DELAY_MS_MAX = 3_600_000;
+/** A worker remembers this many finished jobs whose acknowledgements were lost. */
+const UNCONFIRMED_MAX = 10_000;
 /** The largest value of `max-deliveries`. */
 const ATTEMPTS_MAX = 999_999_999;
 
@@ -43,7 +45,8 @@ export class ClientWorkers {
     broker: BrokerAbilities,
   ): Promise<ClientWorker> {
     checkWorker('work', handler, options);
-    const headers = [...attemptHeaders(options, broker), ...toHeaderList(options.headers)];
+    const given = toHeaderList(options.headers);
+    const headers = [...attemptHeaders(options, given, broker), ...given];
     const runner = retryingRunner(handler, options, this.#reporter(options));
     return this.#start('work', destination, { ...options, headers }, options.concurrency ?? 1, runner);
   }
@@ -105,8 +108,12 @@ function checkWorker(call: 'work' | 'respond', handler: unknown, options: unknow
   checkOptions(call, options);
 }
 
-/** The headers of SUBSCRIBE that make the broker count the attempts. @throws StompClientError */
-function attemptHeaders({ attempts, retryDelayMs }: WorkOptions, broker: BrokerAbilities): [string, number][] {
+/** The headers of SUBSCRIBE that make the broker count and delay the attempts. @throws StompClientError */
+function attemptHeaders(
+  { attempts, retryDelayMs }: WorkOptions,
+  given: HeaderList,
+  broker: BrokerAbilities,
+): [string, number][] {
   if (attempts !== undefined && attempts !== Infinity) checkCount('work', 'attempts', attempts);
   if (retryDelayMs !== undefined) checkMs('work', 'retryDelayMs', retryDelayMs, 0);
   if (!broker.isLockstep && attempts !== 1) {
@@ -117,26 +124,42 @@ function attemptHeaders({ attempts, retryDelayMs }: WorkOptions, broker: BrokerA
     );
   }
   // A single attempt needs no count, and a job whose connection is lost then still runs again.
-  if (attempts === undefined || attempts === 1) return [];
-  return [['max-deliveries', attempts > ATTEMPTS_MAX ? 0 : attempts]];
+  if (attempts === 1) return [];
+  const headers: [string, number][] = [];
+  if (attempts !== undefined) headers.push(['max-deliveries', attempts > ATTEMPTS_MAX ? 0 : attempts]);
+  if (retryDelayMs !== undefined || !hasHeader(given, 'redelivery-delay'))
+    headers.push(['redelivery-delay', Math.ceil(retryDelayMs ?? RETRY_DELAY_MS)]);
+  if (!hasHeader(given, 'redelivery-backoff')) headers.push(['redelivery-backoff', 2]);
+  return headers;
 }
 
-/** Runs the handler of `work`. The broker makes the dead letter when it gets the NACK of the last attempt. */
-function retryingRunner(handler: MessageHandler, options: WorkOptions, report: JobRunner['report']): JobRunner {
-  const { attempts, retryDelayMs = RETRY_DELAY_MS } = options;
+/**
+ * Runs the handler of `work`. The broker makes the dead letter when it gets the NACK of the last attempt. A finished job
+ * that comes again is only acknowledged: one that blocks the event loop would lose each of its connections.
+ */
+function retryingRunner(handler: MessageHandler, { attempts }: WorkOptions, report: JobRunner['report']): JobRunner {
+  const unconfirmed = new Set<string>();
   return {
     report,
+    noteUnconfirmed(message) {
+      if (unconfirmed.add(keyOf(message)).size > UNCONFIRMED_MAX)
+        unconfirmed.delete(unconfirmed.values().next().value!);
+    },
     async run(message) {
+      if (unconfirmed.size > 0 && message.redelivered && unconfirmed.delete(keyOf(message))) return 'done';
       try {
         await handler(message);
         return 'done';
       } catch (thrown) {
         report(thrown, message);
-        const error = messageOfError(thrown);
-        if (attempts === 1) return { requeue: false, error };
-        const grownMs = retryDelayMs * 2 ** Math.min(message.attempt - 1, 32);
-        return { delayMs: Math.min(grownMs, Math.max(retryDelayMs, RETRY_DELAY_MS_MAX)), error };
+        return { requeue: attempts !== 1, error: messageOfError(thrown) };
       }
     },
   };
+}
+
+/** Another broker, or one that was restored from a backup, can give the same id to another message. */
+function keyOf(message: IncomingMessage): string {
+  const marks = ['timestamp', 'duplicate-id'].map((name) => message.header(name));
+  return [message.id, message.destination, message.body.length, ...marks].join('\n');
 }

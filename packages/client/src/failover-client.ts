@@ -73,6 +73,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
       runtime.clock,
       (request) => this.#submit(request),
       () => this.#controlFlow(),
+      () => this.broker,
     );
     this.#openRequests = new OpenRequests(runtime.clock, (request, signal) => this.#submit(request, signal));
     this.#workers = new ClientWorkers({
@@ -274,7 +275,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     const messages = steps.flatMap((step) => ('message' in step ? [step.message] : []));
     this.#abandoned.remove(messages);
     await this.#submit({ frames, isRepeatable }).catch((error: StompClientError) => {
-      if (messages.length > 0 && this.#isCurrent(epoch))
+      if (messages.length > 0 && this.isCurrent(epoch))
         this.#abandoned.add(messages, () => void this.#reconnect(error));
       throw error;
     });
@@ -285,7 +286,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     }
   }
 
-  #isCurrent(epoch: number): boolean {
+  isCurrent(epoch: number): boolean {
     return epoch === this.#epoch && this.#connection !== null;
   }
 
@@ -293,14 +294,15 @@ export class FailoverClient implements api.StompClient, MessageSettler {
   async #reconnect(cause: StompClientError): Promise<void> {
     const epoch = this.#epoch;
     await ignoreFailure(this.#submit({ frames: [{ command: 'DISCONNECT', headers: [] }], isRepeatable: false }));
-    if (!this.#isCurrent(epoch)) return;
+    if (!this.isCurrent(epoch)) return;
     this.#connection!.destroy();
     this.#handleLoss(cause);
   }
 
   #markSettled(message: IncomingMessage): void {
     // The connection may have broken right after the receipt.
-    if (this.#connection !== null) this.#subscriptions.get(message.source.id)?.markSettled(message);
+    const stream = this.#subscriptions.get(message.source.id);
+    if (this.#connection !== null && stream === message.source) stream.markSettled(message);
   }
 
   #messageFrame(destination: string, body: unknown, options: api.SendOptions): OutgoingFrame {
@@ -310,7 +312,8 @@ export class FailoverClient implements api.StompClient, MessageSettler {
   /** Null if the broker delivers the message again anyway. */
   #settleFrame(message: IncomingMessage, command: 'ACK' | 'NACK', headers: HeaderList): OutgoingFrame | null {
     if (message.epoch !== this.#epoch || this.#connection === null) return null;
-    if (this.#subscriptions.get(message.source.id) === undefined) return null;
+    // A later subscription may have the same id.
+    if (this.#subscriptions.get(message.source.id) !== message.source) return null;
     const names: HeaderList =
       this.#connection.version === '1.2'
         ? [['id', message.ackId]]

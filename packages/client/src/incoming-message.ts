@@ -9,6 +9,8 @@ import type { NackOptions, ReceivedMessage, StreamPlace } from './api.ts';
 /** Acknowledges messages over the connection that delivered them. */
 export interface MessageSettler {
   readonly broker: BrokerAbilities;
+  /** Whether the connection with that number is still open. */
+  isCurrent(epoch: number): boolean;
   settle(message: IncomingMessage, command: 'ACK' | 'NACK', headers: HeaderList): Promise<boolean>;
 }
 
@@ -34,6 +36,8 @@ export class IncomingMessage implements ReceivedMessage {
   readonly source: SourceSubscription;
   /** The program has called `nack`, or has committed one. */
   isRejected = false;
+  /** The program has added its ACK or NACK to a transaction. */
+  isInTransaction = false;
   /** The number of the connection that delivered the message. */
   readonly epoch: number;
   /** Its number among the messages that the program has taken from the subscription; 0 once it is settled. */
@@ -101,6 +105,11 @@ export class IncomingMessage implements ReceivedMessage {
   /** The program has acknowledged or rejected it, and the broker has not refused that. */
   get isSettled(): boolean {
     return this.#settled !== null;
+  }
+
+  /** The connection that delivered it is gone. */
+  get isStale(): boolean {
+    return !this.#settler.isCurrent(this.epoch);
   }
 
   /** Decodes only this header. */

@@ -1,4 +1,4 @@
-import { isTemporaryError } from './connection/client-error.ts';
+import { isTemporaryError, StompClientError } from './connection/client-error.ts';
 import type { ClientWorker, NackOptions } from './api.ts';
 import type { IncomingMessage } from './incoming-message.ts';
 import type { MessageStream } from './message-stream.ts';
@@ -7,13 +7,17 @@ import type { MessageStream } from './message-stream.ts';
 export interface JobRunner {
   /** Handles a message. Never rejects. */
   run(message: IncomingMessage, worker: JobWorker): Promise<HandlerOutcome>;
+  /** Called if the acknowledgement of a finished job is lost, before the message can come again. */
+  noteUnconfirmed?(message: IncomingMessage): void;
   readonly report: (error: unknown, message: IncomingMessage) => void;
 }
 
 /** `done`: the message is acknowledged. `left`: it returns to its queue with the subscription. Otherwise its NACK. */
 export type HandlerOutcome = 'done' | 'left' | NackOptions;
 
-/** Runs a limited number of jobs at a time, and settles their messages. */
+const LOST_ADVICE = 'The job may come again. If its handler blocks the event loop for long, raise heartBeatMs.';
+
+/** Runs a limited number of jobs at a time, one of each message group, and settles their messages. */
 export class JobWorker implements ClientWorker {
   readonly done: Promise<void>;
   /** Resolves with `done`, and never rejects. */
@@ -69,21 +73,32 @@ export class JobWorker implements ClientWorker {
     this.#running++;
     this.#unsettled++;
     const outcome = await this.#runner.run(message, this);
+    const settling = outcome === 'left' ? null : this.#settle(message, outcome);
     this.#running--;
-    this.#notifyLoop();
-    // A message that stays unsettled takes its place in the prefetch for ever.
-    for (let isOpen = outcome !== 'left'; isOpen;) {
-      try {
-        await (typeof outcome === 'string' ? message.ack() : message.nack(outcome));
-        isOpen = false;
-      } catch (error) {
-        isOpen = isTemporaryError(error);
-        if (isOpen) await this.pause();
-        else this.#runner.report(error, message);
-      }
-    }
+    const next = this.#messages.endJob(message);
+    if (next === undefined) this.#notifyLoop();
+    else void this.#work(next);
+    await settling;
     this.#unsettled--;
     this.#notifyLoop();
+  }
+
+  async #settle(message: IncomingMessage, outcome: 'done' | NackOptions): Promise<void> {
+    // A handler that settles its message itself learns the result, and may rely on the next delivery.
+    const isFinished = outcome === 'done' && !message.isSettled && !message.isInTransaction;
+    // A message that stays unsettled takes its place in the prefetch for ever.
+    for (;;) {
+      try {
+        const isConfirmed = !message.isStale && (await (outcome === 'done' ? message.ack() : message.nack(outcome)));
+        if (isConfirmed || !isFinished) return;
+        this.#runner.noteUnconfirmed?.(message);
+        const text = `the acknowledgement of message ${message.id} was lost with its connection`;
+        return this.#runner.report(new StompClientError('lost', text, undefined, LOST_ADVICE), message);
+      } catch (error) {
+        if (!isTemporaryError(error)) return this.#runner.report(error, message);
+        await this.pause();
+      }
+    }
   }
 
   #change(): Promise<void> {

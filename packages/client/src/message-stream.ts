@@ -12,6 +12,8 @@ interface Reader {
 export interface MessageStreamEvents {
   /** Called when the buffer has grown or shrunk by this number of bytes, or a reader has started. */
   changed(bytes: number): void;
+  /** Asks the broker for no more messages. False: it cannot do that. */
+  drain(): boolean;
   /** The program has ended the subscription. */
   unsubscribe(): Promise<void>;
 }
@@ -23,6 +25,7 @@ export interface MessageStreamEvents {
 export type AcknowledgedBy = NonNullable<SubscribeOptions['ack']> | 'worker' | 'subscription';
 
 const DONE = { done: true, value: undefined } as const;
+const RELEASE = { headers: { action: 'release' } };
 /** How long a stopped subscription waits for the jobs that outlast its loop. Kubernetes gives a pod as long to stop. */
 const SETTLE_WAIT_MS = 30_000;
 
@@ -48,6 +51,12 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
    * in the buffer, and whether it is still to run.
    */
   readonly #copies = new Map<string, { readonly last: IncomingMessage; isSettled: boolean }>();
+  /** A worker's running jobs, with their message groups. */
+  readonly #jobs = new Map<IncomingMessage, string | undefined>();
+  /** The groups of these jobs, with the messages that wait for them. */
+  readonly #groups = new Map<string | undefined, Backlog<IncomingMessage>>();
+  /** While a worker drains: the ids for ACK of its last jobs. */
+  #keptIds: ReadonlySet<string> | null = null;
   readonly #readers: Reader[] = [];
   /** Undefined while the subscription lasts; null after an orderly end. */
   #end: StompClientError | null | undefined = undefined;
@@ -91,12 +100,13 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   }
 
   push(message: IncomingMessage): void {
-    if (this.#end !== undefined) return;
+    if (this.#end !== undefined) return this.#release(message);
     if (this.#ack === 'auto') this.#pass(message);
-    const reader = this.#readers.shift();
+    const group = this.isStarving ? this.#findBusyGroup(message) : undefined;
+    const reader = group === undefined ? this.#readers.shift() : undefined;
     if (reader !== undefined) return reader.resolve({ done: false, value: this.#handOver(message) });
     if (this.hasWorker && message.redelivered) this.#copies.set(message.ackId, { last: message, isSettled: false });
-    this.#messages.push(message);
+    (group ?? this.#messages).push(message);
     this.#bufferedBytes += message.size;
     this.#events.changed(message.size);
   }
@@ -128,15 +138,20 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
 
   /**
    * Ends the iteration now, and the subscription when the program has settled the messages that it has taken. An
-   * earlier UNSUBSCRIBE would give those to another consumer while their jobs still run.
+   * earlier UNSUBSCRIBE would give those to another consumer while their jobs still run. A worker returns its other
+   * messages at once.
    */
   stop(): void {
     if (this.#end !== undefined) return;
     const isLoopWaiting = this.isStarving;
-    this.#discardUnread();
+    const unread = this.#discardUnread();
     this.finish(null);
     this.#isStopping = true;
     this.#unsubscribeIfSettled();
+    if (this.#isStopping && this.hasWorker && this.#events.drain()) {
+      this.#keptIds = new Set([...this.#jobs.keys()].filter(({ isStale }) => !isStale).map(({ ackId }) => ackId));
+      for (const backlog of unread) for (let one = backlog.shift(); one; one = backlog.shift()) this.#release(one);
+    }
     if (isLoopWaiting) this.#limitSettleWait();
   }
 
@@ -152,17 +167,26 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     if (first !== undefined) this.#end = null;
   }
 
-  /** The next message, if it has arrived. */
+  /** The next message, if it has arrived. A worker gets none of a group that has a running job. */
   take(): IncomingMessage | undefined {
-    for (;;) {
-      const message = this.#messages.shift();
-      if (message === undefined) return undefined;
-      this.#bufferedBytes -= message.size;
-      this.#events.changed(-message.size);
-      const copies = this.#copies.size === 0 ? undefined : this.#copies.get(message.ackId);
-      if (copies?.last === message) this.#copies.delete(message.ackId);
-      if (copies === undefined || (copies.last === message && !copies.isSettled)) return this.#handOver(message);
+    for (let message = this.#messages.shift(); message !== undefined; message = this.#messages.shift()) {
+      const group = this.#findBusyGroup(message);
+      if (group !== undefined) group.push(message);
+      else if (this.#leaveBuffer(message)) return this.#handOver(message);
     }
+    return undefined;
+  }
+
+  /** A worker's job has ended. Returns the next one of its group, which must run in its place. */
+  endJob(job: IncomingMessage): IncomingMessage | undefined {
+    const name = this.#jobs.get(job);
+    this.#jobs.delete(job);
+    if (name === undefined) return undefined;
+    const group = this.#groups.get(name)!;
+    for (let message = group.shift(); message !== undefined; message = group.shift())
+      if (this.#leaveBuffer(message)) return this.#handOver(message);
+    this.#groups.delete(name);
+    return undefined;
   }
 
   next(): Promise<IteratorResult<ReceivedMessage, undefined>> {
@@ -189,6 +213,7 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   async unsubscribe(): Promise<void> {
     if (this.#end !== undefined && !this.#isStopping) return this.#unsubscribed?.catch(() => {});
     this.#isStopping = false;
+    this.#keptIds = null;
     this.#settleTimer?.cancel();
     this.#discardUnread();
     this.finish(null);
@@ -215,7 +240,30 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     this.unsubscribe().catch(() => {});
   }
 
+  #findBusyGroup(message: IncomingMessage): Backlog<IncomingMessage> | undefined {
+    return this.#groups.size === 0 ? undefined : this.#groups.get(groupOf(message));
+  }
+
+  /** False: it is a copy that must not run. */
+  #leaveBuffer(message: IncomingMessage): boolean {
+    this.#bufferedBytes -= message.size;
+    this.#events.changed(-message.size);
+    const copies = this.#copies.size === 0 ? undefined : this.#copies.get(message.ackId);
+    if (copies?.last === message) this.#copies.delete(message.ackId);
+    return copies === undefined || (copies.last === message && !copies.isSettled);
+  }
+
+  /** Returns a message of a draining worker, unless it is a copy of a job. If that fails, it returns at the end. */
+  #release(message: IncomingMessage): void {
+    if (this.#keptIds?.has(message.ackId) === false) message.nack(RELEASE).catch(() => {});
+  }
+
   #handOver(message: IncomingMessage): IncomingMessage {
+    if (this.hasWorker) {
+      const name = groupOf(message);
+      this.#jobs.set(message, name);
+      if (name !== undefined && !this.#groups.has(name)) this.#groups.set(name, new Backlog());
+    }
     if (this.#ack !== 'auto') {
       message.ordinal = ++this.#takenCount;
       this.#pass(message);
@@ -232,11 +280,21 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     this.#hasNewOffset = true;
   }
 
-  #discardUnread(): void {
+  /** Returns the messages. */
+  #discardUnread(): readonly Backlog<IncomingMessage>[] {
     const bytes = this.#bufferedBytes;
+    const unread = [...this.#groups.values(), this.#messages];
+    for (const name of this.#groups.keys()) this.#groups.set(name, new Backlog());
     this.#messages = new Backlog();
     this.#copies.clear();
     this.#bufferedBytes = 0;
     this.#events.changed(-bytes);
+    return unread;
   }
+}
+
+/** Each queue has its own groups. */
+function groupOf(message: IncomingMessage): string | undefined {
+  const group = message.header('JMSXGroupID');
+  return group ? `${message.destination}\n${group}` : undefined;
 }

@@ -31,11 +31,11 @@ export class PendingTransaction implements ClientTransaction {
   }
 
   ack(message: ReceivedMessage): void {
-    this.#openSteps().push({ message: toIncoming(message), command: 'ACK', headers: [] });
+    this.#openSteps().push({ message: enlist(message), command: 'ACK', headers: [] });
   }
 
   nack(message: ReceivedMessage, options: NackOptions = {}): void {
-    const incoming = toIncoming(message);
+    const incoming = enlist(message);
     this.#openSteps().push({ message: incoming, command: 'NACK', headers: incoming.rejectionHeaders(options) });
   }
 
@@ -55,7 +55,9 @@ export class PendingTransaction implements ClientTransaction {
   }
 }
 
-function toIncoming(message: ReceivedMessage): IncomingMessage {
-  if (message instanceof IncomingMessage) return message;
-  throw new StompClientError('misuse', 'the message is not from a subscription');
+function enlist(message: ReceivedMessage): IncomingMessage {
+  if (!(message instanceof IncomingMessage))
+    throw new StompClientError('misuse', 'the message is not from a subscription');
+  message.isInTransaction = true;
+  return message;
 }

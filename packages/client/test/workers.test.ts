@@ -5,10 +5,10 @@ import { ClientBench, codeOf, FAILOVER, LOCKSTEP } from './support.ts';
 import type { ScriptedBroker } from './support.ts';
 
 /** A worker whose jobs end when the test says so. */
-async function startWorker(options: WorkOptions, uri: string = FAILOVER) {
+async function startWorker(options: WorkOptions, uri: string = FAILOVER, server = LOCKSTEP['server']!) {
   const bench = new ClientBench();
   const [one, two] = [await bench.broker('one'), await bench.broker('two')];
-  one.connectedHeaders = two.connectedHeaders = LOCKSTEP;
+  one.connectedHeaders = two.connectedHeaders = { ...LOCKSTEP, server };
   const client = await bench.connect(uri);
   const jobs = new Map<string, { end: () => void; fail: (error: unknown) => void }>();
   const handler = ({ id }: { id: string }) => new Promise<void>((end, fail) => jobs.set(id, { end, fail }));
@@ -38,22 +38,109 @@ t.test('a worker keeps to its concurrency, also while jobs of a lost connection 
   t.same(two.said.slice(2), ['ACK ack-4']);
 });
 
-t.test('the delay doubles with each attempt, up to an hour, and the NACK has the text of the error', async (t) => {
+t.test('the SUBSCRIBE has the delays, and the NACK has the text of the error', async (t) => {
   const { bench, one, jobs, subscribe, deliver } = await startWorker({ attempts: Infinity, retryDelayMs: 500 });
-  t.same([subscribe.header('max-deliveries'), subscribe.header('prefetch-count')], ['0', '1']);
-  for (const [count, error] of [
-    [1, new Error('broken')],
-    [3, { status: 7 }],
-    [5000, undefined],
-  ] as const) {
-    await deliver(one, [`${count}`], { 'delivery-count': `${count}` });
-    jobs.get(`${count}`)!.fail(error);
+  const names = ['max-deliveries', 'prefetch-count', 'redelivery-delay', 'redelivery-backoff'];
+  t.same(
+    names.map((name) => subscribe.header(name)),
+    ['0', '1', '500', '2'],
+  );
+  for (const [id, error] of [new Error('broken'), { status: 7 }, undefined].entries()) {
+    await deliver(one, [`${id}`]);
+    jobs.get(`${id}`)!.fail(error);
   }
   await bench.pass(100);
   t.same(
     one.frames.map((frame) => `${frame.header('delay')} ${frame.header('error')}`),
-    ['500 broken', '2000 {"status":7}', '3600000 undefined'],
+    ['undefined broken', 'undefined {"status":7}', 'undefined undefined'],
   );
+});
+
+t.test('the jobs of a group run one after the other, beside those of other groups', async (t) => {
+  const { bench, one, two, jobs, deliver } = await startWorker({ concurrency: 3, prefetch: 10 });
+  await deliver(one, ['g1', 'g2', 'g3'], { JMSXGroupID: 'g' });
+  await deliver(one, ['h1', 'h2'], { JMSXGroupID: 'h' });
+  await deliver(one, ['plain', 'last']);
+  t.same([...jobs.keys()], ['g1', 'h1', 'plain']);
+  jobs.get('g1')!.end();
+  await bench.pass(100);
+  t.same([...jobs.keys()].slice(3), ['g2']);
+  bench.world.host('one').kill();
+  await bench.until(() => two.said.includes('SUBSCRIBE /queue/a'));
+  await deliver(two, ['g4'], { JMSXGroupID: 'g' });
+  jobs.get('h1')!.end();
+  await bench.pass(100);
+  t.equal(jobs.size, 4, 'the job of the lost connection still runs');
+  jobs.get('g2')!.end();
+  await bench.pass(100);
+  t.same([...jobs.keys()].slice(4), ['g4']);
+});
+
+t.test('a worker that stops releases the jobs that it has not started, but no copy of a running one', async (t) => {
+  const { bench, one, worker, jobs, deliver } = await startWorker({ concurrency: 2 }, FAILOVER, 'lockstep/0.6.0');
+  await deliver(one, ['1', '2'], { JMSXGroupID: 'g' });
+  await deliver(one, ['1'], { JMSXGroupID: 'g', redelivered: 'true' });
+  void worker.stop();
+  await deliver(one, ['3']);
+  jobs.get('1')!.end();
+  await bench.run(() => worker.done);
+  t.same(one.said, ['UNSUBSCRIBE', 'NACK ack-2', 'NACK ack-3', 'ACK ack-1', 'UNSUBSCRIBE']);
+  const asked = one.frames.map((frame) => frame.header('drain') ?? frame.header('action'));
+  t.same(asked, ['true', 'release', 'release', undefined, undefined]);
+});
+
+t.test('a lost acknowledgement is reported, and its job does not run again', async (t) => {
+  const errors: unknown[] = [];
+  const { bench, one, two, jobs, deliver } = await startWorker({ onError: (error) => errors.push(error) });
+  await deliver(one, ['1'], { timestamp: '5' });
+  bench.world.host('one').kill();
+  await bench.until(() => two.said.includes('SUBSCRIBE /queue/a'));
+  await deliver(two, ['1'], { timestamp: '5', redelivered: 'true' });
+  jobs.get('1')!.end();
+  jobs.clear();
+  await bench.pass(100);
+  t.same([two.said.slice(2), jobs.size, errors.length], [['ACK ack-1'], 0, 1]);
+  t.match(errors[0], { code: 'lost', message: /acknowledgement of message 1/, advice: /heartBeatMs/ });
+});
+
+t.test('a job runs again if its transaction is lost, even if the handler ignores that', async (t) => {
+  const bench = new ClientBench();
+  const [one, two] = [await bench.broker('one'), await bench.broker('two')];
+  one.connectedHeaders = two.connectedHeaders = LOCKSTEP;
+  const client = await bench.connect(FAILOVER);
+  await bench.run(() =>
+    client.work('/queue/a', (job) => {
+      const transaction = client.begin();
+      transaction.ack(job);
+      return transaction.commit().catch(() => {});
+    }),
+  );
+  one.sendsReceipts = false;
+  one.session.deliver('sub-1', '1');
+  await bench.until(() => one.said.includes('COMMIT'));
+  bench.world.host('one').kill();
+  await bench.until(() => two.said.includes('SUBSCRIBE /queue/a'));
+  two.session.deliver('sub-1', '1', '1', { redelivered: 'true' });
+  await bench.pass(100);
+  t.same(two.said.slice(2), ['BEGIN', 'ACK ack-1', 'COMMIT']);
+});
+
+t.test('a subscription has the id that the program gives it', async (t) => {
+  const bench = new ClientBench();
+  const one = await bench.broker('one');
+  const client = await bench.connect(FAILOVER);
+  const headers = { id: 'sub-2', durable: true, 'auto-delete': false };
+  const first = await bench.run(() => client.subscribe('/topic/a', { headers }));
+  await bench.run(() => client.subscribe('/topic/b'));
+  await bench.run(() => client.subscribe('/topic/c', { headers: { id: 'sub-2' } }));
+  await t.rejects(client.subscribe('/topic/d', { headers }), { code: 'misuse', message: /has the id sub-2/ });
+  one.session.deliver('sub-2', 'of the first');
+  void first.unsubscribe();
+  const second = await bench.run(() => client.subscribe('/topic/e', { headers }));
+  one.session.deliver('sub-2', 'of the second');
+  t.equal((await bench.run(() => second.next())).value?.text(), 'of the second');
+  const ids = one.frames.flatMap((frame) => frame.headers().flatMap(([name, value]) => (name === 'id' ? [value] : [])));
+  t.same(ids, ['sub-2', 'sub-2+', 'sub-3', 'sub-2', 'sub-2']);
 });
 
 t.test('stop starts no further job, and waits for a running one however long it takes', async (t) => {
