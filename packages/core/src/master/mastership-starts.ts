@@ -1,4 +1,6 @@
 import { writeMastershipStart } from '../model/commands/encoder.ts';
+import { joinHistoriesCommand, originOf } from '../model/commands/streams.ts';
+import { hasFeature } from '../model/features.ts';
 import type { MastershipStart } from '../state/replicated-state.ts';
 import type { MasterPorts } from './master-ports.ts';
 
@@ -6,6 +8,9 @@ import type { MasterPorts } from './master-ports.ts';
 export class MastershipStarts {
   readonly #ports: MasterPorts;
   readonly #entries: MastershipStart[] = [];
+  #hasBegunHistory = false;
+  /** The histories after this position are joined. */
+  #joinedAfter = Infinity;
   /** Extends the configured time in which duplicates are detected, milliseconds. */
   extraAgeMs = 0;
 
@@ -22,9 +27,33 @@ export class MastershipStarts {
   propose(wallMs: number): number | null {
     const { duplicateIdsMax: idsMax, duplicateAgeMs: ageMs } = this.#ports.options;
     const limits = { idsMax, ageMs: ageMs + Math.ceil(this.extraAgeMs) };
-    const position = this.#ports.proposer.proposeOne((out) => writeMastershipStart(out, wallMs, limits));
-    if (position !== null) this.#entries.push({ position, wallMs });
+    const origin = this.#needsOrigin ? originOf(this.#ports.options.run) : '';
+    const position = this.#ports.proposer.proposeOne((out) => writeMastershipStart(out, wallMs, limits, origin));
+    if (position === null) return null;
+    this.#entries.push({ position, wallMs });
+    this.#hasBegunHistory ||= origin !== '';
     return position;
+  }
+
+  /** A process that the log knows has not started from a copy of it. */
+  get #needsOrigin(): boolean {
+    const { options, state } = this.#ports;
+    if (this.#entries.length > 0 || !hasFeature(options, 'historyOrigins') || !state.messages.streams.hasOrigin)
+      return false;
+    return state.sequences.get(options.node)?.run !== options.run;
+  }
+
+  /** For an attaching node whose process has opened its sequence at `epoch`. False: the log accepts nothing now. */
+  joinHistories(epoch: number): boolean {
+    const { state, proposer } = this.#ports;
+    if (epoch >= this.#joinedAfter) return true;
+    const hasPassedOne =
+      (this.#hasBegunHistory && epoch < this.startPosition!) ||
+      state.messages.streams.offsets.histories.some(({ position, isJoined }) => position > epoch && !isJoined);
+    if (!hasPassedOne) return true;
+    if (proposer.propose([joinHistoriesCommand(epoch)]) === null) return false;
+    this.#joinedAfter = epoch;
+    return true;
   }
 
   /** Logs a new start entry, which voids an unfinished import. Returns null if the log accepts nothing now. */

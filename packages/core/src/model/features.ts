@@ -85,6 +85,8 @@ export const featureLevels = {
   interestPaths: 7,
   /** Nodes and master tell each other of stalled consumers, of late acknowledgements and of draining workers. */
   workers: 7,
+  /** A master that has just started gives the offsets of streams a new origin. */
+  historyOrigins: 7,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -19,6 +19,8 @@ const itemType = {
   jump: 8,
   retention: 9,
   messageTime: 10,
+  // This needs feature level 7.
+  history: 11,
 } as const;
 
 /** Its type, the name of a stream or another text, and numbers. */
@@ -33,7 +35,7 @@ export function captureStreams(streams: StreamStore): Iterable<StreamItem> {
   const [positions, seconds] = streams.times.capture();
   const [messagePositions, messageSeconds] = streams.messageTimes.capture();
   const [adopted, ordered, retention] = [[...streams.adopted], [...streams.ordered], [...streams.retention]];
-  const [origin, jumps] = [offsets.origin, [...offsets.jumps]];
+  const [origin, jumps, histories] = [offsets.origin, [...offsets.jumps], offsets.histories];
   return (function* (): Generator<StreamItem, void> {
     yield [itemType.head, '', end, forgotten, lost, isEndLost ? 1 : 0];
     for (const [i, position] of positions.entries()) yield [itemType.time, '', position, seconds[i]!];
@@ -44,6 +46,7 @@ export function captureStreams(streams: StreamStore): Iterable<StreamItem> {
     for (const { place, position } of holes) yield [itemType.hole, place, position];
     if (origin !== '' || lapsed > 0) yield [itemType.origin, origin, lapsed];
     for (const { from, position, base } of jumps) yield [itemType.jump, from, position, base];
+    for (const one of histories) yield [itemType.history, one.origin, one.position, one.isJoined ? 1 : 0];
     for (const [host, rules] of retention) yield [itemType.retention, `${host}\n${rules}`, 0];
     for (const [i, position] of messagePositions.entries())
       yield [itemType.messageTime, '', position, messageSeconds[i]!];
@@ -75,6 +78,8 @@ export function readStreamItem(input: ByteReader, names: DestinationNames, strea
   else if (type === itemType.hole) records.noteHole(text, position);
   else if (type === itemType.origin) [offsets.origin, records.shared.lapsed] = [text, position];
   else if (type === itemType.jump) offsets.jumps.push({ from: text, position, base: input.number() });
+  else if (type === itemType.history)
+    offsets.histories = [...offsets.histories, { origin: text, position, isJoined: input.number() === 1 }];
   else if (type === itemType.retention) streams.retention.set(...(text.split('\n') as [string, string]));
   else if (type === itemType.messageTime) streams.messageTimes.restore(position, input.number());
   else assert(false, `the snapshot has the unknown item ${type} about streams`);

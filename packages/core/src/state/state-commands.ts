@@ -1,4 +1,4 @@
-import { assert } from '@lockstep/kernel';
+import { assert, decodeText } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
 import { ByteReader } from '../model/commands/byte-reader.ts';
@@ -222,5 +222,6 @@ export class StateCommands {
     if (state.messages.streams.isEndLost) state.messages.streams.lose(position);
     state.mastershipStart = { position, wallMs: (state.loggedMs = input.number()) };
     state.duplicateIds.limit({ idsMax: input.number(), ageMs: input.number() });
+    if (input.at < input.end) state.messages.streams.offsets.beginHistory(decodeText(input.prefixed()), position);
   }
 }

@@ -170,7 +170,10 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
     [
       ['receipt-id', '`receipt` of the frame.'],
       ['x-stream-offset', 'For a SUBSCRIBE to a stream: the offset at which the reader starts.'],
-      ['x-stream-origin', 'Names the broker to which the offsets belong. All its nodes give the same value.'],
+      [
+        'x-stream-origin',
+        'Names the history to which the offsets belong. All nodes give the same value, which can change at a restart.',
+      ],
       ['gap', '`true` if messages may be missing between that offset and the first message.'],
       [
         'throttled',

@@ -54,7 +54,7 @@ export const readerHeaders: HeaderTable<ReaderHeaders> = {
     'x-stream-origin',
     textType(),
     '',
-    'With `offset=N`: the value from the RECEIPT of the subscription that has got this offset. At another broker, the reader starts at `first`, with a gap.',
+    'With `offset=N`: the value from the RECEIPT of the subscription that has got this offset. A broker that lacks this history gives a gap, and starts where they part or at `first`.',
   ),
   filter: headerRule(
     'x-stream-filter',

@@ -271,7 +271,8 @@ export class StreamReaders implements StreamWatcher {
     const locate = (): ResumePoint | null =>
       asked && ports.state.messages.streams.offsets.resumeAt(asked.offset, asked.origin);
     const mayBeBeyond = asked !== null && (locate()?.position ?? Infinity) > ports.state.applied + 1;
-    if ((mayBeBeyond || !ports.state.messages.streams.isEnabled) && ports.sequence.epoch !== 0) {
+    const isInDoubt = mayBeBeyond || (asked?.origin !== undefined && locate()?.isCertain === false);
+    if ((isInDoubt || !ports.state.messages.streams.isEnabled) && ports.sequence.epoch !== 0) {
       // The master that has answered may be deposed, or new. A command through the log shows the present state.
       const number = ports.sequence.settle([], [], false);
       while ((ports.state.sequences.get(ports.options.node)?.number ?? 0) < number) yield 'wait';
@@ -290,7 +291,7 @@ export class StreamReaders implements StreamWatcher {
     else if (point === null || (mayBeBeyond && point.position > ports.state.applied)) yield* cursor.seek('first', true);
     else yield* cursor.seek({ offset: point.position }, !point.isCertain);
     reader.isStarted = true;
-    const { origin } = ports.state.messages.streams.offsets;
+    const origin = ports.state.messages.streams.offsets.currentOrigin;
     session.reply(request.token, null, this.#effects, { offset: cursor.offset, isGap: cursor.isGap, origin });
   }
 

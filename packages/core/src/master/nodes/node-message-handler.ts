@@ -204,6 +204,7 @@ export class NodeMessageHandler {
       connection.send({ type: 'stale' });
       return 'accepted';
     }
+    if (!this.#context.starts.joinHistories(epoch)) return 'later';
     this.#context.leaseExpiry.cancel(connection.node);
     this.#context.dispatcher.noteTime(this.#context.now());
     const attachment = this.#context.attachments.attach(sequence, message, (request) =>

@@ -8,13 +8,22 @@ import { commandType, commandVersion, outcomeCode } from './format.ts';
 import { leaveReasons } from '../queue-account.ts';
 import type { LeaveReason } from '../queue-account.ts';
 
-/** Writes a new master's first command, which discards the parts of its predecessor's incomplete transactions. */
-export function writeMastershipStart(out: ByteWriter, wallMs: number, { idsMax, ageMs }: DuplicateLimits): void {
+/**
+ * Writes a new master's first command, which discards the parts of its predecessor's incomplete transactions.
+ * `origin`: see `History`. It needs feature level 7.
+ */
+export function writeMastershipStart(
+  out: ByteWriter,
+  wallMs: number,
+  { idsMax, ageMs }: DuplicateLimits,
+  origin = '',
+): void {
   out.byte(commandVersion);
   out.byte(commandType.startMastership);
   out.number(wallMs);
   out.number(idsMax);
   out.number(ageMs);
+  if (origin !== '') out.prefixed(encodeText(origin));
 }
 
 /**

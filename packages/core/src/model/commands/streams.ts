@@ -7,7 +7,7 @@ import { commandType, commandVersion } from './format.ts';
 export const streamChange = { begin: 0, time: 1, trim: 2, dropEmpty: 3 } as const;
 
 /** The third byte of a `streamRecords` command. These numbers are stored in logs. */
-export const recordChange = { begin: 0, retention: 1, jump: 2, loss: 3, holes: 4 } as const;
+export const recordChange = { begin: 0, retention: 1, jump: 2, loss: 3, holes: 4, join: 5 } as const;
 
 /** No broker keeps writing more entries in a millisecond, so no earlier one has reached the offset for the present time. */
 const offsetsPerMs = 250;
@@ -36,6 +36,16 @@ function recordCommand(change: number, fields: readonly (string | number)[]): Ui
 /** Names the broker's `StreamOffsets.origin`. It also does the work of `beginAccounts`. */
 export function beginRecordsCommand(origin: string): Uint8Array {
   return recordCommand(recordChange.begin, [origin]);
+}
+
+/** Returns the origin that a process with this random id gives to offsets. */
+export function originOf(run: string): string {
+  return run.slice(0, 16);
+}
+
+/** See `StreamOffsets.joinHistoriesAfter`. Needs feature level 7. */
+export function joinHistoriesCommand(position: number): Uint8Array {
+  return recordCommand(recordChange.join, [position]);
 }
 
 /** Replaces the rules of a virtual host (`encodeRetention`), and adds a hole for each name or pattern of topics. */

@@ -9,6 +9,21 @@ export interface OffsetJump {
   readonly base: number;
 }
 
+/**
+ * The log from the start of a master whose process was new. Its disk may have been a copy, so the same positions may have
+ * had other messages before.
+ */
+export interface History {
+  /** Random. */
+  readonly origin: string;
+  readonly position: number;
+  /** A node has run before and after that position, so nothing was undone, and its readers still have an earlier origin. */
+  readonly isJoined: boolean;
+}
+
+/** Part of the format: all replicas must agree. */
+const historiesMax = 1000;
+
 /** Where a reader continues. `isCertain` false: its offset may also belong to another history. */
 export interface ResumePoint {
   readonly position: number;
@@ -25,6 +40,14 @@ export class StreamOffsets {
   /** Ordered by position. Only an operator adds one. */
   readonly jumps: OffsetJump[] = [];
 
+  /** Those after the one of `origin`, ordered by position. Immutable, so snapshots can share it. */
+  histories: readonly History[] = [];
+
+  /** The origin that readers get with their offsets. */
+  get currentOrigin(): string {
+    return this.histories.at(-1)?.origin ?? this.origin;
+  }
+
   /** A directory that no master has continued yet holds only imported messages, so its export names their broker. */
   get exportedOrigin(): string {
     return this.origin || (this.jumps.findLast(({ from }) => from !== fromRepair)?.from ?? '');
@@ -37,13 +60,35 @@ export class StreamOffsets {
 
   /** Null: the offset is not of this broker. `origin`: the one that the reader has seen with it. */
   resumeAt(offset: number, origin: string | undefined): ResumePoint | null {
-    if (origin !== undefined && origin !== this.origin) return null;
+    const end = origin === undefined ? Infinity : this.#endOf(origin);
+    const point = end === null ? null : this.#locate(offset, origin !== undefined);
+    // The reader has had messages that this broker lacks, and whose positions it has used again.
+    return point !== null && point.position > end! ? { position: end!, isCertain: false } : point;
+  }
+
+  beginHistory(origin: string, position: number): void {
+    this.histories = [...this.histories, { origin, position, isJoined: false }].slice(-historiesMax);
+  }
+
+  /** For a node that has run since that position. */
+  joinHistoriesAfter(position: number): void {
+    this.histories = this.histories.map((one) => (one.position > position ? { ...one, isJoined: true } : one));
+  }
+
+  /** Returns the position that no reader with this origin can have passed; null: the origin is unknown. */
+  #endOf(origin: string): number | null {
+    const { histories } = this;
+    const index = histories.findLastIndex((one) => one.origin === origin);
+    if (index === -1 && (origin !== this.origin || histories.length === historiesMax)) return null;
+    return histories.find(({ isJoined }, i) => i > index && !isJoined)?.position ?? Infinity;
+  }
+
+  #locate(offset: number, hasOrigin: boolean): ResumePoint | null {
     const index = this.jumps.findLastIndex(({ position, base }) => position + base < offset);
     const position = offset - (this.jumps[index]?.base ?? 0);
     const later = this.jumps.slice(index + 1);
     // A copy has the same history up to its jump, and a hole behind that.
-    const isSameHistory = ({ from }: OffsetJump): boolean =>
-      from === fromCopy || (from !== fromRepair && origin !== undefined);
+    const isSameHistory = ({ from }: OffsetJump): boolean => from === fromCopy || (from !== fromRepair && hasOrigin);
     const isCertain = later.every(isSameHistory);
     if (position <= (later[0]?.position ?? Infinity)) return { position, isCertain };
     return later[0]!.from === fromCopy ? { position: later[0]!.position + 1, isCertain } : null;

@@ -34,6 +34,8 @@ export function applyRecordChange(state: ReplicatedState, position: number, inpu
       return streams.offsets.jump(text(), position, input.number());
     case recordChange.loss:
       return streams.lose(position);
+    case recordChange.join:
+      return streams.offsets.joinHistoriesAfter(input.number());
     default:
       assert(false, `the command at ${position} has the unknown change ${change} of the records of streams`);
   }
