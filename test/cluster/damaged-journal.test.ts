@@ -41,7 +41,7 @@ t.test('a single node with a damaged record logs its position, does not start, a
   const [line, name, offset] = await logged(/([\w/-]+\.log) is damaged at byte (\d+): .*/);
   t.ok(file.endsWith(name!), 'the log names the file');
   t.ok(Number(offset) <= at && Number(offset) > at - 512, `the log names the offset: byte ${offset} for ${at}`);
-  t.match(line, /If it has none, "lockstep verify" lists what is lost, and "lockstep repair" keeps the rest/);
+  t.match(line, /"lockstep verify" lists what is lost.* If the broker has no other members, "lockstep repair" does so/);
   t.ok(readFileSync(file).equals(damaged), 'the file is unchanged');
 });
 

@@ -1,4 +1,4 @@
-import { cpSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 import t from 'tap';
@@ -20,7 +20,7 @@ async function send(node: ProcessNode, prefix: string, count: number): Promise<s
 }
 
 t.test(
-  'a node with the last copies of confirmed messages stops, and its advice brings them back, also after its removal',
+  'a node with the last copies of confirmed messages stops, and its advice brings them back, also after its next start',
   async (t) => {
     const cluster = await ProcessCluster.start();
     t.teardown(() => cluster.stop(!t.passing()));
@@ -42,36 +42,24 @@ t.test(
     const master = await cluster.settled();
     const later = await send(master, 'later', 2);
 
+    cpSync(keeper.data, `${keeper.data}.kept`, { recursive: true });
     cluster.revive(keeper);
-    const advice =
-      /this node has kept its data: bring its messages into the running broker with `lockstep reconcile (\S+) --from-entry (\d+) --yes`/;
-    const [, data, entry] = await until('the advice', () => advice.exec(readFileSync(`${keeper.data}.log`, 'utf8')));
+    const advice = /bring its messages into the running broker with `lockstep restore (\S+) --admin URL`/;
+    const [, data] = await cluster.logged(keeper, advice);
     await until('the node to end', () => keeper.process === null);
-
-    // The operator removes the node before its messages are brought back.
-    const admin = ['--admin', `127.0.0.1:${master.adminPort}`];
-    t.match(await lockstep('members', 'remove', keeper.id, ...admin), { code: 0, stdout: /keep its data/ });
-    await until(
-      'the removal',
-      async () => !(await lockstep('members', '--json', ...admin)).stdout.includes(`"${keeper.id}"`),
-    );
-    cluster.revive(keeper);
-    const remedy = `\`lockstep reconcile DATA --from-entry ${entry} --yes\``;
-    await until('the remedy in the log', () => readFileSync(`${keeper.data}.log`, 'utf8').includes(remedy));
-    // The node may log this before its admin port is open.
-    const alarms = await until('the alarm', async () => {
-      const text = await (await cluster.ask(keeper, '/api/v1/alarms').catch(() => null))?.text();
-      return text?.includes('"code":"removed"') === true && text;
-    });
-    t.match(alarms, remedy);
-    t.notMatch(alarms, 'delete');
-    await cluster.kill(keeper, 'SIGTERM');
-
+    const [, entry] = await cluster.logged(keeper, /, from entry (\d+) on/);
     const file = join(cluster.directory, 'saved.jsonl');
     t.match(await lockstep('export', data!, file, '--from-entry', entry!), { code: 0, stdout: /^20 messages written/ });
-    const reconcile = ['reconcile', data!, '--from-entry', entry!, '--yes', ...admin];
-    t.match(await lockstep(...reconcile), { code: 0, stdout: /^20 messages imported/ });
-    t.match(await lockstep(...reconcile), { code: 0, stdout: /^0 messages imported/ });
+    const admin = ['--admin', `127.0.0.1:${master.adminPort}`];
+    t.match(await lockstep('reconcile', data!, '--from-entry', entry!, ...admin), { stdout: /^20 messages would be/ });
+
+    // The node starts again before its messages are brought back.
+    cluster.revive(keeper);
+    await cluster.settled();
+    await cluster.logged(keeper, /has set its former data aside/);
+    const restore = ['restore', data!, '--yes', ...admin];
+    t.match(await lockstep(...restore), { code: 0, stdout: /^20 messages imported/ });
+    t.match(await lockstep(...restore), { code: 0, stdout: /^0 messages imported/ });
 
     const client = await RawClient.connected(master.stompPort);
     client.say('SUBSCRIBE\nid:0\ndestination:/queue/q\n\n\0');
@@ -79,5 +67,17 @@ t.test(
     client.drop();
     const bodies = client.frames.filter(({ command }) => command === 'MESSAGE').map(({ body }) => body.toString());
     t.same(bodies, [...shared, ...later, ...lost]);
+
+    // The operator removes the node before it has met the others.
+    await cluster.kill(keeper);
+    rmSync(keeper.data, { recursive: true });
+    renameSync(`${keeper.data}.kept`, keeper.data);
+    t.match(await lockstep('members', 'remove', keeper.id, ...admin), { code: 0, stdout: /keep its data/ });
+    await until(
+      'the removal',
+      async () => !(await lockstep('members', '--json', ...admin)).stdout.includes(`"${keeper.id}"`),
+    );
+    cluster.revive(keeper);
+    await cluster.logged(keeper, /keep its data: stop it, and run `lockstep restore DATA --admin URL`/);
   },
 );

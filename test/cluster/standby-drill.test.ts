@@ -30,10 +30,9 @@ async function type(
   const [, line] = new RegExp(`^ *lockstep (${beginning}.*)$`, 'm').exec(manual)!;
   const words = line!
     .replace(/ --admin \S+/, '')
-    .replace('/srv/lockstep only-on-a', `${node.data} only-on-${node.id}`)
+    .replace('data-a data-b data-c', first.map(({ data }) => data).join(' '))
     .replace('d=10.1.0.4:61619', `${node.id}=${cluster.hostOf(node.id)}:${node.peerPort}`)
-    .split(' ')
-    .map((word) => (word.endsWith('.jsonl') ? join(cluster.directory, word) : word));
+    .split(' ');
   const admin =
     at === null ? [] : ['--admin', `https://${adminLogin}@127.0.0.1:${at.adminPort}`, '--ca', cluster.secured!.caFile];
   const { code, stdout, stderr } = await lockstep(...words, ...admin, ...more);
@@ -60,7 +59,7 @@ async function send(node: ProcessNode, body: string): Promise<void> {
 }
 
 async function addStandby(nodes: readonly ProcessNode[], at: ProcessNode): Promise<void> {
-  for (const node of nodes) await type('members add', node, at, ...(node === c ? ['--witness'] : []));
+  for (const node of nodes) await type('members add', node, at, ...(['c', 'f'].includes(node.id) ? ['--witness'] : []));
 }
 
 async function untilCurrent(nodes: readonly ProcessNode[]): Promise<void> {
@@ -78,13 +77,19 @@ async function untilRole(node: ProcessNode, role: string): Promise<void> {
 
 t.test('every confirmed message is there once after the whole drill', async (t) => {
   const second: ProcessNode[] = [];
-  for (const id of ['d', 'e', 'f']) second.push(await cluster.join(id));
-  const d = second[0]!;
+  for (const id of ['d', 'e', 'f']) second.push(await cluster.join(id, id === 'f' ? ['--witness'] : []));
+  const [d, e, f] = second as [ProcessNode, ProcessNode, ProcessNode];
   await addStandby(second, a);
   await send(a, 'both sites');
   await untilCurrent(second);
 
-  for (const node of second) await cluster.kill(node);
+  for (const node of [d, e]) await cluster.kill(node);
+  await send(a, 'standby witness');
+  await until('the witness to have it', async () => {
+    const { members = [] } = (await cluster.status(await cluster.master())) ?? {};
+    return members.some(({ id, lagEntries }) => id === f.id && lagEntries === 0);
+  });
+  await cluster.kill(f);
   await send(a, 'first site');
   const master = await cluster.master();
   const slave = master === a ? b : a;
@@ -99,18 +104,23 @@ t.test('every confirmed message is there once after the whole drill', async (t) 
 
   for (const node of first) cluster.revive(node);
   for (const node of first) await untilRole(node, 'replaced');
-  for (const node of first) {
-    await cluster.kill(node, 'SIGTERM');
-    t.match(await type('members rejoin', node, null), '`lockstep reconcile FILE...`');
-    cluster.revive(node);
-  }
-  await addStandby(first, d);
+  for (const node of first) await cluster.kill(node, 'SIGTERM');
   t.match(
-    await type('reconcile', d, d),
+    await type('restore data', d, d),
     /^2 messages would be imported from the logs of a, b and c\n {2}\/queue\/q: 2 messages/,
   );
-  t.match(await type('reconcile', d, d, '--yes'), /^2 messages imported/);
-  t.match(await type('reconcile', d, d, '--yes'), /^0 messages imported/);
+  t.match(await type('restore data', d, d, '--yes'), /^2 messages imported/);
+  const file = join(cluster.directory, 'c.jsonl');
+  t.match((await lockstep('members', 'rejoin', c.data, file)).stdout, '--standby --witness`');
+  for (const node of first) cluster.revive(node);
+  await addStandby(first, d);
+  for (const node of [a, b]) {
+    await until('the node to end', () => node.process === null);
+    cluster.revive(node);
+    await untilRole(node, 'standby');
+  }
+  await untilCurrent(first);
+  t.match(await type('restore data', d, d, '--yes'), /^0 messages imported/);
 
   await untilCurrent(first);
   t.match(await type('takeover --planned', a, a), /the sites have exchanged their roles/);
@@ -120,6 +130,6 @@ t.test('every confirmed message is there once after the whole drill', async (t) 
   const bodies = (): readonly string[] =>
     consumer.frames.filter(({ command }) => command === 'MESSAGE').map(({ body }) => String(body));
   await until('the last message', () => bodies().includes('back'));
-  t.same(bodies(), ['both sites', 'second site', 'first site', 'master and witness', 'back']);
+  t.same(bodies(), ['both sites', 'standby witness', 'second site', 'first site', 'master and witness', 'back']);
   consumer.drop();
 });

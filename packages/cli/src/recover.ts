@@ -142,7 +142,7 @@ function describeEffects(
     `${directory}: node ${identity.node} of broker ${identity.broker}, cluster ${identity.clusterId}; its log ends at entry ${last}`,
     `  lost: changes after entry ${last} that ${others.join(', ') || 'other members'} acknowledged without this node`,
     `  accepted: all entries of this node up to ${last}, including uncommitted ones, so messages can appear that were never acknowledged to their senders`,
-    `  removed: ${others.join(', ') || 'no other member'}; removed members cannot return with their data, and must start empty`,
+    `  removed: ${others.join(', ') || 'no other member'}; keep their disks: \`lockstep restore DATA --admin URL\` brings their messages back`,
   ];
   if (hardState?.standing === 'abstaining') {
     lines.push(

@@ -308,14 +308,11 @@ export class BrokerNode implements RunningNode {
   async #openLog(): Promise<void> {
     const { broker, node, cluster, journal, clock, random, disk, network, log } = this.#options;
     const knownUsers = this.#options.access === undefined ? [] : await readMemberUsers(disk);
+    const ports = { clock, random, disk, network, log };
     this.#log = await ReplicatedLog.open({
+      ...ports,
       broker,
       node,
-      clock,
-      random,
-      disk,
-      network,
-      log,
       members: cluster.members,
       listen: cluster.listen,
       secret: cluster.secret,
@@ -325,6 +322,7 @@ export class BrokerNode implements RunningNode {
       about: cluster.witness === true ? '' : listenerUris(this.listeners),
       machine: this.#createStateMachine(),
       recoveryMachine: () => createRecoveryMachine(clock),
+      formerClusters: () => this.#broker.replica.state.recoveries.successions.map(({ clusterId }) => clusterId),
       program: this.#options.version,
       onReplicated: (member, tookMs) => this.#runner.traffic.countReplication(member, tookMs),
       observeRaft: this.#options.observeRaft,

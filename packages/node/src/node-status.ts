@@ -178,7 +178,7 @@ export function readiness(
   }
   if (log.removed) {
     return no(
-      'this node is no longer a member of the broker; to rejoin, it must be added again and start with an empty data directory; its alarm `removed` says whether to export its messages first',
+      'this node is no longer a member of the broker; its alarm `removed` says whether it has messages that the others lack, and how it can rejoin',
     );
   }
   const refusal = access?.refusesClients(listeners?.some(({ anonymous }) => anonymous) === true) ?? null;
@@ -219,10 +219,13 @@ function waitingText(waiting: MasterWait | null): string {
 }
 
 /** `forMs`: since when; null: that is not known. */
-function whyNoMaster({ raft, members, node }: ReplicatedLogStatus, forMs: number | null): string {
+function whyNoMaster({ raft, members, node, site }: ReplicatedLogStatus, forMs: number | null): string {
   const since = forMs === null ? '' : ` for ${formatDuration(forMs)}`;
+  if (site?.rival)
+    return `no master is known${since}, and node ${site.rival.by} belongs to another broker: see the alarm \`two-takeovers\``;
   if (raft?.standing === 'abstaining' || raft?.configuration.configuration.voters.length === 0) {
-    const data = 'start the members that still have their data';
+    const data =
+      'start the members that still have their data; if they are no majority, stop one and run `lockstep restore DATA` there';
     const hint =
       raft.configuration.configuration.voters.length > 0
         ? ''
@@ -232,7 +235,9 @@ function whyNoMaster({ raft, members, node }: ReplicatedLogStatus, forMs: number
   const { reached, missing, needed } = reachableVoters({ members, node });
   const found = missing.length === 0 ? 'all can be reached' : `${formatList(missing)} can't be reached from here`;
   const advice =
-    reached.length < needed ? 'start the missing members' : 'if no election succeeds, check the logs of the members';
+    reached.length < needed
+      ? 'start the missing members; if they are lost for good, stop this node and run `lockstep restore DATA`'
+      : 'if no election succeeds, check the logs of the members';
   return `no master is known${since}: a majority of the members, with their data, is needed to elect one (${needed} of ${reached.length + missing.length}); ${found}: ${advice}`;
 }
 

@@ -171,10 +171,10 @@ t.test('the readiness of a node says how many clients wait for a master, how lon
   const alone = logStatus({ role: 'follower', leader: null, peers: [b, c].map((id) => peer(id, { alive: false })) });
   const one = { clients: 1, forMs: 60_000, closedInMs: null };
   t.match(readiness(alone, null, { ...serving, waiting: one }), {
-    reason: `no master is known for 60 s: ${needed}; b and c can't be reached from here: start the missing members; 1 client of this node waits for a master`,
+    reason: `no master is known for 60 s: ${needed}; b and c can't be reached from here: start the missing members; if they are lost for good, stop this node and run \`lockstep restore DATA\`; 1 client of this node waits for a master`,
   });
   const nobody = { clients: 0, forMs: 1, closedInMs: null };
-  t.match(readiness(alone, null, { ...serving, waiting: nobody }).reason, /start the missing members$/);
+  t.match(readiness(alone, null, { ...serving, waiting: nobody }).reason, /`lockstep restore DATA`$/);
   const known = readiness(logStatus({ role: 'follower', leader: b }), following, { ...serving, waiting });
   t.match(known, {
     ready: false,

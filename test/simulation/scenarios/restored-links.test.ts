@@ -214,7 +214,7 @@ t.test('a link refuses a broker on an old copy of its data, until it is recovere
     const pair = await Pair.start(false);
     pair.startOldCopy(side);
     const reason = (): string => pair.node('a')?.services.links.details[0]?.lastError?.reason ?? '';
-    await pair.until('the refusal', () => reason().includes('run `lockstep recover`'));
+    await pair.until('the refusal', () => reason().includes('run `lockstep restore DATA`'));
     await pair.recover(side);
     await t.resolves(pair.exchange(), side);
   }

@@ -1,13 +1,31 @@
 /** Disasters in which the obvious next step must neither lose nor double a message. */
+import { reconcile, recoverDisk, rejoinDisk } from '@lockstep/cli/offline';
 import { defaultPolicyOf } from '@lockstep/core';
 import type { NodeId } from '@lockstep/kernel';
 import t from 'tap';
 
 import { Drill, marked, numbered, sends, startLinked } from './drill.ts';
-import { destinations } from './two-sites.ts';
+import { dataDirectory } from './operator.ts';
+import { alarmsOf } from './site-faults.ts';
+import { destinations, roleOf } from './two-sites.ts';
 import type { SiteNode } from './two-sites.ts';
 
 const fromFirst = { 'x-stream-offset': 'first' };
+
+function remedyOf({ node }: SiteNode, code: string): string {
+  return node?.services.alarms.local.find((alarm) => alarm.code === code)?.remedy ?? '';
+}
+
+function foldersOf({ host }: SiteNode): readonly string[] {
+  return host.device.list('.').filter((name) => name.startsWith('replaced-'));
+}
+
+/** Waits until the node has set its data aside, and brings its messages back. */
+async function restoreFolder({ sites, operator }: Drill, one: SiteNode): Promise<string> {
+  await sites.until('the alarm', () => remedyOf(one, 'replaced').includes('delete the folder'), 20_000);
+  const sources = foldersOf(one).map((folder) => `${dataDirectory}/${folder}`);
+  return operator.require('reconcile', one.host, (ports) => reconcile(sources, { yes: true }, ports));
+}
 
 t.test('the stream of a linked broker marks a message that comes again from the lost site', async (t) => {
   const drill = await Drill.open({ acceptsLinks: true });
@@ -69,3 +87,175 @@ t.test('all messages of a first site that was founded anew come back', async (t)
   t.match((await drill.reconcile(files)).text, /^0 messages imported/);
   t.same(await drill.take('/queue/q'), marked([...numbered('old', 20), ...numbered('new', 5)]));
 });
+
+t.test('an empty first site founds no broker beside its standby member, which reports one that has', async (t) => {
+  const drill = await Drill.open();
+  const { sites } = drill;
+  const [a, d] = sites.all as [SiteNode, SiteNode];
+  await drill.say(...sends('/queue/q', ['old']));
+  sites.kill(a);
+  a.host.replaceDisk();
+  sites.start(a);
+  await sites.until('the alarm', () => remedyOf(a, 'no-majority').includes('`lockstep takeover` at d'), 10_000);
+  t.equal(a.node!.logStatus().clusterId, null);
+
+  sites.cutLine();
+  sites.kill(a);
+  sites.start(a);
+  await drill.say(...sends('/queue/q', ['new']));
+  sites.world.wires.healAll();
+  await sites.until('the alarm', () => remedyOf(d, 'two-takeovers').includes('`lockstep takeover` here'), 20_000);
+  await drill.promoteStandby();
+  await sites.addStandby();
+  t.match(await restoreFolder(drill, a), /^1 message imported/);
+  t.same(await drill.take('/queue/q'), marked(['old', 'new']));
+});
+
+t.test('a node that returns after a recovery names `restore`, and sets its data aside when it is added', async (t) => {
+  const drill = await Drill.open({ sizes: [3, 0] });
+  const { sites, operator, master } = drill;
+  const survivor = sites.active.find((one) => one !== master)!;
+  sites.kill(survivor);
+  await drill.say(...sends('/queue/q', ['only there']));
+  for (const one of sites.active) sites.kill(one);
+  sites.start(survivor);
+  await sites.until('the alarm', () => remedyOf(survivor, 'no-majority').includes('`lockstep restore DATA`'), 10_000);
+  sites.kill(survivor);
+  await operator.require('recover', survivor.host, ({ print }, { disk, clock, random, network }) =>
+    recoverDisk(dataDirectory, { yes: true }, { disk, clock, random, network, print, keep: async () => {} }),
+  );
+  const others = sites.active.filter((one) => one !== survivor);
+  [sites.active, sites.standby] = [[survivor], [master]];
+  for (const one of [survivor, ...others]) sites.start(one);
+  await sites.until('the alarm', () => remedyOf(master, 'two-takeovers').includes('lockstep restore DATA'), 10_000);
+  await sites.until('the former majority to serve', () => others.some((one) => roleOf(one) === 'master'));
+  await sites.pass(3000);
+  t.same(foldersOf(survivor), [], 'the former cluster cannot make the recovered node give way');
+  for (const one of others) if (one !== master) sites.kill(one);
+  await sites.addStandby();
+  t.match(await restoreFolder(drill, master), /^1 message imported/);
+  t.same(await drill.take('/queue/q'), marked(['only there']));
+});
+
+for (const isFetched of [true, false])
+  t.test(`a takeover keeps the later entries of a witness ${isFetched ? 'in the log' : 'in a folder'}`, async (t) => {
+    const drill = await Drill.open({ sizes: [1, 3], hasWitnesses: true, logSizes: { snapshotBytes: 1 << 20 } });
+    const { sites } = drill;
+    const [a, d, e, f] = sites.all as [SiteNode, SiteNode, SiteNode, SiteNode];
+    for (const { id } of [d, e]) sites.world.wires.cut('a', id);
+    // The leader fetches no change of the members.
+    if (!isFetched) await sites.settle('a change', a.node!.log.members.change({ addresses: { e: 'e:61619' } }));
+    const bodies = [...numbered('m', 10), 'x'.repeat(700_000)];
+    await drill.say(...sends('/queue/q', bodies));
+    await sites.until('the witness', () => f.node!.log.raft!.persistedIndex === a.node!.log.raft!.commitIndex);
+    sites.kill(a);
+    const result = await drill.promoteStandby();
+    t.same(result?.done === true && result.ahead, isFetched ? [] : ['f']);
+    if (!isFetched) t.match(await restoreFolder(drill, f), /^11 messages imported/);
+    await sites.until('three voters', () => sites.master?.log.raft!.configuration.voters.length === 3);
+    t.same(foldersOf(f).length, isFetched ? 0 : 1);
+    const received: string[] = [];
+    (await drill.connect(drill.master, received)).say([['SUBSCRIBE', { id: '0', destination: '/queue/q' }]]);
+    await sites.until('the messages', () => received.length === bodies.length);
+    t.ok(received.join() === marked(bodies).join());
+  });
+
+t.test('a witness becomes a member only as one', async (t) => {
+  const drill = await Drill.open({ sizes: [3, 1], hasWitnesses: true });
+  const { sites, operator } = drill;
+  const c = sites.active[2]!;
+  await drill.takeOver();
+  const again = await operator.require('rejoin', c.host, (ports, { disk }) =>
+    rejoinDisk(dataDirectory, `${dataDirectory}/again.jsonl`, {}, ports, (change) => change(disk)),
+  );
+  t.match(again, '`lockstep members add c=HOST:PORT --standby --witness`');
+  const add = { type: 'add', id: c.id, address: { host: 'c', port: 61619 }, witness: false, standby: true } as const;
+  t.match(await sites.settle('the addition', sites.master!.changeMembers(add)), { done: true }, 'while it is down');
+  sites.start(c);
+  await sites.pass(3000);
+  t.equal(c.node!.logStatus().clusterId, null);
+  t.match(sites.master!.logStatus().members[0], { id: 'c', obstacle: /it runs as a witness/ });
+  await sites.settle('the removal', sites.master!.changeMembers({ type: 'remove', id: c.id }));
+  t.match(await sites.settle('the addition', sites.master!.changeMembers(add)), { reason: /it runs as a witness/ });
+  await sites.addStandby([c]);
+});
+
+t.test('a start finishes a `rejoin` that was killed while it moved the files', async (t) => {
+  const drill = await Drill.open();
+  const { sites, operator, master: a } = drill;
+  sites.cutLine();
+  await drill.say(...sends('/queue/q', ['m']));
+  await drill.takeOver([]);
+  const fromEntry = `${sites.master!.status().takeover!.position + 1}`;
+  const rejoin = (isKilled: boolean): Promise<string> =>
+    operator.require('rejoin', a.host, (ports, { disk }) => {
+      const rename: typeof disk.rename = (from, to) =>
+        isKilled && from === 'journal'
+          ? disk.rename(from, to).then(() => Promise.reject(killed))
+          : disk.rename(from, to);
+      const dying = new Proxy(disk, {
+        get: (_, key: 'list') => ((key as string) === 'rename' ? rename : disk[key].bind(disk)),
+      });
+      return rejoinDisk(dataDirectory, `${dataDirectory}/a.jsonl`, { fromEntry }, ports, (change) => change(dying));
+    });
+  const killed = new Error('killed');
+  await t.rejects(rejoin(true), killed);
+  sites.start(a);
+  await sites.until('the start', () => a.node !== null);
+  sites.kill(a);
+  t.match(await rejoin(false), /the data is already in/);
+  const sources = foldersOf(a).map((folder) => `${dataDirectory}/${folder}`);
+  t.match(await operator.require('reconcile', a.host, (ports) => reconcile(sources, {}, ports)), /^1 message would/);
+  await sites.addStandby();
+  t.same(alarmsOf(a), []);
+});
+
+t.test('a voter that has missed a planned switch follows the takeover after it', async (t) => {
+  const drill = await Drill.open({ sizes: [3, 1] });
+  const { sites } = drill;
+  const [, , c, d] = sites.all as [SiteNode, SiteNode, SiteNode, SiteNode];
+  sites.kill(c);
+  await drill.say(...sends('/queue/q', ['before']));
+  sites.exchangeSites();
+  while (sites.master === null)
+    await sites.settle('the switch', d.node!.takeOver({ planned: true, confirmed: true, without: [] }));
+  await drill.say(...sends('/queue/q', ['after']));
+  await sites.pass(1000);
+  sites.kill(d);
+  sites.start(c);
+  await sites.pass(1000);
+  const refusal = await sites.settle(
+    'the preview',
+    c.node!.takeOver({ planned: false, confirmed: false, without: [] }),
+  );
+  t.match(refusal, { reason: /has missed the switch.*name the admin port of another one/ });
+  t.match(await drill.promoteStandby(), { members: ['a', 'b', 'c'] });
+  await sites.until('three voters', () => sites.master?.log.raft!.configuration.voters.length === 3);
+  t.same(await drill.take('/queue/q'), marked(['before', 'after']));
+});
+
+t.test(
+  'a reader that has outlasted the restart of the master resumes with its origin, and without a gap',
+  async (t) => {
+    const drill = await Drill.open({ sizes: [2, 0] });
+    const { sites, master } = drill;
+    const slave = sites.active.find((one) => one !== master)!;
+    await drill.say(...sends('/topic/history', ['before']));
+    const { offsets } = slave.node!.broker.replica.state.messages.streams;
+    const origin = offsets.currentOrigin;
+    // With the longer log, the master is elected again.
+    const { say } = await drill.connect(master, [], 'other');
+    sites.world.wires.cut(master.id, slave.id);
+    say(sends('/queue/q', ['unconfirmed']));
+    await sites.pass(100);
+    sites.kill(master);
+    sites.world.wires.breakConnections(master.id, slave.id);
+    sites.world.wires.healAll();
+    sites.start(master);
+    await drill.say(...sends('/topic/history', ['read']));
+    t.not(offsets.currentOrigin, origin);
+    const offset = `offset=${sites.master!.applied + 1}`;
+    await drill.say(...sends('/topic/history', ['next']));
+    t.same(await drill.take('/topic/history', { 'x-stream-offset': offset, 'x-stream-origin': origin }), ['next']);
+  },
+);

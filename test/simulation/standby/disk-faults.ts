@@ -196,7 +196,7 @@ async function takeOver(run: StandbyRun, one: SiteNode, result: Rescue): Promise
     const plan = await sites.settle('the takeover', asking, () => one.node === null);
     if (plan?.done === true) result.isReported ||= plan.lacking! > 0;
     if (roleOf(one) === 'master') return true;
-    if (plan?.done === false && plan.reason.includes('`lockstep recover DATA --sole-member --partial`')) break;
+    if (plan?.done === false && plan.reason.includes('`lockstep restore DATA --partial`')) break;
     if (tries > 10) throw new InvariantViolation('the advice saves the rest', JSON.stringify(plan));
     await sites.pass(300);
     if (one.node === null) await start(run, one);

@@ -2,6 +2,7 @@ import { importIntoRunning, reconcile, rejoinDisk } from '@lockstep/cli/offline'
 import { silentLogger } from '@lockstep/kernel';
 import type { BrokerId, NodeId } from '@lockstep/kernel';
 import { BrokerNode } from '@lockstep/node';
+import type { TakeoverResult } from '@lockstep/raft-log';
 import type { ClientCommand } from '@lockstep/stomp-server/codec';
 
 import { settingsOf } from '../networks/sim-broker.ts';
@@ -88,18 +89,27 @@ export class Drill {
     return this.say(['SUBSCRIBE', { id: '0', destination, ...headers }]);
   }
 
+  /** Repeats the command at the first standby member until its site has a master. Returns its last result. */
+  async promoteStandby(): Promise<TakeoverResult | null> {
+    const { sites } = this;
+    const request = { planned: false, confirmed: true, without: [] };
+    let result: TakeoverResult | null = null;
+    sites.exchangeSites();
+    for (let tries = 0; sites.master === null; tries++) {
+      if (tries > 30) throw new Error(`the takeover fails: ${JSON.stringify(result)}`);
+      await sites.pass(300);
+      result = await sites.settle('the takeover', sites.active[0]!.node!.takeOver(request));
+    }
+    sites.world.wires.healAll();
+    return result;
+  }
+
   /** Loses the active site, and returns the files of these of its nodes. */
   async takeOver(nodes: readonly SiteNode[] = this.sites.active): Promise<readonly string[]> {
     const { sites, operator } = this;
     for (const one of sites.active) sites.kill(one);
-    sites.exchangeSites();
-    const request = { planned: false, confirmed: true, without: [] };
-    while (sites.master === null) {
-      await sites.pass(300);
-      await sites.settle('the takeover', sites.active[0]!.node!.takeOver(request));
-    }
-    sites.world.wires.healAll();
-    const fromEntry = `${sites.master.status().takeover!.position + 1}`;
+    await this.promoteStandby();
+    const fromEntry = `${sites.master!.status().takeover!.position + 1}`;
     const files: string[] = [];
     for (const { host } of nodes) {
       const name = `${this.#files++}.jsonl`;
@@ -122,8 +132,12 @@ export class Drill {
 
 export const marked = (bodies: readonly string[]): readonly string[] => bodies.map((body) => `${body}*`);
 
-/** Starts a broker that has a link to whichever site serves. */
-export async function startLinked({ sites }: { readonly sites: TwoSites }, name: string): Promise<BrokerNode> {
+/** Starts a broker that has a link to whichever site serves. It also retains `/topic/linked`. */
+export async function startLinked(
+  { sites }: { readonly sites: TwoSites },
+  name: string,
+  include: string[] = ['>'],
+): Promise<BrokerNode> {
   const process = sites.world.host(name).start();
   const scenario = drawScenario(process.random, 1);
   const plan = {
@@ -131,18 +145,22 @@ export async function startLinked({ sites }: { readonly sites: TwoSites }, name:
     from: name,
     to: 'sim',
     duplex: true,
-    include: ['>'],
+    include,
     preferLocal: false,
     inFlightMax: 100,
   };
   const link = settingsOf(plan, { brokers: new Map([['sim', scenario]]) });
+  const hosts = sites.all.filter(({ witness }) => !witness).map(({ id }) => `tcp://${id}:61613`);
   const far = await sites.settle(
     'the linked broker',
     BrokerNode.start({
       ...nodeOptions(name, [name as NodeId], process, process.disk, silentLogger, true, scenario),
       broker: name as BrokerId,
-      destinations,
-      links: { settings: [{ ...link, uri: 'failover:(tcp://a:61613,tcp://d:61613)' }] },
+      destinations: {
+        ...destinations,
+        policyOf: (to) => destinations.policyOf(to.replace('/topic/linked', '/topic/history')),
+      },
+      links: { settings: [{ ...link, uri: `failover:(${hosts.join(',')})` }] },
     }),
   );
   await sites.until('the link', () => far!.services.links.details.some(({ state }) => state === 'open'));

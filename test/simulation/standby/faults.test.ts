@@ -80,7 +80,19 @@ t.test('an interrupted takeover raises an alarm, and is abandoned for good if th
   await sites.until('the end of the alarm', () => !alarmsOf(e).includes('takeover-unfinished'), 3000);
   sites.kill(a);
   await start(sites, d);
-  t.match(sites.exits.get(d), { name: 'AbandonedTakeoverError' }, 'also while that site is down');
+  await sites.until('the alarm about its folder', () => alarmsOf(d).includes('replaced'));
+  t.same([roleOf(d), d.node!.logStatus().clusterId], ['standby', null], 'also while that site is down');
+  await start(sites, a);
+  await sites.addStandby([d]);
+});
+
+t.test('the data of an abandoned takeover makes a broker if nothing else is left', async (t) => {
+  const { sites, a, d } = await open([1, 1]);
+  await sites.pass(300);
+  sites.kill(a);
+  await interruptTakeover(sites, d);
+  for (const one of [a, d]) await start(sites, one);
+  sites.kill(a);
   t.match(await recover(sites, d), /has not finished a takeover/);
   await start(sites, d);
   await sites.until('the broker that `recover` has made', () => roleOf(d) === 'master');
@@ -185,7 +197,7 @@ t.test('the only standby member saves all but the damaged message', async (t) =>
     const result = await takeOver(sites, d);
     if (place !== 'log') t.match(result, { done: true, lacking: place.startsWith('log') ? 1 : 0 }, place);
     else {
-      t.match(result, { reason: /`lockstep recover DATA --sole-member --partial`/ });
+      t.match(result, { reason: /`lockstep restore DATA --partial`/ });
       sites.kill(d);
       t.match(await recover(sites, d), /at most 1 message lost/);
       await start(sites, d);

@@ -28,7 +28,7 @@ export async function recoverOneNode(run: StandbyRun): Promise<void> {
   await clients.act();
   await sites.pass(random.between(0, 400));
   const wayBack = new WayBack(run);
-  for (const one of disks) await wayBack.rejoin(one, lastIndex + 1);
+  for (const one of disks) await wayBack.save(one, lastIndex + 1);
   await wayBack.bringBack();
 }
 

@@ -27,8 +27,8 @@ export interface Remains {
 export interface Channel {
   readonly destination: string;
   readonly headers?: Readonly<Record<string, string>>;
-  /** `last value`: only the newest message is kept. */
-  readonly kind: 'queue' | 'stream' | 'last value' | 'subscriptions';
+  /** `last value`: only the newest message is kept. `linked`: a linked broker delivers it, and may get it again. */
+  readonly kind: 'queue' | 'stream' | 'last value' | 'subscriptions' | 'linked';
   /** How often each message enters a queue. Default: 1. */
   readonly copies?: number;
 }
@@ -126,6 +126,7 @@ export class Ledger {
     const detail = `${this.#describe(number)} as ${id} after ${earlier.map((one) => one.id).join(', ')}`;
     this.#deliveries.set(key, [...earlier, delivery]);
     this.counts.deliveries++;
+    if (channel.kind === 'linked') return this.#deliverLinked(delivery, earlier, detail);
     const idKey = this.isRestored ? `${era} ${id}` : id;
     if ((this.#numbersById.get(idKey) ?? number) !== number) this.#violate('no message id is used twice', id);
     this.#numbersById.set(idKey, number);
@@ -155,6 +156,24 @@ export class Ledger {
     if (copies === 1 && earlier.some(isConsumed)) this.#violate('consumed messages are not brought back', detail);
   }
 
+  #deliverLinked({ number, id, isMarked }: Delivery, earlier: readonly Delivery[], detail: string): void {
+    const { isResent } = this.messages[number]!;
+    if (earlier.length === 0 || isResent) return;
+    this.counts.repeats++;
+    if (!isMarked) this.#violate('repeated deliveries are marked', detail);
+    if (this.era === 0 && earlier.some((one) => one.id !== id))
+      this.#violate('each message is in the broker once', detail);
+  }
+
+  /** Whether the linked broker has delivered all that it must. */
+  get hasAllLinked(): boolean {
+    return this.#owed.every((one) => one.channel.kind !== 'linked' || this.#findMissing(one).length === 0);
+  }
+
+  get #owed(): readonly SentMessage[] {
+    return this.messages.filter(({ confirmed, isExcused }) => confirmed?.state === 'kept' && !isExcused);
+  }
+
   /** Call it when everything has been read. `existing`: the queues of durable subscriptions before that. */
   check(existing: readonly string[]): void {
     for (const { name, ended } of this.subscriptions) {
@@ -162,7 +181,7 @@ export class Ledger {
       if (isEnded && existing.some((queue) => queue.endsWith(name)))
         this.#violate('an ended subscription stays ended', name);
     }
-    const owed = this.messages.filter(({ confirmed, isExcused }) => confirmed?.state === 'kept' && !isExcused);
+    const owed = this.#owed;
     const missing = owed.flatMap((message) => this.#findMissing(message));
     for (const { name, ended, created, seen } of this.subscriptions)
       for (const [number, { state }] of ended === null && created.state === 'kept' ? seen : [])

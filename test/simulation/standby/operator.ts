@@ -6,6 +6,7 @@ import type { Disk } from '@lockstep/kernel';
 import type { BrokerNode } from '@lockstep/node';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
 import { surveyWithCutOffFiles } from '@lockstep/raft-log/offline';
+import { SimDisk } from '@lockstep/testkit';
 import type { SimHost, SimProcess, SimRandom } from '@lockstep/testkit';
 
 import { InvariantViolation } from '../invariants.ts';
@@ -142,6 +143,28 @@ export class Operator {
       sites.kill(master, this.#random.chance(0.5));
       sites.start(master);
     });
+  }
+
+  /** Copies the data directory of a stopped node to the desk, and returns its path. */
+  async keepDirectory(name: string, { device }: SimHost): Promise<string> {
+    const disk = new SimDisk(this.desk.device);
+    await disk.makeDirectory(name);
+    const copy = async (folder: string): Promise<void> => {
+      for (const entry of device.list(folder)) {
+        const path = folder === '.' ? entry : `${folder}/${entry}`;
+        if (entry.startsWith('replaced-') || entry === 'reserve') continue;
+        if (!device.files.some((file) => file.path === path)) {
+          await disk.makeDirectory(`${name}/${path}`);
+          await copy(path);
+          continue;
+        }
+        const file = await disk.open(`${name}/${path}`, 'create');
+        await file.write([device.contentOf(path)], 0);
+        await file.close();
+      }
+    };
+    await this.#sites.settle('a copy', copy('.'));
+    return `${dataDirectory}/${name}`;
   }
 
   /** Puts a file on the desk, and returns its path. */

@@ -17,6 +17,8 @@ interface Story {
   /** The numbers of machines at the two sites, of which a seed selects one pair. */
   readonly sizes: readonly SitesOptions['sizes'][];
   readonly isThorough?: boolean;
+  /** Half of its seeds have a linked broker. */
+  readonly mayLink?: boolean;
   /** It sends its own messages, and the clients begin after it. */
   readonly hasOwnClients?: boolean;
   /** Those of the log, of which a seed selects one. */
@@ -29,7 +31,7 @@ const smallLog = { segmentBytes: 4096, snapshotBytes: 4096 };
 const largeLog = { segmentBytes: 1 << 20, snapshotBytes: 1 << 20 };
 
 const stories: Readonly<Record<string, Story>> = {
-  recover: { weight: 6, sizes: [[3, 0]], play: recoverOneNode },
+  recover: { mayLink: true, weight: 6, sizes: [[3, 0]], play: recoverOneNode },
   restore: { weight: 4, sizes: [[1, 0]], play: restoreBackup },
   'a takeover that is given up': {
     weight: 4,
@@ -78,6 +80,7 @@ const stories: Readonly<Record<string, Story>> = {
     play: restoreFileCopy,
   },
   takeover: {
+    mayLink: true,
     weight: 24,
     sizes: [
       [3, 1],
@@ -88,6 +91,7 @@ const stories: Readonly<Record<string, Story>> = {
     play: (run) => changeSites(run, 1),
   },
   'two takeovers': {
+    mayLink: true,
     weight: 5,
     sizes: [
       [1, 1],
@@ -97,6 +101,7 @@ const stories: Readonly<Record<string, Story>> = {
     play: (run) => changeSites(run, 2),
   },
   'two changes of site under faults': {
+    mayLink: true,
     weight: 1,
     sizes: [
       [3, 3],
@@ -157,11 +162,13 @@ export async function runStandbySeed(options: SeedOptions, name?: string): Promi
     sizes: random.pick(story.sizes),
     hasWitnesses: random.chance(0.45),
     latencyMs: random.pick(isThorough ? [1, 50, 100] : [1, 20]),
+    acceptsLinks: story.mayLink === true && random.chance(0.5),
     ...(!isThorough && { logSizes: { inflightAppendsMax: 64, scrubPauseMs: 600_000 } }),
   };
   if (story.logSizes !== undefined) Object.assign(shape.logSizes!, random.pick(story.logSizes));
   const run = new StandbyRun(options, shape, isThorough);
   run.count(`story: ${name ?? drawn}`);
+  if (shape.acceptsLinks) run.count('linked brokers');
   const violation = await play(run, story).then(() => null, violationOf);
   const { traceHash: trace, nowMs, eventCount: events } = run.sites.world.simulation;
   const { receipts, deliveries, repeats, saved, lost } = run.clients.ledger.counts;

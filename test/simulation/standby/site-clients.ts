@@ -3,9 +3,10 @@ import type { ClientCommand, Frame } from '@lockstep/stomp-server/codec';
 import type { SimProcess, SimRandom } from '@lockstep/testkit';
 
 import { bodyText, SimClient } from '../sim-client.ts';
+import { startLinked } from './drill.ts';
 import { Ledger } from './ledger.ts';
 import type { Channel, Delivery, Fact, SentMessage, Subscription } from './ledger.ts';
-import type { TwoSites } from './two-sites.ts';
+import type { SiteNode, TwoSites } from './two-sites.ts';
 
 type Headers = Readonly<Record<string, string>>;
 
@@ -28,6 +29,13 @@ const channels = {
   laterNews: { destination: news, kind: 'subscriptions', headers: { AMQ_SCHEDULED_DELAY: '400' } },
 } as const satisfies Record<string, Channel>;
 
+/** The consumer of the queue runs at the linked broker. The topic's messages wait in a stream there. */
+const linkedChannels = {
+  queue: { destination: '/queue/linked', kind: 'linked' },
+  topic: { destination: '/topic/linked', kind: 'linked', headers: { persistent: 'true' } },
+} as const satisfies Record<string, Channel>;
+const linkedBroker = [{ host: 'far', port: 61613 }];
+
 /** The producer tries another node after this time without a RECEIPT. */
 const patienceMs = 600;
 
@@ -35,6 +43,7 @@ const patienceMs = 600;
 export class SiteClients {
   readonly ledger: Ledger = new Ledger();
   isSending = true;
+  readonly hasLink: boolean;
   readonly #sites: TwoSites;
   readonly #random: SimRandom;
   readonly #process: SimProcess;
@@ -50,13 +59,15 @@ export class SiteClients {
   #producerEra: number | null = null;
   #waitsSinceMs = 0;
 
-  constructor(sites: TwoSites, random: SimRandom) {
+  constructor(sites: TwoSites, random: SimRandom, hasLink = false) {
+    this.hasLink = hasLink;
     this.#sites = sites;
     this.#random = random;
     this.#process = sites.world.host('clients').start();
-    this.#host = random.pick(['sim', 'sim', 'shop']);
+    this.#host = hasLink ? 'sim' : random.pick(['sim', 'sim', 'shop']);
     const all: readonly Channel[] = Object.values(channels);
-    this.#channels = [...new Set(Array.from({ length: 1 + random.below(4) }, () => random.pick(all)))];
+    const own = new Set(Array.from({ length: 1 + random.below(4) }, () => random.pick(all)));
+    this.#channels = [...own, ...(hasLink ? Object.values(linkedChannels) : [])];
     this.#hasDuplicateIds = random.chance(0.5);
     this.#transactionChance = random.pick([0, 0.3, 1]);
   }
@@ -88,7 +99,29 @@ export class SiteClients {
     if (this.#hasSubscriptions) for (let i = 0; i < 2; i++) await this.#subscribe();
     if (this.#uses(channels.consumed)) this.#consume(channels.consumed.destination);
     if (this.#uses(channels.rejected)) this.#reject();
+    if (this.hasLink) await this.#link();
     this.#produce();
+  }
+
+  /** Ends when all standby members know what the linked broker wants. */
+  async #link(): Promise<void> {
+    const sites = this.#sites;
+    const { queue, topic } = linkedChannels;
+    await startLinked({ sites }, 'far', [queue.destination, topic.destination]);
+    const durable = { destination: topic.destination, 'activemq.subscriptionName': 'demand' };
+    const subscribe = (client: SimClient): void => client.send('SUBSCRIBE', Object.entries({ id: '0', ...durable }));
+    this.#connect('demand', subscribe, () => {}, undefined, linkedBroker);
+    this.#consume(queue.destination, {}, '', linkedBroker);
+    const knowsTopic = ({ node, witness }: SiteNode): boolean =>
+      witness ||
+      [...node!.broker.replica.state.links.interests.all()].some(
+        ({ destination }) => destination === topic.destination,
+      );
+    await sites.until('the demand of the linked broker', () => sites.all.every(knowsTopic));
+    const last = this.commitIndex;
+    await sites.until('the disks to have it', () =>
+      sites.all.every(({ node }) => node!.log.raft!.persistedIndex >= last),
+    );
   }
 
   /** Sometimes begins, repeats, changes or ends a durable subscription, or moves the dead letters. Needs a site that serves. */
@@ -140,6 +173,12 @@ export class SiteClients {
       this.#consume(destination, { 'x-stream-offset': 'first', ...(headers && declaration) });
     // A stream may still be trimmed to its limits.
     await sites.until('the streams to be read', () => ledger.counts.deliveries >= deliveries + count(true));
+    if (this.hasLink) {
+      this.#consume(linkedChannels.topic.destination, { 'x-stream-offset': 'first' }, '', linkedBroker);
+      // The check names the messages that do not come.
+      const untilMs = sites.world.simulation.nowMs + 40_000;
+      await sites.until('the linked broker', () => ledger.hasAllLinked || sites.world.simulation.nowMs > untilMs);
+    }
     ledger.check(existing);
   }
 
@@ -158,6 +197,7 @@ export class SiteClients {
     connected: (client: SimClient) => void,
     frame: (client: SimClient, frame: Frame, era: number) => void,
     disconnected = (): void => {},
+    addresses = this.#sites.addresses,
   ): SimClient {
     let era = 0;
     const script = {
@@ -169,7 +209,7 @@ export class SiteClients {
       frame: (client: SimClient, received: Frame) => frame(client, received, era),
       disconnected,
     };
-    return new SimClient(clientId ?? 'client', this.#process, this.#sites.addresses, script, this.#host);
+    return new SimClient(clientId ?? 'client', this.#process, addresses, script, this.#host);
   }
 
   /** Repeats a frame until it has a RECEIPT. */
@@ -285,14 +325,14 @@ export class SiteClients {
     if (messages.length > 1) client.send('COMMIT', Object.entries({ ...transaction, receipt }));
   }
 
-  #consume(destination: string, headers: Headers = {}, subscription = ''): void {
+  #consume(destination: string, headers: Headers = {}, subscription = '', addresses = this.#sites.addresses): void {
     const deliveries: (readonly [Delivery, low: number])[] = [];
     this.#connect(
       subscription || null,
       (client) =>
         client.send('SUBSCRIBE', Object.entries({ id: '0', destination, ack: 'client-individual', ...headers })),
       (client, frame, era) => {
-        if (frame.command === 'RECEIPT') {
+        if (frame.command === 'RECEIPT' && addresses !== linkedBroker) {
           const [delivery, low] = deliveries[Number(frame.header('receipt-id'))]!;
           delivery.acknowledged = this.#confirm(era, low);
         }
@@ -310,6 +350,8 @@ export class SiteClients {
         client.send('ACK', Object.entries({ id: frame.header('ack')!, receipt: `${deliveries.length}` }));
         deliveries.push([delivery, this.commitIndex]);
       },
+      undefined,
+      addresses,
     );
   }
 

@@ -31,7 +31,7 @@ export class StandbyRun {
     this.isThorough = isThorough;
     const { random } = this.sites.world.simulation;
     this.random = random.fork('standby');
-    this.clients = new SiteClients(this.sites, random.fork('clients'));
+    this.clients = new SiteClients(this.sites, random.fork('clients'), shape.acceptsLinks);
     this.operator = new Operator(this.sites, random.fork('operator'), (what) => this.count(what));
     this.sites.check = () => this.#check();
   }

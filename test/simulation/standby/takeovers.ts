@@ -79,8 +79,8 @@ export async function loseSite(run: StandbyRun, wayBack: WayBack, isLast: boolea
   const isPowerFailure = random.chance(0.5);
   if (isCutOff) sites.cutLine();
   for (const one of lost) {
-    if (isCutOff) wires.cut(one.id, 'clients');
-    else sites.kill(one, isPowerFailure);
+    if (!isCutOff) sites.kill(one, isPowerFailure);
+    else for (const other of ['clients', 'far']) wires.cut(one.id, other);
   }
   // A witness with only one other member stays a standby member.
   const mayBeAbsent = sites.standby.length > 1 && !sites.standby.some(({ witness }) => witness);
@@ -116,7 +116,7 @@ export async function loseSite(run: StandbyRun, wayBack: WayBack, isLast: boolea
   wires.healAll();
   for (const one of returning) {
     sites.kill(one);
-    await wayBack.rejoin(one, isHeard ? null : position + 1);
+    await wayBack.save(one, isHeard ? null : position + 1);
   }
   run.returned = [];
   if (isLast) {

@@ -3,6 +3,7 @@ import { plainName, silentLogger } from '@lockstep/kernel';
 import type { Address, Logger, NodeId } from '@lockstep/kernel';
 import { BrokerNode } from '@lockstep/node';
 import type { BrokerNodeOptions, NodeRole } from '@lockstep/node';
+import { finishSetAside, OutdatedDataError } from '@lockstep/raft-log';
 import { SimWorld } from '@lockstep/testkit';
 import type { SimHost, SimProcess } from '@lockstep/testkit';
 
@@ -141,10 +142,16 @@ export class TwoSites {
     this.exits.delete(one);
     const fail = (error: Error): void => {
       if (one.process !== process) return;
-      if (!this.isExpected(error)) return void (this.#failure ??= error);
+      const isOutdated = error instanceof OutdatedDataError;
+      if (!isOutdated && !this.isExpected(error)) return void (this.#failure ??= error);
       this.log(one.id, error.message);
       this.exits.set(one, error);
-      this.world.simulation.schedule(0, 'exit', null, () => void (one.process === process && this.kill(one)));
+      this.world.simulation.schedule(0, 'exit', null, () => {
+        if (one.process !== process) return;
+        this.kill(one);
+        // As its advice says.
+        if (isOutdated) this.start(one);
+      });
     };
     this.#run(one, process, fail).catch(fail);
   }
@@ -228,6 +235,7 @@ export class TwoSites {
     const options = nodeOptions(one.id, one.configured, process, process.disk, log, false, this.#scenario);
     const cluster = { ...options.cluster, witness: one.witness, secret: Uint8Array.of(1) };
     Object.assign(options, { logSettings: { ...options.logSettings, foundingWaitMs: this.#foundingWaitMs } });
+    await finishSetAside(process.disk, log);
     const node = await BrokerNode.start({
       ...options,
       cluster,

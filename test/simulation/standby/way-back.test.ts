@@ -62,7 +62,7 @@ t.test('compacted messages of a later term come back, although the log has forgo
     await rejoinDisk(dataDirectory, `${dataDirectory}/later.jsonl`, { fromEntry }, ports, (change) => change(disk));
   });
   const file = await operator.keep('later.jsonl', later.host.device.contentOf('later.jsonl'));
-  t.match((await drill.reconcile([file])).text, /still missing: 20 messages .*`lockstep reconcile DATA\/replaced-…`/);
+  t.match((await drill.reconcile([file])).text, /still missing: 20 messages .*`lockstep restore DATA --admin URL`/);
   const folder = later.host.device.list('.').find((name) => name.startsWith('replaced-'));
   await operator.require('reconcile', later.host, (ports) =>
     reconcile([`${dataDirectory}/${folder}`], { yes: true }, ports),

@@ -1,4 +1,4 @@
-import { importIntoRunning, reconcile, rejoinDisk } from '@lockstep/cli/offline';
+import { importIntoRunning, reconcile, rejoinDisk, restoreIntoBroker } from '@lockstep/cli/offline';
 import { decodeText } from '@lockstep/kernel';
 import type { SimHost } from '@lockstep/testkit';
 
@@ -30,7 +30,10 @@ function requireTrue(claim: string, printed: number | null, truth: number): void
     throw new InvariantViolation('what a command prints is true', `${claim}: ${printed}, not ${truth}`);
 }
 
-/** The operator brings the nodes of a lost site back, and does what the commands print. */
+/**
+ * The operator brings the nodes of a lost site back, and does what the commands print. Most know only `restore`, and leave
+ * it to the nodes to set their data aside. The others use `members rejoin`, `reconcile` and `import`.
+ */
 export class WayBack {
   readonly #run: StandbyRun;
   /** The files on the operator's desk, and the folders that the nodes have set aside, oldest first. */
@@ -38,13 +41,21 @@ export class WayBack {
   readonly #folders: (readonly [SimHost, path: string])[] = [];
   /** So many of the files have been brought back. */
   #done = 0;
+  readonly #knowsOnlyRestore: boolean;
 
   constructor(run: StandbyRun) {
     this.#run = run;
+    this.#knowsOnlyRestore = run.random.chance(0.75);
+    if (this.#knowsOnlyRestore) run.count('operators who know only restore');
   }
 
   /** For a stopped node. `fromEntry` null: it has heard of the takeover. */
-  async rejoin({ host }: SiteNode, fromEntry: number | null): Promise<void> {
+  async save({ host }: SiteNode, fromEntry: number | null): Promise<void> {
+    if (!this.#knowsOnlyRestore) return this.#rejoin(host, fromEntry);
+    this.#files.push(await this.#run.operator.keepDirectory(`data-${this.#files.length}`, host));
+  }
+
+  async #rejoin(host: SimHost, fromEntry: number | null): Promise<void> {
     const { operator } = this.#run;
     const flags = fromEntry === null ? {} : { fromEntry: `${fromEntry}` };
     const name = `saved-${this.#files.length}.jsonl`;
@@ -56,7 +67,7 @@ export class WayBack {
     const first = await run(false);
     // A node may lack records of a snapshot that it has just installed.
     const { text, error } = first.error?.includes('`--partial` exports the others') === true ? await run(true) : first;
-    if (!`${text} ${error}`.includes('`lockstep reconcile FILE...`'))
+    if (!`${text} ${error}`.includes('`lockstep restore FILE... --admin URL`'))
       throw new InvariantViolation('the advised commands work', `rejoin: ${error}`);
     const content = host.device.contentOf(name);
     const written = countIn(text, /written/);
@@ -75,22 +86,23 @@ export class WayBack {
     if (fresh.length === 0) return;
     const low = clients.commitIndex;
     // Only without load can the printed numbers be compared with those of the queues.
-    const isQuiet = !clients.hasJobs && random.chance(0.5);
+    const isQuiet = !clients.hasJobs && !clients.hasLink && random.chance(0.5);
     clients.isSending = !isQuiet;
     if (isQuiet) await sites.until('all receipts', () => clients.isAnswered);
-    if (random.chance(0.3)) {
+    if (!this.#knowsOnlyRestore && random.chance(0.3)) {
       // The disks turn up one after the other, and the operator knows only `import`.
       ledger.knowsAllAcknowledgements = false;
       const order = fresh.map((file) => [random.fraction(), file] as const).toSorted(([one], [other]) => one - other);
       for (const [, file] of order) await this.#import((ports) => importIntoRunning(file, {}, ports), isQuiet);
     }
     const files = this.#files;
-    const preview = await this.#repeat((ports) => reconcile(files, {}, ports));
-    const { text, isFirst } = await this.#import((ports) => reconcile(files, { yes: true }, ports), isQuiet);
+    const bring = this.#knowsOnlyRestore ? restoreIntoBroker : reconcile;
+    const preview = await this.#repeat((ports) => bring(files, {}, ports));
+    const { text, isFirst } = await this.#import((ports) => bring(files, { yes: true }, ports), isQuiet);
     if (isQuiet && isFirst) requireTrue('the preview', countIn(preview.text, /would be/), countIn(text, /imported/)!);
-    if (text.includes('`lockstep reconcile DATA/replaced-…`')) await this.#reconcileFolders(isQuiet);
+    if (text.includes('`lockstep restore DATA --admin URL`')) await this.#reconcileFolders(isQuiet);
     if (random.chance(0.3)) {
-      const again = await this.#repeat((ports) => reconcile(files, { yes: true }, ports));
+      const again = await this.#repeat((ports) => bring(files, { yes: true }, ports));
       requireTrue('a second run', countIn(again.text, /imported/), 0);
     }
     await sites.until('a master', () => sites.master !== null);

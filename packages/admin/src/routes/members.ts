@@ -208,6 +208,7 @@ const takeover = {
       lacking: countSchema('Messages up to `position` that it has not received or has lost; null: unknown').nullable(),
       members: z.array(nodeIdSchema('Member of the site that takes over')).readonly(),
       former: z.array(nodeIdSchema('Member of the other site')).readonly(),
+      ahead: z.array(nodeIdSchema('Member with later entries, which it sets aside')).readonly().optional(),
     }),
   },
 };

@@ -1,6 +1,6 @@
 import { escapeControls } from '@lockstep/kernel';
 import { formatAccount, formatDuration, formatQuantity, parseSubject, subjectForms } from '@lockstep/node';
-import type { ClusterMemberStatus, Explanation, MembersAnswer, NodeStatus, Reason } from '@lockstep/node';
+import type { Alarm, ClusterMemberStatus, Explanation, MembersAnswer, NodeStatus, Reason } from '@lockstep/node';
 import { CommandError, exitCodes, jsonText, onOutputEnd, printText, textTable } from '@lockstep/platform/program';
 
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
@@ -25,7 +25,8 @@ export function memberRow(
 
 function roleText({ role, master, waiting }: NodeStatus): string {
   if (role === 'master') return 'is the master';
-  if (role === 'replaced') return 'was replaced by a takeover, and serves no clients';
+  if (role === 'replaced')
+    return 'was replaced by a takeover, and serves no clients; `lockstep restore` brings back what only it has';
   if (master === null) return `is a ${role}, and knows no master`;
   return waiting === undefined ? `is a ${role} of ${master}` : `is a ${role}, but is not attached to node ${master}`;
 }
@@ -48,7 +49,7 @@ function droppedLines({ droppedReplies }: NodeStatus): readonly string[] {
 }
 
 /** Formats the status as text. */
-function showStatus(status: NodeStatus): string {
+function showStatus(status: NodeStatus, remedies: readonly string[]): string {
   const { broker, node, term, commitIndex, lastIndex, connections, members, version, takeover } = status;
   const rows = members.map((member) => memberRow(member));
   return [
@@ -56,6 +57,7 @@ function showStatus(status: NodeStatus): string {
     `${commitIndex} of ${lastIndex} entries committed; ${formatQuantity(connections, 'client connection')} on this node`,
     ...(takeover === undefined ? [] : [`takeover ${takeover.number} has kept the entries up to ${takeover.position}`]),
     ...waitingLines(status),
+    ...remedies,
     ...droppedLines(status),
     `clients connect to ${status.failover}`,
     '',
@@ -67,8 +69,16 @@ export async function showNodeStatus(flags: StatusFlags): Promise<void> {
   const url = adminUrlOf(flags);
   await showOrWatch(flags, async () => {
     const answer = await addLogPositions(url, (await askAdmin(url, 'GET', '/api/v1/status')) as NodeStatus);
-    return flags.json === true ? jsonText(answer) : showStatus(answer);
+    return flags.json === true ? jsonText(answer) : showStatus(answer, await findRemedies(url, answer));
   });
+}
+
+/** A node without a master has the way out in its critical alarms. */
+async function findRemedies(url: AdminUrl, { node, master }: NodeStatus): Promise<readonly string[]> {
+  const alarms = master === null ? await askAdmin(url, 'GET', '/api/v1/alarms').catch(() => []) : [];
+  return (alarms as readonly Alarm[])
+    .filter((alarm) => alarm.severity === 'critical' && alarm.node === node)
+    .map(({ code, reason, remedy }) => escapeControls(`${code}: ${reason}; ${remedy}`));
 }
 
 /** Only the master knows the log entries of all members, so a slave asks it. Without its answer, they stay unknown. */

@@ -50,18 +50,18 @@ function describeSwitch({ leader, members, former }: TakeoverPlan, isDone: boole
 }
 
 function describeTakeover(
-  { leader, position, reachedMs, lacking, members, former }: TakeoverPlan,
+  { leader, position, reachedMs, lacking, members, former, ahead }: TakeoverPlan,
   isDone: boolean,
 ): readonly string[] {
   const time =
     reachedMs === null
       ? 'a time that is not known'
       : `${formatTimestamp(reachedMs)} (${formatDuration(Math.max(0, Date.now() - reachedMs))} ago)`;
-  // A node of an earlier version does not send the field.
-  const count = lacking ?? 0;
+  // A node of an earlier version does not send these fields.
+  const [count, later] = [lacking ?? 0, ahead ?? []];
   const messages = formatCount(count, 'message');
   const exception = count === 0 ? '' : `, except ${messages}`;
-  const next = `  next: run \`lockstep members rejoin DATA FILE --from-entry ${position + 1}\` on ${formatList(former)} before they start again`;
+  const next = `  next: keep the disks of ${formatList(former)}, and bring their messages back with \`lockstep restore DATA... --admin URL\``;
   return [
     isDone ? `node ${leader} has taken over, and is the master` : `node ${leader} would take over`,
     `  kept: everything up to entry ${position}, which includes all that was confirmed until ${time}${exception}`,
@@ -71,6 +71,10 @@ function describeTakeover(
           `  lacking: ${messages}, whose records node ${leader} has not received or has lost; the first site has those that were not consumed there`,
         ]),
     '  not kept: messages that were sent later stay at the first site; those that were acknowledged later come again',
+    ...later.map(
+      (id) =>
+        `  ahead: node ${id} has later entries, which node ${leader} cannot get; it stops after the takeover, and sets them aside at its next start: run \`lockstep restore DATA --admin URL\` there`,
+    ),
     `  members: ${formatList(members)}`,
     ...(isDone ? [next] : []),
   ];

@@ -1,12 +1,13 @@
 import { basename, dirname, join, resolve } from 'node:path';
 
 import { Replica } from '@lockstep/core';
-import { DiskError, encodeText } from '@lockstep/kernel';
-import type { Disk } from '@lockstep/kernel';
+import { DiskError, encodeText, silentLogger } from '@lockstep/kernel';
+import type { Disk, NodeId } from '@lockstep/kernel';
 import { exportBlocks } from '@lockstep/node';
 import { lockDataDirectory, NodeDisk } from '@lockstep/platform';
 import { CommandError, exitCodes, fileErrorText, isStandardOutput } from '@lockstep/platform/program';
-import { keptPosition, writeStandbyFile } from '@lockstep/raft-log/offline';
+import { finishSetAside } from '@lockstep/raft-log';
+import { keptPosition, readIdentity, writeIdentity } from '@lockstep/raft-log/offline';
 import type { Survey } from '@lockstep/raft-log/offline';
 
 import { hasLog, logLines, openLogFile } from '../reconcile/log-file.ts';
@@ -23,12 +24,6 @@ export type RejoinFlags = Pick<ExportFlags, 'fromEntry' | 'partial'>;
 
 const asidePrefix = 'replaced-';
 const identityName = 'identity.json';
-const rejoinName = 'rejoin.json';
-const reconcileAdvice =
-  'then bring the messages back with `lockstep reconcile FILE...`, with the files of all nodes of this site, including a witness';
-/** Other files stay, such as the export or `lost+found`. */
-const nodeFiles =
-  /^(?:journal|records|snapshot|hard-state|committed|damaged|samples|(?:settings|standby|formats)\.json)$/;
 
 /**
  * Saves the log of a node of a replaced site, with an export of its later messages, and moves its data into a folder of the data
@@ -68,21 +63,38 @@ export async function rejoinDisk(
   whileLocked: (change: (disk: Disk) => Promise<void>) => Promise<void>,
 ): Promise<void> {
   const names = await machine.diskOf(directory).list('.');
-  if (!names.includes(identityName)) {
-    const why = names.includes(rejoinName)
-      ? `is ready already: start the node, and add it with \`lockstep members add --standby\`; ${reconcileAdvice}`
-      : 'is not the data directory of a member';
-    throw new CommandError(exitCodes.usage, `${directory} ${why}`);
-  }
+  const folder = names.includes(identityName)
+    ? await saveAndSetAside(directory, file, flags, machine, whileLocked)
+    : names.toSorted().findLast((name) => name.startsWith(asidePrefix));
+  if (folder === undefined)
+    throw new CommandError(exitCodes.usage, `${directory} is not the data directory of a member`);
+  const { node, witnesses = [] } = (await readIdentity(machine.diskOf(join(directory, folder)))) ?? {
+    node: 'ID' as NodeId,
+  };
+  const add = `lockstep members add ${node}=HOST:PORT --standby${witnesses.includes(node) ? ' --witness' : ''}`;
+  const when = names.includes(identityName) ? 'now' : 'already';
+  machine.print(
+    `the data is ${when} in ${join(directory, folder)}: keep that folder until \`lockstep restore\` finds nothing missing`,
+  );
+  machine.print(`next: start the node, and at the other site run \`${add}\``);
+  machine.print(
+    'then bring the messages back with `lockstep restore FILE... --admin URL`, with the files or folders of all nodes of this site, including a witness',
+  );
+}
+
+/** Returns the folder. */
+async function saveAndSetAside(
+  directory: string,
+  file: string,
+  flags: RejoinFlags,
+  machine: MachinePorts,
+  whileLocked: (change: (disk: Disk) => Promise<void>) => Promise<void>,
+): Promise<string> {
   const { disk, survey } = await machine.survey(directory, false);
   const { identity } = survey;
   if (identity === null)
     throw new CommandError(exitCodes.failed, `${directory}: ${identityName} is damaged: see \`lockstep verify\``);
-  let aside = `${asidePrefix}${identity.clusterId}`;
-  // The node may have left the same cluster before.
-  while (names.includes(aside) && (await disk.list(aside)).includes(identityName)) aside += '+';
-  // The folder is made when the file is complete.
-  if (!names.includes(aside)) {
+  if (identity.aside?.isSaved !== true) {
     const log = await openDataLog(disk, survey, readEntry(findFirstEntry(directory, survey, flags)));
     try {
       await save(directory, file, log, isOfWitness(survey), flags, machine);
@@ -90,14 +102,9 @@ export async function rejoinDisk(
       await log.close();
     }
   }
-  await whileLocked((locked) => setAside(locked, aside, survey));
-  machine.print(
-    `the data is now in ${join(directory, aside)}: keep that folder until \`lockstep reconcile\` finds nothing missing`,
-  );
-  machine.print(
-    `next: start the node, and at the other site run \`lockstep members add ${identity.node}=HOST:PORT --standby\``,
-  );
-  machine.print(reconcileAdvice);
+  let folder = '';
+  await whileLocked(async (locked) => void (folder = await setAside(locked, survey)));
+  return folder;
 }
 
 async function save(
@@ -144,7 +151,7 @@ function findFirstEntry(directory: string, { identity }: Survey, { fromEntry }: 
   if (kept !== null) return fromEntry ?? String(kept + 1);
   if (fromEntry !== undefined) return fromEntry;
   const remedy =
-    'start it once, so that it asks the standby members, or add the `--from-entry` that `lockstep takeover` has printed (N + 1, if `lockstep status` at the other site says `has kept the entries up to N`)';
+    'start it once, so that it asks the standby members, or add `--from-entry` with N + 1, if `lockstep status` at the other site says `has kept the entries up to N`; `lockstep restore DATA --admin URL` needs neither';
   throw new CommandError(
     exitCodes.failed,
     `${directory} was not changed: its node has not heard of a takeover: ${remedy}`,
@@ -178,24 +185,16 @@ async function writeFile<Result>(
   }
 }
 
-async function setAside(disk: Disk, aside: string, { identity, configuration: at }: Survey): Promise<void> {
-  const { clusterId, node, leftBehind } = identity!;
-  const names = await disk.list('.');
-  if (!names.includes(aside)) {
-    const { addresses = {}, standby = [] } = at?.configuration ?? {};
-    const others = Object.entries({ ...leftBehind?.addresses, ...addresses }).filter(([id]) => id !== node);
-    const successors = others.filter(([id]) => standby.some((member) => member === id));
-    const hints = Object.fromEntries(successors.length > 0 ? successors : others);
-    await writeStandbyFile(disk, 'rejoin', { formerClusterId: clusterId, addresses: hints });
-  }
-  await disk.makeDirectory(aside);
-  // A power failure must not keep the moves and forget their target.
-  await disk.syncDirectory('.');
-  for (const name of names) if (nodeFiles.test(name)) await disk.rename(name, `${aside}/${name}`);
-  await disk.syncDirectory(aside);
-  await disk.syncDirectory('.');
-  // Last, so that a half-moved directory is not taken for an empty one.
-  await disk.rename(identityName, `${aside}/${identityName}`);
-  await disk.syncDirectory(aside);
-  await disk.syncDirectory('.');
+/** The identity decides, so that a start of the node finishes an interrupted run. Returns the folder. */
+async function setAside(disk: Disk, { identity, configuration: at }: Survey): Promise<string> {
+  const { clusterId, node, leftBehind, aside } = identity!;
+  const { addresses = {}, standby = [] } = at?.configuration ?? {};
+  const others = Object.entries({ ...leftBehind?.addresses, ...addresses }).filter(([id]) => id !== node);
+  const successors = others.filter(([id]) => standby.some((member) => member === id));
+  const hints = Object.fromEntries(successors.length > 0 ? successors : others);
+  await writeIdentity(disk, {
+    ...identity!,
+    aside: { formerClusterId: clusterId, addresses: hints, ...aside, isSaved: true },
+  });
+  return (await finishSetAside(disk, silentLogger))!;
 }

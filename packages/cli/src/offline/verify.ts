@@ -45,7 +45,7 @@ export function findObstacle(data: OfflineData): string | null {
 }
 
 function adviceForMember(data: OfflineData): string {
-  const recover = '`lockstep recover --sole-member --partial`';
+  const recover = '`lockstep restore DATA --partial`';
   if (data.damages.some(({ kind }) => kind === 'repair')) return `${recover} was interrupted: repeat it with \`--yes\``;
   const save =
     findFatalDamage(data) === null
@@ -55,7 +55,7 @@ function adviceForMember(data: OfflineData): string {
     return `this node is the only voter, so no other member can repair it: keep it stopped, and run \`lockstep takeover\` at a standby member; without one, ${save}`;
   return (
     'other members hold the data that is damaged here: start this node, and it repairs itself from them; ' +
-    'if it does not start, move this directory away and start it with an empty one; ' +
+    'if it does not start, keep this directory and start it with another one; ' +
     `if the others are lost for good, ${save}`
   );
 }

@@ -163,7 +163,7 @@ export function describeStranger(
     clusterId === basis.clusterId
       ? `node ${node} belongs to this very cluster: check that --admin names the site that has taken over`
       : `the broker has not replaced the cluster of node ${node}`;
-  return `${why}; if the node has entries that the broker lacks, name the first of them with \`lockstep reconcile --from-entry\``;
+  return `${why}; if the node has entries that the broker lacks, name the first of them with \`lockstep restore --from-entry\``;
 }
 
 /** Returns the number of imported messages. */

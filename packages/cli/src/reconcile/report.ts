@@ -124,7 +124,7 @@ export function describeDetails(report: ReconcileReport): readonly string[] {
     doubtful > 0 &&
       `${messages(doubtful)} of these may have been consumed here: nothing shows whether their transactions had ended at the takeover`,
     unreadable > 0 &&
-      `still missing: ${messages(unreadable)} whose records are not in these sources; on the machine of a lost node, run \`lockstep reconcile DATA/replaced-…\` with its folder`,
+      `still missing: ${messages(unreadable)} whose records are not in these sources; on the machine of a lost node, run \`lockstep restore DATA --admin URL\` with its data directory`,
     lostEntries > 0 &&
       `still missing: ${formatCount(lostEntries, 'log entr', 'y', 'ies')} that none of these nodes has`,
     incomplete > 0 && `still missing: ${messages(incomplete)} of transactions that may depend on those entries`,

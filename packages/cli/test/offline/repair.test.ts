@@ -161,7 +161,7 @@ t.test('`recover` accepts damage with `--partial`, also after a start has cut th
   await (await openData(data)).close();
   t.match(await lockstep(['verify', data]), {
     code: 1,
-    stdout: /^a start has cut the journal[^]*--sole-member --partial/,
+    stdout: /^a start has cut the journal[^]*`lockstep restore DATA --partial`/,
   });
   const before = fingerprint(data);
   t.match(await lockstep([...recover, '--yes']), { code: 1, stderr: /`--partial` lists all damage/ });

@@ -38,9 +38,9 @@ export const faultTexts: Readonly<Record<LinkFault, string>> = {
   outdated:
     'the clock of this broker was behind when it was restored or set up again, or ahead before that: its links start again',
   'peer-went-back':
-    'the remote broker has lost messages that it had confirmed: it was started with an old copy of its data; stop it, and run `lockstep recover` there',
+    'the remote broker has lost messages that it had confirmed: it was started with an old copy of its data; stop it, and run `lockstep restore DATA` there',
   'we-went-back':
-    'this broker has lost the record of messages that it had transferred: it was started with an old copy of its data; stop it, and run `lockstep recover`',
+    'this broker has lost the record of messages that it had transferred: it was started with an old copy of its data; stop it, and run `lockstep restore DATA`',
   'bound-to-another':
     'messages wait for a different broker than the one that answers: connect the link to that broker, or return the messages to their queues with `lockstep links release`',
   'too-much-demand':

@@ -1,5 +1,4 @@
 import type { NodeId } from '@lockstep/kernel';
-import { describeRescue } from '@lockstep/raft-log';
 import type { LogMemberStatus, RemovedEntries } from '@lockstep/raft-log';
 
 import type { MasterWait } from '../explain/types.ts';
@@ -21,6 +20,11 @@ export interface MemberAlarmInput {
   readonly members: readonly LogMemberStatus[];
   /** This node has an empty disk, and has not yet founded a broker with others or joined one. */
   readonly isNew: boolean;
+  /** See `ReplicatedLogStatus.holder`. */
+  readonly holder?: NodeId | undefined;
+  /** It has the alarm `two-takeovers`. */
+  readonly hasRival?: boolean;
+  readonly isWitness?: boolean;
   /** Null unless this node was removed from the broker. */
   readonly removed: RemovedEntries | null;
   /** Null while this node is connected to a master. */
@@ -50,6 +54,9 @@ function availabilityAlarms({
   isMaster,
   members,
   isNew,
+  holder,
+  hasRival = false,
+  isWitness = false,
   removed,
   waiting,
   lookups = [],
@@ -57,8 +64,9 @@ function availabilityAlarms({
   if (removed !== null) return [removal(node, removed)];
   if (waiting !== null) {
     if (waiting.forMs < masterlessMs) return [];
-    const alarm = isNew ? notMember(node) : noMajority(node, members, waiting, lookups.length > 0);
-    return [{ ...alarm, reason: [alarm.reason, ...lookups.map(({ reason }) => reason)].join('; ') }];
+    const alarm = isNew ? notMember(node, holder, isWitness) : noMajority(node, members, waiting, lookups.length > 0);
+    const remedy = hasRival ? 'follow the alarm `two-takeovers`' : alarm.remedy;
+    return [{ ...alarm, remedy, reason: [alarm.reason, ...lookups.map(({ reason }) => reason)].join('; ') }];
   }
   if (!isMaster) return [];
   return members.flatMap(({ id, part, alive, lag }): readonly AlarmCondition[] => {
@@ -79,25 +87,32 @@ function availabilityAlarms({
 
 function removal(node: NodeId, entries: RemovedEntries): AlarmCondition {
   const removed = `node ${node} was removed from the broker and serves no clients`;
-  const rejoin = 'to rejoin, it must be added again and start with an empty data directory';
+  const restore =
+    'keep its data: stop it, and run `lockstep restore DATA --admin URL`, which adds what the broker lacks';
   if (entries.kind === 'replicated') {
-    const remedy = `stop it and delete its data; ${rejoin}`;
+    const remedy =
+      'the members have all of its messages: stop it and delete its data; to rejoin, it must be added again';
     // The log has a line of its own.
     return { code: 'removed', severity: 'warning', about: null, reason: removed, remedy, isLogged: true };
   }
   if (entries.kind === 'missing') {
     const reason = `${removed}; it has committed entries that the members lack, and may have the only copies of confirmed messages`;
-    const remedy = `keep its data: stop it, ${describeRescue('DATA', entries.fromIndex)}; ${rejoin}`;
+    const remedy = `${restore}; at its next start, it moves its data into a folder of that directory, and can be added again`;
     return { code: 'removed', severity: 'critical', about: null, reason, remedy };
   }
   const reason = `${removed}; it can't tell whether the members have all of its confirmed messages`;
-  const remedy = `stop it and save its messages with \`lockstep export DATA FILE\`; import them only if a member was started with old data, because the broker has them otherwise; ${rejoin}`;
+  const remedy = `${restore}; to rejoin, it must be added again and start with another data directory`;
   return { code: 'removed', severity: 'warning', about: null, reason, remedy };
 }
 
-function notMember(node: NodeId): AlarmCondition {
+function notMember(node: NodeId, holder: NodeId | undefined, isWitness: boolean): AlarmCondition {
+  if (holder !== undefined) {
+    const reason = `node ${node} has an empty disk and serves no clients, but node ${holder} has the data of this broker`;
+    const remedy = `if the voters have lost their disks, run \`lockstep takeover\` at ${holder} if it is a standby member, or stop it and run \`lockstep restore DATA\` there; if the broker serves, list ${holder} in \`cluster.members\` here`;
+    return { code: 'no-majority', severity: 'critical', about: null, reason, remedy };
+  }
   const reason = `node ${node} is not a member of the broker yet, and serves no clients`;
-  const remedy = `if the broker exists, add the node with \`lockstep members add ${node}=HOST:PORT\`; to found a new one, start all of its members`;
+  const remedy = `if the broker exists, add the node with \`lockstep members add ${node}=HOST:PORT${isWitness ? ' --witness' : ''}\`; to found a new one, start all of its members`;
   return { code: 'no-majority', severity: 'critical', about: null, reason, remedy };
 }
 
@@ -115,7 +130,7 @@ function noMajority(
   }
   const remedy =
     reached.length >= needed
-      ? 'enough members can be reached for an election: if it does not succeed, check their logs; members that have lost their data have no vote, and if too few others are left, only `lockstep recover` helps, on the data of one of those'
-      : `start ${formatList(missing)}: ${needed} members are needed, and ${reached.length} can be reached`;
+      ? 'enough members can be reached for an election: if it does not succeed, check their logs; members that have lost their data have no vote, and if too few others are left, stop one of those and run `lockstep restore DATA` there'
+      : `start ${formatList(missing)}: ${needed} members are needed, and ${reached.length} can be reached; if the others are lost for good, stop this node and run \`lockstep restore DATA\``;
   return { code: 'no-majority', severity: 'critical', about: null, reason, remedy };
 }

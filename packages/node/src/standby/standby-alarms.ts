@@ -2,34 +2,34 @@ import type { NodeId } from '@lockstep/kernel';
 import type { LogMemberStatus, ReplicatedLogStatus, SiteStatus } from '@lockstep/raft-log';
 
 import type { AlarmCondition } from '../alarms/types.ts';
-import { formatDuration, formatQuantity } from '../explain/wording.ts';
+import { formatDuration, formatList, formatQuantity } from '../explain/wording.ts';
 
 /** A new connection may take this long. */
 const downMs = 5000;
 /** All members have usually heard of a takeover after this time. */
 const takeoverMs = 10_000;
 
+const chooseOne =
+  'choose one of them; stop the nodes of the other, and bring their messages over with `lockstep restore DATA... --admin URL`; keep their data';
+
 /** The master reports standby members that are down or behind. Each node reports what it knows of its own site. */
 export function standbyAlarms(
   { node, members, site }: Pick<ReplicatedLogStatus, 'node' | 'members' | 'site'>,
   isMaster: boolean,
   lagMsMax: number = 30_000,
+  isWitness = false,
 ): readonly AlarmCondition[] {
-  if (site?.isReplaced === true) return [replaced(node, site.takeover!.position)];
+  if (site?.isReplaced === true) return [replaced(node, site.takeover!.position, isWitness)];
   const others = isMaster ? members.filter(({ part }) => part === 'standby') : [];
   return [...ownSiteAlarms(node, site, lagMsMax), ...others.flatMap((member) => alarmsAbout(member, lagMsMax))];
 }
 
 function ownSiteAlarms(node: NodeId, site: SiteStatus | undefined, lagMsMax: number): readonly AlarmCondition[] {
-  const { rival = null, standby = null, awaited = [] } = site ?? {};
+  const { rival = null, standby = null, awaited = [], unsaved = [] } = site ?? {};
   const alarms: AlarmCondition[] = [];
   if (awaited.length > 0) alarms.push(unfinished(node, awaited));
-  if (rival !== null && rival.cause !== 'takeover') alarms.push(secondBroker(rival));
-  else if (rival !== null) {
-    const reason = `two takeovers have replaced the same site, as node ${rival.by} reports: two brokers with this name accept messages`;
-    const remedy = `choose one of them; stop the nodes of the other, run \`lockstep members rejoin DATA FILE --from-entry ${rival.position + 1}\` on each, and \`lockstep reconcile FILE...\` with all files`;
-    alarms.push({ code: 'two-takeovers', severity: 'critical', about: null, reason, remedy });
-  }
+  if (rival !== null) alarms.push(secondBroker(rival, standby !== null));
+  if (unsaved.length > 0) alarms.push(setAside(node, unsaved));
   if (standby !== null && standby.lagMs > lagMsMax) {
     const reason = `the standby member ${node} has not been up to date for ${formatDuration(standby.lagMs)}`;
     const remedy =
@@ -46,27 +46,34 @@ function unfinished(node: NodeId, awaited: readonly NodeId[]): AlarmCondition {
   return { code: 'takeover-unfinished', severity: 'critical', about: null, reason, remedy, afterMs: takeoverMs };
 }
 
-function secondBroker({ by, cause, position }: NonNullable<SiteStatus['rival']>): AlarmCondition {
-  const what =
-    cause === 'removed'
-      ? `a member that this broker has removed has taken over, as node ${by} reports`
-      : cause === 'unreplaced'
-        ? `node ${by} does not give way to the takeover, because its site has removed the member that took over`
-        : `node ${by} belongs to another broker, because one was founded or recovered at a site that a takeover has replaced`;
-  const reason = `${what}: two brokers with this name may accept messages`;
-  const save =
-    cause === 'founded'
-      ? 'save their messages with `lockstep export DATA FILE`, and start them with empty data directories'
-      : `run \`lockstep members rejoin DATA FILE --from-entry ${position + 1}\` on each, and \`lockstep reconcile FILE...\` with all files`;
-  const remedy = `choose one of them; stop the nodes of the other, ${save}`;
+function secondBroker({ by, cause }: NonNullable<SiteStatus['rival']>, isStandby: boolean): AlarmCondition {
+  const what = {
+    takeover: `two takeovers have replaced the same site, as node ${by} reports`,
+    removed: `a member that this broker has removed has taken over, as node ${by} reports`,
+    unreplaced: `node ${by} does not give way to the takeover, because its site has removed the member that took over`,
+    founded: `node ${by} belongs to another broker, because one of the two was restored or founded anew without the other`,
+  }[cause];
+  const reason = `${what}: two brokers with this name may accept messages, and each may have the only copies of some`;
+  const remedy =
+    cause === 'founded' && isStandby
+      ? 'if the first site has lost its disks, stop its nodes, run `lockstep takeover` here, and bring their new messages over with `lockstep restore DATA... --admin URL`; if it was restored, stop this node and run that command with its data'
+      : `${chooseOne}: a node that is added with \`lockstep members add\` sets the data of a replaced broker aside itself`;
   const afterMs = cause === 'unreplaced' ? takeoverMs : 0;
   return { code: 'two-takeovers', severity: 'critical', about: null, reason, remedy, afterMs };
+}
+
+function setAside(node: NodeId, folders: readonly string[]): AlarmCondition {
+  const reason = `node ${node} has set its former data aside, in ${formatList(folders)}: the broker may lack confirmed messages that only this data has`;
+  const remedy =
+    'on its machine, run `lockstep restore DATA --admin URL` with its data directory; when that finds nothing missing, delete the folder';
+  return { code: 'replaced', severity: 'critical', about: null, reason, remedy };
 }
 
 /** The alarm of a node whose start has continued a log without its end. */
 export function lostEndAlarms({ lostEnd }: Pick<ReplicatedLogStatus, 'lostEnd'>): readonly AlarmCondition[] {
   if (lostEnd === undefined) return [];
-  const remedy = 'unless this data is a copy, check the disk; the alarm ends with the next start';
+  const remedy =
+    'unless this data is a copy, check the disk; `lockstep restore` adds the lost messages from a backup; the alarm ends with the next start';
   return [{ code: 'entries-lost', severity: 'warning', about: null, reason: lostEnd, remedy, isLogged: true }];
 }
 
@@ -89,8 +96,8 @@ function alarmsAbout({ id, alive, lag, lagMs = 0 }: LogMemberStatus, lagMsMax: n
   return alarms;
 }
 
-function replaced(node: NodeId, position: number): AlarmCondition {
+function replaced(node: NodeId, position: number, isWitness: boolean): AlarmCondition {
   const reason = `the standby site has taken over with the entries up to ${position}: node ${node} serves no clients, and may have the only copies of later messages`;
-  const remedy = `stop it, save those messages with \`lockstep members rejoin DATA FILE\`, start it, add it at the other site with \`lockstep members add ${node}=HOST:PORT --standby\`, and run \`lockstep reconcile FILE...\` there with the files of all nodes`;
+  const remedy = `stop it, and bring those messages back with \`lockstep restore DATA... --admin URL\`; then start it, and add it at the other site with \`lockstep members add ${node}=HOST:PORT --standby${isWitness ? ' --witness' : ''}\`: it sets its data aside itself`;
   return { code: 'replaced', severity: 'critical', about: null, reason, remedy };
 }

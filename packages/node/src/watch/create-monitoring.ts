@@ -93,18 +93,21 @@ function createAlarms(parts: NodeParts, { links, backlogs }: NodeLinking, explai
     }),
     finders: [
       () => {
-        const { members, raft } = log.status;
+        const { members, raft, holder, site } = log.status;
         return memberAlarms({
           node,
           isMaster: broker.isMaster,
           members,
           isNew: raft === null,
+          holder,
+          hasRival: (site?.rival ?? null) !== null,
+          isWitness: cluster.witness === true,
           removed: log.removedEntries,
           waiting: status().waiting ?? null,
           lookups: lookups(),
         });
       },
-      () => standbyAlarms(log.status, broker.isMaster, cluster.standbyLagMs),
+      () => standbyAlarms(log.status, broker.isMaster, cluster.standbyLagMs, cluster.witness),
       () => lostEndAlarms(log.status),
       lookups,
       createSpaceCheck(parts),

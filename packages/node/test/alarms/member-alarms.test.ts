@@ -18,9 +18,9 @@ t.test('a removed node raises an alarm about its removal, not about a missing ma
   ]);
   t.equal(memberAlarms({ ...facts, removed: { kind: 'replicated' } }).length, 1);
   const [unknown] = memberAlarms({ ...facts, removed: { kind: 'unknown' } });
-  t.match(unknown, { severity: 'warning', remedy: /`lockstep export DATA FILE`/ });
+  t.match(unknown, { severity: 'warning', remedy: /`lockstep restore DATA --admin URL`/ });
   const [missing] = memberAlarms({ ...facts, removed: { kind: 'missing', fromIndex: 7 } });
-  t.match(missing, { severity: 'critical', remedy: /`lockstep reconcile DATA --from-entry 7 --yes`/ });
+  t.match(missing, { severity: 'critical', remedy: /`lockstep restore DATA --admin URL`/ });
   for (const { remedy, isLogged } of [unknown!, missing!])
     t.same([/delete/.test(remedy), isLogged], [false, undefined]);
   t.end();
@@ -45,7 +45,7 @@ t.test('the alarm about a missing master names the remedy for a majority without
   const waiting = { forMs: 60_000, closedInMs: null, clients: 0 };
   const alarms = memberAlarms({ node: 'a' as NodeId, isMaster: false, isNew: false, members, removed: null, waiting });
   t.match(alarms, [
-    { code: 'no-majority', remedy: /members that have lost their data have no vote.* `lockstep recover`/ },
+    { code: 'no-majority', remedy: /members that have lost their data have no vote.* `lockstep restore DATA`/ },
   ]);
   t.end();
 });

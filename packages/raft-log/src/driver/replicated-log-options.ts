@@ -39,6 +39,8 @@ export interface ReplicatedLogOptions {
   readonly machine: StateMachine;
   /** Makes the second, empty state machine that a takeover needs. Left out: this node can't lead one. */
   readonly recoveryMachine?: () => RecoveryMachine;
+  /** Returns the clusters whose logs the state of `machine` continues. Left out: only those of takeovers count. */
+  readonly formerClusters?: () => readonly string[];
   /** The caller carries out an offline repair. All others are refused while a repair is unfinished. */
   readonly isRepairing?: boolean;
   readonly settings?: Partial<ReplicatedLogSettings>;
@@ -155,6 +157,8 @@ export interface ReplicatedLogStatus {
   readonly state: MemberState;
   /** Members that have not connected yet, while the cluster is being founded or joined. */
   readonly waitingFor: readonly NodeId[];
+  /** A node with data, such as a standby member, that counts this empty one as a member. This one then founds no cluster. */
+  readonly holder?: NodeId;
   /** Null until `state` is `founded`. */
   readonly raft: RaftStatus | null;
   readonly leading: boolean;
@@ -188,6 +192,8 @@ export interface SiteStatus {
   readonly rival: Rival | null;
   /** This node has agreed to a takeover that has not happened, and one of these members may have begun it. */
   readonly awaited: readonly NodeId[];
+  /** See `RejoinFile.unsaved`. */
+  readonly unsaved?: readonly string[];
 }
 
 /** Another cluster of this broker, which `by` reports. Both have the entries up to `position`. */
@@ -196,7 +202,7 @@ export interface Rival {
   /**
    * `takeover`: both have replaced the same cluster. `removed`: a member that this cluster has removed has taken over.
    * `unreplaced`: the cluster that this one has replaced goes on, or has not heard of that yet. `founded`: one of them
-   * was founded or recovered at the place of a site that the other has replaced.
+   * was founded or restored at the place of members of the other.
    */
   readonly cause: 'takeover' | 'removed' | 'unreplaced' | 'founded';
   readonly position: number;

@@ -1,5 +1,6 @@
 import { assert } from '@lockstep/kernel';
 import type { Address, Connection, LogPosition, NodeId } from '@lockstep/kernel';
+import { DivergenceError } from '../node/index.ts';
 import type { ProposeRefusal, RaftNode, Standing } from '../node/index.ts';
 import { Cluster } from './cluster/cluster.ts';
 import type { ChannelHandler } from './cluster/cluster.ts';
@@ -18,6 +19,7 @@ import type { PayloadRead } from './records/payload-reader.ts';
 import { defaultSettings } from './replicated-log-options.ts';
 import type { ReplicatedLogOptions, ReplicatedLogStatus } from './replicated-log-options.ts';
 import { openFinishedDirectory } from './standby/open-finished.ts';
+import { orderSetAside } from './standby/set-aside.ts';
 import { replay, takeOver } from './standby/take-over.ts';
 import type { TakeoverOrder } from './standby/take-over.ts';
 import type { TakeoverRequest, TakeoverResult } from './standby/takeover-plan.ts';
@@ -185,11 +187,13 @@ export class ReplicatedLog {
   get status(): ReplicatedLogStatus {
     const raft = this.raft?.status ?? null;
     const site = this.#cluster.site.status(raft);
+    const { holder } = this.#cluster.bootstrap;
     return {
       node: this.#context.options.node,
       clusterId: this.#cluster.bootstrap.clusterId,
       state: this.#cluster.bootstrap.state,
       waitingFor: this.#loop === null ? this.#cluster.bootstrap.missingMembers : [],
+      ...(holder === null || raft !== null ? {} : { holder }),
       raft,
       leading: this.leading,
       appliedIndex: this.#context.appliedIndex,
@@ -419,6 +423,9 @@ export class ReplicatedLog {
     history.stop();
     log.error(`this node can't continue: ${this.#failure.message}`);
     void this.#cluster.close();
-    for (const listener of this.#failureListeners) listener(this.#failure);
+    const failure = this.#failure;
+    const tell = (): void => this.#failureListeners.forEach((listener) => listener(failure));
+    if (error instanceof DivergenceError && error.isOutvoted) orderSetAside(this.#context).then(tell, tell);
+    else tell();
   }
 }

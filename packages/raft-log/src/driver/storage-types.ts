@@ -123,8 +123,8 @@ export class CorruptionError extends Error {
   constructor(file: string, offset: number, detail: string) {
     super(
       `${file} is damaged at byte ${offset}: ${detail}. A crash can't cause this, so the node does not start: ` +
-        `entries that it acknowledged may be lost. If the broker has other members, move this data directory away and start the node with an empty one: ` +
-        `it copies everything from them. If it has none, "lockstep verify" lists what is lost, and "lockstep repair" keeps the rest.`,
+        `entries that it acknowledged may be lost. Keep this data directory: "lockstep verify" lists what is lost, and "lockstep restore DATA --partial" saves the rest. ` +
+        `If the broker has no other members, "lockstep repair" does so in place. If they serve, start this node with another data directory: it copies everything from them.`,
     );
     this.file = file;
     this.offset = offset;

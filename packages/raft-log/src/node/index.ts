@@ -2,7 +2,7 @@
  * The Raft node: a pure, single-threaded state machine that turns inputs into batches of effects. It does no I/O, has
  * no timers and no randomness of its own, and never reads the content of a record.
  */
-export { describeRescue, DivergenceError } from './divergence-error.ts';
+export { DivergenceError } from './divergence-error.ts';
 export { RaftNode } from './raft-node.ts';
 export {
   configurationOf,

@@ -59,7 +59,7 @@ export function readDataOwner(directory: string): DataOwner | null {
   throw new CommandError(
     exitCodes.failed,
     `${path} is damaged: it must name the broker and node of this data, such as {"broker":"lockstep","node":"a"}; ` +
-      'restore it if you know them, or empty the directory: the node then copies its data from the other members',
+      'write that into it, or delete only this file: identity.json has the names too',
   );
 }
 

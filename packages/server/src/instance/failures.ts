@@ -2,7 +2,7 @@ import type { NodeSettings } from '@lockstep/config';
 import { AssertionError, DiskError, formatAddress, isOutOfSpace, NetworkError } from '@lockstep/kernel';
 import { DataLockLostError } from '@lockstep/platform';
 import { CommandError, exitCodes, fileErrorText } from '@lockstep/platform/program';
-import { DivergenceError, LogDamageError, NewerFormatError } from '@lockstep/raft-log';
+import { DivergenceError, LogDamageError, NewerFormatError, OutdatedDataError } from '@lockstep/raft-log';
 
 const DESCRIPTOR_ERRORS: ReadonlySet<string> = new Set(['EMFILE', 'ENFILE']);
 
@@ -23,6 +23,8 @@ export function adviceFor(error: unknown, data: string): string {
     return 'another program has taken the port while the node was starting: end it or select another port, then restart the node';
   if (error instanceof LogDamageError) return error.advice;
   if (error instanceof DivergenceError) return error.advice(data);
+  if (error instanceof OutdatedDataError)
+    return `start the node again: it moves its data into a folder of its data directory, and catches up; \`lockstep restore ${data} --admin URL\` brings back what the broker lacks`;
   if (error instanceof NewerFormatError) return 'start the newer version of Lockstep with this data directory';
   if (error instanceof AssertionError)
     return 'this is a bug in Lockstep: report it with this log, then restart the node';

@@ -3,6 +3,7 @@ import { createServer } from 'node:http';
 import { AdminAuthenticator } from '@lockstep/admin';
 import type { AdminAuthenticatorOptions, ProcessLimits } from '@lockstep/admin';
 import { ConfigError, FileOverrides, readSecret, readStoredDocument } from '@lockstep/config';
+import { finishSetAside } from '@lockstep/raft-log';
 import type { NodeSettings, SettingsDocument } from '@lockstep/config';
 import { exchangesByHost, formatAddress, isLoopback, limitCaches } from '@lockstep/kernel';
 import type { Address, Disk } from '@lockstep/kernel';
@@ -155,7 +156,7 @@ export class NodeInstance {
     const destinations = new DestinationPolicies(settings.destinations, settings.security.virtualHosts);
     const slots = ConnectionSlots.ofProcess(settings, log);
     const sockets = { keepAlive, slots: slots.clients };
-    const stored = readStoredDocument(settings.data);
+    const stored = await this.#readStoredSettings();
     const atStart = withStored(settings, stored);
     const exchangeNames = exchangesByHost(atStart.exchanges);
     const clientTransports = new ClientTransports(atStart, certificates.listeners, sockets, log, clock);
@@ -211,6 +212,13 @@ export class NodeInstance {
     this.#certificateWatch.start();
     const admin = settings.admin && { host: settings.admin.host, port: this.#admin!.port };
     return { settings, node, admin };
+  }
+
+  /** The stored settings go with the data, if that is to be set aside. */
+  async #readStoredSettings(): Promise<ReturnType<typeof readStoredDocument>> {
+    const { data } = this.settings;
+    await finishSetAside(this.#resources.lock.protect(new NodeDisk(data)), this.log);
+    return readStoredDocument(data);
   }
 
   #witnessOptions(): Pick<AdminAuthenticatorOptions, 'fetchPermissions'> {

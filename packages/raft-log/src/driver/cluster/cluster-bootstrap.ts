@@ -6,8 +6,8 @@ import { encodeConfiguration } from '../membership/configuration-codec.ts';
 import type { PeerHello, MemberState } from '../peers/peer-hello.ts';
 import type { MemberMessage } from '../peers/messages.ts';
 import { writeStandbyFile } from '../standby/standby-files.ts';
-import type { RejoinFile } from '../standby/standby-files.ts';
 import { skippedEntries } from '../standby/takeover-notice.ts';
+import type { RejoinFile } from '../standby/takeover-notice.ts';
 import type { Identity } from '../storage-types.ts';
 import type { DivergentPeers } from './divergent-peers.ts';
 
@@ -55,6 +55,8 @@ export class ClusterBootstrap {
   #isDone = false;
   /** This node belonged to a site that was replaced: it founds no cluster, and does not return to the old one. */
   rejoin: RejoinFile | null = null;
+  /** See `ReplicatedLogStatus.holder`. */
+  holder: NodeId | null = null;
 
   /**
    * `onFounded` is called once, when this node is a member of a founded cluster: with its initial standing, or with null
@@ -92,16 +94,19 @@ export class ClusterBootstrap {
    * See `PeerEvents.greeted`. A cluster that stems from a takeover and contacts this node, which does not know it, has
    * replaced this node's site. The node then waits to be added, as after `members rejoin`.
    */
-  greeted({ node, kind, clusterId, takeover }: PeerHello): void {
+  greeted({ node, kind, state, clusterId, takeover }: PeerHello): void {
     const { members, options, clock, isStopped } = this.#context;
-    if (isStopped || this.state === 'founded' || this.rejoin !== null || takeover?.clusterId !== clusterId) return;
+    if (isStopped || this.state === 'founded' || this.rejoin !== null) return;
     if (kind === 'raft' && members.peers.has(node)) return;
+    if (kind === 'raft' && state === 'founded') this.holder = node;
+    if (takeover?.clusterId !== clusterId) return;
     const { leader, formers } = takeover;
     const addresses = leader === undefined ? {} : { [leader.id]: leader.address };
-    this.rejoin = { formerClusterId: formers.at(-1)!.clusterId, addresses };
+    const rejoin = (this.rejoin = { formerClusterId: formers.at(-1)!.clusterId, addresses });
+    this.holder = null;
     this.#loggedAtMs = Number.NEGATIVE_INFINITY;
     // Not within the handshake.
-    clock.atTurnEnd(() => void (this.state === 'founded' || members.rejoin(addresses)));
+    clock.atTurnEnd(() => void (this.state === 'founded' || members.rejoin(rejoin)));
     writeStandbyFile(options.disk, 'rejoin', this.rejoin).catch(this.#context.fail);
   }
 
@@ -162,13 +167,17 @@ export class ClusterBootstrap {
     if (founded !== undefined && founded.clusterId !== null) {
       void this.#joinCluster(founded.clusterId, founded.level);
     } else if (
-      this.rejoin === null &&
+      this.#mayFound &&
       this.#founder === this.#context.options.node &&
       this.missingMembers.length === 0 &&
       this.#context.clock.monotonicMs() >= this.#foundsFromMs
     ) {
       this.#foundCluster();
     }
+  }
+
+  get #mayFound(): boolean {
+    return this.rejoin === null && this.holder === null;
   }
 
   #handleAnnouncement(peer: NodeId, state: MemberState, clusterId: string | null): void {
@@ -234,6 +243,7 @@ export class ClusterBootstrap {
       this.#announceTo(from);
       return;
     }
+    if (!this.#mayFound) return;
     if (this.clusterId !== clusterId) await this.#writeState('founding', clusterId, witnesses, null);
     if (this.clusterId === clusterId) this.#context.sendNow(from, { type: 'prepared', clusterId });
   }
@@ -313,10 +323,16 @@ export class ClusterBootstrap {
   }
 
   #logMissingMembers(): void {
-    const { node } = this.#context.options;
+    const { node, witness = false } = this.#context.options;
+    if (this.holder !== null)
+      return this.#logAtIntervals(`node ${node} founds no broker, because node ${this.holder} has the data of one`);
+    if (this.rejoin?.mayVote === true)
+      return this.#logAtIntervals(
+        `node ${node} has set its data aside, and waits for a master that has it as a member`,
+      );
     if (this.rejoin !== null)
       return this.#logAtIntervals(
-        `node ${node} waits for \`lockstep members add ${node}=HOST:PORT --standby\` at the site that has taken over`,
+        `node ${node} waits for \`lockstep members add ${node}=HOST:PORT --standby${witness ? ' --witness' : ''}\` at the site that has taken over`,
       );
     const missing = this.missingMembers;
     if (missing.length === 0 && this.#context.clock.monotonicMs() < this.#foundsFromMs) return;

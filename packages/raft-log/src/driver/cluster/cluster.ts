@@ -114,7 +114,7 @@ export class Cluster {
     const { identity, recovered } = storage;
     if (identity !== null) members.use(recoveredConfiguration(recovered, identity, options.members));
     await this.#readStandbyFiles();
-    this.site.begin();
+    await this.site.begin();
     this.#context.transport = await PeerTransport.open(
       {
         listen,
@@ -191,7 +191,7 @@ export class Cluster {
       return;
     }
     this.bootstrap.rejoin = await readStandbyFile(options.disk, 'rejoin');
-    if (this.bootstrap.rejoin !== null) members.rejoin(this.bootstrap.rejoin.addresses);
+    if (this.bootstrap.rejoin !== null) members.rejoin(this.bootstrap.rejoin);
   }
 
   #connectLoop(loop: Loop): void {
@@ -252,6 +252,7 @@ export class Cluster {
       duplicate: (node, text) => membership.handleDuplicate(node, text),
       removed: (by, history) => membership.handleRemovalNotice(by, history === null ? null : decodeHistory(history)),
       history: () => encodeHistory(context.history),
+      misfit: (hello) => membership.misfit(hello),
       hasLeft: (node) => context.members.hasLeft(node),
       acceptsChannels: () => context.leading && this.onChannel !== null,
       channel: (connection, from, kind) => this.onChannel?.(connection, from, kind),

@@ -58,10 +58,14 @@ export class DivergentPeers {
     if (this.#divergent.size === 0 || configuration === null) return;
     if (!isMasterDivergent && new Majorities(configuration).agree((id) => !this.has(id))) return;
     this.#context.fail(
-      new DivergenceError([...this.#divergent.keys()], earliestIndexOf([...this.#divergent.values()])),
+      new DivergenceError(
+        [...this.#divergent.keys()],
+        earliestIndexOf([...this.#divergent.values()]),
+        isMasterDivergent,
+      ),
     );
   }
 }
 
 export const divergentPeerText =
-  "its committed entries contradict this node's, because a member was started with old data; the node that is outside the majority stops, and its log says how to save its messages";
+  "its committed entries contradict this node's, because a member was started with old data; the node that is outside the majority stops, and `lockstep restore` brings its messages back";

@@ -52,7 +52,7 @@ export class LogDamageError extends Error {
         : `${why}. After a restart, this node fetches the lost data from the other members, and has no vote until then`,
     );
     this.advice = alone
-      ? 'run "lockstep verify" to list what is lost, and "lockstep repair" to keep the rest; until then the node does not start'
+      ? 'run "lockstep verify" to list what is lost, and "lockstep repair" to keep the rest; until then the node does not start; "lockstep restore" then adds the lost messages from a backup'
       : 'restart the node: it recovers by itself';
   }
 }

@@ -5,6 +5,7 @@ import type { Configuration, MembershipChange, RaftStatus } from '../../node/ind
 import { configurationLevel } from '../levels.ts';
 import type { FeatureLevelRange } from '../levels.ts';
 import type { MemberAddress, MemberRole } from '../replicated-log-options.ts';
+import type { RejoinFile } from '../standby/takeover-notice.ts';
 
 /** Parses the output of `formatAddress`; null when the text is not an address. */
 export function parsePeerAddress(text: string): Address | null {
@@ -123,9 +124,9 @@ export class MemberDirectory {
     return own?.part === 'standby' || (!isCurrent && this.#isAnnouncedStandby);
   }
 
-  /** For a node of a replaced site that has no configuration yet: it will be a standby member of these members. */
-  rejoin(addresses: Readonly<Record<string, string>>): void {
-    this.#isAnnouncedStandby = true;
+  /** For a node that has set its data aside, and has no configuration yet. */
+  rejoin({ addresses, mayVote = false }: RejoinFile): void {
+    this.#isAnnouncedStandby = !mayVote;
     this.#addHints(addresses);
   }
 
@@ -291,7 +292,7 @@ export class MemberDirectory {
     this.#removed = removed;
     if (removed) {
       this.#ports.log.warn(
-        `node ${node} is no longer a member of the cluster; to rejoin, it must be added again and start with an empty data directory`,
+        `node ${node} is no longer a member of the cluster, which has all of its entries; to rejoin, it must be added again and start with an empty data directory`,
       );
     } else {
       this.#ports.log.info(`node ${node} is a member of the cluster again`);

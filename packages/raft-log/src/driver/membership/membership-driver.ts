@@ -1,4 +1,5 @@
 import type { Clock, NodeId } from '@lockstep/kernel';
+import { membersOf } from '../../node/index.ts';
 import type { RaftStatus } from '../../node/index.ts';
 import type { DriverContext } from '../context.ts';
 import { findRemovedEntries } from '../history.ts';
@@ -7,12 +8,21 @@ import { explainLevelObstacle } from '../levels.ts';
 import type { FeatureLevelRange } from '../levels.ts';
 import type { PeerHello } from '../peers/peer-hello.ts';
 import type { MemberStatus } from '../replicated-log-options.ts';
+import { orderSetAside } from '../standby/set-aside.ts';
 import type { KnownMember } from './member-directory.ts';
 
 /** Interval of the leader's checks of the configuration, once the highest feature level is in use. */
 const upgradeEveryMs = 500;
 /** A refused process connects again within this time, unless it has been stopped. */
 const duplicateMs = 5000;
+
+const witnessText =
+  'it runs as a witness: start it without `--witness`, or add it with that option, after `lockstep members remove` if it is a member';
+
+/** The option counts only until the node has joined. */
+function isNewWitness({ witness, state }: PeerHello): boolean {
+  return witness && state === 'blank';
+}
 
 /** Tracks the state of the members, notices the removal of this node, and raises the feature level. */
 export class MembershipDriver {
@@ -62,8 +72,17 @@ export class MembershipDriver {
   }
 
   /** Returns the reason why the node, member or not, can't take part; null: none is known. */
-  obstacle(id: NodeId): string | null {
+  obstacle(id: NodeId, isAddedAsWitness?: boolean): string | null {
+    const isWitness = isAddedAsWitness ?? this.#context.members.configuration?.witnesses.includes(id) === true;
+    if (!isWitness && this.#recentLevels.isNewWitness(id)) return witnessText;
     return explainLevelObstacle(this.#recentLevels.of(id), this.#context.members.level);
+  }
+
+  /** See `PeerEvents.misfit`. A member without a state would otherwise count as a copy, and could become the leader. */
+  misfit(hello: PeerHello): string | null {
+    const { configuration } = this.#context.members;
+    const needsState = configuration !== null && membersOf(configuration).includes(hello.node);
+    return needsState && isNewWitness(hello) && !configuration.witnesses.includes(hello.node) ? witnessText : null;
   }
 
   /**
@@ -99,8 +118,8 @@ export class MembershipDriver {
   }
 
   /** Notes an authenticated node, whether it is accepted or refused. */
-  identified({ node, levels }: PeerHello): void {
-    this.#recentLevels.add(node, levels);
+  identified(hello: PeerHello): void {
+    this.#recentLevels.add(hello.node, hello.levels, isNewWitness(hello));
   }
 
   reachable(peer: NodeId): void {
@@ -114,6 +133,9 @@ export class MembershipDriver {
 
   handleRemovalNotice(by: NodeId, history: History | null): void {
     this.#removalReportedBy.set(by, history);
+    const context = this.#context;
+    if (this.removedEntries?.kind === 'missing' && context.storage.identity?.aside === undefined && !context.isStopped)
+      orderSetAside(context).catch(context.fail);
   }
 
   tick(status: RaftStatus | null): void {
@@ -180,19 +202,26 @@ const validMs = 30_000;
 /** The feature levels that nodes have recently announced, members and refused nodes alike. */
 export class PeerLevels {
   readonly #clock: Clock;
-  readonly #heard: Map<NodeId, { readonly levels: FeatureLevelRange; readonly atMs: number }> = new Map();
+  readonly #heard: Map<
+    NodeId,
+    { readonly levels: FeatureLevelRange; readonly isNewWitness: boolean; readonly atMs: number }
+  > = new Map();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  add(node: NodeId, levels: FeatureLevelRange): void {
+  add(node: NodeId, levels: FeatureLevelRange, isWitness = false): void {
     this.#heard.delete(node);
-    this.#heard.set(node, { levels, atMs: this.#clock.monotonicMs() });
+    this.#heard.set(node, { levels, isNewWitness: isWitness, atMs: this.#clock.monotonicMs() });
     for (const oldest of this.#heard.keys()) {
       if (this.#heard.size <= nodesMax) return;
       this.#heard.delete(oldest);
     }
+  }
+
+  isNewWitness(node: NodeId): boolean {
+    return this.of(node) !== null && this.#heard.get(node)!.isNewWitness;
   }
 
   /** Null: the node has not connected recently. */

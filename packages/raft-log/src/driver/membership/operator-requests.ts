@@ -269,8 +269,8 @@ export class OperatorRequests {
       return refusal(
         `standby members need feature level ${standbyLevel}, and level ${level} is in use: upgrade and start all members first`,
       );
-    for (const { id } of add) {
-      const obstacle = this.#membership.obstacle(id);
+    for (const { id, witness } of add) {
+      const obstacle = this.#membership.obstacle(id, witness);
       if (obstacle !== null) return refusal(`node ${id}: ${obstacle}`);
     }
     return null;

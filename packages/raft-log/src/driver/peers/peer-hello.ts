@@ -54,6 +54,11 @@ export interface LocalIdentity {
   readonly run: string;
   /** The takeover that has made or replaced the node's cluster; left out: none. */
   readonly takeover?: TakeoverNotice;
+  /**
+   * From a leader to one of its members, instead of `takeover`: the member's cluster, which the leader's has replaced, and
+   * the leader's address.
+   */
+  readonly replaces?: { readonly clusterId: string; readonly address: string };
 }
 
 export interface PeerHello extends LocalIdentity {
@@ -193,7 +198,7 @@ function boundedText(text: string): Uint8Array {
 }
 
 function writeHello(type: number, hello: PeerHello, version: HelloVersion): Uint8Array {
-  const { leader } = hello.takeover ?? {};
+  const leader = hello.replaces ? { id: hello.node, address: hello.replaces.address } : hello.takeover?.leader;
   const writer = new Writer()
     .byte(type)
     .raw(magic)
@@ -223,9 +228,11 @@ function writeHello(type: number, hello: PeerHello, version: HelloVersion): Uint
 }
 
 const takeoverTag = 1;
+const replacesTag = 2;
 
 /** Programs below feature level 5 ignore these bytes, and this one ignores all that follow the notice. */
-function writeExtension({ takeover }: PeerHello): Uint8Array {
+function writeExtension({ takeover, replaces }: PeerHello): Uint8Array {
+  if (replaces !== undefined) return new Writer().byte(replacesTag).short(boundedText(replaces.clusterId)).done();
   if (takeover === undefined) return new Uint8Array(0);
   const { number, clusterId, formers } = takeover;
   const writer = new Writer().byte(takeoverTag).count(number).short(boundedText(clusterId)).byte(formers.length);
@@ -233,13 +240,15 @@ function writeExtension({ takeover }: PeerHello): Uint8Array {
   return writer.done();
 }
 
-function readExtension(bytes: Uint8Array, leaderText: string): Pick<PeerHello, 'takeover'> {
+function readExtension(bytes: Uint8Array, leaderText: string): Pick<PeerHello, 'takeover' | 'replaces'> {
   const reader = new Reader(bytes);
-  if (reader.byte() !== takeoverTag) return {};
+  const kind = reader.byte();
+  const [, id, address = ''] = /^([^=]+)=(.*)$/.exec(leaderText) ?? [];
+  if (kind === replacesTag) return { replaces: { clusterId: reader.text(), address } };
+  if (kind !== takeoverTag) return {};
   const number = reader.count();
   const clusterId = reader.text();
   const formers = Array.from({ length: reader.byte() }, () => ({ clusterId: reader.text(), position: reader.count() }));
-  const [, id, address = ''] = /^([^=]+)=(.*)$/.exec(leaderText) ?? [];
   const leader = id === undefined ? {} : { leader: { id: id as NodeId, address } };
   return reader.ok && formers.length > 0 ? { takeover: { number, clusterId, formers, ...leader } } : {};
 }

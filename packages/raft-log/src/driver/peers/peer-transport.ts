@@ -51,6 +51,8 @@ export interface PeerEvents {
   duplicate(node: NodeId, text: string): void;
   /** Whether this peer has been removed, so that it may keep its connections but not open new ones. */
   hasLeft(peer: NodeId): boolean;
+  /** Returns why a peer that would be accepted does not fit its place in the cluster; null: it does. */
+  misfit?(hello: PeerHello): string | null;
   /** Whether this node accepts channels. */
   acceptsChannels(): boolean;
   /** A node has opened a channel. The handler must start the connection, now or later. */
@@ -210,8 +212,8 @@ export class PeerTransport {
     return dialChannel(this.#options, address, kind, (hello, connection) => this.#validate(hello, connection, to));
   }
 
-  /** Exchanges hellos with a node that is no peer, so that both learn of takeovers. Never rejects. */
-  async greet(address: Address): Promise<void> {
+  /** Exchanges hellos with a node that is no peer, so that both learn of takeovers. See `PeerHello.replaces`. Never rejects. */
+  async greet(address: Address, replaces?: PeerHello['replaces']): Promise<void> {
     const validate = (hello: PeerHello, connection: Connection): HelloRefusal | null => {
       const refusal = this.#validate(hello, connection, hello.node);
       // The other side reads this node's hello only if the handshake goes on.
@@ -219,7 +221,11 @@ export class PeerTransport {
         ? null
         : (refusal ?? { code: 'not-ready', text: 'it is a peer' });
     };
-    await dialChannel(this.#options, address, 'sessions', validate).then(discardConnection, () => {});
+    const local = { ...this.#options.local(), ...(replaces !== undefined && { replaces }) };
+    await dialChannel({ ...this.#options, local: () => local }, address, 'sessions', validate).then(
+      discardConnection,
+      () => {},
+    );
   }
 
   /** The listener closes first, so that peers that reconnect learn immediately that this process has ended. */
@@ -315,6 +321,8 @@ export class PeerTransport {
     if (isKnown && hello.kind === 'raft') this.#events.identified(hello);
     if (refusal?.code === 'removed' && hello.levels.max >= removalHistoryLevel)
       return { ...refusal, history: this.#events.history() };
+    const misfit = refusal === null ? (this.#events.misfit?.(hello) ?? null) : null;
+    if (misfit !== null) return { code: 'node', text: misfit };
     if (refusal !== null || expected !== null) return refusal;
     if (hello.kind === 'raft') return this.#detectDuplicate(hello, connection.remote);
     return this.#events.acceptsChannels() ? null : { code: 'not-leading', text: 'it does not lead' };

@@ -35,7 +35,7 @@ export function validateHello(
   if (bothFounded && hello.clusterId !== local.clusterId) {
     return {
       code: 'cluster',
-      text: `it belongs to the cluster ${hello.clusterId ?? ''}, this node to ${local.clusterId ?? ''}: to join, a node must have an empty data directory`,
+      text: `it belongs to the cluster ${hello.clusterId ?? ''}, this node to ${local.clusterId ?? ''}: keep the data of both, and see \`lockstep alarms\`; \`lockstep restore\` brings back what only one of them has`,
     };
   }
   return null;

@@ -24,8 +24,8 @@ export class AbandonedTakeoverError extends Error {
   constructor(why: string) {
     super(
       `this node was interrupted in a takeover, and does not finish it, because ${why}. It has served no client. ` +
-        'Move its data directory away, start it with an empty one, and add it with `lockstep members add --standby` unless it is still a member. ' +
-        'If this directory is the only data that is left, `lockstep recover` makes a broker of it',
+        'At its next start, it moves its data into a folder of its data directory, and follows the others again; add it with `lockstep members add --standby` unless it is still a member. ' +
+        'If this is the only data that is left, `lockstep restore DATA` makes a broker of it',
     );
   }
 }
@@ -48,8 +48,8 @@ export async function openFinishedDirectory(
   const identity = await readIdentity(disk, names).catch(() => null);
   if (identity?.abandoned !== undefined) throw new AbandonedTakeoverError(identity.abandoned);
   if (identity?.unfinished !== undefined && identity.node === node && identity.broker === broker) {
-    if (recoveryMachine === undefined) throw new Error('a takeover or `recover` was interrupted: start the node once');
-    log.warn('this node was interrupted in a takeover or in `recover`');
+    if (recoveryMachine === undefined) throw new Error('a takeover or restore was interrupted: start the node once');
+    log.warn('this node was interrupted in a takeover or a restore');
     await finishTakeover(options, recoveryMachine());
   }
   const directory = await openDataDirectory(options, settings);

@@ -5,6 +5,7 @@ import type { DriverContext } from '../context.ts';
 import type { PeerHello } from '../peers/peer-hello.ts';
 import type { Rival, SiteStatus } from '../replicated-log-options.ts';
 import type { Identity } from '../storage-types.ts';
+import { findUnsaved, orderSetAside, OutdatedDataError } from './set-aside.ts';
 import type { StandbyLag } from './standby-lag.ts';
 import { keptPosition, sharedPosition } from './takeover-notice.ts';
 import type { TakeoverNotice } from './takeover-notice.ts';
@@ -16,6 +17,9 @@ const rivalMs = 30_000;
 const unreplacedMs = 5000;
 /** A member that gets the order to take over closes its connections well within this time after the agreements. */
 const agreementMs = 20_000;
+/** The least time between two greetings that tell a member to set its data aside. */
+const tellMs = 1000;
+const findUnsavedMs = 5000;
 
 /**
  * Learns of takeovers from the hellos of other nodes. A member of the replaced cluster joins the new one if it has
@@ -39,6 +43,9 @@ export class SiteWatch {
   #agreedAtMs = 0;
   #isJoining = false;
   #reported = '';
+  readonly #toldAtMs = new Map<NodeId, number>();
+  #unsaved: readonly string[] = [];
+  #findUnsavedAtMs = 0;
 
   /** `isServing` asks another member whether it serves as the leader, and never rejects. */
   constructor(context: DriverContext, lag: StandbyLag, isServing: (leader: NodeId) => Promise<boolean>) {
@@ -48,8 +55,9 @@ export class SiteWatch {
   }
 
   /** Call it when the members are known, before any connection is open. */
-  begin(): void {
-    const { storage, members, clock } = this.#context;
+  async begin(): Promise<void> {
+    const { storage, members, clock, options } = this.#context;
+    this.#unsaved = await findUnsaved(options.disk);
     const { takeover, clusterId = null } = storage.identity ?? {};
     if (keptPosition(takeover, clusterId) !== null) this.#replacedBy = takeover!;
     else if (!members.isStandby(true)) this.#asking = members.standby;
@@ -78,7 +86,8 @@ export class SiteWatch {
     const isReplaced = this.#isReplacedOnDisk;
     const isStandby = !isReplaced && this.#isStandby(raft);
     const awaited = this.#awaited;
-    const isQuiet = this.#asking.length === 0 && awaited.length === 0 && this.#rival === null;
+    const unsaved = this.#unsaved;
+    const isQuiet = this.#asking.length + awaited.length + unsaved.length === 0 && this.#rival === null;
     if (!isStandby && notice === undefined && isQuiet) return null;
     const kept = keptPosition(notice, this.#context.storage.identity?.clusterId ?? null);
     return {
@@ -90,6 +99,7 @@ export class SiteWatch {
       isReplaced,
       rival: this.#rival,
       awaited,
+      unsaved,
     };
   }
 
@@ -98,7 +108,9 @@ export class SiteWatch {
     const { node, takeover, clusterId } = hello;
     const { storage, isStopped } = this.#context;
     const { identity } = storage;
-    if (isStopped || this.isReplaced || this.#isJoining) return;
+    if (isStopped || this.#isJoining) return;
+    if (hello.replaces !== undefined) return void this.#giveWay(hello);
+    if (this.isReplaced) return;
     if (takeover?.clusterId === clusterId) this.#heard = takeover;
     if (identity?.state !== 'founded') return;
     const kept = keptPosition(takeover, identity.clusterId);
@@ -108,7 +120,12 @@ export class SiteWatch {
       const mayJoin = joins?.clusterId === takeover!.clusterId && storage.lastIndex <= Math.max(kept, joins.position);
       return void (mayJoin ? this.#join(takeover!) : this.#beReplaced(takeover!, node, kept));
     }
-    this.#noteRival(node, kept === null ? findRival(hello, identity) : { by: node, cause: 'removed', position: kept });
+    const isMember = this.#context.members.members.some(({ id }) => id === node);
+    if (isMember && this.#isOfFormerCluster(hello, identity)) return this.#tellToGiveWay(hello);
+    this.#noteRival(
+      node,
+      kept === null ? findRival(hello, identity, isMember) : { by: node, cause: 'removed', position: kept },
+    );
     if (this.#asking.includes(node)) this.#stopAsking(this.#asking.filter((id) => id !== node));
   }
 
@@ -130,6 +147,13 @@ export class SiteWatch {
     }
     if (raft !== null) this.#lag.tick(raft, this.#isStandby(raft));
     this.#dropVoidAgreement(nowMs);
+    if (this.#unsaved.length > 0 && nowMs >= this.#findUnsavedAtMs) {
+      this.#findUnsavedAtMs = nowMs + findUnsavedMs;
+      void findUnsaved(this.#context.options.disk).then(
+        (folders) => (this.#unsaved = folders),
+        () => {},
+      );
+    }
     this.report(raft);
   }
 
@@ -169,6 +193,36 @@ export class SiteWatch {
     if (leader === null || takeover!.formers.at(-1)!.clusterId !== storage.identity!.clusterId) return false;
     const { index = 0 } = raft?.status.configuration ?? storage.recovered.configurations.at(-1) ?? {};
     return index > kept && !members.members.some(({ id }) => id === leader);
+  }
+
+  /** Also true for a site that was founded anew before this node took over from it. */
+  #isOfFormerCluster({ node, state, clusterId, takeover }: PeerHello, own: Identity): boolean {
+    if (state !== 'founded' || clusterId === own.clusterId) return false;
+    if (keptPosition(own.takeover, clusterId) !== null) return true;
+    if (takeover === undefined && own.leftBehind !== undefined && node in own.leftBehind.addresses) return true;
+    return this.#context.options.formerClusters?.().includes(clusterId!) === true;
+  }
+
+  /** Only a leader is sure that the node has been added, and is no member of an outdated configuration. */
+  #tellToGiveWay({ node, clusterId }: PeerHello): void {
+    const { clock, members, options, transport, leading } = this.#context;
+    const address = members.addressOf(node);
+    if (!leading || address === null || clock.monotonicMs() - (this.#toldAtMs.get(node) ?? -Infinity) < tellMs) return;
+    this.#toldAtMs.set(node, clock.monotonicMs());
+    void transport!.greet(address, {
+      clusterId: clusterId!,
+      address: members.configuration?.addresses[options.node] ?? '',
+    });
+  }
+
+  /** The node's state belongs to its data, so it takes a new process to begin without them. */
+  async #giveWay({ node, replaces }: PeerHello): Promise<void> {
+    const context = this.#context;
+    const { clusterId, joins } = context.storage.identity ?? {};
+    // A member that has agreed to a takeover learns from the notice whether it can keep its data.
+    if (replaces!.clusterId !== clusterId || (joins !== undefined && !this.isReplaced)) return;
+    await orderSetAside(context, clusterId, { [node]: replaces!.address }).catch(context.fail);
+    context.fail(new OutdatedDataError(node));
   }
 
   #noteRival(node: NodeId, rival: Rival | null): void {
@@ -240,7 +294,11 @@ export class SiteWatch {
 }
 
 /** For a hello whose notice, if any, has not replaced this node's cluster. */
-function findRival({ node: by, kind, state, clusterId, takeover }: PeerHello, own: Identity): Rival | null {
+function findRival(
+  { node: by, kind, state, clusterId, takeover }: PeerHello,
+  own: Identity,
+  isMember: boolean,
+): Rival | null {
   const shared = takeover && own.takeover ? sharedPosition(takeover, own.takeover) : null;
   if (shared !== null) return { by, cause: 'takeover', position: shared };
   if (state !== 'founded' || clusterId === own.clusterId || keptPosition(takeover, clusterId) !== null) return null;
@@ -248,5 +306,5 @@ function findRival({ node: by, kind, state, clusterId, takeover }: PeerHello, ow
   const kept = keptPosition(own.takeover, clusterId);
   if (kept !== null) return isLeftBehind ? { by, cause: 'unreplaced', position: kept } : null;
   const isGreeting = kind !== 'raft' && takeover?.clusterId === clusterId;
-  return isLeftBehind || isGreeting ? { by, cause: 'founded', position: 0 } : null;
+  return isMember || isLeftBehind || isGreeting ? { by, cause: 'founded', position: 0 } : null;
 }

@@ -1,13 +1,7 @@
 import type { Disk } from '@lockstep/kernel';
 
 import { parseCheckedJson, readFile, writeCheckedJson } from '../storage/files.ts';
-
-/** All that is left in the data directory of a replaced node when it is ready to be added again. */
-export interface RejoinFile {
-  readonly formerClusterId: string;
-  /** Of the members that may have taken over. The node's own configuration need not name them. */
-  readonly addresses: Readonly<Record<string, string>>;
-}
+import type { RejoinFile } from './takeover-notice.ts';
 
 /** At the time `atMs` of the leader's wall clock, no entry above `index` was committed. */
 export interface CommitMark {

@@ -1,7 +1,7 @@
 import type { Clock, Disk, Logger, LogPosition, NodeId, Random } from '@lockstep/kernel';
 
 import { configurationOf, entryKind, withStandby } from '../../node/index.ts';
-import type { Configuration } from '../../node/index.ts';
+import type { Configuration, Entry } from '../../node/index.ts';
 import { makeClusterId } from '../cluster/cluster-bootstrap.ts';
 import { loadState } from '../data-directory.ts';
 import { supportedLevels } from '../levels.ts';
@@ -32,6 +32,9 @@ export interface TakeoverOrder {
   readonly term: number;
   /** The other members of the new cluster. They vote when they have caught up. */
   readonly followers: readonly NodeId[];
+  /** A follower with a longer log, from which the leader fetches `entries` first. */
+  readonly donor?: NodeId | undefined;
+  readonly entries?: readonly Entry[];
 }
 
 /**
@@ -49,7 +52,8 @@ export async function takeOver(
   machine: RecoveryMachine,
   order?: TakeoverOrder,
 ): Promise<string> {
-  const plan = order ?? { clusterId: makeClusterId(ports.random), term: 0, followers: [] };
+  const plan: TakeoverOrder = order ?? { clusterId: makeClusterId(ports.random), term: 0, followers: [] };
+  if (plan.entries?.length) await withStorage(ports, (storage) => appendFetched(storage, plan.entries!));
   const clusterId = await withStorage(ports, async (storage) => {
     const { identity } = storage;
     if (identity?.state !== 'founded') throw new Error('the data directory does not belong to a cluster member');
@@ -174,9 +178,24 @@ async function appendConfiguration(storage: Storage): Promise<void> {
   const { term, followers } = unfinished!;
   const configuration = nextConfiguration(configurations.at(-1)?.configuration, node, followers);
   const entry = makeConfigurationEntry(lastIndex + 1, term, configuration);
-  await new Promise<void>((resolve, reject) => {
+  await write(storage, { hardState: { term, votedFor: node, standing: 'voter' }, entries: [entry] });
+}
+
+/** They are committed entries of the node's own cluster, so a crash after this leaves an ordinary standby member. */
+async function appendFetched(storage: Storage, entries: readonly Entry[]): Promise<void> {
+  const { hardState, lastIndex } = storage.recovered;
+  if (entries[0]!.index !== lastIndex + 1) return;
+  const { term } = entries.at(-1)!;
+  await write(storage, {
+    hardState: term > hardState.term ? { ...hardState, term, votedFor: null } : hardState,
+    entries,
+  });
+}
+
+function write(storage: Storage, change: Parameters<Storage['write']>[0]): Promise<void> {
+  return new Promise((resolve, reject) => {
     storage.onFailure(reject);
-    storage.write({ hardState: { term, votedFor: node, standing: 'voter' }, entries: [entry] }, resolve);
+    storage.write(change, resolve);
   });
 }
 

@@ -74,6 +74,20 @@ export function sharedPosition(one: TakeoverNotice, other: TakeoverNotice): numb
   return Math.min(keptPosition(one, shared.clusterId)!, keptPosition(other, shared.clusterId)!);
 }
 
+/** All that is left in the data directory of a node that has set its data aside. */
+export interface RejoinFile {
+  readonly formerClusterId: string;
+  /** Of the members that may have taken over. The node's own configuration need not name them. */
+  readonly addresses: Readonly<Record<string, string>>;
+  /** It need not become a standby member. */
+  readonly mayVote?: boolean;
+  /** The folders into which the node has moved its data by itself, so that the operator may not know of them. */
+  readonly unsaved?: readonly string[];
+}
+
+/** Asks for `finishSetAside`. `isSaved`: an operator has saved the log in a file. */
+export type AsideOrder = Omit<RejoinFile, 'unsaved'> & { readonly isSaved: boolean };
+
 /** What an `Identity` holds about takeovers. */
 export interface TakeoverIdentity {
   /** The takeover from which this node's cluster stems, or the one that has replaced it. */
@@ -81,12 +95,14 @@ export interface TakeoverIdentity {
   /** The members that the takeover left behind, with their addresses. They are told until `untilMs` (wall clock). */
   readonly leftBehind?: { readonly addresses: Readonly<Record<string, string>>; readonly untilMs: number };
   /**
-   * The cluster that this standby member has agreed to join if a takeover makes it, and the end of its log then. That
-   * can be after the takeover's position, because a witness or a member without a complete state does not lead.
+   * The cluster that this standby member has agreed to join if a takeover makes it. It may give up its entries up to
+   * `position`, which were never committed if they lie after the takeover's position.
    */
   readonly joins?: { readonly clusterId: string; readonly position: number };
   /** The number of messages whose records this node lacked when it took over. */
   readonly lacking?: number;
+  /** The next start sets the data aside. */
+  readonly aside?: AsideOrder;
   /** Why this node's takeover, which a crash has interrupted, must never take effect. */
   readonly abandoned?: string;
   /** This node has begun to become the only voter, and must finish that before it opens its log. */

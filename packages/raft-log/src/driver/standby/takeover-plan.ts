@@ -1,4 +1,4 @@
-import { arrayOf, isCount, isFlag, isNodeId, isText, orNull, withFields } from '@lockstep/kernel';
+import { arrayOf, isCount, isFlag, isNodeId, isText, orAbsent, orNull, withFields } from '@lockstep/kernel';
 import type { JsonCheck, NodeId } from '@lockstep/kernel';
 
 import { membersOf, standbyOf } from '../../node/index.ts';
@@ -30,6 +30,8 @@ export interface TakeoverPlan {
   readonly members: readonly NodeId[];
   /** The members of the other site. */
   readonly former: readonly NodeId[];
+  /** Those of `members` with entries after `position`, which the leader cannot get. They set their data aside. */
+  readonly ahead?: readonly NodeId[];
 }
 
 export type TakeoverFailure = Extract<MemberChangeResult, { done: false }>;
@@ -51,6 +53,10 @@ export interface StandbyReport {
   readonly reachedMs: number | null;
   /** The id of the cluster that a takeover by this process makes. */
   readonly nextClusterId: string;
+  /** The first entry that it can give to the leader. Versions before 0.6 leave this and the next field out. */
+  readonly firstIndex?: number | undefined;
+  /** By its own log, it is a voter of a cluster that no takeover has replaced. */
+  readonly isVoter?: boolean | undefined;
 }
 
 export const isStandbyReport: JsonCheck<StandbyReport> = withFields<StandbyReport>({
@@ -64,6 +70,8 @@ export const isStandbyReport: JsonCheck<StandbyReport> = withFields<StandbyRepor
   position: isCount,
   reachedMs: orNull(isCount),
   nextClusterId: isText,
+  firstIndex: orAbsent(isCount),
+  isVoter: orAbsent(isFlag),
 });
 
 /**
@@ -101,9 +109,12 @@ export function chooseLeader(
   if (stranger !== undefined) return `${stranger} is not a standby member: leave out \`--without ${stranger}\``;
   const present = without.find(hasAnswered);
   if (present !== undefined) return `node ${present} answers: leave out \`--without ${present}\`, or stop it`;
-  const promoted = reports.find((report) => report.site.length === 0);
+  // A voter that was down during a planned switch has not heard of it. The latest log decides.
+  const promoted = reports.find(
+    ({ id, site: own, isVoter }) => own.length === 0 && !(isVoter && byLog[0]!.site.includes(id)),
+  );
   if (promoted !== undefined)
-    return `node ${promoted.id} is not a standby member by its own log: see \`lockstep status\` there`;
+    return `node ${promoted.id} is not a standby member by its own log, and \`lockstep status\` there says why: if its site does not serve, stop it and add \`--without ${promoted.id}\`, and later bring its messages back with \`lockstep restore DATA --admin URL\``;
   const answering = [...new Set(reports.flatMap((report) => report.answering))].toSorted();
   if (!planned && answering.length > 0)
     return `the first site still answers (${answering.join(', ')}): stop all of its nodes, or exchange the roles of the sites with \`--planned\``;
@@ -116,14 +127,29 @@ export function chooseLeader(
   }
   const holders = byLog.filter(({ isWitness }) => !isWitness).map(({ id }) => id);
   return (
-    byLog.find(({ isComplete }) => isComplete) ??
+    byLog.find(({ isComplete, site: own }) => isComplete && own.length > 0) ??
     `no standby member has a complete state, because none has caught up since its disk was empty or damaged: ${saveTheRest(holders)}`
   );
 }
 
+/** Returns the member that has most of the entries which follow the leader's log. */
+export function chooseDonor(leader: StandbyReport, reports: readonly StandbyReport[]): StandbyReport | undefined {
+  return findAhead(leader, reports)
+    .filter(({ firstIndex = Infinity }) => firstIndex <= leader.position + 1)
+    .toSorted((one, other) => other.position - one.position)[0];
+}
+
+/** Returns the members with entries after this one that may be committed. */
+export function findAhead(
+  last: Pick<StandbyReport, 'position' | 'lastTerm'>,
+  reports: readonly StandbyReport[],
+): readonly StandbyReport[] {
+  return reports.filter(({ position, lastTerm }) => position > last.position && lastTerm >= last.lastTerm);
+}
+
 /** The remedy for standby members that can't take over. */
 export function saveTheRest(holders: readonly NodeId[]): string {
-  if (holders.length === 0) return 'start the first site, or restore a backup';
+  if (holders.length === 0) return 'start the first site, or load a backup with `lockstep restore`';
   const nodes = holders.length === 1 ? `node ${holders[0]}` : `the nodes ${holders.join(', ')}`;
-  return `start the first site; if it is lost, stop ${nodes} and run \`lockstep recover DATA --sole-member --partial\` there, which shows what is left and saves it`;
+  return `start the first site; if it is lost, stop ${nodes} and run \`lockstep restore DATA --partial\` there, which shows what is left and saves it`;
 }

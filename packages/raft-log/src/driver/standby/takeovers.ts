@@ -1,4 +1,4 @@
-import { arrayOf, isCount, isNodeId, isObject, isText, withFields } from '@lockstep/kernel';
+import { arrayOf, isCount, isNodeId, isObject, isText, orAbsent, withFields } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 
 import { isJoint } from '../../node/index.ts';
@@ -9,12 +9,21 @@ import type { MembershipDriver } from '../membership/membership-driver.ts';
 import type { OperatorRequests } from '../membership/operator-requests.ts';
 import type { HelloRefusal } from '../peers/peer-hello.ts';
 import { findMissingRecords } from '../records/record-requests.ts';
+import { fetchLaterEntries, isEntriesQuestion, readLaterEntries } from './later-entries.ts';
 import type { SiteWatch } from './site-watch.ts';
 import type { CommitMark } from './standby-files.ts';
 import type { StandbyLag } from './standby-lag.ts';
 import { findMissing, replay } from './take-over.ts';
 import type { TakeoverOrder } from './take-over.ts';
-import { chooseLeader, isStandbyReport, otherSiteOf, saveTheRest, siteOf } from './takeover-plan.ts';
+import {
+  chooseDonor,
+  chooseLeader,
+  findAhead,
+  isStandbyReport,
+  otherSiteOf,
+  saveTheRest,
+  siteOf,
+} from './takeover-plan.ts';
 import type { StandbyReport, TakeoverFailure, TakeoverPlan, TakeoverRequest, TakeoverResult } from './takeover-plan.ts';
 
 export interface TakeoverParts {
@@ -39,7 +48,12 @@ const checkEveryMs = 50;
 const outcomeMs = 120_000;
 
 const isMark = withFields<CommitMark>({ index: isCount, atMs: isCount });
-const isOrder = withFields<TakeoverOrder>({ clusterId: isText, term: isCount, followers: arrayOf(isNodeId) });
+const isOrder = withFields<Omit<TakeoverOrder, 'entries'>>({
+  clusterId: isText,
+  term: isCount,
+  followers: arrayOf(isNodeId),
+  donor: orAbsent(isNodeId),
+});
 
 /**
  * Carries out an operator's takeover at a standby member. It asks all standby members for their reports, has the others
@@ -78,16 +92,23 @@ export class Takeovers {
     if (typeof leader === 'string') return refusal(leader);
     const members = reports.map(({ id }) => id).toSorted();
     const { id: leaderId, position, reachedMs } = leader;
-    const kept = { leader: leaderId, position, reachedMs, members, former };
+    const kept = { leader: leaderId, position, reachedMs, members, former, ahead: [] };
     // In a planned switch, the first site sends what is lacking.
     if (request.planned) return this.#exchange(request, { ...kept, lacking: 0 }, reports);
-    const plan = { ...kept, lacking: await this.#askLacking(leaderId) };
+    const donor = chooseDonor(leader, reports);
+    const upTo = (last: number): Pick<TakeoverPlan, 'position' | 'ahead'> => ({
+      position: last,
+      ahead: findAhead({ ...leader, position: last }, reports).map(({ id }) => id),
+    });
+    const plan = { ...kept, ...upTo(donor?.position ?? position), lacking: await this.#askLacking(leaderId) };
     if (!request.confirmed) return { done: true, ...plan };
     const term = Math.max(...reports.map((report) => report.term)) + 1;
     const followers = members.filter((id) => id !== leader.id);
-    const result = await this.#force(plan, { clusterId: leader.nextClusterId, term, followers });
+    const order = { clusterId: leader.nextClusterId, term, followers, donor: donor?.id };
+    const result = await this.#force(plan, order, leader.lastTerm);
+    if (!result.done) return result;
     // The takeover reads the whole log, and may find damage that the running node had not noticed.
-    return result.done ? { ...result, lacking: (await this.#askLacking(leaderId)) ?? plan.lacking } : result;
+    return { ...result, ...upTo(result.position), lacking: (await this.#askLacking(leaderId)) ?? plan.lacking };
   }
 
   async #askLacking(leader: NodeId): Promise<number | null> {
@@ -121,12 +142,21 @@ export class Takeovers {
     return siteOf(members.configuration ?? raft.configuration, options.node);
   }
 
+  /** See `StandbyReport.isVoter`. */
+  get #isVoter(): boolean {
+    const { members, options, raft, isStopped } = this.#context;
+    if (isStopped || this.#parts.watch.isReplaced || this.#parts.membership.removed) return false;
+    return raft?.status.standing === 'voter' && members.configuration?.voters.includes(options.node) === true;
+  }
+
   get #whyNoStandby(): string {
     const { members, options, raft, isStopped } = this.#context;
     const node = `node ${options.node}`;
     if (isStopped) return `${node} is taking over already, or is stopping: see \`lockstep status\``;
     if (this.#parts.watch.isReplaced) return `another takeover has replaced ${node}: see \`lockstep alarms\``;
     if (this.#parts.membership.removed) return `${node} was removed from the broker`;
+    if (this.#isVoter && members.isStandby(false))
+      return `${node} has missed the switch that has made it a standby member: name the admin port of another one with \`--admin\``;
     // Damage may have removed the entries that make this node a standby member.
     const isCatchingUp = raft?.status.standing === 'abstaining' && raft.leader === null;
     if (members.isStandby(false) || isCatchingUp)
@@ -175,6 +205,8 @@ export class Takeovers {
       position: lastIndex,
       reachedMs: this.#parts.lag.reached?.atMs ?? null,
       nextClusterId: this.#nextClusterId,
+      firstIndex: raft.snapshotIndex + 1,
+      isVoter: this.#isVoter,
     };
   }
 
@@ -215,9 +247,9 @@ export class Takeovers {
     return this.#awaitLeader(plan, ({ raft }) => (plan.members.includes(raft!.leader!) ? raft!.commitIndex : null));
   }
 
-  async #force(plan: TakeoverPlan, order: TakeoverOrder): Promise<TakeoverResult> {
+  async #force(plan: TakeoverPlan, order: TakeoverOrder, lastTerm: number): Promise<TakeoverResult> {
     const { clusterId, followers } = order;
-    const agreed = await Promise.all(followers.map((id) => this.#ask(id, { follow: clusterId })));
+    const agreed = await Promise.all(followers.map((id) => this.#ask(id, { follow: clusterId, lastTerm })));
     const failed = followers.find((_, at) => agreed[at] !== true);
     // The same takeover may have begun meanwhile, at the command of another operator.
     if (failed !== undefined && !this.#context.isStopped)
@@ -256,20 +288,23 @@ export class Takeovers {
   }
 
   async #serve(request: unknown): Promise<unknown> {
-    const { mark, serves, report, lacking, follow, lead } = isObject(request) ? request : {};
+    const { mark, serves, report, lacking, follow, lastTerm, entries, lead } = isObject(request) ? request : {};
     if (isMark(mark)) this.#parts.lag.receive(mark);
     else if (serves === true) return this.#context.leading;
     else if (report === true) return this.#report();
     else if (lacking === true) return this.#countLacking();
-    else if (isText(follow)) return this.#follow(follow);
+    else if (isText(follow)) return this.#follow(follow, isCount(lastTerm) ? lastTerm : 0);
+    else if (isEntriesQuestion(entries)) return readLaterEntries(this.#context, entries);
     else if (isOrder(lead)) return this.#lead(lead);
     return null;
   }
 
-  async #follow(clusterId: string): Promise<boolean> {
+  /** `lastTerm`: that of the leader's last entry. */
+  async #follow(clusterId: string, lastTerm: number): Promise<boolean> {
     const { storage, raft, isStopped } = this.#context;
     if (raft === null || isStopped || this.#parts.watch.isReplaced) return false;
-    const joins = { clusterId, position: storage.lastIndex };
+    const isOutdated = (raft.termAt(raft.lastIndex) ?? 0) < lastTerm;
+    const joins = { clusterId, position: isOutdated ? storage.lastIndex : 0 };
     this.#parts.watch.noteAgreement();
     return storage
       .changeIdentity((identity) => ({ ...identity, joins }))
@@ -280,14 +315,17 @@ export class Takeovers {
   }
 
   /** Returns true, or why this member refuses. */
-  #lead(order: TakeoverOrder): true | string {
+  async #lead({ clusterId, term, followers, donor }: TakeoverOrder): Promise<true | string> {
     const { node } = this.#context.options;
-    if (order.clusterId !== this.#nextClusterId)
-      return `node ${node} has restarted, and nothing has changed: try again`;
+    if (clusterId !== this.#nextClusterId) return `node ${node} has restarted, and nothing has changed: try again`;
+    const entries =
+      donor === undefined
+        ? []
+        : await fetchLaterEntries(this.#context, (asked) => this.#ask(donor, { entries: asked }));
     // The same order has come before.
     if (this.#context.isStopped) return true;
     if (this.#site.length === 0) return this.#whyNoStandby;
-    this.#parts.lead(order);
+    this.#parts.lead({ clusterId, term, followers, entries });
     return true;
   }
 

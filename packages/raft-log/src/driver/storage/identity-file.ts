@@ -6,7 +6,7 @@ import type { Identity } from '../storage-types.ts';
 import { parseCheckedJson, readFile, writeCheckedJson } from './files.ts';
 import { refuseNewer } from './newer-format-error.ts';
 
-const identityPath = 'identity.json';
+export const identityPath = 'identity.json';
 export const identityVersion = 2;
 
 /**

@@ -42,8 +42,8 @@ t.test('a start with a damaged record fails with an error that names the file an
     message:
       `journal/0000000000000001-00000001.log is damaged at byte ${offset}: a record's checksum does not match its bytes. ` +
       "A crash can't cause this, so the node does not start: entries that it acknowledged may be lost. " +
-      'If the broker has other members, move this data directory away and start the node with an empty one: it copies everything from them. ' +
-      'If it has none, "lockstep verify" lists what is lost, and "lockstep repair" keeps the rest.',
+      'Keep this data directory: "lockstep verify" lists what is lost, and "lockstep restore DATA --partial" saves the rest. ' +
+      'If the broker has no other members, "lockstep repair" does so in place. If they serve, start this node with another data directory: it copies everything from them.',
   };
   await t.rejects(open(disk), expected);
   const twice = await open(disk).catch((error: Error) => error.message);

@@ -1,0 +1,80 @@
+import type { Disk, Logger } from '@lockstep/kernel';
+
+import type { DriverContext } from '../context.ts';
+import type { Identity } from '../storage-types.ts';
+import { identityPath, readIdentity } from '../storage/identity-file.ts';
+import { readStandbyFile, writeStandbyFile } from './standby-files.ts';
+import type { AsideOrder, RejoinFile } from './takeover-notice.ts';
+
+/** Other files stay, such as an export or `lost+found`. */
+const nodeFiles =
+  /^(?:journal|records|snapshot|hard-state|committed|damaged|samples|(?:settings|standby|formats)\.json)$/;
+
+/** This node was added to a cluster that has replaced its own. */
+export class OutdatedDataError extends Error {
+  override readonly name = 'OutdatedDataError';
+  constructor(master: string) {
+    super(
+      `node ${master} has added this node to the cluster that has replaced its own, and its data may have the only copies of confirmed messages`,
+    );
+  }
+}
+
+/**
+ * Stores that the next start sets this node's data aside, and joins a cluster again. `formerClusterId`: the one that it
+ * must not join. `further`: addresses of members that it may not know. @throws DiskError
+ */
+export function orderSetAside(
+  { storage, members }: DriverContext,
+  formerClusterId = '',
+  further: RejoinFile['addresses'] = {},
+): Promise<void> {
+  const addresses = { ...members.configuration?.addresses, ...further };
+  const aside = { formerClusterId, addresses, mayVote: true, isSaved: false };
+  return storage.changeIdentity((identity) => ({ ...identity, aside }));
+}
+
+/**
+ * Moves the data of a stopped node into a folder of its data directory, which may be a mount point, if its identity asks
+ * for that. The identity moves last, so the next call finishes an interrupted one. Returns the folder; null: there was
+ * nothing to do. @throws DiskError
+ */
+export async function finishSetAside(disk: Disk, log: Pick<Logger, 'warn'>): Promise<string | null> {
+  const names = await disk.list('.');
+  // The start reports an identity that can't be read.
+  const identity = await readIdentity(disk, names).catch(() => null);
+  const order = identity && findOrder(identity);
+  if (identity === null || order === null) return null;
+  const moved = names.filter((name) => nodeFiles.test(name));
+  let folder = `replaced-${identity.clusterId}`;
+  // The node may have left the same cluster before.
+  const isTaken = (name: string): boolean => name === identityPath || moved.includes(name);
+  while (names.includes(folder) && (await disk.list(folder)).some(isTaken)) folder += '+';
+  const { isSaved, ...rejoin } = order;
+  const unsaved = [...new Set([...(await findUnsaved(disk)), ...(isSaved ? [] : [folder])])];
+  await writeStandbyFile(disk, 'rejoin', { ...rejoin, unsaved });
+  await disk.makeDirectory(folder);
+  // A power failure must not keep the moves and forget their target.
+  await disk.syncDirectory('.');
+  for (const some of [moved, [identityPath]]) {
+    for (const name of some) await disk.rename(name, `${folder}/${name}`);
+    await disk.syncDirectory(folder);
+    await disk.syncDirectory('.');
+  }
+  log.warn(
+    `the data of this node is now in the folder ${folder} of its data directory, which \`lockstep restore\` reads`,
+  );
+  return folder;
+}
+
+function findOrder({ aside, abandoned, clusterId, leftBehind }: Identity): AsideOrder | null {
+  if (aside !== undefined || abandoned === undefined) return aside ?? null;
+  return { formerClusterId: clusterId, addresses: leftBehind?.addresses ?? {}, isSaved: false };
+}
+
+/** Returns those folders of `RejoinFile.unsaved` that still exist. @throws DiskError */
+export async function findUnsaved(disk: Disk): Promise<NonNullable<RejoinFile['unsaved']>> {
+  const { unsaved = [] } = (await readStandbyFile(disk, 'rejoin')) ?? {};
+  const names = unsaved.length === 0 ? [] : await disk.list('.');
+  return unsaved.filter((folder) => names.includes(folder));
+}
