@@ -42,6 +42,9 @@ export class IncomingMessage implements ReceivedMessage {
   readonly epoch: number;
   /** Its number among the messages that the program has taken from the subscription; 0 once it is settled. */
   ordinal = 0;
+  /** While it is a worker's job: its index among the running ones, and its message group. */
+  jobIndex = 0;
+  group: string | undefined = undefined;
 
   constructor(frame: ReceivedFrame, source: SourceSubscription, epoch: number, settler: MessageSettler) {
     this.#frame = frame;

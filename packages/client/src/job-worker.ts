@@ -73,32 +73,35 @@ export class JobWorker implements ClientWorker {
     this.#running++;
     this.#unsettled++;
     const outcome = await this.#runner.run(message, this);
-    const settling = outcome === 'left' ? null : this.#settle(message, outcome);
+    // A handler that settles its message itself learns the result, and may rely on the next delivery.
+    const isFinished = outcome === 'done' && !message.isSettled && !message.isInTransaction;
+    // The message may be the next job already.
+    const isLost = isFinished && message.isStale;
+    if (isLost) this.#reportLoss(message);
+    let settling = isLost ? null : settle(message, outcome);
     this.#running--;
     const next = this.#messages.endJob(message);
     if (next === undefined) this.#notifyLoop();
     else void this.#work(next);
-    await settling;
+    // A message that stays unsettled takes its place in the prefetch for ever.
+    while (settling !== null) {
+      try {
+        if (!(await settling) && isFinished) this.#reportLoss(message);
+        settling = null;
+      } catch (error) {
+        if (isTemporaryError(error)) await this.pause();
+        else this.#runner.report(error, message);
+        settling = isTemporaryError(error) ? settle(message, outcome) : null;
+      }
+    }
     this.#unsettled--;
     this.#notifyLoop();
   }
 
-  async #settle(message: IncomingMessage, outcome: 'done' | NackOptions): Promise<void> {
-    // A handler that settles its message itself learns the result, and may rely on the next delivery.
-    const isFinished = outcome === 'done' && !message.isSettled && !message.isInTransaction;
-    // A message that stays unsettled takes its place in the prefetch for ever.
-    for (;;) {
-      try {
-        const isConfirmed = !message.isStale && (await (outcome === 'done' ? message.ack() : message.nack(outcome)));
-        if (isConfirmed || !isFinished) return;
-        this.#runner.noteUnconfirmed?.(message);
-        const text = `the acknowledgement of message ${message.id} was lost with its connection`;
-        return this.#runner.report(new StompClientError('lost', text, undefined, LOST_ADVICE), message);
-      } catch (error) {
-        if (!isTemporaryError(error)) return this.#runner.report(error, message);
-        await this.pause();
-      }
-    }
+  #reportLoss(message: IncomingMessage): void {
+    this.#runner.noteUnconfirmed?.(message);
+    const text = `the acknowledgement of message ${message.id} was lost with its connection`;
+    this.#runner.report(new StompClientError('lost', text, undefined, LOST_ADVICE), message);
   }
 
   #change(): Promise<void> {
@@ -109,4 +112,9 @@ export class JobWorker implements ClientWorker {
     this.#wake?.();
     this.#wake = null;
   }
+}
+
+function settle(message: IncomingMessage, outcome: HandlerOutcome): Promise<boolean> | null {
+  if (outcome === 'left') return null;
+  return outcome === 'done' ? message.ack() : message.nack(outcome);
 }

@@ -51,8 +51,8 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
    * in the buffer, and whether it is still to run.
    */
   readonly #copies = new Map<string, { readonly last: IncomingMessage; isSettled: boolean }>();
-  /** A worker's running jobs, with their message groups. */
-  readonly #jobs = new Map<IncomingMessage, string | undefined>();
+  /** A worker's running jobs, in no order. A set would slow down short jobs. */
+  readonly #jobs: IncomingMessage[] = [];
   /** The groups of these jobs, with the messages that wait for them. */
   readonly #groups = new Map<string | undefined, Backlog<IncomingMessage>>();
   /** While a worker drains: the ids for ACK of its last jobs. */
@@ -149,7 +149,7 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     this.#isStopping = true;
     this.#unsubscribeIfSettled();
     if (this.#isStopping && this.hasWorker && this.#events.drain()) {
-      this.#keptIds = new Set([...this.#jobs.keys()].filter(({ isStale }) => !isStale).map(({ ackId }) => ackId));
+      this.#keptIds = new Set(this.#jobs.filter(({ isStale }) => !isStale).map(({ ackId }) => ackId));
       for (const backlog of unread) for (let one = backlog.shift(); one; one = backlog.shift()) this.#release(one);
     }
     if (isLoopWaiting) this.#limitSettleWait();
@@ -179,8 +179,9 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
 
   /** A worker's job has ended. Returns the next one of its group, which must run in its place. */
   endJob(job: IncomingMessage): IncomingMessage | undefined {
-    const name = this.#jobs.get(job);
-    this.#jobs.delete(job);
+    const last = this.#jobs.pop()!;
+    if (last !== job) this.#jobs[(last.jobIndex = job.jobIndex)] = last;
+    const name = job.group;
     if (name === undefined) return undefined;
     const group = this.#groups.get(name)!;
     for (let message = group.shift(); message !== undefined; message = group.shift())
@@ -260,8 +261,8 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
 
   #handOver(message: IncomingMessage): IncomingMessage {
     if (this.hasWorker) {
-      const name = groupOf(message);
-      this.#jobs.set(message, name);
+      const name = (message.group = groupOf(message));
+      message.jobIndex = this.#jobs.push(message) - 1;
       if (name !== undefined && !this.#groups.has(name)) this.#groups.set(name, new Backlog());
     }
     if (this.#ack !== 'auto') {
