@@ -1,6 +1,6 @@
 /** Renders the Helm chart, and runs its pods as processes on hosts of their own. No cluster is involved. */
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
 import type { IStatefulSet } from 'kubernetes-models/apps/v1';
@@ -13,6 +13,8 @@ import { isShortRun } from '@lockstep/testkit';
 
 import { Authority } from '../harness/certificates.ts';
 import { PrivateHosts } from '../harness/private-hosts.ts';
+import { ProcessCluster } from '../harness/process-cluster.ts';
+import { program } from '../harness/program-runs.ts';
 import { until } from '../harness/until.ts';
 import { alertRules, helmProgram, lintChart, plainManifests, renderChart } from './helm.ts';
 import { ImitatedPod } from './imitated-pod.ts';
@@ -129,8 +131,20 @@ async function createSecrets(directory: string): Promise<Stores> {
   };
 }
 
-async function install(t: Test, hasTls: boolean): Promise<void> {
-  const values = { tls: { enabled: hasTls }, settings, config: { cluster: { electionMs: '3s' } } };
+/** Returns the backup of a single node with one message. */
+async function makeBackup(): Promise<string> {
+  const old = await ProcessCluster.start({ nodes: 1 });
+  try {
+    const node = await old.master();
+    await old.ask(node, '/api/v1/queues/orders/messages', { method: 'POST', body: { body: 'saved' } });
+    return await (await old.ask(node, '/api/v1/backup?state=true')).text();
+  } finally {
+    await old.stop(false);
+  }
+}
+
+async function install(t: Test, hasTls: boolean, restore: boolean): Promise<void> {
+  const values = { tls: { enabled: hasTls }, settings, restore, config: { cluster: { electionMs: '3s' } } };
   const manifests = parseManifests(renderChart('shop', values));
   const find = <T>(kind: string): T => manifests.find((manifest) => manifest.kind === kind) as T;
   // The service leads to the first node.
@@ -143,13 +157,22 @@ async function install(t: Test, hasTls: boolean): Promise<void> {
     'Secret/shop-settings': find<ISecret>('Secret').stringData!,
   };
   const ended: Ended[] = [];
+  const spec = find<IStatefulSet>('StatefulSet').spec!.template.spec!;
+  const pods = names.map((name) => new ImitatedPod(hosts, name));
   for (const [i, node] of nodes.entries()) {
-    const running = new ImitatedPod(hosts, names[i]!).run(
-      node,
-      find<IStatefulSet>('StatefulSet').spec!.template.spec!,
-      stores,
-    );
+    const containers = spec.initContainers;
+    const waiting = containers
+      ? pods[i]!.run(node, { ...spec, containers }, stores)
+      : Promise.resolve({ code: 0, output: '' });
+    const running = waiting.then((how) => (how.code === 0 ? pods[i]!.run(node, spec, stores) : how));
     void running.then((how) => ended.push(how));
+  }
+  if (restore) {
+    const backup = join(hosts.shared, 'backup.jsonl');
+    writeFileSync(backup, await makeBackup());
+    const command = [process.execPath, program, 'restore', '-', '--data', '/var/lib/lockstep', '--yes'];
+    const exec = { ...spec.initContainers![0]!, command: ['sh', '-c', 'exec "$@" < "$0"', backup, ...command] };
+    t.match(await pods[0]!.run(nodes[0]!, { ...spec, containers: [exec] }, stores), { code: 0, output: /is restored/ });
   }
   const job = new ImitatedPod(hosts, 'job');
   await until('the job to succeed', async () => {
@@ -163,7 +186,17 @@ async function install(t: Test, hasTls: boolean): Promise<void> {
   const trust = hasTls ? ['--ca', '/etc/lockstep-tls/ca.crt'] : [];
   const uriOf = (i: number): string => `failover:(${hasTls ? 'ssl' : 'tcp'}://${nodeHosts[i]}:61613)`;
   t.match(await job.exec('ann', 'one', 'send', uriOf(1), '/queue/orders', 'hello', ...trust), { code: 0 });
-  t.same(await job.exec('bob', 'two', 'receive', uriOf(2), '/queue/orders', ...trust), { code: 0, output: 'hello\n' });
+  const received = await job.exec(
+    'bob',
+    'two',
+    'receive',
+    uriOf(2),
+    '/queue/orders',
+    '--count',
+    restore ? '2' : '1',
+    ...trust,
+  );
+  t.same(received, { code: 0, output: restore ? 'saved\nhello\n' : 'hello\n' });
   const refused = await job.exec('bob', 'two', 'send', uriOf(0), '/queue/orders', 'no', ...trust);
   t.match(refused, { code: 1, output: /the broker refused/ }, 'the permissions of the settings apply');
 }
@@ -171,6 +204,8 @@ async function install(t: Test, hasTls: boolean): Promise<void> {
 for (const hasTls of isShortRun ? [true] : [false, true]) {
   const ports = hasTls ? 'with TLS on all ports' : 'without TLS';
   t.test(`three nodes with users run from the rendered objects ${ports}, and the job applies the settings`, (t) =>
-    install(t, hasTls),
+    install(t, hasTls, false),
   );
 }
+
+t.test('the first pod waits for a backup, and the others join it', (t) => install(t, true, true));

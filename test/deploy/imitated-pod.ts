@@ -52,9 +52,7 @@ export class ImitatedPod {
       ...mounted,
       ...ofImage,
       ...variables,
-      process.execPath,
-      program,
-      ...(container?.args ?? ['start']),
+      ...(container?.command ?? [process.execPath, program, ...(container?.args ?? ['start'])]),
     ]);
   }
 

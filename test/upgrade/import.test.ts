@@ -1,4 +1,5 @@
-/** `import --settings` of version 0.4.0 adds virtual hosts only after it has sent their messages. */
+/** `import --settings` of version 0.4.0 adds virtual hosts only after it has sent their messages. Version 0.5.0 reads today's backups. */
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 
@@ -21,10 +22,13 @@ const queuesOfShop = (): Promise<unknown> => get(node, 'root', '/api/v1/queues?h
 
 await (await HostClient.open(node, 'ann', 'shop')).send('/queue/orders', 'x');
 await lockstep('backup', file, ...admin);
+// Version 0.4.0 takes a saved state for damage.
+const stateless = join(cluster.directory, 'stateless');
+writeFileSync(stateless, (await ask(node, 'root', 'GET', '/api/v1/backup')).text);
 
 t.test('the released command restores a host that the broker lacks', async (t) => {
   await removeShop();
-  const { stdout, stderr } = spawnProgram(['import', file, '--settings', ...admin], { build });
+  const { stdout, stderr } = spawnProgram(['import', stateless, '--settings', ...admin], { build });
   t.match((await Promise.all([text(stdout), text(stderr)])).join(''), /^1 message imported/);
   t.match(await queuesOfShop(), [{ name: '/queue/orders', depth: 1 }]);
 });
@@ -40,4 +44,10 @@ t.test('a dry run admits no import after another revision', async (t) => {
 t.test('the current command restores a host whose name is an alias meanwhile', async (t) => {
   t.equal((await lockstep('import', file, '--settings', ...admin)).code, 0);
   t.match(await queuesOfShop(), [{ name: '/queue/orders', depth: 1 }]);
+});
+
+t.test('version 0.5.0 imports the messages of a backup with a saved state', async (t) => {
+  const args = ['import', join(cluster.directory, 'released'), file, '--settings'];
+  const { stdout, stderr } = spawnProgram(args, { build: await buildReleased('0.5.0') });
+  t.match((await Promise.all([text(stdout), text(stderr)])).join(''), /^1 message and the settings imported/);
 });

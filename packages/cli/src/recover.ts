@@ -151,7 +151,7 @@ function describeEffects(
   }
   if (keptPosition(identity.takeover, identity.clusterId) !== null) {
     lines.push(
-      '  warning: a standby site has taken over from this node, and is not told: this becomes a second broker; to return to that site, see `lockstep members rejoin`',
+      '  warning: a standby site has taken over from this node, and is not told: this becomes a second broker; to bring its messages to that site, run `lockstep restore DATA --admin URL`',
     );
   }
   if (identity.abandoned !== undefined) {

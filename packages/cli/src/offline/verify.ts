@@ -68,9 +68,10 @@ export function findFatalDamage({ survey, state, damages }: OfflineData): string
     return `${ownerName} must name this node and its broker, such as ${JSON.stringify({ broker, node })}: write that into it`;
   }
   if (kinds.has('identity')) {
-    return 'it is unknown whether this node is the only member: if it is, copy its messages to a new directory with `lockstep export --partial` and `lockstep import`';
+    return 'it is unknown whether this node is the only member: if it is, copy its messages to a new directory with `lockstep export --partial` and `lockstep restore`';
   }
-  if (state.isSnapshotDamaged) return 'its snapshot is damaged: only a backup can restore the messages from before it';
+  if (state.isSnapshotDamaged)
+    return 'its snapshot is damaged: only `lockstep restore` with a backup brings back the messages from before it';
   if (damages.some(({ kind, severity }) => kind === 'missing' && severity === 'fatal'))
     return 'a file is missing: restore it';
   return null;

@@ -272,15 +272,15 @@ async function indexLines(lines: LineReader): Promise<FileIndex> {
   const states: [number, number][] = [];
   let summary: unknown = null;
   await lines.each((text, offset, length) => {
-    const item = reader.parseLine(offset === 0 ? text.replace(/^\uFEFF/, '') : text);
-    const fields: unknown = text.startsWith(logPrefix) ? JSON.parse(text) : null;
-    if (isObject(fields)) {
-      summary ??= isBackupSummary(fields['backup']) ? summarizeBackup(fields['backup']) : fields['summary'];
-      if (isText(fields['state'])) states.push([offset, length]);
-    }
-    const hasRecord = isObject(fields) ? 'index' in fields : item !== null && 'body' in item;
-    const position = hasRecord ? positionInLine(text) : 0;
+    const isOfLog = text.startsWith(logPrefix);
+    const position = offset === 0 ? 0 : positionInLine(text);
     if (position > 0) records.add(position, offset, length);
+    if (position > 0 && !isOfLog) return reader.countMessage(text);
+    reader.parseLine(offset === 0 ? text.replace(/^\uFEFF/, '') : text);
+    if (!isOfLog || position > 0) return;
+    const { backup, state, ...fields } = JSON.parse(text) as Readonly<Record<string, unknown>>;
+    summary ??= isBackupSummary(backup) ? summarizeBackup(backup) : fields['summary'];
+    if (isText(state)) states.push([offset, length]);
   });
   reader.finish();
   if (!isSummary(summary)) throw new ExportFileError(null, 'the description of its log is missing');

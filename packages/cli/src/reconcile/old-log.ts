@@ -99,19 +99,20 @@ export class OldLog {
     ];
   }
 
-  async loadBase(): Promise<void> {
+  /** `records` learns which records the state refers to. */
+  async loadBase(records: LiveRecords = noRecords): Promise<void> {
     if (this.baseIndex === 0) return;
-    const restore = this.replica.restore(() => {});
+    const restore = this.replica.restore((position) => records.retain(position));
     await this.#base!.readState((chunk) => restore.write(chunk));
     restore.finish();
   }
 
   /** In place of `replay`: applies the entries after the base up to the first that is missing. Returns the last one. */
-  async replayUnbroken(): Promise<{ readonly index: number; readonly term: number }> {
+  async replayUnbroken(records: LiveRecords): Promise<{ readonly index: number; readonly term: number }> {
     let [index, term] = [this.baseIndex, entryIdAt(this.#base!, this.baseIndex).termMin];
     for (let entry; (entry = await this.read(index + 1)) !== null; term = entry.term) {
       index++;
-      if (entry.command !== null) this.replica.apply(index as LogPosition, entry.command, noRecords);
+      if (entry.command !== null) this.replica.apply(index as LogPosition, entry.command, records);
     }
     return { index, term };
   }

@@ -2,12 +2,12 @@ import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 import { readConfig } from '@lockstep/config';
-import { Replica } from '@lockstep/core';
 import { DiskError, isJobQueue, isText, silentLogger } from '@lockstep/kernel';
 import type { Disk, NodeId } from '@lockstep/kernel';
 import { createRecoveryMachine, formatList, lossesOfCopy, writeSettingsFile } from '@lockstep/node';
 import { NodeDisk } from '@lockstep/platform';
 import { CommandError, exitCodes, fileErrorText, jsonText, printText } from '@lockstep/platform/program';
+import { LiveSet } from '@lockstep/raft-log';
 import { admitConfiguredNodes, installState, restorePath, surveyData } from '@lockstep/raft-log/offline';
 import { claimDataDirectory, readDataOwner } from '@lockstep/server';
 import type { DataOwner } from '@lockstep/server';
@@ -61,6 +61,11 @@ export async function readTarget({ config, data, node, broker }: NodeRestoreFlag
   if (data !== undefined) resolveDataDirectory(data);
   // The users that let a node listen beyond loopback may come with the sources.
   const settings = await readConfig(file, { data, node, broker }, env, true);
+  if (settings.cluster.witness === true)
+    throw new CommandError(
+      exitCodes.usage,
+      'this node is a witness, which stores no messages: restore into another one',
+    );
   return {
     directory: (data ?? config) === undefined ? undefined : settings.data,
     node: (node ?? file ?? env['LOCKSTEP_NODE']) === undefined ? undefined : settings.node,
@@ -150,10 +155,9 @@ async function planInstall(
   await requireEmpty(directory);
   const members = [...new Set(head.voters.flat())];
   const owner = ownerOf(target, head.broker, members.length === 1 ? members[0] : undefined);
-  await log.loadBase();
-  const { index, term } = await log.replayUnbroken();
-  const chunks = Array.from(replica.snapshot(), (chunk) => chunk.slice());
-  const live = findRecords(chunks);
+  const live = new LiveSet();
+  await log.loadBase(live);
+  const { index, term } = await log.replayUnbroken(live);
   const lines = [
     `${directory}: node ${owner.node} of broker ${owner.broker} gets the state of ${head.savedAtMs === undefined ? `node ${head.node}` : head.node}, up to entry ${index}`,
     ...describeState(log, index),
@@ -161,7 +165,13 @@ async function planInstall(
   const carryOut = (): Promise<void> =>
     fillDirectory(directory, owner, async (disk) => {
       const ports = { ...systemPorts(), disk, log: silentLogger };
-      const state = { clusterId: head.clusterId, index, term, chunks, records: log.readRecords(live) };
+      const state = {
+        clusterId: head.clusterId,
+        index,
+        term,
+        chunks: replica.snapshot(),
+        records: log.readRecords(toPositions(live)),
+      };
       await installState(
         ports,
         { ...owner, node: owner.node as NodeId },
@@ -174,14 +184,10 @@ async function planInstall(
   return { directory, lines, isIncomplete: index < head.lastIndex, carryOut };
 }
 
-/** Returns the positions of the records that a snapshot refers to, in ascending order. */
-function findRecords(chunks: readonly Uint8Array[]): Float64Array {
-  const positions: number[] = [];
-  const restore = new Replica().restore((position) => void positions.push(position));
-  for (const chunk of chunks) restore.write(chunk);
-  return Float64Array.from(positions)
-    .sort()
-    .filter((position, i, all) => position !== all[i - 1]);
+function toPositions(live: LiveSet): Float64Array {
+  const positions = new Float64Array(live.size);
+  for (let i = 0; i < positions.length; i++) positions[i] = live.next((positions[i - 1] ?? 0) + 1)!;
+  return positions;
 }
 
 function describeState(log: OldLog, index: number): readonly string[] {

@@ -141,7 +141,7 @@ t.test('repair refuses data with a damaged identity, which can still be exported
   t.match(await report(data), { ok: false, damages: [{ file: 'identity.json', kind: 'identity' }] });
   t.match(await lockstep(['repair', data, '--yes']), {
     code: 1,
-    stderr: /`lockstep export --partial` and `lockstep import`/,
+    stderr: /`lockstep export --partial` and `lockstep restore`/,
   });
   t.same(await exportedMessages(t, data), expectedMessages(made));
 });

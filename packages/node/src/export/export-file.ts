@@ -315,6 +315,14 @@ export class ExportFileReader {
     }
   }
 
+  /** In place of `parseLine`, for a line that is known to have a message. Only the checksum shows damage in it. */
+  countMessage(text: string): void {
+    this.#lines++;
+    if (this.#hasEnded) this.#fail('there is content after the closing line');
+    this.#messages++;
+    this.#hash.update(text).update('\n');
+  }
+
   #parseContent(text: string): ImportedMessage | ExportedBinding | ExportedStream | null {
     if (this.#hasEnded) this.#fail('there is content after the closing line');
     const isFirst = !this.#hasStarted;

@@ -97,11 +97,14 @@ export class StateWriter {
 const isEntryField = (json: unknown): json is readonly [index: number, term: number, crc: number, start: string] =>
   Array.isArray(json) && json.length === 4 && json.slice(0, 3).every(isCount) && isText(json[3]);
 
+const entryField = ',"entry":[';
+const indexField = '{"lockstep":"log","index":';
+
 /** Returns the position of the record in a line; 0: it has none. */
 export function positionInLine(line: string): number {
   // Within strings, JSON escapes the quotation marks.
-  const field = line.startsWith('{"lockstep":') ? '"index":' : '"entry":[';
-  const at = field === '"index":' ? line.indexOf(field) : line.lastIndexOf(field);
+  const field = line.endsWith('"]}') ? entryField : indexField;
+  const at = field === entryField ? line.lastIndexOf(field) : line.startsWith(field) ? 0 : -1;
   return at === -1 ? 0 : Number.parseInt(line.slice(at + field.length, at + field.length + 17)) || 0;
 }
 
@@ -111,10 +114,12 @@ export function entryInLine(line: string): { readonly term: number; readonly com
   const { entry, term, command } = fields;
   if (isCount(term)) return { term, command: isText(command) ? Buffer.from(command, 'base64') : null };
   if (!isEntryField(entry)) return null;
-  const bytesOf = (name: string): Buffer => {
-    const [text, encoded] = [fields[name], fields[`${name}Base64`]];
-    return isText(text) ? Buffer.from(text) : Buffer.from(isText(encoded) ? encoded : '', 'base64');
-  };
-  const record = Buffer.concat([Buffer.from(entry[3], 'base64'), bytesOf('headers'), bytesOf('body')]);
+  const bytesOf = (text: unknown, encoded: unknown): Buffer =>
+    isText(text) ? Buffer.from(text) : Buffer.from(isText(encoded) ? encoded : '', 'base64');
+  const record = Buffer.concat([
+    Buffer.from(entry[3], 'base64'),
+    bytesOf(fields['headers'], fields['headersBase64']),
+    bytesOf(fields['body'], fields['bodyBase64']),
+  ]);
   return crc32(record) === entry[2] ? { term: entry[1], command: record } : null;
 }
