@@ -23,6 +23,7 @@ const kinds: Readonly<Record<DestinationKind | Declaration['kind'], string>> = {
   'remote-temp-topic': 'topic-subscriber',
   dsub: 'durable-subscription',
   retained: 'retaining-topic',
+  forward: 'durable-subscription',
   client: 'connection',
   scheduled: 'job',
   binding: 'durable-subscription',

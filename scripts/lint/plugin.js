@@ -24,7 +24,7 @@
  * @typedef {{ report(problem: { node: SyntaxNode, message: string }): void }} RuleContext
  */
 
-const kinds = '(?:remote-)?(?:temp-)?(?:queue|topic)|reply-queue|dsub|retained|client|scheduled|exchange|amq';
+const kinds = '(?:remote-)?(?:temp-)?(?:queue|topic)|reply-queue|dsub|retained|forward|client|scheduled|exchange|amq';
 const reservedLevels = String.raw`VirtualTopic\.|Consumer\.|DLQ\.|ActiveMQ\.(?:Advisory|DLQ|Scheduler)`;
 
 /** A prefix, the start of a reserved name, or one of ActiveMQ's schemes; but not a folder in a path. */

@@ -8,7 +8,7 @@ const recovery = 'core/build/src/state/links/link-recovery.js';
 const port = 'core/build/src/master/links/master-link-port.js';
 
 /** The last statement before a new master's links begin. */
-const opening = 'port.connect(this.#remoteDemand);';
+const opening = 'port.connect(this.#remoteDemand, (unstored) => this.#sendUnstored(unstored));';
 
 const quiet: NetworkChoices = { shape: 'line', faults: [], intervention: null };
 const failOvers: NetworkChoices = { shape: 'pair', faults: ['slowLink', 'kill'], intervention: null };
@@ -105,33 +105,42 @@ export const networkMutants: readonly NetworkMutant[] = [
     to: '',
   }),
   broken('non-persistent messages overtake those that are being bound', quiet, {
-    file: 'federation/build/src/link/outgoing-messages.js',
-    from: 'this.#lastTopicNumber = this.#sentUpTo + this.#credit.reservedCount;',
-    to: '',
+    file: masterLinks,
+    from: '!this.#port.forwards.isBinding(name)',
+    to: 'true',
   }),
   broken(
-    'a new master does not forward the topic messages that wait',
-    failOvers,
-    after(masterLinks, opening, 'port.topicMessages.takeForwards();'),
+    'a link does not return to the topic messages that it has passed over',
+    { ...outages, shape: 'ring' },
+    {
+      file: 'federation/build/src/master/forward-reader.js',
+      from: 'cursor.from = Math.min(cursor.from, first.position);',
+      to: ';',
+    },
   ),
+  broken('a message that a filter stops is kept', quiet, {
+    file: 'core/build/src/links/link-routes.js',
+    from: 'return ways.length > 0 &&',
+    to: 'return false &&',
+  }),
   broken('topic copies that return from a series are deleted', outages, {
     file: commands,
-    from: "addForward(this.#state, item.forward, reason === 'message');",
+    from: "addForward(this.#state, item.forward, reason === 'message' ? 'oversized' : 'returned');",
     to: ';',
   }),
   broken(
     'a topic copy for one link ends the forward for all brokers',
     { ...quiet, shape: 'star' },
     {
-      file: commands,
-      from: 'if (rest.length === 0)',
-      to: 'if (rest.length >= 0)',
+      file: 'core/build/src/state/links/forward-queues.js',
+      from: 'for (const [broker] of copy.to) {',
+      to: 'for (const broker of state.messages.directory.forwardQueues.keys()) {',
     },
   ),
   broken('a forwarded message counts as acknowledged', quiet, {
     file: commands,
-    from: "'forwarded'",
-    to: "'acknowledged'",
+    from: "item.destination, 'forwarded'",
+    to: "item.destination, 'acknowledged'",
   }),
   broken('a link drops the mark of a redelivery', quiet, {
     file: port,

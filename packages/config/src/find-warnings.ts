@@ -6,6 +6,7 @@ import {
   consumerPrefix,
   defaultHost,
   isConsumerQueue,
+  isForwardQueue,
   isNamedQueue,
   parseExchangeAddress,
   queueNamed,
@@ -166,6 +167,8 @@ function findCoveredInHost(entries: readonly PatternEntry[]): readonly CoveredEn
   const globs: string[] = [];
   let hasCatchAll = false;
   for (const [index, { match: written, glob = false }] of entries.entries()) {
+    // No pattern matches it.
+    if (isForwardQueue(written)) continue;
     // The narrowest pattern of whole levels that includes the glob.
     const match = glob ? written.replace(/^(\/[^/]*\/(?:[^*?]*\.)?)[^.]*[*?].*/s, '$1>') : written;
     // The index takes the wildcards of `match` for names, so it finds more entries than those that cover it.

@@ -1,4 +1,11 @@
-import { assert, isNamedQueue, isRetainedQueue, isTopicBacklog, topicOfRetained } from '@lockstep/kernel';
+import {
+  assert,
+  isForwardQueue,
+  isNamedQueue,
+  isRetainedQueue,
+  isTopicBacklog,
+  topicOfRetained,
+} from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
 import { Edge } from './edge/edge.ts';
@@ -22,6 +29,7 @@ import { StatusReader } from './status-reader.ts';
 import type { SequenceListener } from './protocol/sequence-listener.ts';
 import { BrokerTime } from './time/broker-time.ts';
 import { Timers } from './time/timers.ts';
+import { forwardPolicyOf } from './model/destination-policy.ts';
 
 /** Commands whose topic messages each node delivers to its own subscribers. */
 const typesForSubscribers: ReadonlySet<number> = new Set([
@@ -263,7 +271,8 @@ function limitsOfNamedStream(
 
 /** The backlog of a topic has the topic's policy. A stream has limits of its own, and simply drops messages. */
 function policyOf(destination: string, options: BrokerOptions, replica: Replica): DestinationPolicy {
-  const { messages } = replica.state;
+  const { messages, links } = replica.state;
+  if (isForwardQueue(destination)) return forwardPolicyOf(links.hasQueues ? options.policyOf(destination) : undefined);
   // A queue is a stream from its first message, although the declaration follows that in the log.
   const isDeclared = messages.streams.isDeclared(destination) || isStreamByPolicy(options, destination);
   if (!isDeclared && !isTopicBacklog(destination)) return options.policyOf(destination);

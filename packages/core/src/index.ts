@@ -141,12 +141,14 @@ export type {
 } from './model/status.ts';
 export type { DeadLetterHome, ForwardingTarget, ForwardedMessage } from './links/forwarded-message.ts';
 export type {
-  BacklogRemoval,
+  ForwardPort,
+  ForwardQueue,
   RemoteBacklog,
   QueueOnLink,
   RemoteConsumer,
   RemoteDemandSource,
-  TopicForward,
+  UnstoredMessage,
+  WaitingForward,
   LinkPort,
   OfferedMessage,
   LocalDemand,
@@ -154,6 +156,8 @@ export type {
 } from './links/link-port.ts';
 export type { BoundCopy } from './state/links/replicated-link-state.ts';
 export type { InterestChange, LinkCommand, TopicBinding } from './links/link-command.ts';
+export { LinkFilter, passAll } from './links/link-filter.ts';
+export type { LinkFilterOptions } from './links/link-filter.ts';
 export { BoundSeries } from './links/bound-series.ts';
 export type { ReleasedMessages } from './links/bound-series.ts';
 export type { Transfer } from './links/transfer-history.ts';

@@ -92,9 +92,6 @@ export function* forecastLosses(
       add(name, present, [destroys('virtualHosts', present, false)]);
     } else if (list.length > 0) add(name, list.length, yield* forecaster.examine(queue));
   }
-  for (const host of removedHosts)
-    for (const [topic, present] of links.describeBacklog(host).topics)
-      add(topic, present, [destroys('virtualHosts', present, false)]);
   for (const [name, arriving] of forecaster.deadLetters)
     add(name, queues.get(name)?.list.length ?? 0, yield* forecaster.examineTarget(name, arriving));
   return { losses: largestOf(losses), ...totals, isEstimate: forecaster.isEstimate };

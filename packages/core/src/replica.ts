@@ -323,6 +323,11 @@ export class Replica {
     return this.#state.links.hasLinked;
   }
 
+  /** See `ReplicatedLinkState.hasQueues`. */
+  get hasForwardQueues(): boolean {
+    return this.#state.links.hasQueues;
+  }
+
   /**
    * Links by which the message with that id was sent to other brokers, as far as this process knows
    * (`TransferHistory`).

@@ -33,7 +33,9 @@ t.test('the nodes are asked at intervals, unless a client waits', async (t) => {
 });
 
 t.test('a message that its node repeats to a new master does not go to other brokers again', async (t) => {
-  const cluster = new Cluster();
+  // Without links, a message for another broker counts as missed.
+  const missed: string[] = [];
+  const cluster = new Cluster({ onTopicDrop: (_topic, _cause, broker) => void missed.push(broker) });
   cluster.silence('c');
   cluster.send('b', '1', { duplicateId: 'x' });
   cluster.nodes.a.broker.resign();
@@ -50,7 +52,7 @@ t.test('a message that its node repeats to a new master does not go to other bro
   });
   cluster.run();
   for (const name of names) cluster.attach(name, 'b');
-  t.equal(master.links!.topicMessages.takeUnstored(), null);
+  t.same(missed, []);
   for (const name of names) t.equal(cluster.received(name), '1');
 });
 

@@ -9,6 +9,7 @@ function link(name: string, peer: string, room: number, more: Partial<LinkCapaci
     name,
     peer,
     isSending: true,
+    filter: passAll,
     windowAvailable: () => 100,
     availableFor: () => room,
     creditFor: () => room,
@@ -93,16 +94,10 @@ t.test('a static link gets messages without demand, except those that came from 
   t.end();
 });
 
-t.test('a topic message is sent once over each link, for all brokers behind it', (t) => {
+t.test('a topic message takes the link that leads to its broker', (t) => {
   const star = routes([link('x', 'b', 0), link('y', 'c', 0)], { x: { path: ['b'] }, y: { path: ['c', 'd'] } });
-  const { byLink } = star.routeTopicMessage({ ...message, destination: '/topic/t' }, ['b', 'd', 'far away'], 1000);
-  t.same(
-    [...byLink],
-    [
-      ['x', ['b']],
-      ['y', ['d']],
-    ],
-  );
+  const linkTo = (broker: string): unknown => star.linkTo({ ...message, destination: '/topic/t' }, broker, 1000)?.name;
+  t.same(['b', 'd', 'far away'].map(linkTo), ['x', 'y', undefined]);
   t.end();
 });
 
@@ -116,8 +111,7 @@ t.test('forwardableFor counts the credit of other brokers, and not that of the a
 t.test('a topic message without demand takes another link to the same neighbour if the first excludes it', (t) => {
   const links = [link('queues', 'b', 1, { passes: () => false }), link('topics', 'b', 1)];
   const router = routes(links, { queues: { path: ['b'] } });
-  const { byLink } = router.routeTopicMessage({ ...message, destination: '/topic/ended' }, ['b'], 1000);
-  t.same([...byLink], [['topics', ['b']]]);
+  t.equal(router.linkTo({ ...message, destination: '/topic/ended' }, 'b', 1000)?.name, 'topics');
   t.end();
 });
 
@@ -128,8 +122,8 @@ t.test('no topic goes to a broker whose routes are known only in part, because i
   const links = ['/topic/t', ''].map((destination) => {
     const route = { destination, want: { credit: null, durable: true, selectors: null }, since, path: ['b', 'c'] };
     demand.applyAnnouncement('x', { isComplete: false, brokers: [{ broker: 'c', set: [route], unset: [] }] });
-    return [...router.routeTopicMessage({ ...message, destination: '/topic/t' }, ['c'], 1000).byLink.keys()];
+    return router.linkTo({ ...message, destination: '/topic/t' }, 'c', 1000)?.name;
   });
-  t.same(links, [[], ['x']]);
+  t.same(links, [undefined, 'x']);
   t.end();
 });

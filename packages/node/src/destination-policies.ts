@@ -11,6 +11,7 @@ import {
   individualDeadLetterQueue,
   inHost,
   inHostOf,
+  isForwardQueue,
   isNamedTopic,
   plainName,
   prefixOf,
@@ -172,8 +173,9 @@ export class DestinationPolicies {
     return this.#byHost.of(hostOf(destination)).flatMap(({ rule }) => (rule.match === plain ? [rule] : []));
   }
 
-  /** The first rule that matches. */
+  /** The first rule that matches. No pattern matches a forward queue. */
   ruleOf(destination: string): DestinationRule | undefined {
+    if (isForwardQueue(destination)) return this.rulesNaming(destination)[0];
     const plain = plainName(destination);
     return this.#byHost.of(hostOf(destination)).find(({ pattern }) => pattern.covers(plain))?.rule;
   }

@@ -22,9 +22,10 @@ export function findStranded(brokers: readonly SimBroker[]): string | null {
     const difference = findDifference(cluster);
     if (difference !== null) return `${id}: ${difference}`;
     if (master === null || !isLinked) return `a link of ${id} is down`;
-    const { forwards, bound } = master.broker.replica.state.links;
-    for (const { topic, to } of forwards.values()) return `${id} still has a message of ${topic} for ${to.join(' ')}`;
-    for (const [link, { series }] of bound)
+    const { state, linkRecovery } = master.broker.replica;
+    for (const { destination, forLinks } of linkRecovery.topicMessages())
+      return `${id} still has a message of ${destination} for ${forLinks!.join(' ')}`;
+    for (const [link, { series }] of state.links.bound)
       if (series.size > 0) return `${id} still has ${series.size} messages that are bound to ${link}`;
   }
   return null;

@@ -5,6 +5,9 @@ import type { Scenario } from '../scenario.ts';
 import { brokerCounts, pairsOf } from './topologies.ts';
 import type { Shape } from './topologies.ts';
 
+/** The links of one broker may exclude this topic. Subscribers know it only by patterns. */
+export const privateTopic = '/topic/t.private';
+
 /** A link in the configuration of the broker `from`. */
 export interface LinkPlan {
   readonly name: string;
@@ -12,6 +15,7 @@ export interface LinkPlan {
   readonly to: string;
   readonly duplex: boolean;
   readonly include: readonly string[];
+  readonly exclude?: readonly string[];
   readonly inFlightMax: number;
   readonly preferLocal: boolean;
   /** The virtual host at both ends. Absent: the default one. */
@@ -45,6 +49,8 @@ export interface NetworkScenario extends Pick<NetworkChoices, 'announcedRoutesMa
   /** The average time after which a consumer or subscriber moves to another broker; null: none moves. */
   readonly movesMs: number | null;
   readonly hasSelectors: boolean;
+  /** The broker that sends to `privateTopic`, and messages with short lifetimes. */
+  readonly publisher: string;
   /** The duration of the load and the faults. */
   readonly faultsMs: number;
 }
@@ -77,10 +83,15 @@ export function drawNetwork(random: SimRandom, choices: NetworkChoices): Network
   const brokers = new Map(ids.map((id) => [id, drawCluster(random.fork(id), id, drawNodes(id))]));
   const isSplit = shape === 'twins' && random.chance(0.5);
   const pairs = pairsOf(shape, ids.length, random).map(([one, other]) => [ids[one]!, ids[other]!] as const);
+  const filters = random.fork('filters');
+  const closed = filters.pick([null, ...ids]);
+  const withFilter = (link: LinkPlan): LinkPlan =>
+    link.from === closed || link.to === closed ? { ...link, exclude: [privateTopic] } : link;
   return {
     shape,
     brokers,
-    links: drawLinks(random.fork('links'), pairs, isSplit),
+    links: drawLinks(random.fork('links'), pairs, isSplit).map(withFilter),
+    publisher: filters.pick(ids),
     hasSingleRoutes: isSplit || pairs.length < ids.length,
     intervention,
     paceMs: random.pick([100, 200, 400]),
@@ -89,6 +100,15 @@ export function drawNetwork(random: SimRandom, choices: NetworkChoices): Network
     faultsMs: random.pick([3000, 6000, 6000, 16_000]),
     ...(choices.announcedRoutesMax !== undefined && { announcedRoutesMax: choices.announcedRoutesMax }),
   };
+}
+
+/** The brokers that the filters let `privateTopic` reach. */
+export function findPrivateReach({ links, publisher }: NetworkScenario): ReadonlySet<string> {
+  const reached = new Set([publisher]);
+  for (const broker of reached)
+    for (const { from, to, exclude } of links)
+      if (exclude === undefined && (from === broker || to === broker)) reached.add(from).add(to);
+  return reached;
 }
 
 function drawCluster(random: SimRandom, broker: string, count: 1 | 3): Scenario {

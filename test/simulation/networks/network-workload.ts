@@ -9,6 +9,7 @@ import { RequestReply } from '../features/request-reply.ts';
 import { ProducerScript } from '../sim-workload.ts';
 import { channelOf } from './network-history.ts';
 import type { NetworkHistory, Reader } from './network-history.ts';
+import { findPrivateReach, privateTopic } from './network-scenario.ts';
 import type { NetworkScenario } from './network-scenario.ts';
 import { Consumer, coverageOf, spreadMs, Subscriber, TopicSubscription } from './receivers.ts';
 import type { Receiver } from './receivers.ts';
@@ -22,6 +23,10 @@ const orderedQueue = '/queue/ordered';
 export const queues: readonly string[] = [...sharedQueues, orderedQueue];
 
 const topics = ['/topic/t.1', '/topic/t.2', '/topic/u'];
+/** The messages of this topic expire sooner than most faults end. */
+const briefTopic = '/topic/t.brief';
+const lifetimesMs = ['100', '1000'];
+const specialTopics = [privateTopic, briefTopic];
 const subscribedNames = ['/topic/t.1', '/topic/t.>', '/topic/u', '/topic/>'];
 const colours = ['red', 'blue'];
 
@@ -88,6 +93,7 @@ export class NetworkWorkload {
     for (const name of ['p1', 'p2']) this.#produce(name, sharedQueues);
     this.#produce('p3', [orderedQueue]);
     for (const name of ['t1', 't2']) this.#produce(name, topics);
+    this.#produce('t3', specialTopics);
     // Its checks know no lost or repeated requests.
     if (scenario.intervention === null && this.#random.chance(0.5))
       this.#requests = new RequestReply(this.#featureContext(brokers));
@@ -147,8 +153,9 @@ export class NetworkWorkload {
   #produce(name: string, destinations: readonly string[]): void {
     const { brokers, history, scenario } = this.#context;
     const random = this.#random.fork(name);
-    const broker = random.pick(brokers);
-    const isTopic = destinations === topics;
+    const broker =
+      destinations === specialTopics ? brokers.find(({ id }) => id === scenario.publisher)! : random.pick(brokers);
+    const isTopic = destinations === topics || destinations === specialTopics;
     const usesDuplicateIds = !isTopic || random.chance(0.5);
     const nonPersistentShare = isTopic ? random.pick([0, 0.3]) : 0;
     const describe = (id: string): { destination: string; isPersistent: boolean; hasDuplicateId: boolean } => {
@@ -164,6 +171,7 @@ export class NetworkWorkload {
       headersOf: (id) => [
         ['colour', colours[numberOf(id) % colours.length]!],
         ...(describe(id).hasDuplicateId ? [duplicateIdHeader(id)] : []),
+        ...(describe(id).destination === briefTopic ? [['expiration', lifetimesMs[numberOf(id) % 2]!] as const] : []),
         ...(describe(id).isPersistent ? [] : [['persistent', 'false'] as const]),
       ],
       history: {
@@ -171,7 +179,11 @@ export class NetworkWorkload {
           const { destination, isPersistent, hasDuplicateId } = describe(id);
           // Messages that move on when their consumers leave arrive after later ones.
           const isUnordered = destinations === sharedQueues;
-          const traits = { destination, isUnordered, isUnique: hasDuplicateId, mayBeLost: !isPersistent };
+          // A pattern can draw a message to a filter although another route would admit it.
+          const mayBeStopped =
+            destination === privateTopic && !scenario.hasSingleRoutes && scenario.links.some(({ exclude }) => exclude);
+          const mayBeLost = !isPersistent || destination === briefTopic || mayBeStopped;
+          const traits = { destination, isUnordered, isUnique: hasDuplicateId, mayBeLost };
           history.sent(id, { channel: channelOf(destination), broker: broker.id, ...traits });
         },
         confirmed: (id) => history.confirmed(id),
@@ -217,7 +229,7 @@ export class NetworkWorkload {
   #consume(destination: string, more: Partial<FeatureConsumerOptions>): Consumer {
     const broker = this.#random.pick(this.#context.brokers);
     const context = this.#featureContext([broker]);
-    const reader = { ...readerOf(`consumer${this.receivers.length}`, broker, destination), mayReturn: true };
+    const reader = { ...this.#readerOf(`consumer${this.receivers.length}`, broker, destination), mayReturn: true };
     const check = (frame: Frame): null => {
       this.#context.history.received(reader, frame);
       return null;
@@ -233,7 +245,7 @@ export class NetworkWorkload {
     const broker = this.#random.pick(brokers);
     const name = `subscriber${this.receivers.length}`;
     const destination = this.#random.pick(subscribedNames);
-    const subscriber = new Subscriber(destination, readerOf(name, broker, destination), history);
+    const subscriber = new Subscriber(destination, this.#readerOf(name, broker, destination), history);
     this.receivers.push(subscriber.start(this.#featureContext([broker]), name));
     return subscriber;
   }
@@ -265,8 +277,9 @@ export class NetworkWorkload {
       subscription?.pass(tickMs, isCalm);
     if (!this.#isClosed) this.#clients.clock.setTimer(tickMs, () => this.#tick());
   }
-}
 
-function readerOf(consumer: string, { id }: SimBroker, name: string): Reader {
-  return { consumer, broker: id, wanted: [...queues, ...topics].filter(coverageOf(name)) };
+  #readerOf(consumer: string, { id }: SimBroker, name: string): Reader {
+    const special = findPrivateReach(this.#context.scenario).has(id) ? specialTopics : [briefTopic];
+    return { consumer, broker: id, wanted: [...queues, ...topics, ...special].filter(coverageOf(name)) };
+  }
 }

@@ -38,6 +38,8 @@ const rareStates = [
   'series ended',
   'links closed: paused',
   'networks of one-way links',
+  'networks with filters',
+  'forwards expired',
   'repairs that affect links',
   'crashes of machines with unsynced writes',
   'leaders whose process ended',

@@ -142,6 +142,10 @@ class NetworkRun {
     const { simulation } = this.#world;
     const { shape, links } = this.#scenario;
     const seen: Record<string, number> = { [`shape: ${shape}`]: 1, ...this.#workload.seen };
+    if (links.some(({ exclude }) => exclude)) seen['networks with filters'] = 1;
+    for (const { master } of this.#brokers)
+      for (const { id } of this.#brokers)
+        if ((master?.broker.status.accountOf(`/forward/${id}`)?.left.expired ?? 0) > 0) seen['forwards expired'] = 1;
     if (!links[0]!.duplex) seen['networks of one-way links'] = 1;
     for (const { counts } of [this.#events, ...this.#brokers.map(({ cluster }) => cluster.events)])
       for (const [name, count] of counts) if (count > 0) seen[name] = (seen[name] ?? 0) + count;

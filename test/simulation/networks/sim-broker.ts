@@ -92,7 +92,7 @@ export function settingsOf(link: LinkPlan, { brokers }: Pick<NetworkScenario, 'b
     uri: `failover:(${addresses.join(',')})`,
     duplex: link.duplex,
     include: link.include,
-    exclude: [],
+    exclude: link.exclude ?? [],
     statics: [],
     drains: [],
     networkTtl: 8,

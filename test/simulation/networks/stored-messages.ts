@@ -57,10 +57,14 @@ export class StoredMessages {
     const { log } = this.survey;
     const shortened = { firstIndex: log.firstIndex, lastIndex, row: (index) => log.row(index) } as LogRows;
     const { replica } = (await loadOfflineState(this.#disk, { ...this.survey, log: shortened }, () => {})).broker;
-    const { bound, forwards } = replica.state.links;
+    const { bound } = replica.state.links;
+    const forwards: (readonly [number, string])[] = [];
+    for (const { name, list, isForward } of replica.state.queues.values())
+      for (let from = 0; isForward && list.findFrom(from); from = list.position + 1)
+        forwards.push([list.position, name]);
     const held = [
       ...Array.from(replica.messages(), ({ position, destination }) => [position, destination] as const),
-      ...Array.from(forwards.values(), ({ position, to }) => [position, to.join()] as const),
+      ...forwards,
       ...[...bound].flatMap(([link, { series }]) =>
         Array.from(series.items(), ({ position }) => [position, link] as const),
       ),

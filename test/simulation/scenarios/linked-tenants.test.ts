@@ -239,8 +239,9 @@ t.test('the backlog of a broker that is away is shown and discarded apart from t
   t.match(services.nodeLinks.awayBacklogs, [{ broker: 'rome', durableSubscriptions: 1, messages: 1 }]);
   services.nodeLinks.discardBacklog('rome');
   await tenants.pass(500);
-  const { interests, forwards } = broker.replica.state.links;
-  t.same([hosts.map((host) => interests.brokersFor(`/topic@${host}/t`)), forwards.size], [[[], ['rome']], 0]);
+  const { interests } = broker.replica.state.links;
+  const forwards = [...broker.replica.linkRecovery.topicMessages()];
+  t.same([hosts.map((host) => interests.brokersFor(`/topic@${host}/t`)), forwards.length], [[[], ['rome']], 0]);
 });
 
 t.test('a link can change its host, and change it back', async (t) => {

@@ -89,7 +89,7 @@ class Pair {
   async repeatTopicMessage(): Promise<string | undefined> {
     const clients = this.#world.host('clients');
     let process = clients.start();
-    const { links } = this.node('a')!.broker.replica.state;
+    const { links, queues } = this.node('a')!.broker.replica.state;
     const subscribe = async (): Promise<ScriptedClient> => {
       clients.kill(process);
       const consumer = await this.#connect((process = clients.start()), 'b');
@@ -102,7 +102,7 @@ class Pair {
     this.#stop('b');
     const producer = await this.#connect(process, 'a');
     producer.send('SEND', { destination: '/topic/VirtualTopic.t', persistent: 'true' }, 'kept');
-    await this.until('the stored message', () => links.forwards.size > 0);
+    await this.until('the stored message', () => (queues.get('/forward/b')?.list.length ?? 0) > 0);
     this.#backups.set('a', this.#host('a').device.crashClone(1));
     this.#start('b');
     const first = await subscribe();

@@ -1,5 +1,13 @@
 import { policyDestinationOf } from '@lockstep/core';
-import { defaultHost, hostOf, hostOption, isNamedTopic, plainName, quoteForShell } from '@lockstep/kernel';
+import {
+  defaultHost,
+  hostOf,
+  hostOption,
+  isForwardQueue,
+  isNamedTopic,
+  plainName,
+  quoteForShell,
+} from '@lockstep/kernel';
 import { faultAlarmMs, formatByteCount, formatQuantity } from '@lockstep/node';
 import type { DestinationPolicies, DestinationRule } from '@lockstep/node';
 import { z } from 'zod';
@@ -59,6 +67,7 @@ const queueKeys: ReadonlySet<Key> = new Set([
   'subscribeByName',
   'stream',
 ] as const);
+const forwardKeys: ReadonlySet<Key> = new Set(['maxMessages', 'maxBytes', 'whenFull'] as const);
 const timeKeys: ReadonlySet<Key> = new Set([
   'ackTimeout',
   'alarmAfter',
@@ -112,6 +121,7 @@ export function describePolicy(policies: DestinationPolicies, name: string, topi
   const keys = policyKeys
     .filter((key) => key !== 'glob' && !(isNamedTopic(destination) ? queueKeys : topicKeys).has(key))
     .filter((key) => !streamKeys.has(key) || isNamedTopic(destination) || (rule?.[key] ?? 0) !== 0)
+    .filter((key) => forwardKeys.has(key) || !isForwardQueue(destination))
     .map((key) => {
       const value = rule?.[key] ?? defaultRule[key];
       const text = formatValue(key, value);

@@ -3,9 +3,34 @@ import type { MessageAttributes } from '../model/attributes.ts';
 import type { DestinationPolicy } from '../model/destination-policy.ts';
 import type { RemoteQueue } from '../model/destinations/remote-queue.ts';
 import type { DeadLetter } from '../model/effects.ts';
+import type { LogPosition } from '@lockstep/kernel';
 
 /** A broker that must receive a topic message, and the number that the origin has assigned for it. */
 export type ForwardingTarget = readonly [broker: string, number: number];
+
+/** What a link needs to route a message of a forward queue without its record. Immutable. */
+export interface Forward {
+  /** A topic, or a temporary destination. */
+  readonly topic: string;
+  /** See `ForwardedMessage.origin`. */
+  readonly origin: string;
+  /** Brokers that have forwarded it; empty: it was published here. */
+  readonly path: readonly string[];
+  /** When it arrived by a link; 0: it was published here. */
+  readonly arrivedMs: number;
+  /** The number that its origin has assigned for the queue's broker. */
+  readonly number: number;
+}
+
+/** One copy of such a message for several brokers. Immutable. */
+export interface TopicCopy extends Omit<Forward, 'number'> {
+  readonly position: LogPosition;
+  /** Header block and body together, in bytes. */
+  readonly size: number;
+  /** 0: never. */
+  readonly expiresAtMs: number;
+  readonly to: readonly ForwardingTarget[];
+}
 
 /** No broker assigns this many numbers, so a receiver takes no message above it for one that it has seen. */
 export const renumberedFrom: number = 2 ** 48;

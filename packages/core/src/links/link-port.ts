@@ -1,14 +1,15 @@
 import type { LogPosition } from '@lockstep/kernel';
 import type { Refusal } from '../model/requests.ts';
 import type { LinkDropCause } from '../model/topic-drops.ts';
-import type { BoundCopy } from '../state/links/replicated-link-state.ts';
+import type { BoundCopy, LinkChanges } from '../state/links/replicated-link-state.ts';
 import type { BoundSeries } from './bound-series.ts';
 import type { ForwardedMessage } from './forwarded-message.ts';
-import type { LinkCommand } from './link-command.ts';
+import type { LinkCommand, TopicBinding } from './link-command.ts';
 import type { TransferRefusal, SeriesProgress } from './received-series.ts';
 import type { RemoteInterest } from './remote-interests.ts';
 import type { LinkedBroker } from './series-id.ts';
 import type { LinkEntry } from '../model/commands/links.ts';
+import type { LinkRoute } from './link-routes.ts';
 
 /** The combined demand of this broker's clients for a destination. */
 export interface LocalDemand {
@@ -96,22 +97,52 @@ export interface LocalCapacity {
   readonly waiting: number;
 }
 
-/** A topic message for other brokers, as the links see it. */
-export interface TopicForward extends Omit<OfferedMessage, 'selects'> {
-  readonly position: number;
-  readonly to: readonly string[];
-  /** It has returned, because the next broker refuses this very message. */
-  readonly isOversized?: boolean;
+/** A topic message that is not stored, on its way to other brokers. Its bytes do not change. */
+export interface UnstoredMessage {
+  readonly message: ForwardedMessage;
+  /** The stored messages up to this log position come before it, and the others after it. */
+  readonly after: number;
+  /** `pending`: it must not leave yet. `void`: its producer's node has lost its lease, and sends it again if it returns. */
+  readonly state: () => 'pending' | 'ready' | 'void';
 }
 
-/** The topic messages for other brokers. They come in their order if both methods are called in turn. */
-export interface TopicMessageSource {
-  /** Returns the new or returned stored messages before the next non-stored one; at first, the state's are new. */
-  takeForwards(): readonly TopicForward[];
-  /** Returns the next non-stored message; null: none is due. */
-  takeUnstored(): ForwardedMessage | null;
-  /** Counts a non-stored message as missed by each broker that it is addressed to. */
-  countDropped(message: Pick<ForwardedMessage, 'destination' | 'to'>, cause: LinkDropCause): void;
+/** A forward queue with messages. */
+export interface ForwardQueue {
+  readonly name: string;
+  readonly broker: string;
+  readonly host: string;
+  readonly messages: number;
+  readonly bytes: number;
+  readonly firstPosition: LogPosition;
+  readonly isPaused: boolean;
+}
+
+/** A message of a forward queue. */
+export interface WaitingForward extends Omit<OfferedMessage, 'selects'> {
+  readonly position: number;
+  /** It has expired, or an entry that removes it is in flight. */
+  readonly isLeaving: boolean;
+}
+
+/** The queues of the messages that wait for other brokers. A method that returns false has changed nothing. */
+export interface ForwardPort {
+  /** False: members may run a version that knows no forward queues, so `drop` and `purge` must wait. */
+  readonly mayRemove: boolean;
+  queues(): readonly ForwardQueue[];
+  /** Returns the first message at or after that position. */
+  next(queue: string, from: number): WaitingForward | null;
+  /** See `LinkChanges.late`. Each is returned once. */
+  takeLate(): LinkChanges['late'];
+  /** See `ReplicatedLinkState.isExcluded`. */
+  isExcluded(message: WaitingForward, broker: string): boolean;
+  /** Puts the route into the log if it is new, as soon as that is possible. */
+  noteRoute(route: LinkRoute): void;
+  bind(link: string, messages: readonly TopicBinding[]): boolean;
+  /** True until the last `bind` for that link is applied. */
+  isBinding(link: string): boolean;
+  drop(queue: string, positions: readonly number[], reason: 'dropped' | 'purged'): boolean;
+  /** Deletes the messages that are in the queue or in flight to it, over as many turns as necessary. */
+  purge(queue: string): void;
 }
 
 /** What this broker keeps for another one: messages of topics, and replies to temporary destinations. */
@@ -124,27 +155,6 @@ export interface RemoteBacklog {
   readonly bytes: number;
 }
 
-/** Work that takes several turns. */
-export interface BacklogRemoval {
-  /** Returns true when it is complete; otherwise call it again in a later turn. */
-  advance(): boolean;
-}
-
-/** The messages of some virtual hosts, or those at some positions of the log. */
-export interface BacklogPart {
-  readonly hasHost?: (host: string) => boolean;
-  readonly positions?: readonly number[];
-}
-
-export interface BacklogPort {
-  /** The backlogs of other brokers, in the virtual hosts for which `counts` is true. */
-  list(counts: (broker: string, host: string) => boolean): readonly RemoteBacklog[];
-  /** Log position of the broker's first message; null: it has none. */
-  firstPosition(broker: string): LogPosition | null;
-  /** Deletes the broker's backlog, or a part of it. Unless its interests have ended, it continues to grow. */
-  remove(broker: string, part?: BacklogPart): BacklogRemoval;
-}
-
 /**
  * A mastership as links see it: committed state, demand of local clients, and access to the log. `RemoteDemandSource`
  * is the other direction. Proposals may be lost with the mastership, and take effect by the rules of
@@ -153,7 +163,7 @@ export interface BacklogPort {
 export interface LinkPort {
   /** Log position of the entry with which the mastership began, or which followed the end of its previous port. */
   readonly startPosition: number;
-  readonly backlogs: BacklogPort;
+  readonly forwards: ForwardPort;
   /** See `BrokerOptions.checksInvariants`. */
   readonly checksInvariants: boolean;
   /** The logical broker's time, in milliseconds since the epoch. */
@@ -186,8 +196,8 @@ export interface LinkPort {
   demandFor(destination: string): LocalDemand | null;
   capacityFor(destination: string): LocalCapacity;
 
-  /** Connects the dispatcher to the links. */
-  connect(far: RemoteDemandSource): void;
+  /** Connects the dispatcher to the links. `send` gets each non-stored topic message for other brokers, in order. */
+  connect(far: RemoteDemandSource, send: (unstored: UnstoredMessage) => void): void;
   /** The demand of other brokers has changed for these destinations or patterns. */
   handleDemandChange(destinations: Iterable<string>): void;
   /** The link has connected, and the demand behind it is complete. */
@@ -195,7 +205,8 @@ export interface LinkPort {
   /** These links may have new credit for these queues. True: the dispatcher has work for the next turn. */
   handleNewCredit(resumed: readonly QueueOnLink[]): boolean;
 
-  readonly topicMessages: TopicMessageSource;
+  /** Counts a non-stored message as missed by each broker that it is addressed to. */
+  countDropped(message: Pick<ForwardedMessage, 'destination' | 'to'>, cause: LinkDropCause): void;
   /** This method and the next return false if the log accepts nothing at the moment. */
   propose(entry: LinkEntry): boolean;
   receiveMessage(command: Extract<LinkCommand, { type: 'takeOver' }>): boolean;
@@ -210,7 +221,7 @@ export interface LinkPort {
   toForwarded(copy: BoundCopy): ForwardedMessage | null | undefined;
   /** Reads the records of all these messages together. Another turn follows. */
   read(copies: readonly BoundCopy[]): void;
-  /** Adds a received non-stored message for other brokers to `topicMessages`. */
+  /** Passes a received non-stored message for other brokers to the receiver of `connect`. */
   relayUnstored(message: ForwardedMessage): void;
   /** Delivers a received non-stored message to a topic's subscribers. */
   deliverUnstored(message: ForwardedMessage): void;

@@ -63,6 +63,14 @@ export class RemoteInterests {
     return [...found].toSorted();
   }
 
+  /** Returns the names and patterns by which the broker wants the topic's messages. */
+  covering(topic: string, broker: string): readonly string[] {
+    const patterns = [...this.#patterns].flatMap(([destination, pattern]) =>
+      pattern.covers(topic) ? [destination] : [],
+    );
+    return [topic, ...patterns].filter((destination) => this.get(destination, broker) !== undefined);
+  }
+
   /** Whether one of these brokers stores the topic's messages in a queue. */
   hasDurable(topic: string): boolean {
     const isDurable = (destination: string): boolean => {

@@ -103,6 +103,17 @@ export function defaultPolicyOf(destination: string): DestinationPolicy {
   return { ...defaultPolicy, deadLetterQueue: inHostOf(destination, sharedDeadLetterQueue) };
 }
 
+/** A forward queue takes only the limits from its policy. It has no dead letters, and the links have their own alarms. */
+export function forwardPolicyOf({
+  messagesMax,
+  bytesMax,
+  whenFull,
+  rejectsTopics,
+}: DestinationPolicy = defaultPolicy): DestinationPolicy {
+  const limits = { messagesMax, bytesMax, whenFull, rejectsTopics };
+  return { ...defaultPolicy, ...limits, deadLetterQueue: null, expired: 'discard', alarmAfterMs: Infinity };
+}
+
 /** Returns the destination whose policy applies to a queue: for a durable subscription, its `topic`. */
 export function policyDestinationOf(queue: string, topic: string | null): string {
   return isTopicBacklog(queue) ? splitComposite(topic ?? queue)[0]! : queue;

@@ -87,6 +87,8 @@ export const featureLevels = {
   workers: 7,
   /** A master that has just started gives the offsets of streams a new origin. */
   historyOrigins: 7,
+  /** The queues for linked brokers have expiry, accounts and limits, and the log has the filters of the links. */
+  forwardQueues: 7,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -1,6 +1,7 @@
 import {
   assert,
   decodeText,
+  isForwardQueue,
   isNamedQueue,
   isNamedTopic,
   isTopicBacklog,
@@ -63,7 +64,8 @@ class StoredMessage implements Message {
     this.#routeFrom = routeFrom;
     this.#routeTo = input.at;
     // Consumers of a topic's backlog expect the topic as the destination.
-    const isBacklog = destination.charCodeAt(1) !== queueInitial && isTopicBacklog(destination);
+    const isBacklog =
+      destination.charCodeAt(1) !== queueInitial && (isTopicBacklog(destination) || isForwardQueue(destination));
     const origin = deadLetter === null ? '' : withoutBroker(deadLetter.originalDestination);
     const isOfTopic = isBacklog || (deadLetter !== null && isTopicBacklog(origin));
     // The last and the second letter distinguish notes and topics from queues cheaply.

@@ -22,6 +22,8 @@ export interface CapturedState {
   /** Ordered by position. */
   readonly declarations: readonly Stored[];
   readonly links: ReturnType<typeof captureLinkState>;
+  /** See `ReplicatedLinkState.hasQueues`. */
+  readonly hasForwardQueues: boolean;
   readonly settings: readonly SettingsRevision[];
   readonly removingHosts: readonly string[];
   readonly recoveries: RecoveryHistory;
@@ -47,7 +49,7 @@ export function captureState(state: ReplicatedState): CapturedState {
   const { limits: duplicateLimits } = state.duplicateIds;
   const duplicateIds = state.duplicateIds.capture();
   const declarations = state.declarations.inOrder();
-  const links = captureLinkState(state.links);
+  const links = captureLinkState(state);
   return {
     applied,
     mastershipStart,
@@ -55,6 +57,7 @@ export function captureState(state: ReplicatedState): CapturedState {
     duplicateIds,
     declarations,
     links,
+    hasForwardQueues: state.links.hasQueues,
     settings: state.settings.revisions,
     removingHosts: state.settings.removingHosts,
     recoveries: state.recoveries,

@@ -16,7 +16,7 @@ import {
   writeSeries,
   writeText,
 } from '../model/commands/link-heads.ts';
-import { readInterest, writeInterest } from '../model/commands/links.ts';
+import { readInterest, readLinkRoute, writeInterest, writeLinkRoute } from '../model/commands/links.ts';
 import { BoundSeries } from '../links/bound-series.ts';
 import { ReceivedSeries } from '../links/received-series.ts';
 import type { SeriesProgress } from '../links/received-series.ts';
@@ -24,8 +24,10 @@ import type { RemoteInterest } from '../links/remote-interests.ts';
 import { ReceivedNumbers } from '../links/received-numbers.ts';
 import type { NumberRange } from '../links/received-numbers.ts';
 import type { LinkedBroker, SeriesId } from '../links/series-id.ts';
-import type { BoundCopy, BoundLink, ReplicatedLinkState, QueuePlace } from '../state/links/replicated-link-state.ts';
-import type { PendingForward } from '../state/links/pending-forwards.ts';
+import type { BoundCopy, BoundLink, QueuePlace } from '../state/links/replicated-link-state.ts';
+import type { Forward, TopicCopy } from '../links/forwarded-message.ts';
+import type { LinkRoute } from '../links/link-routes.ts';
+import { captureListedForwards, restoreListedForward } from '../upgrade/forward-snapshots.ts';
 import type { MessageTraits } from '../state/messages/message-traits.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 
@@ -37,6 +39,7 @@ const kind = {
   number: 3,
   interest: 4,
   ended: 5,
+  /** Up to feature level 6. */
   forward: 6,
   series: 7,
   bound: 8,
@@ -44,6 +47,9 @@ const kind = {
   doubtful: 9,
   /** From feature level 6. */
   route: 10,
+  /** These two from feature level 7. */
+  hasQueues: 115,
+  linkRoute: 116,
 } as const;
 
 /** An item of a broker's link state. */
@@ -56,7 +62,9 @@ type Item =
   | { readonly kind: typeof kind.interest; readonly interest: RemoteInterest }
   | { readonly kind: typeof kind.ended; readonly topic: string }
   | { readonly kind: typeof kind.doubtful; readonly through: number }
-  | { readonly kind: typeof kind.forward; readonly forward: PendingForward }
+  | { readonly kind: typeof kind.hasQueues; readonly since: number }
+  | { readonly kind: typeof kind.linkRoute; readonly route: LinkRoute }
+  | { readonly kind: typeof kind.forward; readonly forward: TopicCopy }
   | {
       readonly kind: typeof kind.series;
       readonly id: SeriesId;
@@ -71,8 +79,9 @@ type Item =
  * Returns the items in the order in which they are written; none for a broker without links. They do not change any
  * more.
  */
-export function captureLinkState(links: ReplicatedLinkState): readonly Item[] {
-  if (links.self.incarnation === 0 && links.received.size === 0) return [];
+export function captureLinkState(state: ReplicatedState): readonly Item[] {
+  const { links } = state;
+  if (links.self.incarnation === 0 && links.received.size === 0 && !links.hasQueues) return [];
   const items: Item[] = [{ kind: kind.self, self: links.self }];
   for (const [, { progress }] of sortByKey(links.received)) items.push({ kind: kind.received, progress });
   for (const [origin, { ranges, routes }] of sortByKey(links.seen)) {
@@ -83,7 +92,9 @@ export function captureLinkState(links: ReplicatedLinkState): readonly Item[] {
   for (const interest of links.interests.all()) items.push({ kind: kind.interest, interest });
   for (const topic of links.endedTopics) items.push({ kind: kind.ended, topic });
   if (links.doubtfulThrough > 0) items.push({ kind: kind.doubtful, through: links.doubtfulThrough });
-  for (const forward of links.forwards.values()) items.push({ kind: kind.forward, forward });
+  if (links.hasQueues) items.push({ kind: kind.hasQueues, since: links.queuesSince });
+  for (const [, route] of sortByKey(links.routes.all)) items.push({ kind: kind.linkRoute, route });
+  for (const forward of captureListedForwards(state)) items.push({ kind: kind.forward, forward });
   for (const [, { series, reroutedUpTo }] of sortByKey(links.bound)) {
     const { id, peer, settled } = series;
     items.push({ kind: kind.series, id, peer, settled, reroutedUpTo });
@@ -137,8 +148,14 @@ export function writeLinkItem(out: ByteWriter, item: Item): void {
     case kind.doubtful:
       out.number(item.through);
       break;
+    case kind.hasQueues:
+      out.number(item.since);
+      break;
+    case kind.linkRoute:
+      writeLinkRoute(out, item.route);
+      break;
     case kind.forward:
-      writeForward(out, item.forward);
+      writeTopicCopy(out, item.forward);
       break;
     case kind.series:
       writeSeries(out, item.id);
@@ -152,19 +169,36 @@ export function writeLinkItem(out: ByteWriter, item: Item): void {
   }
 }
 
-function writeForward(out: ByteWriter, forward: PendingForward): void {
-  out.number(forward.position);
-  out.number(forward.size);
-  writeText(out, forward.topic);
-  writeText(out, forward.origin);
-  writeList(out, forward.path, (broker) => writeText(out, broker));
-  out.number(forward.arrivedMs);
-  writeAddressees(out, forward.to);
+function writeWay(out: ByteWriter, { topic, origin, path, arrivedMs }: Omit<Forward, 'number'>): void {
+  writeText(out, topic);
+  writeText(out, origin);
+  writeList(out, path, (broker) => writeText(out, broker));
+  out.number(arrivedMs);
 }
 
+/** Follows each message of a forward queue. */
+export function writeForward(out: ByteWriter, forward: Forward): void {
+  writeWay(out, forward);
+  out.number(forward.number);
+}
+
+function writeTopicCopy(out: ByteWriter, copy: TopicCopy): void {
+  out.number(copy.position);
+  out.number(copy.size);
+  writeWay(out, copy);
+  writeAddressees(out, copy.to);
+}
+
+/** The first byte of a bound message. */
+const copyKind = { topic: 0, queue: 1, expiringTopic: 2 } as const;
+
 function writeCopy(out: ByteWriter, { forward, place, destination, creditKey, position, size }: BoundCopy): void {
-  out.byte(forward === null ? 1 : 0);
-  if (forward !== null) return writeForward(out, forward);
+  if (forward !== null) {
+    out.byte(forward.expiresAtMs === 0 ? copyKind.topic : copyKind.expiringTopic);
+    if (forward.expiresAtMs !== 0) out.number(forward.expiresAtMs);
+    return writeTopicCopy(out, forward);
+  }
+  out.byte(copyKind.queue);
   writeText(out, destination);
   writeText(out, creditKey ?? '');
   out.number(position);
@@ -191,8 +225,8 @@ export class LinkItemReader {
   readonly #state: ReplicatedState;
   readonly #refersTo: (position: LogPosition) => void;
   #bound: BoundLink | null = null;
-  /** The last forward. Many have the same origin and path and share these objects. */
-  #last: PendingForward | null = null;
+  /** The path of the last topic message, which many share. */
+  #path: readonly string[] = [];
 
   constructor(state: ReplicatedState, refersTo: (position: LogPosition) => void) {
     this.#state = state;
@@ -233,8 +267,14 @@ export class LinkItemReader {
       case kind.doubtful:
         links.doubtfulThrough = input.number();
         break;
+      case kind.hasQueues:
+        links.queuesSince = input.number();
+        break;
+      case kind.linkRoute:
+        links.routes.add(readLinkRoute(input));
+        break;
       case kind.forward:
-        links.forwards.set(this.#forward(input));
+        restoreListedForward(this.#state, this.#topicCopy(input, 0));
         break;
       case kind.series: {
         const [id, peer, settled] = [readSeries(input), readPeer(input), input.number()];
@@ -248,23 +288,29 @@ export class LinkItemReader {
     }
   }
 
-  #forward(input: ByteReader): PendingForward {
-    const position = input.number() as LogPosition;
-    const size = input.number();
+  /** Reverses `writeForward`. */
+  readForward(input: ByteReader): Forward {
+    const { topic, origin, path, arrivedMs } = this.#way(input);
+    return { topic, origin, path, arrivedMs, number: input.number() };
+  }
+
+  #way(input: ByteReader): Omit<Forward, 'number'> {
     const [topic, origin] = [readText(input), readText(input)];
     const path = readList(input, () => readText(input));
-    const last = this.#last;
-    const isAlike = last?.origin === origin && last.topic === topic && last.path.join() === path.join();
-    const shared = isAlike ? { topic: last.topic, origin: last.origin, path: last.path } : { topic, origin, path };
-    const forward = { ...shared, position, size, arrivedMs: input.number(), to: readAddressees(input) };
-    this.#last = forward;
+    if (path.join() !== this.#path.join()) this.#path = path;
+    return { topic, origin, path: this.#path, arrivedMs: input.number() };
+  }
+
+  #topicCopy(input: ByteReader, expiresAtMs: number): TopicCopy {
+    const [position, size] = [input.number() as LogPosition, input.number()];
     this.#shareRecord(position, size);
-    return forward;
+    return { position, size, expiresAtMs, ...this.#way(input), to: readAddressees(input) };
   }
 
   #copy(input: ByteReader): BoundCopy {
-    if (input.byte() === 0) {
-      const forward = this.#forward(input);
+    const code = input.byte();
+    if (code !== copyKind.queue) {
+      const forward = this.#topicCopy(input, code === copyKind.expiringTopic ? input.number() : 0);
       const { topic: destination, position, size } = forward;
       return { destination, creditKey: null, position, size, place: null, forward };
     }

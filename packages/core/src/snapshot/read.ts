@@ -266,7 +266,9 @@ export class StateSnapshotReader {
       const size = input.number();
       const flags = input.number();
       const counts = countsOf(flags);
-      this.#state.messages.add(queue, this.#priority, position, size, counts, this.#readTraits(input, flags));
+      let traits = this.#readTraits(input, flags);
+      if (queue.isForward) traits = { ...(traits ?? noTraits), forward: this.#links.readForward(input) };
+      this.#state.messages.add(queue, this.#priority, position, size, counts, traits);
       const isKnown = (counts & sharedFlag) !== 0 && !this.#state.messages.retainShared(position, size);
       if (!isKnown) this.#refersTo(position as LogPosition);
       this.#messageCount++;

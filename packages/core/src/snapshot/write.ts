@@ -1,4 +1,4 @@
-import { encodeText } from '@lockstep/kernel';
+import { encodeText, isForwardQueue } from '@lockstep/kernel';
 
 import { writeDeclaration } from '../model/commands/declarations.ts';
 import { defaultPriority } from '../model/attributes.ts';
@@ -20,7 +20,7 @@ import type { CapturedList, CapturedQueue } from './capture-queues.ts';
 import { captureState } from './capture-state.ts';
 import type { CapturedState } from './capture-state.ts';
 import { countScale, messageFlag, sectionType, stateSnapshotVersion } from './format.ts';
-import { writeLinkItem, writePlace } from './links.ts';
+import { writeForward, writeLinkItem, writePlace } from './links.ts';
 import { writeAccount } from './accounts.ts';
 import { writeStreamItem } from './stream-store.ts';
 
@@ -88,7 +88,8 @@ export class StateSnapshot implements Iterable<Uint8Array> {
       this.#section.prefixed(encodeText(host));
       this.#section.number(position);
     });
-    for (const queue of this.#capture.queues.sorted()) yield* this.#queue(queue);
+    for (const queue of this.#capture.queues.sorted())
+      if (this.#capture.hasForwardQueues || !isForwardQueue(queue.name)) yield* this.#queue(queue);
     this.#beginSection(sectionType.end);
     this.#section.number(this.#messageCount);
     this.#endSection();
@@ -251,6 +252,7 @@ export class StateSnapshot implements Iterable<Uint8Array> {
       const traits = chunk.traits(at);
       if (traits === null) section.number(flags);
       else this.#writeTraits(flags, traits);
+      if (traits?.forward !== undefined) writeForward(section, traits.forward);
     }
     this.#slots += slot - from;
     this.#slotsInChunk += slot - from;

@@ -38,7 +38,6 @@ export function checkState(state: ReplicatedState): void {
   for (const queue of state.queues.values()) checkQueue(state, queue, recount);
   checkCopies(state, recount);
   checkStreamStore(state);
-  for (const { position, size } of state.links.forwards.values()) recount.addReference(position, size, true);
   for (const { series } of state.links.bound.values())
     for (const { position, size } of series.items()) recount.addReference(position, size, true);
   const parts = checkSequences(state, recount);
@@ -157,13 +156,14 @@ function checkCosts(state: ReplicatedState, recount: Recount, parts: readonly Tr
   const { costs } = state;
   const expected = new CostAccount();
   const hosts = new Set<string>();
-  for (const { name, list, bytes, overheadBytes, isStream, isOfJobs } of state.queues.values()) {
+  for (const { name, list, bytes, overheadBytes, isStream, isOfJobs, isForward } of state.queues.values()) {
     const host = hostOf(name);
     hosts.add(host);
     if (list.length === 0) continue;
     expected.all.addMessages(list.length, 0, overheadBytes, 1, name);
     expected.ofHost(host).addMessages(list.length, bytes, overheadBytes, 1, name);
     if (isOfJobs) for (const cost of [expected.all, expected.ofHost(host)]) cost.addJobs(list.length);
+    if (isForward) for (const cost of [expected.all, expected.ofHost(host)]) cost.addForwards(list.length);
     for (let from = 0; list.findFrom(from); from = list.position + 1)
       expected.all.heapBytes += deadLetterBytesOf(list.deadLetter?.reason ?? '');
     if (isStream) expected.streams.addMessages(list.length, bytes, overheadBytes, 1, name);
@@ -171,7 +171,6 @@ function checkCosts(state: ReplicatedState, recount: Recount, parts: readonly Tr
   for (const size of recount.sizes.values()) expected.all.bytes += size;
   for (const { size } of parts) expected.all.addMessages(1, size, recordOverheadBytes, 0);
   for (const { destination, size } of state.copies.all()) expected.addUnqueued(destination, 1, size);
-  for (const { topic, size } of state.links.forwards.values()) expected.addUnqueued(topic, 1, size);
   for (const declaration of state.declarations.all()) expected.addDeclaration(declaration, 1);
   assert(costs.all.storeBytes === expected.all.storeBytes, 'the size of the store is wrong');
   assert(costs.all.equals(expected.all), 'the size of the index is wrong');

@@ -36,6 +36,7 @@ export class ReplicatedState {
   readonly accounts: QueueAccounts = new QueueAccounts({
     countQueues: () => this.messages.counts.queues,
     isKept: (queue) => this.#isKept(queue),
+    countsForwards: () => this.links.hasQueues,
     onFirstDestroyed: (queue, reason) => this.onFirstDestroyed?.(queue, reason),
   });
   readonly messages: MessageStore = new MessageStore(
@@ -49,7 +50,7 @@ export class ReplicatedState {
     this.onRareChange?.();
   });
   /** The origin of the offsets marks the place in the log at which feature level 6 begins. */
-  readonly links: ReplicatedLinkState = new ReplicatedLinkState(this.costs, () => this.messages.streams.hasOrigin);
+  readonly links: ReplicatedLinkState = new ReplicatedLinkState(() => this.messages.streams.hasOrigin);
   readonly proposalSequences: ProposalSequences = new ProposalSequences();
   /** All queue objects, including empty ones. */
   readonly queues: ReadonlyMap<string, Queue> = this.messages.queues;

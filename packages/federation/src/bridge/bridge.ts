@@ -1,6 +1,5 @@
-import { DestinationPattern, hasWildcard, isComposite } from '@lockstep/core';
+import { DestinationPattern, hasWildcard, isComposite, LinkFilter } from '@lockstep/core';
 
-import { LinkFilter } from '../demand/link-filter.ts';
 import { isTopicDemand } from '../demand/network-demand.ts';
 import { LinkCredit } from '../link/link-credit.ts';
 import type { LinkMessage } from '../link/messages.ts';

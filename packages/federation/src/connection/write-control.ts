@@ -1,4 +1,4 @@
-import type { RefusedNumber, SeriesId, SeriesProgress } from '@lockstep/core';
+import type { LinkFilterOptions, RefusedNumber, SeriesId, SeriesProgress } from '@lockstep/core';
 
 import type {
   DemandAnnouncement,
@@ -8,7 +8,6 @@ import type {
   ExclusiveClaim,
   FormerClaims,
 } from '../demand/demand-route.ts';
-import type { LinkFilterOptions } from '../demand/link-filter.ts';
 import type { LinkMessage } from '../link/messages.ts';
 
 /** Messages between two brokers other than the transferred broker messages. */

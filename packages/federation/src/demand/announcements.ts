@@ -223,6 +223,12 @@ export class AnnouncedRoutes {
     if (routes.size === 0) brokers.delete(broker);
   }
 
+  /** Whether that link has announced the broker's route for this destination, or without one, any of its routes. */
+  leadsTo(link: string, broker: string, destination?: string): boolean {
+    const routes = this.#byLink.get(link)?.get(broker);
+    return routes !== undefined && (destination === undefined || routes.has(destination));
+  }
+
   /** The routes to that broker that have arrived, one for each link. */
   *findAll(broker: string, destination: string): IterableIterator<FoundRoute> {
     for (const [link, brokers] of this.#byLink) {

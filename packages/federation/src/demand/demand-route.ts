@@ -1,7 +1,5 @@
-import type { DemandStamp, RemoteInterest } from '@lockstep/core';
+import type { DemandStamp, LinkFilterOptions, RemoteInterest } from '@lockstep/core';
 import { defaultHost, inHost, plainName } from '@lockstep/kernel';
-
-import type { LinkFilterOptions } from './link-filter.ts';
 
 /** The destination of the general route between every two brokers that can reach each other, independent of demand. */
 export const presenceDestination = '';

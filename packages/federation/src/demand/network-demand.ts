@@ -1,4 +1,4 @@
-import { compareStamps } from '@lockstep/core';
+import { compareStamps, LinkFilter } from '@lockstep/core';
 import type { DemandStamp, LocalDemand, RemoteInterest } from '@lockstep/core';
 import { assert, hostOf, inHost, isNamedTopic, plainName, temporaryDestinationDemand } from '@lockstep/kernel';
 
@@ -7,7 +7,6 @@ import type { FoundRoute } from './best-routes.ts';
 import { AnnouncedRoutes, Announcements } from './announcements.ts';
 import type { AnnouncementProgress } from './announcements.ts';
 import type { DemandUsage } from './demand-room.ts';
-import { LinkFilter } from './link-filter.ts';
 import { isPresence, isSameDemand, isStoredRoute, presenceDestination, presenceIn } from './demand-route.ts';
 import type { DemandAnnouncement, DemandRoute, BrokerDemand, ExclusiveClaim, FormerClaims } from './demand-route.ts';
 
@@ -254,6 +253,11 @@ export class NetworkDemand {
     return this.findRoute(presenceIn(host), broker) ?? this.findRoute(inHost(host, temporaryDestinationDemand), broker);
   }
 
+  /** See `AnnouncedRoutes.leadsTo`. The route need not be the best one. */
+  leadsTo(link: string, broker: string, destination?: string): boolean {
+    return this.#announced.leadsTo(link, broker, destination);
+  }
+
   /** Whether the links of the virtual host lead to that broker. A neighbour counts when its announcement is complete. */
   isReached(host: string, broker: string): boolean {
     const route = this.findAnyRoute(host, broker)?.route;
@@ -369,6 +373,17 @@ export class NetworkDemand {
 
   #nextStamp(): DemandStamp {
     return [this.#options.incarnation, this.#options.mastership, ++this.#changeCount];
+  }
+
+  /** Whether the link's general route to the broker admits the destination; null: its filters are unknown. */
+  admitsOver(link: string, broker: string, destination: string): boolean | null {
+    const found = [...this.#announced.findAll(broker, presenceIn(hostOf(destination)))].find(
+      (one) => one.link === link,
+    );
+    if (found === undefined) return false;
+    return found.route.want?.filters === undefined
+      ? null
+      : this.#findAdmitting(broker, destination).includes(found.route);
   }
 
   /** The general routes to the broker whose filters are known, and admit the destination. */

@@ -1,7 +1,6 @@
-import type { LinkedBroker } from '@lockstep/core';
+import type { LinkedBroker, LinkFilter } from '@lockstep/core';
 
 import type { DemandAnnouncement } from '../demand/demand-route.ts';
-import type { LinkFilter } from '../demand/link-filter.ts';
 import type { AvailableCredit } from './link-credit.ts';
 import type { ReceivingStore } from './incoming-messages.ts';
 import type { LinkMessage } from './messages.ts';
@@ -27,7 +26,7 @@ export interface LinkOptions {
   readonly messageBytesMax: number;
   /** Whether the remote end takes a message of that destination and size now. Absent: it always does. */
   readonly admits?: (destination: string, bytes: number) => boolean;
-  /** Bytes of queue messages that may be in flight however slow the line is. Absent: see `SendWindow`. */
+  /** Bytes of stored messages that may be in flight however slow the line is. Absent: see `SendWindow`. */
   readonly windowBytesMin?: number;
   readonly reconnect: ReconnectDelay;
   /** How long the link sends nothing for a destination after the remote broker has refused it. */
@@ -43,7 +42,7 @@ export interface LinkOptions {
 }
 
 /** The committed state and the dispatcher's knowledge that a link reads. */
-export interface LinkStore<M> extends SendingStore<M>, ReceivingStore<M> {
+export interface LinkStore<M> extends SendingStore, ReceivingStore<M> {
   /**
    * Yields how many messages this broker can accept for each destination with local or remote demand. `all`: for all of
    * them; otherwise at least for those whose capacity has changed since the last call.

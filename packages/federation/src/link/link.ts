@@ -1,4 +1,4 @@
-import { isHostedId } from '@lockstep/core';
+import { isHostedId, LinkFilter } from '@lockstep/core';
 import type { RefusedNumber } from '@lockstep/core';
 import { assert, isTopic } from '@lockstep/kernel';
 import type { Random } from '@lockstep/kernel';
@@ -6,7 +6,6 @@ import type { Random } from '@lockstep/kernel';
 import { presenceIn } from '../demand/demand-route.ts';
 import type { FormerClaims } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
-import { LinkFilter } from '../demand/link-filter.ts';
 import type { LinkCapacity } from '../routing/message-router.ts';
 import type { LinkAction, LinkHello, LinkMessage } from './messages.ts';
 import { checkAction } from './check-action.ts';
@@ -20,7 +19,6 @@ import { ReconnectTimer } from './reconnect-timer.ts';
 import { RefusedDestinations } from './refused-destinations.ts';
 import type { RefusedDestination } from './refused-destinations.ts';
 import type { SendWindow } from './send-window.ts';
-import type { Transient } from './waiting-transients.ts';
 
 /**
  * One end of a link between two logical brokers, on the master. It takes events and returns actions; its caller has the
@@ -66,13 +64,7 @@ export class Link<M> implements LinkCapacity {
     this.#rateLimit = new RateLimit(options.bytesPerSecondMax);
     this.#demand = demand;
     this.#store = store;
-    this.#outgoing = new OutgoingMessages(
-      options.self,
-      options.name,
-      store,
-      options.windowBytesMin,
-      options.bytesPerSecondMax,
-    );
+    this.#outgoing = new OutgoingMessages(options.self, options.name, store, options.windowBytesMin);
     this.#incoming = new IncomingMessages(store);
     this.#reconnect = new ReconnectTimer(options.reconnect, random);
   }
@@ -134,7 +126,11 @@ export class Link<M> implements LinkCapacity {
     return this.#options.messageBytesMax;
   }
 
-  /** Limits the queue messages in flight. The caller reserves their bytes. */
+  get filter(): LinkFilter {
+    return this.#options.filter;
+  }
+
+  /** Limits the stored messages in flight. The caller reserves their bytes. */
   get window(): SendWindow {
     return this.#outgoing.window;
   }
@@ -196,16 +192,11 @@ export class Link<M> implements LinkCapacity {
       assert(creditKey === null || this.availableFor(creditKey, nowMs) > 0, 'a message is bound only for credit');
     }
     this.#outgoing.credit.reserve(creditKey);
-    this.#spendRate(bytes, nowMs);
+    this.spendRate(bytes, nowMs);
   }
 
-  /** Like `reserve`, for the topic message at that log position. Transient messages keep their order with it. */
-  reserveTopicMessage(position: number, bytes: number, nowMs: number): void {
-    this.reserve(null, bytes, nowMs);
-    this.#outgoing.placeTopicMessage(position);
-  }
-
-  #spendRate(bytes: number, nowMs: number): void {
+  /** Counts a message against the link's rate limit. `reserve` includes it. */
+  spendRate(bytes: number, nowMs: number): void {
     this.#rateLimit.spend(bytes, nowMs);
     this.#rateLimitedUntilMs = this.#rateLimit.nextMs(nowMs);
   }
@@ -213,23 +204,6 @@ export class Link<M> implements LinkCapacity {
   /** Cancels a reservation whose message was not bound to the link. */
   cancelReservation(creditKey: string | null): void {
     this.#outgoing.credit.cancelReservation(creditKey);
-  }
-
-  /** Sends the message behind the earlier stored ones. The caller has reserved all room in the window that they need. */
-  sendTransient(transient: Transient<M>, nowMs: number, out: LinkAction<M>[]): void {
-    if (!this.#outgoing.transients.add(transient)) return;
-    this.releaseTransients(nowMs, out);
-    this.#spendRate(transient.bytes, nowMs);
-  }
-
-  /** Call it after the stored topic messages have taken their room. If room is left, none waits for this link. */
-  releaseTransients(nowMs: number, out: LinkAction<M>[]): void {
-    if (this.windowAvailable(nowMs) > 0) this.#outgoing.releaseTransients(out);
-  }
-
-  /** Counts the waiting transient messages as missed, because the link ends with its master. */
-  dropTransients(): void {
-    this.#outgoing.transients.clear();
   }
 
   /** Appends the resulting actions to `out`. */

@@ -1,7 +1,6 @@
-import type { RefusedNumber, SeriesId, SeriesProgress, LinkCommand } from '@lockstep/core';
+import type { LinkCommand, LinkFilterOptions, RefusedNumber, SeriesId, SeriesProgress } from '@lockstep/core';
 
 import type { DemandAnnouncement, FormerClaims } from '../demand/demand-route.ts';
-import type { LinkFilterOptions } from '../demand/link-filter.ts';
 
 /** The first message in either direction of a connection. */
 export interface LinkHello {

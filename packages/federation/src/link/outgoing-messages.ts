@@ -1,12 +1,11 @@
 import { compareSeries } from '@lockstep/core';
-import type { BoundSeries, LinkDropCause, LinkedBroker, RefusedNumber, SeriesId, SeriesProgress } from '@lockstep/core';
+import type { BoundSeries, LinkedBroker, RefusedNumber, SeriesId, SeriesProgress } from '@lockstep/core';
 import { assert } from '@lockstep/kernel';
 
 import type { LinkAction } from './messages.ts';
 import { LinkCredit } from './link-credit.ts';
 import type { LinkFault } from './link-fault.ts';
 import { SendWindow } from './send-window.ts';
-import { WaitingTransients } from './waiting-transients.ts';
 
 /** What a link knows of a message that is bound to it. */
 export interface BoundMessage {
@@ -16,12 +15,10 @@ export interface BoundMessage {
   readonly creditKey: string | null;
   /** Size of header block and body. */
   readonly size?: number;
-  /** Null for a topic's message. */
-  readonly place?: object | null;
 }
 
-/** The committed state that the sending side of a link reads, and the count of what it drops. */
-export interface SendingStore<M> {
+/** The committed state that the sending side of a link reads. */
+export interface SendingStore {
   /** The link's committed series; null: none is open. */
   bound(): BoundSeries<BoundMessage> | null;
   /**
@@ -31,8 +28,6 @@ export interface SendingStore<M> {
   isWanted(message: BoundMessage): boolean;
   /** The latest incarnation of that broker whose demand or series the log knows in the link's host; 0: none. */
   latestIncarnation(peer: LinkedBroker): number;
-  /** The link will not send this transient message. */
-  countDropped(message: M, cause: LinkDropCause): void;
 }
 
 /** A message that ends the connection this many times counts as refused by the remote broker. */
@@ -48,7 +43,7 @@ type Phase = 'closed' | 'starting' | 'opening' | 'asking' | 'ending' | 'open';
 export class OutgoingMessages<M> {
   readonly #self: LinkedBroker;
   readonly #link: string;
-  readonly #store: SendingStore<M>;
+  readonly #store: SendingStore;
   #peer: LinkedBroker | null = null;
   #phase: Phase = 'closed';
   #sentUpTo = 0;
@@ -61,22 +56,12 @@ export class OutgoingMessages<M> {
   #confirmedCount = 0;
   /** The last message that has ended a connection. Its position identifies it in the next series too. */
   readonly #failures = { position: 0, number: 0, times: 0 };
-  readonly transients: WaitingTransients<M>;
-  /** The number that the last topic message with reserved capacity will have. */
-  #lastTopicNumber = 0;
 
-  constructor(
-    self: LinkedBroker,
-    link: string,
-    store: SendingStore<M>,
-    windowBytesMin?: number,
-    bytesPerSecondMax: number = Infinity,
-  ) {
+  constructor(self: LinkedBroker, link: string, store: SendingStore, windowBytesMin?: number) {
     this.window = new SendWindow(windowBytesMin);
     this.#self = self;
     this.#link = link;
     this.#store = store;
-    this.transients = new WaitingTransients(bytesPerSecondMax, (message, cause) => store.countDropped(message, cause));
   }
 
   get credit(): LinkCredit {
@@ -113,19 +98,6 @@ export class OutgoingMessages<M> {
     this.#phase = 'closed';
     this.#peer = null;
     this.#credit = new LinkCredit();
-    this.transients.clear();
-  }
-
-  /** Puts the topic message at that log position, whose capacity has just been reserved, among the transient ones. */
-  placeTopicMessage(position: number): void {
-    this.transients.place(position, this.#lastTopicNumber);
-    this.#lastTopicNumber = this.#sentUpTo + this.#credit.reservedCount;
-  }
-
-  /** Lets all transient messages follow the stored ones that have reserved capacity. */
-  releaseTransients(out: LinkAction<M>[]): void {
-    this.transients.place(Infinity, this.#lastTopicNumber);
-    this.#sendTransients(out);
   }
 
   /** Sends and proposes what is due. Call it whenever an entry may have been committed. */
@@ -175,7 +147,6 @@ export class OutgoingMessages<M> {
     this.window.clear();
     this.#phase = 'open';
     this.#sentUpTo = progress.received;
-    this.#lastTopicNumber = 0;
     this.#settlingUpTo = series.settled;
     this.handleTaken(progress.received, progress.refused, out);
     this.pump(out);
@@ -227,7 +198,6 @@ export class OutgoingMessages<M> {
 
   checkInvariants(): void {
     this.window.checkInvariants();
-    this.transients.checkInvariants();
     assert(this.#peer !== null || this.#phase === 'closed', 'a link sends only to a known broker');
     const series = this.#store.bound();
     // An operator can end the series at any time. `pump` then opens the next one.
@@ -256,23 +226,16 @@ export class OutgoingMessages<M> {
 
   #sendBound(series: BoundSeries<BoundMessage>, out: LinkAction<M>[]): void {
     while (this.#sentUpTo < series.last) {
-      this.#sendTransients(out);
       const number = ++this.#sentUpTo;
       const message = series.at(number);
       assert(message !== undefined || number <= series.settled, 'a number is skipped only if it is settled');
       // Settled since: the receiver already had it.
       if (message === undefined) continue;
-      const { creditKey, size = 0, place } = message;
-      if (place !== null) this.window.noteSent(number, size);
+      const { creditKey, size = 0 } = message;
+      this.window.noteSent(number, size);
       this.#credit.spend(creditKey);
       out.push({ type: 'sendBound', series: series.id, number, settled: series.settledBefore, creditKey });
     }
-    this.#sendTransients(out);
-  }
-
-  #sendTransients(out: LinkAction<M>[]): void {
-    // A number is not reached if a message could not be bound.
-    this.transients.sendAfter(this.#credit.reservedCount === 0 ? Infinity : this.#sentUpTo, out);
   }
 }
 

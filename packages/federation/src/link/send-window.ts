@@ -7,7 +7,7 @@ const bytesMin = 64 * 1024;
 const bufferedMs = 500;
 
 /**
- * Limits the bytes of queue messages that a link has in flight, so that a backlog waits in its queue and not in the
+ * Limits the bytes of stored messages that a link has in flight, so that a backlog waits in its queue and not in the
  * line. The limit is what the remote broker has confirmed within one and a half round trips plus `bufferedMs`. It
  * therefore doubles with each round trip, until the line is the bottleneck.
  */

@@ -1,29 +1,19 @@
 import { compareSeries } from '@lockstep/core';
-import type { BoundCopy, ForwardedMessage, LinkPort } from '@lockstep/core';
+import type { BoundCopy, ForwardedMessage, LinkPort, UnstoredMessage } from '@lockstep/core';
 import { assert } from '@lockstep/kernel';
 
 import type { NetworkDemand } from '../demand/network-demand.ts';
 import type { LinkAction } from '../link/messages.ts';
-import type { ConnectionPort } from './broker-links.ts';
+import type { BrokerLink, ConnectionPort } from './broker-links.ts';
+import { UnstoredBuffer } from './unstored-buffer.ts';
 
-type SendAction = Extract<LinkAction<ForwardedMessage>, { type: 'send' | 'sendBound' }>;
+type SendAction =
+  | Extract<LinkAction<ForwardedMessage>, { type: 'send' | 'sendBound' }>
+  /** The place of the messages of the `UnstoredBuffer` up to that number. */
+  | { readonly type: 'sendUnstored'; readonly through: number };
 
 /** Records that are read from the log at a time. */
 const recordsPerReadMax = 64;
-
-/** Memory for the transient messages that wait for an announcement. Beyond it, all messages go ahead. */
-const heldBytesMax = 16 << 20;
-/** No window limits transient messages, so they are dropped while this much waits for a slow line. */
-const unsentBytesMax = 32 << 20;
-/** Memory for a transient message besides its header block and body. */
-const overheadBytes = 300;
-
-/** Returns the memory of a transient message; 0 for other actions. */
-function transientBytesOf(action: SendAction): number {
-  if (action.type !== 'send' || action.message.type !== 'pass') return 0;
-  const { headerBlock, body } = action.message.message;
-  return headerBlock.length + body.length + overheadBytes;
-}
 
 /**
  * The outgoing messages of a link, in order. Transfers wait until their records have been read from the log. No message
@@ -36,14 +26,15 @@ export class LinkOutbox {
   readonly #connections: ConnectionPort;
   #waiting: SendAction[] = [];
   #head = 0;
-  /** The memory of all transient messages here, held or not. */
-  #transientBytes = 0;
   /** Messages that wait for a batch of announcements. */
-  #held: { readonly action: SendAction; readonly batch: number; readonly bytes: number }[] = [];
-  #heldBytes = 0;
+  #held: { readonly action: SendAction; readonly batch: number }[] = [];
+  readonly #unstored: UnstoredBuffer;
+  readonly #pass = (message: ForwardedMessage): void =>
+    this.#connections.send(this.#link, { type: 'pass', creditKey: null, message });
 
-  constructor(link: string, port: LinkPort, demand: NetworkDemand, connections: ConnectionPort) {
-    this.#link = link;
+  constructor(link: BrokerLink, port: LinkPort, demand: NetworkDemand, connections: ConnectionPort) {
+    this.#link = link.name;
+    this.#unstored = new UnstoredBuffer(port, link.bytesPerSecondMax);
     this.#port = port;
     this.#demand = demand;
     this.#connections = connections;
@@ -55,34 +46,32 @@ export class LinkOutbox {
 
   /** Drops all messages, because the connection has ended. */
   clear(): void {
-    for (const action of [...this.#waiting.slice(this.#head), ...this.#held.map((held) => held.action)])
-      if (action.type === 'send' && action.message.type === 'pass')
-        this.#port.topicMessages.countDropped(action.message.message, 'link-down');
+    this.#unstored.clear();
     this.#waiting = [];
     this.#head = 0;
     this.#held = [];
-    this.#heldBytes = 0;
-    this.#transientBytes = 0;
+  }
+
+  /** False: the message is dropped. */
+  addUnstored(unstored: UnstoredMessage): boolean {
+    return this.#unstored.add(unstored, this.#connections.countUnsentBytes(this.#link));
+  }
+
+  /** The outbox has had all of the link's stored topic messages before that log position. */
+  releaseUnstored(beforePosition: number): void {
+    const through = this.#unstored.release(beforePosition);
+    if (through !== null) this.push({ type: 'sendUnstored', through });
   }
 
   push(action: SendAction): void {
     const progress = this.#demand.progressOf(this.#link);
     const message = action.type === 'send' ? action.message : null;
-    if (
-      message?.type === 'pass' &&
-      this.#transientBytes + this.#connections.countUnsentBytes(this.#link) > unsentBytesMax
-    )
-      return this.#port.topicMessages.countDropped(message.message, 'link-full');
-    const bytes = transientBytesOf(action);
-    this.#transientBytes += bytes;
-    const isTransfer = message === null || message.type === 'pass';
+    const isTransfer = message === null;
     const isEarly = isTransfer && progress !== null && progress.awaitedBatch > progress.sentBatch;
     // The beginning and the end of a series keep their place among the transfers.
     const isBehind = this.#held.length > 0 && (isTransfer || message.type === 'begin' || message.type === 'end');
     if (!isEarly && !isBehind) return void this.#waiting.push(action);
-    this.#held.push({ action, batch: progress?.awaitedBatch ?? 0, bytes });
-    this.#heldBytes += bytes;
-    if (this.#heldBytes > heldBytesMax) this.#release(Infinity);
+    this.#held.push({ action, batch: progress?.awaitedBatch ?? 0 });
   }
 
   /**
@@ -94,12 +83,14 @@ export class LinkOutbox {
     while (this.#head < this.#waiting.length) {
       const action = this.#waiting[this.#head]!;
       if (action.type === 'send') this.#connections.send(this.#link, action.message);
+      else if (action.type === 'sendUnstored') this.#unstored.take(action.through, Infinity, this.#pass);
       else {
         // The receiver already has messages that were settled since.
         const bound = this.#port.bound(this.#link);
         const copy = bound?.at(action.number);
         if (this.#port.checksInvariants && copy !== undefined)
           assert(compareSeries(bound!.id, action.series) === 0, 'a transfer carries the message of its own series');
+        if (copy?.place === null && !this.#unstored.take(Infinity, copy.position, this.#pass)) return null;
         const message = copy === undefined ? null : this.#port.toForwarded(copy);
         if (message === undefined) return action.number;
         if (message === null && copy !== undefined) {
@@ -111,7 +102,6 @@ export class LinkOutbox {
           this.#connections.send(this.#link, { type: 'handOver', series, number, settled, creditKey, message });
         }
       }
-      this.#transientBytes -= transientBytesOf(action);
       this.#head++;
     }
     this.#waiting = [];
@@ -121,10 +111,7 @@ export class LinkOutbox {
 
   #release(sentBatch: number): void {
     const first = this.#held.findIndex(({ batch }) => batch > sentBatch);
-    for (const { action, bytes } of this.#held.splice(0, first === -1 ? Infinity : first)) {
-      this.#waiting.push(action);
-      this.#heldBytes -= bytes;
-    }
+    for (const { action } of this.#held.splice(0, first === -1 ? Infinity : first)) this.#waiting.push(action);
   }
 
   #readAhead(): void {

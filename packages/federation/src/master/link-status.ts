@@ -1,6 +1,6 @@
 import { idInHost, isHostedId, seriesWithoutHost } from '@lockstep/core';
-import type { LinkedBroker, LinkPort, ForwardedMessage, SeriesId } from '@lockstep/core';
-import { defaultHost, hostMarkOf, hostOf } from '@lockstep/kernel';
+import type { ForwardedMessage, LinkedBroker, LinkPort, SeriesId } from '@lockstep/core';
+import { bareName, defaultHost, hostMarkOf, hostOf, isForwardQueue } from '@lockstep/kernel';
 
 import type { NetworkDemand } from '../demand/network-demand.ts';
 import type { LinkDetails, LinkStore } from '../link/link-types.ts';
@@ -80,6 +80,12 @@ export function remoteCapacityFor(
     if (refusal === undefined) return { link, broker, room, isStatic, refusedForMs: null, ...limit };
     return { link, broker, room: 0, isStatic, refusedForMs: Math.max(0, refusal.retryMs - nowMs) };
   };
+  if (isForwardQueue(queue)) {
+    const broker = bareName(queue);
+    const link = links.get(demand.findAnyRoute(hostOf(queue), broker)?.link ?? '');
+    if (link === undefined) return [];
+    return [capacityOver(link.name, broker, link.window.isOpen ? link.windowAvailable(nowMs) : 0, false)];
+  }
   const wanted = demand
     .routesFor(queue)
     .map(({ link, broker, route }) =>

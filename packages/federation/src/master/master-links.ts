@@ -1,4 +1,11 @@
-import type { ForwardedMessage, LinkPort, LinkedBroker, RemoteBacklog, TopicForward } from '@lockstep/core';
+import type {
+  ForwardedMessage,
+  ForwardingTarget,
+  LinkedBroker,
+  LinkPort,
+  RemoteBacklog,
+  UnstoredMessage,
+} from '@lockstep/core';
 import {
   allQueues,
   assert,
@@ -13,7 +20,8 @@ import { markWithheld } from '@lockstep/stomp-server/codec';
 
 import { isTopicDemand, NetworkDemand } from '../demand/network-demand.ts';
 import { fitsDemand } from '../demand/demand-room.ts';
-import { completesDemand, isPresence } from '../demand/demand-route.ts';
+import { completesDemand, isPresence, presenceIn } from '../demand/demand-route.ts';
+import type { DemandAnnouncement } from '../demand/demand-route.ts';
 import type { LinkAction } from '../link/messages.ts';
 import { Link } from '../link/link.ts';
 import type { LinkDetails, LinkInput, LinkStore } from '../link/link-types.ts';
@@ -27,7 +35,6 @@ import {
   peerStore,
   remoteCapacityFor,
 } from './link-status.ts';
-import { AwayBrokers } from './away-brokers.ts';
 import type {
   BrokerLink,
   BrokerLinksOptions,
@@ -40,10 +47,10 @@ import type {
 import { RemoteDemandPort } from './remote-demand-port.ts';
 import { LinkOutbox } from './link-outbox.ts';
 import { CreditWatch } from './credit-watch.ts';
-import { TopicForwards } from './topic-forwards.ts';
-
-/** Interval in milliseconds between attempts while the log accepts no proposals. */
-const retryMs = 100;
+import { ForwardReader, retryMs } from './forward-reader.ts';
+import { sizeOf } from './unstored-buffer.ts';
+import { LinkFilter, passAll } from '@lockstep/core';
+import { awayBacklogs, canReroute, purgeBacklog } from './backlogs.ts';
 
 const temporaryDemand = { credit: null, durable: false, selectors: null };
 
@@ -72,8 +79,7 @@ export class MasterLinks {
   readonly #remoteDemand: RemoteDemandPort;
   readonly #creditWatch: CreditWatch;
   readonly #interests: InterestSynchronizer;
-  readonly #forwards: TopicForwards<ForwardedMessage>;
-  readonly #away: AwayBrokers;
+  readonly #forwards: ForwardReader;
   /** Proposals that the log has not accepted yet, in order. */
   readonly #proposals: (() => boolean)[] = [];
   readonly #startedMs: number;
@@ -110,12 +116,11 @@ export class MasterLinks {
     });
     this.#creditWatch = new CreditWatch(port, demand, this.#router, this.#remoteDemand);
     this.#interests = new InterestSynchronizer(demand, port.interests(), holdMs, port.now());
-    this.#forwards = new TopicForwards(this.#router, this.#links);
-    this.#away = new AwayBrokers(port, this.#links, demand, this.#interests, this.#forwards);
+    this.#forwards = new ForwardReader(port.forwards, demand, this.#router, this.#remoteDemand);
     this.#updateLocalDemand();
     demand.setDemand(temporaryDestinationDemand, temporaryDemand);
     for (const topic of port.endedTopics()) if (port.demandFor(topic) === null) demand.endDemand(topic);
-    port.connect(this.#remoteDemand);
+    port.connect(this.#remoteDemand, (unstored) => this.#sendUnstored(unstored));
   }
 
   /** Adds a link, or replaces one that has new options. */
@@ -123,7 +128,7 @@ export class MasterLinks {
     const { name } = options;
     this.remove(name, 'the link was changed');
     this.#linkOptions.set(name, options);
-    this.#outboxes.set(name, new LinkOutbox(name, this.#port, this.#demand, this.#connections));
+    this.#outboxes.set(name, new LinkOutbox(options, this.#port, this.#demand, this.#connections));
     const store = this.#storeFor(name);
     const linkOptions = { ...options, self: this.#self, checksInvariants: this.#port.checksInvariants };
     this.#links.set(name, new Link(linkOptions, this.#demand, store, this.#options.random, this.#port.now()));
@@ -154,6 +159,7 @@ export class MasterLinks {
     this.#step(name, input);
     if (input.type !== 'received') return;
     const { message } = input;
+    if (message.type === 'demand') this.#noteRoute(name, message.announcement);
     // The interests enter the log before the next message. The next announcement may also remove the ended routes of
     // this one, and is measured against its interests.
     if (message.type === 'demand') this.#applyRemoteDemand();
@@ -173,7 +179,6 @@ export class MasterLinks {
     for (const name of [...this.#links.keys()]) this.#step(name, { type: 'tick' });
     this.#applyRemoteDemand();
     this.#forwardTopics();
-    this.#away.advance();
     if (this.#resumeQueues() || this.#creditWatch.isBehind) this.#isFlushDue = true;
     for (const [name, outbox] of [...this.#outboxes]) {
       if (outbox.awaitsAnnouncement) this.#step(name, { type: 'announce' });
@@ -223,23 +228,33 @@ export class MasterLinks {
 
   /** What this broker keeps for others that can't be reached. */
   get awayBacklogs(): readonly RemoteBacklog[] {
-    return this.#away.backlogs;
+    return awayBacklogs(this.#port, this.#demand);
   }
 
-  /** See `AwayBrokers.discard`. */
+  /**
+   * Ends the interests and deletes the messages that `awayBacklogs` counts for the broker. If it returns, its interests
+   * begin anew. Returns false if the log accepts no such proposals now.
+   */
   discardBacklog(broker: string): boolean {
+    const port = this.#port;
+    const reached = this.#demand.reachedIn(broker);
+    const hasHost = (host: string): boolean => !reached.has(host);
     // Changes of interests take effect in the order of their proposals.
-    return this.#proposals.length === 0 && this.#away.discard(broker);
+    if (this.#proposals.length > 0 || !port.forwards.mayRemove) return false;
+    const hasEnded = this.#interests.endAll(broker, (changes) => port.propose({ type: 'interests', changes }), hasHost);
+    if (hasEnded) purgeBacklog(port, broker, hasHost, (link) => this.#links.get(link)?.state === 'open');
+    return hasEnded;
   }
 
-  /** See `AwayBrokers.discardOversized`. */
+  /** See `OversizedForwards.discard`. */
   discardOversized(broker: string): number | null {
-    return this.#away.discardOversized(broker);
+    return this.#forwards.oversized.discard(broker);
   }
 
-  /** See `AwayBrokers.discardHost`. */
+  /** Ends the interests in a virtual host that has no links any more. Repeat it until none is left. */
   discardHost(host: string): void {
-    if (this.#proposals.length === 0) this.#away.discardHost(host);
+    if (this.#proposals.length === 0)
+      this.#interests.endHost(host, (changes) => this.#port.propose({ type: 'interests', changes }));
   }
 
   /**
@@ -252,6 +267,8 @@ export class MasterLinks {
       if (!this.#port.propose({ type: 'endSeries', series: series.id, received: series.settled, refused: [] }))
         return false;
     }
+    if (isIncomingLink(link) || !this.#links.has(link))
+      this.#port.forwards.noteRoute({ link, peer: '', filter: passAll, paths: [] });
     if (!isIncomingLink(link)) return true;
     // The other broker may have removed the link. If not, it opens new series when it connects.
     for (const { id, ended } of this.#port.receivedSeries())
@@ -262,7 +279,6 @@ export class MasterLinks {
   }
 
   close(): void {
-    for (const link of this.#links.values()) link.dropTransients();
     for (const outbox of this.#outboxes.values()) outbox.clear();
     this.#port.close();
   }
@@ -309,25 +325,25 @@ export class MasterLinks {
     this.#isFlushDue = true;
   }
 
-  #forwardTopics(): void {
-    const { topicMessages } = this.#port;
-    // One time for all: if a rate limit ended in between, transient messages would overtake the stored ones it holds up.
-    const nowMs = this.#port.now();
-    this.#bindTopics(topicMessages.takeForwards(), nowMs);
-    for (const name of [...this.#links.keys()]) this.#act(name, (link, out) => link.releaseTransients(nowMs, out));
-    for (;;) {
-      const message = topicMessages.takeUnstored();
-      if (message !== null) this.#sendTransientTopic(message, nowMs);
-      const forwards = topicMessages.takeForwards();
-      if (forwards.length > 0) this.#bindTopics(forwards, nowMs);
-      else if (message === null) return;
-    }
+  /** The general routes enter the log before the interests that come with them. */
+  #noteRoute(link: string, announcement: DemandAnnouncement): void {
+    const { peer, filter } = this.#links.get(link)!;
+    const paths = announcement.brokers.flatMap(({ broker, set }) => {
+      const general = set.find(({ destination }) => destination === presenceIn(filter.host));
+      if (general === undefined || !this.#demand.leadsTo(link, broker, general.destination)) return [];
+      const filters = general.want?.filters?.map((one) => new LinkFilter(one, filter.host)) ?? null;
+      return [{ brokers: [...general.path.slice(0, -1), broker], filters }];
+    });
+    if (paths.length > 0) this.#port.forwards.noteRoute({ link, peer, filter, paths });
   }
 
-  #bindTopics(added: readonly TopicForward[], nowMs: number): void {
-    this.#forwards.add(added, nowMs);
-    for (const [link, messages] of this.#forwards.assignToLinks(nowMs))
-      this.#propose(() => this.#port.propose({ type: 'bindTopic', link, messages }));
+  #forwardTopics(): void {
+    this.#forwards.beginTurn(this.#links, this.#port.now());
+    for (const [name, link] of this.#links) {
+      const waiting = this.#forwards.read(link);
+      // Otherwise the other messages go with the stored ones, or after them.
+      if (!this.#port.forwards.isBinding(name)) this.#outboxes.get(name)!.releaseUnstored(waiting);
+    }
   }
 
   /** These queues have no announced demand, so the dispatcher learns about them here, also about existing ones. */
@@ -350,13 +366,12 @@ export class MasterLinks {
       received: (lane) => port.received(lane),
       isWanted: ({ destination }) => isAddressed(destination) || this.#router.isWanted(destination, name),
       ...peerStore(port, this.#links, name, (link) => this.#hostOf(link)),
-      countDropped: (message, cause) => port.topicMessages.countDropped(message, cause),
       refusalFor: (message) => port.refusalOf(message),
       availableCredit: (all) => {
         if (all) this.#creditWatch.open(name, this.#hostOf(name));
         return this.#creditWatch.availableFor(name, this.#links.get(name)!.peer);
       },
-      canReroute: () => this.#forwards.canReroute(port, name),
+      canReroute: () => canReroute(port, this.#router, name),
       hasRoomFor: (announcement) =>
         fitsDemand(
           this.#options.demandBytesMax,
@@ -368,16 +383,10 @@ export class MasterLinks {
 
   #step(name: string, input: Input): void {
     if (input.type === 'connected' || input.type === 'disconnected') this.#outboxes.get(name)!.clear();
-    this.#act(name, (link, out) => {
-      link.step(input, this.#port.now(), out);
-      if (link.state !== 'open') this.#creditWatch.close(name);
-    });
-  }
-
-  /** Performs the actions that `change` appends. */
-  #act(name: string, change: (link: Link<ForwardedMessage>, out: LinkAction<ForwardedMessage>[]) => void): void {
+    const link = this.#links.get(name)!;
     const actions: LinkAction<ForwardedMessage>[] = [];
-    change(this.#links.get(name)!, actions);
+    link.step(input, this.#port.now(), actions);
+    if (link.state !== 'open') this.#creditWatch.close(name);
     for (const action of actions) this.#perform(name, action);
   }
 
@@ -436,27 +445,20 @@ export class MasterLinks {
    * Sends one copy over each link that leads to an addressed broker. It never returns to a broker that it has passed:
    * it would have to wait there, and transient messages are not stored.
    */
-  #sendTransientTopic(message: ForwardedMessage, nowMs: number): void {
-    const { destination, headerBlock, body, to } = message;
-    const bytes = headerBlock.length + body.length;
-    const routed = { destination, path: message.path, arrivedMs: nowMs, bytes };
-    const brokers = to.map(([name]) => name);
-    const { byLink } = this.#router.routeTopicMessage(routed, brokers, nowMs, (name) =>
-      this.#links.get(name)!.isReady(nowMs),
-    );
-    const afterPosition = this.#forwards.lastPosition;
-    let leftOut = brokers.length;
-    for (const [name, reached] of byLink) {
-      leftOut -= reached.length;
-      const copy = { ...message, to: to.filter(([broker]) => reached.includes(broker)) };
-      this.#act(name, (link, out) => link.sendTransient({ message: copy, bytes, afterPosition }, nowMs, out));
+  #sendUnstored({ message, after, state }: UnstoredMessage): void {
+    const { destination, path } = message;
+    const [nowMs, bytes] = [this.#port.now(), sizeOf(message)];
+    const routed = { destination, path, arrivedMs: nowMs, bytes };
+    const byLink = new Map<Link<ForwardedMessage>, ForwardingTarget[]>();
+    for (const target of message.to) {
+      const link = this.#links.get(this.#router.linkTo(routed, target[0], nowMs)?.name ?? '');
+      if (link?.isReady(nowMs) === true && !path.includes(link.peer))
+        byLink.set(link, [...(byLink.get(link) ?? []), target]);
+      else this.#port.countDropped({ destination, to: [target] }, this.#router.findDropCause(routed, target[0], nowMs));
     }
-    if (leftOut === 0) return;
-    const reached = new Set([...byLink.values()].flat());
-    for (const target of to) {
-      if (reached.has(target[0])) continue;
-      const cause = this.#router.findDropCause(routed, target[0], nowMs);
-      this.#port.topicMessages.countDropped({ destination, to: [target] }, cause);
+    for (const [link, to] of byLink) {
+      const copy = to.length === message.to.length ? message : { ...message, to };
+      if (this.#outboxes.get(link.name)!.addUnstored({ message: copy, after, state })) link.spendRate(bytes, nowMs);
     }
   }
 

@@ -1,4 +1,4 @@
-import type { TopicForward } from '@lockstep/core';
+import type { ForwardPort, ForwardQueue, WaitingForward } from '@lockstep/core';
 
 import type { OversizedMessages } from './broker-links.ts';
 
@@ -7,12 +7,15 @@ const pauseMs = 1000;
 const pauseMsMax = 30_000;
 /** If the last messages have not returned after this time, they have passed. */
 const staleMs = 5000;
+/** Messages that one entry of the log deletes. */
+const droppedPerEntryMax = 4000;
 
 interface Group {
+  readonly queue: string;
   readonly destination: string;
   readonly broker: string;
   /** In the order of their next attempts. */
-  readonly messages: TopicForward[];
+  readonly positions: Set<number>;
   bytesMax: number;
   pauseMs: number;
   dueMs: number;
@@ -21,72 +24,97 @@ interface Group {
 }
 
 /**
- * Topic messages that are too large for a link or a broker. They cannot become dead letters, so they wait here while later
- * ones overtake them. One message of each topic is tried at a time, and twice as many as long as none returns. A new master
- * finds them by trying all.
+ * Topic messages that are too large for a link or a broker. They cannot become dead letters, so they stay in their queue
+ * while later ones overtake them. One message of each topic is tried at a time, and twice as many as long as none returns. A
+ * new master finds them by trying all.
  */
 export class OversizedForwards {
+  readonly #port: ForwardPort;
   readonly #groups = new Map<string, Group>();
   /** When `takeDue` has work; Infinity: never. */
   dueMs: number = Infinity;
 
-  add(message: TopicForward, broker: string, nowMs: number): void {
-    const { destination, bytes } = message;
-    const key = `${destination} ${broker}`;
+  constructor(port: ForwardPort) {
+    this.#port = port;
+  }
+
+  has(queue: string, { destination, position }: WaitingForward): boolean {
+    return this.#groups.size > 0 && this.#groups.get(`${queue} ${destination}`)?.positions.has(position) === true;
+  }
+
+  add({ name: queue, broker }: ForwardQueue, { destination, position, bytes }: WaitingForward, nowMs: number): void {
+    const key = `${queue} ${destination}`;
     let group = this.#groups.get(key);
     if (group === undefined) {
-      group = { destination, broker, messages: [], bytesMax: 0, pauseMs, dueMs: nowMs + pauseMs, tried: 0 };
+      group = {
+        queue,
+        destination,
+        broker,
+        positions: new Set(),
+        bytesMax: 0,
+        pauseMs,
+        dueMs: nowMs + pauseMs,
+        tried: 0,
+      };
       this.#groups.set(key, group);
     } else if (group.tried > 0) {
       group.pauseMs = Math.min(group.pauseMs * 2, pauseMsMax);
       group.dueMs = nowMs + group.pauseMs;
       group.tried = 0;
     }
-    group.messages.push({ ...message, to: [broker], isOversized: false });
+    group.positions.add(position);
     group.bytesMax = Math.max(group.bytesMax, bytes);
     this.dueMs = Math.min(this.dueMs, group.dueMs);
   }
 
-  /** Removes the messages that the links should try again. */
-  takeDue(nowMs: number): readonly TopicForward[] {
+  /** Forgets the messages that the links should try again, and returns them. */
+  takeDue(nowMs: number): readonly { readonly queue: string; readonly position: number }[] {
     if (nowMs < this.dueMs) return [];
-    const due: TopicForward[][] = [];
+    const due: { queue: string; position: number }[] = [];
     this.dueMs = Infinity;
     for (const [key, group] of this.#groups) {
       if (group.dueMs <= nowMs) {
-        if (group.messages.length === 0) {
+        const tried = this.#present(group).slice(0, group.tried * 2 || 1);
+        if (tried.length === 0) {
           this.#groups.delete(key);
           continue;
         }
-        due.push(group.messages.splice(0, group.tried * 2 || 1));
-        group.tried = due.at(-1)!.length;
-        group.dueMs = nowMs + (group.messages.length === 0 ? staleMs : pauseMs);
+        for (const position of tried) if (group.positions.delete(position)) due.push({ queue: group.queue, position });
+        group.tried = tried.length;
+        group.dueMs = nowMs + (group.positions.size === 0 ? staleMs : pauseMs);
       }
       this.dueMs = Math.min(this.dueMs, group.dueMs);
     }
-    return due.flat();
+    return due;
   }
 
   list(): readonly OversizedMessages[] {
-    return Array.from(this.#groups.values(), ({ destination, broker, messages, tried, bytesMax }) => ({
-      destination,
-      broker,
-      messages: messages.length + tried,
-      bytesMax,
-    }));
-  }
-
-  /** True if messages for that broker are on their way, and may return. */
-  isTrying(broker: string): boolean {
-    return [...this.#groups.values()].some((group) => group.broker === broker && group.tried > 0);
-  }
-
-  /** Forgets the selected messages, and returns their positions. */
-  remove(selects: (broker: string, destination: string) => boolean): readonly number[] {
-    return [...this.#groups].flatMap(([key, { broker, destination, messages }]) => {
-      if (!selects(broker, destination)) return [];
-      this.#groups.delete(key);
-      return messages.map(({ position }) => position);
+    return [...this.#groups.values()].flatMap((group) => {
+      const { destination, broker, tried, bytesMax } = group;
+      const messages = this.#present(group).length + tried;
+      return messages === 0 ? [] : [{ destination, broker, messages, bytesMax }];
     });
+  }
+
+  /** Deletes the broker's messages, and returns their number. Null: some are on their way, or the log accepts nothing. */
+  discard(broker: string): number | null {
+    const groups = [...this.#groups].filter(([, group]) => group.broker === broker);
+    if (groups.some(([, { tried }]) => tried > 0)) return null;
+    let count = 0;
+    for (const [key, group] of groups) {
+      const positions = this.#present(group).toSorted((one, other) => one - other);
+      count += positions.length;
+      while (positions.length > 0)
+        if (!this.#port.drop(group.queue, positions.splice(0, droppedPerEntryMax), 'purged')) return null;
+      this.#groups.delete(key);
+    }
+    return count;
+  }
+
+  /** Expiry, limits and operators remove messages without notice. */
+  #present({ queue, positions }: Group): readonly number[] {
+    for (const position of positions)
+      if (this.#port.next(queue, position)?.position !== position) positions.delete(position);
+    return [...positions];
   }
 }

@@ -93,6 +93,11 @@ export class RemoteDemandPort implements RemoteDemandSource {
     return this.#blocked.get(link)?.get(wholeLink)?.has(queue) === true;
   }
 
+  /** True if any queue waits because the link is busy. */
+  isAwaited(link: string): boolean {
+    return this.#blocked.get(link)?.has(wholeLink) === true;
+  }
+
   /** The link may have credit for the queue again. */
   resume(queue: string, link: string): void {
     this.#resumed.push([queue, link]);

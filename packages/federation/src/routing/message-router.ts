@@ -1,4 +1,4 @@
-import type { LinkDropCause } from '@lockstep/core';
+import type { LinkDropCause, LinkFilter } from '@lockstep/core';
 import { hostOf, inHost, temporaryDestinationDemand } from '@lockstep/kernel';
 
 import { isPresence } from '../demand/demand-route.ts';
@@ -11,6 +11,7 @@ export interface LinkCapacity {
   readonly peer: string;
   /** Whether the link is up, and its series is open. */
   readonly isSending: boolean;
+  readonly filter: LinkFilter;
   /** Messages of that destination or pattern that the link can take now. */
   availableFor(destination: string, nowMs: number): number;
   /**
@@ -57,16 +58,6 @@ export interface ReplayDelay {
 export interface ChosenLink {
   readonly link: string;
   readonly creditKey: string | null;
-}
-
-/** The links over which a topic's message reaches the brokers that it is addressed to. */
-export interface TopicRoutes {
-  /** Brokers by link. Each link gets one copy for all of its brokers. */
-  readonly byLink: ReadonlyMap<string, readonly string[]>;
-  /** When the message may return over a link that has capacity; Infinity: it does not wait for that. */
-  readonly nextMs: number;
-  /** The brokers whose link takes smaller messages of the topic, but not this one. Absent: there are none. */
-  readonly tooLargeFor?: readonly string[];
 }
 
 /**
@@ -130,37 +121,10 @@ export class MessageRouter {
     return this.#takesStatic(link, queue, 0, nowMs);
   }
 
-  /**
-   * Finds the next link on the way to each of these brokers. Brokers that can't be reached now are left out.
-   * `takes`: whether a link takes the message now; absent: if its window has room.
-   */
-  routeTopicMessage(
-    message: RoutedMessage,
-    brokers: Iterable<string>,
-    nowMs: number,
-    takes?: (link: string) => boolean,
-  ): TopicRoutes {
-    const byLink = new Map<string, string[]>();
-    let nextMs = Infinity;
-    let tooLargeFor: string[] | undefined;
-    for (const broker of brokers) {
-      const link = this.#linkTo(message, broker, nowMs);
-      if (link === undefined && this.#linkTo({ ...message, bytes: 0 }, broker, nowMs) !== undefined)
-        (tooLargeFor ??= []).push(broker);
-      if (link === undefined || !(takes?.(link.name) ?? link.windowAvailable(nowMs) > 0)) continue;
-      const allowedMs = this.earliestReturnMs(message, link.peer);
-      const sameLink = byLink.get(link.name);
-      if (allowedMs > nowMs) nextMs = Math.min(nextMs, allowedMs);
-      else if (sameLink === undefined) byLink.set(link.name, [broker]);
-      else sameLink.push(broker);
-    }
-    return tooLargeFor === undefined ? { byLink, nextMs } : { byLink, nextMs, tooLargeFor };
-  }
-
-  /** Why `routeTopicMessage` has left out that broker. */
+  /** Why a topic message that cannot wait does not reach that broker. */
   findDropCause(message: RoutedMessage, broker: string, nowMs: number): LinkDropCause {
     if (this.#demand.findAnyRoute(hostOf(message.destination), broker) === undefined) return 'link-down';
-    const link = this.#linkTo(message, broker, nowMs);
+    const link = this.linkTo(message, broker, nowMs);
     if (link === undefined) return 'link-refused';
     // A route leads back only if a link further on has failed.
     return link.isSending && !message.path.includes(link.peer) ? 'link-full' : 'link-down';
@@ -220,8 +184,11 @@ export class MessageRouter {
     return !link.hasRefusedLately(queue, nowMs) || !this.#hasDemand(queue, link.name);
   }
 
-  /** Prefers the route of the topic's demand over the general route to the broker. */
-  #linkTo({ destination, bytes }: RoutedMessage, broker: string, nowMs: number): LinkCapacity | undefined {
+  /**
+   * Returns the next link on the way of a topic's message to that broker; undefined: none takes it now. Prefers the route
+   * of the topic's demand over the general route to the broker.
+   */
+  linkTo({ destination, bytes, path }: RoutedMessage, broker: string, nowMs: number): LinkCapacity | undefined {
     const host = hostOf(destination);
     const general = this.#demand.findAnyRoute(host, broker);
     // Without it, only a part of the broker's routes may be known, and their topics would overtake the others.
@@ -239,10 +206,11 @@ export class MessageRouter {
     const wanted = routes.find((found) => found.broker === broker);
     const link = this.#links.get((wanted ?? general).link);
     if (link === undefined || link.passes(destination, bytes, nowMs)) return link;
-    if (wanted !== undefined) return undefined;
-    // The general route ignores filters, and the neighbour may have another link for this topic.
-    return [...this.#links.values()].find(
-      (other) => other.peer === link.peer && other.passes(destination, bytes, nowMs),
-    );
+    if (wanted !== undefined && link.filter.passes(destination)) return undefined;
+    // General routes and those of patterns can begin with a link whose filter stops this topic.
+    const others = [...this.#links.values()].filter((other) => other.passes(destination, bytes, nowMs));
+    const isDetour = ({ name, peer }: LinkCapacity): boolean =>
+      !link.filter.passes(destination) && (this.#demand.admitsOver(name, broker, destination) ?? !path.includes(peer));
+    return others.find(({ peer }) => peer === link.peer) ?? others.find(isDetour);
   }
 }

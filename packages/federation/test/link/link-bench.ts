@@ -48,7 +48,6 @@ export class Side {
         received: (lane) => state.received.get(lane)?.progress,
         isWanted: ({ destination }) => this.demand.routesFor(destination).length > 0,
         latestIncarnation: () => state.series?.peer.incarnation ?? 0,
-        countDropped() {},
         refusalFor: () => this.refuses,
         availableCredit: () => [
           {

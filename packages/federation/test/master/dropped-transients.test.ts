@@ -7,17 +7,16 @@ import { Net } from './sites.ts';
 import type { Site } from './sites.ts';
 
 const topic = '/topic/t';
-/** Transient messages that may wait for stored ones at a link. */
-const waitingMax = 25_000;
-/** Relayed ones that may wait for the log. */
-const relayedMax = 10_000;
+/** Messages of `sendLarge` that fit into the buffer of a link, if its connection holds half of the limit. */
+const largeMax = 8;
+const halfOfLimit = 16 << 20;
 
 /** A chain in which `b` and `c` subscribe. The options are those of its two links. */
 function createChain(first: Partial<BrokerLink> = {}, second: Partial<BrokerLink> = {}): [Net, Site, Site, Site] {
   const net = new Net('a', 'b', 'c');
   net.link('a', 'b', first);
   net.link('b', 'c', second);
-  for (const site of ['b', 'c']) net.at(site).subscribe('s', topic, 2 * waitingMax);
+  for (const site of ['b', 'c']) net.at(site).subscribe('s', topic);
   net.run();
   return [net, net.at('a'), net.at('b'), net.at('c')];
 }
@@ -50,14 +49,15 @@ t.test(
   'messages behind a full window count beyond the buffer, once for each broker, and when the link breaks',
   async (t) => {
     const [net, a, b] = createChain({ inFlightMax: 1 });
+    a.unsentBytes = halfOfLimit;
     b.isStopped = true;
-    a.publish(topic, 'stored');
-    sendTransients(a, waitingMax + 1);
+    for (const body of ['in flight', 'waiting']) a.publish(topic, body);
+    sendLarge(a, largeMax + 1);
     net.run();
     t.same(a.drops.splice(0), missedBy('link-full', 'b', 'c'));
     net.break('a-b', null);
     net.run();
-    t.same([a.drops.length, [...new Set(a.drops)]], [2 * waitingMax, missedBy('link-down', 'b', 'c')]);
+    t.same([a.drops.length, [...new Set(a.drops)]], [2 * largeMax, missedBy('link-down', 'b', 'c')]);
   },
 );
 
@@ -103,7 +103,7 @@ t.test('a rate limit counts at the broker that relays', async (t) => {
 t.test('no more messages wait for a full window than the rate limit lets through in a second', async (t) => {
   const [net, a, b] = createChain({ inFlightMax: 1, bytesPerSecondMax: 100 });
   b.isStopped = true;
-  a.publish(topic, 'stored');
+  for (const body of ['in flight', 'waiting']) a.publish(topic, body);
   for (let i = 0; i < 20; i++) {
     sendTransients(a, 1);
     net.run(1000);
@@ -111,7 +111,7 @@ t.test('no more messages wait for a full window than the rate limit lets through
   b.isStopped = false;
   net.run();
   // Each has 21 bytes, and the one that reaches the limit is accepted.
-  t.same([b.given.length, a.drops.length], [1 + 5, 2 * 15]);
+  t.same([b.given.length, a.drops.length], [2 + 5, 2 * 15]);
 });
 
 t.test('a broker that can’t be reached counts, and one that gets the message does not', async (t) => {
@@ -159,19 +159,6 @@ t.test('messages behind one that is being bound count when the link breaks', asy
   t.same(a.drops, missedBy('link-down', 'b', 'c'));
 });
 
-t.test('relayed messages that wait for the log count beyond the buffer', async (t) => {
-  const [net, a, b, c] = createChain();
-  b.isStopped = true;
-  a.publish(topic, 'stored');
-  net.run();
-  sendTransients(a, relayedMax + 1);
-  net.run();
-  t.same(b.drops, missedBy('link-full', 'c'));
-  b.isStopped = false;
-  net.run();
-  t.equal(c.given.length + b.drops.length, relayedMax + 2);
-});
-
 t.test('a message that waits for an announcement counts when the link breaks', async (t) => {
   const [net, a, b] = createChain({ announceEveryMs: 20 });
   a.subscribe('others', Array.from({ length: 60 }, (_, i) => `/topic/n.${i}`).join());
@@ -200,30 +187,32 @@ t.test('a slow line takes stored messages, and no transient ones beyond its limi
 
 t.test('large messages behind one that is being bound have a limit of bytes', async (t) => {
   const [net, a, b] = createChain();
+  a.unsentBytes = halfOfLimit;
   for (const round of [1, 2]) {
     a.publish(topic, 'stored');
     while (a.log.commands.length === a.applied) a.turn();
     a.apply();
     a.isStopped = true;
-    sendLarge(a, 9);
+    sendLarge(a, largeMax + 1);
     net.run();
     a.isStopped = false;
     net.run();
-    t.same([a.drops.splice(0), b.given.length], [missedBy('link-full', 'b', 'c'), round * 9]);
+    t.same([a.drops.splice(0), b.given.length], [missedBy('link-full', 'b', 'c'), round * (largeMax + 1)]);
   }
 });
 
 t.test('large relayed messages that wait for the log have a limit of bytes', async (t) => {
   const [net, a, b, c] = createChain();
+  b.unsentBytes = halfOfLimit;
   for (const round of [1, 2]) {
     b.isStopped = true;
     a.publish(topic, 'stored');
     net.run();
-    sendLarge(a, 9);
+    sendLarge(a, largeMax + 1);
     net.run();
     t.same(b.drops.splice(0), missedBy('link-full', 'c'));
     b.isStopped = false;
     net.run();
-    t.equal(c.given.length, round * 9);
+    t.equal(c.given.length, round * (largeMax + 1));
   }
 });

@@ -147,6 +147,7 @@ t.test('a request gets its reply while a hub passes on the demand of several bra
 t.test('a broker whose backlog is discarded during its announcement keeps all its subscriptions', async (t) => {
   const net = new Net('a', 'b');
   const [a, topics] = [net.at('a'), namesOf('topic', 10)];
+  a.featureLevel = 7;
   net.link('b', 'a', { announceEveryMs: 100 });
   for (const [i, topic] of topics.entries()) net.at('b').subscribeDurably(`s${i}`, topic, `s${i}`);
   net.run(300);
@@ -276,7 +277,7 @@ t.test('a transient request is delivered only when the subscription before it is
   t.same(b.given, ['server request']);
 });
 
-t.test('messages wait for no demand of queues, and transient ones only within a limit of memory', async (t) => {
+t.test('messages wait for no demand of queues, and transient ones wait for that of topics', async (t) => {
   const net = serverBehindHub('/topic/news');
   const [hub, b] = [net.at('hub'), net.at('b')];
   const countAfter = (body: string): number => {
@@ -288,9 +289,9 @@ t.test('messages wait for no demand of queues, and transient ones only within a 
   net.run(10);
   t.equal(countAfter('small'), 1);
   hub.subscribe('reader', '/topic/other');
-  // The header block repeats the body.
-  const large = 'x'.repeat(3 << 20);
-  t.same([large, large, large].map(countAfter), [1, 1, 4]);
+  t.equal(countAfter('waits'), 1);
+  net.run(2000);
+  t.equal(b.given.length, 2);
 });
 
 t.test('topic messages reach a broker whose general route a hub of version 0.4.0 keeps back', async (t) => {

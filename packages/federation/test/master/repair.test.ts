@@ -146,6 +146,6 @@ t.test("a receiver that has lost the entry with its name keeps a topic's message
   net.run();
   receiver.subscribeDurably('c', '/topic/t', 'd');
   net.run();
-  t.same([receiver.given, receiver.broker.replica.state.links.forwards.size], [['c 1'], 0]);
+  t.same([receiver.given, receiver.forwardCount], [['c 1'], 0]);
   t.end();
 });

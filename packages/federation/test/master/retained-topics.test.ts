@@ -12,6 +12,7 @@ function link(
   options: Partial<BrokerLink> = {},
 ): { net: Net; depth: () => number } {
   const net = new Net('a', 'b');
+  net.at('a').featureLevel = 7;
   net.at('b').featureLevel = 6;
   Object.assign(net.at('b').options, { messageBytesMax });
   net.at('b').replace();
@@ -117,7 +118,7 @@ t.test(
         .toSorted(),
       ['p', 'q', 'r'],
     );
-    t.same([a.links!.oversized, a.broker.replica.state.links.forwards.size], [[], 0]);
+    t.same([a.links!.oversized, a.forwardCount], [[], 0]);
   },
 );
 
@@ -138,5 +139,5 @@ t.test("a message beyond the link's messageBytes holds up no others, and can be 
   net.run();
   a.links!.notify('a-b', { type: 'resume' });
   net.run();
-  t.same([got(), a.links!.oversized, a.broker.replica.state.links.forwards.size], ['1 3 4', [], 0]);
+  t.same([got(), a.links!.oversized, a.forwardCount], ['1 3 4', [], 0]);
 });

@@ -133,6 +133,11 @@ export class Site implements ConnectionPort {
     this.lead();
   }
 
+  /** The number of topic messages that it keeps for other brokers. */
+  get forwardCount(): number {
+    return [...this.broker.replica.linkRecovery.topicMessages()].length;
+  }
+
   lead(): void {
     this.broker.startMastership(this.log);
     this.broker.master!.setWindow(1 << 26, '');

@@ -16,6 +16,8 @@ const prefixes = {
   dsub: '/dsub/',
   /** The queue that retains the last messages of a topic. */
   retained: '/retained/',
+  /** The queue of the messages that wait for a linked broker. */
+  forward: '/forward/',
   /** The queue that represents a client-id. */
   client: '/client/',
   /** The queue of the jobs. */
@@ -210,4 +212,14 @@ export function topicOfRetained(queue: string): string | null {
 /** True if the queue stores messages for a topic's subscribers, who never see its name. */
 export function isTopicBacklog(name: string): boolean {
   return isDurableQueue(name) || isRetainedQueue(name);
+}
+
+/** Returns the queue in which the messages of that topic or temporary destination wait for a linked broker. */
+export function forwardQueueName(destination: string, broker: string): string {
+  return inHostOf(destination, prefixes.forward) + broker;
+}
+
+/** Its bare name is the id of the linked broker. */
+export function isForwardQueue(name: string): boolean {
+  return startsWithKind(name, prefixes.forward);
 }

@@ -81,7 +81,7 @@ export function plainName(name: string): string {
   return markStart(name) === -1 ? name : withMarks('', name);
 }
 
-const markedKinds = /(\/(?:(?:remote-temp-)?(?:queue|topic)|dsub|retained|client|scheduled))(@[\w-]+)(?=\/)/g;
+const markedKinds = /(\/(?:(?:remote-temp-)?(?:queue|topic)|dsub|retained|forward|client|scheduled))(@[\w-]+)(?=\/)/g;
 
 /** Makes the names of that host in a sentence plain. */
 export function withPlainNames(host: string, text: string): string {

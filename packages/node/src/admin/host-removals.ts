@@ -1,6 +1,6 @@
 import { featureLevels } from '@lockstep/core';
 import type { Broker } from '@lockstep/core';
-import { wholeHostName } from '@lockstep/kernel';
+import { hostOf, wholeHostName } from '@lockstep/kernel';
 import type { Clock, Logger, Timer } from '@lockstep/kernel';
 
 import type { LinkService } from '../links/link-service.ts';
@@ -59,14 +59,13 @@ export class HostRemovals {
   /** Costs less than `countMessages`. */
   mayHaveMessages(host: string): boolean {
     const { replica } = this.#ports.broker;
-    return replica.usageOf(host).messages > 0 || replica.state.links.describeBacklog(host).topics.size > 0;
+    return replica.usageOf(host).messages > 0 || replica.state.links.linksWithCopies(host).length > 0;
   }
 
   /** Counts the messages and jobs that are stored for a virtual host, whether it exists or not. */
   async countMessages(host: string): Promise<number> {
     const { broker, queueAdmin } = this.#ports;
     let messages = broker.replica.scheduledJobs(host).length;
-    for (const waiting of broker.replica.state.links.describeBacklog(host).topics.values()) messages += waiting;
     for await (const page of queuePages(queueAdmin, { hosts: [host] })) for (const { depth } of page) messages += depth;
     return messages;
   }
@@ -126,11 +125,12 @@ export class HostRemovals {
     return queues;
   }
 
-  /** A link of a later host would send these messages. Only the master can delete them. False: there are none. */
+  /** Only the master can end the interests of linked brokers. False: there are none, and no link has topic messages. */
   async #discardBacklog(host: string): Promise<boolean> {
     const { broker, links, nodeLinks } = this.#ports;
-    const { topics, links: bound, hasInterests } = broker.replica.state.links.describeBacklog(host);
-    if (topics.size === 0 && !(hasInterests && broker.mastershipNumber !== 0)) return false;
+    const bound = broker.replica.state.links.linksWithCopies(host);
+    const interests = broker.mastershipNumber === 0 ? [] : [...broker.replica.state.links.interests.all()];
+    if (bound.length === 0 && !interests.some(({ destination }) => hostOf(destination) === host)) return false;
     nodeLinks.discardHost(host);
     for (const link of bound) await links.execute({ type: 'release', link });
     await this.#pause(closingCheckMs);

@@ -4,6 +4,7 @@ import {
   compareNames,
   defaultHost,
   hostOf,
+  isForwardQueue,
   isJobQueue,
   isWholeHostName,
   runInTurns,
@@ -16,13 +17,14 @@ import { formatQuantity } from '../explain/wording.ts';
 import type { DeliveryRecordSource } from '../effect-delivery.ts';
 import { changeMessage } from './change-message.ts';
 import type { QueueAdminCursor, QueueAdminRequest, QueueAdminRefusal, QueueAdminStep, UnknownQueue } from './types.ts';
+import { forwardsNeedUpgrade } from '../links/backlog-service.ts';
 
 export interface QueueWorkPorts {
   readonly clock: Clock;
   readonly broker: {
     readonly master: Pick<Mastership, 'queueAdmin'> | null;
     readonly mastershipNumber: number;
-    readonly replica: Pick<Replica, 'applied'>;
+    readonly replica: Pick<Replica, 'applied' | 'hasForwardQueues'>;
     readonly status: Pick<StatusReader, 'describeQueue' | 'eachQueue' | 'queueNames'>;
   };
   readonly records: Pick<DeliveryRecordSource, 'readPayloads'>;
@@ -189,6 +191,12 @@ export class QueueWork {
     if ((order.type === 'pause' || order.type === 'move') && isJobQueue(order.queue)) {
       const reason = `${order.queue} holds the scheduled jobs, and is no queue to ${order.type}: \`lockstep jobs\` lists and deletes them`;
       return { done: false, why: 'refused', reason };
+    }
+    if (isForwardQueue(order.queue ?? '')) {
+      if (!this.#ports.broker.replica.hasForwardQueues)
+        return { done: false, why: 'refused', reason: forwardsNeedUpgrade };
+      const reason = `${order.queue} holds messages for a linked broker, which cannot be moved: browse or purge them`;
+      if (order.type === 'move') return { done: false, why: 'refused', reason };
     }
     if (order.type === 'pause' || order.type === 'resume' || order.queue === null) return null;
     const { known, paused, dispatch } = this.#ports.broker.status.describeQueue(order.queue);

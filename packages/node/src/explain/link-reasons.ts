@@ -1,4 +1,4 @@
-import { defaultHost, hostOf } from '@lockstep/kernel';
+import { bareName, defaultHost, hostOf } from '@lockstep/kernel';
 import type { DispatchDetails, Replica } from '@lockstep/core';
 
 import { describeObstacle } from '../links/link-obstacle.ts';
@@ -65,6 +65,20 @@ export function linkReasons(
       return { code: 'link-down', text, link, forMs };
     }),
   ];
+}
+
+/** Why the messages of a forward queue wait. */
+export function forwardReasons(queue: string, dispatch: DispatchDetails, input: ExplainInput): readonly Reason[] {
+  const broker = bareName(queue);
+  const [route] = input.links.remoteDemand(queue);
+  if (route !== undefined) {
+    const { link, room } = route;
+    const text = `the messages are for subscribers of broker ${broker}, and leave as link ${link} has room. If some stay, look for the alarm link-refused`;
+    return [{ code: 'far-consumers', text, link, broker, room }];
+  }
+  const text = `the messages are for subscribers of broker ${broker}, which can't be reached: start it, or repair the links to it. If it never returns, delete its messages and subscriptions with \`lockstep links discard ${broker}\``;
+  const link = input.links.details.find(({ peer }) => peer === broker)?.name ?? null;
+  return [{ code: 'far-consumers-lost', text, link, broker }, ...linkReasons(queue, dispatch, input)];
 }
 
 /** Returns the reason `link-down` without the link's last error. The master, of any version, has made its text. */

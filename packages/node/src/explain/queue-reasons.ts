@@ -1,5 +1,5 @@
 import type { ConsumerDetails, DispatchDetails, QueueDetails, DeadLetterCounts } from '@lockstep/core';
-import { bareName, hostOf, inHostOf, mentionsExchange, plainName, suggestName } from '@lockstep/kernel';
+import { bareName, hostOf, inHostOf, isForwardQueue, mentionsExchange, plainName, suggestName } from '@lockstep/kernel';
 
 import { formatWhereabouts } from './account-reasons.ts';
 import {
@@ -14,7 +14,7 @@ import {
 import type { ConsumerDescription, QueueFlow } from './consumer-text.ts';
 import { delayedReason } from './delay-reasons.ts';
 import type { ExplainInput } from './explain-input.ts';
-import { linkReasons } from './link-reasons.ts';
+import { forwardReasons, linkReasons } from './link-reasons.ts';
 import { boundReason, lostConnectionsRemedy } from './message-reasons.ts';
 import { retryText } from './retry-obstacles.ts';
 import type { Reason } from './types.ts';
@@ -37,10 +37,13 @@ export function summarizeQueue({ depth, bytes, dispatch }: QueueDetails): string
 export function queueReasons(queue: QueueDetails, input: ExplainInput, nearest: string | null): readonly Reason[] {
   const { dispatch } = queue;
   if (dispatch === null) return [];
+  const bound = queue.bound.map((one) => boundReason(one, one.messages));
+  if (isForwardQueue(queue.name) && queue.depth > 0)
+    return [...pausedReason(queue), ...bound, ...forwardReasons(queue.name, dispatch, input)];
   const reasons = [
     ...awaitedReason(queue, dispatch, input),
     ...pausedReason(queue),
-    ...queue.bound.map((one) => boundReason(one, one.messages)),
+    ...bound,
     ...slowReasons(dispatch, input),
     ...linkReasons(queue.name, dispatch, input),
     ...waitingReasons(queue, dispatch, input, nearest),

@@ -5,6 +5,7 @@ import type { OversizedMessages } from '@lockstep/federation';
 import type { LinkedNode } from './link-listener.ts';
 import type { DiscardOutcome, RemoteBacklogView } from './link-views.ts';
 import type { NodeLinks } from './node-links.ts';
+import type { LogPosition } from '@lockstep/kernel';
 
 const noLeader: DiscardOutcome = {
   done: false,
@@ -12,6 +13,10 @@ const noLeader: DiscardOutcome = {
   reason:
     'no master that can delete these messages has answered: check the master and its version with `lockstep status`',
 };
+
+export const forwardsNeedUpgrade =
+  'messages for linked brokers can be changed only when all nodes run version 0.6.0 or later: finish the upgrade first';
+const oldLevel: DiscardOutcome = { done: false, why: 'refused', reason: forwardsNeedUpgrade };
 
 /** Shows and deletes what is kept for other brokers, on whichever node operators ask. The master answers. */
 export class BacklogService {
@@ -59,8 +64,9 @@ export class BacklogService {
 
   async #readFirstTime(broker: string): Promise<number | null> {
     const { log, broker: local } = this.#node;
-    const position = local.master?.links?.backlogs.firstPosition(broker) ?? null;
-    if (position === null) return null;
+    const queues = local.master?.links?.forwards.queues().filter((one) => one.broker === broker) ?? [];
+    if (queues.length === 0) return null;
+    const position = Math.min(...queues.map(({ firstPosition }) => firstPosition)) as LogPosition;
     const [record] = await log.readPayloads([position]);
     if (!(record instanceof Uint8Array)) return null;
     return readMessage(record, { position, destination: '', deadLetter: null }).timestampMs;
@@ -71,6 +77,7 @@ export class BacklogService {
       const reason = `no message is known to be too large for a broker ${broker.slice(0, 200)}: the alarm link-refused names these brokers`;
       return { done: false, why: 'not-found', reason };
     }
+    if (!this.#node.broker.replica.hasForwardQueues) return oldLevel;
     const messages = this.#links.discardOversized(broker);
     if (messages !== null) return { done: true, messages };
     return { done: false, why: 'refused', reason: 'the links are sending or deleting messages now; try again' };
@@ -82,6 +89,7 @@ export class BacklogService {
       const reason = `nothing is kept for a broker ${broker.slice(0, 200)} that is away: \`lockstep links\` lists these brokers`;
       return { done: false, why: 'not-found', reason };
     }
+    if (!this.#node.broker.replica.hasForwardQueues) return oldLevel;
     if (this.#links.discardBacklog(broker)) return { done: true, messages: found.messages };
     return { done: false, why: 'refused', reason: 'the log accepts no entries now; try again' };
   }

@@ -90,10 +90,10 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
 
 function localStore(broker: Broker, link: string, host: string): LocalStore {
   // A bridge also ends after its port has closed, when `master.links` would open another.
-  const topicMessages = broker.master?.links?.topicMessages;
+  const port = broker.master?.links;
   return {
     countDropped: ({ destination, to }, cause) =>
-      topicMessages?.countDropped({ destination: inHost(host, destination), to }, cause),
+      port?.countDropped({ destination: inHost(host, destination), to }, cause),
     bound: () => broker.master?.links?.bound(link) ?? null,
     countFree: (queue) => {
       const capacity = broker.master?.links?.capacityFor(inHost(host, queue));

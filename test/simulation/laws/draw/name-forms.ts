@@ -53,6 +53,7 @@ const kinds: Readonly<Record<DestinationKind, NameForm>> = {
     headers: ['activemq.subscriptionName', 'x-queue-name', 'client-id'],
   },
   retained: { send: ['/retained/$A', '{queue $I}'] },
+  forward: { send: ['/forward/rome', '/forward/paris'] },
   client: { send: ['/client/one'] },
   scheduled: { send: [jobQueue, jobCommandTopic], headers: ['AMQ_SCHEDULER_ACTION', 'AMQ_SCHEDULED_REPEAT'] },
 };

@@ -1,4 +1,4 @@
-import { defaultHost, durableQueueName, inHost, isTopic } from '@lockstep/kernel';
+import { defaultHost, durableQueueName, inHost, isForwardQueue, isTopic } from '@lockstep/kernel';
 
 import { clientDestination, ownerAttributes } from '../../model/destinations/client-id.ts';
 import { joinComposite, splitComposite } from '../../model/destinations/composite.ts';
@@ -90,7 +90,8 @@ export class SessionSubscriptions {
     const { subscription, destination } = request;
     const { subscriptionRoom } = this.#parts;
     const parts = splitComposite(destination);
-    if (!parts.every(isDestination)) return badDestination(destination);
+    const isBrowsed = (name: string): boolean => request.options?.browser === true && isForwardQueue(name);
+    if (!parts.every((name) => isDestination(name) || isBrowsed(name))) return badDestination(destination);
     if (this.of(session).has(subscription)) return subscriptionInUse(subscription);
     const prefetchMessages = Math.min(request.prefetchMessages, subscriptionRoom.windowMessagesMax);
     const refusal =

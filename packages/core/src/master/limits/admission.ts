@@ -1,4 +1,4 @@
-import { hostOf, isNamedQueue, isReadableLength } from '@lockstep/kernel';
+import { hostOf, isForwardQueue, isNamedQueue, isReadableLength } from '@lockstep/kernel';
 
 import type { DestinationNames } from '../../model/commands/destination-names.ts';
 import { SequencedMessageReader } from '../../model/commands/sequenced-message-reader.ts';
@@ -183,7 +183,10 @@ export class CostAdmission {
     // No client could subscribe to it.
     if (!isReadableLength(readRouteTopic(message.destination)))
       return { ...badDestination(message.destination), code: 'too-large' };
-    return this.#refusalOf(this.newCost().addMessages(message), 'received');
+    const cost = this.newCost().addMessages(message);
+    // The message names its further brokers itself: see `RefusedTopicTransfers`.
+    for (const queue of cost.queues?.keys() ?? []) if (isForwardQueue(queue)) cost.queues!.delete(queue);
+    return this.#refusalOf(cost, 'received');
   }
 
   /** Reserves the cost of a message in the next proposal, whatever the limits say. */

@@ -1,4 +1,5 @@
 import {
+  forwardQueueName,
   hasHostMark,
   hostOf,
   inHostOf,
@@ -23,6 +24,7 @@ import type { ReplicatedState } from '../../state/replicated-state.ts';
 import { receiversOf, streamGrowthOf } from '../../state/streams/stream-growth.ts';
 import { retainShare, streamShare } from './bounds.ts';
 import { keepsOut } from './queue-limits.ts';
+import { routedBrokers } from '../../state/messages/enqueue-message.ts';
 
 export interface PricingPorts {
   readonly state: ReplicatedState;
@@ -96,10 +98,13 @@ export class NetCost {
     if (waits) {
       recordBytes = this.#addToQueue(inHostOf(destination, jobQueue), count, size, this.all, host);
       for (const cost of [this.all, host]) cost?.addJobs(count);
-    } else if (isOfTopic && state.links.needsStored(readRouteTopic(destination), true)) {
-      this.all.addUnqueued(count, 0);
-      host?.addUnqueued(count, size);
-      recordBytes = size;
+    } else if (isOfTopic) {
+      for (const broker of routedBrokers(destination, state.links.brokersFor(readRouteTopic(destination)))) {
+        const queue = forwardQueueName(destination, broker);
+        recordBytes = this.#addToQueue(queue, count, size, this.all, host);
+        for (const cost of [this.all, host]) cost?.addForwards(count);
+        if (options.hasQueueLimits()) this.#addToLimit(queue, count, size, true);
+      }
     }
     this.all.bytes += recordBytes;
     if (host !== null) host.repeatedBytes += host.bytes - before - recordBytes;

@@ -66,6 +66,13 @@ export class QueueLimits {
     return found !== undefined && (found.list.length >= policy.messagesMax || found.bytes >= policy.bytesMax);
   }
 
+  /** Returns whether a queue with `rejectsTopics` is too full for a message. */
+  refusesTopic(queue: string, size: number): boolean {
+    return (
+      this.#options.hasQueueLimits() && this.#options.policyOf(queue).rejectsTopics && this.misses(queue, size, false)
+    );
+  }
+
   /** Returns the limit of the queue that the added messages would exceed. */
   #excess(queue: string, added: MessageTotals): Refusal | null {
     const policy = this.#options.policyOf(queue);

@@ -7,6 +7,7 @@ import { Fifo } from '../../model/fifo.ts';
 import type { BoundCopy } from '../../state/links/replicated-link-state.ts';
 import type { MasterPorts } from '../master-ports.ts';
 import { settlementWaitMs } from '../proposer.ts';
+import { describeForward } from '../../state/links/forward-queues.ts';
 
 type SeriesEntry = Extract<LinkEntry, { messages: unknown } | { refused: unknown }>;
 
@@ -42,7 +43,8 @@ export class LinkProposer {
     const lacksPaths = entry.type === 'interests' && !hasFeature(this.#ports.options, 'interestPaths');
     const command = linkCommand(lacksPaths ? { ...entry, changes: entry.changes.map(withoutPath) } : entry);
     // All later messages of the topics depend on it, and a repetition has no effect.
-    return this.#ports.proposer.propose(entry.type === 'interests' ? [command, command] : [command]) !== null;
+    const isRepeated = entry.type === 'interests' || entry.type === 'route';
+    return this.#ports.proposer.propose(isRepeated ? [command, command] : [command]) !== null;
   }
 
   /** The note names no series. It tells `LinkRecovery` that the entry does not finish a repair. */
@@ -88,7 +90,7 @@ export class LinkProposer {
   }
 
   #numbersOf({ position, to }: TopicBinding): SeriesNote['topics'][number] {
-    const forward = this.#ports.state.links.forwards.get(position);
+    const forward = describeForward(this.#ports.state, position, to);
     const numbers = to.map((broker) => forward?.to.find(([name]) => name === broker)?.[1] ?? 0);
     return { origin: forward?.origin ?? '', numbers };
   }

@@ -1,18 +1,25 @@
-import { assert, isNamedQueue, isTemporaryQueue, isTopic } from '@lockstep/kernel';
+import { isNamedQueue, isTemporaryQueue, isTopic } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
 import { enqueueCommand } from '../../model/commands/encoder.ts';
 import { receiveMessageCommand } from '../../model/commands/links.ts';
 import type { LinkEntry } from '../../model/commands/links.ts';
 import { DestinationPattern, hasWildcard } from '../../model/destinations/destination-pattern.ts';
-import { encodeEmptyRoute, encodeNotedRoute } from '../../model/destinations/topic-route.ts';
+import { encodeNotedRoute } from '../../model/destinations/topic-route.ts';
 import { LinkConsumers } from './link-consumers.ts';
 import type { ForwardedQueueMessage } from './link-consumers.ts';
 import type { BoundSeries } from '../../links/bound-series.ts';
 import { isRenumbered, withExpiry, withoutOldExpiry } from '../../links/forwarded-message.ts';
 import type { ForwardedMessage } from '../../links/forwarded-message.ts';
 import type { LinkCommand } from '../../links/link-command.ts';
-import type { LinkPort, LocalCapacity, LocalDemand, QueueOnLink, RemoteDemandSource } from '../../links/link-port.ts';
+import type {
+  LinkPort,
+  LocalCapacity,
+  LocalDemand,
+  QueueOnLink,
+  RemoteDemandSource,
+  UnstoredMessage,
+} from '../../links/link-port.ts';
 import type { TransferRefusal, SeriesProgress } from '../../links/received-series.ts';
 import type { RemoteInterest } from '../../links/remote-interests.ts';
 import { nextIncarnation } from '../../links/series-id.ts';
@@ -25,12 +32,13 @@ import { deliveriesIn, returnedFlag } from '../../state/messages/message-chunk.t
 import type { ReplicatedState } from '../../state/replicated-state.ts';
 import { LocalDemandTracker } from './local-demand-tracker.ts';
 import { copyMessage } from '../../model/copy-bytes.ts';
-import { OutgoingTopicMessages } from './outgoing-topic-messages.ts';
+import { MasterForwardPort } from './master-forward-port.ts';
 import { LinkProposer } from './link-proposer.ts';
 import { countIfUnreachable } from './unreachable-replies.ts';
 import { MasterRecordReader } from '../messages/master-record-reader.ts';
 import { RefusedTopicTransfers } from './refused-topic-transfers.ts';
-import { RemoteBacklogs } from './forward-removal.ts';
+import type { LinkDropCause } from '../../model/topic-drops.ts';
+import type { PublishedMessage } from '../../protocol/messages.ts';
 import { retainUnstored } from '../streams/retain-unstored.ts';
 import type { CostAdmission } from '../limits/admission.ts';
 import type { MasterContext } from '../master-context.ts';
@@ -49,9 +57,8 @@ export class MasterLinkPort implements LinkPort {
   readonly startPosition: number;
   readonly checksInvariants: boolean;
   readonly now: () => number;
-  readonly backlogs: RemoteBacklogs;
+  readonly forwards: MasterForwardPort;
   readonly limits: CostAdmission;
-  readonly topicMessages: OutgoingTopicMessages;
   isClosed = false;
   readonly #context: MasterContext;
   readonly #state: ReplicatedState;
@@ -61,6 +68,7 @@ export class MasterLinkPort implements LinkPort {
   readonly #proposer: LinkProposer;
   readonly #refusedTopics: RefusedTopicTransfers;
   #remoteDemand: RemoteDemandSource | null = null;
+  #sendUnstored = ({ message }: UnstoredMessage): void => this.countDropped(message, 'link-down');
   /** The last received topic message that is stored, by its position, and the last other one, by its number. */
   #lastStored = 0;
   #lastUnstored = 0;
@@ -82,20 +90,20 @@ export class MasterLinkPort implements LinkPort {
     this.checksInvariants = options.checksInvariants;
     this.now = now;
     this.limits = context.limits;
-    this.topicMessages = new OutgoingTopicMessages(context);
-    this.#changes = { forwards: this.topicMessages.forwards, missed: [], refused: [], topics: new Set() };
+    this.#changes = { late: [], missed: [], refused: [], topics: new Set() };
     state.links.changes = this.#changes;
     state.temporaryQueues.onDropped = (queue) => countIfUnreachable(context, queue);
     this.#proposer = new LinkProposer(context);
     this.#refusedTopics = new RefusedTopicTransfers(context);
     this.#localDemand = new LocalDemandTracker(context);
     this.#records = new MasterRecordReader(options.records);
-    this.backlogs = new RemoteBacklogs(context);
-    topicDispatcher.outgoing = this.topicMessages;
+    this.forwards = new MasterForwardPort(context, this.#proposer, this.#changes);
+    topicDispatcher.outgoing = this;
   }
 
   close(): void {
     this.isClosed = true;
+    if (this.forwards.converted !== null) this.forwards.converted.isClosed = true;
     this.#localDemand.close();
     this.#context.topicDispatcher.outgoing = null;
     this.#state.links.changes = null;
@@ -187,11 +195,12 @@ export class MasterLinkPort implements LinkPort {
     return { ...this.#localDemand.capacityFor(destination), queueSpace };
   }
 
-  connect(remoteDemand: RemoteDemandSource): void {
+  connect(remoteDemand: RemoteDemandSource, sendUnstored: (unstored: UnstoredMessage) => void): void {
     const { dispatcher, options } = this.#context;
     const { timers } = dispatcher;
     const { queues, declarations } = this.#state;
     this.#remoteDemand = remoteDemand;
+    this.#sendUnstored = sendUnstored;
     this.#linkConsumers = new LinkConsumers(remoteDemand, {
       dispatcher,
       queues,
@@ -241,7 +250,8 @@ export class MasterLinkPort implements LinkPort {
       if (router.isRouteUncertain(destination)) return false;
       if (this.#lastUnstored > distribution.completed && !distribution.logIncomplete()) return false;
       const published = { stored: 0, destination, timestampMs, message: command.message };
-      route = router.route(destination, toTopicDelivery(0, 0, published), '') ?? encodeEmptyRoute(destination);
+      const brokers = message.to.map(([broker]) => broker);
+      route = router.routeReceived(destination, toTopicDelivery(0, 0, published), brokers);
       if (this.#refusedTopics.refuses(command, route)) command = { ...command, refusal: 'destination' };
     }
     // See `RecordCopier.holdsBackMessages`.
@@ -323,8 +333,34 @@ export class MasterLinkPort implements LinkPort {
     this.#records.request(copies.map(({ position }) => position));
   }
 
+  /**
+   * Sends the last message of the `TopicDistribution` to other brokers, once the caller has marked the result as
+   * complete. Null: no other broker wants it.
+   */
+  sendPublished({ destination, timestampMs, message }: PublishedMessage): { isComplete: boolean } | null {
+    const { links } = this.#state;
+    const { proposer, distribution } = this.#context;
+    const to = links.brokersFor(destination).map((broker) => [broker, 0] as const);
+    if (to.length === 0) return null;
+    const [number, result] = [distribution.last, { isComplete: false }];
+    this.#sendUnstored({
+      message: { destination, timestampMs, ...message, path: [links.self.broker], origin: links.origin, to },
+      after: proposer.position,
+      state: () => (result.isComplete ? 'ready' : number > distribution.completed ? 'pending' : 'void'),
+    });
+    return result;
+  }
+
   relayUnstored(message: ForwardedMessage): void {
-    this.topicMessages.addRelayed(message, this.#lastStored);
+    const { destination, path } = message;
+    const to = message.to.filter(([broker]) => !this.#state.links.isExcluded(destination, broker, path));
+    const after = this.#lastStored;
+    const state = (): 'pending' | 'ready' => (after > this.#state.applied ? 'pending' : 'ready');
+    if (to.length > 0) this.#sendUnstored({ message: { ...message, ...copyMessage(message), to }, after, state });
+  }
+
+  countDropped({ destination, to }: Pick<ForwardedMessage, 'destination' | 'to'>, cause: LinkDropCause): void {
+    for (const [broker] of to) this.#context.options.onTopicDrop(destination, cause, broker);
   }
 
   deliverUnstored({ destination, timestampMs, ...message }: ForwardedMessage): void {
@@ -353,10 +389,12 @@ export class MasterLinkPort implements LinkPort {
 
   recordsRead(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
     this.#records.read(positions, records);
+    this.forwards.converted?.records.read(positions, records);
   }
 
   /** Applies the changes since the last dispatch to the links' consumers. */
   beforeDispatch(): void {
+    if (!this.isClosed) this.forwards.flush();
     if (this.#linkConsumers === null) return;
     this.#updateDemand();
     for (const taken of this.#changes.missed.splice(0)) this.#remoteDemand?.returnCredit(taken);
@@ -366,7 +404,7 @@ export class MasterLinkPort implements LinkPort {
 
   /** Binds the messages that were dispatched to links, with one command for each link. */
   afterDispatch(): void {
-    if (this.checksInvariants) this.#checkInvariants();
+    if (this.checksInvariants) this.#state.links.checkInvariants(this.#state.applied);
     const assigned = this.#linkConsumers?.takeForwarded() ?? [];
     if (assigned.length === 0) return;
     const marksExclusive = hasFeature(this.#context.options, 'exclusiveLinks');
@@ -380,19 +418,6 @@ export class MasterLinkPort implements LinkPort {
       this.#bind('bind', link, bind);
       this.#bind('bindExclusive', link, bindExclusive);
     }
-  }
-
-  #checkInvariants(): void {
-    const { bound, received, seen } = this.#state.links;
-    for (const [link, { series }] of bound) {
-      assert(series.id.link === link, 'a series belongs to the link that it names');
-      for (const { place, forward, position } of series.items()) {
-        assert((place === null) !== (forward === null), 'a bound message is of a queue or of a topic');
-        assert(position <= this.#state.applied, 'only an applied message is bound');
-      }
-    }
-    for (const series of received.values()) series.checkInvariants();
-    for (const numbers of seen.values()) numbers.checkInvariants();
   }
 
   #bind(type: 'bind' | 'bindExclusive', link: string, messages: readonly ForwardedQueueMessage[]): void {

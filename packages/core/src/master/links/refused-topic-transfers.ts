@@ -1,3 +1,5 @@
+import { forwardQueueName } from '@lockstep/kernel';
+
 import type { LinkCommand } from '../../links/link-command.ts';
 import { compareSeries, seriesLane } from '../../links/series-id.ts';
 import type { SeriesId } from '../../links/series-id.ts';
@@ -42,10 +44,12 @@ export class RefusedTopicTransfers {
     const { series, number, message } = transfer;
     const { destination, headerBlock, body, origin, to } = message;
     const mine = to.find(([broker]) => broker === state.links.self.broker);
-    if (mine === undefined) return false;
-    const isFull = limits.refusalOfReceived({ destination: route, size: headerBlock.length + body.length }) !== null;
+    const size = headerBlock.length + body.length;
+    const isFull =
+      (mine !== undefined && limits.refusalOfReceived({ destination: route, size }) !== null) ||
+      to.some(([broker]) => limits.queues.refusesTopic(forwardQueueName(destination, broker), size));
     if (!isFull && this.#refused.size === 0) return false;
-    const [key, id] = [`${seriesLane(series)} ${destination}`, `${origin} ${mine[1]}`];
+    const [key, id] = [`${seriesLane(series)} ${destination}`, `${origin} ${(mine ?? to[0])?.join()}`];
     const known = this.#refused.get(key);
     const transfers = known !== undefined && compareSeries(known.series, series) === 0 ? known.transfers : null;
     const isRefused = (transfers !== null && wouldOvertake(id, transfer, transfers)) || isFull;

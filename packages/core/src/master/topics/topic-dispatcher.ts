@@ -1,9 +1,8 @@
 import { matchesAdvisories } from '@lockstep/kernel';
 import { DestinationIndex } from '../../model/destinations/destination-index.ts';
-import type { Publication, TopicInterest } from '../../protocol/messages.ts';
+import type { Publication, PublishedMessage, TopicInterest } from '../../protocol/messages.ts';
 import { levelBytesOf, subscriptionPrices } from '../../state/limits/costs.ts';
 import type { EarlyPublications } from '../../upgrade/early-publications.ts';
-import type { OutgoingTopicMessages } from '../links/outgoing-topic-messages.ts';
 import type { EdgeConnection } from '../nodes/edge-connection.ts';
 
 /**
@@ -13,7 +12,7 @@ import type { EdgeConnection } from '../nodes/edge-connection.ts';
 export class TopicDispatcher {
   readonly #connections = new DestinationIndex<EdgeConnection>();
   /** Receives every message that is not stored, for other brokers. Null: there are no links. */
-  outgoing: OutgoingTopicMessages | null = null;
+  outgoing: { sendPublished(message: PublishedMessage): { isComplete: boolean } | null } | null = null;
   /** Destinations whose subscriptions have changed; the reader clears the set. Null: not tracked. */
   changedDestinations: Set<string> | null = null;
   /** The number of subscriptions to advisories. */

@@ -2,7 +2,6 @@ import { Fifo } from '../../model/fifo.ts';
 import type { Refusal } from '../../model/requests.ts';
 import type { MasterMessage, NodeMessage, SessionKey } from '../../protocol/messages.ts';
 import { independentKeyBase } from '../../protocol/refused-sessions.ts';
-import type { UnstoredMessage } from '../links/outgoing-topic-messages.ts';
 
 type Publish = Extract<NodeMessage, { type: 'publish' }>;
 
@@ -17,7 +16,7 @@ export interface WaitingPublication {
   completeWith: number;
   refusal: Refusal | null;
   /** Null: it is stored, or no other broker wants it. */
-  unstored: UnstoredMessage | null;
+  unstored: { isComplete: boolean } | null;
 }
 
 /** Maximum number of refused sessions, and below feature level 3 of refusals, that are remembered. The sessions end soon. */

@@ -135,7 +135,7 @@ export class TopicReceiver {
       if (typeof decided === 'number') publication.position = decided;
       else publication.message = null;
       if (typeof decided === 'number') countIfUnreachable(this.#context, message!.destination);
-      if (decided === 0) publication.unstored = this.#context.topicDispatcher.outgoing?.addPublished(message!) ?? null;
+      if (decided === 0) publication.unstored = this.#context.topicDispatcher.outgoing?.sendPublished(message!) ?? null;
       if (typeof decided !== 'object') continue;
       publication.refusal = decided;
       publisher.refuse(publication.number, message!.from, decided);

@@ -1,4 +1,4 @@
-import { isTopic, TurnBudget } from '@lockstep/kernel';
+import { forwardQueueName, isTopic, TurnBudget } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
 import { ByteWriter } from '../../model/commands/byte-writer.ts';
@@ -6,7 +6,12 @@ import { writeStoredMessage } from '../../model/commands/encoder.ts';
 import { commandType } from '../../model/commands/format.ts';
 import { writeSequencedHead } from '../../model/commands/sequence-encoder.ts';
 import type { TopicSource } from '../../state/declarations/declarations.ts';
-import { encodeTopicRoute, encodeEmptyRoute, readRouteTopic } from '../../model/destinations/topic-route.ts';
+import {
+  encodeEmptyRoute,
+  encodeMissingRoute,
+  encodeTopicRoute,
+  readRouteTopic,
+} from '../../model/destinations/topic-route.ts';
 import type { Message } from '../../model/effects.ts';
 import type { MessageFilter } from '../../model/message-filter.ts';
 import { readMessage } from '../../model/read-message.ts';
@@ -71,7 +76,33 @@ export class TopicRouter {
    */
   route(topic: string, message: Message, sender: string, mayRefuse: boolean = true): string | null {
     if (this.#missed.length > 0) this.#missed = [];
-    return this.#route(topic, message, sender, mayRefuse);
+    const route = this.#route(topic, message, sender, mayRefuse);
+    const { state, options } = this.#ports;
+    if (!options.hasQueueLimits()) return route;
+    const isStored = route !== null || state.links.needsStored(topic, message.attributes?.persistence !== 'no');
+    return isStored ? this.#withoutFull(topic, route, message, state.links.brokersFor(topic), mayRefuse) : null;
+  }
+
+  /** Like `route`, for a message that a link has brought for these brokers. */
+  routeReceived(topic: string, message: Message, brokers: readonly string[]): string {
+    if (this.#missed.length > 0) this.#missed = [];
+    return this.#withoutFull(topic, this.#route(topic, message, ''), message, brokers, true) ?? encodeEmptyRoute(topic);
+  }
+
+  /** Adds to the route that the full forward queues of these brokers miss the message. */
+  #withoutFull(
+    topic: string,
+    route: string | null,
+    { headerBlock, body }: Message,
+    brokers: readonly string[],
+    mayRefuse: boolean,
+  ): string | null {
+    if (!this.#ports.options.hasQueueLimits()) return route;
+    const full = brokers
+      .map((broker) => forwardQueueName(topic, broker))
+      .filter((queue) => this.#ports.limits.queues.misses(queue, headerBlock.length + body.length, mayRefuse));
+    for (const queue of full) this.#missed.push([topic, queue]);
+    return full.length === 0 ? route : encodeMissingRoute(route ?? encodeEmptyRoute(topic), full);
   }
 
   /** The messages of the last `route` or `routeParts` are accepted, and are not routed again. */
@@ -129,7 +160,9 @@ export class TopicRouter {
     const topic = readRouteTopic(destination);
     if (this.isRouteUncertain(topic)) return null;
     const message = readMessage(part, { position: 0 as LogPosition, destination: topic, deadLetter: null });
-    const route = this.#route(topic, message, sender) ?? encodeEmptyRoute(topic);
+    const brokers = this.#ports.state.links.brokersFor(topic);
+    const route =
+      this.#withoutFull(topic, this.#route(topic, message, sender), message, brokers, true) ?? encodeEmptyRoute(topic);
     if (route === destination) return part;
     const out = new ByteWriter(0);
     writeSequencedHead(out, epoch, number, commandType.transactionPart);

@@ -21,6 +21,8 @@ import {
   writeReceivedMessageHead,
   writeText,
 } from './link-heads.ts';
+import { LinkFilter } from '../../links/link-filter.ts';
+import type { LinkRoute } from '../../links/link-routes.ts';
 
 /** The kind of a `link` command, written after its type. These numbers are stored in logs. */
 const kind = {
@@ -38,6 +40,9 @@ const kind = {
   bindExclusive: 50,
   /** An `endSeries` with `isDoubtful`. Needs feature level 6. */
   endDoubtfulSeries: 60,
+  /** These two need feature level 7. */
+  beginForwardQueues: 115,
+  route: 116,
 } as const;
 
 /** All known kinds of `link` commands. */
@@ -51,6 +56,9 @@ export type LinkEntry =
   /** All messages that a turn binds to one link. `bindExclusive`: they go to their queue's exclusive consumer. */
   | { readonly type: 'bind' | 'bindExclusive'; readonly link: string; readonly messages: readonly QueueBinding[] }
   | { readonly type: 'bindTopic'; readonly link: string; readonly messages: readonly TopicBinding[] }
+  /** See `ReplicatedLinkState.hasQueues`. */
+  | { readonly type: 'beginForwardQueues' }
+  | { readonly type: 'route'; readonly route: LinkRoute }
   | { readonly type: 'interests'; readonly changes: readonly InterestChange[] };
 
 /**
@@ -135,6 +143,11 @@ function writeEntry(out: ByteWriter, entry: LinkEntry): void {
         writeList(out, to, (broker) => writeText(out, broker));
       });
       break;
+    case 'beginForwardQueues':
+      break;
+    case 'route':
+      writeLinkRoute(out, entry.route);
+      break;
     case 'interests':
       writeList(out, entry.changes, (change) => writeInterest(out, change));
       break;
@@ -170,6 +183,10 @@ export function readLinkEntry(input: ByteReader): LinkEntry {
       const read = (): TopicBinding => ({ position: input.number(), to: readList(input, () => readText(input)) });
       return { type: 'bindTopic', link: readText(input), messages: readList(input, read) };
     }
+    case kind.beginForwardQueues:
+      return { type: 'beginForwardQueues' };
+    case kind.route:
+      return { type: 'route', route: readLinkRoute(input) };
     default:
       assert(code === kind.interests, `a command about links is of the unknown kind ${code}`);
       return { type: 'interests', changes: readList(input, () => readInterest(input)) };
@@ -222,6 +239,30 @@ export function readInterest(input: ByteReader): InterestChange {
   const since = [input.number(), input.number(), input.number()] as const;
   const via = code === 3 && { via: readList(input, () => readText(input)) };
   return { destination, broker, interest: { destination, broker, since, durable: code >= 2, ...via } };
+}
+
+export function writeLinkRoute(out: ByteWriter, { link, peer, filter, paths }: LinkRoute): void {
+  const writeTexts = (texts: readonly string[]): void => writeList(out, texts, (text) => writeText(out, text));
+  const writeFilter = ({ options }: LinkFilter): void => [options.include, options.exclude].forEach(writeTexts);
+  for (const text of [link, peer, filter.host]) writeText(out, text);
+  writeFilter(filter);
+  writeList(out, paths, ({ brokers, filters }) => {
+    writeTexts(brokers);
+    out.byte(filters === null ? 0 : 1);
+    if (filters !== null) writeList(out, filters, writeFilter);
+  });
+}
+
+export function readLinkRoute(input: ByteReader): LinkRoute {
+  const [link, peer, host] = [readText(input), readText(input), readText(input)];
+  const readTexts = (): readonly string[] => readList(input, () => readText(input));
+  const readFilter = (): LinkFilter => new LinkFilter({ include: readTexts(), exclude: readTexts() }, host);
+  const filter = readFilter();
+  const paths = readList(input, () => ({
+    brokers: readTexts(),
+    filters: input.byte() === 0 ? null : readList(input, readFilter),
+  }));
+  return { link, peer, filter, paths };
 }
 
 /** Reused for each `takeOver`. */

@@ -23,6 +23,16 @@ export function encodeEmptyRoute(topic: string): string {
   return joinComposite([topic, exclusionMark]);
 }
 
+/** Adds forward queues that miss the message to a route of any of these forms. */
+export function encodeMissingRoute(route: string, queues: readonly string[]): string {
+  return joinComposite([route, ...queues.map((queue) => exclusionMark + queue)]);
+}
+
+/** Whether `encodeMissingRoute` has added the queue. */
+export function routeMisses(route: string, queue: string): boolean {
+  return route.includes(queue) && splitComposite(route).includes(exclusionMark + queue);
+}
+
 /** Encodes an imported message that only these linked brokers and queues receive: `TOPIC,!,paris,rome`. */
 export function encodeLinksRoute(topic: string, brokers: readonly string[], queues: readonly string[]): string {
   return joinComposite([topic, exclusionMark, ...brokers, ...queues]);

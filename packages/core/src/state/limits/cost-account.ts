@@ -3,6 +3,7 @@ import { defaultHost, hostOf, isRetainedQueue } from '@lockstep/kernel';
 import type { Declaration } from '../../model/declarations.ts';
 import {
   declarationBytesOf,
+  forwardHeapBytes,
   indexBytesOf,
   jobHeapBytes,
   queueHeapBytesOf,
@@ -46,7 +47,12 @@ export class Cost {
     this.heapBytes += jobs * jobHeapBytes;
   }
 
-  /** Adds messages that wait outside of queues: for another broker, or for a copy of their record. */
+  /** Adds what the messages of a forward queue cost besides `addMessages`. */
+  addForwards(messages: number): void {
+    this.heapBytes += messages * forwardHeapBytes;
+  }
+
+  /** Adds messages that wait for a copy of their record. */
   addUnqueued(messages: number, bytes: number): void {
     this.bytes += bytes;
     this.overheadBytes += messages * recordOverheadBytes;

@@ -38,7 +38,9 @@ export function queueHeapBytesOf(queue: string): number {
   const { atNode, atMaster } = subscriptionPrices.match;
   return 2560 + (isNamedQueue(queue) ? atNode + atMaster : 0);
 }
-/** A message that waits for another broker, or for a copy of its record. */
+/** A message of a forward queue, besides its place in the index: see `Forward`. */
+export const forwardHeapBytes = 224;
+/** A message that waits for a copy of its record. */
 export const unqueuedHeapBytes = 256;
 /** A job, besides its place in the index: the master keeps its due time in a heap and in a map (`DelayedMessages`). */
 export const jobHeapBytes = 128;

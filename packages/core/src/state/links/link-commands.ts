@@ -10,7 +10,7 @@ import { splitComposite } from '../../model/destinations/composite.ts';
 import { readRouteTopic } from '../../model/destinations/topic-route.ts';
 import { BoundSeries } from '../../links/bound-series.ts';
 import type { ReleasedMessages } from '../../links/bound-series.ts';
-import type { DeliveryHistory, ForwardingTarget } from '../../links/forwarded-message.ts';
+import type { DeliveryHistory, TopicCopy } from '../../links/forwarded-message.ts';
 import { seriesWithoutHost } from '../../links/hosted-ids.ts';
 import { ReceivedSeries } from '../../links/received-series.ts';
 import type { TransferRefusal } from '../../links/received-series.ts';
@@ -19,7 +19,7 @@ import type { SeriesId } from '../../links/series-id.ts';
 import type { BoundCopy, BoundLink, ReplicatedLinkState } from './replicated-link-state.ts';
 import { asRedelivered, isGap, LinkRecovery } from './link-recovery.ts';
 import type { LostEntries } from '../recovery/lost-entries.ts';
-import type { PendingForward } from './pending-forwards.ts';
+import { addForward, beginForwardQueues, countLeft, findForward, takeForward } from './forward-queues.ts';
 import {
   deliveriesIn,
   deliveriesMax,
@@ -31,7 +31,7 @@ import {
 } from '../messages/message-chunk.ts';
 import { noTraits, traitsOf } from '../messages/message-traits.ts';
 import type { TransactionPart } from '../nodes/proposal-sequence-state.ts';
-import { addForward, boundQueues, enqueueInto } from '../messages/enqueue-message.ts';
+import { boundQueues, enqueueInto, routedBrokers } from '../messages/enqueue-message.ts';
 import type { Queue } from '../queues/queue.ts';
 import type { ReplicatedState } from '../replicated-state.ts';
 
@@ -104,6 +104,10 @@ export class LinkCommands {
       case 'bindTopic':
         this.#bindTopics(entry);
         break;
+      case 'beginForwardQueues':
+        return beginForwardQueues(this.#state);
+      case 'route':
+        return links.routes.add(entry.route);
       case 'interests':
         for (const change of entry.changes) links.setInterest(change);
         break;
@@ -127,7 +131,7 @@ export class LinkCommands {
     input.skip(1);
     const part = read();
     this.#links.receivedHistory.note({ series: received.progress.id, broker: series.broker }, number, position);
-    const { destination, size } = part;
+    const { destination } = part;
     if (routing.to.length === 0) {
       this.#store(part, splitComposite(destination), null, history);
       return false;
@@ -136,11 +140,30 @@ export class LinkCommands {
     const mine = routing.to.find(([broker]) => broker === self);
     const route = `${seriesLane(series)} ${routing.path.join()}`;
     const isNew = mine !== undefined && this.#links.noteSeen(destination, routing.origin, mine[1], route);
-    const to = routing.to.filter((addressee) => addressee !== mine);
-    const forward = to.length === 0 ? null : { ...routing, topic: readRouteTopic(destination), position, size, to };
+    const forward = routing.to.length === 1 && mine !== undefined ? null : this.#relay(part, routing, self);
     const queues = isTopic(destination) ? boundQueues(this.#state, destination) : [destination];
     this.#store(part, isNew ? queues : [], forward, history);
     return isNew;
+  }
+
+  /** Returns the copy for the further brokers of a received message; null: none of them gets it. */
+  #relay(
+    { destination, position, size, attributes }: TransactionPart,
+    { origin, path, arrivedMs, to: all }: Pick<TopicCopy, 'origin' | 'path' | 'arrivedMs' | 'to'>,
+    self: string,
+  ): TopicCopy | null {
+    const topic = readRouteTopic(destination);
+    const routed = new Set(
+      routedBrokers(
+        destination,
+        all.map(([broker]) => broker),
+      ),
+    );
+    const to = all.filter(
+      ([broker]) => broker !== self && routed.delete(broker) && !this.#links.isExcluded(topic, broker, path),
+    );
+    const expiresAtMs = attributes?.expiresAtMs ?? 0;
+    return to.length === 0 ? null : { topic, position, size, origin, path, arrivedMs, expiresAtMs, to };
   }
 
   /**
@@ -150,7 +173,7 @@ export class LinkCommands {
   #store(
     { destination, position, size, timestampMs, attributes }: TransactionPart,
     queues: readonly string[],
-    forward: PendingForward | null,
+    forward: TopicCopy | null,
     history: Required<DeliveryHistory> | null,
   ): void {
     const priority = attributes?.priority ?? defaultPriority;
@@ -237,25 +260,19 @@ export class LinkCommands {
 
   #bindTopics({ link, messages }: Entry<'bindTopic'>): void {
     const series = this.#links.bound.get(link)?.series;
-    const { forwards, changes } = this.#links;
-    for (const { position, to: brokers } of messages) {
-      const forward = forwards.get(position);
-      const isTaken = ([broker]: ForwardingTarget): boolean => brokers.includes(broker);
-      const to = forward?.to.filter(isTaken) ?? [];
-      if (series === undefined || forward === undefined || to.length === 0) {
-        if (to.length > 0) changes?.forwards.push({ ...forward!, to });
-        changes?.missed.push({ link, creditKey: null });
+    const { changes } = this.#links;
+    for (const { position, to } of messages) {
+      const forward = series === undefined ? null : takeForward(this.#state, position, to);
+      if (forward !== null) {
+        const { topic: destination, size } = forward;
+        series!.bind({ destination, creditKey: null, position: forward.position, size, place: null, forward });
         continue;
       }
-      const rest = forward.to.filter((addressee) => !isTaken(addressee));
-      const { topic: destination, size } = forward;
-      if (rest.length === 0) forwards.delete(position);
-      else {
-        forwards.set({ ...forward, to: rest });
-        this.#state.messages.retainShared(position, size);
+      changes?.missed.push({ link, creditKey: null });
+      for (const queue of to.flatMap((broker) => findForward(this.#state, broker, position) ?? [])) {
+        queue.listener?.onUnchanged();
+        changes?.late.push({ queue: queue.name, position, isOversized: false });
       }
-      const copy = { destination, creditKey: null, position: forward.position, size };
-      series.bind({ ...copy, place: null, forward: { ...forward, to } });
     }
   }
 
@@ -273,6 +290,7 @@ export class LinkCommands {
     const transfer = { series: series.id, broker: series.peer.broker };
     for (const { item, number } of gone) {
       if (item.place !== null) this.#state.accounts.leave(item.destination, 'forwarded');
+      else if (!rerouted.has(item)) countLeft(this.#state, item.forward!, 'forwarded');
       if (!isRemovalSeries(series.id) && !isGap(item)) this.#links.sentHistory.note(transfer, number, item.position);
       this.#state.messages.releaseShared(item.position, item.size);
     }
@@ -280,9 +298,10 @@ export class LinkCommands {
       const mayBeDelivered = isDoubtful && reason === null;
       if (mayBeDelivered && item.forward !== null)
         this.#links.doubtfulThrough = Math.max(this.#links.doubtfulThrough, item.position);
-      if (item.forward !== null && !rerouted.has(item) && reason !== 'gone')
-        addForward(this.#state, item.forward, reason === 'message');
-      else if (item.place !== null && reason !== 'gone') {
+      if (item.forward !== null && !rerouted.has(item)) {
+        if (reason === 'gone') countLeft(this.#state, item.forward, 'deleted');
+        else addForward(this.#state, item.forward, reason === 'message' ? 'oversized' : 'returned');
+      } else if (item.place !== null && reason !== 'gone') {
         this.#putBack(mayBeDelivered ? asRedelivered(item) : item, reason);
         continue;
       } else if (item.place !== null) this.#state.accounts.leave(item.destination, 'deleted');
@@ -313,7 +332,7 @@ export class LinkCommands {
     const { series } = bound;
     for (let number = Math.max(series.settled, bound.reroutedUpTo) + 1; number <= series.last; number++) {
       const { forward } = series.at(number)!;
-      if (forward !== null) addForward(this.#state, forward);
+      if (forward !== null) addForward(this.#state, forward, 'returned');
     }
     bound.reroutedUpTo = series.last;
   }

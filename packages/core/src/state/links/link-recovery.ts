@@ -11,6 +11,7 @@ import type { LiveMessage } from '../messages/live-messages.ts';
 import { returnedFlag } from '../messages/message-chunk.ts';
 import type { BoundCopy } from './replicated-link-state.ts';
 import type { ReplicatedState } from '../replicated-state.ts';
+import { addForward, countLeft, listForwards, takeForward } from './forward-queues.ts';
 
 /** What a log has lost besides single entries. */
 export interface LogLosses {
@@ -78,9 +79,12 @@ export class LinkRecovery {
 
   /** The topic messages that the state keeps for other brokers, each once, in the order of the log. */
   *topicMessages(): Iterable<LiveMessage> {
-    const { forwards, bound } = this.#state.links;
+    const { bound } = this.#state.links;
     const copies = [...bound.values()].flatMap(({ series }) => [...series.items()]);
-    const all = [...forwards.values(), ...copies.flatMap(({ forward }) => (forward?.to.length ? [forward] : []))];
+    const all = [
+      ...listForwards(this.#state),
+      ...copies.flatMap(({ forward }) => (forward?.to.length ? [forward] : [])),
+    ];
     const byPosition = new Map<number, LiveMessage>();
     for (const { position, topic: destination, size, to } of all.sort((one, other) => one.position - other.position)) {
       const forLinks = [...new Set([...(byPosition.get(position)?.forLinks ?? []), ...to.map(([broker]) => broker)])];
@@ -217,20 +221,16 @@ export class LinkRecovery {
     { position, to }: TopicBinding,
     noted: SeriesNote['topics'][number] | undefined,
   ): SharedRecord | null {
-    const { forwards } = this.#state.links;
-    const forward = forwards.get(position);
-    const targets = to
-      .map((broker, i): ForwardingTarget => [broker, noted?.numbers[i] ?? 0])
-      .filter(([, number]) => number > 0);
-    if (forward === undefined) {
-      if (targets.length > 0) this.#unforwarded.add(position);
+    const numberOf = (broker: string): number => noted?.numbers[to.indexOf(broker)] ?? 0;
+    const copy = takeForward(this.#state, position, to);
+    if (copy === null) {
+      if (to.some((broker) => numberOf(broker) > 0)) this.#unforwarded.add(position);
       return null;
     }
-    if (targets.length > 0) {
-      const others = forward.to.filter(([broker]) => targets.every(([name]) => name !== broker));
-      forwards.set({ ...forward, origin: noted!.origin, to: [...others, ...targets] });
-    }
-    return forward;
+    const targets = copy.to.map(([broker, number]): ForwardingTarget => [broker, numberOf(broker) || number]);
+    addForward(this.#state, { ...copy, origin: noted?.origin || copy.origin, to: targets }, 'returned');
+    this.#state.messages.releaseShared(copy.position, copy.size);
+    return copy;
   }
 
   /** A lost answer may have refused messages. They return, like those that it may have confirmed. */
@@ -249,7 +249,7 @@ export class LinkRecovery {
 
   #createGap({ position, size }: SharedRecord): BoundCopy {
     this.#state.messages.retainShared(position, size);
-    const forward = { topic: '', position, size, origin: '', path: [], arrivedMs: 0, to: [] };
+    const forward = { topic: '', position, size, origin: '', path: [], arrivedMs: 0, expiresAtMs: 0, to: [] };
     return { destination: '', creditKey: null, position, size, place: null, forward };
   }
 
@@ -268,8 +268,8 @@ export class LinkRecovery {
 
   /** Marks the queued messages below that position as redelivered. */
   #markQueued(before: number, isExempt: (queue: string) => boolean): void {
-    for (const [name, { list }] of this.#state.queues) {
-      if (isExempt(name) || isJobQueue(name)) continue;
+    for (const [name, { list, isForward }] of this.#state.queues) {
+      if (isExempt(name) || isForward || isJobQueue(name)) continue;
       for (let from = 0; list.findFrom(from) && list.position < before;) {
         from = list.position + 1;
         list.setReturned();
@@ -279,11 +279,12 @@ export class LinkRecovery {
 
   /** Replaces the bound messages with these records by gaps. */
   #dropCopies(link: string, records: ReadonlySet<number>): void {
-    const { series } = this.#state.links.bound.get(link)!;
+    const { series, reroutedUpTo } = this.#state.links.bound.get(link)!;
     const intact = [...series.items()].find(({ position }) => !records.has(position));
-    const copies = [...series.items()].flatMap((copy) => {
+    const copies = [...series.items()].flatMap((copy, i) => {
       if (!records.has(copy.position)) return [copy];
       if (copy.place !== null) this.#state.accounts.leave(copy.destination, 'lost');
+      else if (series.settled + i >= reroutedUpTo) countLeft(this.#state, copy.forward!, 'lost');
       this.#state.messages.releaseShared(copy.position, copy.size);
       return intact === undefined ? [] : [this.#createGap(intact)];
     });
@@ -291,10 +292,8 @@ export class LinkRecovery {
   }
 
   #dropForward(position: number): void {
-    const { links, messages } = this.#state;
-    const forward = links.forwards.get(position);
-    if (forward === undefined) return;
-    links.forwards.delete(position);
-    messages.releaseShared(forward.position, forward.size);
+    const { messages } = this.#state;
+    for (const queue of [...messages.directory.forwardQueues.values()].flat())
+      if (queue.list.find(position)) messages.dropFound(queue, 'lost');
   }
 }

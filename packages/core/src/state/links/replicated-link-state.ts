@@ -1,6 +1,15 @@
-import { homeBrokerOf, hostMarkOf, hostOf, inHostOf, isTemporary, temporaryDestinationDemand } from '@lockstep/kernel';
+import {
+  assert,
+  forwardQueueName,
+  homeBrokerOf,
+  hostMarkOf,
+  hostOf,
+  inHostOf,
+  isTemporary,
+  temporaryDestinationDemand,
+} from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
-import type { ForwardingTarget } from '../../links/forwarded-message.ts';
+import type { ForwardingTarget, TopicCopy } from '../../links/forwarded-message.ts';
 import type { BoundSeries } from '../../links/bound-series.ts';
 import { idInHost, isHostedId, keyInHost } from '../../links/hosted-ids.ts';
 import { TransferHistory } from '../../links/transfer-history.ts';
@@ -8,14 +17,11 @@ import type { InterestChange } from '../../links/link-command.ts';
 import type { ReceivedSeries } from '../../links/received-series.ts';
 import { RemoteInterests } from '../../links/remote-interests.ts';
 import { ReceivedNumbers } from '../../links/received-numbers.ts';
-import { seriesLane } from '../../links/series-id.ts';
+import { isRemovalSeries, seriesLane } from '../../links/series-id.ts';
 import type { LinkedBroker } from '../../links/series-id.ts';
-import type { Fifo } from '../../model/fifo.ts';
 import type { BoundMessageDetails } from '../../model/status.ts';
 import type { MessageTraits } from '../messages/message-traits.ts';
-import type { CostAccount } from '../limits/cost-account.ts';
-import { PendingForwards } from './pending-forwards.ts';
-import type { PendingForward } from './pending-forwards.ts';
+import { LinkRoutes } from '../../links/link-routes.ts';
 
 /** The properties with which a queue's message returns to its old place. */
 export interface QueuePlace {
@@ -36,7 +42,7 @@ export interface BoundCopy {
   /** Null for a topic's message. */
   readonly place: QueuePlace | null;
   /** Null for a queue's message. */
-  readonly forward: PendingForward | null;
+  readonly forward: TopicCopy | null;
 }
 
 /** The messages bound to a link. */
@@ -48,8 +54,8 @@ export interface BoundLink {
 
 /** Changes for the master's links, which remove them after reading. */
 export interface LinkChanges {
-  /** Topic messages that are new or returned, each with only the brokers for which it is. */
-  readonly forwards: Fifo<PendingForward>;
+  /** Messages that have entered a forward queue behind later ones. `isOversized`: the next broker has refused it. */
+  readonly late: { readonly queue: string; readonly position: number; readonly isOversized: boolean }[];
   /** Messages that could not be bound, because they were gone or settled. */
   readonly missed: { readonly link: string; readonly creditKey: string | null }[];
   /** Messages that the remote broker refused individually and that were returned. */
@@ -66,14 +72,13 @@ export interface OwningLink {
   readonly link: string;
 }
 
-/** What a virtual host keeps for other brokers, besides the messages of its queues. */
-export interface HostBacklog {
-  /** The number of messages that they have not confirmed, by topic. */
-  readonly topics: ReadonlyMap<string, number>;
-  /** The links to which some of these are bound. */
-  readonly links: ReadonlySet<string>;
-  /** True if further messages would be kept. */
-  readonly hasInterests: boolean;
+/** A message that has left its queue for a link, and still counts there. */
+interface MessageInTransfer {
+  readonly queue: string;
+  readonly copy: BoundCopy;
+  readonly link: string;
+  /** The broker at the other end of the link. */
+  readonly broker: string;
 }
 
 const owningLinksMax = 16_384;
@@ -100,7 +105,9 @@ export class ReplicatedLinkState {
   readonly seen: Map<string, ReceivedNumbers> = new Map();
   /** The last number assigned for each broker in each virtual host. */
   readonly numbers: Map<string, number> = new Map();
-  readonly forwards: PendingForwards;
+  /** The position of the entry from which `hasQueues` is true; 0: there is none. */
+  queuesSince = 0;
+  readonly routes: LinkRoutes = new LinkRoutes();
   readonly interests: RemoteInterests = new RemoteInterests();
   /** The topic that ended first comes first. */
   readonly endedTopics: Set<string> = new Set();
@@ -121,9 +128,16 @@ export class ReplicatedLinkState {
 
   readonly #separatesHosts: () => boolean;
 
-  constructor(costs: CostAccount, separatesHosts: () => boolean) {
+  constructor(separatesHosts: () => boolean) {
     this.#separatesHosts = separatesHosts;
-    this.forwards = new PendingForwards(costs);
+  }
+
+  /**
+   * False: members may run a version without forward queues. Only the commands of links change these queues then, and
+   * they have no expiry and no accounts.
+   */
+  get hasQueues(): boolean {
+    return this.queuesSince > 0;
   }
 
   /** See `LinkPort.separatesHosts`. */
@@ -161,7 +175,7 @@ export class ReplicatedLinkState {
    * like the queues here they also store those that are not persistent.
    */
   needsStored(topic: string, isPersistent: boolean): boolean {
-    return isPersistent ? this.hasRemoteDemand(topic) : this.#interestCount > 0 && this.interests.hasDurable(topic);
+    return this.#interestCount > 0 && (isPersistent || this.interests.hasDurable(topic)) && this.hasRemoteDemand(topic);
   }
 
   /**
@@ -170,6 +184,17 @@ export class ReplicatedLinkState {
    */
   brokersFor(destination: string): readonly string[] {
     if (this.#interestCount === 0) return noBrokers;
+    return this.#interestedIn(destination).filter((broker) => !this.isExcluded(destination, broker, noBrokers));
+  }
+
+  /** True if no link to the broker admits the message. `path`: the brokers that it has passed. */
+  isExcluded(destination: string, broker: string, path: readonly string[]): boolean {
+    if (!this.routes.excludes(destination, broker, path, this.interests)) return false;
+    // A link that has not connected since the upgrade to feature level 7 may admit it.
+    return [...this.bound].every(([link, { series }]) => this.routes.all.has(link) || isRemovalSeries(series.id));
+  }
+
+  #interestedIn(destination: string): readonly string[] {
     if (!isTemporary(destination)) return this.interests.brokersFor(destination);
     const home = homeBrokerOf(destination);
     return this.interests.get(inHostOf(destination, temporaryDestinationDemand), home) === undefined
@@ -209,7 +234,7 @@ export class ReplicatedLinkState {
    * Assigns the next number of each broker that must receive a message published here. Each virtual host counts by
    * itself, under an origin of its own, so that the numbers in a receiver's host have no gaps.
    */
-  assignNumbers(topic: string, brokers: readonly string[]): Pick<PendingForward, 'origin' | 'to'> {
+  assignNumbers(topic: string, brokers: readonly string[]): Pick<TopicCopy, 'origin' | 'to'> {
     const host = this.separatesHosts ? hostOf(topic) : null;
     const to = brokers.map((broker): ForwardingTarget => {
       const key = host === null ? broker : keyInHost(broker, host);
@@ -245,36 +270,49 @@ export class ReplicatedLinkState {
     this.endedTopics.delete(earliest!);
   }
 
-  /** Counts the queue messages that are bound to links, by queue. Call it only on an operator's request. */
+  /** Counts the messages that are bound to links, by queue. Call it only on an operator's request. */
   describeBound(): ReadonlyMap<string, readonly BoundMessageDetails[]> {
     const found = new Map<string, BoundMessageDetails[]>();
-    for (const [link, { series }] of this.bound) {
-      const byQueue = new Map<string, { messages: number; bytes: number }>();
-      for (const { place, destination, size } of series.items()) {
-        if (place === null) continue;
-        const known = byQueue.get(destination) ?? { messages: 0, bytes: 0 };
-        byQueue.set(destination, { messages: known.messages + 1, bytes: known.bytes + size });
-      }
-      for (const [queue, amount] of byQueue)
-        found.set(queue, [...(found.get(queue) ?? []), { link, broker: series.peer.broker, ...amount }]);
+    for (const { queue, copy, link, broker } of this.inTransfer()) {
+      const all = found.get(queue) ?? [];
+      const { messages, bytes } = all.at(-1)?.link === link ? all.pop()! : { messages: 0, bytes: 0 };
+      all.push({ link, broker, messages: messages + 1, bytes: bytes + copy.size });
+      found.set(queue, all);
     }
     return found;
   }
 
-  /** Call it only on an operator's request. */
-  describeBacklog(host: string): HostBacklog {
-    const [topics, links, seen] = [new Map<string, number>(), new Set<string>(), new Set<number>()];
-    const count = ({ topic, position }: PendingForward): boolean => {
-      if (hostOf(topic) !== host) return false;
-      if (!seen.has(position)) topics.set(topic, (topics.get(topic) ?? 0) + 1);
-      seen.add(position);
-      return true;
-    };
-    for (const forward of this.forwards.values()) count(forward);
-    for (const [link, { series }] of this.bound)
-      for (const { forward } of series.items()) if (forward !== null && count(forward)) links.add(link);
-    const hasInterests = [...this.interests.all()].some(({ destination }) => hostOf(destination) === host);
-    return { topics, links, hasInterests };
+  /** A topic's copy counts in the queue of each of its brokers, unless it has returned there to take another route. */
+  *inTransfer(): Iterable<MessageInTransfer> {
+    for (const [link, { series, reroutedUpTo }] of this.bound) {
+      const { broker } = series.peer;
+      for (let number = series.settled + 1; number <= series.last; number++) {
+        const copy = series.at(number)!;
+        if (copy.forward === null) yield { queue: copy.destination, copy, link, broker };
+        else if (number > reroutedUpTo)
+          for (const [to] of copy.forward.to)
+            yield { queue: forwardQueueName(copy.destination, to), copy, link, broker };
+      }
+    }
+  }
+
+  /** The links to which topic messages of that virtual host are bound. */
+  linksWithCopies(host: string): readonly string[] {
+    const isOfHost = ({ forward }: BoundCopy): boolean => forward !== null && hostOf(forward.topic) === host;
+    return [...this.bound].flatMap(([link, { series }]) => ([...series.items()].some(isOfHost) ? [link] : []));
+  }
+
+  checkInvariants(applied: number): void {
+    const { bound, received, seen } = this;
+    for (const [link, { series }] of bound) {
+      assert(series.id.link === link, 'a series belongs to the link that it names');
+      for (const { place, forward, position } of series.items()) {
+        assert((place === null) !== (forward === null), 'a bound message is of a queue or of a topic');
+        assert(position <= applied, 'only an applied message is bound');
+      }
+    }
+    for (const series of received.values()) series.checkInvariants();
+    for (const numbers of seen.values()) numbers.checkInvariants();
   }
 
   /** Queue messages that are bound to links, each with its link. */

@@ -1,8 +1,9 @@
-import { isTemporaryQueue, isTopic } from '@lockstep/kernel';
+import { forwardQueueName, isForwardQueue, isTemporaryQueue, isTopic } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import { splitComposite } from '../../model/destinations/composite.ts';
-import { selectRoutedQueues, readRouteTopic } from '../../model/destinations/topic-route.ts';
-import type { PendingForward } from '../links/pending-forwards.ts';
+import { readRouteTopic, routeMisses, selectRoutedQueues } from '../../model/destinations/topic-route.ts';
+import type { TopicCopy } from '../../links/forwarded-message.ts';
+import { addForward } from '../links/forward-queues.ts';
 import { nonPersistentFlag, persistentFlag, sharedFlag } from './message-chunk.ts';
 import { noTraits } from './message-traits.ts';
 import type { MessageTraits } from './message-traits.ts';
@@ -26,7 +27,11 @@ export function enqueueMessage(
   brokers?: readonly string[],
 ): boolean {
   const known = state.queues.get(destination);
-  if (known?.isTemporary === false && !(known.isStream && state.messages.streams.isLate(position))) {
+  if (
+    known?.isTemporary === false &&
+    !known.isForward &&
+    !(known.isStream && state.messages.streams.isLate(position))
+  ) {
     if (known.isStream) state.messages.streams.advance(position, timestampMs);
     state.accounts.enter(destination);
     state.messages.add(known, priority, position, size, counts, traits);
@@ -35,11 +40,13 @@ export function enqueueMessage(
   if (!isTopic(destination)) {
     // The reply for a client of another broker has no queue here.
     const forward =
-      known === undefined && isTemporaryQueue(destination) ? forwardOf(state, destination, position, size) : null;
+      known === undefined && isTemporaryQueue(destination)
+        ? forwardOf(state, destination, position, size, traits)
+        : null;
     const queues = forward === null ? splitComposite(destination) : noNames;
     return enqueueInto(state, queues, forward, priority, position, size, counts, traits, timestampMs, false);
   }
-  const forward = forwardOf(state, readRouteTopic(destination), position, size, brokers);
+  const forward = forwardOf(state, destination, position, size, traits, brokers);
   // The queues of a topic treat all its messages alike.
   const flags = counts & ~nonPersistentFlag;
   return enqueueInto(
@@ -63,7 +70,7 @@ export function enqueueMessage(
 export function enqueueInto(
   state: ReplicatedState,
   names: readonly string[],
-  forward: PendingForward | null,
+  forward: TopicCopy | null,
   priority: number,
   position: LogPosition,
   size: number,
@@ -72,7 +79,8 @@ export function enqueueInto(
   timestampMs: number,
   isOfTopic: boolean,
 ): boolean {
-  const queues = names.filter((name) => state.temporaryQueues.admits(name));
+  // A faulty neighbour can name any destination, and a forward queue has no place for a message without a topic.
+  const queues = names.filter((name) => state.temporaryQueues.admits(name) && !isForwardQueue(name));
   const { streams } = state.messages;
   const isLate = streams.isLate(position) && queues.some((name) => streams.isStream(name));
   const flags = queues.length > 1 || forward !== null || isLate ? sharedFlag : 0;
@@ -92,7 +100,7 @@ export function enqueueInto(
     state.messages.add(queue, priority, position, size, ownCounts, own);
   }
   if (flags !== 0 && queues.length > 0) state.messages.retainShared(position, size, queues.length);
-  if (forward !== null) addForward(state, forward);
+  if (forward !== null) addForward(state, forward, 'new');
   return queues.length > 0 || forward !== null;
 }
 
@@ -104,31 +112,29 @@ function withTimeToLive(traits: MessageTraits | null, timestampMs: number, lifeM
   return { ...given, expiresAtMs: Math.min(given.expiresAtMs || Infinity, latestMs) };
 }
 
-/** Adds a pending forward, which keeps its record like a queue. */
-export function addForward({ links, messages }: ReplicatedState, forward: PendingForward, isOversized = false): void {
-  const { position, size, to } = forward;
-  // It has only filled a gap in the series of a repaired broker.
-  if (to.length === 0) return;
-  const known = links.forwards.get(position);
-  if (known === undefined) messages.retainShared(position, size);
-  links.changes?.forwards.push(isOversized ? { ...forward, isOversized } : forward);
-  links.forwards.set(known === undefined ? forward : { ...known, to: [...known.to, ...to] });
-}
-
 /** Returns the bound queues that receive a message with that route. */
 export function boundQueues({ declarations }: ReplicatedState, route: string): readonly string[] {
   return selectRoutedQueues(route, declarations.queuesOf(readRouteTopic(route)));
 }
 
+/** Returns those of the brokers whose forward queues receive a message with that route. */
+export function routedBrokers(route: string, brokers: readonly string[]): readonly string[] {
+  if (brokers.length === 0 || !route.includes(',')) return brokers;
+  return brokers.filter((broker) => !routeMisses(route, forwardQueueName(route, broker)));
+}
+
 /** The entry that stores a message also determines the brokers that receive it, independent of later masters. */
 function forwardOf(
   { links }: ReplicatedState,
-  topic: string,
+  route: string,
   position: LogPosition,
   size: number,
-  brokers: readonly string[] = links.brokersFor(topic),
-): PendingForward | null {
+  traits: MessageTraits | null,
+  named?: readonly string[],
+): TopicCopy | null {
+  const topic = isTopic(route) ? readRouteTopic(route) : route;
+  const brokers = named ?? routedBrokers(route, links.brokersFor(topic));
   if (brokers.length === 0) return null;
   const { origin, to } = links.assignNumbers(topic, brokers);
-  return { topic, position, size, origin, path: noNames, arrivedMs: 0, to };
+  return { topic, position, size, origin, path: noNames, arrivedMs: 0, expiresAtMs: traits?.expiresAtMs ?? 0, to };
 }

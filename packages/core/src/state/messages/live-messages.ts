@@ -21,7 +21,8 @@ export interface LiveMessage extends MessageReference {
 
 /**
  * Lists every live message by queue name. Messages in flight to other brokers or waiting for a copy of their record
- * come first, then the others in queue order. The messages of streams come last, in the order of the log.
+ * come first, then the others in queue order. The messages of streams come last, in the order of the log. Those of
+ * forward queues are left out: see `LinkRecovery.topicMessages`.
  */
 export function* liveMessages(state: ReplicatedState): Iterable<LiveMessage> {
   const { queues, links, copies: pending } = state;
@@ -35,7 +36,7 @@ export function* liveMessages(state: ReplicatedState): Iterable<LiveMessage> {
     const copies = bound.get(destination) ?? [];
     yield* copies.toSorted((left, right) => left.position - right.position).map(describeBoundCopy);
     const queue = queues.get(destination);
-    for (let from = 0; queue?.isStream === false && queue.list.findFrom(from);) {
+    for (let from = 0; queue?.isStream === false && !queue.isForward && queue.list.findFrom(from);) {
       from = queue.list.position + 1;
       yield describeFound(queue);
     }

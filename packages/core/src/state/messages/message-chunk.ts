@@ -116,6 +116,8 @@ export class MessageChunk {
     if (traits === null) return null;
     const deadLetter = traits.deadLetter(slot);
     const [expiresAtMs, notBeforeMs, group] = [traits.expiresAtMs(slot), traits.notBeforeMs(slot), traits.group(slot)];
+    const forward = traits.forward(slot);
+    if (forward !== undefined) return { deadLetter, expiresAtMs, notBeforeMs, group, forward };
     if (deadLetter === null && expiresAtMs === 0 && notBeforeMs === 0 && group === 0) return null;
     return { deadLetter, expiresAtMs, notBeforeMs, group };
   }

@@ -1,5 +1,6 @@
 import type { MessageAttributes } from '../../model/attributes.ts';
 import type { DeadLetter } from '../../model/effects.ts';
+import type { Forward } from '../../links/forwarded-message.ts';
 
 /**
  * Properties that only some messages have. `null` means the same as `noTraits`. Times are the broker's, in milliseconds
@@ -13,6 +14,8 @@ export interface MessageTraits {
   readonly notBeforeMs: number;
   /** See `groupKeyOf`; 0: no group. */
   readonly group: number;
+  /** Each message of a forward queue has it, and no other. */
+  readonly forward?: Forward;
 }
 
 export const noTraits: MessageTraits = { deadLetter: null, expiresAtMs: 0, notBeforeMs: 0, group: 0 };

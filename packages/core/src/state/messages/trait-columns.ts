@@ -1,6 +1,7 @@
 import type { DeadLetter } from '../../model/effects.ts';
 import { noTraits } from './message-traits.ts';
 import type { MessageTraits } from './message-traits.ts';
+import type { Forward } from '../../links/forwarded-message.ts';
 
 /**
  * The traits of a chunk's messages, with one array per kind. An array is allocated with the first message that needs
@@ -12,6 +13,7 @@ export class TraitColumns {
   #expires: Float64Array | null = null;
   #notBefore: Float64Array | null = null;
   #groups: Uint32Array | null = null;
+  #forwards: (Forward | undefined)[] | null = null;
   /** Lower bound for the expiry times in the chunk. The message that set it may be gone. */
   #earliestExpiryMs = Infinity;
 
@@ -25,6 +27,7 @@ export class TraitColumns {
     copy.#expires = this.#expires?.slice() ?? null;
     copy.#notBefore = this.#notBefore?.slice() ?? null;
     copy.#groups = this.#groups?.slice() ?? null;
+    copy.#forwards = this.#forwards?.slice() ?? null;
     copy.#earliestExpiryMs = this.#earliestExpiryMs;
     return copy;
   }
@@ -59,6 +62,10 @@ export class TraitColumns {
     return this.#groups === null ? 0 : this.#groups[slot]!;
   }
 
+  forward(slot: number): Forward | undefined {
+    return this.#forwards?.[slot];
+  }
+
   setNotBefore(slot: number, timeMs: number): void {
     if (timeMs !== 0) this.#notBefore ??= new Float64Array(this.#capacity);
     if (this.#notBefore !== null) this.#notBefore[slot] = timeMs;
@@ -66,7 +73,7 @@ export class TraitColumns {
 
   /** Sets all traits of a slot; null: it has none. */
   put(slot: number, traits: MessageTraits | null): void {
-    const { deadLetter, expiresAtMs, notBeforeMs, group } = traits ?? noTraits;
+    const { deadLetter, expiresAtMs, notBeforeMs, group, forward } = traits ?? noTraits;
     if (deadLetter !== null) this.#deadLetters ??= Array.from({ length: this.#capacity }, () => null);
     if (expiresAtMs !== 0) {
       this.#expires ??= new Float64Array(this.#capacity);
@@ -76,11 +83,14 @@ export class TraitColumns {
     if (this.#deadLetters !== null) this.#deadLetters[slot] = deadLetter;
     if (this.#expires !== null) this.#expires[slot] = expiresAtMs;
     if (this.#groups !== null) this.#groups[slot] = group;
+    if (forward !== undefined) this.#forwards ??= Array.from({ length: this.#capacity });
+    if (this.#forwards !== null) this.#forwards[slot] = forward;
     this.setNotBefore(slot, notBeforeMs);
   }
 
   /** Moves the slots from `slot` to `used` up by one. */
   shift(slot: number, used: number): void {
+    this.#forwards?.copyWithin(slot + 1, slot, used);
     this.#deadLetters?.copyWithin(slot + 1, slot, used);
     this.#expires?.copyWithin(slot + 1, slot, used);
     this.#notBefore?.copyWithin(slot + 1, slot, used);

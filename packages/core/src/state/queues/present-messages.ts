@@ -27,7 +27,7 @@ export function* checkAccounts(state: ReplicatedState): Generator<Imbalance | nu
     const account = accounts.all.get(queue) ?? noAccount;
     const [entered, left] = [account.entered, countLeft(account)];
     const present = (queues.get(queue)?.list.length ?? 0) + (outside.get(queue) ?? 0);
-    if (entered === left + present) return null;
+    if (entered === left + present || !accounts.counts(queue)) return null;
     if (countedAt === state.applied) return { queue, entered, left, present };
     outside = countOutside(state);
     countedAt = state.applied;
@@ -40,6 +40,6 @@ export function* checkAccounts(state: ReplicatedState): Generator<Imbalance | nu
 /** Counts the messages that belong to a queue without being in its list. */
 function countOutside({ links, copies }: ReplicatedState): Map<string, number> {
   const counts = new Map(copies.countsByQueue);
-  for (const { copy } of links.boundCopies()) counts.set(copy.destination, (counts.get(copy.destination) ?? 0) + 1);
+  for (const { queue } of links.inTransfer()) counts.set(queue, (counts.get(queue) ?? 0) + 1);
   return counts;
 }

@@ -1,4 +1,4 @@
-import { isRetainedQueue } from '@lockstep/kernel';
+import { isForwardQueue, isRetainedQueue } from '@lockstep/kernel';
 import { countLeft, destroyingReasons } from '../../model/queue-account.ts';
 import type { LeaveReason, QueueAccount } from '../../model/queue-account.ts';
 
@@ -21,6 +21,8 @@ export interface QueueAccountsPorts {
   readonly countQueues: () => number;
   /** Whether the queue exists without messages: it has consumers or a binding, or it is paused. */
   readonly isKept: (queue: string) => boolean;
+  /** See `ReplicatedLinkState.hasQueues`. */
+  readonly countsForwards: () => boolean;
   /** The queue has destroyed its first message for that reason. */
   readonly onFirstDestroyed: (queue: string, reason: LeaveReason) => void;
 }
@@ -55,10 +57,15 @@ export class QueueAccounts {
     if (this.isEnabled) return;
     this.isEnabled = true;
     for (const queue of [...present.keys()].sort()) {
+      if (!this.counts(queue)) continue;
       const entered = present.get(queue)!;
       this.#byQueue.set(queue, { ...emptyAccount(), entered });
       if (!isRetainedQueue(queue)) this.total.entered += entered;
     }
+  }
+
+  counts(queue: string): boolean {
+    return this.isEnabled && (this.#ports.countsForwards() || !isForwardQueue(queue));
   }
 
   /** Returns the queues and their accounts, in the order of `all`. These accounts do not change any more. */
@@ -72,16 +79,16 @@ export class QueueAccounts {
     this.#byQueue.set(queue, account);
   }
 
-  enter(queue: string): void {
-    if (!this.isEnabled) return;
+  enter(queue: string, messages: number = 1): void {
+    if (!this.counts(queue)) return;
     const account = this.#writable(queue);
-    account.entered++;
+    account.entered += messages;
     account.isUsed = true;
-    if (!isRetainedQueue(queue)) this.total.entered++;
+    if (!isRetainedQueue(queue)) this.total.entered += messages;
   }
 
   leave(queue: string, reason: LeaveReason): void {
-    if (!this.isEnabled) return;
+    if (!this.counts(queue)) return;
     const { left } = this.#writable(queue);
     const isFirst = left[reason]++ === 0;
     if (isRetainedQueue(queue)) return;

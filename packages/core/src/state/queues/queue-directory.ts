@@ -1,3 +1,5 @@
+import { bareName } from '@lockstep/kernel';
+
 import { NameMap } from '../../model/destinations/name-map.ts';
 import type { QueueEpochs } from './queue-messages.ts';
 import type { QueueChanges } from './queue-changes.ts';
@@ -23,6 +25,7 @@ export class QueueDirectory {
   readonly #onCreated: (queue: Queue) => void;
   readonly #byName = new NameMap<Queue>();
   readonly #jobQueues = new Set<Queue>();
+  readonly #forwardQueues = new Map<string, readonly Queue[]>();
   readonly #costs: CostAccount;
   #dropIdleAt = idleQueuesMin;
   readonly trafficTime: TrafficTime = new TrafficTime();
@@ -52,6 +55,7 @@ export class QueueDirectory {
     if (this.#byName.size >= this.#dropIdleAt) this.#dropIdle();
     const queue = new Queue(name, this.#epochs, this.trafficTime, this.#costs);
     if (queue.isOfJobs) this.#jobQueues.add(queue);
+    if (queue.isForward) this.#listForward(queue, true);
     this.#byName.set(name, queue);
     this.#changes.note(queue);
     this.#onCreated(queue);
@@ -62,6 +66,11 @@ export class QueueDirectory {
   /** The queues of jobs, one for each virtual host that has had some. */
   get jobQueues(): ReadonlySet<Queue> {
     return this.#jobQueues;
+  }
+
+  /** The forward queues by their broker, which has one in each virtual host. */
+  get forwardQueues(): ReadonlyMap<string, readonly Queue[]> {
+    return this.#forwardQueues;
   }
 
   /** Returns the queue of the job at that position. Its list has then found the job. */
@@ -79,7 +88,15 @@ export class QueueDirectory {
     const { name, list, listener, paused } = queue;
     if (list.length > 0 || listener !== null || paused || this.#jobQueues.has(queue)) return false;
     this.#changes.note(queue);
+    if (queue.isForward) this.#listForward(queue, false);
     return this.#byName.delete(name);
+  }
+
+  #listForward(queue: Queue, exists: boolean): void {
+    const broker = bareName(queue.name);
+    const others = this.#forwardQueues.get(broker)?.filter((one) => one !== queue) ?? [];
+    if (exists || others.length > 0) this.#forwardQueues.set(broker, exists ? [...others, queue] : others);
+    else this.#forwardQueues.delete(broker);
   }
 
   #dropIdle(): void {

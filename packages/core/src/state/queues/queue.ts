@@ -2,6 +2,7 @@ import {
   assert,
   hasHostMark,
   hostOf,
+  isForwardQueue,
   isJobQueue,
   isTemporaryQueue,
   isVirtualTopicQueue,
@@ -50,6 +51,8 @@ export class Queue {
   readonly isTemporary: boolean;
   readonly isOfVirtualTopic: boolean;
   readonly isOfJobs: boolean;
+  /** Its messages wait for a linked broker. */
+  readonly isForward: boolean;
   /** `/queue/Q` for `/queue/A::Q`; usually null. */
   readonly unqualifiedName: string | null;
   readonly list: QueueMessages;
@@ -87,6 +90,7 @@ export class Queue {
     this.isTemporary = isTemporaryQueue(name);
     this.isOfVirtualTopic = isVirtualTopicQueue(name);
     this.isOfJobs = isJobQueue(name);
+    this.isForward = isForwardQueue(name);
     this.unqualifiedName = unqualifiedQueueOf(name);
     this.list = new QueueMessages(epochs);
     this.traffic = new QueueTraffic(time);
@@ -161,6 +165,10 @@ export class Queue {
     this.#costs.all.addMessages(messages, 0, overheadBytes, queues, this.name);
     this.#hostCost.addMessages(messages, bytes, overheadBytes, queues, this.name);
     if (this.#isStream) this.#costs.streams.addMessages(messages, bytes, overheadBytes, queues, this.name);
+    if (this.isForward) {
+      this.#costs.all.addForwards(messages);
+      this.#hostCost.addForwards(messages);
+    }
     if (!this.isOfJobs) return;
     this.#costs.all.addJobs(messages);
     this.#hostCost.addJobs(messages);

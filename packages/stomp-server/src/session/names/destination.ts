@@ -7,6 +7,7 @@ import {
   hasPrefix,
   isAdvisoryTopic,
   isDurableQueue,
+  isForwardQueue,
   isNamedTopic,
   isOwnTemporary,
   isReadableLength,
@@ -79,6 +80,11 @@ export function resolveDestination(
     checkMeaning(command, canonical) ??
     (command === 'SUBSCRIBE' ? temporary.refuseSubscribe(canonical) : null);
   return fault ?? (isOwnTemporary(canonical) ? temporary.resolve(command, canonical) : canonical);
+}
+
+/** True for the exact name of one forward queue. Clients can only browse it. */
+export function namesForwardQueue(written: string): boolean {
+  return isForwardQueue(written) && !hasHostMark(written) && /^[\w.:@-]{1,255}$/.test(bareName(written));
 }
 
 function checkName(command: string, written: string, name: string): FrameError | null {

@@ -11,7 +11,13 @@ import { isDurableQueue, isNamedQueue, isNamedTopic, isTopic } from '@lockstep/k
 import { readHeaders } from '../../headers/header-rule.ts';
 import { routingHeaders } from '../../headers/send-headers.ts';
 import { durableHeaders, subscribeHeaders } from '../../headers/subscribe-headers.ts';
-import { findExchanges, withConsumerOptions, resolveDestinations, toSendDestination } from '../names/destination.ts';
+import {
+  findExchanges,
+  namesForwardQueue,
+  resolveDestinations,
+  toSendDestination,
+  withConsumerOptions,
+} from '../names/destination.ts';
 import { toDurableName } from '../names/durable-name.ts';
 import { missingHeader, quoteForError } from '../frame-error.ts';
 import { findNamedQueue } from '../names/named-queue.ts';
@@ -73,7 +79,10 @@ export function readSubscribe(frame: Frame, context: SessionContext): ParsedSubs
   const source = withConsumerOptions(frame, written);
   const asked = readHeaders(source, headers);
   if ('message' in asked) return asked;
-  const parts = resolveDestinations('SUBSCRIBE', written, context, asked.routing === 'MULTICAST' ? 'topic' : 'queue');
+  const parts =
+    asked.isBrowser && namesForwardQueue(written)
+      ? [written]
+      : resolveDestinations('SUBSCRIBE', written, context, asked.routing === 'MULTICAST' ? 'topic' : 'queue');
   if ('message' in parts) return parts;
   const named = findNamedQueue(asked, parts, context);
   if (named !== null && 'message' in named) return named;

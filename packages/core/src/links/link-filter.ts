@@ -1,5 +1,5 @@
-import { DestinationPattern, hasWildcard } from '@lockstep/core';
 import { aliasTargetOf, defaultHost, hostOf, isTemporary, plainName } from '@lockstep/kernel';
+import { DestinationPattern, hasWildcard } from '../model/destinations/destination-pattern.ts';
 
 export interface LinkFilterOptions {
   /**

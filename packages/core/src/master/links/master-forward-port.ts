@@ -1,0 +1,131 @@
+import { hostOf } from '@lockstep/kernel';
+
+import type { TopicBinding } from '../../links/link-command.ts';
+import type { ForwardPort, ForwardQueue, WaitingForward } from '../../links/link-port.ts';
+import { mergeRoutes } from '../../links/link-routes.ts';
+import type { LinkRoute } from '../../links/link-routes.ts';
+import { hasFeature } from '../../model/features.ts';
+import { findForward } from '../../state/links/forward-queues.ts';
+import type { LinkChanges } from '../../state/links/replicated-link-state.ts';
+import type { MasterContext } from '../master-context.ts';
+import type { LinkProposer } from './link-proposer.ts';
+import { ConvertedExpiry } from '../../upgrade/converted-expiry.ts';
+
+/** Messages that one entry of `purge` removes. */
+const purgedPerEntryMax = 4000;
+
+/** The forward queues as the master's links use them. */
+export class MasterForwardPort implements ForwardPort {
+  readonly #context: MasterContext;
+  readonly #proposer: LinkProposer;
+  readonly #changes: LinkChanges;
+  /** Null until the queues have begun. */
+  converted: ConvertedExpiry | null = null;
+  #hasProposedBegin = false;
+  /** The routes that the log has not accepted yet, by link. */
+  readonly #routes = new Map<string, LinkRoute>();
+  /** The position of the last entry that binds topic messages, by link. */
+  readonly #lastBindings = new Map<string, number>();
+  /** By queue: the positions to delete, and the entry that the next step waits for. */
+  readonly #purges = new Map<string, { from: number; readonly through: number; after: number }>();
+
+  constructor(context: MasterContext, proposer: LinkProposer, changes: LinkChanges) {
+    this.#context = context;
+    this.#proposer = proposer;
+    this.#changes = changes;
+  }
+
+  get mayRemove(): boolean {
+    return this.#context.state.links.hasQueues;
+  }
+
+  queues(): readonly ForwardQueue[] {
+    const found: ForwardQueue[] = [];
+    for (const [broker, queues] of this.#context.state.messages.directory.forwardQueues)
+      for (const { name, list, bytes, paused: isPaused } of queues) {
+        if (!list.findFrom(0)) continue;
+        found.push({
+          name,
+          broker,
+          host: hostOf(name),
+          messages: list.length,
+          bytes,
+          firstPosition: list.position,
+          isPaused,
+        });
+      }
+    return found;
+  }
+
+  next(queue: string, from: number): WaitingForward | null {
+    const list = this.#context.state.queues.get(queue)?.list;
+    if (list?.findFrom(from) !== true) return null;
+    const { forward, expiresAtMs } = list.found.traits!;
+    const { topic: destination, path, arrivedMs } = forward!;
+    const isLeaving = list.holder !== 0 || (expiresAtMs !== 0 && expiresAtMs <= this.#context.now());
+    return { destination, path, arrivedMs, position: list.position, bytes: list.size, isLeaving };
+  }
+
+  takeLate(): LinkChanges['late'] {
+    return this.#changes.late.splice(0);
+  }
+
+  isExcluded({ destination, path }: WaitingForward, broker: string): boolean {
+    return this.mayRemove && this.#context.state.links.isExcluded(destination, broker, path);
+  }
+
+  noteRoute(route: LinkRoute): void {
+    this.#routes.set(route.link, mergeRoutes(this.#routes.get(route.link), route));
+    this.#proposeRoutes();
+  }
+
+  bind(link: string, messages: readonly TopicBinding[]): boolean {
+    const { state, dispatcher, proposer } = this.#context;
+    if (!this.#proposer.propose({ type: 'bindTopic', link, messages })) return false;
+    this.#lastBindings.set(link, proposer.position);
+    for (const { position, to } of messages)
+      for (const broker of to) dispatcher.startSettlement(null, findForward(state, broker, position)!.name, position);
+    return true;
+  }
+
+  isBinding(link: string): boolean {
+    return (this.#lastBindings.get(link) ?? 0) > this.#context.state.applied;
+  }
+
+  drop(queue: string, positions: readonly number[], reason: 'dropped' | 'purged'): boolean {
+    return this.mayRemove && this.#context.settlements.propose(queue, positions, reason) !== null;
+  }
+
+  purge(queue: string): void {
+    const { position } = this.#context.proposer;
+    this.#purges.set(queue, { from: 0, through: position, after: position });
+  }
+
+  /** Proposes what has waited for the log or for the feature level. Call it in each turn. */
+  flush(): void {
+    if (this.#routes.size > 0 || !this.mayRemove) this.#proposeRoutes();
+    if (this.mayRemove) this.converted ??= new ConvertedExpiry(this.#context);
+    for (const [queue, purge] of this.#purges) {
+      const { state, proposer } = this.#context;
+      if (state.applied < purge.after) continue;
+      const list = state.queues.get(queue)?.list;
+      const positions: number[] = [];
+      let { from } = purge;
+      for (; positions.length < purgedPerEntryMax && list?.findFrom(from) === true; from = list.position + 1) {
+        if (list.position > purge.through) break;
+        positions.push(list.position);
+      }
+      if (positions.length === 0) this.#purges.delete(queue);
+      else if (this.drop(queue, positions, 'purged')) [purge.from, purge.after] = [from, proposer.position];
+    }
+  }
+
+  #proposeRoutes(): void {
+    const { state, options } = this.#context;
+    if (!state.links.hasLinked || !hasFeature(options, 'forwardQueues')) return;
+    this.#hasProposedBegin ||= this.mayRemove || this.#proposer.propose({ type: 'beginForwardQueues' });
+    if (!this.#hasProposedBegin) return;
+    for (const [link, route] of this.#routes)
+      if (state.links.routes.has(route) || this.#proposer.propose({ type: 'route', route })) this.#routes.delete(link);
+  }
+}

@@ -1,0 +1,99 @@
+// The queues in which topic messages and replies wait for linked brokers: ADR 0044.
+import { forwardQueueName, isForwardQueue } from '@lockstep/kernel';
+import type { LogPosition } from '@lockstep/kernel';
+
+import type { ForwardingTarget, TopicCopy } from '../../links/forwarded-message.ts';
+import { defaultPriority } from '../../model/attributes.ts';
+import type { LeaveReason } from '../../model/queue-account.ts';
+import { sharedFlag } from '../messages/message-chunk.ts';
+import { countPresent } from '../queues/present-messages.ts';
+import type { Queue } from '../queues/queue.ts';
+import type { ReplicatedState } from '../replicated-state.ts';
+
+/**
+ * Puts a message into the queue of each of its brokers. `returned`: their accounts have it already. `oversized`: the
+ * same, and the next broker refuses this very message.
+ */
+export function addForward(state: ReplicatedState, copy: TopicCopy, how: 'new' | 'returned' | 'oversized'): void {
+  const { links, messages, accounts } = state;
+  const { topic, origin, path, arrivedMs, position, size } = copy;
+  const expiresAtMs = links.hasQueues ? copy.expiresAtMs : 0;
+  for (const [broker, number] of copy.to) {
+    const queue = messages.queue(forwardQueueName(topic, broker));
+    if (queue.list.find(position)) {
+      // A neighbour has named the broker twice, or a repair has lost the entry that took the message.
+      if (how !== 'new') accounts.leave(queue.name, 'dropped');
+      continue;
+    }
+    if (how === 'new') accounts.enter(queue.name);
+    const forward = { topic, origin, path, arrivedMs, number };
+    const traits = { deadLetter: null, expiresAtMs, notBeforeMs: 0, group: 0, forward };
+    messages.retainShared(position, size);
+    messages.add(queue, defaultPriority, position, size, sharedFlag, traits);
+    if (how !== 'new' && position < state.applied) messages.lateArrivals.add(queue, position);
+    if (position < state.applied)
+      links.changes?.late.push({ queue: queue.name, position, isOversized: how === 'oversized' });
+  }
+}
+
+/** Returns the broker's queue that has the message, whose list has then found it. */
+export function findForward({ messages }: ReplicatedState, broker: string, position: number): Queue | undefined {
+  return messages.directory.forwardQueues.get(broker)?.find(({ list }) => list.find(position));
+}
+
+/** Describes the message as one copy for those of the brokers whose queues have it; null: none has. */
+export function describeForward(
+  state: ReplicatedState,
+  position: number,
+  brokers: readonly string[],
+): TopicCopy | null {
+  let copy: TopicCopy | null = null;
+  const to: ForwardingTarget[] = [];
+  for (const broker of brokers) {
+    const list = findForward(state, broker, position)?.list;
+    if (list === undefined) continue;
+    const { forward, expiresAtMs } = list.found.traits!;
+    const { topic, origin, path, arrivedMs, number } = forward!;
+    copy ??= { topic, origin, path, arrivedMs, position: list.position, size: list.size, expiresAtMs, to };
+    to.push([broker, number]);
+  }
+  return copy;
+}
+
+/** Like `describeForward`, and removes the message. It stays in the accounts, and the caller holds its record once. */
+export function takeForward(state: ReplicatedState, position: number, brokers: readonly string[]): TopicCopy | null {
+  const copy = describeForward(state, position, brokers);
+  if (copy === null) return null;
+  state.messages.retainShared(position, copy.size);
+  for (const [broker] of copy.to) {
+    const queue = findForward(state, broker, position);
+    if (queue !== undefined) state.messages.dropFound(queue, null);
+  }
+  return copy;
+}
+
+/** Counts a copy that was taken from the queues as gone from them. */
+export function countLeft({ accounts }: ReplicatedState, { topic, to }: TopicCopy, reason: LeaveReason): void {
+  for (const [broker] of to) accounts.leave(forwardQueueName(topic, broker), reason);
+}
+
+/** Lists the messages of all forward queues, each once, in the order of the log. */
+export function listForwards(state: ReplicatedState): readonly TopicCopy[] {
+  const waiting = new Map<LogPosition, string[]>();
+  for (const [broker, queues] of state.messages.directory.forwardQueues)
+    for (const { list } of queues)
+      for (let from = 0; list.findFrom(from); from = list.position + 1)
+        waiting.set(list.position, [...(waiting.get(list.position) ?? []), broker]);
+  return [...waiting]
+    .sort(([one], [other]) => one - other)
+    .map(([position, brokers]) => describeForward(state, position, brokers.sort())!);
+}
+
+/** See `ReplicatedLinkState.hasQueues`. Has no effect the second time. */
+export function beginForwardQueues(state: ReplicatedState): void {
+  if (state.links.hasQueues) return;
+  state.links.queuesSince = state.applied;
+  const present = countPresent(state);
+  for (const queue of [...present.keys()].filter(isForwardQueue).sort())
+    state.accounts.enter(queue, present.get(queue));
+}

@@ -1,0 +1,63 @@
+// What waits for brokers, or on links, that can't be reached.
+import type { BoundCopy, LinkPort, RemoteBacklog } from '@lockstep/core';
+import { forwardQueueName, hostOf } from '@lockstep/kernel';
+
+import type { NetworkDemand } from '../demand/network-demand.ts';
+import type { MessageRouter } from '../routing/message-router.ts';
+
+/** Lists what waits for brokers in the virtual hosts in which they can't be reached, directly or over other brokers. */
+export function awayBacklogs(port: LinkPort, demand: NetworkDemand): readonly RemoteBacklog[] {
+  const found = new Map<string, RemoteBacklog>();
+  const add = (broker: string, host: string, subscriptions: number, messages: number, bytes: number): void => {
+    if (demand.isReached(host, broker)) return;
+    const sum = found.get(broker) ?? { broker, durableSubscriptions: 0, messages: 0, bytes: 0 };
+    const durableSubscriptions = sum.durableSubscriptions + subscriptions;
+    found.set(broker, { broker, durableSubscriptions, messages: sum.messages + messages, bytes: sum.bytes + bytes });
+  };
+  for (const { broker, host, messages, bytes } of port.forwards.queues()) add(broker, host, 0, messages, bytes);
+  for (const { broker, destination, durable } of port.interests())
+    if (durable) add(broker, hostOf(destination), 1, 0, 0);
+  return [...found.values()];
+}
+
+/** Returns the topic copies that are bound to the link, and have not taken another route. */
+function* reroutableCopies(port: LinkPort, link: string): Iterable<NonNullable<BoundCopy['forward']>> {
+  const series = port.bound(link);
+  if (series === null) return;
+  for (let number = Math.max(series.settled, port.reroutedUpTo(link)) + 1; number <= series.last; number++) {
+    const { forward } = series.at(number)!;
+    if (forward !== null) yield forward;
+  }
+}
+
+/** See `LinkStore.canReroute`. */
+export function canReroute(port: LinkPort, router: MessageRouter, link: string): boolean {
+  const [nowMs, checked] = [port.now(), new Set<string>()];
+  for (const { topic: destination, path, size: bytes, to } of reroutableCopies(port, link))
+    for (const [broker] of to) {
+      if (checked.has(`${destination} ${broker}`)) continue;
+      checked.add(`${destination} ${broker}`);
+      const other = router.linkTo({ destination, path, arrivedMs: -Infinity, bytes }, broker, nowMs);
+      if (other !== undefined && other.windowAvailable(nowMs) > 0) return true;
+    }
+  return false;
+}
+
+/** Purges the broker's forward queues in some virtual hosts, with the messages that are in flight to them. */
+export function purgeBacklog(
+  port: LinkPort,
+  broker: string,
+  hasHost: (host: string) => boolean,
+  isOpen: (link: string) => boolean,
+): void {
+  const queues = new Set<string>();
+  for (const one of port.interests()) if (one.broker === broker) queues.add(forwardQueueName(one.destination, broker));
+  for (const one of port.forwards.queues()) if (one.broker === broker) queues.add(one.name);
+  // The copies on links that are down return to the queues. They stay bound too, until `release` deletes them.
+  for (const link of [...port.boundLinks()].filter((one) => !isOpen(one))) {
+    const copy = [...reroutableCopies(port, link)].find(({ to }) => to.some(([one]) => one === broker));
+    if (copy !== undefined && port.propose({ type: 'reroute', series: port.bound(link)!.id }))
+      queues.add(forwardQueueName(copy.topic, broker));
+  }
+  for (const queue of queues) if (hasHost(hostOf(queue))) port.forwards.purge(queue);
+}

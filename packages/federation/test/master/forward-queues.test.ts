@@ -1,0 +1,258 @@
+// Topic messages for another broker wait in a queue.
+import t from 'tap';
+
+import { LinkFilter } from '../../src/index.ts';
+import { Net } from './sites.ts';
+import type { Site } from './sites.ts';
+
+const queue = '/forward/b';
+const withoutPrivate = { filter: new LinkFilter({ include: [], exclude: ['/topic/private.>'] }) };
+const only = (topics: string): { filter: LinkFilter } => ({
+  filter: new LinkFilter({ include: [topics], exclude: [] }),
+});
+
+/** `b` has a durable subscription to all topics. `link` adds the links. */
+function start(names: string, link: (net: Net) => void, level = 7): [net: Net, a: Site, b: Site] {
+  const net = new Net(...names.split(''));
+  for (const site of net.sites.values()) site.featureLevel = level;
+  link(net);
+  net.at('b').subscribeDurably('s', '/topic/>', 's');
+  net.run();
+  return [net, net.at('a'), net.at('b')];
+}
+
+const startPair = (level = 7): ReturnType<typeof start> => start('ab', (net) => net.link('a', 'b'), level);
+
+function cut(net: Net, link: string): void {
+  net.down.add(link);
+  net.break(link, null);
+  net.run(20);
+}
+
+function mend(net: Net): void {
+  net.down.clear();
+  net.run(2500);
+}
+
+const pause = (site: Site, on: boolean): unknown => site.broker.master!.queueAdmin!.pause(queue, on);
+const depthAt = (site: Site): number => site.broker.status.describeQueue(queue).depth;
+const bodiesAt = (site: Site): string => site.given.map((line) => line.slice(2, 12)).join(' ');
+const imbalancesAt = (site: Site): unknown => [...site.broker.status.checkAccounts()].filter((one) => one !== null);
+
+t.test('messages expire while they wait, also after a transfer and a snapshot, and the others arrive', async (t) => {
+  const [net, a, b] = startPair();
+  const brief = { expiresAtMs: net.nowMs + 2000, persistence: 'yes' } as const;
+  net.tamper = (_, said) => (said.type === 'handOver' ? [] : [said]);
+  a.publish('/topic/t', 'bound', brief);
+  net.run(20);
+  cut(net, 'a-b');
+  for (const body of '1234') a.publish('/topic/t', body, Number(body) % 2 === 0 ? null : brief);
+  net.run(20);
+  a.replace();
+  net.run(20);
+  t.equal(depthAt(a), 5);
+  a.links!.release('a-b');
+  net.run(4000);
+  t.same([depthAt(a), a.broker.status.messageTotals.messages], [2, 2], 'none has become a dead letter');
+  net.tamper = (_, said) => [said];
+  mend(net);
+  t.same([bodiesAt(b), imbalancesAt(a), a.records.size], ['2 4', [], 0]);
+  t.match(a.broker.status.accountOf(queue), { entered: 5, left: { expired: 3, forwarded: 2 } });
+});
+
+t.test('a purge leaves the messages in transfer, and a pause holds the others', async (t) => {
+  const [net, a, b] = start('ab', (one) => one.link('a', 'b', { inFlightMax: 2 }));
+  const admin = a.broker.master!.queueAdmin!;
+  b.isStopped = true;
+  for (const body of '1234') a.publish('/topic/t', body);
+  net.run(20);
+  const waiting = admin.browse(queue, 0, 9).map(({ position }) => position);
+  t.same([depthAt(a), admin.drop(queue, waiting, false)?.messages], [4, 2]);
+  pause(a, true);
+  a.publish('/topic/t', '5');
+  b.isStopped = false;
+  net.run(20);
+  t.equal(bodiesAt(b), '1 2');
+  pause(a, false);
+  net.run(20);
+  t.same([bodiesAt(b), imbalancesAt(a)], ['1 2 5', []]);
+});
+
+for (const [policy, arrive, missed] of [
+  [{ whenFull: 'drop-oldest' }, '3 4', 0],
+  [{ whenFull: 'dead-letter' }, '3 4', 0],
+  [{ whenFull: 'wait' }, '1 2', 2],
+] as const)
+  for (const sender of ['a', 'c'])
+    t.test(
+      `a limit with ${policy.whenFull} applies to the messages of ${sender}, and to no other broker`,
+      async (t) => {
+        const [net, a, b] = start('abcd', (one) => {
+          for (const name of 'bcd') one.link('a', name);
+          one.at('d').subscribe('s', '/topic/t');
+        });
+        a.policies.set(queue, { messagesMax: 2, ...policy });
+        pause(a, true);
+        for (const body of '1234') {
+          net.at(sender).publish('/topic/t', body);
+          net.run(20);
+        }
+        pause(a, false);
+        net.run(20);
+        t.same([bodiesAt(b), bodiesAt(net.at('d')), a.records.size], [arrive, '1 2 3 4', 0]);
+        t.same(a.drops, Array(missed).fill(`/topic/t queue-full ${queue}`));
+      },
+    );
+
+t.test('a full queue that refuses topics leaves the messages of another broker there, in order', async (t) => {
+  const [net, a, b] = start('abc', (one) => ['b', 'c'].map((name) => one.link('a', name)));
+  a.policies.set(queue, { messagesMax: 2, whenFull: 'reject', rejectsTopics: true });
+  pause(a, true);
+  for (const body of '123456') net.at('c').publish('/topic/t', body);
+  net.run();
+  t.same([depthAt(a), depthAt(net.at('c'))], [2, 4]);
+  pause(a, false);
+  net.run(3000);
+  t.same([bodiesAt(b), a.drops], ['1 2 3 4 5 6', []]);
+});
+
+t.test('a message that the filter stops is not kept, whether its broker is there or away', async (t) => {
+  const [net, a, b] = start('abc', (one) => {
+    one.link('a', 'b', withoutPrivate);
+    one.link('a', 'c');
+  });
+  const send = (body: string): void => {
+    for (const site of [a, net.at('c')]) site.publish('/topic/private.x', 'private');
+    a.publish('/topic/t', body);
+    net.run();
+  };
+  send('1');
+  cut(net, 'a-b');
+  a.replace();
+  net.run(2500);
+  send('2');
+  t.same([a.forwardCount, net.at('c').forwardCount, a.broker.status.accountOf(queue)?.entered], [1, 0, 2]);
+  mend(net);
+  t.equal(bodiesAt(b), '1 2');
+});
+
+for (const isOld of [false, true])
+  t.test(
+    `a message is not kept if each route to a${isOld ? 'n old' : ''} broker ends with such a filter`,
+    async (t) => {
+      const [net, a, b] = start('abc', (one) => {
+        one.link('a', 'c');
+        for (const name of 'ac') one.link(name, 'b', withoutPrivate);
+        // Version 0.5.0 announces no filters.
+        one.tamper = ({ name }, said) => [
+          isOld && name === 'b' && said.type === 'demand'
+            ? (JSON.parse(
+                JSON.stringify(said, (key, value: unknown) => (key === 'filters' ? undefined : value)),
+              ) as typeof said)
+            : said,
+        ];
+      });
+      a.publish('/topic/private.x', 'private');
+      net.run(1000);
+      t.same([a.forwardCount, net.at('c').forwardCount, b.given], [0, 0, []]);
+      t.equal(a.broker.status.accountOf(queue)?.entered, isOld ? 1 : 0);
+    },
+  );
+
+t.test('a message waits for the one link that admits it, and holds up no other', async (t) => {
+  const [net, a, b] = start('ab', (one) => {
+    one.link('a', 'b', only('/topic/x'));
+    one.link('b', 'a', only('/topic/y'));
+  });
+  cut(net, 'b-a');
+  a.replace();
+  net.run(2500);
+  for (const [i, topic] of 'yxzyx'.split('').entries()) a.publish(`/topic/${topic}`, topic + i);
+  net.run();
+  t.same([bodiesAt(b), depthAt(a)], ['x1 x4', 2]);
+  mend(net);
+  t.same([bodiesAt(b), depthAt(a)], ['x1 x4 y0 y3', 0]);
+});
+
+t.test('a message takes a longer route if the filter of the shortest one stops it', async (t) => {
+  const [net, a, b] = start('abc', (one) => {
+    one.link('a', 'b', withoutPrivate);
+    one.link('a', 'c');
+    one.link('c', 'b');
+  });
+  a.publish('/topic/private.x', 'private');
+  net.run();
+  t.same([bodiesAt(b), a.forwardCount], ['private', 0]);
+  net.tamper = (from, said) => (from.name === 'c' && said.type === 'handOver' ? [] : [said]);
+  a.publish('/topic/private.x', 'returned');
+  net.run();
+  net.tamper = (_, said) => [said];
+  cut(net, 'c-b');
+  net.run(7000);
+  mend(net);
+  t.same([bodiesAt(b), a.forwardCount], ['private returned', 0], 'it outlasts a failure of that route');
+});
+
+t.test('a backlog of an earlier level is sent as before, and gets accounts and filters with level 7', async (t) => {
+  const [net, a, b] = start('ab', (one) => one.link('a', 'b', withoutPrivate), 6);
+  a.publish('/topic/t', '1');
+  net.run();
+  cut(net, 'a-b');
+  for (const topic of ['private.x', 't']) a.publish(`/topic/${topic}`, '2');
+  net.run();
+  const snapshot = Array.from(a.broker.replica.snapshot(), (chunk) => new TextDecoder().decode(chunk)).join('');
+  t.notMatch(snapshot, queue, 'older members can read the snapshot');
+  a.replace();
+  net.run();
+  t.same([bodiesAt(b), depthAt(a), a.links!.discardBacklog('b')], ['1', 2, false]);
+  a.featureLevel = 7;
+  mend(net);
+  t.same([bodiesAt(b), imbalancesAt(a), a.records.size], ['1 2', [], 0]);
+  t.match(a.broker.status.accountOf(queue), { entered: 2, left: { dropped: 1, forwarded: 1 } });
+});
+
+t.test('messages of an earlier level expire by their records, also under the next master', async (t) => {
+  const [net, a] = startPair(6);
+  cut(net, 'a-b');
+  for (const afterMs of [100, 2000]) a.publish('/topic/t', 'brief', { expiresAtMs: net.nowMs + afterMs });
+  a.publish('/topic/t', 'lasting');
+  net.run();
+  t.equal(depthAt(a), 3);
+  a.featureLevel = 7;
+  net.run();
+  t.equal(depthAt(a), 2);
+  a.replace();
+  net.run(2000);
+  t.match(a.broker.status.accountOf(queue), { entered: 3, left: { expired: 2 } });
+});
+
+t.test('a neighbour cannot put a message into a forward queue by its name', async (t) => {
+  const [net, a, b] = startPair();
+  a.subscribe('c', '/queue/q');
+  net.tamper = (_, said) => [
+    said.type === 'handOver' && said.message.to.length === 0
+      ? { ...said, message: { ...said.message, destination: queue } }
+      : said,
+  ];
+  b.publish('/queue/q', 'forged');
+  net.run();
+  a.publish('/topic/t', '1');
+  net.run();
+  t.same([bodiesAt(b), a.broker.status.accountOf(queue)?.entered], ['1', 1]);
+});
+
+t.test('a backlog of topics on a slow line takes turns with the queues', async (t) => {
+  const [net, a, b] = startPair();
+  net.lines.set('a-b', { delayMs: 10, bytesPerSecond: 100_000 });
+  b.subscribe('q', '/queue/q');
+  net.run();
+  for (let i = 0; i < 90; i++) a.publish('/topic/t', 'x'.repeat(5000));
+  net.run(500);
+  a.publish('/queue/q', 'urgent');
+  net.run(1500);
+  t.ok(b.given.includes('q urgent'));
+  for (let i = 0; i < 90; i++) a.publish('/queue/q', 'y'.repeat(5000));
+  const before = b.given.length;
+  net.run(3000);
+  t.same(new Set(b.given.slice(before + 20).map((line) => line[0])), new Set('sq'));
+});
