@@ -18,6 +18,7 @@ export const measurements = {
   'journal-bench': 'speed of the journal compared with the disk alone',
   'link-figures': 'cost of a link between two brokers',
   'longest-turns': 'time for which single requests and bursts block the event loop',
+  memory: 'peak of resident memory within a budget, under loads that take all they can get',
   'network-trials': 'delivery by linked brokers while masters are killed and links are cut',
   reattach: 'time of a change of master while the other nodes have thousands of sessions',
   'recovery-times': 'time of a restart of one node with many waiting messages',

@@ -47,7 +47,8 @@ export class ClientSocket {
     const createConnection = (): Socket => socket;
     this.#stream = isWebSocket ? new WebSocket(`ws://127.0.0.1:${port}/`, 'v12.stomp', { createConnection }) : socket;
     this.#stream.on(isWebSocket ? 'message' : 'data', (chunk: Buffer) => {
-      const frames = `${this.#rest}${chunk.toString('latin1')}`.split('\0');
+      const frames = chunk.toString('latin1').split('\0');
+      frames[0] = this.#rest + frames[0]!;
       this.#rest = frames.pop()!;
       for (const frame of frames) onFrame(frame.trimStart());
     });
@@ -100,6 +101,13 @@ export class ClientSocket {
   /** Only for a WebSocket. The socket stays open until the node's Close frame has been read. */
   sendCloseFrame(): void {
     (this.#stream as WebSocket).close(1000);
+  }
+
+  /** Closes the connection without a further frame, in whatever state it is. */
+  drop(): void {
+    if (this.#stream instanceof WebSocket) this.#stream.terminate();
+    else this.#stream.destroy();
+    this.#tcp.destroy();
   }
 
   /** Resets the connection, as the kernel does for a process that dies with unread input. */

@@ -49,7 +49,7 @@ settingsJob:
 # The first pod waits until a backup has been restored into its empty volume. Switch it off afterwards.
 restore: false
 
-# Node.js takes half of the limit as its heap. 10,000 connections need at least 1Gi.
+# A node stays within the limit of memory. 10,000 connections need at least 1Gi.
 resources:
   requests: { cpu: 500m, memory: 1Gi }
   limits: { memory: 1Gi }

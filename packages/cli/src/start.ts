@@ -3,9 +3,9 @@ import { readConfig } from '@lockstep/config';
 import type { NodeSettings, Texts } from '@lockstep/config';
 import { formatAddress } from '@lockstep/kernel';
 import type { Address } from '@lockstep/kernel';
-import { BrokerNode } from '@lockstep/node';
+import { BrokerNode, nodeLimits } from '@lockstep/node';
 import type { BrokerNodeOptions, ListenerKind, RunningNode } from '@lockstep/node';
-import { tuneGarbageCollector, usableCores } from '@lockstep/platform';
+import { GarbageCollector, ProcessMemory, usableCores } from '@lockstep/platform';
 import type { AuditEvent } from '@lockstep/security';
 import { logOutput, NodeInstance, startFailure } from '@lockstep/server';
 import type { StartedNode, StartNode } from '@lockstep/server';
@@ -15,8 +15,10 @@ import { reloadSignal } from './reload-signal.ts';
 import { Shutdown } from './shutdown.ts';
 
 async function startBrokerNode(options: BrokerNodeOptions): Promise<RunningNode> {
-  tuneGarbageCollector(usableCores());
-  return BrokerNode.start(options);
+  const { limits } = options;
+  const collector = new GarbageCollector(usableCores());
+  const memoryGauge = ProcessMemory.start(limits.processBytes ?? Infinity, nodeLimits(limits).memory, collector);
+  return BrokerNode.start({ ...options, memoryGauge });
 }
 
 /**

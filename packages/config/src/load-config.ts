@@ -8,6 +8,7 @@ import type {
   LimitOptions,
   LinkSettings,
 } from '@lockstep/node';
+import { programHeapBytes } from '@lockstep/node';
 import type { SecuritySettings } from '@lockstep/security';
 
 import { listenerKinds } from './access-schema.ts';
@@ -35,6 +36,7 @@ const DEFAULT_LISTENERS = [
 const DEFAULT_ADMIN: Address = { host: '127.0.0.1', port: 8161 };
 const DEFAULT_PEERS: Address = { host: '127.0.0.1', port: 61_619 };
 
+const MEBIBYTE = 1024 ** 2;
 const GIBIBYTE = 1024 ** 3;
 
 export interface ListenerSettings {
@@ -252,6 +254,7 @@ function settle(
   const { cluster, journal, log, limits, listeners, exchanges = [] } = values;
   const exchangeNames = exchangesByHost(exchanges);
   const { sendWait, transactionAge, ...otherLimits } = limits;
+  const processBytes = limits.processBytes ?? memoryBytes;
   const node = values.node as NodeId;
   const members = Object.entries(cluster.members ?? { [node]: DEFAULT_PEERS }).map(([id, address]) => ({
     id: id as NodeId,
@@ -300,6 +303,7 @@ function settle(
     clusterTls: cluster.tls === undefined ? null : tlsPaths(cluster.tls, absolute),
     journal: {
       ...journal,
+      cacheBytes: journal.cacheBytes ?? Math.min(64 * MEBIBYTE, Math.max(MEBIBYTE, Math.floor(processBytes / 32))),
       snapshotBytes: journal.snapshotBytes ?? journal.segmentBytes,
       softLimitBytes: journal.softLimitBytes ?? null,
       hardLimitBytes: journal.hardLimitBytes ?? null,
@@ -308,9 +312,7 @@ function settle(
       ...otherLimits,
       sendWaitMs: sendWait,
       transactionAgeMs: transactionAge,
-      halfSentBytes: limits.halfSentBytes ?? defaultHalfSentBytes(limits, memoryBytes),
-      indexBytes: limits.indexBytes ?? Math.floor(memoryBytes / 2),
-      ...(heapBytes !== undefined && { heapBytes }),
+      ...settleMemory(limits, processBytes, heapBytes),
     },
     log: { ...log, auditFile: log.auditFile === undefined ? null : absolute(['log', 'auditFile'], log.auditFile) },
   };
@@ -335,6 +337,24 @@ function settleSecurity(
     }),
   };
   return { security, loginFiles };
+}
+
+/** A heap that Node.js has sized for the whole machine counts only up to the half of a budget that is set. */
+function settleMemory(
+  limits: LimitValues,
+  processBytes: number,
+  heapBytes: number | undefined,
+): Pick<LimitOptions, 'halfSentBytes' | 'indexBytes' | 'heapBytes'> & { readonly processBytes: number } {
+  const halfBytes = Math.floor(processBytes / 2);
+  // The full index must leave the program and its caches enough room below the first step of `memorySteps`.
+  const indexBytes = halfBytes - Math.min(64 * MEBIBYTE, Math.max(0, halfBytes - 64 * MEBIBYTE));
+  const heapBytesMax = limits.processBytes === undefined ? Infinity : halfBytes - programHeapBytes;
+  return {
+    processBytes,
+    halfSentBytes: limits.halfSentBytes ?? defaultHalfSentBytes(limits, processBytes),
+    indexBytes: limits.indexBytes ?? indexBytes,
+    ...(heapBytes !== undefined && { heapBytes: Math.min(heapBytes, heapBytesMax) }),
+  };
 }
 
 /**

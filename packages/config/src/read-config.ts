@@ -3,7 +3,7 @@ import { totalmem } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { getHeapStatistics } from 'node:v8';
 
-import { decodeFile, parseSettingsFile, settingsFileName } from '@lockstep/node';
+import { decodeFile, parseSettingsFile, programHeapBytes, settingsFileName } from '@lockstep/node';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
 import { hashPassword } from '@lockstep/security';
 
@@ -41,9 +41,6 @@ export function readSecretFile(path: string, source: string): Buffer {
   throw new CommandError(exitCodes.usage, `${source}: the file that it names does not exist`);
 }
 
-/** The heap of a node without clients and messages, and with full caches of names. */
-const programHeapBytes = 48 * 2 ** 20;
-
 /**
  * V8 reports its limit with the young generation, which holds nothing that lasts, and adds almost a tenth in Node.js 24.
  * Without options, the old generation has half of the memory, at least 256 MiB, and at most 2 or 4 GiB.
@@ -60,7 +57,9 @@ export function measureMemory(): { readonly memoryBytes: number; readonly heapBy
   const options = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
   const [, mebibytes] = [...options.matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1) ?? [];
   const limit = oldGenerationOf(getHeapStatistics().heap_size_limit, memoryBytes);
-  const heapBytes = Math.min(Number(mebibytes ?? Infinity) * 2 ** 20, limit);
+  // By itself, Node.js would give a container of 256 MiB a heap of the same size, and an option can ask for more.
+  const wanted = mebibytes === undefined ? memoryBytes / 2 : Number(mebibytes) * 2 ** 20;
+  const heapBytes = Math.min(wanted, limit, 0.75 * memoryBytes);
   return { memoryBytes, heapBytes: Math.max(heapBytes / 4, heapBytes - programHeapBytes) };
 }
 

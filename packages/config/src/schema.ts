@@ -82,15 +82,16 @@ export interface JournalValues {
   readonly snapshotBytes?: number | undefined;
   readonly softLimitBytes?: number | undefined;
   readonly hardLimitBytes?: number | undefined;
-  readonly cacheBytes: number;
+  readonly cacheBytes?: number | undefined;
 }
 
 export interface LimitValues extends Omit<
   LimitOptions,
-  'halfSentBytes' | 'indexBytes' | 'sendWaitMs' | 'transactionAgeMs'
+  'processBytes' | 'halfSentBytes' | 'indexBytes' | 'sendWaitMs' | 'transactionAgeMs'
 > {
   readonly sendWait: number;
   readonly transactionAge: number;
+  readonly processBytes?: number | undefined;
   readonly halfSentBytes?: number | undefined;
   readonly indexBytes?: number | undefined;
 }
@@ -153,8 +154,8 @@ const journal = sectionKey('The replicated journal on disk.', {
   ).optional(),
   cacheBytes: bytesKey(
     '1MiB',
-    'Memory for messages that were read back from the disk. The newest messages are in memory in addition.',
-  ).prefault('64MiB'),
+    'Memory for messages that were read back from the disk. The newest messages are in memory in addition. Default: a thirty-second of `limits.processBytes`, at most 64 MiB.',
+  ).optional(),
 });
 
 const limits = sectionKey(
@@ -166,17 +167,21 @@ const limits = sectionKey(
       '1KiB',
       'Maximum size of the body of a frame. `bodyBytes` and `headerBytes` together can be at most 128.5 MiB.',
     ).prefault('16MiB'),
+    processBytes: bytesKey(
+      '192MiB',
+      'Memory of the whole process: see docs/operate/sizing.md#memory. Default: the memory of the container or machine.',
+    ).optional(),
     halfSentBytes: bytesKey(
       '1MiB',
-      'Memory for unfinished frames above 16 KiB and open transactions, for all connections of this node together. When it is used up, a client that sends more gets the ERROR. Default: an eighth of the memory of the machine or container, at most 1 GiB.',
+      'Memory for unfinished frames above 16 KiB and open transactions, for all connections of this node together. When it is used up, a client that sends more gets the ERROR. Default: an eighth of `processBytes`, at most 1 GiB.',
     ).optional(),
     indexBytes: bytesKey(
       '1MiB',
-      'Memory for the index of waiting messages, about 32 bytes for each message. When it is used up, SENDs are refused; ACKs continue. Default: half of the memory of the machine or container.',
+      'Memory for the index of waiting messages, about 32 bytes for each message. When it is used up, SENDs are refused; ACKs continue. Default: half of `processBytes`, less 64 MiB.',
     ).optional(),
     memoryBytes: bytesKey('1KiB', 'Has no effect. It keeps older files valid.').prefault('64MiB'),
     connections: countKey(
-      'Maximum number of client connections to this node. Each needs a file descriptor (`ulimit -n`). A heap below 512 MiB admits fewer than 10,000.',
+      'Maximum number of client connections to this node. Each needs a file descriptor (`ulimit -n`). A node that is short of memory admits fewer.',
     ).prefault(10_000),
     subscriptions: countKey(
       'Maximum number of subscriptions of one connection, and of its temporary destinations.',

@@ -33,13 +33,24 @@ t.test('without settings, a node is a broker of its own on loopback with an admi
   t.equal(settings.journal.segmentBytes, 64 * 1024 ** 2);
   t.equal(settings.journal.snapshotBytes, 64 * 1024 ** 2, 'one segment');
   t.same([settings.journal.softLimitBytes, settings.journal.hardLimitBytes], [null, null], 'shares of the disk');
-  t.equal(settings.limits.indexBytes, 4 * 1024 ** 3, 'half of the memory');
+  t.equal(settings.limits.indexBytes, 4 * 1024 ** 3 - 64 * 1024 ** 2, 'half of the memory, less that of the program');
   t.equal(settings.limits.halfSentBytes, 1024 ** 3, 'an eighth of the memory');
   t.equal(load({ memoryBytes: 1024 ** 3 }).limits.halfSentBytes, 128 * 1024 ** 2);
   t.equal(load({ memoryBytes: 64 * 1024 ** 3 }).limits.halfSentBytes, 1024 ** 3, 'at most 1 GiB');
   t.equal(load({ yaml: 'limits: { halfSentBytes: 2GiB }' }).limits.halfSentBytes, 2 * 1024 ** 3);
   t.equal(settings.limits.connectMs, 10_000);
   t.end();
+});
+
+t.test('the sizes that are not set follow from the budget of the process', async (t) => {
+  const sizesOf = (yaml: string): number[] => {
+    const { limits, journal } = load({ yaml });
+    const sizes = [limits.processBytes!, limits.indexBytes, limits.halfSentBytes, journal.cacheBytes];
+    return sizes.map((bytes) => bytes / 1024 ** 2);
+  };
+  t.same(sizesOf('limits: { memoryBytes: 1GiB }'), [8192, 4032, 1024, 64]);
+  t.same(sizesOf('limits: { processBytes: 512MiB }'), [512, 192, 64, 16]);
+  t.same(sizesOf('limits: { processBytes: 512MiB }\njournal: { cacheBytes: 100MiB }'), [512, 192, 64, 100]);
 });
 
 t.test('a configured listener replaces all default listeners', (t) => {

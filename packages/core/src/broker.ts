@@ -77,12 +77,9 @@ export class Broker {
     const time = new BrokerTime(options);
     const replica = new Replica(names);
     const state = (): Replica['state'] => replica.state;
-    const remoteBytes = (): number => this.#master?.remoteSubscriptionBytes ?? 0;
     // All timestamps use the logical broker's time.
     const shared = {
       ...options,
-      borrowedHeapBytes: () => this.edge.heap.lentBytes,
-      remoteSubscriptionRoom: () => this.edge.heap.roomFor('remoteSubscriptions') - remoteBytes(),
       wallMs: () => time.now(),
       policyOf: (destination: string) => policyOf(destination, options, replica),
     };
@@ -95,7 +92,6 @@ export class Broker {
       onAttach: () => time.expectReport(),
       onMasterTime: (timeMs) => time.setFromMaster(timeMs),
     });
-    this.edge.heap.measure('remoteSubscriptions', remoteBytes);
     const timers = new Timers(monotonicMs);
     this.#masterOptions = { options: shared, names, timers, expired: new ExpiredCounts() };
     const isUpToDate = (): boolean => this.isMaster || this.edge.isAccepting;

@@ -179,6 +179,8 @@ export type { SharedQuota } from './quota.ts';
 export type { Random } from './random.ts';
 export { runInTurns, sortInSteps, stepCostPerTurn, TurnBudget, TurnQueue } from './turn-budget.ts';
 export type { Steps } from './turn-budget.ts';
+export { memoryShareOf, memorySteps } from './memory.ts';
+export type { MemoryAmount, MemoryGauge, MemoryReading } from './memory.ts';
 export { BoundedCache, limitCaches } from './bounded-cache.ts';
 export { TurnList } from './turn-list.ts';
 export type { TurnTask } from './turn-list.ts';

@@ -16,7 +16,7 @@ import type { BlockedProducers } from '@lockstep/stomp-server';
 
 import { AppliedSettings } from './applied-settings.ts';
 import { ClientServer } from './client-server.ts';
-import { createNodeBroker } from './create-node-broker.ts';
+import { createNodeBroker, memoryOptionsOf } from './create-node-broker.ts';
 import { createNodeServices } from './node-services.ts';
 import type { NodeServices } from './node-services.ts';
 import type { Explanation, MasterWait } from './explain/types.ts';
@@ -101,6 +101,7 @@ export class BrokerNode implements RunningNode {
       broker: this.#broker,
       windowBytes: this.#limits.windowBytes,
       channelLimits: this.#limits.channel,
+      ...memoryOptionsOf(options, ports),
       leaseMs: options.cluster.leaseMs,
       masterWaitMs: options.cluster.masterWaitMs,
       log,
@@ -116,7 +117,6 @@ export class BrokerNode implements RunningNode {
       level: () => this.log.level,
     });
     this.#clients = new ClientServer(options, {
-      heap: this.#broker.edge.heap,
       hostLimits: this.#hostLimits,
       runner: this.#runner,
       turns,
@@ -349,7 +349,7 @@ export class BrokerNode implements RunningNode {
       status: () => this.status(),
       readiness: () => this.readiness(),
       master: () => this.#leadership?.leader ?? null,
-      serve: (connection, access) => this.#clients.serve(connection, () => {}, 'stomp', access),
+      serve: (connection, access) => this.#clients.serveOperator(connection, access),
       transferMastership: (to) => this.#transferMastership(to),
     });
     this.appliedSettings.begin(() => this.log.status);

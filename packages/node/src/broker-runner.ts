@@ -16,9 +16,11 @@ import { EffectDelivery } from './effect-delivery.ts';
 import type { MasterWait } from './explain/types.ts';
 import { MasterService } from './master-service.ts';
 import { MasterConnection } from './master-connection.ts';
-import type { StoredDeliveriesOptions } from './effect-delivery.ts';
+import { MemoryPressure } from './memory/memory-pressure.ts';
+import type { MemoryOptions } from './memory/memory-pressure.ts';
+import type { OutputPoolOptions } from './memory/output-pool.ts';
 import { StallDetector } from './stall-detector.ts';
-import { PausedReaders } from './paused-readers.ts';
+import { noDestination, PausedReaders } from './paused-readers.ts';
 import { WakeTimer } from './wake-timer.ts';
 import type { RunnerOptions } from './runner-options.ts';
 import { Traffic } from './watch/traffic.ts';
@@ -44,7 +46,8 @@ export interface BrokerRunnerOptions extends RunnerOptions {
    * turns.
    */
   readonly turns: Pick<InputScheduler, 'runClose'>;
-  readonly deliveries?: StoredDeliveriesOptions;
+  readonly output: OutputPoolOptions;
+  readonly memory: MemoryOptions;
   /** The node has begun or ceased to be able to serve clients: a master has accepted it, and it is not stalled. */
   readonly onServing?: (isServing: boolean) => void;
   /** See `BrokerOptions.checksInvariants`. */
@@ -63,6 +66,7 @@ export class BrokerRunner implements BrokerPort {
   readonly sessions: ClientSessions;
   readonly traffic: Traffic;
   readonly masterService: MasterService;
+  readonly memory: MemoryPressure;
   isStarting = true;
   readonly #options: BrokerRunnerOptions;
   readonly #broker: Broker;
@@ -79,7 +83,8 @@ export class BrokerRunner implements BrokerPort {
   readonly #wakeTimer: WakeTimer;
   readonly #pausedReaders = new PausedReaders({
     isAccepting: () => this.isAccepting,
-    isFull: (destination) => this.sendStatusOf(destination)?.isFull === true,
+    isFull: (destination) =>
+      destination === noDestination ? this.checkMemory() !== null : this.sendStatusOf(destination)?.isFull === true,
   });
   /** Callers of `waitUntilAnswered`. */
   readonly #idleCallbacks: (() => void)[] = [];
@@ -95,7 +100,7 @@ export class BrokerRunner implements BrokerPort {
 
   constructor(options: BrokerRunnerOptions) {
     this.#options = options;
-    const { clock, broker, deliveries } = options;
+    const { clock, broker, logger } = options;
     this.#broker = broker;
     this.#turnEnd = new TurnList(options.checksInvariants ?? false);
     this.#turnEnd.setOrder([this.#pausedReaders, this.#idleWaiters]);
@@ -125,8 +130,21 @@ export class BrokerRunner implements BrokerPort {
     });
     this.#delivery = new EffectDelivery(
       { ...options, sessions: this.sessions, traffic: this.traffic, wake },
-      deliveries,
+      options.output,
     );
+    this.memory = new MemoryPressure({
+      ...options.memory,
+      clock,
+      logger,
+      broker,
+      outboxes: this.sessions.outboxes,
+      pool: this.#delivery.pool,
+      wake: (effects) => {
+        for (const effect of effects) this.#effects.push(effect);
+        this.#delivery.activateBlocked();
+        wake();
+      },
+    });
     this.#stallDetector = new StallDetector({
       clock,
       waitMs: options.masterWaitMs,
@@ -142,8 +160,7 @@ export class BrokerRunner implements BrokerPort {
 
   /** The client has received part of its output, so more messages may fit. */
   notifyOutputDrained(session: SessionId): void {
-    const outbox = this.sessions.outboxes.get(session);
-    if (outbox !== undefined) this.#delivery.handleOutputSent(outbox);
+    this.#delivery.handleOutputSent(session);
   }
 
   submit(request: Request): void {
@@ -177,6 +194,15 @@ export class BrokerRunner implements BrokerPort {
   callWhenAccepting(endpoint: SessionEndpoint): void {
     this.#pausedReaders.waitForAccepting(endpoint);
     this.wakeFor(this.#pausedReaders);
+  }
+
+  checkMemory(): string | null {
+    this.memory.update();
+    return this.memory.waitReason;
+  }
+
+  callWhenMemoryFree(endpoint: SessionEndpoint): void {
+    this.callWhenNotFull(endpoint, noDestination);
   }
 
   get appliedPosition(): number {
@@ -306,6 +332,8 @@ export class BrokerRunner implements BrokerPort {
     this.#masterConnection.close();
     this.masterService.resign();
     this.#wakeTimer.cancel();
+    this.memory.close();
+    this.#delivery.stop();
     this.#stallDetector.reset();
   }
 
@@ -397,6 +425,7 @@ export class BrokerRunner implements BrokerPort {
     // An entry of another master has been applied, so this node is no longer the master, even if Raft has not reported
     // it yet.
     if (this.masterService.isDeposed) this.leadershipChanged({ leading: false, leader: null });
+    this.memory.update();
     const broker = this.#broker;
     const { master } = broker;
     const leading = master !== null && this.#options.log().leading;

@@ -1,5 +1,4 @@
-import { connectionHeapBytes } from '@lockstep/core';
-import type { HeapAccount } from '@lockstep/core';
+import { memorySteps } from '@lockstep/kernel';
 import type { Connection, Random, Timer } from '@lockstep/kernel';
 import type { ReplicatedLogStatus } from '@lockstep/raft-log';
 import {
@@ -30,9 +29,14 @@ const readersCheckMs = 1000;
 /** How long a connection above the limit stays open before it is closed. */
 const excessWaitMs = 1500;
 
+/** A client that connects while memory is short must subscribe within this time, or leave its place to a worker. */
+const spareIdleMs = 5000;
+
+/** What a connection takes outside the heap and its buffers: in libuv, in OpenSSL, or in a client thread. */
+const transportBytes: Readonly<Record<ListenerKind, number>> = { stomp: 2048, ws: 8192, stomps: 65_536, wss: 73_728 };
+
 export interface ClientServerParts {
   readonly runner: BrokerRunner;
-  readonly heap: HeapAccount;
   readonly turns: InputScheduler;
   readonly hostLimits: HostLimits;
   readonly sessionIds: SessionIds;
@@ -77,12 +81,9 @@ export class ClientServer {
     this.#parts = parts;
     this.#hasMaster = !this.#closesPorts;
     const { network, clock, log, listeners, limits, access } = options;
-    const { heap, runner } = parts;
-    const fitting = (): number => Math.floor(heap.roomFor('connections') / connectionHeapBytes);
-    this.connections = new ConnectionCount(limits.connections, fitting);
+    const { memory } = parts.runner;
+    this.connections = new ConnectionCount(limits.connections, () => memory.update() >= memorySteps.refusing);
     this.budget = new InputBudget(limits.halfSentBytes);
-    this.budget.onHeapGrown = () => runner.wake();
-    heap.measure('frames', () => this.budget.heapBytes);
     this.producers = new BlockedProducers(clock, log);
     this.#heartBeatTimers = new GroupedTimers(clock);
     this.#secrets = options.random.fork('temporary destinations');
@@ -100,11 +101,13 @@ export class ClientServer {
       accept: (connection, release, by) => {
         const control = this.#accessControls.get(by);
         const guarded = control && parts.hostLimits.guard(control);
+        memory.addTransportBytes(transportBytes[by.kind]);
         const onClosed = (): void => {
+          memory.addTransportBytes(-transportBytes[by.kind]);
           guarded?.release();
           release();
         };
-        this.serve(connection, onClosed, by.kind, guarded);
+        this.#serve(connection, onClosed, by.kind, guarded);
       },
     });
     if (access === undefined) return;
@@ -253,13 +256,21 @@ export class ClientServer {
     if (!this.#takesClients && !isLeaving) this.#parts.runner.sessions.closeAll();
   }
 
-  /** Serves one client. `kind`: the listener whose failover URI it gets. `access`: absent if it may do everything. */
-  serve(connection: Connection, onClosed: () => void, kind: ListenerKind, access?: AccessControl): void {
+  /** Serves a connection within the process, on which the admin API sends an operator's message. */
+  serveOperator(connection: Connection, access: AccessControl): void {
+    this.#serve(connection, () => {}, null, access);
+  }
+
+  /** `listener`: the one whose failover URI the client gets; null for an operator. `access`: absent if it may do everything. */
+  #serve(connection: Connection, onClosed: () => void, listener: ListenerKind | null, access?: AccessControl): void {
+    const kind = listener ?? 'stomp';
     const { broker, limits, clock, log, version } = this.#options;
     const { runner, turns, sessionIds, statistics, onLink } = this.#parts;
+    const session = sessionIds.next();
     const served: StompConnection = new StompConnection(connection, runner, {
-      session: sessionIds.next(),
+      session,
       secrets: this.#secrets,
+      isOperator: listener === null,
       usesTls: kind === 'stomps' || kind === 'wss',
       self: { broker, server: `lockstep/${version}`, failover: () => this.#failoverOfTurn(kind) },
       limits,
@@ -281,5 +292,14 @@ export class ClientServer {
       },
     });
     this.#open.add(served);
+    if (listener === null || runner.memory.share < memorySteps.refusing) return;
+    clock.setTimer(spareIdleMs, () => {
+      if (
+        runner.memory.share >= memorySteps.refusing &&
+        served.subscriptionCount === 0 &&
+        runner.sessions.close(session)
+      )
+        log.warn('short of memory: closed a new connection that is no worker', { session, client: served.client });
+    });
   }
 }

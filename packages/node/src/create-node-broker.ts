@@ -6,7 +6,7 @@ import { advisoryMessage, isSentToDeclaredQueue, jobsDeletedBy, messageFilter } 
 import type { AppliedSettings } from './applied-settings.ts';
 import { DestinationPolicies } from './destination-policies.ts';
 import type { NodeLimits } from './node-limits.ts';
-import type { BrokerRunner } from './broker-runner.ts';
+import type { BrokerRunner, BrokerRunnerOptions } from './broker-runner.ts';
 import type { BrokerNodeOptions, NodeAccess } from './node-options.ts';
 import { createDestructionLog } from './watch/destruction-log.ts';
 
@@ -86,6 +86,7 @@ export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPo
     collectors: () => destinations?.collectors ?? [],
     storeBytesMax: options.journal.hardLimitBytes ?? Infinity,
     ...limits.broker,
+    memoryShare: () => runner().memory.share,
     diskRoom: () => openedLog()?.disk.room ?? defaultBrokerOptions.diskRoom(),
     sendsRefused: () => {
       const state = openedLog()?.disk.state;
@@ -102,4 +103,14 @@ export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPo
     if (openedLog() !== null) runner().wake();
   };
   return broker;
+}
+
+/** Connects the runner's control of memory with the gauge and the log. */
+export function memoryOptionsOf(
+  { memoryGauge: gauge }: BrokerNodeOptions,
+  { limits, openedLog }: Pick<NodeBrokerPorts, 'limits' | 'openedLog'>,
+): Pick<BrokerRunnerOptions, 'output' | 'memory'> {
+  const countNodes = (): number => 1 + (openedLog()?.otherStateHolders.length ?? 0);
+  const releaseCaches = (): void => openedLog()?.releaseCaches();
+  return { output: limits.output, memory: { limit: limits.memory, gauge, countNodes, releaseCaches } };
 }

@@ -1,9 +1,11 @@
-import { connectionHeapBytes, deliveryHeapBytes, localAttachment, toDelivery } from '@lockstep/core';
+import { localAttachment, toDelivery } from '@lockstep/core';
 import type { BrokerEffect, Effect, SlowSubscriber, StoredDelivery } from '@lockstep/core';
-import type { LogPosition } from '@lockstep/kernel';
+import type { LogPosition, SessionId } from '@lockstep/kernel';
 import type { PayloadRead } from '@lockstep/raft-log';
 
 import type { ClientSessions } from './client-sessions.ts';
+import { OutputPool } from './memory/output-pool.ts';
+import type { OutputPoolOptions } from './memory/output-pool.ts';
 import type { RunnerLog, RunnerOptions } from './runner-options.ts';
 import type { SessionEffect, SessionOutbox, WaitingEffect } from './session-outbox.ts';
 import type { Traffic } from './watch/traffic.ts';
@@ -18,35 +20,14 @@ export interface EffectDeliveryParts extends RunnerOptions {
   readonly wake: () => void;
 }
 
-export interface StoredDeliveriesOptions {
-  /**
-   * Bytes of stored messages of all sessions that are being read, or have been read and not yet received by their
-   * clients. Above it a session gets more messages only below its own share.
-   */
-  readonly heldBytesMax: number;
-  /**
-   * The part of `heldBytesMax` that may be read from the disk at the same time. These reads delay the log's own writes.
-   */
-  readonly askedBytesMax: number;
-  /** Guaranteed to each session. */
-  readonly sessionShareBytes: number;
-}
-
-export const defaultStoredDeliveriesOptions: StoredDeliveriesOptions = {
-  heldBytesMax: 64 * 1024 * 1024,
-  askedBytesMax: 8 * 1024 * 1024,
-  sessionShareBytes: 256 * 1024,
-};
-
 /** Maximum for one call of `readPayloads`, so that the first records need not wait for all later ones. */
 const readBytesMax = 512 * 1024;
 
-/**
- * The unsettled deliveries are counted whenever they can have taken this part of the free heap, but not before they can
- * have grown by the second part of their reserve.
- */
-const uncountedShare = 1 / 4;
-const uncountedShareMin = 1 / 16;
+/** Approximate size of the headers that the broker adds to a message. */
+const frameBytes = 128;
+
+/** The interval at which an empty pool is searched for clients that do not read. */
+const poolCheckMs = 250;
 
 const unreadableReasons = {
   lost: 'its record is damaged on this node and on every member that could be asked',
@@ -73,45 +54,26 @@ class Batch {
  * later effects. Each session writes once per turn.
  */
 export class EffectDelivery {
+  readonly pool: OutputPool;
   readonly #parts: EffectDeliveryParts;
-  readonly #options: StoredDeliveriesOptions;
-  /** Sum over all sessions. */
-  #heldBytes = 0;
-  #requestedBytes = 0;
   /** Outboxes that may have effects to deliver or records to request. */
   #activeOutboxes = new Set<SessionOutbox>();
-  /** Outboxes that have records to request but no capacity. */
+  /** Outboxes with messages for which the pool has no room. */
   readonly #blockedOutboxes = new Set<SessionOutbox>();
+  /** Those of them that are below their share. */
+  readonly #starvedOutboxes = new Set<SessionOutbox>();
+  #isPoolCheckDue = false;
   readonly #outboxesToFlush = new Set<SessionOutbox>();
   #batch = new Batch();
   #isStopping = false;
-  /** The heap for the unsettled deliveries when they were counted, and the most that they can have gained since. */
-  #countedBytes = 0;
-  #uncountedBytes = 0;
-  /** The free heap after the last relief, if that was not enough. */
-  #shortBytes = 0;
 
-  constructor(parts: EffectDeliveryParts, options: StoredDeliveriesOptions = defaultStoredDeliveriesOptions) {
+  constructor(parts: EffectDeliveryParts, options: OutputPoolOptions) {
     this.#parts = parts;
-    this.#options = options;
-    const { heap } = parts.broker.edge;
-    heap.measure('deliveries', () => this.#countedBytes);
-    heap.measure('connections', () => parts.sessions.outboxes.size * connectionHeapBytes);
+    this.pool = new OutputPool(options, parts.clock, parts.sessions.outboxes);
   }
 
   /** Passes on the effects, and the messages whose records have been read. The sessions may produce new effects. */
   deliver(effects: readonly BrokerEffect[]): void {
-    this.#passAll(effects);
-    this.#uncountedBytes += effects.length * deliveryHeapBytes;
-    const { heap } = this.#parts.broker.edge;
-    const free = heap.freeBytes;
-    const step = uncountedShareMin * heap.reservedFor('deliveries');
-    if (free > this.#shortBytes) this.#shortBytes = Math.min(0, free);
-    if (this.#uncountedBytes > Math.max(step, uncountedShare * free) || free < this.#shortBytes - step)
-      this.#relieveHeap();
-  }
-
-  #passAll(effects: readonly BrokerEffect[]): void {
     for (const effect of effects) {
       const outbox = this.#parts.sessions.outboxes.get(effect.session);
       if (effect.type === 'slowSubscriber') this.#reportSlowSubscriber(effect, outbox);
@@ -123,32 +85,6 @@ export class EffectDelivery {
     if (this.#activeOutboxes.size > 0) this.#advanceAll();
   }
 
-  #countDeliveries(): void {
-    const { broker, sessions } = this.#parts;
-    [this.#countedBytes, this.#uncountedBytes] = [0, 0];
-    for (const { unsettled } of sessions.outboxes.values()) this.#countedBytes += unsettled * deliveryHeapBytes;
-    this.#shortBytes = Math.min(0, broker.edge.heap.freeBytes);
-  }
-
-  /** Closes the sessions that take the most until the heap has room for the others. */
-  #relieveHeap(): void {
-    const { broker, sessions, wake } = this.#parts;
-    this.#countDeliveries();
-    if (this.#shortBytes === 0) return;
-    const effects: BrokerEffect[] = [];
-    broker.edge.limitTopicMemory(effects);
-    this.#passAll(effects.splice(0));
-    this.#countDeliveries();
-    const clients = Array.from(sessions.outboxes.values(), ({ session, unsettled, endpoint }) => {
-      const [deliveries, frames] = [unsettled * deliveryHeapBytes, endpoint.frameHeapBytes ?? 0];
-      return { session, usage: { connections: connectionHeapBytes, deliveries, frames } };
-    });
-    broker.edge.relieveHeap(clients, effects);
-    this.#passAll(effects);
-    this.#countDeliveries();
-    wake();
-  }
-
   /** The node stops: messages of queues that have not been passed on stay there. */
   stop(): void {
     this.#isStopping = true;
@@ -158,17 +94,34 @@ export class EffectDelivery {
   flush(): void {
     for (const outbox of this.#outboxesToFlush) {
       outbox.endpoint.flush();
-      this.handleOutputSent(outbox);
+      this.#recount(outbox, false);
     }
     if (this.#outboxesToFlush.size > 0) this.#outboxesToFlush.clear();
+    if (this.pool.isEmpty) this.#checkPoolLater();
   }
 
-  /** The client's output has been sent, or the client has received some of it, so there may be capacity for more. */
-  handleOutputSent(outbox: SessionOutbox): void {
-    if (outbox.hasEnded) return;
-    this.#addHeldBytes(outbox, outbox.requestedBytes + outbox.endpoint.unsentBytes - outbox.heldBytes);
-    if (this.#blockedOutboxes.has(outbox) && this.#hasCapacity(outbox)) this.#activate(outbox);
-    this.#activateBlocked();
+  /** The client has received some of its output, so the pool may have room for more. */
+  handleOutputSent(session: SessionId): void {
+    const outbox = this.pool.find(session);
+    if (outbox !== undefined) this.#recount(outbox, true);
+  }
+
+  #recount(outbox: SessionOutbox, hasRead: boolean): void {
+    this.pool.update(outbox, hasRead);
+    if (this.#blockedOutboxes.has(outbox) && this.pool.isBelowShare(outbox)) this.#starvedOutboxes.add(outbox);
+    this.activateBlocked();
+  }
+
+  /** The readers may have freed a little by then, which the others would take at once. */
+  #checkPoolLater(): void {
+    if (this.#isPoolCheckDue || this.#isStopping) return;
+    this.#isPoolCheckDue = true;
+    this.#parts.clock.setTimer(poolCheckMs, () => {
+      this.#isPoolCheckDue = false;
+      this.pool.closeStalled();
+      this.activateBlocked();
+      if (this.pool.isEmpty) this.#checkPoolLater();
+    });
   }
 
   /** The session is over: discards its remaining effects. */
@@ -178,20 +131,24 @@ export class EffectDelivery {
     outbox.clear();
     this.#activeOutboxes.delete(outbox);
     this.#blockedOutboxes.delete(outbox);
-    this.#addRequestedBytes(outbox, -outbox.requestedBytes);
-    this.#addHeldBytes(outbox, -outbox.heldBytes);
-    this.#activateBlocked();
+    this.#starvedOutboxes.delete(outbox);
+    this.pool.addRequested(outbox, -outbox.requestedBytes);
+    this.#recount(outbox, false);
   }
 
   /** Passes the effect to the outbox's session, or queues it behind the effects that wait there. */
   #passOrQueue(outbox: SessionOutbox, effect: SessionEffect): void {
     if (effect.type === 'deliverStored' && !this.#isWanted(outbox, effect)) return;
-    if (!outbox.isWaiting) {
-      if (effect.type !== 'deliverStored') return this.#pass(outbox, effect);
-      const record = this.#hasCapacity(outbox) ? this.#parts.log().payload(effect.position) : null;
+    if (!outbox.isWaiting && !isMessage(effect)) return this.#pass(outbox, effect);
+    if (!outbox.isWaiting && isMessage(effect) && this.pool.hasRoomFor(outbox)) {
+      if (effect.type === 'deliver') {
+        this.pool.add(outbox, bytesOf(effect));
+        return this.#pass(outbox, effect);
+      }
+      const record = this.#parts.log().payload(effect.position);
       if (record !== null) {
         if (!this.#parts.broker.edge.confirmDelivery(effect, record)) return this.#parts.wake();
-        this.#addHeldBytes(outbox, effect.size);
+        this.pool.add(outbox, effect.size);
         return this.#pass(outbox, toDelivery(effect, record));
       }
     }
@@ -235,12 +192,13 @@ export class EffectDelivery {
     this.#activeOutboxes = new Set();
     for (const outbox of outboxes) this.#advance(outbox);
     this.#read();
-    this.#activateBlocked();
+    this.activateBlocked();
   }
 
   #advance(outbox: SessionOutbox): void {
     this.#requestRecords(outbox);
     for (let first = outbox.first; first !== undefined && !outbox.hasEnded; first = outbox.first) {
+      if (first === outbox.nextToRequest) return;
       const { effect, record } = first;
       if (effect.type !== 'deliverStored') this.#pass(outbox, effect);
       else if (record === null) return;
@@ -253,13 +211,13 @@ export class EffectDelivery {
   }
 
   #deliver(outbox: SessionOutbox, effect: StoredDelivery, record: PayloadRead): void {
-    this.#addRequestedBytes(outbox, -effect.size);
+    this.pool.addRequested(outbox, -effect.size);
     const { edge } = this.#parts.broker;
     if (typeof record !== 'string' && this.#isWanted(outbox, effect) && edge.confirmDelivery(effect, record)) {
       this.#pass(outbox, toDelivery(effect, record));
       return;
     }
-    this.#addHeldBytes(outbox, -effect.size);
+    this.pool.add(outbox, -effect.size);
     // The consumer may get another message instead.
     this.#parts.wake();
     if (typeof record !== 'string') return;
@@ -277,13 +235,16 @@ export class EffectDelivery {
     let isReading = false;
     for (let next = outbox.nextToRequest; next !== undefined; next = outbox.nextToRequest) {
       const { effect } = next;
-      if (effect.type === 'deliverStored') {
-        if (!this.#hasCapacity(outbox)) {
-          this.#blockedOutboxes.add(outbox);
-          return;
-        }
-        this.#addRequestedBytes(outbox, effect.size);
-        this.#addHeldBytes(outbox, effect.size);
+      if (isMessage(effect) && !this.pool.hasRoomFor(outbox)) {
+        this.#blockedOutboxes.add(outbox);
+        // The flush counts its output anew.
+        this.#outboxesToFlush.add(outbox);
+        return;
+      }
+      if (effect.type === 'deliver') this.pool.add(outbox, bytesOf(effect));
+      else if (effect.type === 'deliverStored') {
+        this.pool.addRequested(outbox, effect.size);
+        this.pool.add(outbox, effect.size);
         if (!isReading) next.record = this.#parts.log().payload(effect.position);
         if (next.record === null) {
           isReading = true;
@@ -324,27 +285,25 @@ export class EffectDelivery {
     this.#parts.wake();
   }
 
-  #activateBlocked(): void {
-    if (this.#blockedOutboxes.size === 0 || !this.#hasSharedCapacity()) return;
-    for (const outbox of this.#blockedOutboxes) this.#activate(outbox);
-    this.#blockedOutboxes.clear();
+  /** Call it when the pool may have gained room. */
+  activateBlocked(): void {
+    if (this.#blockedOutboxes.size === 0 || this.pool.isEmpty) return;
+    const served = this.pool.hasSharedRoom ? this.#blockedOutboxes : this.#starvedOutboxes;
+    if (served.size === 0) return;
+    for (const outbox of served) {
+      this.#activate(outbox);
+      this.#blockedOutboxes.delete(outbox);
+    }
+    this.#starvedOutboxes.clear();
   }
+}
 
-  #hasCapacity({ heldBytes }: SessionOutbox): boolean {
-    return heldBytes < this.#options.sessionShareBytes || this.#hasSharedCapacity();
-  }
+type MessageEffect = Extract<SessionEffect, { type: 'deliver' | 'deliverStored' }>;
 
-  #hasSharedCapacity(): boolean {
-    return this.#heldBytes < this.#options.heldBytesMax && this.#requestedBytes < this.#options.askedBytesMax;
-  }
+function isMessage(effect: SessionEffect): effect is MessageEffect {
+  return effect.type === 'deliver' || effect.type === 'deliverStored';
+}
 
-  #addRequestedBytes(outbox: SessionOutbox, bytes: number): void {
-    outbox.requestedBytes += bytes;
-    this.#requestedBytes += bytes;
-  }
-
-  #addHeldBytes(outbox: SessionOutbox, bytes: number): void {
-    outbox.heldBytes += bytes;
-    this.#heldBytes += bytes;
-  }
+function bytesOf({ message }: Extract<Effect, { type: 'deliver' }>): number {
+  return frameBytes + message.headerBlock.length + message.body.length;
 }

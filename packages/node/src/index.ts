@@ -58,6 +58,7 @@ export {
   entryBytesMax,
   messageBytesMax,
   nodeLimits,
+  programHeapBytes,
   openFilesWanted,
   segmentBytesMax,
 } from './node-limits.ts';

@@ -1,11 +1,14 @@
-import { reservedHeapBytes, stateHeapShare } from '@lockstep/core';
+import { heapShareBytes, stateHeapShare } from '@lockstep/core';
 import type { BrokerOptions } from '@lockstep/core';
 import { linkFrameLimits } from '@lockstep/federation';
 import { assert } from '@lockstep/kernel';
+import type { MemoryAmount } from '@lockstep/kernel';
 import type { ReplicatedLogSettings } from '@lockstep/raft-log';
 import { defaultFlowOptions } from '@lockstep/stomp-server';
 
 import type { ChannelLimits } from './channel/channel.ts';
+import { outputPoolOptions } from './memory/output-pool.ts';
+import type { OutputPoolOptions } from './memory/output-pool.ts';
 import type { LimitOptions } from './node-options.ts';
 
 const kibibyte = 1024;
@@ -40,10 +43,24 @@ const requestBytesMin = 256 * mebibyte;
  * SENDs of one node that may be in flight. Above it the node stops reading from its clients. Well below the size at
  * which the log refuses commands.
  */
-const windowBytes = 32 * mebibyte;
+const windowBytesMax = 32 * mebibyte;
 const uncommittedBytesMax = 256 * mebibyte;
 /** A node that receives the master's messages too slowly loses its channel. */
 const unsentBytesMax = 64 * mebibyte;
+/** The newest entries of the log, which stay in memory. */
+const tailBytesMax = 64 * mebibyte;
+
+/** The heap of a node without clients and messages, and with full caches of names. */
+export const programHeapBytes: number = 48 * mebibyte;
+/** What a process takes besides its heap and buffers: Node.js itself, compiled code and the young generation. */
+const runtimeBytes = 48 * mebibyte;
+/** The rest of the budget is for memory that the allocators have freed, but not returned. */
+const usableShare = 0.9;
+/** A smaller budget or heap limits only the state, because no client could work with their shares. */
+const processBytesMin = 192 * mebibyte;
+const heapBytesMin = 64 * mebibyte;
+/** Shares of the heap for the subscriptions of linked brokers, and for caches of names. */
+const heapShares = { demand: 0.1, caches: 0.01 } as const;
 
 /** The part of the program's own heap that is for caches. `LimitOptions.heapBytes` excludes it. */
 const programCacheBytes = 12 * mebibyte;
@@ -54,7 +71,10 @@ export interface NodeLimits {
     'messageBytesMax' | 'commandBytesMax' | 'requestBytesMax' | 'waitingBytesMax' | 'indexBytesMax' | 'heapBytesMax'
   >;
   readonly channel: ChannelLimits;
-  readonly log: Pick<ReplicatedLogSettings, 'payloadBytesMax' | 'uncommittedBytesMax'>;
+  readonly log: Pick<ReplicatedLogSettings, 'payloadBytesMax' | 'uncommittedBytesMax' | 'tailBytesMax'>;
+  /** See `MemoryOptions.limit`. */
+  readonly memory: MemoryAmount;
+  readonly output: OutputPoolOptions;
   readonly windowBytes: number;
   /** See `MasterLinksOptions.demandBytesMax`. */
   readonly demandBytesMax: number;
@@ -71,6 +91,8 @@ export function nodeLimits(limits: LimitOptions): NodeLimits {
   // Twice, because the destinations of many small messages take about as much space again.
   const ownRequestBytesMax = Math.min(requestBytesMax, Math.max(requestBytesMin, 2 * limits.transactionBytes));
   const heapBytesMax = stateHeapShare * (limits.heapBytes ?? Infinity);
+  const processBytes = Math.max(processBytesMin, limits.processBytes ?? Infinity);
+  const windowBytes = Math.min(windowBytesMax, Math.floor(processBytes / 32));
   assert(ownMessageBytesMax <= messageBytesMax, 'the largest frame fits into an entry of the log');
   assert(ownMessageBytesMax <= ownRequestBytesMax, 'the largest frame fits into a request');
   assert(ownRequestBytesMax < channelFrameBytesMax, 'the largest request fits into a message between nodes');
@@ -89,10 +111,20 @@ export function nodeLimits(limits: LimitOptions): NodeLimits {
       heapBytesMax,
     },
     channel: { frameBytesMax: channelFrameBytesMax, unsentBytesMax },
-    log: { payloadBytesMax: entryBytesMax, uncommittedBytesMax },
+    log: {
+      payloadBytesMax: entryBytesMax,
+      uncommittedBytesMax,
+      tailBytesMax: Math.min(tailBytesMax, Math.floor(processBytes / 32)),
+    },
+    memory: {
+      heapBytes: Math.max(heapBytesMin, (limits.heapBytes ?? Infinity) + programHeapBytes),
+      totalBytes: usableShare * processBytes - runtimeBytes,
+    },
+    output: outputPoolOptions(processBytes / 8),
     windowBytes,
-    demandBytesMax: reservedHeapBytes('demand', heapBytesMax),
-    cacheBytesMax: programCacheBytes + (heapBytesMax === Infinity ? 0 : reservedHeapBytes('caches', heapBytesMax)),
+    demandBytesMax: heapShareBytes(heapShares.demand, heapBytesMax),
+    cacheBytesMax:
+      programCacheBytes + (heapBytesMax === Infinity ? 0 : heapShareBytes(heapShares.caches, heapBytesMax)),
   };
 }
 

@@ -8,6 +8,7 @@ import type {
   ExchangeNames,
   Listener,
   Logger,
+  MemoryGauge,
   MutualTls,
   Network,
   NodeId,
@@ -41,6 +42,8 @@ export interface BrokerNodeOptions {
   readonly disk: Disk;
   readonly network: Network;
   readonly log: Logger;
+  /** Absent: the node shares its process, and uses the bytes that it counts. */
+  readonly memoryGauge?: MemoryGauge;
   readonly listeners: readonly ListenerOptions[];
   /** Authentication and authorisation; absent: anyone may do anything. */
   readonly access?: NodeAccess;
@@ -207,6 +210,8 @@ export interface LimitOptions extends StompLimits {
   readonly halfSentBytes: number;
   /** Memory for the index of waiting messages before SENDs are refused. */
   readonly indexBytes: number;
+  /** The memory of the whole process. Absent: unlimited. */
+  readonly processBytes?: number;
   /** The heap for lasting objects, less that of the program itself. Beyond it, the process ends. Absent: unknown. */
   readonly heapBytes?: number;
   readonly connections: number;

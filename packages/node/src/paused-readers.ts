@@ -1,8 +1,12 @@
 import type { SessionEndpoint } from '@lockstep/stomp-server';
 
+/** Stands for the node's memory among the queues for which connections wait. */
+export const noDestination = '';
+
 export interface PausedReadersPorts {
   /** See `BrokerPort.isAccepting`. */
   readonly isAccepting: () => boolean;
+  /** `noDestination`: whether producers wait for memory. */
   readonly isFull: (destination: string) => boolean;
 }
 

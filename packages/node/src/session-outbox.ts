@@ -20,8 +20,8 @@ export interface WaitingEffect {
 const compactionMin = 1024;
 
 /**
- * The remaining effects of one session, in order. A stored message waits for its record or until the client has
- * received earlier output; all later effects wait behind it.
+ * The remaining effects of one session, in order. A message waits for its record, or until the `OutputPool` has room
+ * for it; all later effects wait behind it.
  */
 export class SessionOutbox implements WatchedSession {
   readonly session: SessionId;
@@ -30,13 +30,12 @@ export class SessionOutbox implements WatchedSession {
   readonly traffic: SessionTraffic = new SessionTraffic();
   /** When the session began, by the monotonic clock. */
   readonly sinceMs: number;
-  /**
-   * Bytes of stored messages that are requested but not delivered, plus output that the client had not received when
-   * this was last updated.
-   */
+  /** Its part of the `OutputPool`. */
   heldBytes = 0;
   /** The part of `heldBytes` that is requested but not delivered. */
   requestedBytes = 0;
+  /** Since when its socket has accepted none of its output; Infinity: it has none. */
+  unreadSinceMs: number = Infinity;
   /** The session has ended and gets no more effects. */
   hasEnded = false;
   #queue: WaitingEffect[] = [];

@@ -5,11 +5,11 @@ import { silentLogger } from '@lockstep/kernel';
 import type { CommittedCommand, PayloadRead, ProposeRefusal } from '@lockstep/raft-log';
 import { InputScheduler } from '@lockstep/stomp-server';
 import type { SessionEndpoint } from '@lockstep/stomp-server';
-import { SimWorld } from '@lockstep/testkit';
+import { SimMemory, SimWorld } from '@lockstep/testkit';
 
 import { BrokerRunner } from '../src/broker-runner.ts';
-import { defaultStoredDeliveriesOptions } from '../src/effect-delivery.ts';
-import type { StoredDeliveriesOptions } from '../src/effect-delivery.ts';
+import { outputPoolOptions } from '../src/memory/output-pool.ts';
+import type { OutputPoolOptions } from '../src/memory/output-pool.ts';
 
 /** A session's connection that lists its effects and calls. */
 export class Endpoint implements SessionEndpoint {
@@ -20,6 +20,7 @@ export class Endpoint implements SessionEndpoint {
   accessChanges = 0;
   /** Whether the client has stopped reading. */
   stalled = false;
+  isDropped = false;
   unsentBytes = 0;
   unacknowledged = 0;
   isReceiving = true;
@@ -50,6 +51,10 @@ export class Endpoint implements SessionEndpoint {
   recheckAccess(): void {
     this.accessChanges++;
   }
+  dropUnread(): void {
+    this.isDropped = true;
+    this.unsentBytes = 0;
+  }
   abandon(): void {
     this.abandoned++;
   }
@@ -73,6 +78,9 @@ export interface PendingRead {
 /** A runner whose log commits and reads only when the test says so. Messages are numbered from 2 in the order of their commits. */
 export class RunnerBench {
   readonly world: SimWorld = new SimWorld(1);
+  /** Its limit is 100 MiB. */
+  readonly gauge: SimMemory = new SimMemory();
+  cacheReleases: number = 0;
   readonly runner: BrokerRunner;
   readonly broker: Broker;
   readonly proposed: CommittedCommand[] = [];
@@ -96,11 +104,12 @@ export class RunnerBench {
 
   private constructor(
     windowBytes = 1000,
-    deliveries: Partial<StoredDeliveriesOptions> = {},
+    deliveries: Partial<OutputPoolOptions> = {},
     options: Partial<BrokerOptions> = {},
   ) {
-    this.broker = new Broker({ ...defaultBrokerOptions, node: 'a', run: 'r', ...options });
     const { clock } = this.world.host('node').start();
+    const memoryShare = (): number => this.runner.memory.share;
+    this.broker = new Broker({ ...defaultBrokerOptions, node: 'a', run: 'r', memoryShare, ...options });
     this.runner = new BrokerRunner({
       avoidBlocking: () => void this.blockingHints++,
       node: 'a' as NodeId,
@@ -130,14 +139,20 @@ export class RunnerBench {
       leaseMs: 10_000,
       masterWaitMs: 30_000,
       turns: new InputScheduler(clock),
-      deliveries: { ...defaultStoredDeliveriesOptions, ...deliveries },
+      output: { ...outputPoolOptions(Infinity), ...deliveries },
+      memory: {
+        limit: { heapBytes: 100 * 2 ** 20, totalBytes: 100 * 2 ** 20 },
+        gauge: this.gauge,
+        countNodes: () => 1,
+        releaseCaches: () => void this.cacheReleases++,
+      },
     });
   }
 
   /** Starts a node that is the master and attached to itself. */
   static async start(
     windowBytes?: number,
-    deliveries?: Partial<StoredDeliveriesOptions>,
+    deliveries?: Partial<OutputPoolOptions>,
     options?: Partial<BrokerOptions>,
   ): Promise<RunnerBench> {
     const bench = new RunnerBench(windowBytes, deliveries, options);

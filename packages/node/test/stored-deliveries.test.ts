@@ -1,13 +1,13 @@
 import type { SessionId } from '@lockstep/kernel';
 import t from 'tap';
 
-import type { StoredDeliveriesOptions } from '../src/effect-delivery.ts';
+import type { OutputPoolOptions } from '../src/memory/output-pool.ts';
 import { RunnerBench } from './runner-bench.ts';
 
 const kib = 1024;
 
 /** A queue with messages 2 … `count` + 1, of which none is in memory. */
-async function backlog(count: number, bytes = 10, limits: Partial<StoredDeliveriesOptions> = {}): Promise<RunnerBench> {
+async function backlog(count: number, bytes = 10, limits: Partial<OutputPoolOptions> = {}): Promise<RunnerBench> {
   const bench = await RunnerBench.start(1e9, limits);
   for (let token = 1; token <= count; token++) bench.send('p', token, bytes);
   await bench.commit();
@@ -164,7 +164,7 @@ t.test('messages that were dispatched before the majority was lost are still del
 });
 
 t.test('unsent deliveries of all sessions have a common limit, with a guaranteed share for each', async (t) => {
-  const limits = { heldBytesMax: 100 * kib, askedBytesMax: 1e9, sessionShareBytes: 20 * kib };
+  const limits = { sharedBytesMax: 100 * kib, askedBytesMax: 1e9, sessionShareBytes: 20 * kib };
   const bench = await backlog(60, 10 * kib, limits);
   bench.inMemory = () => true;
   const stalled = bench.attach('a');
@@ -196,7 +196,7 @@ t.test('unsent deliveries of all sessions have a common limit, with a guaranteed
 });
 
 t.test('the number of bytes that are read at the same time is limited', async (t) => {
-  const limits = { heldBytesMax: 1e9, askedBytesMax: 50 * kib, sessionShareBytes: 1 };
+  const limits = { sharedBytesMax: 1e9, askedBytesMax: 50 * kib, sessionShareBytes: 1 };
   const bench = await backlog(20, 10 * kib, limits);
   const endpoint = bench.attach('a');
   bench.subscribe('a', 1);
@@ -230,7 +230,7 @@ t.test('a session can acknowledge messages and end while it receives deliveries'
 });
 
 t.test('a session that ends while it receives deliveries frees its capacity for other sessions', async (t) => {
-  const limits = { heldBytesMax: 50 * kib, askedBytesMax: 1e9, sessionShareBytes: 1 };
+  const limits = { sharedBytesMax: 50 * kib, askedBytesMax: 1e9, sessionShareBytes: 1 };
   const bench = await backlog(20, 10 * kib, limits);
   bench.inMemory = () => true;
   for (const name of ['a', 'b', 'c']) {
@@ -238,6 +238,7 @@ t.test('a session that ends while it receives deliveries frees its capacity for 
     endpoint.stalled = true;
     endpoint.onEffect = () => {
       if (endpoint.seen.length < 6) return;
+      endpoint.dropUnread();
       bench.runner.submit({ type: 'endSession', session: name as SessionId, how: 'clean' });
     };
     bench.subscribe(name, 1);
@@ -260,46 +261,4 @@ t.test('a client that leaves, and any client of a node that stops, gets no more 
     await bench.commitAll();
     t.same(endpoint.seen, ['r1']);
   }
-});
-
-t.test('a node with too many unsettled deliveries closes the sessions with the most', async (t) => {
-  const bench = await RunnerBench.start(1e9, {}, { heapBytesMax: 1024 * kib, checksInvariants: false });
-  const endpoints = Object.entries({ few: 3000, most: 4400, reader: 0 }).map(([name, unacknowledged]) => {
-    const endpoint = Object.assign(bench.attach(name), { unacknowledged });
-    bench.subscribe(name, 1, 10_000, name === 'reader' ? '/queue/q' : '/queue/empty');
-    return endpoint;
-  });
-  const closed = (): boolean[] => endpoints.map(({ effects }) => effects.at(-1)?.type === 'closeSession');
-  // The deliveries of the reader wait for their records.
-  bench.inMemory = () => false;
-  const sendAll = async (count: number, from: number): Promise<void> => {
-    for (let token = from; token < from + count; token++) bench.send('p', token);
-    await bench.commitAll();
-  };
-  await sendAll(1, 1);
-  // A full state leaves them their reserve, which is 9,437 deliveries.
-  bench.broker.replica.state.costs.all.heapBytes += 1e9;
-  await sendAll(1500, 2);
-  t.same(closed(), [false, false, false]);
-  await sendAll(1500, 1502);
-  t.same(closed(), [false, true, false]);
-  t.match(endpoints[1]!.effects.at(-1), { message: /too many unacknowledged messages.* has 4400/ });
-});
-
-t.test('a state that grows takes its room back, also from a session that has made no request', async (t) => {
-  const bench = await RunnerBench.start(1e9, {}, { heapBytesMax: 1024 * kib, checksInvariants: false });
-  const endpoints = [10_000 * kib, 100 * kib].map((frameHeapBytes, i) =>
-    Object.assign(bench.attach(`s${i}`), { frameHeapBytes }),
-  );
-  const { edge, replica } = bench.broker;
-  edge.heap.measure('frames', () => endpoints.reduce((sum, one) => sum + one.frameHeapBytes, 0));
-  const lastEffects = async (): Promise<unknown[]> => {
-    bench.runner.wake();
-    await bench.commitAll();
-    return endpoints.map(({ effects }) => effects.at(-1)?.type);
-  };
-  t.same(await lastEffects(), [undefined, undefined]);
-  replica.state.costs.all.heapBytes += 1e9;
-  t.same(await lastEffects(), ['closeSession', undefined]);
-  t.match(endpoints[0]!.effects.at(-1), { message: /^open transactions .* heap/ });
 });

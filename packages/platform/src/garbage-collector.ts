@@ -1,40 +1,78 @@
-import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 
-import { alignedDelay } from '@lockstep/kernel';
-
-const intervalMs = 400;
+const mebibyte = 1024 * 1024;
 /**
- * Memory that a heap may allocate before a full collection. For heaps with more live data than this, V8's own heuristic
- * allows about as much.
+ * The most that a small heap allocates before a full collection. For heaps with more live data than this, V8's own
+ * heuristic allows about as much.
  */
-const headroomBytes = 192 * 1024 * 1024;
+const headroomBytes = 192 * mebibyte;
+/** V8 lets a large heap grow to at most this multiple of its live data. */
+const ownGrowthMax = 4;
 
-/** Adapts V8 to a node. It affects the whole process, so an embedded broker does not call it. */
-export function tuneGarbageCollector(cores: number): void {
-  // Without a spare core, the helper threads of a minor collection only wait for each other and delay the disk's threads.
-  // Freeing buffers on the main thread likewise takes less CPU time.
-  if (cores <= 2) setFlagsFromString('--no-parallel-scavenge --no-concurrent-array-buffer-sweeping');
-  enlargeHeapSteps();
+type Collect = (options?: { type: 'minor' }) => void;
+
+/** Controls V8's collector. It affects the whole process, so an embedded broker has none. */
+export class GarbageCollector {
+  #percent = 0;
+  #isYoungFixed = false;
+  #gc: Collect | null = null;
+  readonly #callbacks = new FinalizationRegistry<() => void>((callback) => callback());
+
+  constructor(cores: number) {
+    // Without a spare core, the helper threads of a minor collection only wait for each other and delay the disk's threads.
+    // Freeing buffers on the main thread likewise takes less CPU time.
+    if (cores <= 2) setFlagsFromString('--no-parallel-scavenge --no-concurrent-array-buffer-sweeping');
+  }
+
+  /** Sets when V8 starts its next full collection, which runs in short steps: see `growthPercent`. */
+  allowGrowth(liveHeapBytes: number, roomBytes: number): void {
+    const percent = growthPercent(liveHeapBytes, roomBytes);
+    if (percent !== this.#percent) setFlagsFromString(`--heap-growing-percent=${percent}`);
+    this.#percent = percent;
+  }
+
+  /** V8 sizes its young generation for the machine, and reads the maximum only when the process starts. */
+  fixYoungGeneration(isFixed: boolean): void {
+    if (isFixed !== this.#isYoungFixed) setFlagsFromString(`--semi-space-growth-factor=${isFixed ? 1 : 2}`);
+    this.#isYoungFixed = isFixed;
+  }
+
+  /** Frees all garbage, and blocks the thread meanwhile. */
+  collect(): void {
+    this.#collect();
+    // The next collection waits until the buffers are freed.
+    this.#collect({ type: 'minor' });
+  }
+
+  /** Frees the garbage in short steps, between which the thread goes on. */
+  collectInSteps(onCollected: () => void): void {
+    this.#callbacks.register({}, () => {
+      this.#collect({ type: 'minor' });
+      onCollected();
+    });
+    // With this flag, any minor collection starts a full one. Node.js has no function for that.
+    setFlagsFromString('--stress-incremental-marking');
+    this.#collect({ type: 'minor' });
+    setFlagsFromString('--no-stress-incremental-marking');
+  }
+
+  #collect(...options: Parameters<Collect>): void {
+    if (this.#gc === null) {
+      setFlagsFromString('--expose-gc');
+      this.#gc = runInNewContext('gc') as Collect;
+    }
+    this.#gc(...options);
+  }
 }
 
 /**
- * Lets a small heap grow by a fixed amount instead of a share of its live data before a full collection. V8 counts
- * external memory too: with bodies of 64 KiB it would run ten full collections per second, which takes a third of the
- * CPU time (`pnpm measure bench --only large-64k`). Does not keep the process alive.
+ * Returns by how many percent the heap may grow until a full collection; 0 selects V8's heuristic. A small heap grows
+ * by a fixed amount, if the memory has that much room. V8 counts buffers too: with bodies of 64 KiB it would run ten
+ * full collections per second, which takes a third of the CPU time (`pnpm measure bench --only large-64k`).
  */
-function enlargeHeapSteps(): void {
-  let percent = 0;
-  const update = (): void => {
-    setTimeout(update, Math.ceil(alignedDelay(performance.now(), intervalMs)) + 1).unref();
-    const nextPercent = growthPercent(getHeapStatistics().used_heap_size);
-    if (nextPercent === percent) return;
-    percent = nextPercent;
-    setFlagsFromString(`--heap-growing-percent=${percent}`);
-  };
-  update();
-}
-
-/** Returns the growth in percent, in steps of a hundred; 0 selects V8's heuristic. */
-export function growthPercent(usedBytes: number): number {
-  return usedBytes >= headroomBytes ? 0 : Math.min(10, Math.round(headroomBytes / usedBytes)) * 100;
+export function growthPercent(liveBytes: number, roomBytes: number): number {
+  if (liveBytes >= headroomBytes && roomBytes >= (ownGrowthMax - 1) * liveBytes) return 0;
+  const growthBytes = Math.min(roomBytes, Math.max(headroomBytes, liveBytes));
+  return Math.max(10, Math.min(1000, 10 * Math.round((10 * growthBytes) / liveBytes)));
 }

@@ -9,7 +9,8 @@ export { canSharePorts, countClientThreads, usableCores } from './clients/thread
 export { DataLockedError, DataLockLostError, lockDataDirectory, requireUnlocked } from './data-lock.ts';
 export type { DataLock } from './data-lock.ts';
 export { EventLoopDelay } from './event-loop-delay.ts';
-export { tuneGarbageCollector } from './garbage-collector.ts';
+export { GarbageCollector } from './garbage-collector.ts';
+export { ProcessMemory } from './process-memory.ts';
 export { HttpPort } from './http-port.ts';
 export type { HttpApplication, HttpPortOptions } from './http-port.ts';
 export { HttpsListener, httpTimeouts } from './https-listener.ts';

@@ -1,14 +1,37 @@
 import t from 'tap';
 
-import { growthPercent } from '../src/garbage-collector.ts';
+import { GarbageCollector, growthPercent } from '../src/garbage-collector.ts';
 
 const mebibyte = 1024 * 1024;
 
 t.test('a small heap grows by a fixed amount between collections, and a large one as V8 decides', async (t) => {
   for (const used of [5, 20, 30, 60, 100, 150, 191]) {
-    const gathered = (growthPercent(used * mebibyte) / 100) * used;
+    const gathered = (growthPercent(used * mebibyte, Infinity) / 100) * used;
     t.ok(gathered >= Math.min(10 * used, 96) && gathered <= 288, `${used} MiB in use, ${gathered} MiB more`);
   }
-  t.equal(growthPercent(192 * mebibyte), 0);
-  t.equal(growthPercent(4000 * mebibyte), 0);
+  t.equal(growthPercent(192 * mebibyte, Infinity), 0);
+  t.equal(growthPercent(4000 * mebibyte, Infinity), 0);
+});
+
+t.test('a heap grows no further than the memory has room', async (t) => {
+  t.equal(growthPercent(40 * mebibyte, 20 * mebibyte), 50);
+  t.equal(growthPercent(1000 * mebibyte, 300 * mebibyte), 30);
+  t.equal(growthPercent(1000 * mebibyte, -mebibyte), 10);
+});
+
+t.test('both kinds of collection free buffers', async (t) => {
+  const collector = new GarbageCollector(8);
+  const inSteps = (): Promise<void> => new Promise((resolve) => collector.collectInSteps(resolve));
+  // The callback of a collection does not keep the process alive.
+  const { port1 } = new MessageChannel();
+  port1.on('message', () => {});
+  t.teardown(() => port1.close());
+  for (const collect of [async () => collector.collect(), inSteps]) {
+    const kept = [Buffer.alloc(200 * mebibyte)];
+    for (let i = 0; i < 2; i++) collector.collect();
+    const before = process.memoryUsage().arrayBuffers;
+    kept.pop();
+    await collect();
+    t.ok(before - process.memoryUsage().arrayBuffers > 190 * mebibyte);
+  }
 });

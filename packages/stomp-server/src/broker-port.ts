@@ -32,8 +32,14 @@ export interface SessionEndpoint {
   readonly unsentBytes: number;
   /** Messages that the client has got and not settled; absent: none. */
   readonly unacknowledged?: number;
-  /** Its part of `InputBudget.heapBytes`; absent: none. */
-  readonly frameHeapBytes?: number;
+  /** Absent: none. */
+  readonly subscriptionCount?: number;
+  /** The memory that `unsentBytes` keep alive; absent: the same number. */
+  readonly outputBytes?: number;
+  /** The memory for its open transactions and waiting frames; absent: none. */
+  readonly inputBytes?: number;
+  /** Closes the connection at once and discards its output, because the client does not read. */
+  dropUnread?(): void;
   /** False once the client has said that it leaves, or its connection is closing: it gets no more messages. */
   readonly isReceiving: boolean;
   /** The broker accepts requests again. Called after `BrokerPort.callWhenAccepting`. */
@@ -87,6 +93,10 @@ export interface BrokerPort {
   readonly blockedReason: string;
   /** Calls the endpoint's `resume` once when the broker accepts requests again. The endpoint need not be attached. */
   callWhenAccepting(endpoint: SessionEndpoint): void;
+  /** Returns why producers must wait for memory; null or absent: they need not. Call it before a run of frames. */
+  checkMemory?(): string | null;
+  /** Calls the endpoint's `resume` once when `checkMemory` returns null again. */
+  callWhenMemoryFree?(endpoint: SessionEndpoint): void;
   /** The offset of the last log entry that this node has applied. No message id is greater. */
   readonly appliedPosition: number;
   /** False if no queue has a limit, so that `sendStatusOf` need not be called. */

@@ -2,31 +2,12 @@ import { Quota } from '@lockstep/kernel';
 
 /** Approximate memory for the objects of a kept frame or a transaction, so that many small ones count. */
 export const frameObjectBytes = 512;
-/** `InputBudget.onHeapGrown` is called after this much growth. */
-const heapStepBytes = 128 * 1024;
 
 /**
  * Limits the bytes of memory for unfinished frames and open transactions of all clients of a node together. Each connection
  * also has limits of its own.
  */
 export class InputBudget extends Quota {
-  /** Lets the node look at its heap. Kept frames make no request, so they cause no turn by themselves. */
-  onHeapGrown: () => void = () => {};
-  #heapBytes = 0;
-  #grownBytes = 0;
-
-  /** The part of `used` that is in this thread's heap. */
-  get heapBytes(): number {
-    return this.#heapBytes;
-  }
-
-  addHeapBytes(bytes: number): void {
-    this.#heapBytes += bytes;
-    if (bytes <= 0 || (this.#grownBytes += bytes) < heapStepBytes) return;
-    this.#grownBytes = 0;
-    this.onHeapGrown();
-  }
-
   /** The error text for a client whose reservation was refused, without the leading `COMMAND: `. */
   get refusal(): string {
     const held = `this node holds ${this.used} bytes of half-sent frames and open transactions`;
@@ -41,7 +22,6 @@ export class InputBudget extends Quota {
 export class BudgetShare {
   readonly #budget: InputBudget;
   #bytes = 0;
-  #heapBytes = 0;
 
   constructor(budget: InputBudget) {
     this.#budget = budget;
@@ -51,22 +31,16 @@ export class BudgetShare {
     return this.#bytes;
   }
 
-  get heapBytes(): number {
-    return this.#heapBytes;
-  }
-
   get refusal(): string {
     return this.#budget.refusal;
   }
 
-  /** Returns false, without a change, if the budget is insufficient. Shrinking never fails. `heapBytes`: the part in the heap. */
-  resize(bytes: number, heapBytes: number = 0): boolean {
+  /** Returns false, without a change, if the budget is insufficient. Shrinking never fails. */
+  resize(bytes: number): boolean {
     if (bytes > this.#bytes) {
       if (!this.#budget.reserve(bytes - this.#bytes)) return false;
     } else if (bytes < this.#bytes) this.#budget.release(this.#bytes - bytes);
     this.#bytes = bytes;
-    if (heapBytes !== this.#heapBytes) this.#budget.addHeapBytes(heapBytes - this.#heapBytes);
-    this.#heapBytes = heapBytes;
     return true;
   }
 

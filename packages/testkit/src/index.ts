@@ -27,3 +27,4 @@ export { startRecording, Recorder } from './compliance/recorder.ts';
 export type { RecordedConnection } from './compliance/recorder.ts';
 export { concatBytes, patternBytes, assertSameBytes } from './compliance/port-setup.ts';
 export type { MakePortSetup, Runner, PortSetup } from './compliance/port-setup.ts';
+export { SimMemory } from './sim-memory.ts';

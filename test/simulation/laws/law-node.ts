@@ -6,6 +6,7 @@ import type { ExchangeNames, Logger } from '@lockstep/kernel';
 import { BrokerNode, DestinationPolicies } from '@lockstep/node';
 import { NodeSecurity } from '@lockstep/security';
 import { progressOf, Reloader } from '@lockstep/server';
+import { SimMemory } from '@lockstep/testkit';
 import type { SimHost, SimProcess } from '@lockstep/testkit';
 
 import { nodeNames, operator, passcode, userEntry } from './run.ts';
@@ -52,6 +53,7 @@ export class LawNode {
   readonly security: NodeSecurity;
   readonly policies: DestinationPolicies;
   readonly gate: AdminAuthenticator;
+  readonly memory: SimMemory = new SimMemory();
   /** Null until it has started. */
   node: BrokerNode | null = null;
   readonly #reloader = new Reloader([]);
@@ -83,6 +85,7 @@ export class LawNode {
     const node = await BrokerNode.start({
       ...file,
       checksInvariants: true,
+      memoryGauge: this.memory,
       version: '0.0.0-simulated',
       hostName: file.node,
       clock,

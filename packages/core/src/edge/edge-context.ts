@@ -1,12 +1,11 @@
 import type { TurnBudget, TurnList } from '@lockstep/kernel';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import type { BrokerEffect } from '../model/effects.ts';
-import type { HeapAccount } from '../model/heap-account.ts';
+import type { WindowFreeze } from '../model/prefetch-window.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { NodeOutbox } from './nodes/node-outbox.ts';
 import type { MergeRoom } from './streams/stream-merge.ts';
-import type { SubscriptionRoom } from './limits/subscription-room.ts';
 
 export interface EdgeOptions extends BrokerOptions {
   /** A connection to the master is open, on which it will report the time. */
@@ -26,6 +25,5 @@ export interface EdgeContext {
   /** Messages that clients may still receive in this turn of the event loop. */
   readonly turnBudget: TurnBudget;
   readonly mergeRoom: MergeRoom;
-  readonly heap: HeapAccount;
-  readonly subscriptionRoom: SubscriptionRoom;
+  readonly freeze: WindowFreeze;
 }

@@ -2,7 +2,7 @@ import { TurnBudget, TurnList } from '@lockstep/kernel';
 
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import type { BrokerEffect } from '../model/effects.ts';
-import { HeapAccount } from '../model/heap-account.ts';
+import type { WindowFreeze } from '../model/prefetch-window.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import { AdvisoryEvents } from './topics/advisory-events.ts';
 import { BareSubscriptions } from './queues/bare-subscriptions.ts';
@@ -17,7 +17,6 @@ import { QueueSubscriptions } from './queues/queue-subscriptions.ts';
 import { SettlementBatch } from './queues/settlement-batch.ts';
 import { MergeRoom } from './streams/stream-merge.ts';
 import { StreamReaders } from './streams/stream-readers.ts';
-import { SubscriptionRoom } from './limits/subscription-room.ts';
 import { TopicFanOut } from './topics/topic-fan-out.ts';
 import { TopicMessages } from './topics/topic-messages.ts';
 import type { TopicSubscription } from './topics/topic-subscription.ts';
@@ -35,8 +34,9 @@ export class EdgeParts implements EdgeContext {
   readonly turns: TurnList<BrokerEffect[]>;
   readonly turnBudget: TurnBudget = new TurnBudget(deliveriesPerTurn);
   readonly mergeRoom: MergeRoom = new MergeRoom(() => this.state.messages.streams.filled.size);
-  readonly heap: HeapAccount;
-  readonly subscriptionRoom: SubscriptionRoom;
+  readonly freeze: WindowFreeze = { isOn: false };
+  /** See `NodePressure`. */
+  refusesConsumers = false;
   readonly sequence: ProposalSequence = new ProposalSequence(this);
   readonly settlements: SettlementBatch = new SettlementBatch(this, this.sequence);
   readonly consumers: QueueSubscriptions = new QueueSubscriptions(this, this.settlements);
@@ -62,8 +62,6 @@ export class EdgeParts implements EdgeContext {
     this.names = names;
     this.state = state;
     this.turns = new TurnList(options.checksInvariants);
-    this.heap = new HeapAccount(options.heapBytesMax, () => this.state.costs.all.heapBytes);
-    this.subscriptionRoom = new SubscriptionRoom(options, this.heap, () => this.state);
     this.topics = new TopicFanOut(this, closeSlow);
     this.readers = new StreamReaders(this);
     this.localCopies.onRemoved = (subscription) => this.readers.remove(subscription);

@@ -8,7 +8,7 @@ import type { BrokerEffect, StoredDelivery } from '../model/effects.ts';
 import { hasFeature } from '../model/features.ts';
 import type { Feature } from '../model/features.ts';
 import type { BrokerOptions } from '../model/options.ts';
-import { heapFull, notUnacknowledged, overloaded } from '../model/refusals.ts';
+import { notUnacknowledged, overloaded } from '../model/refusals.ts';
 import type { Refusal, Request } from '../model/requests.ts';
 import type {
   DestinationSendStatus,
@@ -19,9 +19,8 @@ import type {
 } from '../model/status.ts';
 import { isSameDeclaration, requestedDeclaration } from '../model/declaration-encoding.ts';
 import type { TransactionPart } from '../state/nodes/proposal-sequence-state.ts';
-import type { HeapAccount, HeapUsage } from '../model/heap-account.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
-import type { MasterMessage, NodeMessage } from '../protocol/messages.ts';
+import type { MasterMessage, NodeMessage, NodePressure } from '../protocol/messages.ts';
 import { boundQueueOf } from './declarations/bound-queue.ts';
 import type { EdgeOptions } from './edge-context.ts';
 import { EdgeParts } from './edge-parts.ts';
@@ -88,26 +87,42 @@ export class Edge {
     return true;
   }
 
-  /** The caller measures the uses that it keeps itself: connections, deliveries and frames. */
-  get heap(): HeapAccount {
-    return this.#parts.heap;
+  /** Another turn must follow a change. */
+  setPressure({ freezesWindows, refusesConsumers }: NodePressure): void {
+    const { freeze, topics, localCopies } = this.#parts;
+    if (freeze.isOn === freezesWindows && this.#parts.refusesConsumers === refusesConsumers) return;
+    freeze.isOn = freezesWindows;
+    this.#parts.refusesConsumers = refusesConsumers;
+    this.#attachment.reportPressure();
+    if (freezesWindows) return;
+    topics.wakeAll();
+    localCopies.wakeAll();
   }
 
-  /** See `TopicFanOut.limitMemory`. Another turn must follow. */
-  limitTopicMemory(effects: BrokerEffect[]): void {
-    this.#parts.topics.limitMemory(effects);
+  /** The number of this node's subscriptions to a single queue, for each of which the master has an entry. */
+  get namedConsumers(): number {
+    return this.#parts.consumers.namedCount;
+  }
+
+  /** Returns the approximate memory for the topic messages of each session that has some. */
+  topicBytesBySession(): ReadonlyMap<SessionId, number> {
+    const sums = new Map<SessionId, number>();
+    for (const { consumer, bytes } of this.#parts.topics.holdings())
+      sums.set(consumer.session, (sums.get(consumer.session) ?? 0) + bytes);
+    return sums;
   }
 
   /**
-   * Closes the sessions of `HeapAccount.chooseToClose`. `clients`: all sessions, the oldest first, with what
-   * the caller keeps for them. Another turn must follow.
+   * Treats the largest of the subscribers that do not read as slow, if they take more than `keptBytes` together.
+   * Another turn must follow.
    */
-  relieveHeap(clients: readonly { session: SessionId; usage: HeapUsage }[], effects: BrokerEffect[]): void {
-    const { heap, subscriptionRoom } = this.#parts;
-    const subscribed = subscriptionRoom.bytesBySession();
-    for (const { session, usage } of clients) usage.subscriptions = subscribed.get(session) ?? 0;
-    for (const { session, usage } of heap.chooseToClose(clients))
-      this.#sessions.closeOverloaded(session, heapFull(usage), effects);
+  relieveTopics(includesReaders: boolean, keptBytes: number, effects: BrokerEffect[]): void {
+    this.#parts.topics.relieve(includesReaders, keptBytes, effects);
+  }
+
+  /** Ends a session with an ERROR, because this node is out of memory. Another turn must follow. */
+  closeForMemory(session: SessionId, message: string, effects: BrokerEffect[]): void {
+    this.#sessions.closeOverloaded(session, { code: 'refused', message }, effects);
   }
 
   /** Permissions have changed. Call it at once; `recheckAccess` for each session can follow in later turns. */

@@ -151,11 +151,6 @@ export class Mastership {
     return (this.#links ??= new MasterLinkPort(this.#context, startPosition, () => this.timekeeping.steadyMs));
   }
 
-  get remoteSubscriptionBytes(): number {
-    const { connections, attachments, options } = this.#context;
-    return connections.topicBytesBeside(options.node) + attachments.room.usedBytes;
-  }
-
   /** Nodes that have not attached to this master, and may hold messages or have subscribers to other brokers' topics. */
   get awaitedNodes(): readonly string[] {
     return this.#context.attachments.awaited;

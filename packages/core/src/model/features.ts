@@ -89,6 +89,8 @@ export const featureLevels = {
   historyOrigins: 7,
   /** The queues for linked brokers have expiry, accounts and limits, and the log has the filters of the links. */
   forwardQueues: 7,
+  /** A node tells the master that it is short of memory. */
+  memoryPressure: 7,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -102,10 +102,8 @@ export interface BrokerOptions {
   readonly indexBytesMax: number;
   /** Maximum memory for queues, declarations and the other objects that `Cost.heapBytes` counts: see `stateHeapShare`. */
   readonly heapBytesMax: number;
-  /** The part of it that the clients of this node have taken (`HeapAccount.lentBytes`). `Broker` provides it to the master. */
-  readonly borrowedHeapBytes: () => number;
-  /** The bytes that the use `remoteSubscriptions` may still take. `Broker` provides it to the master. */
-  readonly remoteSubscriptionRoom: () => number;
+  /** How full this node's memory is: see `memorySteps`. */
+  readonly memoryShare: () => number;
   /** Returns a new object after each measurement of the disk. */
   readonly diskRoom: () => DiskRoom;
   /**
@@ -169,8 +167,7 @@ export const defaultBrokerOptions: BrokerOptions = {
   storeBytesMax: 1024 * 1024 * 1024,
   indexBytesMax: 1024 * 1024 * 1024,
   heapBytesMax: Infinity,
-  borrowedHeapBytes: () => 0,
-  remoteSubscriptionRoom: () => Infinity,
+  memoryShare: () => 0,
   diskRoom: () => unknownDiskRoom,
   sendsRefused: () => null,
   servingNodes: () => [],

@@ -1,3 +1,12 @@
+/** While it is on, the prefetch windows of a node's clients hold no more messages than they did before. */
+export interface WindowFreeze {
+  isOn: boolean;
+}
+
+const noFreeze: Readonly<WindowFreeze> = { isOn: false };
+/** A frozen window may still have this many messages, so that a new worker makes progress. */
+const frozenMessagesMin = 16;
+
 /**
  * The prefetch window of a consumer: the messages and bytes that it may hold unacknowledged. It always admits at least
  * one message.
@@ -7,8 +16,12 @@ export class PrefetchWindow {
   bytesMax: number;
   #messages = 0;
   #bytes = 0;
+  readonly #freeze: Readonly<WindowFreeze>;
+  /** The messages after the last delivery without a freeze. */
+  #frozenMessages = 0;
 
-  constructor(messagesMax: number, bytesMax: number) {
+  constructor(messagesMax: number, bytesMax: number, freeze: Readonly<WindowFreeze> = noFreeze) {
+    this.#freeze = freeze;
     this.messagesMax = messagesMax;
     this.bytesMax = bytesMax;
   }
@@ -22,6 +35,7 @@ export class PrefetchWindow {
   }
 
   get hasCapacity(): boolean {
+    if (this.#freeze.isOn && this.#messages >= Math.max(frozenMessagesMin, this.#frozenMessages)) return false;
     return this.#messages === 0 || (this.#messages < this.messagesMax && this.#bytes < this.bytesMax);
   }
 
@@ -36,6 +50,7 @@ export class PrefetchWindow {
   add(bytes: number): void {
     this.#messages++;
     this.#bytes += bytes;
+    if (!this.#freeze.isOn) this.#frozenMessages = this.#messages;
   }
 
   /** `bytes`: the total size of the messages. */

@@ -1,8 +1,6 @@
 import { plainName } from '@lockstep/kernel';
 import { parseClientDestination } from './destinations/client-id.ts';
 import { withoutRoute } from './destinations/topic-route.ts';
-import { connectionHeapBytes, deliveryHeapBytes } from './heap-account.ts';
-import type { HeapUsage } from './heap-account.ts';
 import type { Refusal } from './requests.ts';
 
 /**
@@ -145,19 +143,7 @@ export function notUnacknowledged(): Refusal {
   };
 }
 
-/** Says why a node that is short of heap closes a connection, by the largest part of its usage. */
-export function heapFull(usage: HeapUsage): { readonly code: 'slow-consumer' | 'refused'; readonly message: string } {
-  const { deliveries = 0, frames = 0, subscriptions = 0 } = usage;
-  const most = Math.max(deliveries, frames, subscriptions, connectionHeapBytes);
-  if (most === deliveries) {
-    const message = `this node has too many unacknowledged messages for its heap, and this connection has ${deliveries / deliveryHeapBytes}: lower prefetch-count`;
-    return { code: 'slow-consumer', message };
-  }
-  const [what, remedy] =
-    most === frames
-      ? ['open transactions and waiting frames', 'commit sooner, wait for receipts']
-      : most === subscriptions
-        ? ['subscriptions', 'end some']
-        : ['connections', 'use another node'];
-  return { code: 'refused', message: `${what} take their share of this node's heap: ${remedy}, or enlarge the heap` };
+/** A subscription is refused at the step `refusing` of `memorySteps`. */
+export function shortOfMemory(destination: string, where: 'this node' | 'the master'): Refusal {
+  return storeFull(destination, `${where} is short of memory, and takes only workers that drain a queue`);
 }

@@ -148,6 +148,8 @@ export type NodeMessage =
    * `unbound` repeats.
    */
   | { readonly type: 'unbind'; readonly number: number; readonly queue: string }
+  /** Holds until the next one, or until the node attaches again. */
+  | ({ readonly type: 'pressure' } & NodePressure)
   /** The client that owns this client-id (see `ClientIds`) is connected. */
   | { readonly type: 'ownerConnected'; readonly consumer: ConsumerKey }
   /** `consumers` 0: the last subscriber is gone. */
@@ -303,3 +305,11 @@ export function isInMemory(position: number): boolean {
 
 /** The messages that concern the sessions of the node. */
 export type EdgeMessage = Exclude<MasterMessage, { type: 'time' }>;
+
+/** What a node that is short of memory asks of the master for its consumers. */
+export interface NodePressure {
+  /** See `WindowFreeze`. */
+  readonly freezesWindows: boolean;
+  /** The node has reached the step `refusing` of `memorySteps`. */
+  readonly refusesConsumers: boolean;
+}

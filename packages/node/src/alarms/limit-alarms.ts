@@ -108,10 +108,7 @@ export interface ClientLimitCounters {
 function describeConnectionLimit(reached: number, configured: number): { reason: string; remedy: string } {
   const [cause, last] =
     reached < configured
-      ? [
-          `the node's heap has room for ${reached} connections`,
-          'enlarge the heap (NODE_OPTIONS=--max-old-space-size=MIB)',
-        ]
+      ? [`the node's memory has room for ${reached} connections`, 'give the node more memory']
       : [`the node has reached limits.connections (${configured})`, 'raise limits.connections'];
   return {
     reason: `clients were refused: ${cause}`,

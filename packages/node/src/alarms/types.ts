@@ -22,6 +22,7 @@ export type AlarmCode =
   | 'index-filling'
   | 'index-full'
   | 'heap-full'
+  | 'memory-low'
   | 'streams-full'
   | 'connections-full'
   | 'host-full'

@@ -211,6 +211,7 @@ const fromNode = codecOf<Exclude<NodeMessage, Attach>>({
   drain: [95, { consumer: number, held: numbers }],
   drainWorker: [110, { consumer: number, held: numbers }],
   settledLate: [112, { consumer: number }],
+  pressure: [125, { freezesWindows: flag, refusesConsumers: flag }],
 });
 
 const fromMaster = codecOf<MasterMessage>({

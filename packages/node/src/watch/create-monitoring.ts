@@ -8,6 +8,7 @@ import { AlarmService } from '../alarms/alarm-service.ts';
 import { ClockAlarms, clockDifferenceAlarms } from '../alarms/clock-alarms.ts';
 import { createWaitingClientsCheck, SubscriberAlarms } from '../alarms/client-alarms.ts';
 import { LargestQueues } from '../alarms/largest-queues.ts';
+import { createMemoryCheck } from '../memory/memory-alarm.ts';
 import { diskAlarms, createClientLimitChecks, storeAlarms } from '../alarms/limit-alarms.ts';
 import { backlogAlarms, linkAlarms, obstacleAlarms, oversizeAlarms, refusalAlarms } from '../alarms/link-alarms.ts';
 import { memberAlarms } from '../alarms/member-alarms.ts';
@@ -112,6 +113,7 @@ function createAlarms(parts: NodeParts, { links, backlogs }: NodeLinking, explai
       lookups,
       createSpaceCheck(parts),
       ...createClientLimitChecks(clock, clientLimits, limits),
+      createMemoryCheck(clock, runner.memory, () => broker.replica.state.costs.memoryBytes),
       () => parts.hostLimits.findAlarms(broker.master?.admission ?? null),
       () => accounts.check(),
       () => linkAlarms(links.local),

@@ -129,6 +129,7 @@ const nodeMessage: fc.Arbitrary<NodeMessage> = fc.oneof(
   objectOf({ type: typed('sync'), number: natural }),
   objectOf({ type: typed('expedite') }),
   objectOf({ type: typed('askAccepted') }),
+  objectOf({ type: typed('pressure'), freezesWindows: fc.boolean(), refusesConsumers: fc.boolean() }),
   objectOf({ type: typed('drain'), consumer: natural, held: naturals }),
   objectOf({ type: typed('drainWorker'), consumer: natural, held: naturals }),
   objectOf({ type: typed('settledLate'), consumer: natural }),

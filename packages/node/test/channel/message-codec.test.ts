@@ -76,6 +76,7 @@ const fromNode: readonly [NodeMessage, string][] = [
   [{ type: 'drain', consumer: 1, held: [2] }, '5f010102'],
   [{ type: 'drainWorker', consumer: 1, held: [2] }, '6e010102'],
   [{ type: 'settledLate', consumer: 1 }, '7001'],
+  [{ type: 'pressure', freezesWindows: true, refusesConsumers: false }, '7d0100'],
 ];
 const fromMaster: readonly [MasterMessage, string][] = [
   [

@@ -24,6 +24,7 @@ import { replay, takeOver } from './standby/take-over.ts';
 import type { TakeoverOrder } from './standby/take-over.ts';
 import type { TakeoverRequest, TakeoverResult } from './standby/takeover-plan.ts';
 import { CorruptionError } from './storage-types.ts';
+import { keptTailBytes } from './trim-tail.ts';
 import { writeStoredFormats } from './storage/formats-file.ts';
 import type { StateMachine } from './types.ts';
 
@@ -139,6 +140,12 @@ export class ReplicatedLog {
     if (this.#loop === null || context.isStopped || context.isFenced) return { reason: 'not-leader', leader: null };
     context.elapse();
     return this.#loop.proposalDelay.propose(payloads, bytes, waitMs) as LogPosition | ProposeRefusal;
+  }
+
+  /** Frees the records that are in memory only to save a read from the disk. */
+  releaseCaches(): void {
+    this.#context.storage.cache.clear();
+    this.raft?.forget(Infinity, keptTailBytes);
   }
 
   /** The command applied at `position`, if it is in memory: a view of immutable bytes. */

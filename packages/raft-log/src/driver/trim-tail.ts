@@ -2,7 +2,7 @@ import type { RaftNode } from '../node/index.ts';
 import type { LivePositions } from './live-set.ts';
 
 /** The newest entries stay in any case: after an election, the other members may lack them. */
-const keptBytes = 4 * 1024 * 1024;
+export const keptTailBytes: number = 4 * 1024 * 1024;
 /** Entries are examined in stretches of about this size. */
 const stretchBytes = 1024 * 1024;
 /** A stretch with more live records stays. A few messages that wait for long must not keep everything behind them. */
@@ -15,7 +15,7 @@ const liveBytesMax = stretchBytes / 32;
  */
 export function trimTail(raft: Pick<RaftNode, 'inMemory' | 'entryInMemory' | 'forget'>, live: LivePositions): void {
   const { firstIndex, lastIndex, bytes } = raft.inMemory;
-  if (bytes <= keptBytes) return;
+  if (bytes <= keptTailBytes) return;
   const stretchLength = Math.ceil(((lastIndex + 1 - firstIndex) * stretchBytes) / bytes);
   let from = firstIndex;
   let position = live.next(from);
@@ -23,8 +23,8 @@ export function trimTail(raft: Pick<RaftNode, 'inMemory' | 'entryInMemory' | 'fo
     let liveBytes = 0;
     for (; position !== null && position < from + stretchLength; position = live.next(position + 1)) {
       liveBytes += raft.entryInMemory(position)?.record.length ?? 0;
-      if (liveBytes > liveBytesMax) return raft.forget(from - 1, keptBytes);
+      if (liveBytes > liveBytesMax) return raft.forget(from - 1, keptTailBytes);
     }
   }
-  raft.forget(lastIndex, keptBytes);
+  raft.forget(lastIndex, keptTailBytes);
 }

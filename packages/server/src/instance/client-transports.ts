@@ -9,6 +9,7 @@ import {
   countClientThreads,
   createHostLookups,
   NodeNetwork,
+  usableCores,
 } from '@lockstep/platform';
 import type { ClientSockets, ClientTls, ListenerLayers, ListenerState } from '@lockstep/platform';
 import { NodeSecurity, ScryptHasher } from '@lockstep/security';
@@ -41,7 +42,7 @@ export class ClientTransports {
     this.#state = { tls, hasUsers: this.security.hasUsers };
     this.security.onChange(() => this.#update(this.#state.tls));
     const { clientThreads, keepAliveMs } = settings;
-    const count = countClientThreads(clientThreads);
+    const count = countClientThreads(clientThreads, usableCores, settings.limits.processBytes);
     const common = { keepAliveMs, slots: sockets.slots, state: this.#state, clock, log };
     this.threads = count === 0 ? null : new ClientThreads({ count, canSharePorts: canSharePorts(), ...common });
     // At low rates, plain TCP would cost more in a thread than it saves, so it moves only on request.

@@ -25,6 +25,10 @@ export class BufferedFrames {
     return this.#frames.length;
   }
 
+  get bytes(): number {
+    return this.#share.bytes;
+  }
+
   get first(): Frame | null {
     return this.#frames[0] ?? null;
   }
@@ -42,7 +46,7 @@ export class BufferedFrames {
   /** Returns false, without adding the frame, if the node's budget is exhausted. */
   add(frame: Frame): boolean {
     const before = this.#share.bytes;
-    if (!this.#share.resize(before + frameMemoryBytes(frame), (this.size + 1) * frameObjectBytes)) return false;
+    if (!this.#share.resize(before + frameMemoryBytes(frame))) return false;
     this.#producers.adjustWaitingBytes(frameMemoryBytes(frame));
     this.#frames.push(frame.copy());
     if (isSettlement(frame)) this.#settlements++;
@@ -52,7 +56,7 @@ export class BufferedFrames {
   shift(): Frame | null {
     const frame = this.#frames.shift();
     if (frame === undefined) return null;
-    this.#share.resize(this.#share.bytes - frameMemoryBytes(frame), this.size * frameObjectBytes);
+    this.#share.resize(this.#share.bytes - frameMemoryBytes(frame));
     this.#producers.adjustWaitingBytes(-frameMemoryBytes(frame));
     if (isSettlement(frame)) this.#settlements--;
     return frame;

@@ -1,4 +1,4 @@
-import { BudgetShare, frameObjectBytes } from '../input-budget.ts';
+import { BudgetShare } from '../input-budget.ts';
 import { blockedTooLong } from '../session/frame-error.ts';
 import { frameMemoryBytes } from './buffered-frames.ts';
 import type { Timer } from '@lockstep/kernel';
@@ -57,6 +57,10 @@ export class DeferredSends {
     this.#share = new BudgetShare(parts.budget);
   }
 
+  get bytes(): number {
+    return this.#share.bytes;
+  }
+
   get size(): number {
     return this.#frames.size;
   }
@@ -76,7 +80,7 @@ export class DeferredSends {
     const { session, limits, producers, clock } = this.#parts;
     const bytes = frameMemoryBytes(frame);
     if (this.#followsAll(frame) || this.#share.bytes >= limits.parkedBytes) return false;
-    if (!this.#share.resize(this.#share.bytes + bytes, (this.size + 1) * frameObjectBytes)) return false;
+    if (!this.#share.resize(this.#share.bytes + bytes)) return false;
     producers.adjustWaitingBytes(bytes);
     const destinations = [...new Set(session.destinationsOf(frame))];
     const deferred = { frame: frame.copy(), destinations, sinceMs: clock.monotonicMs(), blocked };
@@ -155,7 +159,7 @@ export class DeferredSends {
       frames.shift();
       if (frames.length === 0) this.#lanes.delete(destination);
     }
-    this.#share.resize(this.#share.bytes - frameMemoryBytes(frame), this.size * frameObjectBytes);
+    this.#share.resize(this.#share.bytes - frameMemoryBytes(frame));
     producers.adjustWaitingBytes(-frameMemoryBytes(frame));
     if (this.#frames.size > 0) return frame;
     this.#timer?.cancel();

@@ -2,7 +2,6 @@ import { StompError } from '../codec/index.ts';
 import { blockedTooLong } from '../session/frame-error.ts';
 import { BlockedTimer } from './blocked-timer.ts';
 import { BufferedFrames } from './buffered-frames.ts';
-import { frameObjectBytes } from '../input-budget.ts';
 import { DeferredSends } from './deferred-sends.ts';
 import type { TurnQueue } from '@lockstep/kernel';
 import type { BlockedProducer } from '../blocked-producers.ts';
@@ -12,7 +11,7 @@ import type { DeferringParts } from './deferred-sends.ts';
 import type { InputScheduler } from './input-scheduler.ts';
 import type { StompConnectionOptions } from './stomp-connection-options.ts';
 
-interface FrameQueueParts extends DeferringParts, Pick<StompConnectionOptions, 'flow'> {
+interface FrameQueueParts extends DeferringParts, Pick<StompConnectionOptions, 'flow' | 'isOperator'> {
   readonly parser: FrameParser;
   readonly turns: InputScheduler;
   readonly isWebSocket: boolean;
@@ -43,6 +42,8 @@ export class FrameQueue {
   /** Null until a frame is deferred. */
   #deferred: DeferredSends | null = null;
   #isProcessing = false;
+  /** The last result of `BrokerPort.checkMemory`. */
+  #memoryWait: string | null = null;
   /** The remaining frames are processed in a later turn of the event loop. */
   #awaitsTurn = false;
 
@@ -58,8 +59,8 @@ export class FrameQueue {
     return this.#waitingFrames.size > 0 || (this.#deferred?.size ?? 0) > 0;
   }
 
-  get heapBytes(): number {
-    return frameObjectBytes * (this.#waitingFrames.size + (this.#deferred?.size ?? 0));
+  get waitingBytes(): number {
+    return this.#waitingFrames.bytes + (this.#deferred?.bytes ?? 0);
   }
 
   /** Whether an ACK or NACK is among the waiting frames. */
@@ -81,6 +82,7 @@ export class FrameQueue {
     }
     clients.spend();
     this.#isProcessing = true;
+    this.#memoryWait = this.#parts.port.checkMemory?.() ?? null;
     if (this.#deferred !== null) this.#deferred.mayHaveRoom = true;
     const sliceEndMs = clock.monotonicMs() + flow.sliceMs;
     let step = PROCESSED;
@@ -145,6 +147,7 @@ export class FrameQueue {
       if (frame === null) return EXHAUSTED;
       const blocked = port.hasQueueLimits || this.#deferred !== null ? this.#findObstacle(frame) : null;
       if (session.mustWait(frame)) session.context.expedite();
+      else if (this.#waitsForMemory(frame)) port.callWhenMemoryFree?.(this.#parts.endpoint);
       else if (blocked === null || this.#defer(frame, blocked)) {
         if (first !== null) this.#waitingFrames.shift();
         if (this.#blockedTimer.isActive) this.#endWait();
@@ -160,6 +163,16 @@ export class FrameQueue {
     if (this.#waitingFrames.hasSettlements || !session.settlements.mayOvertake(frame)) return this.#addWaiting(frame);
     session.handleFrame(frame);
     return PROCESSED;
+  }
+
+  /**
+   * A transaction waits at its start, because its end frees memory. A worker must be able to send the results of the
+   * messages that it holds.
+   */
+  #waitsForMemory(frame: Frame): boolean {
+    if (this.#memoryWait === null || this.#parts.isOperator === true) return false;
+    const adds = frame.command === 'BEGIN' || (frame.command === 'SEND' && frame.header('transaction') === undefined);
+    return adds && this.#parts.session.isConnected && !this.#parts.session.context.deliveries.holdsQueueMessages;
   }
 
   #parseNext(): Frame | null {
@@ -273,6 +286,8 @@ export class FrameQueue {
     if (!port.isAccepting) return { destination, reason: port.blockedReason };
     if (this.#hasTooManyInFlight || (first !== null && session.mustWait(first)))
       return { destination, reason: "what it sent before waits for the members' disks" };
+    this.#memoryWait = port.checkMemory?.() ?? null;
+    if (first !== null && this.#waitsForMemory(first)) return { destination, reason: this.#memoryWait! };
     return first === null ? null : this.#findObstacle(first);
   }
 

@@ -12,6 +12,8 @@ import type { Subscription, WrittenMessages } from '../session/subscribe/subscri
 const WINDOW_BYTES = 512 * 1024;
 /** Messages that wait for the window are grouped up to this size. */
 const SEGMENT_BYTES = 128 * 1024;
+/** Approximate memory for the objects of a waiting segment or WebSocket message. */
+const OBJECT_BYTES = 256;
 
 /** Consecutive frames. */
 interface Segment {
@@ -34,6 +36,7 @@ export class OutputQueue {
   readonly #session: Session;
   #waiting = new Fifo<Segment>();
   #waitingBytes = 0;
+  #waitingMessages = 0;
   /** Bytes that the connection has got. */
   #passedBytes = 0;
   /** Messages with `ack:auto` that the connection has got. They are sent when `sentBytes` reaches `end`. */
@@ -54,6 +57,12 @@ export class OutputQueue {
   /** Output that the operating system has not accepted. */
   get unsentBytes(): number {
     return this.#isClosed ? 0 : this.#connectionBytes + this.#waitingBytes + this.#writer.pendingBytes;
+  }
+
+  /** The memory that `unsentBytes` keep alive. */
+  get keptBytes(): number {
+    const { unsentBytes } = this;
+    return unsentBytes === 0 ? 0 : unsentBytes + OBJECT_BYTES * (this.#waitingMessages + this.#unsent.size);
   }
 
   /** All output so far, except withdrawn messages. */
@@ -95,6 +104,7 @@ export class OutputQueue {
       if (owner?.source !== 'queues' || (subscription !== null && owner !== subscription)) this.#waiting.push(segment);
       else {
         this.#waitingBytes -= bytes;
+        this.#waitingMessages -= segment.messages.length;
         for (const one of written) {
           assert(one.subscription === owner, 'a withdrawn segment holds the messages of its owner only');
           owner.unsentMessages -= one.tags.length;
@@ -129,6 +139,7 @@ export class OutputQueue {
     this.#isClosed = true;
     this.#waiting = new Fifo();
     this.#waitingBytes = 0;
+    this.#waitingMessages = 0;
     this.flush();
     this.#session.handleOutputClosed();
   }
@@ -150,6 +161,7 @@ export class OutputQueue {
     if (this.#isClosed) return;
     this.#waiting.push({ messages, bytes, owner, written });
     this.#waitingBytes += bytes;
+    this.#waitingMessages += messages.length;
   }
 
   #fillWindow(): void {
@@ -169,6 +181,7 @@ export class OutputQueue {
     if (connection.writeMessage === undefined) for (const chunk of messages[0]!) connection.write(chunk);
     else for (const message of messages) connection.writeMessage(message);
     this.#waitingBytes -= bytes;
+    this.#waitingMessages -= messages.length;
     this.#passedBytes += bytes;
     if (written.length > 0) this.#unsent.push({ end: this.#passedBytes, written });
   }

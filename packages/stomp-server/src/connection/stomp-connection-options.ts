@@ -22,6 +22,8 @@ export interface IncomingLink {
 export interface StompConnectionOptions extends SessionOptions {
   /** Whether the connection has TLS below it; absent: no. */
   readonly usesTls?: boolean;
+  /** Its SENDs do not wait for memory; absent: they do. */
+  readonly isOperator?: boolean;
   readonly flow: FlowOptions;
   /** Shared by all connections of the node. */
   readonly producers: BlockedProducers;

@@ -216,8 +216,21 @@ export class StompConnection implements SessionEndpoint {
     return this.#session.context.deliveries.byAckId.size;
   }
 
-  get frameHeapBytes(): number {
-    return this.#session.context.transactions.heapBytes + this.#frameQueue.heapBytes;
+  get subscriptionCount(): number {
+    return this.#session.context.deliveries.count;
+  }
+
+  get outputBytes(): number {
+    return this.#output.keptBytes;
+  }
+
+  get inputBytes(): number {
+    return this.#session.context.transactions.chargedBytes + this.#frameQueue.waitingBytes;
+  }
+
+  dropUnread(): void {
+    this.#log('warn', 'client does not read: connection closed', { unreadBytes: this.#output.unsentBytes });
+    this.destroy();
   }
 
   flush(): void {
@@ -378,10 +391,7 @@ export class StompConnection implements SessionEndpoint {
     if (this.#state === 'closed') return;
     if (this.#writer.pendingBytes > 0) this.#heartBeats?.noteSent();
     this.#output.flush();
-    const unreadBytes = this.#output.unsentBytes;
-    if (unreadBytes <= this.#options.flow.outputBytesMax) return;
-    this.#log('warn', 'client does not read: connection closed', { unreadBytes });
-    this.destroy();
+    if (this.#output.unsentBytes > this.#options.flow.outputBytesMax) this.dropUnread();
   }
 
   #handleSent(): void {
@@ -442,6 +452,7 @@ export class StompConnection implements SessionEndpoint {
     }
     this.#admission.cancelLoginCheck();
     this.#output.close();
+    this.#port.notifyOutputDrained(this.#options.session);
     this.#frameQueue.processRemaining();
     this.#stopServing();
     this.#parser.close();

@@ -1,21 +1,21 @@
 import type { Address, Clock, Connection, Listener, Network, NodeId, Random, SessionId } from '@lockstep/kernel';
 
+/** While memory is short, this many more connections are accepted, so that workers can come and drain the queues. */
+const SPARE_CONNECTIONS = 64;
+
 /** Counts and limits the client connections of a node, over all its listeners. */
 export class ConnectionCount {
   readonly #max: number;
-  readonly #fitting: () => number;
+  readonly #isShortOfMemory: () => boolean;
   #open = 0;
   #refused = 0;
   #reached = Infinity;
+  /** The limit while memory is short. */
+  #fitting = Infinity;
 
-  /** `fitting`: the number of connections for which the heap has room. */
-  constructor(max: number, fitting: () => number = () => Infinity) {
+  constructor(max: number, isShortOfMemory: () => boolean = () => false) {
     this.#max = max;
-    this.#fitting = fitting;
-  }
-
-  get max(): number {
-    return Math.min(this.#max, this.#fitting());
+    this.#isShortOfMemory = isShortOfMemory;
   }
 
   /** The limit at the last refusal. */
@@ -34,7 +34,8 @@ export class ConnectionCount {
 
   /** Returns false if the limit has been reached. */
   acquire(): boolean {
-    const { max } = this;
+    this.#fitting = this.#isShortOfMemory() ? Math.min(this.#fitting, this.#open + SPARE_CONNECTIONS) : Infinity;
+    const max = Math.min(this.#max, this.#fitting);
     if (this.#open >= max) {
       this.#reached = max;
       this.#refused++;

@@ -15,18 +15,30 @@ t.test('DeliveredIds is exact for a few positions, in any order', async () => {
   );
 });
 
-t.test('DeliveredIds never denies a delivered position, and is exact for recent ones', async () => {
+t.test('DeliveredIds never denies a delivered position, and is exact for the first ones', async () => {
   const delivered = new DeliveredIds();
   const last = 100_000;
   for (let position = 2; position <= last; position += 2) delivered.addPosition(position);
   let denied = 0;
   for (let position = 2; position <= last; position += 2) if (!delivered.has(String(position))) denied++;
   t.equal(denied, 0);
-  for (let position = last - 2001; position < last; position += 2) {
+  for (let position = 1; position < 1000; position += 2) {
     if (delivered.has(String(position))) t.fail(`${position} was not delivered`);
   }
   t.notOk(delivered.has(String(last + 1)));
   t.notOk(delivered.has('1'));
+});
+
+t.test('DeliveredIds keeps only a few runs of the copies that it has got', async () => {
+  const delivered = new DeliveredIds();
+  for (let number = 2; number <= 2000; number += 2) {
+    delivered.addCopy(number);
+    delivered.addVolatile(`v7-${number}`);
+  }
+  const gaps = Array.from({ length: 1000 }, (_, i) => 2 * i + 1);
+  t.equal(gaps.filter((number) => !delivered.has(String(number))).length, 16);
+  t.equal(gaps.filter((number) => !delivered.has(`v7-${number}`)).length, 16);
+  t.ok(gaps.every((number) => delivered.has(String(number + 1)) && delivered.has(`v7-${number + 1}`)));
 });
 
 t.test('DeliveredIds recognizes messages without a position by mastership and number', async () => {

@@ -3,6 +3,7 @@ import { isClientDestination } from '../../model/destinations/client-id.ts';
 import { isAuxiliaryKey, requestedDeclaration } from '../../model/declaration-encoding.ts';
 import { withCopiedBytes } from '../../model/copy-bytes.ts';
 import type { BrokerEffect } from '../../model/effects.ts';
+import { hasFeature } from '../../model/features.ts';
 import { Fifo } from '../../model/fifo.ts';
 import { overloaded } from '../../model/refusals.ts';
 import type { Refusal } from '../../model/requests.ts';
@@ -151,6 +152,13 @@ export class MasterAttachment {
     return this.#inbox.size > 0;
   }
 
+  /** Each attachment begins without pressure. */
+  reportPressure(): void {
+    const { options, outbox, freeze, refusesConsumers } = this.#parts;
+    if (hasFeature(options, 'memoryPressure'))
+      outbox.send({ type: 'pressure', freezesWindows: freeze.isOn, refusesConsumers });
+  }
+
   /** The number of the last command that the log has completed of this node's sequence. */
   #completedNumber(): number {
     return this.#parts.state.sequences.get(this.#parts.options.node)?.number ?? 0;
@@ -173,6 +181,7 @@ export class MasterAttachment {
     const interests = [...topics.interests(), ...multiQueue.interests()];
     const { epoch } = sequence;
     outbox.begin(true, { type: 'attach', epoch, attachedAt: this.#attachedAt, consumers, topics: interests });
+    if (this.#parts.freeze.isOn || this.#parts.refusesConsumers) this.reportPressure();
     sequence.resendFrom(this.#completedNumber() + 1);
     this.#answeredByAttachment.push(...this.#parts.unbindings.resendAll((queue) => state.declarations.get(queue)));
     for (const { consumer: key } of consumers) subscriptions.reportDraining(subscriptions.get(key)!);

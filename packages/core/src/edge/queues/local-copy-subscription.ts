@@ -1,5 +1,6 @@
 import type { TurnBudget } from '@lockstep/kernel';
 import { PrefetchWindow } from '../../model/prefetch-window.ts';
+import type { WindowFreeze } from '../../model/prefetch-window.ts';
 import type { BrokerEffect, MessageReference, StoredDelivery } from '../../model/effects.ts';
 import type { MessageFilter } from '../../model/message-filter.ts';
 import { readMessage } from '../../model/read-message.ts';
@@ -75,12 +76,12 @@ export class LocalCopySubscription {
   isAwake = false;
   isGone = false;
 
-  constructor(key: number, session: EdgeSession, request: CopyRequest) {
+  constructor(key: number, session: EdgeSession, request: CopyRequest, freeze: WindowFreeze) {
     this.key = key;
     this.session = session;
     this.subscription = request.subscription;
     this.#request = request;
-    this.#window = new PrefetchWindow(request.prefetchMessages, request.prefetchBytes);
+    this.#window = new PrefetchWindow(request.prefetchMessages, request.prefetchBytes, freeze);
   }
 
   /** Delivers messages until the window is full. False: the turn's share of deliveries was spent before that. */

@@ -35,7 +35,8 @@ export class LocalCopySubscriptions {
   ): LocalCopySubscription {
     const selector = request.attributes?.selector ?? '';
     const filter = selector === '' ? null : this.#context.options.filterOf(selector);
-    const subscription = new LocalCopySubscription(++this.#lastKey, session, { filter, source, onEnded, ...request });
+    const copying = { filter, source, onEnded, ...request };
+    const subscription = new LocalCopySubscription(++this.#lastKey, session, copying, this.#context.freeze);
     this.#byKey.set(subscription.key, subscription);
     this.whenSynced((effects) => {
       session.reply(token, null, effects);
@@ -112,6 +113,10 @@ export class LocalCopySubscriptions {
     subscription.isAwake = true;
     this.#awake.push(subscription);
     this.#context.turns.add(this);
+  }
+
+  wakeAll(): void {
+    for (const subscription of this.#byKey.values()) this.wake(subscription);
   }
 
   get hasWork(): boolean {

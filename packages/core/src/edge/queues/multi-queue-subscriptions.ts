@@ -1,10 +1,16 @@
-import { compareNames, isVirtualTopicQueue, sortInSteps, stepCostPerTurn, TurnBudget } from '@lockstep/kernel';
-import type { SessionId, Steps } from '@lockstep/kernel';
+import {
+  compareNames,
+  isVirtualTopicQueue,
+  memorySteps,
+  sortInSteps,
+  stepCostPerTurn,
+  TurnBudget,
+} from '@lockstep/kernel';
+import type { Steps } from '@lockstep/kernel';
 import { DestinationIndex } from '../../model/destinations/destination-index.ts';
 import { DestinationPattern, hasWildcard } from '../../model/destinations/destination-pattern.ts';
 import { noConsumerAttributes } from '../../model/consumer-attributes.ts';
 import type { ConsumerAttributes } from '../../model/consumer-attributes.ts';
-import type { BrokerEffect } from '../../model/effects.ts';
 import { hasFeature } from '../../model/features.ts';
 import { Fifo } from '../../model/fifo.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
@@ -20,13 +26,10 @@ import { idleMin, MultiQueueSubscription } from './queue-subscription.ts';
 /** Costs in the units of `Steps`: to match a name or check a permission, and to add or end a consumer. */
 const checkCost = 4;
 const consumerCost = 40;
-/** Every heap has room for the idle consumers of fewer queues. */
-const emptiedMin = 64;
+/** After this many queues have become empty, their consumers end; after `idleMin` if memory is short. */
+const emptiedMax = 65_536;
 /** Each change of a pattern's subscribers repeats all their selectors. If these are longer, it asks for all messages. */
 const selectorsLengthMax = 64 * 1024;
-
-const outOfRoom =
-  "subscriptions to patterns take their share of this node's heap: let fewer of them match each queue, or enlarge the heap";
 
 /**
  * This node's subscriptions to several queues. Each gets a consumer for every queue that has messages for it. A pattern
@@ -34,8 +37,6 @@ const outOfRoom =
  */
 export class MultiQueueSubscriptions {
   readonly turnBudget: TurnBudget = new TurnBudget(stepCostPerTurn);
-  /** Ends a session with an ERROR. */
-  onFull: (session: SessionId, message: string, effects: BrokerEffect[]) => void = () => {};
   readonly #consumers: QueueSubscriptions;
   readonly #context: EdgeContext;
   readonly #localCopies: LocalCopySubscriptions;
@@ -44,8 +45,6 @@ export class MultiQueueSubscriptions {
   readonly #withPatterns = new Set<MultiQueueSubscription>();
   /** Number of subscriptions by pattern and selector; empty: none. */
   readonly #patterns = new Map<string, Map<string, number>>();
-  /** Subscriptions that have found no room for a consumer. They would miss its queue, so their sessions end. */
-  readonly #outOfRoom = new Set<MultiQueueSubscription>();
   #lastWindow = 0;
   /** The consumers that have been checked since the permissions last changed. */
   #checked = new WeakSet<QueueSubscription>();
@@ -165,20 +164,16 @@ export class MultiQueueSubscriptions {
 
   /** While there are patterns, any queue may receive a message. */
   get hasWork(): boolean {
-    return this.#patterns.size > 0 || this.#tasks.size > 0 || this.#outOfRoom.size > 0;
+    return this.#patterns.size > 0 || this.#tasks.size > 0;
   }
 
   /** Adds consumers for queues that have received messages, and continues unfinished tasks. */
-  flush(effects: BrokerEffect[]): void {
+  flush(): void {
     this.#limitIdleConsumers();
     if (this.#isAddingConsumers || (this.#nonEmpty?.size ?? 0) === 0) this.#runTasks();
     else {
       this.#isAddingConsumers = true;
       this.#start(this.#addConsumersToNonEmpty());
-    }
-    for (const subscription of this.#outOfRoom) {
-      if (subscription.isOpen) this.onFull(subscription.session.id, outOfRoom, effects);
-      this.#outOfRoom.delete(subscription);
     }
   }
 
@@ -189,14 +184,12 @@ export class MultiQueueSubscriptions {
   dropIdleBeforeAttachment(): void {
     for (const subscription of this.#withPatterns) {
       if (subscription.consumers.size <= idleMin) continue;
-      const dropped: QueueSubscription[] = [];
       for (const consumer of subscription.consumers.values()) {
         if (!consumer.isIdle || subscription.names.has(consumer.destination)) continue;
         subscription.consumers.delete(consumer.destination);
         this.#consumers.remove(consumer.key);
-        dropped.push(consumer);
       }
-      this.#tasks.push(this.#replaceDropped(subscription, dropped));
+      this.#tasks.push(this.#addMatching(subscription));
     }
   }
 
@@ -211,8 +204,6 @@ export class MultiQueueSubscriptions {
   clear(): void {
     this.#index.clear();
     this.#withPatterns.clear();
-    this.#outOfRoom.clear();
-    this.#context.subscriptionRoom.releaseAllMatches();
     this.#patterns.clear();
     this.#context.state.messages.newlyNonEmpty = null;
     this.#tasks = new Fifo();
@@ -262,14 +253,6 @@ export class MultiQueueSubscriptions {
       this.#awaitsMaster = true;
       return this.#localCopies.whenSynced(() => (this.#awaitsMaster = false));
     }
-  }
-
-  *#replaceDropped(subscription: MultiQueueSubscription, dropped: QueueSubscription[]): Steps {
-    for (let consumer = dropped.pop(); consumer !== undefined; consumer = dropped.pop()) {
-      this.#context.subscriptionRoom.releaseMatch(consumer);
-      yield 2 * checkCost;
-    }
-    yield* this.#addMatching(subscription);
   }
 
   *#addMatching(subscription: MultiQueueSubscription): Steps {
@@ -355,13 +338,11 @@ export class MultiQueueSubscriptions {
 
   /** The price of a queue includes its first match only while it has messages. Other queues then take its room. */
   #limitIdleConsumers(): void {
-    const { state, subscriptionRoom } = this.#context;
+    const { state, options } = this.#context;
     const { newlyEmpty } = state.messages;
-    if (this.#isSweepingAll || newlyEmpty.size < emptiedMin) return;
-    const { idleMatchesMax, matchedQueues } = subscriptionRoom;
-    if (newlyEmpty.size <= idleMatchesMax) return;
+    if (this.#isSweepingAll || newlyEmpty.size < idleMin) return;
+    if (newlyEmpty.size < emptiedMax && options.memoryShare() < memorySteps.limitingHosts) return;
     newlyEmpty.clear();
-    if (matchedQueues <= idleMatchesMax) return;
     this.#isSweepingAll = true;
     this.#tasks.push(this.#sweepAll());
   }
@@ -409,19 +390,12 @@ export class MultiQueueSubscriptions {
   #addConsumer(subscription: MultiQueueSubscription, queue: string): number {
     const { consumers, session, request, window } = subscription;
     if (!subscription.isOpen || subscription.isDraining) return 1;
-    if (consumers.has(queue) || this.#outOfRoom.has(subscription)) return 1;
+    if (consumers.has(queue)) return 1;
     if (!this.#mayConsume(subscription, queue)) return checkCost;
     if (this.#context.state.declarations.isLockedFor(session.owner, queue)) return checkCost;
     if (this.#context.state.messages.streams.isDeclared(queue)) return checkCost;
     const attributes = this.#attributesFor(subscription, queue);
     if (attributes === undefined) return checkCost;
-    const room = subscription.names.has(queue) ? null : this.#context.subscriptionRoom;
-    if (room?.hasRoomForMatch(queue, attributes?.selector ?? '') === false) {
-      this.#outOfRoom.add(subscription);
-      // Its consumers end in steps, and other subscriptions would be refused meanwhile.
-      for (const consumer of consumers.values()) room.releaseMatch(consumer);
-      return consumerCost;
-    }
     const part = { ...request, destination: queue, attributes };
     // A link may have filled the queue of a virtual topic. Once bound here, it would get no more from the other broker.
     const { links, declarations } = this.#context.state;
@@ -431,7 +405,6 @@ export class MultiQueueSubscriptions {
     const consumer = this.#consumers.add(session, consumerRequest, request.subscription);
     consumer.parent = subscription;
     consumers.set(queue, consumer);
-    room?.addMatch(consumer);
     if (consumers.size > subscription.sweepAt) {
       subscription.sweepAt = Infinity;
       this.#tasks.push(this.#sweep(subscription));
@@ -442,7 +415,6 @@ export class MultiQueueSubscriptions {
   /** Returns the cost. */
   #endConsumer({ consumers }: MultiQueueSubscription, consumer: QueueSubscription, how: 'clean' | 'lost'): number {
     consumers.delete(consumer.destination);
-    this.#context.subscriptionRoom.releaseMatch(consumer);
     this.#consumers.end(consumer, how);
     return consumerCost;
   }

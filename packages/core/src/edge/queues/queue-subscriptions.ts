@@ -27,6 +27,7 @@ export class QueueSubscriptions {
   /** Consumers that ended since the last `flush`. The master learns of them after their settlements. */
   #ended: QueueSubscription[] = [];
   #lastKey = 0;
+  #namedCount = 0;
   /**
    * Settlements that were applied while the master had not accepted the attachment, which lists their messages as held.
    */
@@ -45,6 +46,7 @@ export class QueueSubscriptions {
     const key = ++this.#lastKey;
     const consumer = new QueueSubscription(key, session, subscription, request);
     this.#byKey.set(key, consumer);
+    if (window === 0) this.#namedCount++;
     const windows = { prefetchMessages, prefetchBytes, window };
     this.#context.outbox.send({ type: 'subscribe', consumer: key, destination, ...windows, attributes, binding });
     return consumer;
@@ -85,12 +87,20 @@ export class QueueSubscriptions {
     return this.#byKey.get(key);
   }
 
-  remove(key: ConsumerKey): void {
-    this.#byKey.delete(key);
+  /** The consumers of subscriptions to a single queue. */
+  get namedCount(): number {
+    return this.#namedCount;
+  }
+
+  /** False: there is no such consumer. */
+  remove(key: ConsumerKey): boolean {
+    if (this.#byKey.get(key)?.window === 0) this.#namedCount--;
+    return this.#byKey.delete(key);
   }
 
   clear(): void {
     this.#byKey.clear();
+    this.#namedCount = 0;
     this.#ended = [];
     this.#settledSinceAttach = null;
   }
@@ -185,7 +195,7 @@ export class QueueSubscriptions {
     for (const consumer of this.#byKey.values()) {
       const { key, hasLeft, destination, prefetchMessages, prefetchBytes, attributes, binding, outstanding } = consumer;
       if (hasLeft && outstanding.length === 0) {
-        this.#byKey.delete(key);
+        this.remove(key);
         forgotten(consumer);
         continue;
       }
@@ -278,6 +288,6 @@ export class QueueSubscriptions {
   }
 
   #removeIfDone({ key, hasLeft, isEndConfirmed, outstanding }: QueueSubscription): boolean {
-    return hasLeft && isEndConfirmed && outstanding.length === 0 && this.#byKey.delete(key);
+    return hasLeft && isEndConfirmed && outstanding.length === 0 && this.remove(key);
   }
 }

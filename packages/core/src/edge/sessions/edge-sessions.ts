@@ -53,7 +53,6 @@ export class EdgeSessions {
       refuse: this.#refuse.bind(this),
       close: ({ id }, { message }, effects) => this.#close(id, 'refused', message, effects),
     });
-    parts.multiQueue.onFull = (id, message, effects) => this.#close(id, 'refused', message, effects);
     parts.readers.onBroken = (id, message, effects) => this.#close(id, 'missed-messages', message, effects);
   }
 
@@ -214,7 +213,7 @@ export class EdgeSessions {
     this.#close(consumer.session, 'slow-consumer', message, effects);
   }
 
-  /** See `Edge.relieveHeap`. The session need not have made a request. */
+  /** Closes a session for lack of memory. It need not have made a request. */
   closeOverloaded(id: SessionId, reason: Pick<CloseSession, 'code' | 'message'>, effects: BrokerEffect[]): void {
     const session = this.#sessions.get(id) ?? new EdgeSession(id, ++this.#lastKey, false);
     this.#endByBroker({ type: 'closeSession', session: id, ...reason }, session, effects);

@@ -179,8 +179,8 @@ export class RequestGate {
 
   /** Far from every bound, a SEND need not wait for its expiry. Each new queue would cost it a round through the log. */
   #mayBeRefused({ queue, onlyIfNew }: ExpiryRequest): boolean {
-    const { state, options, heap } = this.#parts;
-    const usedBytes = state.costs.all.heapBytes + heap.lentBytes;
+    const { state, options } = this.#parts;
+    const usedBytes = state.costs.all.heapBytes;
     const isScarce = usedBytes * 4 * Math.max(1, options.limitedHostCount()) > options.heapBytesMax;
     return isScarce && onlyIfNew && !state.queues.has(queue) && state.declarations.expiryOf(queue) === undefined;
   }

@@ -1,4 +1,4 @@
-import { defaultHost, durableQueueName, inHost, isForwardQueue, isTopic } from '@lockstep/kernel';
+import { defaultHost, durableQueueName, hostOf, inHost, isForwardQueue, isTopic, memorySteps } from '@lockstep/kernel';
 
 import { clientDestination, ownerAttributes } from '../../model/destinations/client-id.ts';
 import { joinComposite, splitComposite } from '../../model/destinations/composite.ts';
@@ -6,7 +6,14 @@ import { consumerDeclaration } from '../../model/declarations.ts';
 import type { Declaration, DeclaringScope } from '../../model/declarations.ts';
 import { requestDeclaration, scopeAttributes } from '../../model/declaration-encoding.ts';
 import { hasWildcard } from '../../model/destinations/destination-pattern.ts';
-import { badDestination, queueExists, queueLocked, streamRefusal, subscriptionInUse } from '../../model/refusals.ts';
+import {
+  badDestination,
+  queueExists,
+  queueLocked,
+  shortOfMemory,
+  streamRefusal,
+  subscriptionInUse,
+} from '../../model/refusals.ts';
 import type { Refusal, Request, Settlement } from '../../model/requests.ts';
 import { boundQueueOf, findNewlyBound, isBoundToHiddenTopic } from '../declarations/bound-queue.ts';
 import { BrowsedQueues } from '../queues/browsed-queues.ts';
@@ -31,6 +38,8 @@ export type SessionSubscription =
 
 /** Number of the subscriptions that claim the client-id or store a declaration. Sessions number theirs from 1. */
 const internalSubscription = 0;
+/** While memory is short, a session gets a pattern or a list of queues only if it has fewer subscriptions. */
+const workerListsMax = 4;
 
 /** The subscriptions of sessions, of all kinds. Sessions pass their requests on when their turn has come. */
 export class SessionSubscriptions {
@@ -88,16 +97,27 @@ export class SessionSubscriptions {
   /** Null: the request is answered once the master knows the subscription. */
   subscribe(session: EdgeSession, request: SessionSubscribeRequest): Refusal | null {
     const { subscription, destination } = request;
-    const { subscriptionRoom } = this.#parts;
     const parts = splitComposite(destination);
     const isBrowsed = (name: string): boolean => request.options?.browser === true && isForwardQueue(name);
     if (!parts.every((name) => isDestination(name) || isBrowsed(name))) return badDestination(destination);
     if (this.of(session).has(subscription)) return subscriptionInUse(subscription);
-    const prefetchMessages = Math.min(request.prefetchMessages, subscriptionRoom.windowMessagesMax);
-    const refusal =
-      subscriptionRoom.admit(session, request) ?? this.#add(session, { ...request, prefetchMessages }, parts);
-    if (refusal !== null) subscriptionRoom.release(session, subscription);
-    return refusal;
+    if (this.#isShortOfMemory(destination) && !this.#isWorker(session, request, parts))
+      return shortOfMemory(destination, 'this node');
+    return this.#add(session, request, parts);
+  }
+
+  #isShortOfMemory(destination: string): boolean {
+    const { memoryShare, hostBytesMax } = this.#parts.options;
+    if (memoryShare() < memorySteps.limitingHosts) return false;
+    return memoryShare() >= memorySteps.refusing || hostBytesMax(hostOf(destination)) !== Infinity;
+  }
+
+  /** Whether the subscription can take messages out of queues. The master then decides about each of its consumers. */
+  #isWorker(session: EdgeSession, request: SessionSubscribeRequest, parts: readonly string[]): boolean {
+    if (request.options?.browser === true || this.#parts.readers.sourcesOf(request) !== null) return false;
+    const bound = boundQueueOf(request, session);
+    if (bound === null && parts.some(isTopic)) return false;
+    return (parts.length === 1 && !hasWildcard(parts[0]!)) || bound !== null || this.of(session).size < workerListsMax;
   }
 
   #add(session: EdgeSession, request: SessionSubscribeRequest, parts: readonly string[]): Refusal | null {
@@ -168,7 +188,6 @@ export class SessionSubscriptions {
     this.#forgetBare(consumer);
     if (parent === null) this.of(session).delete(consumer.subscription);
     else parent.consumers.delete(destination);
-    this.#parts.subscriptionRoom.releaseMatch(consumer);
     const isOwn = this.#parts.state.declarations.exclusiveOf(destination)?.owner === session.owner;
     if (session.declared?.get(destination)?.kind === 'exclusive' && !isOwn) session.declared.delete(destination);
     else this.#endDeclaration(session, destination);
@@ -253,7 +272,6 @@ export class SessionSubscriptions {
   unsubscribe(session: EdgeSession, number: number, token: number): number | null {
     const subscription = this.of(session).get(number);
     this.of(session).delete(number);
-    this.#parts.subscriptionRoom.release(session, number);
     this.#forgetBare(subscription);
     switch (subscription?.kind) {
       case undefined:
@@ -337,7 +355,6 @@ export class SessionSubscriptions {
       else this.#parts.consumers.end(subscription, how);
     }
     this.of(session).clear();
-    this.#parts.subscriptionRoom.releaseAll(session);
   }
 
   #subscribeToTopics(session: EdgeSession, request: SessionSubscribeRequest, answers = true): TopicSubscription {

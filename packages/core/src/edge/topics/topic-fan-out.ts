@@ -9,10 +9,19 @@ import type { EdgeContext } from '../edge-context.ts';
 import type { EdgeSession, SessionSubscribeRequest } from '../sessions/edge-session.ts';
 import { TopicSubscription } from './topic-subscription.ts';
 import { TopicFilters } from './topic-filters.ts';
-import { TopicMemory } from '../limits/topic-memory.ts';
 
-/** A full `TopicMemory` is emptied to this part, so that the search for the largest subscriptions is rare. */
-const relievedFullness = 0.8;
+/** The place of a message in the list of one subscription, which has spare room. */
+const placeBytes = 12;
+/** A subscriber that has taken none of its messages for this long does not read. */
+const stallMs = 1000;
+/** Each relief frees this part of the messages in question, and the next measurement shows whether that was enough. */
+const relievedShare = 0.25;
+
+/** A subscription, and its part of the memory that topic messages take. */
+export interface TopicHolding {
+  readonly consumer: TopicSubscription;
+  bytes: number;
+}
 
 /** Topic subscriptions of this node's sessions. Each message arrives once and is delivered to all of them. */
 export class TopicFanOut {
@@ -22,7 +31,6 @@ export class TopicFanOut {
   /** Only the names and patterns that bring advisories. The others need no permission for them. */
   readonly #advisoryIndex = new DestinationIndex<TopicSubscription>();
   readonly #filters: TopicFilters;
-  readonly #memory: TopicMemory;
   /** Number of published messages. */
   #round = 0;
   #awake: TopicSubscription[] = [];
@@ -34,7 +42,6 @@ export class TopicFanOut {
   constructor(context: EdgeContext, closeSlow: (consumer: TopicSubscription, effects: BrokerEffect[]) => void) {
     this.#context = context;
     this.#closeSlow = closeSlow;
-    this.#memory = new TopicMemory(context.options, context.heap);
     this.#filters = new TopicFilters(context.options.filterOf);
   }
 
@@ -43,7 +50,7 @@ export class TopicFanOut {
     const { destination, attributes } = request;
     const filter = this.#filters.acquire(attributes?.selector ?? '');
     const { onTopicDrop } = this.#context.options;
-    const consumer = new TopicSubscription(session, request, after, filter, onTopicDrop, this.#memory);
+    const consumer = new TopicSubscription(session, request, after, filter, onTopicDrop, this.#context.freeze);
     for (const part of splitComposite(destination)) {
       const consumers = this.#topics.get(part);
       if (consumers === undefined) this.#topics.set(part, new Set([consumer]));
@@ -89,11 +96,10 @@ export class TopicFanOut {
    */
   publish(message: Message, ownNumber: number, from: SessionKey): void {
     this.#round++;
-    const shared = { message, holders: 0 };
     const index = isAdvisoryTopic(message.destination) ? this.#advisoryIndex : this.#index;
     for (const consumer of index.find(message.destination)) {
       if (ownNumber <= consumer.after || !consumer.accepts(message, from, this.#round)) continue;
-      consumer.publish(shared, this.#context.options.topicBacklogBytesMax);
+      consumer.publish(message, this.#context.options.topicBacklogBytesMax);
       this.wake(consumer);
     }
   }
@@ -130,12 +136,6 @@ export class TopicFanOut {
     }
     const slow = behind.filter((one) => this.#limitBacklog(one, options.topicBacklogBytesMax, effects));
     for (const consumer of slow) this.#disconnect(consumer, effects);
-    this.limitMemory(effects);
-  }
-
-  /** The bound can shrink without a new message, when other uses of the heap grow. */
-  limitMemory(effects: BrokerEffect[]): void {
-    if (this.#memory.fullness > 1) this.#relieveMemory(effects);
   }
 
   #disconnect(consumer: TopicSubscription, effects: BrokerEffect[]): void {
@@ -144,14 +144,41 @@ export class TopicFanOut {
     this.#isClosingSlow = false;
   }
 
-  /** Treats the subscriptions with the most messages as slow. Their policies can drop only those that wait. */
-  #relieveMemory(effects: BrokerEffect[]): void {
-    const largest = Array.from(this.#consumersOf(null), (consumer) => ({ consumer, share: consumer.memoryShare }));
-    for (const { consumer, share } of largest.sort((one, other) => other.share - one.share)) {
-      if (this.#memory.fullness <= relievedFullness) return;
+  wakeAll(): void {
+    for (const consumers of this.#topics.values()) for (const one of consumers) if (one.hasWork) this.wake(one);
+  }
+
+  /** The subscribers of a topic hold the same messages, so they divide what the one with the most would take alone. */
+  holdings(): readonly TopicHolding[] {
+    const all: TopicHolding[] = [];
+    for (const [name, consumers] of this.#topics) {
+      const first = all.length;
+      let [sum, most] = [0, 0];
+      for (const consumer of consumers) {
+        if (consumer.heldMessages === 0 || splitComposite(consumer.destination)[0] !== name) continue;
+        const bytes = consumer.heldBytes;
+        all.push({ consumer, bytes });
+        sum += bytes;
+        most = Math.max(most, bytes);
+      }
+      for (const one of all.slice(first)) one.bytes = (one.bytes * most) / sum + one.consumer.heldMessages * placeBytes;
+    }
+    return all;
+  }
+
+  /** See `Edge.relieveTopics`. The policies can drop only the messages that wait. */
+  relieve(includesReaders: boolean, keptBytes: number, effects: BrokerEffect[]): void {
+    const nowMs = this.#context.options.monotonicMs();
+    const chosen = this.holdings().filter(({ consumer }) => consumer.measureStall(nowMs) >= stallMs || includesReaders);
+    const total = chosen.reduce((sum, { bytes }) => sum + bytes, 0);
+    let left = total > keptBytes ? relievedShare * total : 0;
+    for (const { consumer, bytes } of chosen.sort((one, other) => other.bytes - one.bytes)) {
+      if (left <= 0) return;
+      left -= bytes;
       if (consumer.isGone) continue;
+      const before = consumer.heldBytes;
       const isSlow = this.#limitBacklog(consumer, consumer.countedBytes / 2, effects);
-      if (isSlow || consumer.memoryShare > 0.9 * share) this.#disconnect(consumer, effects);
+      if (isSlow || consumer.heldBytes > 0.9 * before) this.#disconnect(consumer, effects);
     }
   }
 

@@ -3,6 +3,7 @@ import type { BrokerEffect, Message } from '../../model/effects.ts';
 import type { DestinationPolicy } from '../../model/destination-policy.ts';
 import { Fifo } from '../../model/fifo.ts';
 import { PrefetchWindow } from '../../model/prefetch-window.ts';
+import type { WindowFreeze } from '../../model/prefetch-window.ts';
 import type { Settlement } from '../../model/requests.ts';
 import type { TopicDropListener } from '../../model/topic-drops.ts';
 import { memoryBytesOf, memoryOverheadBytes } from '../../state/limits/costs.ts';
@@ -11,25 +12,24 @@ import type { LocalCopySubscription } from '../queues/local-copy-subscription.ts
 import type { RetainedReplay } from '../streams/retained-replay.ts';
 import type { EdgeSession, SessionSubscribeRequest } from '../sessions/edge-session.ts';
 import type { TopicFilter } from './topic-filters.ts';
-import type { SharedTopicMessage, TopicMemory } from '../limits/topic-memory.ts';
 
 /** From this length on, the list of delivered messages is given up if most of them are settled. */
 const sparseLengthMin = 1024;
 
 interface Delivery {
-  readonly shared: SharedTopicMessage;
+  readonly message: Message;
   readonly count: number;
 }
 
 /** Unacknowledged messages of a topic subscription, by delivery tag. Tags increase by one. */
 class DeliveredMessages {
   /** Starts with the message of `#firstTag`; null: settled. */
-  readonly #messages: (SharedTopicMessage | null)[] = [];
+  readonly #messages: (Message | null)[] = [];
   #firstTag: number;
   /** The messages in `#messages` that are not settled. */
   #listed = 0;
   /** Earlier messages, by tag. In the list, one that is never settled would keep the places of all later ones. */
-  #stragglers: Map<number, SharedTopicMessage> | null = null;
+  #stragglers: Map<number, Message> | null = null;
   /** Delivery counts of redelivered messages, by tag. */
   readonly #counts = new Map<number, number>();
 
@@ -42,7 +42,7 @@ class DeliveredMessages {
   }
 
   /** `count`: deliveries of the message, including this one. Returns its tag. */
-  add(message: SharedTopicMessage, count: number): number {
+  add(message: Message, count: number): number {
     const tag = this.nextTag;
     if (this.#messages.length >= sparseLengthMin && this.#messages.length > 4 * this.#listed) this.#moveStragglers();
     this.#messages.push(message);
@@ -64,15 +64,7 @@ class DeliveredMessages {
       this.#listed--;
       if (messages[0] === null) this.#dropSettledPrefix();
     }
-    return { shared: message, count };
-  }
-
-  /** Removes and returns all messages. */
-  takeAll(): Iterable<SharedTopicMessage> {
-    this.#moveStragglers();
-    const all = this.#stragglers?.values() ?? [];
-    this.#stragglers = null;
-    return all;
+    return { message, count };
   }
 
   #moveStragglers(): void {
@@ -112,13 +104,12 @@ export class TopicSubscription {
   /** Session whose messages the subscription excludes; 0: none. */
   readonly #notFrom: SessionKey;
   readonly #window: PrefetchWindow;
-  readonly #backlog = new Fifo<SharedTopicMessage>();
+  readonly #backlog = new Fifo<Message>();
   #backlogBytes = 0;
   /** The waiting messages that exceed the limit alone; null: none. The first does not count towards it. */
   #oversized: Message[] | null = null;
   #dropped = 0;
   readonly #onDrop: TopicDropListener;
-  readonly #memory: TopicMemory;
   #delivered = new DeliveredMessages(1);
   /** Messages that the client has returned. They are delivered before the backlog. */
   readonly #returned = new Fifo<Delivery>();
@@ -130,6 +121,7 @@ export class TopicSubscription {
    */
   #replay: { readonly source: RetainedReplay; readonly subscription: LocalCopySubscription } | null = null;
   #isLive = true;
+  #seen: { readonly progress: number; readonly atMs: number } | null = null;
   /** Set by the fan-out while the consumer is in its list of consumers with work. */
   isAwake = false;
   isGone = false;
@@ -140,9 +132,8 @@ export class TopicSubscription {
     after: number,
     filter: TopicFilter | null,
     onDrop: TopicDropListener,
-    memory: TopicMemory,
+    freeze: WindowFreeze,
   ) {
-    this.#memory = memory;
     this.session = id;
     this.#onDrop = onDrop;
     this.#notFrom = request.options?.noLocal === true ? key : 0;
@@ -152,7 +143,7 @@ export class TopicSubscription {
     this.after = after;
     this.pendingMessagesMax = request.options?.pendingMessagesMax ?? Infinity;
     this.#deliveriesMax = request.attributes?.maxDeliveries ?? null;
-    this.#window = new PrefetchWindow(request.prefetchMessages, request.prefetchBytes);
+    this.#window = new PrefetchWindow(request.prefetchMessages, request.prefetchBytes, freeze);
   }
 
   /** Memory that the waiting messages take. */
@@ -165,11 +156,25 @@ export class TopicSubscription {
     return this.#backlogBytes - (this.#oversized === null ? 0 : memoryBytesOf(this.#oversized[0]!));
   }
 
-  /** The part of the node's `TopicMemory` that its messages would take alone. */
-  get memoryShare(): number {
+  /** The messages that wait for it, or that its client has not settled. */
+  get heldMessages(): number {
+    return this.#window.messages + this.#backlog.size + this.#returned.size;
+  }
+
+  /** Memory that `heldMessages` take. Other subscriptions can hold the same ones. */
+  get heldBytes(): number {
     const { messages, bytes } = this.#window;
-    const held = messages + this.#backlog.size + this.#returned.size;
-    return this.#memory.shareOf(held, this.#backlogBytes + bytes + messages * memoryOverheadBytes);
+    return this.#backlogBytes + bytes + (messages + this.#returned.size) * memoryOverheadBytes;
+  }
+
+  /**
+   * Returns how long its client has neither got nor settled a message, as far as the earlier calls show. The time in
+   * which it waits for the node's turn does not count.
+   */
+  measureStall(nowMs: number): number {
+    const progress = 2 * this.progress - this.unsettled;
+    if (this.#seen?.progress !== progress || this.hasWork) this.#seen = { progress, atMs: nowMs };
+    return nowMs - this.#seen.atMs;
   }
 
   get backlogMessages(): number {
@@ -229,11 +234,10 @@ export class TopicSubscription {
   /** Drops the oldest or newest waiting messages until at most `bytesMax` bytes and `pendingMessagesMax` remain. */
   drop(which: 'oldest' | 'newest', bytesMax: number): void {
     while (this.countedBytes > bytesMax || this.#backlog.size > this.pendingMessagesMax) {
-      const shared = (which === 'oldest' ? this.#backlog.shift() : this.#backlog.pop())!;
-      this.#subtract(shared.message);
-      this.#memory.release(shared);
+      const message = (which === 'oldest' ? this.#backlog.shift() : this.#backlog.pop())!;
+      this.#subtract(message);
       this.#dropped++;
-      this.#onDrop(shared.message.destination, 'backlog-limit', this.session);
+      this.#onDrop(message.destination, 'backlog-limit', this.session);
     }
   }
 
@@ -241,11 +245,10 @@ export class TopicSubscription {
   end(isSlow: boolean): void {
     this.isGone = true;
     while (this.hasWaiting) {
-      const shared = this.#returned.shift()?.shared ?? this.#backlog.shift()!;
-      this.#memory.release(shared);
-      if (isSlow) this.#onDrop(shared.message.destination, 'disconnected', this.session);
+      const message = this.#returned.shift()?.message ?? this.#backlog.shift()!;
+      if (isSlow) this.#onDrop(message.destination, 'disconnected', this.session);
     }
-    for (const shared of this.#delivered.takeAll()) this.#memory.release(shared);
+    this.#delivered = new DeliveredMessages(this.#delivered.nextTag);
     this.#backlogBytes = 0;
     this.#oversized = null;
   }
@@ -259,11 +262,9 @@ export class TopicSubscription {
   }
 
   /** `bytesMax`: the limit of the backlog. */
-  publish(shared: SharedTopicMessage, bytesMax: number): void {
-    const { message } = shared;
+  publish(message: Message, bytesMax: number): void {
     if (this.#replay !== null && !this.#replay.source.admits(message)) return;
-    this.#backlog.push(shared);
-    this.#memory.hold(shared);
+    this.#backlog.push(message);
     const bytes = memoryBytesOf(message);
     this.#backlogBytes += bytes;
     if (bytes > bytesMax) (this.#oversized ??= []).push(message);
@@ -271,10 +272,8 @@ export class TopicSubscription {
     const isReplayed = this.#backlogBytes > bytesMax / 2 ? (this.#replay?.source.extend() ?? null) : null;
     for (let left = isReplayed === null ? 0 : this.#backlog.size; left > 0; left--) {
       const waiting = this.#backlog.shift()!;
-      if (isReplayed!(waiting.message)) {
-        this.#subtract(waiting.message);
-        this.#memory.release(waiting);
-      } else this.#backlog.push(waiting);
+      if (isReplayed!(waiting)) this.#subtract(waiting);
+      else this.#backlog.push(waiting);
     }
   }
 
@@ -285,14 +284,12 @@ export class TopicSubscription {
   settle(tag: number, outcome: Settlement['outcome'], policyOf: (destination: string) => DestinationPolicy): void {
     const delivered = this.#delivered.take(tag);
     if (delivered === null) return;
-    const { shared, count } = delivered;
-    const { message } = shared;
+    const { message, count } = delivered;
     this.#window.remove(messageBytes(message));
-    if (outcome === 'return') return this.#returned.push({ shared, count });
+    if (outcome === 'return') return this.#returned.push({ message, count });
     const comesBack = outcome === 'requeue' || outcome === 'delay';
     if (comesBack && count < (this.#deliveriesMax ?? policyOf(message.destination).maxDeliveries))
-      return this.#returned.push({ shared, count: count + 1 });
-    this.#memory.release(shared);
+      return this.#returned.push({ message, count: count + 1 });
     if (comesBack || outcome === 'discard' || outcome === 'dead-letter')
       this.#onDrop(message.destination, 'rejected', this.session);
   }
@@ -302,18 +299,16 @@ export class TopicSubscription {
     if (!this.#isLive) return;
     while (this.#window.hasCapacity) {
       const returned = this.#returned.shift();
-      const shared = returned?.shared ?? this.#backlog.shift();
-      if (shared === undefined) return;
-      const { message } = shared;
+      const message = returned?.message ?? this.#backlog.shift();
+      if (message === undefined) return;
       if (returned === undefined) this.#subtract(message);
       const expiresAtMs = message.attributes?.expiresAtMs ?? 0;
       if (expiresAtMs !== 0 && expiresAtMs <= now()) {
-        this.#memory.release(shared);
         this.#onDrop(message.destination, 'time-to-live', this.session);
         continue;
       }
       const deliveryCount = returned?.count ?? 1;
-      const tag = this.#delivered.add(shared, deliveryCount);
+      const tag = this.#delivered.add(message, deliveryCount);
       this.#window.add(messageBytes(message));
       const { session, subscription } = this;
       const redelivered = deliveryCount > 1 || message.isRepeated === true;

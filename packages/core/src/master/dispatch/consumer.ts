@@ -5,13 +5,15 @@ import type { ConsumerAttributes } from '../../model/consumer-attributes.ts';
 import type { ConsumerKey, ConsumerRequest } from '../../protocol/messages.ts';
 import type { AckTimeout } from './ack-timeout.ts';
 import type { SelectorView } from './selector-views.ts';
-import type { PrefetchWindow } from '../../model/prefetch-window.ts';
+import type { PrefetchWindow, WindowFreeze } from '../../model/prefetch-window.ts';
 import type { InspectionClient } from './selector-scan.ts';
 
 /** The node of a consumer. It collects the deliveries for its clients. */
 export interface ConsumerNode {
   readonly node: string;
   readonly isAttached: boolean;
+  /** Absent: its windows never freeze. */
+  readonly freeze?: WindowFreeze;
   /** `counts`: see `packDelivery`. */
   deliver(consumer: ConsumerKey, position: number, size: number, counts: number): void;
   /** Voids all deliveries to the consumer so far. Absent: the consumers have no acknowledgement timeout. */
@@ -47,8 +49,6 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   /** It receives nothing more, and stays only until its settlements are applied. */
   isClosing = false;
   isGone = false;
-  /** Its part of `AttachedNode.consumerBytes`. */
-  heapBytes = 0;
   /** The priority in the list of ready consumers; usually that of its attributes. */
   currentPriority: number;
   /** Null: unacknowledged messages never time out. */

@@ -1,3 +1,4 @@
+import type { QueueMessages } from '../../state/queues/queue-messages.ts';
 import type { Cancel, Timers } from '../../time/timers.ts';
 import { TimeHeap } from './time-heap.ts';
 
@@ -7,27 +8,40 @@ export interface DelayedMessagesPorts {
   readonly timers: Timers;
   /** The message is due. It may have been removed or delayed again in the meantime. */
   readonly onDue: (position: number) => void;
-  /** Whether the message is still in the queue. */
-  readonly isWaiting: (position: number) => boolean;
+  /** The queue's messages, if their `notBeforeMs` are the due times. Null: no entry can be found again, so all are kept. */
+  readonly list: Pick<QueueMessages, 'length' | 'findFrom' | 'position' | 'notBeforeMs'> | null;
 }
 
-/** From this number of entries on, those of removed messages are dropped before they are due. */
-const checkedMin = 1000;
-/** Entries that are checked, or reported as due, in one turn. */
-const entriesPerTurn = 2500;
+/** A place in the order of `TimeHeap`. */
+interface DueOrder {
+  readonly timeMs: number;
+  readonly position: number;
+}
 
-/** Messages of one queue that the dispatcher found before their delivery time. */
+/** The entries that are kept: this part of the queue's length, within these bounds. Twice as many may gather. */
+const kept = { share: 1 / 32, min: 128, max: 32_768 } as const;
+/** Entries that are reported as due in one turn. */
+const entriesPerTurn = 2500;
+/** Messages that a search passes in one turn. */
+const searchedPerTurn = 20_000;
+
+/**
+ * Messages of one queue that the dispatcher found before their delivery time. An entry takes three times the memory of
+ * its message, so only the earliest are kept. When these have become due, the queue is searched for the next ones.
+ */
 export class DelayedMessages {
   readonly #ports: DelayedMessagesPorts;
   #heap = new TimeHeap();
   /** Due time by position: several views may find the same message. */
-  readonly #times = new Map<number, number>();
+  #times = new Map<number, number>();
+  /** The messages from here on have no entries; null: all have. */
+  #horizon: DueOrder | null = null;
+  #beyondHorizon = 0;
   #cancel: Cancel | null = null;
   /** Approximate broker time at which the timer fires. */
   #timerMs = Infinity;
-  /** The number of entries at which removed messages are looked for. */
-  #checkAt = checkedMin;
-  #cancelCheck: Cancel | null = null;
+  /** No message is reported during a search, which may still find an earlier one. */
+  #isSearching = false;
 
   constructor(ports: DelayedMessagesPorts) {
     this.#ports = ports;
@@ -35,7 +49,7 @@ export class DelayedMessages {
 
   /** An upper bound: some messages may have been removed. */
   get size(): number {
-    return this.#heap.size;
+    return Math.min(this.#heap.size + this.#beyondHorizon, this.#ports.list?.length ?? Infinity);
   }
 
   /** When the next message is due; Infinity: none is waiting. */
@@ -44,55 +58,40 @@ export class DelayedMessages {
   }
 
   add(position: number, notBeforeMs: number): void {
+    if (this.#horizon !== null && !isBefore(notBeforeMs, position, this.#horizon)) return void this.#beyondHorizon++;
     if (this.#times.get(position) === notBeforeMs) return;
-    // At the end of the map, where a check in progress finds it.
-    this.#times.delete(position);
     this.#times.set(position, notBeforeMs);
     this.#heap.push(notBeforeMs, position);
+    const { list } = this.#ports;
+    const count = list === null ? Infinity : Math.max(kept.min, Math.min(kept.max, kept.share * list.length));
+    if (this.#heap.size > 2 * count) this.#keepEarliest(count);
     this.#setTimer();
-    // In another turn, because the caller is searching the queue.
-    if (this.#heap.size >= this.#checkAt && this.#cancelCheck === null)
-      this.#dropRemovedLater(this.#times.entries(), new TimeHeap());
-  }
-
-  #dropRemovedLater(unchecked: Iterator<[number, number]>, kept: TimeHeap): void {
-    this.#cancelCheck = this.#ports.timers.after(1, () => this.#dropRemoved(unchecked, kept));
-  }
-
-  /**
-   * Messages can be removed long before they are due, such as cancelled jobs. The others are collected in a new heap.
-   * One that becomes due meanwhile may be reported twice.
-   */
-  #dropRemoved(unchecked: Iterator<[number, number]>, kept: TimeHeap): void {
-    for (let left = entriesPerTurn; left > 0; left--) {
-      const entry = unchecked.next();
-      if (entry.done === true) {
-        this.#cancelCheck = null;
-        this.#heap = kept;
-        this.#checkAt = Math.max(checkedMin, kept.size * 2);
-        return this.#setTimer();
-      }
-      const [position, timeMs] = entry.value;
-      if (this.#ports.isWaiting(position)) kept.push(timeMs, position);
-      else this.#times.delete(position);
-    }
-    this.#dropRemovedLater(unchecked, kept);
   }
 
   /** Cancels all pending notifications. */
   close(): void {
     this.#cancel?.();
     this.#cancel = null;
-    this.#cancelCheck?.();
-    this.#cancelCheck = null;
     this.#timerMs = Infinity;
     this.#heap.clear();
     this.#times.clear();
   }
 
+  #keepEarliest(count: number): void {
+    const all = this.#heap;
+    [this.#heap, this.#times] = [new TimeHeap(), new Map()];
+    while (this.#heap.size < count) {
+      const [timeMs, position] = [all.earliestMs, all.pop()];
+      this.#heap.push(timeMs, position);
+      this.#times.set(position, timeMs);
+    }
+    this.#beyondHorizon += all.size;
+    this.#horizon = { timeMs: all.earliestMs, position: all.pop() };
+  }
+
   #setTimer(): void {
     const { nextDueMs } = this;
-    if (nextDueMs >= this.#timerMs) return;
+    if (nextDueMs >= this.#timerMs || this.#isSearching) return;
     this.#cancel?.();
     this.#timerMs = nextDueMs;
     const { timers, now } = this.#ports;
@@ -111,6 +110,26 @@ export class DelayedMessages {
       if (this.#times.get(position) === earliestMs) this.#times.delete(position);
       onDue(position);
     }
-    if (this.#heap.size > 0) this.#setTimer();
+    const horizon = this.#horizon;
+    if (this.#heap.size > 0 || horizon === null) return this.#setTimer();
+    [this.#horizon, this.#beyondHorizon, this.#isSearching] = [null, 0, true];
+    this.#search(horizon, 0);
   }
+
+  /** Adds the messages that are not before `first`, from that position on. */
+  #search(first: DueOrder, from: number): void {
+    const list = this.#ports.list!;
+    for (let left = searchedPerTurn; list.findFrom(from); left--) {
+      if (left === 0) return void (this.#cancel = this.#ports.timers.after(1, () => this.#search(first, from)));
+      const { position, notBeforeMs } = list;
+      if (!isBefore(notBeforeMs, position, first)) this.add(position, notBeforeMs);
+      from = position + 1;
+    }
+    this.#isSearching = false;
+    this.#setTimer();
+  }
+}
+
+function isBefore(timeMs: number, position: number, other: DueOrder): boolean {
+  return timeMs < other.timeMs || (timeMs === other.timeMs && position < other.position);
 }

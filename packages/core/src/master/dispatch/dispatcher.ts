@@ -27,7 +27,6 @@ import { QueueDispatch } from './queue-dispatch.ts';
 import type { DispatchConsumer } from './queue-dispatch.ts';
 import type { DispatchContext } from './dispatch-context.ts';
 import { SharedPrefetchWindows } from './shared-prefetch-windows.ts';
-import type { SharedPrefetchWindow } from './shared-prefetch-windows.ts';
 import type { PrefetchWindow } from '../../model/prefetch-window.ts';
 import { DispatchBudget } from './dispatch-budget.ts';
 
@@ -132,10 +131,6 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     }
     this.changedDestinations?.add(request.destination);
     return consumer;
-  }
-
-  findWindow(receiver: ConsumerNode, number: number): SharedPrefetchWindow | undefined {
-    return this.#windows.find(receiver, number);
   }
 
   /** Like `subscribe`, for the consumers that represent linked brokers. */

@@ -1,8 +1,10 @@
-import { reservedHeapBytes } from '../../model/heap-account.ts';
+import { heapShareBytes } from '../../state/limits/costs.ts';
 
 /** Groups remembered for one queue. */
 const groupsMax = 16_384;
-/** Approximate memory for one of them. */
+/** The share of the heap for the groups of all queues. */
+export const groupsHeapShare = 0.02;
+/** Approximate memory for one group. */
 const groupBytes = 440;
 /** Queues examined in one search for a queue with more than its share. */
 const triesMax = 32;
@@ -22,7 +24,7 @@ export class GroupRoom {
 
   /** See `BrokerOptions.heapBytesMax`. */
   constructor(heapBytesMax: number) {
-    this.#max = reservedHeapBytes('groups', heapBytesMax) / groupBytes;
+    this.#max = heapShareBytes(groupsHeapShare, heapBytesMax) / groupBytes;
   }
 
   /** Call it before the holder adds a group. */

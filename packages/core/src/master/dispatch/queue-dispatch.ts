@@ -8,6 +8,7 @@ import type { Queue, QueueListener } from '../../state/queues/queue.ts';
 import type { DispatchContext } from './dispatch-context.ts';
 import { ReadyConsumers } from './ready-consumers.ts';
 import { DelayedMessages } from './delayed-messages.ts';
+import type { DelayedMessagesPorts } from './delayed-messages.ts';
 import { isSettling, setAside, settledByOther } from './message-holder.ts';
 import { UnreadableMessages } from './unreadable-messages.ts';
 import { ExclusiveConsumer } from './exclusive-consumer.ts';
@@ -37,6 +38,8 @@ export class QueueDispatch implements QueueListener {
   #unreadable: UnreadableMessages | null = null;
   /** Created with the first delayed message that is found. */
   #delayed: DelayedMessages | null = null;
+  /** The same for `examineAt`. */
+  #examinedLater: DelayedMessages | null = null;
   /** The number of consumers that represent linked brokers (`LinkConsumers`). */
   linkConsumers = 0;
   /** Set while the queue is in the dispatcher's list of queues with work. */
@@ -66,6 +69,7 @@ export class QueueDispatch implements QueueListener {
   /** Stops its timers; the queue dispatch is not used afterwards. */
   close(): void {
     this.#delayed?.close();
+    this.#examinedLater?.close();
     this.#unreadable?.close();
   }
 
@@ -108,7 +112,9 @@ export class QueueDispatch implements QueueListener {
    * The approximate number of delayed messages found so far, and when the next of them is due; Infinity: there is none.
    */
   get delayed(): { readonly count: number; readonly nextMs: number } {
-    return { count: this.#delayed?.size ?? 0, nextMs: this.#delayed?.nextDueMs ?? Infinity };
+    const [one, other] = [this.#delayed, this.#examinedLater];
+    const nextMs = Math.min(one?.nextDueMs ?? Infinity, other?.nextDueMs ?? Infinity);
+    return { count: (one?.size ?? 0) + (other?.size ?? 0), nextMs };
   }
 
   /** Adds a consumer, which receives nothing before `setServed`. */
@@ -286,7 +292,7 @@ export class QueueDispatch implements QueueListener {
 
   /** Examines the message again at that time, if it still exists. */
   examineAt(position: number, timeMs: number): void {
-    this.#delayedMessages.add(position, timeMs);
+    (this.#examinedLater ??= this.#createDelayed(null)).add(position, timeMs);
   }
 
   /** False: the message has expired, and `Expiry` removes it; or it is delayed, and is examined again when due. */
@@ -295,18 +301,13 @@ export class QueueDispatch implements QueueListener {
     const nowMs = this.#context.now();
     if (expiresAtMs !== 0 && expiresAtMs <= nowMs) return false;
     if (notBeforeMs <= nowMs) return true;
-    this.#delayedMessages.add(position, notBeforeMs);
+    (this.#delayed ??= this.#createDelayed(this.queue.list)).add(position, notBeforeMs);
     return false;
   }
 
-  get #delayedMessages(): DelayedMessages {
+  #createDelayed(list: DelayedMessagesPorts['list']): DelayedMessages {
     const { now, timers } = this.#context;
-    return (this.#delayed ??= new DelayedMessages({
-      now,
-      timers,
-      onDue: (position) => this.#onDue(position),
-      isWaiting: (position) => this.queue.list.find(position),
-    }));
+    return new DelayedMessages({ now, timers, onDue: (position) => this.#onDue(position), list });
   }
 
   #onDue(position: number): void {

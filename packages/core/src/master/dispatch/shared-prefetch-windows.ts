@@ -3,6 +3,7 @@ import type { ConsumerRequest } from '../../protocol/messages.ts';
 import type { ConsumerNode } from './consumer.ts';
 import type { DispatchConsumer } from './queue-dispatch.ts';
 import { PrefetchWindow } from '../../model/prefetch-window.ts';
+import type { WindowFreeze } from '../../model/prefetch-window.ts';
 
 interface WindowOwner {
   /** The window has capacity, and consumers wait for it. */
@@ -13,8 +14,6 @@ interface WindowOwner {
 
 /** The prefetch window that several consumers of one subscription share. */
 export class SharedPrefetchWindow extends PrefetchWindow {
-  /** The master has refused one of its consumers for lack of heap. */
-  isRefused = false;
   /** Consumers that wait for capacity or behind other waiting consumers; the first has waited longest. */
   readonly #waiting = new Set<DispatchConsumer>();
   /** Stays before the first of them. A new iterator would have to skip the places of all removed ones. */
@@ -24,13 +23,9 @@ export class SharedPrefetchWindow extends PrefetchWindow {
   #called: DispatchConsumer | null = null;
   #partCount = 0;
 
-  constructor(messagesMax: number, bytesMax: number, owner: WindowOwner) {
-    super(messagesMax, bytesMax);
+  constructor(messagesMax: number, bytesMax: number, freeze: WindowFreeze | undefined, owner: WindowOwner) {
+    super(messagesMax, bytesMax, freeze);
     this.#owner = owner;
-  }
-
-  get consumers(): number {
-    return this.#partCount;
   }
 
   partOf(consumer: DispatchConsumer): PrefetchWindow {
@@ -127,23 +122,19 @@ export class SharedPrefetchWindows {
     consumer: DispatchConsumer,
     { window: number, prefetchMessages, prefetchBytes }: ConsumerRequest,
   ): PrefetchWindow {
-    if (number === 0) return new PrefetchWindow(prefetchMessages, prefetchBytes);
     const { receiver } = consumer;
+    if (number === 0) return new PrefetchWindow(prefetchMessages, prefetchBytes, receiver.freeze);
     let windows = this.#byReceiver.get(receiver);
     if (windows === undefined) this.#byReceiver.set(receiver, (windows = new Map()));
     let sharedWindow = windows.get(number);
     if (sharedWindow === undefined) {
-      sharedWindow = new SharedPrefetchWindow(prefetchMessages, prefetchBytes, {
+      sharedWindow = new SharedPrefetchWindow(prefetchMessages, prefetchBytes, receiver.freeze, {
         onCapacity: (window) => this.#available.add(window),
         onEnded: (window) => this.#forget(receiver, number, window),
       });
       windows.set(number, sharedWindow);
     }
     return sharedWindow.partOf(consumer);
-  }
-
-  find(receiver: ConsumerNode, number: number): SharedPrefetchWindow | undefined {
-    return this.#byReceiver.get(receiver)?.get(number);
   }
 
   get hasAvailable(): boolean {

@@ -1,3 +1,5 @@
+import { memorySteps } from '@lockstep/kernel';
+
 import type { BrokerOptions } from '../../model/options.ts';
 import type { Cost } from '../../state/limits/cost-account.ts';
 
@@ -23,7 +25,7 @@ export const boundedResources: Readonly<Record<Owner['kind'], readonly Resource[
 
 function capacityOf(options: BrokerOptions, resource: Resource): number {
   if (resource === 'indexBytes') return options.indexBytesMax;
-  if (resource === 'heapBytes') return options.heapBytesMax - options.borrowedHeapBytes();
+  if (resource === 'heapBytes') return options.heapBytesMax;
   return Math.min(options.storeBytesMax, options.diskRoom().capacityBytes);
 }
 
@@ -33,6 +35,9 @@ function capacityOf(options: BrokerOptions, resource: Resource): number {
  * Each owner within the broker gets only a part of what the others leave. Fixed shares could add up to everything.
  */
 export function boundOf(options: BrokerOptions, owner: Owner, resource: Resource, own: number, all: Cost): number {
+  // The producers of other nodes do not wait for the master's memory, and it cannot close their consumers.
+  if (owner.kind === 'broker' && resource === 'heapBytes' && options.memoryShare() >= memorySteps.closing)
+    return Math.min(options.heapBytesMax, Math.max(1, all.heapBytes));
   // Without a limit of its own, the store is full when the disk says so (`sendsRefused`).
   if (owner.kind === 'broker') return resource === 'storeBytes' ? options.storeBytesMax : capacityOf(options, resource);
   if (owner.kind === 'host' && resource === 'bytes') return owner.maxBytes;

@@ -3,7 +3,14 @@ import type { ConsumerNode } from '../dispatch/consumer.ts';
 import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
 import type { ProposalSequenceView } from '../../state/nodes/proposal-sequence-state.ts';
 import type { RefusedSessions } from '../../protocol/refused-sessions.ts';
-import type { AttachedConsumer, ConsumerKey, MasterMessage, SessionKey } from '../../protocol/messages.ts';
+import type {
+  AttachedConsumer,
+  ConsumerKey,
+  MasterMessage,
+  NodePressure,
+  SessionKey,
+} from '../../protocol/messages.ts';
+import type { WindowFreeze } from '../../model/prefetch-window.ts';
 import { TopicPublisher } from '../topics/topic-publisher.ts';
 
 const fastProducerWaitMs = 2;
@@ -31,8 +38,9 @@ export class AttachedNode implements ConsumerNode {
   /** By session, the last command that has its RECEIPT from an earlier master. Emptied when the node detaches. */
   readonly receipted: Map<SessionKey, number> = new Map();
   readonly consumers: Map<ConsumerKey, DispatchConsumer> = new Map();
-  /** Approximate memory for `consumers`: see `ConsumerRoom`. */
-  consumerBytes = 0;
+  readonly freeze: WindowFreeze = { isOn: false };
+  /** See `NodePressure`. */
+  refusesConsumers = false;
   /** Number of the node's consumers by queue. */
   readonly queues: Map<string, number> = new Map();
   /** Marks in flight by queue: their number, and the value of the last one. */
@@ -57,16 +65,22 @@ export class AttachedNode implements ConsumerNode {
     return this.refused.has(session) || this.publisher.isRefused(session);
   }
 
+  setPressure({ freezesWindows, refusesConsumers }: NodePressure): void {
+    const thaws = this.freeze.isOn && !freezesWindows;
+    this.freeze.isOn = freezesWindows;
+    this.refusesConsumers = refusesConsumers;
+    if (thaws) for (const consumer of this.consumers.values()) consumer.queue.setServed(consumer, consumer.isServed);
+  }
+
   add(consumer: DispatchConsumer): void {
     this.consumers.set(consumer.key, consumer);
     const { name } = consumer.queue.queue;
     this.queues.set(name, (this.queues.get(name) ?? 0) + 1);
-    this.consumerBytes += consumer.heapBytes;
   }
 
   /** Returns true if it was the node's last consumer of the queue. */
   remove(consumer: DispatchConsumer): boolean {
-    if (this.consumers.delete(consumer.key)) this.consumerBytes -= consumer.heapBytes;
+    this.consumers.delete(consumer.key);
     const { name } = consumer.queue.queue;
     const left = (this.queues.get(name) ?? 1) - 1;
     if (left > 0) this.queues.set(name, left);

@@ -6,7 +6,6 @@ import type { ProposalSequenceView } from '../../state/nodes/proposal-sequence-s
 import type { AttachedConsumer, ConsumerKey, ConsumerRequest, NodeMessage } from '../../protocol/messages.ts';
 import { AttachedNode } from './attached-node.ts';
 import type { ConsumerMarks } from './consumer-marks.ts';
-import { ConsumerRoom } from '../limits/consumer-room.ts';
 import type { MasterPorts } from '../master-ports.ts';
 
 type Attach = Extract<NodeMessage, { type: 'attach' }>;
@@ -32,7 +31,6 @@ type Awaited = Pick<ProposalSequenceView, 'node' | 'marks'>;
 export class Attachments {
   /** Consumers of large attachments that may still be resumed in this turn of the event loop. */
   readonly turnBudget: TurnBudget = new TurnBudget(consumersPerTurn);
-  readonly room: ConsumerRoom;
   readonly #dispatcher: Dispatcher;
   readonly #marks: ConsumerMarks;
   readonly #turns: TurnList<boolean>;
@@ -50,7 +48,6 @@ export class Attachments {
     this.#turns = turns;
     this.#dispatcher = dispatcher;
     this.#marks = marks;
-    this.room = new ConsumerRoom(options, dispatcher, this.#attachedNodes);
     for (const { node, epoch, marks: queues, owners } of state.sequences.values()) {
       const mayHaveDemand = state.links.hasLinked && servingNodes.includes(node);
       if (queues.size + owners.size > 0 || mayHaveDemand) this.#awaited.set(epoch, { node, marks: queues });
@@ -127,7 +124,6 @@ export class Attachments {
     const consumer = attachedNode.consumers.get(key);
     if (consumer === undefined) return;
     this.#dispatcher.unsubscribe(consumer);
-    this.room.remove(consumer);
     if (attachedNode.remove(consumer)) this.#marks.scheduleCheck(attachedNode, consumer.queue.queue.name);
   }
 
@@ -234,7 +230,6 @@ export class Attachments {
   *#removeAll(attachedNode: AttachedNode | undefined, epoch: number): Steps {
     for (const consumer of attachedNode?.consumers.values() ?? []) {
       this.#dispatcher.unsubscribe(consumer);
-      this.room.remove(consumer);
       yield 1;
     }
     yield* this.#stopAwaiting(epoch);
@@ -252,7 +247,6 @@ export class Attachments {
 
   #addConsumer(attachedNode: AttachedNode, request: ConsumerRequest): DispatchConsumer {
     const consumer = this.#dispatcher.subscribe(attachedNode, request);
-    this.room.add(consumer);
     attachedNode.add(consumer);
     return consumer;
   }

@@ -19,8 +19,6 @@ export class EdgeConnection {
   readonly topics: Map<string, number> = new Map();
   /** See `TopicInterest.selectors`. */
   readonly patternSelectors: Map<string, readonly string[]> = new Map();
-  /** Approximate memory for `topics`. */
-  topicBytes = 0;
   /** Its topics when it was last attached. Other brokers keep sending their messages until its lease expires. */
   readonly formerTopics: Set<string> = new Set();
 
@@ -57,7 +55,6 @@ export class EdgeConnection {
     while (this.waiting.shift() !== undefined);
     this.topics.clear();
     this.patternSelectors.clear();
-    this.topicBytes = 0;
   }
 }
 
@@ -72,13 +69,6 @@ export class EdgeConnections extends Map<string, EdgeConnection> {
 
   isAttached(node: string): boolean {
     return (this.get(node)?.attachedNode ?? null) !== null;
-  }
-
-  /** Returns the approximate memory for the topics and patterns of the other nodes. */
-  topicBytesBeside(own: string): number {
-    let bytes = 0;
-    for (const { node, topicBytes } of this.values()) if (node !== own) bytes += topicBytes;
-    return bytes;
   }
 
   /** Returns the number of nodes that get the message. */

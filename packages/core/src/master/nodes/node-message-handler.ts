@@ -1,7 +1,10 @@
-import { isTopic } from '@lockstep/kernel';
+import { hostOf, isTopic, memorySteps } from '@lockstep/kernel';
 import { writeOpenSequence } from '../../model/commands/sequence-encoder.ts';
+import { isAuxiliaryKey } from '../../model/declaration-encoding.ts';
+import { shortOfMemory } from '../../model/refusals.ts';
+import type { Refusal } from '../../model/requests.ts';
 import { isClientDestination } from '../../model/destinations/client-id.ts';
-import type { ConsumerKey, NodeMessage } from '../../protocol/messages.ts';
+import type { ConsumerKey, ConsumerRequest, NodeMessage } from '../../protocol/messages.ts';
 import { refusalKeyOf } from '../../protocol/refused-sessions.ts';
 import type { AttachedNode } from './attached-node.ts';
 import { BoundConsumers } from '../declarations/bound-consumers.ts';
@@ -14,6 +17,9 @@ import type { EdgeConnection } from './edge-connection.ts';
 import type { Timekeeping } from '../time/timekeeping.ts';
 import type { ProposalAcceptance } from './sequence-proposals.ts';
 import type { MasterContext } from '../master-context.ts';
+
+/** A queue with messages gets this many consumers although memory is short. */
+const drainingConsumersMax = 8;
 
 /** Handles the messages that nodes send to the master: one at a time, in each node's order. */
 export class NodeMessageHandler {
@@ -80,14 +86,10 @@ export class NodeMessageHandler {
         connection.confirmed = Math.max(connection.confirmed, message.number);
         return 'accepted';
       case 'refusalsConfirmed':
-        attachedNode.publisher.forgetRefusals(message.number);
-        return 'accepted';
       case 'refusedSession':
-        attachedNode.publisher.refuseSession(message.session);
-        return 'accepted';
       case 'receipted':
-        attachedNode.receipted.set(message.session, message.number);
-        return 'accepted';
+      case 'pressure':
+        return noteReport(attachedNode, message);
       case 'expedite':
         this.receiver.expedite(attachedNode);
         return 'accepted';
@@ -161,11 +163,28 @@ export class NodeMessageHandler {
     attachedNode: AttachedNode,
     message: Extract<NodeMessage, { type: 'subscribe' }>,
   ): ProposalAcceptance {
-    const refusal = this.#context.attachments.room.refusalOf(attachedNode, message);
+    const refusal = this.#refusalForMemory(attachedNode, message);
     if (refusal !== null) connection.send({ type: 'subscribed', consumer: message.consumer, refusal });
     else if (!this.consumers.mustHandle(message)) return this.#subscribe(connection, attachedNode, message);
     else this.consumers.subscribe(connection, attachedNode, message);
     return 'accepted';
+  }
+
+  /**
+   * Only the master sees the consumers of all nodes. The price of a queue with messages includes one of them, so a
+   * pattern always gets the first.
+   */
+  #refusalForMemory(node: AttachedNode, { destination, window }: ConsumerRequest): Refusal | null {
+    const { options, state, dispatcher } = this.#context;
+    const share = options.memoryShare();
+    if (share < memorySteps.limitingHosts && !node.refusesConsumers) return null;
+    const isShort = share >= memorySteps.refusing || options.hostBytesMax(hostOf(destination)) !== Infinity;
+    if (!isShort && !node.refusesConsumers) return null;
+    if (isClientDestination(destination) || isAuxiliaryKey(destination)) return null;
+    const { consumers } = dispatcher.countConsumers(destination);
+    const hasMessages = (state.queues.get(destination)?.list.length ?? 0) > 0;
+    if (window === 0 ? hasMessages && consumers < drainingConsumersMax : consumers === 0) return null;
+    return shortOfMemory(destination, node.refusesConsumers ? 'this node' : 'the master');
   }
 
   #subscribe(
@@ -213,6 +232,7 @@ export class NodeMessageHandler {
     if (attachment === null) return 'later';
     const { attachedNode, leaseExpired } = attachment;
     connection.lastAttachedNode = attachedNode;
+    attachedNode.setPressure({ freezesWindows: false, refusesConsumers: false });
     const { applied } = this.#context.state;
     const { windowBytes } = this.sendLimits;
     const timeMs = this.#timekeeping.addNode(connection);
@@ -233,4 +253,16 @@ export class NodeMessageHandler {
       ? 'later'
       : 'accepted';
   }
+}
+
+/** Handles a message that changes only what the master knows about its node. */
+function noteReport(
+  node: AttachedNode,
+  message: Extract<NodeMessage, { type: 'refusalsConfirmed' | 'refusedSession' | 'receipted' | 'pressure' }>,
+): ProposalAcceptance {
+  if (message.type === 'refusalsConfirmed') node.publisher.forgetRefusals(message.number);
+  else if (message.type === 'refusedSession') node.publisher.refuseSession(message.session);
+  else if (message.type === 'receipted') node.receipted.set(message.session, message.number);
+  else node.setPressure(message);
+  return 'accepted';
 }

@@ -1,7 +1,6 @@
 import { matchesAdvisories } from '@lockstep/kernel';
 import { DestinationIndex } from '../../model/destinations/destination-index.ts';
 import type { Publication, PublishedMessage, TopicInterest } from '../../protocol/messages.ts';
-import { levelBytesOf, subscriptionPrices } from '../../state/limits/costs.ts';
 import type { EarlyPublications } from '../../upgrade/early-publications.ts';
 import type { EdgeConnection } from '../nodes/edge-connection.ts';
 
@@ -31,8 +30,6 @@ export class TopicDispatcher {
     if (selectors === undefined) connection.patternSelectors.delete(topic);
     else connection.patternSelectors.set(topic, selectors);
     if (consumers > 0 === isKnown) return;
-    const bytes = subscriptionPrices.topic.atMaster + topic.length + levelBytesOf([topic]);
-    connection.topicBytes += isKnown ? -bytes : bytes;
     if (consumers > 0) this.#connections.add(topic, connection);
     else this.#connections.delete(topic, connection);
     if (matchesAdvisories(topic)) this.#advisorySubscriptions += consumers > 0 ? 1 : -1;

@@ -26,6 +26,18 @@ export function memoryBytesOf(message: { readonly headerBlock: Uint8Array; reado
   return message.headerBlock.length + message.body.length + memoryOverheadBytes;
 }
 
+/** The state may take this share of the heap at every node, because a slave cannot refuse what its master has admitted. */
+export const stateHeapShare = 0.55;
+/** A smaller heap limits only the state. */
+const heapBytesMin = 54 * 1024 * 1024;
+
+/** Returns that share of the heap whose state may take `stateBytesMax` (`BrokerOptions.heapBytesMax`). */
+export function heapShareBytes(share: number, stateBytesMax: number): number {
+  return share * Math.max(heapBytesMin, stateBytesMax / stateHeapShare);
+}
+
+/** The consumer that a pattern has for one queue, at its node and at the master. */
+const matchHeapBytes = 2048;
 /** 16 bytes in its chunk and 8 for the dispatcher's notes, if any; chunks are seldom full. */
 const messageIndexBytes = 32;
 /** What a queue with messages counts towards `limits.indexBytes`. */
@@ -35,14 +47,13 @@ const queueIndexBytes = 1536;
  * patterns can match includes the first match, so that one worker can drain all queues that the broker admits.
  */
 export function queueHeapBytesOf(queue: string): number {
-  const { atNode, atMaster } = subscriptionPrices.match;
-  return 2560 + (isNamedQueue(queue) ? atNode + atMaster : 0);
+  return 2560 + (isNamedQueue(queue) ? matchHeapBytes : 0);
 }
 /** A message of a forward queue, besides its place in the index: see `Forward`. */
 export const forwardHeapBytes = 224;
 /** A message that waits for a copy of its record. */
 export const unqueuedHeapBytes = 256;
-/** A job, besides its place in the index: the master keeps its due time in a heap and in a map (`DelayedMessages`). */
+/** A job, besides its place in the index: the master may keep its due time and its place in a line. */
 export const jobHeapBytes = 128;
 
 /** Approximate memory in bytes for a message of an import, which is a `TransactionPart` until the import ends. */
@@ -60,20 +71,13 @@ const levelBytes = 256;
 const includedLevels = 3;
 
 /** Approximate memory in bytes for the levels of the patterns among these destinations, in one index. */
-export function levelBytesOf(destinations: readonly string[]): number {
+function levelBytesOf(destinations: readonly string[]): number {
   let levels = 0;
   for (const one of destinations) if (hasWildcard(one)) levels += Math.max(0, one.split('.').length - includedLevels);
   return levels * levelBytes;
 }
 
-/** Approximate memory in bytes for each destination of a subscription, at its node and at the master. */
-export const subscriptionPrices = {
-  topic: { atNode: 512, atMaster: 256 },
-  queue: { atNode: 1024, atMaster: 3072 },
-  /** The account of the state has the queue itself. */
-  match: { atNode: 1024, atMaster: 1024 },
-} as const;
-export const bytesPerSelectorCharacter = 16;
+const bytesPerSelectorCharacter = 16;
 
 /** Approximate memory in bytes for a declaration with its entries in indexes, and for its compiled selector. */
 export function declarationBytesOf(declaration: Declaration): number {

@@ -1,7 +1,8 @@
 import t from 'tap';
 
 import { Dispatcher } from '../../../src/master/dispatch/dispatcher.ts';
-import { heapShares, stateHeapShare } from '../../../src/model/heap-account.ts';
+import { groupsHeapShare } from '../../../src/master/dispatch/group-room.ts';
+import { stateHeapShare } from '../../../src/state/limits/costs.ts';
 import { defaultBrokerOptions } from '../../../src/model/options.ts';
 import { noTraits } from '../../../src/state/messages/message-traits.ts';
 import { ReplicatedState } from '../../../src/state/replicated-state.ts';
@@ -9,7 +10,7 @@ import { Timers } from '../../../src/time/timers.ts';
 
 t.test('the groups of all queues together level off, and a queue with few groups keeps them', async (t) => {
   // Room for 16,384 groups.
-  const heapBytesMax = (16_384 * 440 * stateHeapShare) / heapShares.groups.reserved;
+  const heapBytesMax = (16_384 * 440 * stateHeapShare) / groupsHeapShare;
   const state = new ReplicatedState();
   const advisories = { hasSubscribers: false, publishEvent: () => {}, publishConsumerEvent: () => {} };
   const ports = { timers: new Timers(() => 0), canDispatch: () => true, now: () => 0, onAckTimeout: () => {} };

@@ -6,12 +6,20 @@ import { availableParallelism } from 'node:os';
 const CORES_MIN = 4;
 /** More threads do not help, because the main thread is then the bottleneck. */
 const AUTO_THREADS_MAX = 4;
+/** The node's gauge does not see the heap of a thread, so each needs this much of a budget. */
+const BUDGET_BYTES_PER_THREAD = 512 * 1024 * 1024;
 
 /** Returns the number of threads for the value of `clientThreads`. */
-export function countClientThreads(setting: number | 'auto', cores: () => number = usableCores): number {
+export function countClientThreads(
+  setting: number | 'auto',
+  cores: () => number = usableCores,
+  processBytes: number = Infinity,
+): number {
   if (setting !== 'auto') return setting;
   const usable = cores();
-  return usable < CORES_MIN ? 0 : Math.min(AUTO_THREADS_MAX, Math.floor(usable / 2));
+  return usable < CORES_MIN
+    ? 0
+    : Math.min(AUTO_THREADS_MAX, Math.floor(usable / 2), Math.floor(processBytes / BUDGET_BYTES_PER_THREAD));
 }
 
 /** Whether the operating system distributes the clients of a port among the threads that listen on it. */

@@ -43,6 +43,7 @@ export class Storage {
   readonly records: RecordStore;
   /** Reads committed records, wherever they are. */
   readonly reader: StoredRecordReader;
+  readonly cache: ChunkCache;
   readonly #options: StorageOptions;
   readonly #hardState: HardStateFile;
   readonly #journal: Journal;
@@ -71,8 +72,8 @@ export class Storage {
     journal.onNewSegment = (sequence) => hardState.writeNewestSegment(sequence);
     this.records = records;
     this.damages = parts.damages;
-    const cache = new ChunkCache(options.cacheBytes ?? defaultCacheBytes);
-    this.reader = new StoredRecordReader(this.#unwritten, journal.index, records.fileIndex, cache);
+    this.cache = new ChunkCache(options.cacheBytes ?? defaultCacheBytes);
+    this.reader = new StoredRecordReader(this.#unwritten, journal.index, records.fileIndex, this.cache);
     this.#writer = new GroupWriter(options, hardState, journal, this.#unwritten);
     const { index } = journal;
     this.recovered = {

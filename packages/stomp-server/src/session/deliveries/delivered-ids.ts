@@ -1,17 +1,26 @@
-/** Limit for exactly remembered runs of consecutive numbers. Beyond it, older runs are merged. */
-const RUNS_MAX = 4096;
-const RUNS_MERGED = 1024;
+/**
+ * Limit for exactly remembered runs of consecutive numbers. The lowest stay exact, because the messages that the client
+ * had on an earlier connection lie between them.
+ */
+const RUNS_MAX = 512;
+/** The same for copies. Each message of another topic ends a run, and thousands of clients can read one topic. */
+const COPY_RUNS_MAX = 16;
 /** Number of masterships whose unstored messages are distinguished. */
 const MASTERSHIPS_MAX = 16;
 
 /**
- * A set of numbers, stored as runs. If there are too many runs, the lowest are merged, and `has` is also true for the
+ * A set of numbers, stored as runs. If there are too many runs, the highest are merged, and `has` is also true for the
  * numbers between them.
  */
 class NumberRuns {
   /** Ascending, non-adjacent ranges `starts[i]..ends[i]`, inclusive. */
   readonly #starts: number[] = [];
   readonly #ends: number[] = [];
+  readonly #runsMax: number;
+
+  constructor(runsMax: number) {
+    this.#runsMax = runsMax;
+  }
 
   add(value: number): void {
     const starts = this.#starts;
@@ -24,7 +33,7 @@ class NumberRuns {
     }
     starts.push(value);
     ends.push(value);
-    this.#mergeOldRuns();
+    this.#limitRuns();
   }
 
   has(value: number): boolean {
@@ -60,14 +69,15 @@ class NumberRuns {
     else {
       starts.splice(at + 1, 0, value);
       ends.splice(at + 1, 0, value);
-      this.#mergeOldRuns();
+      this.#limitRuns();
     }
   }
 
-  #mergeOldRuns(): void {
-    if (this.#starts.length <= RUNS_MAX) return;
-    this.#starts.splice(1, RUNS_MERGED);
-    this.#ends.splice(0, RUNS_MERGED);
+  #limitRuns(): void {
+    if (this.#starts.length <= this.#runsMax) return;
+    this.#starts.pop();
+    const end = this.#ends.pop()!;
+    this.#ends[this.#ends.length - 1] = end;
   }
 }
 
@@ -77,10 +87,11 @@ let lastVolatile = { id: '', mastership: '', number: 0 };
 /**
  * Remembers which messages were delivered to this session, in bounded memory: an ACK of a settled message has no
  * effect, but an ACK of a message that was never delivered is an error. `has` is always true for delivered messages. It
- * may also be true for old messages that were not delivered.
+ * may also be true for later messages that were not delivered.
  */
 export class DeliveredIds {
-  readonly #positions = new NumberRuns();
+  readonly #positions = new NumberRuns(RUNS_MAX);
+  #copies: NumberRuns | null = null;
   /**
    * Messages without a position: the numbers in the second part of their id, by its first part (the position at which
    * the mastership began).
@@ -90,6 +101,11 @@ export class DeliveredIds {
 
   addPosition(position: number): void {
     this.#positions.add(position);
+  }
+
+  /** For a stored message of a topic, a stream or a browser. */
+  addCopy(position: number): void {
+    (this.#copies ??= new NumberRuns(COPY_RUNS_MAX)).add(position);
   }
 
   /** @param id `v<opening position>-<n>` */
@@ -105,7 +121,7 @@ export class DeliveredIds {
         this.#volatile.delete(this.#volatile.keys().next().value!);
         this.#hasDroppedMasterships = true;
       }
-      runs = new NumberRuns();
+      runs = new NumberRuns(COPY_RUNS_MAX);
       this.#volatile.set(mastership, runs);
     }
     runs.add(number);
@@ -113,7 +129,7 @@ export class DeliveredIds {
 
   /** @param id the `message-id` of the MESSAGE */
   has(id: string): boolean {
-    if (/^\d{1,16}$/.test(id)) return this.#positions.has(Number(id));
+    if (/^\d{1,16}$/.test(id)) return this.#positions.has(Number(id)) || this.#copies?.has(Number(id)) === true;
     const match = /^(v\d{1,16})-(\d{1,16})$/.exec(id);
     if (match === null) return false;
     const runs = this.#volatile.get(match[1]!);

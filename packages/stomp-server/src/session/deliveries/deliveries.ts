@@ -102,6 +102,12 @@ export class Deliveries {
     return false;
   }
 
+  /** Whether the client has unacknowledged messages that a queue keeps for it. */
+  get holdsQueueMessages(): boolean {
+    for (const { oldest, source } of this.#byId.values()) if (oldest !== null && source !== 'copies') return true;
+    return false;
+  }
+
   /** Whether a subscription with `ack:auto` takes messages out of queues. */
   get consumesWithAutoAck(): boolean {
     for (const { mode, source } of this.#byId.values()) if (mode === 'auto' && source !== 'copies') return true;
@@ -157,7 +163,8 @@ export class Deliveries {
     const { volatileId } = delivery.message;
     const position = delivery.offset ?? delivery.message.position;
     const messageId = volatileId ?? String(position);
-    if (volatileId === null) this.#deliveredIds.addPosition(position);
+    if (volatileId === null && subscription.source !== 'copies') this.#deliveredIds.addPosition(position);
+    else if (volatileId === null) this.#deliveredIds.addCopy(position);
     else this.#deliveredIds.addVolatile(volatileId);
     let ackId: string | null = null;
     if (subscription.mode === 'auto') {

@@ -30,8 +30,6 @@ import type { ParsedSubscribe } from './subscribe.ts';
 import type { SessionContext } from '../session-context.ts';
 import type { MessageSource } from './subscription.ts';
 
-/** The price of a subscription includes an id of this length. */
-const USUAL_ID_LENGTH = 255;
 const PREFETCH_BYTES_MAX = 16 * 1024 * 1024;
 const PREFETCH_BYTES_MIN = 64 * 1024;
 /**
@@ -162,7 +160,6 @@ export class SubscribeHandler {
       ...more,
       ...(parsed.stream && { stream: parsed.stream }),
       ...(mode !== 'auto' && { acknowledges: true }),
-      ...(id.length > USUAL_ID_LENGTH && { idLength: id.length }),
     };
     const subscription = ++this.#lastNumber;
     const { byAckId } = this.#context.deliveries;

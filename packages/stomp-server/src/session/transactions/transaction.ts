@@ -31,8 +31,6 @@ export class Transaction {
   readonly generation: number;
   /** The transaction's charge to the node's budget, bytes. */
   chargedBytes = 0;
-  /** The part of it that is in the heap. */
-  heapBytes = 0;
   /**
    * The ended subscription whose messages were acknowledged here and have returned to their queue. COMMIT then fails.
    */
@@ -150,11 +148,12 @@ export class OpenTransactions {
     const transaction = new Transaction(id, generation);
     this.#byId.set(id, transaction);
     // A string takes up to two bytes per character.
-    return this.#reserve('BEGIN', transaction, frameObjectBytes + 2 * id.length, 0);
+    return this.#reserve('BEGIN', transaction, frameObjectBytes + 2 * id.length);
   }
 
-  get heapBytes(): number {
-    return this.#share.heapBytes;
+  /** Their part of the node's `InputBudget`. */
+  get chargedBytes(): number {
+    return this.#share.bytes;
   }
 
   get size(): number {
@@ -189,7 +188,7 @@ export class OpenTransactions {
     }
     const isNewPlan = plan !== undefined && plan !== transaction.plans.at(-1);
     const nameBytes = isNewPlan ? 2 * Math.max(0, plan.destination.length - USUAL_NAME_LENGTH) : 0;
-    const refused = this.#reserve(command, transaction, frameObjectBytes + nameBytes, bytes);
+    const refused = this.#reserve(command, transaction, frameObjectBytes + nameBytes + bytes);
     if (refused !== null) return refused;
     transaction.frameCount++;
     transaction.idleChecks = 0;
@@ -202,7 +201,7 @@ export class OpenTransactions {
     if (this.#byId.get(transaction.id) !== transaction) return;
     this.#byId.delete(transaction.id);
     this.#bytes -= transaction.bytes;
-    this.#share.resize(this.#share.bytes - transaction.chargedBytes, this.heapBytes - transaction.heapBytes);
+    this.#share.resize(this.#share.bytes - transaction.chargedBytes);
   }
 
   /** Closes all transactions when the session ends. */
@@ -212,12 +211,10 @@ export class OpenTransactions {
     this.#share.release();
   }
 
-  #reserve(command: string, transaction: Transaction, heapBytes: number, otherBytes: number): FrameError | null {
-    const bytes = heapBytes + otherBytes;
-    if (!this.#share.resize(this.#share.bytes + bytes, this.heapBytes + heapBytes))
+  #reserve(command: string, transaction: Transaction, bytes: number): FrameError | null {
+    if (!this.#share.resize(this.#share.bytes + bytes))
       return { message: `${command}: ${this.#share.refusal}`, isTemporary: true };
     transaction.chargedBytes += bytes;
-    transaction.heapBytes += heapBytes;
     return null;
   }
 

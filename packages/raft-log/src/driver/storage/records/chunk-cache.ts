@@ -65,6 +65,11 @@ export class ChunkCache {
     }
   }
 
+  clear(): void {
+    this.#chunks.clear();
+    this.#bytes = 0;
+  }
+
   #put(key: number, bytes: Buffer): void {
     this.#bytes += bytes.length - (this.#chunks.get(key)?.length ?? 0);
     this.#chunks.delete(key);

@@ -1,0 +1,49 @@
+import t from 'tap';
+
+import { newMessage } from '../support/test-bench.ts';
+import { Cluster } from '../support/topic-cluster.ts';
+
+function subscribe(cluster: Cluster, node: 'b' | 'c', session: string, destination: string): string | undefined {
+  const request = { subscription: 1, destination, attributes: null, prefetchMessages: 1000, prefetchBytes: 1e6 };
+  const token = cluster.ask(node, session, { type: 'subscribe', ...request });
+  cluster.run();
+  return cluster.answerTo(token);
+}
+
+function fill(cluster: Cluster, count: number): void {
+  for (let i = 0; i < count; i++)
+    cluster.ask('a', 'p', { type: 'send', destination: '/queue/q', message: newMessage('1') });
+  cluster.run();
+}
+
+const inFlight = ({ nodes }: Cluster): number => nodes.a.broker.master!.dispatcher.countConsumers('/queue/q').inFlight;
+
+t.test('the master freezes the windows of a slave, also after it has attached again', async (t) => {
+  const cluster = new Cluster();
+  const { edge } = cluster.nodes.b.broker;
+  edge.setPressure({ freezesWindows: true, refusesConsumers: false });
+  subscribe(cluster, 'b', 'worker', '/queue/q');
+  fill(cluster, 100);
+  t.equal(inFlight(cluster), 16);
+  cluster.attach('b', 'a');
+  t.equal(inFlight(cluster), 16);
+  edge.setPressure({ freezesWindows: false, refusesConsumers: false });
+  cluster.run();
+  t.equal(inFlight(cluster), 100);
+});
+
+t.test('the master refuses the idle consumers of a slave that is short of memory, and of no other node', async (t) => {
+  const cluster = new Cluster();
+  fill(cluster, 1);
+  cluster.nodes.b.broker.edge.setPressure({ freezesWindows: false, refusesConsumers: true });
+  t.equal(subscribe(cluster, 'b', 'idle', '/queue/empty'), 'store-full');
+  t.equal(subscribe(cluster, 'b', 'worker', '/queue/q'), 'RECEIPT');
+  t.equal(subscribe(cluster, 'c', 'other', '/queue/empty'), 'RECEIPT');
+  t.equal(cluster.nodes.b.broker.edge.namedConsumers, 1);
+});
+
+t.test('a master of an earlier version is not told of pressure', async (t) => {
+  const { edge } = new Cluster({ featureLevel: () => 6 }).nodes.b.broker;
+  edge.setPressure({ freezesWindows: true, refusesConsumers: true });
+  t.same(edge.takeMessages(), []);
+});

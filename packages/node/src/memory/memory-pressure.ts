@@ -1,0 +1,182 @@
+import type { Broker, BrokerEffect } from '@lockstep/core';
+import { memoryShareOf, memorySteps } from '@lockstep/kernel';
+import type { Clock, Logger, MemoryAmount, MemoryGauge, MemoryReading, SessionId, Timer } from '@lockstep/kernel';
+
+import type { SessionOutbox } from '../session-outbox.ts';
+import type { OutputPool } from './output-pool.ts';
+
+export interface MemoryOptions {
+  /** What the node's live objects and buffers may take. */
+  readonly limit: MemoryAmount;
+  /** Absent: the node shares its process, and uses the bytes that it counts. */
+  readonly gauge?: MemoryGauge | undefined;
+  /** The number of nodes that serve clients. */
+  readonly countNodes: () => number;
+  /** Empties the caches of the journal. */
+  readonly releaseCaches: () => void;
+}
+
+export interface MemoryPressureParts extends MemoryOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly broker: Broker;
+  readonly outboxes: ReadonlyMap<SessionId, SessionOutbox>;
+  readonly pool: OutputPool;
+  /** Requests a turn, which passes on these effects. */
+  readonly wake: (effects: readonly BrokerEffect[]) => void;
+}
+
+/** A client, and about how much memory it takes. */
+export interface MemoryUser {
+  readonly outbox: SessionOutbox;
+  readonly bytes: number;
+  /** The part of `bytes` that topic messages take. */
+  readonly topicBytes: number;
+}
+
+/** Approximate bytes. They rank the clients, and replace a missing gauge. */
+const prices = { connection: 16 * 1024, subscription: 3 * 1024, unsettled: 360 } as const;
+
+/** The interval of the checks under pressure, and of the counts without a gauge. */
+const checkMs = 250;
+/** Fewer unsettled messages are no reason to freeze the windows, which can stop a worker that acknowledges in batches. */
+const unfrozenMessagesMax = 10_000;
+/** Clients that take less than this share of the memory together are not the cause of the pressure. */
+const harmlessShare = 1 / 16;
+/** The part of the clients' memory that is freed at a time. The next measurement shows whether that was enough. */
+const closedShare = 1 / 8;
+
+const waitReason = 'this node is short of memory';
+const closeReason =
+  'this node is out of memory, and this connection takes the most: lower prefetch-count, end subscriptions, or use another node';
+
+/** Reads the node's gauge, and slows the node's own clients down in the steps of `memorySteps` (ADR 0046). */
+export class MemoryPressure {
+  /** How full the memory is: 1 at its limit. */
+  share = 0;
+  /** How often a check has found that producers must wait. */
+  slowedChecks = 0;
+  readonly #parts: MemoryPressureParts;
+  readonly #gauge: MemoryGauge;
+  readonly #unseen = { heapBytes: 0, totalBytes: 0 };
+  #transportBytes = 0;
+  #reading: MemoryReading | null = null;
+  #countedAtMs = -Infinity;
+  /** The number of the reading on which clients were last closed. */
+  #relievedAt = -1;
+  #timer: Timer | null = null;
+  #isClosed = false;
+
+  constructor(parts: MemoryPressureParts) {
+    this.#parts = parts;
+    this.#gauge = parts.gauge ?? { read: () => this.#count() };
+  }
+
+  /** Why producers must wait; null: they need not. */
+  get waitReason(): string | null {
+    return this.share >= memorySteps.slowing ? waitReason : null;
+  }
+
+  /** Adds (negative: subtracts) memory of a connection that no gauge sees, such as that of OpenSSL. */
+  addTransportBytes(bytes: number): void {
+    this.#transportBytes += bytes;
+  }
+
+  /** Reads the gauge, and returns `share`. The steps that concern many clients follow in a timer. */
+  update(): number {
+    const { broker, limit, countNodes, clock } = this.#parts;
+    const unseen = this.#unseen;
+    // A slave must be able to become the master of its own consumers, and of as many at each other node.
+    const consumers = broker.isMaster ? 0 : broker.edge.namedConsumers;
+    unseen.heapBytes = consumers === 0 ? 0 : consumers * countNodes() * prices.subscription;
+    unseen.totalBytes = unseen.heapBytes + this.#transportBytes;
+    const before = this.#reading;
+    const reading = (this.#reading = this.#gauge.read(unseen));
+    const wasSlowing = this.share >= memorySteps.slowing;
+    this.share = memoryShareOf(reading, unseen, limit);
+    const isSlowing = this.share >= memorySteps.slowing;
+    const isNews = reading.number !== before?.number && (isSlowing || reading.isResidentHigh);
+    if ((isNews || isSlowing !== wasSlowing) && !this.#isClosed) {
+      this.#timer?.cancel();
+      this.#timer = clock.setTimer(0, () => this.#check());
+    }
+    return this.share;
+  }
+
+  /** The node's clients, those that take the most first. Among equal ones, the newest is first. */
+  listUsers(): readonly MemoryUser[] {
+    return this.#weighClients()
+      .reverse()
+      .sort((one, other) => other.bytes - one.bytes);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  #check(): void {
+    const { broker, clock, outboxes, pool, releaseCaches, wake } = this.#parts;
+    const share = this.update();
+    const isSlowing = share >= memorySteps.slowing;
+    this.#timer?.cancel();
+    this.#timer = isSlowing ? clock.setTimer(checkMs, () => this.#check()) : null;
+    let unsettled = 0;
+    if (isSlowing) for (const outbox of outboxes.values()) unsettled += outbox.unsettled;
+    const refusesConsumers = share >= memorySteps.refusing;
+    broker.edge.setPressure({ freezesWindows: unsettled > unfrozenMessagesMax, refusesConsumers });
+    pool.isTight = isSlowing;
+    if (isSlowing || this.#reading!.isResidentHigh) releaseCaches();
+    if (isSlowing) this.slowedChecks++;
+    wake(isSlowing ? this.#relieve() : []);
+  }
+
+  /** Waiting producers would never free what subscribers hold that do not read, nor stop the producers of other nodes. */
+  #relieve(): readonly BrokerEffect[] {
+    const { broker, limit, logger } = this.#parts;
+    const effects: BrokerEffect[] = [];
+    if (this.#reading!.number === this.#relievedAt) return effects;
+    this.#relievedAt = this.#reading!.number;
+    const keptBytes = harmlessShare * Math.min(limit.heapBytes, limit.totalBytes);
+    const users = this.share >= memorySteps.closing ? this.listUsers() : [];
+    const bytes = users.reduce((sum, one) => sum + one.bytes, 0);
+    const isDueToTopics = users.reduce((sum, one) => sum + one.topicBytes, 0) > bytes / 2;
+    broker.edge.relieveTopics(isDueToTopics, keptBytes, effects);
+    let left = isDueToTopics || bytes <= keptBytes ? 0 : closedShare * bytes;
+    for (const { outbox, bytes: own } of users) {
+      if (left <= 0) break;
+      left -= own;
+      const { session, endpoint } = outbox;
+      logger.warn('out of memory: connection closed', { session, client: endpoint.client, bytes: Math.round(own) });
+      broker.edge.closeForMemory(session, closeReason, effects);
+      // The ERROR would wait behind the output.
+      if (outbox.heldBytes > own / 2) endpoint.dropUnread?.();
+    }
+    return effects;
+  }
+
+  #weighClients(): MemoryUser[] {
+    const { broker, outboxes } = this.#parts;
+    const ofTopics = broker.edge.topicBytesBySession();
+    return Array.from(outboxes.values(), (outbox) => {
+      const { session, endpoint, heldBytes, unsettled } = outbox;
+      const topicBytes = ofTopics.get(session) ?? 0;
+      const objects = (endpoint.subscriptionCount ?? 0) * prices.subscription + unsettled * prices.unsettled;
+      const bytes = prices.connection + objects + topicBytes + heldBytes + (endpoint.inputBytes ?? 0);
+      return { outbox, bytes, topicBytes };
+    });
+  }
+
+  /** Bodies are outside the heap, but the objects of a small message take more than its bytes. */
+  #count(): MemoryReading {
+    const { broker, clock, pool } = this.#parts;
+    const nowMs = clock.monotonicMs();
+    if (this.#reading !== null && nowMs - this.#countedAtMs < checkMs) return this.#reading;
+    this.#countedAtMs = nowMs;
+    const { costs } = broker.replica.state;
+    const clientBytes = this.#weighClients().reduce((sum, { bytes }) => sum + bytes, 0);
+    const heapBytes = costs.all.heapBytes + Math.max(0, clientBytes - pool.bytes);
+    const number = (this.#reading?.number ?? 0) + 1;
+    return { heapBytes, totalBytes: costs.memoryBytes + clientBytes, number, isResidentHigh: false };
+  }
+}

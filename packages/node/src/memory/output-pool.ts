@@ -1,0 +1,118 @@
+import type { Clock, SessionId } from '@lockstep/kernel';
+
+import type { SessionOutbox } from '../session-outbox.ts';
+
+export interface OutputPoolOptions {
+  /** When the output of all sessions takes this much, none gets another message. */
+  readonly bytesMax: number;
+  /** The part that any session may take. Beyond it, a session gets messages only below its own share. */
+  readonly sharedBytesMax: number;
+  /**
+   * The part of `sharedBytesMax` that may be read from the disk at the same time. These reads delay the log's own writes.
+   */
+  readonly askedBytesMax: number;
+  /** The largest share of a session. */
+  readonly sessionShareBytes: number;
+}
+
+/** Returns the division of a pool of that size. */
+export function outputPoolOptions(bytesMax: number): OutputPoolOptions {
+  const sharedBytesMax = Math.min(64 * 1024 * 1024, bytesMax / 4);
+  return { bytesMax, sharedBytesMax, askedBytesMax: 8 * 1024 * 1024, sessionShareBytes: 256 * 1024 };
+}
+
+/** A client whose socket has accepted no output for this long does not read. */
+const stallMs = 2000;
+/** An empty pool is relieved until it is this full. */
+const relievedShare = 0.75;
+
+/**
+ * Counts the memory for the output of all sessions: records that are being read, and frames that the operating system
+ * has not accepted. Messages for which it has no room wait in their outboxes as references.
+ */
+export class OutputPool {
+  bytes = 0;
+  /** While the node is short of memory, a session gets no more than its share. */
+  isTight = false;
+  readonly #options: OutputPoolOptions;
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  readonly #outboxes: ReadonlyMap<SessionId, SessionOutbox>;
+  /** Ended sessions whose connections still have output. */
+  readonly #leaving = new Map<SessionId, SessionOutbox>();
+  #requestedBytes = 0;
+
+  constructor(
+    options: OutputPoolOptions,
+    clock: Pick<Clock, 'monotonicMs'>,
+    outboxes: ReadonlyMap<SessionId, SessionOutbox>,
+  ) {
+    this.#options = options;
+    this.#clock = clock;
+    this.#outboxes = outboxes;
+  }
+
+  get isEmpty(): boolean {
+    return this.bytes >= this.#options.bytesMax;
+  }
+
+  get hasSharedRoom(): boolean {
+    const { sharedBytesMax, askedBytesMax } = this.#options;
+    return this.bytes < sharedBytesMax && this.#requestedBytes < askedBytesMax && !this.isTight;
+  }
+
+  /** The shares together take half of what is not shared, because each can be exceeded by one message. */
+  isBelowShare({ heldBytes }: SessionOutbox): boolean {
+    const { bytesMax, sharedBytesMax, sessionShareBytes } = this.#options;
+    return heldBytes < sessionShareBytes && 2 * heldBytes * this.#outboxes.size < bytesMax - sharedBytesMax;
+  }
+
+  hasRoomFor(outbox: SessionOutbox): boolean {
+    return this.hasSharedRoom || (!this.isEmpty && this.isBelowShare(outbox));
+  }
+
+  /** Also finds an ended session that has output. */
+  find(session: SessionId): SessionOutbox | undefined {
+    return this.#outboxes.get(session) ?? this.#leaving.get(session);
+  }
+
+  /** Counts a message until the next `update` finds its frame. */
+  add(outbox: SessionOutbox, bytes: number): void {
+    outbox.heldBytes += bytes;
+    this.bytes += bytes;
+  }
+
+  /** Marks bytes as those of records that are not delivered yet. Negative: they no longer are. */
+  addRequested(outbox: SessionOutbox, bytes: number): void {
+    outbox.requestedBytes += bytes;
+    this.#requestedBytes += bytes;
+  }
+
+  /** Counts the session's output anew. `hasRead`: its socket has accepted some. */
+  update(outbox: SessionOutbox, hasRead: boolean): void {
+    const { session, endpoint } = outbox;
+    const bytes = endpoint.outputBytes ?? endpoint.unsentBytes;
+    this.add(outbox, outbox.requestedBytes + bytes - outbox.heldBytes);
+    if (bytes === 0) outbox.unreadSinceMs = Infinity;
+    else if (hasRead || outbox.unreadSinceMs === Infinity) outbox.unreadSinceMs = this.#clock.monotonicMs();
+    if (!outbox.hasEnded) return;
+    if (bytes === 0) this.#leaving.delete(session);
+    else this.#leaving.set(session, outbox);
+  }
+
+  /** Closes the connections that have not read for the longest, until the others have room. */
+  closeStalled(): void {
+    const beforeMs = this.#clock.monotonicMs() - stallMs;
+    const isStalled = ({ unreadSinceMs }: SessionOutbox): boolean => unreadSinceMs <= beforeMs;
+    const suspects = [...this.#outboxes.values(), ...this.#leaving.values()].filter(isStalled);
+    // A socket does not report a write that it has accepted at once.
+    for (const outbox of suspects) this.update(outbox, false);
+    const stalled = suspects.filter(isStalled);
+    let excess = this.bytes - relievedShare * this.#options.bytesMax;
+    for (const outbox of stalled.sort((one, other) => one.unreadSinceMs - other.unreadSinceMs)) {
+      if (excess <= 0) return;
+      excess -= outbox.heldBytes;
+      outbox.endpoint.dropUnread?.();
+      this.update(outbox, false);
+    }
+  }
+}

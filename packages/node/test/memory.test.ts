@@ -1,0 +1,100 @@
+import type { SessionId } from '@lockstep/kernel';
+import t from 'tap';
+
+import { RunnerBench } from './runner-bench.ts';
+import type { Endpoint } from './runner-bench.ts';
+
+const kib = 1024;
+const percent = 2 ** 20;
+const deliveriesOf = ({ effects }: Endpoint): number => effects.filter(({ type }) => type === 'deliver').length;
+const isClosed = ({ effects }: Endpoint): boolean => effects.at(-1)?.type === 'closeSession';
+
+async function stalledSubscriber(bench: RunnerBench, name: string, bytes: number, count: number): Promise<Endpoint> {
+  const endpoint = Object.assign(bench.attach(name), { stalled: true });
+  bench.subscribe(name, 1, 1000, `/topic/${name}`);
+  await bench.commitAll();
+  for (let token = 1; token <= count; token++) bench.send(`to-${name}`, token, bytes, `/topic/${name}`);
+  await bench.commitAll();
+  return endpoint;
+}
+
+async function read(bench: RunnerBench, name: string, endpoint: Endpoint, leftBytes = 0): Promise<void> {
+  endpoint.unsentBytes = leftBytes;
+  bench.runner.notifyOutputDrained(name as SessionId);
+  await bench.turn();
+}
+
+const smallPool = { bytesMax: 400 * kib, sharedBytesMax: 100 * kib, sessionShareBytes: 20 * kib };
+
+t.test('topic messages get their frames only when the pool has room', async (t) => {
+  const bench = await RunnerBench.start(1e9, smallPool);
+  const [first, second] = [
+    await stalledSubscriber(bench, 'first', 10 * kib, 50),
+    await stalledSubscriber(bench, 'second', 10 * kib, 50),
+  ];
+  t.same([first, second].map(deliveriesOf), [10, 2], 'the first takes what is shared, and the second its share');
+  await bench.pass(60_000);
+  t.same([first.isDropped, second.isDropped], [false, false], 'nobody is closed while the pool has room');
+  for (let round = 0; round < 24; round++) await read(bench, 'second', second);
+  t.same([first, second].map(deliveriesOf), [10, 50]);
+});
+
+t.test('an empty pool closes the connection that has not read for the longest, also of an ended session', async (t) => {
+  const bench = await RunnerBench.start(1e9, smallPool);
+  const endpoints: Endpoint[] = [];
+  for (const name of ['reader', 'ended', 'stalled']) {
+    endpoints.push(await stalledSubscriber(bench, name, 140 * kib, 1));
+    if (name === 'ended') bench.runner.sessions.close(name as SessionId);
+  }
+  const waiting = await stalledSubscriber(bench, 'waiting', kib, 1);
+  await bench.pass(1500);
+  await read(bench, 'reader', endpoints[0]!, 139 * kib);
+  t.equal(deliveriesOf(waiting), 0);
+  await bench.pass(1000);
+  t.same([endpoints.map(({ isDropped }) => isDropped), deliveriesOf(waiting)], [[false, true, false], 1]);
+});
+
+t.test('the last step closes the largest client, and one more for each measurement', async (t) => {
+  const bench = await RunnerBench.start();
+  const endpoints = [10, 30, 0, 20].map((size, i) =>
+    Object.assign(bench.attach(`s${i}`), { inputBytes: size * percent }),
+  );
+  const closedAt = async (share: number): Promise<boolean[]> => {
+    bench.gauge.set({ heapBytes: share * percent });
+    bench.runner.wake();
+    await bench.pass(5000);
+    return endpoints.map(isClosed);
+  };
+  t.same(await closedAt(89), [false, false, false, false]);
+  t.same(await closedAt(91), [false, true, false, false]);
+  t.match(endpoints[1]!.effects.at(-1), { message: /out of memory/ });
+  t.same(await closedAt(91), [false, true, false, true]);
+  await closedAt(91);
+  t.same(await closedAt(99), [true, true, false, true], 'a small client is not the cause');
+});
+
+t.test('high resident memory empties the caches, and slows nobody', async (t) => {
+  const bench = await RunnerBench.start();
+  bench.gauge.set({ totalBytes: 10 * percent }, true);
+  t.equal(bench.runner.checkMemory(), null);
+  await bench.pass(5000);
+  t.equal(bench.cacheReleases, 1);
+});
+
+t.test('windows freeze only if the node has many unsettled messages', async (t) => {
+  const bench = await RunnerBench.start(1e9);
+  const [worker, other] = [bench.attach('worker'), bench.attach('other')];
+  bench.subscribe('worker', 1);
+  bench.gauge.set({ totalBytes: 75 * percent });
+  const afterSends = async (from: number): Promise<number> => {
+    await bench.pass(1000);
+    for (let token = from; token < from + 50; token++) bench.send('p', token);
+    await bench.commitAll();
+    return deliveriesOf(worker);
+  };
+  t.equal(await afterSends(1), 50);
+  other.unacknowledged = 10_001;
+  t.equal(await afterSends(51), 50);
+  bench.gauge.set({});
+  t.equal(await afterSends(101), 150);
+});

@@ -1,0 +1,173 @@
+import { readFileSync } from 'node:fs';
+import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
+
+import { alignedDelay, memoryShareOf, memorySteps } from '@lockstep/kernel';
+import type { MemoryAmount, MemoryGauge, MemoryReading } from '@lockstep/kernel';
+
+import type { GarbageCollector } from './garbage-collector.ts';
+
+/** What the process uses, garbage included. `heapBytes` leaves out the young generation, which holds nothing for long. */
+export interface MemorySample extends MemoryAmount {
+  /** The size of the young generation. */
+  readonly youngBytes: number;
+}
+
+export interface ProcessMemoryPorts {
+  readonly collector: Pick<GarbageCollector, 'allowGrowth' | 'fixYoungGeneration' | 'collect' | 'collectInSteps'>;
+  readonly monotonicMs: () => number;
+  readonly sample: () => MemorySample;
+  /** Resident memory, without the files that the operating system can drop. */
+  readonly residentBytes: () => number;
+}
+
+const steps = Object.values(memorySteps);
+/** The memory must grow by this share of its limit to be measured again, so a reading can be too low by as much. */
+const resolution = 1 / 20;
+/** From this share of the budget on, resident memory is high. */
+const residentShare = 0.85;
+/** The young generation stops doubling at this share of the budget. */
+const youngShare = 1 / 16;
+/** No load allocates faster, so the distance from the first step tells when the next sample is needed. */
+const bytesPerMsMax = 4 * 1024 * 1024;
+const sampleMs = { min: 2, max: 100 } as const;
+/** Under pressure, a measurement is repeated after this many times its duration, to notice that memory is free again. */
+const repeatFactor = 20;
+const repeatMs = { min: 250, max: 10_000 } as const;
+/** A collection that blocks takes about a millisecond for each MiB. With more live heap, it could cause an election. */
+const blockingHeapBytesMax = 128 * 1024 * 1024;
+/** A collection in steps that has not ended by then is started again. */
+const stepwiseMsMax = 10_000;
+/** V8 starts a collection after this part of the room below the first step, and needs the rest to finish it. */
+const garbageShare = 0.6;
+/** A node that neither grows nor runs a turn is sampled at this interval. */
+const idleMs = 400;
+
+/**
+ * The gauge of a process that has one node. Only a full collection tells live memory from garbage. The gauge has V8
+ * collect before the garbage reaches the first of `memorySteps`, and starts a collection itself only if the node may have
+ * passed a step.
+ */
+export class ProcessMemory implements MemoryGauge {
+  readonly #budgetBytes: number;
+  readonly #limit: MemoryAmount;
+  readonly #ports: ProcessMemoryPorts;
+  #unseen: MemoryAmount = { heapBytes: 0, totalBytes: 0 };
+  #reading: MemoryReading;
+  #previous: MemoryAmount;
+  /** The first sample after the last full collection, forced or not. */
+  #collected: MemoryAmount;
+  #nextSampleMs = 0;
+  #measuredAtMs = -Infinity;
+  #measuringMs = 0;
+  /** The start of a collection in steps; -Infinity: none is running. */
+  #collectingSinceMs = -Infinity;
+
+  /** `budgetBytes`: for the resident memory. `limit`: for the live memory. */
+  constructor(budgetBytes: number, limit: MemoryAmount, ports: ProcessMemoryPorts) {
+    this.#budgetBytes = budgetBytes;
+    this.#limit = limit;
+    this.#ports = ports;
+    this.#previous = this.#collected = ports.sample();
+    this.#reading = { ...this.#collected, number: 0, isResidentHigh: false };
+  }
+
+  /** Starts the gauge of this process, with samples also while no client makes the node read it, as during its start. */
+  static start(budgetBytes: number, limit: MemoryAmount, collector: GarbageCollector): ProcessMemory {
+    const ports = { collector, monotonicMs: () => performance.now(), sample, residentBytes };
+    const gauge = new ProcessMemory(budgetBytes, limit, ports);
+    const watch = (): void => {
+      const before = gauge.#previous.totalBytes;
+      gauge.read(gauge.#unseen);
+      const isGrowing = Math.abs(gauge.#previous.totalBytes - before) > bytesPerMsMax / 4;
+      const nowMs = performance.now();
+      const delayMs = isGrowing ? Math.max(10, gauge.#nextSampleMs - nowMs) : alignedDelay(nowMs, idleMs);
+      setTimeout(watch, Math.ceil(delayMs) + 1).unref();
+    };
+    gauge.read(gauge.#unseen);
+    setTimeout(watch, 10).unref();
+    return gauge;
+  }
+
+  read(unseen: MemoryAmount): MemoryReading {
+    const nowMs = this.#ports.monotonicMs();
+    if (nowMs < this.#nextSampleMs) return this.#reading;
+    this.#unseen = unseen;
+    const used = this.#ports.sample();
+    // Only a full collection shrinks the old generation.
+    if (used.heapBytes < this.#previous.heapBytes) this.#collected = used;
+    this.#previous = used;
+    const isResidentHigh = this.#ports.residentBytes() >= residentShare * this.#budgetBytes;
+    if (this.#isMeasurementDue(used, isResidentHigh, nowMs)) this.#measure(used, isResidentHigh, nowMs);
+    const { collector } = this.#ports;
+    collector.fixYoungGeneration(used.youngBytes >= 0.75 * youngShare * this.#budgetBytes);
+    collector.allowGrowth(used.heapBytes, garbageShare * this.#roomAbove(this.#collected));
+    const waitMs = Math.max(sampleMs.min, Math.min(sampleMs.max, this.#roomAbove(used) / bytesPerMsMax));
+    this.#nextSampleMs = this.#ports.monotonicMs() + waitMs;
+    return this.#reading;
+  }
+
+  #shareOf(used: MemoryAmount): number {
+    return memoryShareOf(used, this.#unseen, this.#limit);
+  }
+
+  /** The bytes until the first step. */
+  #roomAbove(used: MemoryAmount): number {
+    const room = (kind: keyof MemoryAmount): number => steps[0]! * this.#limit[kind] - used[kind] - this.#unseen[kind];
+    return Math.min(room('heapBytes'), room('totalBytes'));
+  }
+
+  #isMeasurementDue(used: MemoryAmount, isResidentHigh: boolean, nowMs: number): boolean {
+    const [live, share] = [this.#shareOf(this.#reading), this.#shareOf(used)];
+    const pauseMs = (live < memorySteps.slowing ? 10 : 1) * Math.max(repeatMs.min, repeatFactor * this.#measuringMs);
+    if (live >= steps[0]! && nowMs - this.#measuredAtMs >= Math.min(repeatMs.max, pauseMs)) return true;
+    const hasGrown = (kind: keyof MemoryAmount): boolean =>
+      used[kind] - this.#reading[kind] >= resolution * this.#limit[kind];
+    if (!hasGrown('heapBytes') && !hasGrown('totalBytes')) return false;
+    return isResidentHigh || share >= (steps.find((step) => step > live) ?? 0);
+  }
+
+  #measure(used: MemoryAmount, isResidentHigh: boolean, startMs: number): void {
+    const { collector } = this.#ports;
+    const isUrgent = this.#shareOf(used) >= 1;
+    if (isUrgent || this.#collected.heapBytes < blockingHeapBytesMax) {
+      collector.collect();
+      return this.#takeReading(isResidentHigh, startMs);
+    }
+    if (startMs - this.#collectingSinceMs < stepwiseMsMax) return;
+    this.#collectingSinceMs = startMs;
+    collector.collectInSteps(() => {
+      this.#collectingSinceMs = -Infinity;
+      // What was allocated during the steps has survived them, and must not close clients.
+      if (this.#shareOf(this.#ports.sample()) >= memorySteps.closing) collector.collect();
+      this.#takeReading(isResidentHigh, startMs);
+    });
+  }
+
+  #takeReading(isResidentHigh: boolean, startMs: number): void {
+    const { heapBytes, totalBytes } = (this.#previous = this.#collected = this.#ports.sample());
+    this.#reading = { heapBytes, totalBytes, number: this.#reading.number + 1, isResidentHigh };
+    this.#measuredAtMs = this.#ports.monotonicMs();
+    this.#measuringMs = this.#measuredAtMs - startMs;
+  }
+}
+
+function sample(): MemorySample {
+  let [heapBytes, youngBytes] = [0, 0];
+  for (const space of getHeapSpaceStatistics()) {
+    if (space.space_name === 'new_space') youngBytes = space.space_size;
+    else if (space.space_name !== 'new_large_object_space') heapBytes += space.space_used_size;
+  }
+  return { heapBytes, totalBytes: heapBytes + getHeapStatistics().external_memory, youngBytes };
+}
+
+/** The ratio of the pages leaves out their size, which differs between machines. */
+function residentBytes(): number {
+  const bytes = process.memoryUsage.rss();
+  if (process.platform !== 'linux') return bytes;
+  try {
+    const [, resident = 1, ofFiles = 0] = readFileSync('/proc/self/statm', 'latin1').split(' ').map(Number);
+    return bytes * (1 - ofFiles / resident);
+  } catch {
+    return bytes;
+  }
+}

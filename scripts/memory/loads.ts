@@ -1,0 +1,161 @@
+/** The loads of `pnpm measure memory`. */
+import { until } from '@lockstep/test/harness';
+
+import { frame, range } from '../growth/load-client.ts';
+import { things } from '../growth/things.ts';
+import type { Thing } from '../growth/things.ts';
+import type { Stage, StageClient } from './stage.ts';
+
+export interface Outcome {
+  readonly note: string;
+  /** The node has closed or refused clients that it must serve if they are its only load. */
+  readonly isFault?: boolean;
+}
+
+export interface Load {
+  readonly settings?: object | undefined;
+  run(stage: Stage): Promise<Outcome>;
+}
+
+const send = (to: string, bytes: number, ...headers: readonly string[]): string =>
+  `${['SEND', `destination:${to}`, `content-length:${bytes}`, ...headers].join('\n')}\n\n${'x'.repeat(bytes)}\0`;
+const subscribe = (to: string, ...headers: readonly string[]): string =>
+  frame('SUBSCRIBE', 'id:0', `destination:${to}`, ...headers);
+const sum = (numbers: readonly number[]): number => numbers.reduce((one, other) => one + other, 0);
+const received = (clients: readonly StageClient[]): number => sum(clients.map(({ messages }) => messages));
+
+function acknowledgeAll(client: StageClient): void {
+  client.onMessage = (ack) => client.socket.say(frame('ACK', `id:${ack}`));
+}
+
+/** Waits until the clients have `count` messages together, or have got none for ten seconds. */
+async function receive(clients: readonly StageClient[], count: number): Promise<void> {
+  let last = { count: -1, atMs: 0 };
+  await until('the messages', () => {
+    if (received(clients) > last.count) last = { count: received(clients), atMs: performance.now() };
+    return last.count >= count || performance.now() - last.atMs > 10_000;
+  });
+}
+
+async function judge(clients: readonly StageClient[], wanted: number, messages: number): Promise<Outcome> {
+  await receive(clients, messages);
+  const lost = wanted - clients.filter(({ isClosed }) => !isClosed).length;
+  const note = `${lost} of ${wanted} clients closed, ${received(clients)} of ${messages} messages`;
+  return { note, isFault: lost > 0 || received(clients) < messages };
+}
+
+/** Everyday situations that take much memory. */
+export const situations: Readonly<Record<string, Load>> = {
+  'stalled-browsers': {
+    async run(stage) {
+      for (const { socket } of await stage.subscribe(150, subscribe('/topic/prices'), true)) socket.pause();
+      const reader = await stage.subscribe(1, subscribe('/topic/prices'), true);
+      await stage.produce(1500, 50, () => send('/topic/prices', 10_000));
+      return judge(reader, 1, 1500);
+    },
+  },
+  'stalled-topics': {
+    async run(stage) {
+      for (let i = 0; i < 40; i++) (await stage.subscribe(1, subscribe(`/topic/own.${i}`)))[0]?.socket.pause();
+      const reader = await stage.subscribe(1, subscribe('/topic/own.0'));
+      await stage.produce(10_000, 40, (i) => send(`/topic/own.${i % 40}`, 100_000));
+      return judge(reader, 1, 250);
+    },
+  },
+  'large-messages': {
+    async run(stage) {
+      const workers = await stage.subscribe(8, subscribe('/queue/large', 'ack:client-individual'));
+      workers.forEach(acknowledgeAll);
+      await Promise.all(range(0, 8, () => stage.produce(100, 4, () => send('/queue/large', 1_000_000))));
+      return judge(workers, 8, 800);
+    },
+  },
+  backlog: {
+    async run(stage) {
+      const count = await stage.produce(40_000, 500, () => send('/queue/backlog', 10_000));
+      stage.stored += count;
+      return { note: `${count} messages of 10 KB`, isFault: count < 40_000 };
+    },
+  },
+  'many-readers': {
+    async run(stage) {
+      const readers = await stage.subscribe(1500, subscribe('/topic/read'));
+      await stage.subscribe(1, subscribe('/topic/other'));
+      await stage.produce(5000, 100, (i) => send(i % 2 === 0 ? '/topic/read' : '/topic/other', 20));
+      return judge(readers, 1500, 1500 * 2500);
+    },
+  },
+  delayed: {
+    async run(stage) {
+      const worker = await stage.subscribe(1, subscribe('/queue/delayed'));
+      const later = (i: number): string => send('/queue/delayed', 1, `AMQ_SCHEDULED_DELAY:${86_400_000 + i}`);
+      const count = await stage.produce(1_000_000, 5000, later);
+      await stage.produce(1, 1, () => send('/queue/delayed', 1));
+      const { isFault } = await judge(worker, 1, 1);
+      return { note: `${count} delayed messages`, isFault: isFault === true || count < 1_000_000 };
+    },
+  },
+  workers: {
+    async run(stage) {
+      const count = await stage.produce(400_000, 5000, () => send('/queue/jobs', 50));
+      const workers = await stage.subscribe(400, subscribe('/queue/jobs', 'ack:client'));
+      stage.stored += count;
+      // A small node stops the windows before they are full.
+      await receive(workers, count);
+      return judge(workers, 400, received(workers));
+    },
+  },
+  burst: {
+    async run(stage) {
+      const readers = await stage.subscribe(500, subscribe('/topic/burst'));
+      await stage.produce(6000, 6000, () => send('/topic/burst', 50));
+      return judge(readers, 500, 500 * 6000);
+    },
+  },
+};
+
+/** A thing whose memory levels off is never refused, and ends at this multiple of its usual number. */
+const timesUsualMax = 1000;
+/** So does one that the node makes slowly, after this time. */
+const growingMsMax = 240_000;
+
+async function growUntilRefused(thing: Thing, stage: Stage): Promise<Outcome> {
+  const { usual, frames, beside, permanent, connect, perConnection = 500, lasts } = thing;
+  if (frames === undefined) return { note: `${10 * usual} in the settings` };
+  if (permanent !== undefined) await (await stage.connect(['client-id:permanent']))?.request(permanent);
+  const endMs = performance.now() + growingMsMax;
+  const batch = beside === undefined ? perConnection : Math.min(perConnection, usual);
+  const countMax = usual * (lasts === 'gone' || thing.limitedBy === 'duplicates.ids' ? 100 : timesUsualMax);
+  const create = async (from: number): Promise<string | null> => {
+    const client = await stage.connect(connect?.(from) ?? []);
+    const text = range(from, from + batch, (i) => (beside?.(i) ?? '') + frames(i)).join('');
+    if ((await client?.request(text)) !== true) return client?.error?.replace(/\S*\/\S*: /, '') ?? 'closed';
+    if (thing === things['message'] || thing === things['queue']) stage.stored += batch;
+    if (lasts !== 'connected') client!.socket.drop();
+    return null;
+  };
+  const clients = Math.ceil(50 / batch);
+  let count = 0;
+  for (; count < countMax && performance.now() < endMs; count += clients * batch) {
+    const refusals = await Promise.all(range(0, clients, (i) => create(count + i * batch)));
+    const refusal = refusals.find((one) => one !== null);
+    if (refusal !== undefined) return { note: `refused at ${count}: ${refusal}` };
+  }
+  return { note: `not refused at ${count}` };
+}
+
+/** The things of `pnpm measure growth`, each until the node refuses it. */
+export const growths: Readonly<Record<string, Load>> = Object.fromEntries(
+  Object.entries(things).map(([name, thing]) => [
+    name,
+    { settings: thing.settings?.(10 * thing.usual), run: (stage: Stage) => growUntilRefused(thing, stage) },
+  ]),
+);
+
+/** Lets a worker take all messages of all queues. Returns their number. */
+export async function drain(stage: Stage, stored: number): Promise<number> {
+  const worker = await stage.subscribe(1, subscribe('/queue/>'));
+  if (worker.length === 0) return -1;
+  await receive(worker, stored);
+  return received(worker);
+}
