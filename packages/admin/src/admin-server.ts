@@ -37,6 +37,7 @@ import { addTimeRoutes } from './routes/time.ts';
 import { requireNode, stillStarting } from './typed-server.ts';
 import type { TypedServer, ZodTypes, AdminNode } from './typed-server.ts';
 import { visibleStatus } from './hosts/host-view.ts';
+import { hideTemporarySecrets } from './visible.ts';
 import { addHostRoutes } from './routes/hosts.ts';
 
 export interface AdminOptions {
@@ -149,6 +150,7 @@ export function adminServer(options: AdminOptions): TypedServer {
   addPages(server, page);
   addOpenApiRoutes(server, gate?.cookie ?? 'lockstep-session');
   requireLogin(server, gate ?? null);
+  hideTemporarySecrets(server);
   if (audit !== undefined) auditChanges(server, audit);
   guardHosts(server, hosts ?? { names: [], isComplete: false });
 
@@ -168,13 +170,14 @@ export function adminServer(options: AdminOptions): TypedServer {
 
   void server.register((nodeServer, _options, done) => {
     requireNode(nodeServer, subject);
-    addExplainRoute(nodeServer);
+    const exchanges = options.exchanges ?? (() => ExchangeNames.none);
+    addExplainRoute(nodeServer, exchanges);
     addMemberRoutes(nodeServer);
     const policies = options.policies ?? new DestinationPolicies([]);
-    addQueueRoutes(nodeServer, policies);
+    addQueueRoutes(nodeServer, policies, exchanges);
     addQueueAdminRoutes(nodeServer);
     addHostRoutes(nodeServer);
-    addExchangeRoute(nodeServer, options.exchanges ?? (() => ExchangeNames.none), policies);
+    addExchangeRoute(nodeServer, exchanges, policies);
     addClientRoutes(nodeServer);
     addBackupRoutes(nodeServer, options.settings);
     addTimeRoutes(nodeServer);

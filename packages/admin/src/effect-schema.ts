@@ -71,5 +71,9 @@ export const effectSchema: z.ZodType<SettingsEffect> = z.object({
   losses: z
     .object({ items: z.array(loss), count: countSchema('Number of losses, listed or not') })
     .meta({ description: 'Queues that lose messages: the 20 largest losses' }),
+  examined: z
+    .string()
+    .exactOptional()
+    .meta({ description: 'What `clients` is based on, if users, permissions or hosts change' }),
   text,
 });

@@ -4,6 +4,7 @@ import {
   bareName,
   bareNameBytesMax,
   hasHostMark,
+  isDefaultDeadLetterQueue,
   isNamedQueue,
   isVirtualTopicQueue,
   topicNamed,
@@ -21,15 +22,15 @@ import { isSubscribableName } from '@lockstep/stomp-server';
 const patternQueues = virtualTopicQueueName('*', topicNamed(virtualTopicPrefix));
 
 /**
- * Returns the canonical name of a queue, or null if the text does not name exactly one. Queues of virtual topics may
- * contain wildcards.
+ * Returns the canonical name of a queue, or null if the text does not name exactly one. The names that the broker
+ * derives from patterns contain wildcards: those of the queues of virtual topics, and of their dead letter queues.
  */
 export function parseQueueName(text: string): string | null {
   const found = parseDestination(text);
   if (found?.kind !== 'queue' || hasHostMark(found.name)) return null;
-  const namesOneQueue =
-    !hasWildcard(found.name) || isVirtualTopicQueue(found.name) || found.name.startsWith(patternQueues);
-  return namesOneQueue ? found.name : null;
+  const { name } = found;
+  const isDerived = isVirtualTopicQueue(name) || isDefaultDeadLetterQueue(name) || name.startsWith(patternQueues);
+  return isDerived || !hasWildcard(name) ? name : null;
 }
 
 /**

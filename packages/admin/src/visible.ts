@@ -1,14 +1,16 @@
 import { queuePages } from '@lockstep/node';
 import type { QueueStatus } from '@lockstep/core';
-import { hasPrefix, withoutTemporarySecrets } from '@lockstep/kernel';
+import { destinationName, hasPrefix, withoutTemporarySecrets } from '@lockstep/kernel';
 import { PageMaker, sortQueueBy, withoutLargestQueues } from '@lockstep/node';
 import type { Alarm, Explanation, LinkView, ListQuery, Page, Reason, RowDescription } from '@lockstep/node';
 import type { Access } from '@lockstep/stomp-server';
 
-import type { AdminNode } from './typed-server.ts';
+import type { AdminNode, TypedServer } from './typed-server.ts';
 
 /** A longer list of `ListQuery.prefixes` would cost the master more than it saves. */
 const prefixesMax = 200;
+
+const allTemporaryQueues = destinationName('remote-temp-queue', '>');
 
 const queueRows: RowDescription<QueueStatus> = {
   keyOf: ({ name }) => name,
@@ -23,6 +25,29 @@ export function seesAll(access: Access): boolean {
 
 export function sees(access: Access, destination: string): boolean {
   return access.denies('see', destination) === null;
+}
+
+/** The whole name of a temporary destination lets a user send to it, so only its administrators learn it. */
+export function withVisibleSecrets(access: Access, text: string): string {
+  const hidden = withoutTemporarySecrets(text);
+  return hidden.length === text.length || knowsSecrets(access) ? text : hidden;
+}
+
+function knowsSecrets(access: Access): boolean {
+  return [null, allTemporaryQueues].some((destination) => access.denies('manage', destination) === null);
+}
+
+/** Applies `withVisibleSecrets` to all answers. Messages stay whole, because their readers may reply to them. */
+export function hideTemporarySecrets(server: TypedServer): void {
+  server.addHook('onSend', async ({ access, routeOptions: { url } }, _reply, payload) => {
+    if (access === null || url === '/api/v1/queues/:name/messages') return payload;
+    if (typeof payload === 'string') return withVisibleSecrets(access, payload);
+    if (!(payload instanceof ReadableStream) || knowsSecrets(access)) return payload;
+    // Each piece of `streamList` has whole rows.
+    const transform = (piece: unknown, output: TransformStreamDefaultController): void =>
+      output.enqueue(typeof piece === 'string' ? withVisibleSecrets(access, piece) : piece);
+    return payload.pipeThrough(new TransformStream({ transform }));
+  });
 }
 
 /**
@@ -58,12 +83,7 @@ export function visibleAlarms(access: Access, alarms: readonly Alarm[]): readonl
   if (seesAll(access)) return alarms;
   return alarms
     .filter(({ code, about }) => about === null || !hasPrefix(about) || code.startsWith('host-') || sees(access, about))
-    .map(withoutLargestQueues)
-    .map((alarm) => ({
-      ...alarm,
-      reason: withoutTemporarySecrets(alarm.reason),
-      remedy: withoutTemporarySecrets(alarm.remedy),
-    }));
+    .map(withoutLargestQueues);
 }
 
 /** Removes the obstacles of destinations that the user may not see. */

@@ -6,6 +6,7 @@ import { FailoverClient } from './failover-client.ts';
 import { BrowserRuntime } from './runtime/browser-runtime.ts';
 import type { ConnectOptions, StompClient } from './api.ts';
 
+export { levelOfUser } from '@lockstep/stomp-server/codec';
 export { HandlerError, StompClientError } from './connection/client-error.ts';
 export { connectInBrowser as connect };
 

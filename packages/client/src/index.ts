@@ -5,6 +5,7 @@
  * @packageDocumentation
  */
 export { connect } from './connect.ts';
+export { levelOfUser } from '@lockstep/stomp-server/codec';
 export { HandlerError, StompClientError } from './connection/client-error.ts';
 export type { StompClientErrorCode } from './connection/client-error.ts';
 export type {

@@ -7,6 +7,8 @@ import { isUserName, parsePasswordHash } from '@lockstep/security';
 import { patternKey } from './destination-schema.ts';
 import {
   addressKey,
+  bytesKey,
+  countKey,
   flagKey,
   valueKey,
   choiceKey,
@@ -135,3 +137,23 @@ export const permission: z.ZodObject = sectionKey('', {
     "Groups that can purge, move, pause and delete. With `match: '>'`, they administer the broker, or the `host` that the entry names.",
   ).prefault([]),
 });
+
+export const restricted: z.ZodObject = sectionKey(
+  'Users who need not be trusted, such as those of browsers: see docs/operate/security.md#restricted-users. Each limit counts for one user at one node.',
+  {
+    groups: groups('Groups whose users are restricted. `*` means every client.'),
+    except: groups('Groups whose users are not restricted, whatever other groups they have.').prefault([]),
+    maxConnections: countKey('Maximum number of connections.').prefault(20),
+    maxSubscriptions: countKey('Maximum number of subscriptions.').prefault(100),
+    maxTemporaryQueues: countKey(
+      'Maximum number of temporary queues and topics. Each counts until its connection ends.',
+    ).prefault(20),
+    maxFramesPerSecond: countKey('Beyond this rate, the node reads more slowly. An ACK counts as a tenth.').prefault(
+      100,
+    ),
+    maxBytesPerSecond: bytesKey(
+      '1KiB',
+      'The same for the size of the frames. Open transactions can hold as much.',
+    ).prefault('1MiB'),
+  },
+);

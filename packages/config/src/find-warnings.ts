@@ -3,8 +3,11 @@ import { LinkFilter } from '@lockstep/federation';
 import {
   aliasTargetOf,
   allVirtualTopics,
+  bareName,
   consumerPrefix,
   defaultHost,
+  everyHost,
+  exchangesByHost,
   isConsumerQueue,
   isForwardQueue,
   isNamedQueue,
@@ -20,6 +23,7 @@ import { isSubscribableName } from '@lockstep/stomp-server';
 
 import { formatProblem } from './config-error.ts';
 import type { ConfigPath, ConfigProblem } from './config-error.ts';
+import { explainUnmatched } from './entry-names.ts';
 import { wronglyEncoded } from './odd-characters.ts';
 import type { LinkValues } from './link-schema.ts';
 import type { ConfigValues } from './schema.ts';
@@ -31,13 +35,15 @@ import { forEachHost } from './host-schema.ts';
 /** Returns warnings about valid settings that are probably mistakes, one line each. */
 export function findWarnings(file: YamlFile | null, values: ConfigValues, merged: MergedSources): readonly string[] {
   const listsFanout = values.exchanges?.some(({ name }) => name === 'amq.fanout') === true;
-  const warnings: ConfigProblem[] = listPatterns(values).flatMap(({ path, pattern, link }) => {
-    if (path[0] === 'destinations' && values.destinations?.[Number(path[1])]?.glob === true) return [];
+  const exchanges = exchangesByHost(values.exchanges ?? []);
+  const warnings: ConfigProblem[] = listPatterns(values).flatMap(({ path, pattern, host = defaultHost, link }) => {
+    const isGlob = path[0] === 'destinations' && values.destinations?.[Number(path[1])]?.glob === true;
     const isOfLink = path[0] === 'links' && path[2] === 'include' && values.links?.[Number(path[1])]?.peer === 'stomp';
     if (isOfLink && parseExchangeAddress(pattern) !== null) return [];
     const allowed =
       (listsFanout ? explainFanout(pattern) : null) ??
-      explainPattern(pattern, path[0] === 'destinations' && path[2] === 'match') ??
+      explainUnmatched(pattern, String(path[0]), exchanges.of(host)) ??
+      (isGlob ? null : explainLiteralWildcards(pattern, path[0] === 'destinations' && path[2] === 'match')) ??
       (link === undefined ? null : explainDrain(link, pattern));
     return allowed === null
       ? []
@@ -70,6 +76,10 @@ export function findWarnings(file: YamlFile | null, values: ConfigValues, merged
   if (values.virtualHosts !== undefined && values.permissions === undefined && hasLogins(values)) {
     const allowed = 'without `permissions`, each user administers the broker, and can give itself access to every host';
     warnings.push({ where: merged.origin(['virtualHosts']), key: 'virtualHosts', given: null, allowed });
+  }
+  if (values.restricted !== undefined && !hasLogins(values) && file?.name !== '/dev/null') {
+    const allowed = 'has no effect while the broker has no users: add `users`, `ldap` or `oidc`';
+    warnings.push({ where: merged.origin(['restricted']), key: 'restricted', given: null, allowed });
   }
   // `/dev/null` is the usual way to name no file.
   if (file !== null && Object.keys(file.values).length === 0 && file.name !== '/dev/null') {
@@ -146,13 +156,23 @@ interface CoveredEntry {
   readonly reason: string;
 }
 
-/** Finds the entries that never apply, because an earlier entry matches all of their destinations. */
+/**
+ * Finds the entries that never apply, because an earlier entry matches all of their destinations. One for all hosts is
+ * also found if a host's wider entry hides it there. A host's entry with the same pattern is meant to replace it.
+ */
 export function findCoveredEntries(entries: readonly PatternEntry[]): readonly CoveredEntry[] {
-  return forEachHost(entries, (ofHost, placeOf, host) =>
-    findCoveredInHost(ofHost)
-      .filter(({ index }) => (ofHost[index]!.host ?? defaultHost) === host)
-      .map((covered) => ({ ...covered, index: placeOf(covered.index) })),
+  const found = forEachHost(entries, (ofHost, placeOf, host) =>
+    findCoveredInHost(ofHost).flatMap(({ index, wider }) => {
+      const { host: own = defaultHost, match } = ofHost[index]!;
+      if (own !== host && wider === match) return [];
+      const place = own === host ? '' : host === defaultHost ? ' in the default host' : ` in host ${host}`;
+      const remedy = wider === match ? 'merge the two entries' : 'put this entry before it';
+      const reason = `never applies${place}, because only the first matching entry counts and '${wider}' comes first: ${remedy}`;
+      return [{ index: placeOf(index), match, reason, host }];
+    }),
   );
+  const hiddenEverywhere = new Set(found.flatMap(({ index, host }) => (host === everyHost ? [index] : [])));
+  return found.filter(({ index, host }) => host === everyHost || !hiddenEverywhere.has(index));
 }
 
 interface PatternEntry {
@@ -161,9 +181,9 @@ interface PatternEntry {
   readonly glob?: boolean;
 }
 
-function findCoveredInHost(entries: readonly PatternEntry[]): readonly CoveredEntry[] {
+function findCoveredInHost(entries: readonly PatternEntry[]): readonly { index: number; wider: string }[] {
   const earlier = new DestinationIndex<string>();
-  const covered: CoveredEntry[] = [];
+  const covered: { index: number; wider: string }[] = [];
   const globs: string[] = [];
   let hasCatchAll = false;
   for (const [index, { match: written, glob = false }] of entries.entries()) {
@@ -176,15 +196,10 @@ function findCoveredInHost(entries: readonly PatternEntry[]): readonly CoveredEn
       ? '>'
       : ([...earlier.find(match)].find((one) => DestinationPattern.parse(one)?.covers(match)) ??
         globs.find((one) => !hasWildcard(match) && parsePolicyPattern(one, true)?.covers(match)));
-    if (wider === undefined) {
-      if (glob) globs.push(written);
-      else if (match === '>') hasCatchAll = true;
-      else earlier.add(match, match);
-      continue;
-    }
-    const remedy = wider === written ? 'merge the two entries' : 'put this entry before it';
-    const reason = `never applies, because only the first matching entry counts and '${wider}' comes first: ${remedy}`;
-    covered.push({ index, match: written, reason });
+    if (wider !== undefined) covered.push({ index, wider });
+    else if (glob) globs.push(written);
+    else if (match === '>') hasCatchAll = true;
+    else earlier.add(match, match);
   }
   return covered;
 }
@@ -201,17 +216,23 @@ export function describeRabbitMqHashes(
 interface PlacedPattern {
   readonly path: ConfigPath;
   readonly pattern: string;
+  readonly host?: string | undefined;
   /** The link that drains the queues of this pattern. */
   readonly link?: LinkValues;
 }
 
 /** Returns the patterns of all permissions, policies and links. */
 export function listPatterns({ permissions, destinations, links }: ConfigValues): readonly PlacedPattern[] {
-  const matches = (key: string, entries: readonly { readonly match: string }[] | undefined): PlacedPattern[] =>
-    (entries ?? []).map(({ match }, i) => ({ path: [key, i, 'match'], pattern: match }));
+  const matches = (key: string, entries: readonly PatternEntry[] | undefined): PlacedPattern[] =>
+    (entries ?? []).map(({ match, host }, i) => ({ path: [key, i, 'match'], pattern: match, host }));
   const ofLinks = (links ?? []).flatMap((link, i) =>
     (['include', 'exclude', 'static', 'drain'] as const).flatMap((key) =>
-      link[key].map((pattern, j) => ({ path: ['links', i, key, j], pattern, ...(key === 'drain' ? { link } : {}) })),
+      link[key].map((pattern, j) => ({
+        path: ['links', i, key, j],
+        pattern,
+        host: link.localHost,
+        ...(key === 'drain' && { link }),
+      })),
     ),
   );
   const collected = (destinations ?? []).flatMap(({ topics = [] }, i) =>
@@ -220,12 +241,9 @@ export function listPatterns({ permissions, destinations, links }: ConfigValues)
   return [...matches('permissions', permissions), ...matches('destinations', destinations), ...collected, ...ofLinks];
 }
 
-/** Returns a warning about wildcards that match nothing or only themselves, or null. */
-function explainPattern(pattern: string, isOfPolicy: boolean): string | null {
-  if (parseExchangeAddress(pattern) !== null)
-    return 'matches nothing: use the topics of the exchange, for example /topic/chat.> for the exchange chat';
-  const levels = pattern.replace(/^\/[a-z-]+\//, '').split('.');
-  if (levels.includes('#')) return 'matches nothing: use > where RabbitMQ uses #, for example /queue/orders.>';
+/** Returns a warning about wildcards that match only themselves, or null. */
+function explainLiteralWildcards(pattern: string, isOfPolicy: boolean): string | null {
+  const levels = bareName(pattern).split('.');
   if (!levels.some((level) => level.length > 1 && /[*>]/.test(level))) return null;
   const remedy = isOfPolicy ? ', or if the entry has `glob: true`' : '';
   return `matches only a destination with exactly this name: * and > are wildcards only if they are a whole level, as in /queue/orders.* or /queue/orders.>${remedy}`;

@@ -329,6 +329,7 @@ function settleSecurity(
     permissions: values.permissions?.map((rule) => ({ ...rule, create: rule.create ?? null })) ?? null,
     hosts: values.hosts ?? null,
     ...(values.anonymousNeedsPermissions && { anonymousNeedsPermissions: true }),
+    ...(values.restricted && { restricted: values.restricted }),
     ...(values.virtualHosts && { virtualHosts: values.virtualHosts }),
     ...loginSettings(values, (key, text) => {
       const path = absolute(key, text);

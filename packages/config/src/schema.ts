@@ -1,10 +1,10 @@
-import type { VirtualHostSettings } from '@lockstep/security';
+import type { RestrictedSettings, VirtualHostSettings } from '@lockstep/security';
 import { z } from 'zod';
 
 import type { Address, ExchangeEntry } from '@lockstep/kernel';
 
 import type { DestinationRule, LimitOptions } from '@lockstep/node';
-import { listener, permission, tls, user } from './access-schema.ts';
+import { listener, permission, restricted, tls, user } from './access-schema.ts';
 import type { ListenerValues, PermissionValues, TlsValues, UserValues } from './access-schema.ts';
 import { clusterSection, clusterTlsSection } from './cluster-schema.ts';
 import type { ClusterValues } from './cluster-schema.ts';
@@ -51,6 +51,7 @@ export interface ConfigValues extends LoginValues {
   readonly users?: readonly UserValues[] | undefined;
   readonly anonymousNeedsPermissions: boolean;
   readonly permissions?: readonly PermissionValues[] | undefined;
+  readonly restricted?: RestrictedSettings | undefined;
   readonly hosts?: readonly string[] | undefined;
   readonly destinations?: readonly DestinationRule[] | undefined;
   readonly exchanges?: readonly ExchangeEntry[] | undefined;
@@ -265,6 +266,7 @@ const top = sectionKey('', {
     '[{ match: /queue/orders.>, read: [ops], write: [ops, shop] }]',
     'Permissions of user groups. The first entry that matches a destination applies. Without a matching entry, nobody has access. Without `permissions`, every user can do everything.',
   ).optional(),
+  restricted: restricted.optional(),
   hosts: listKey(
     wordKey('a name, as in the header `host` of CONNECT'),
     '[broker.example]',
@@ -334,6 +336,7 @@ export const knownKeys: Readonly<Record<string, readonly string[]>> = {
   ldap: Object.keys(ldap.shape),
   oidc: Object.keys(oidc.shape),
   permissions: Object.keys(permission.shape),
+  restricted: Object.keys(restricted.shape),
   destinations: Object.keys(destinationKey.shape),
   exchanges: Object.keys(exchangeKey.shape),
   virtualHosts: Object.keys(virtualHostKey.shape),

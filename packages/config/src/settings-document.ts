@@ -14,6 +14,7 @@ export type SettingsDocument = Readonly<Record<string, unknown>>;
 export const documentKeys: readonly string[] = [
   'users',
   'permissions',
+  'restricted',
   'destinations',
   'exchanges',
   'links',

@@ -207,7 +207,7 @@ links: [{ name: a, uri: "tcp://b:1", exclude: [/queue/a, /queue/b*] }]
   t.same(load({ yaml }).warnings, [
     `l.yaml:5:7: permissions.1.match: '/queue/orders*': ${literal}`,
     `l.yaml:6:7: permissions.2.match: '/queue/orders/>': ${literal}`,
-    "l.yaml:7:7: permissions.3.match: '/topic/orders.#': matches nothing: use > where RabbitMQ uses #, for example /queue/orders.>",
+    "l.yaml:7:7: permissions.3.match: '/topic/orders.#': matches nothing: write /topic/orders.>",
     `l.yaml:9:18: destinations.0.match: '/queue/a.>b': ${literal}, or if the entry has \`glob: true\``,
     `l.yaml:10:58: links.0.exclude.1: '/queue/b*': ${literal}`,
     'l.yaml:2:24: users.1.name: contains characters that are not UTF-8 and cannot be read: save the file as UTF-8',

@@ -1,8 +1,9 @@
+import { DestinationPattern, hasWildcard } from '@lockstep/core';
 import type { DestinationDirectory } from '@lockstep/node';
 import { decideAccess, levelOfUser, PermissionRules } from '@lockstep/security';
 import type { PermissionRule } from '@lockstep/security';
-import { explainDenial } from '@lockstep/stomp-server';
-import type { Action } from '@lockstep/stomp-server';
+import { explainDenial, fullAccess, isHiddenTopic } from '@lockstep/stomp-server';
+import type { Access, Action } from '@lockstep/stomp-server';
 import { fc } from '@lockstep/testkit';
 import t from 'tap';
 
@@ -97,21 +98,33 @@ t.test('rules with {user} decide like the same rules with the name written out',
   const name = (...levels: string[]) =>
     fc.array(fc.constantFrom(...levels), { minLength: 1, maxLength: 3 }).map((all) => `/topic/${all.join('.')}`);
   const groups = fc.subarray(['x']);
+  const ofOthers = ['b', 'c', 'b.b', 'b.c', 'c.b', 'b.b.b', 'b.c.b'].map((levels) => `/topic/${levels}`);
   const entries = fc.array(fc.record({ match: name('a', 'b', '*', '>', '{user}'), read: groups, admin: groups }));
   const property = fc.property(entries, name('a', 'b', 'a', 'b', '*', '>'), (given, destination) => {
     const who = { user: 'a', groups: ['x'] };
-    const [one, other] = ['{user}', 'a'].map((level) => {
-      const written = new PermissionRules(
-        given.map(({ match, ...more }) => rule(match.replaceAll('{user}', level), more)),
-      );
-      return [
-        written.missingPermission(who, 'read', destination, () => true),
-        written.isAdmin(who, destination),
-      ].join();
-    });
-    return one === other;
+    const [own, written] = ['{user}', 'a'].map(
+      (level) => new PermissionRules(given.map(({ match, ...more }) => rule(match.replaceAll('{user}', level), more))),
+    ) as [PermissionRules, PermissionRules];
+    if (own.isAdmin(who, destination) !== written.isAdmin(who, destination)) return false;
+    if (own.grants(who, 'read', destination) === written.grants(who, 'read', destination)) return true;
+    // A pattern passes the user's own topics, whose messages are checked one by one.
+    const matched = ofOthers.filter((topic) => DestinationPattern.parse(destination)!.covers(topic));
+    const isPassed = hasWildcard(destination) && own.grants(who, 'read', destination);
+    return isPassed && matched.every((topic) => written.grants(who, 'read', topic));
   });
   t.doesNotThrow(() => fc.assert(property, { numRuns: 1000 }));
+});
+
+t.test("a pattern for all users leaves out the reader's own topics if their entry closes them", async (t) => {
+  const closing = new PermissionRules([rule('/topic/user.{user}.>'), rule('/topic/user.>', { read: ['*'] })]);
+  const who = { user: 'o_p', groups: [], temporaryOwner: null };
+  const denies: Access['denies'] = (action, name) => decideAccess(who, action, name, { rules: closing, directory });
+  const access = { ...fullAccess, ...who, owner: who.user, denies };
+  t.equal(denies('read', '/topic/user.>'), null);
+  t.same(
+    ['/topic/user.o_5fp.x', '/topic/user.ann.x'].map((topic) => isHiddenTopic(access, topic, null)),
+    [true, false],
+  );
 });
 
 t.test('{user} is a whole level of a permission, and an error elsewhere', async (t) => {

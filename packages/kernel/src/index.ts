@@ -80,11 +80,11 @@ export {
   queueOfNamedSubscription,
   replyQueueAddress,
   resemblesDeadLetterQueue,
-  resolveAlias,
   routingKeyOf,
   toActiveMqName,
   toRabbitAddress,
 } from './names/foreign-names.ts';
+export { optionsOf, readName, splitNames, withoutOptions } from './names/written-names.ts';
 export {
   addressOfTopic,
   builtInExchanges,

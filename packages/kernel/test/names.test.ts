@@ -29,7 +29,7 @@ t.test("RabbitMQ's addresses resolve to canonical names", async (t) => {
     ['/exchange/other/a', '/exchange/other/a'],
     ['/queue/amq/queue/a', '/queue/amq/queue/a'],
   ] as const) {
-    t.equal(names.resolveAlias(written), name);
+    t.equal(names.readName(written), name);
   }
   t.equal(names.toRabbitAddress('/queue/a/b'), '/queue/a%2Fb');
   t.equal(names.fromRabbitAddress('/queue/a%2Fb'), '/queue/a/b');

@@ -126,7 +126,7 @@ export class BrokerNode implements RunningNode {
         others.sort((one, other) => Number(one.part === 'standby') - Number(other.part === 'standby'));
         return others.map(({ id }) => this.log.aboutMember(id));
       },
-      statistics: () => this.services.statistics,
+      services: () => this.services,
       onLink: (link) => this.#services?.linkListener.accept(link),
     });
   }

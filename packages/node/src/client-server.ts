@@ -7,6 +7,7 @@ import {
   defaultFlowOptions,
   GroupedTimers,
   InputBudget,
+  RestrictedUsers,
   StompConnection,
 } from '@lockstep/stomp-server';
 import type { AccessControl, IncomingLink, InputScheduler, SessionIds, StatisticsSource } from '@lockstep/stomp-server';
@@ -42,7 +43,10 @@ export interface ClientServerParts {
   readonly sessionIds: SessionIds;
   /** The `listenerUris` of the other members; null for those that have not been heard. */
   readonly otherListeners: () => readonly (string | null)[];
-  readonly statistics: () => StatisticsSource;
+  readonly services: () => {
+    readonly statistics: StatisticsSource;
+    readonly queueAdmin: { existsAtMaster(queue: string): Promise<boolean | null> };
+  };
   /** Another broker has connected as a link. */
   readonly onLink: (link: IncomingLink) => void;
 }
@@ -58,6 +62,7 @@ export class ClientServer {
   readonly #listeners: ClientListeners;
   readonly #heartBeatTimers: GroupedTimers;
   readonly #secrets: Random;
+  readonly #restrictedUsers: RestrictedUsers;
   readonly #accessControls = new Map<ListenerOptions, AccessControl>();
   /** The failover URIs of this turn, in which many clients may connect. */
   readonly #failovers = new Map<ListenerKind, string>();
@@ -86,6 +91,7 @@ export class ClientServer {
     this.budget = new InputBudget(limits.halfSentBytes);
     this.producers = new BlockedProducers(clock, log);
     this.#heartBeatTimers = new GroupedTimers(clock);
+    this.#restrictedUsers = new RestrictedUsers(clock);
     this.#secrets = options.random.fork('temporary destinations');
     this.#listeners = new ClientListeners({
       network,
@@ -265,7 +271,7 @@ export class ClientServer {
   #serve(connection: Connection, onClosed: () => void, listener: ListenerKind | null, access?: AccessControl): void {
     const kind = listener ?? 'stomp';
     const { broker, limits, clock, log, version } = this.#options;
-    const { runner, turns, sessionIds, statistics, onLink } = this.#parts;
+    const { runner, turns, sessionIds, services, onLink } = this.#parts;
     const session = sessionIds.next();
     const served: StompConnection = new StompConnection(connection, runner, {
       session,
@@ -276,7 +282,9 @@ export class ClientServer {
       limits,
       budget: this.budget,
       exchanges: this.#options.exchangeNames,
-      statistics,
+      statistics: () => services().statistics,
+      masterHasQueue: (queue) => services().queueAdmin.existsAtMaster(queue),
+      restrictedUsers: this.#restrictedUsers,
       heartBeatTimers: this.#heartBeatTimers,
       flow: defaultFlowOptions,
       producers: this.producers,

@@ -1,4 +1,4 @@
-import type { Access, Action, Denial } from '@lockstep/stomp-server';
+import type { Access, Action, Denial, RestrictedLimits } from '@lockstep/stomp-server';
 
 import type { Requester } from './decide-access.ts';
 import type { Entrance, EntranceRefusal } from './decide-admission.ts';
@@ -17,6 +17,7 @@ export interface CurrentSecurity {
   grantedPrefixes(who: Grantee, host?: string): readonly string[] | null;
   roleIn(who: Grantee | null, host: string): 'none' | 'user' | 'administrator';
   requiredHosts(who: Grantee): readonly string[];
+  restrictionOf(who: Grantee): RestrictedLimits | null;
 }
 
 /** How a client was admitted. */
@@ -51,7 +52,11 @@ export class ClientAccess implements Access {
   get mayLink(): boolean {
     // Without configured users, only clients on this machine may be links.
     if (this.#entry.by === 'default') return this.#entry.isLocal;
-    return this.user !== null && this.#security.user(this.user)?.link === true;
+    return this.user !== null && this.#security.user(this.user)?.link === true && this.restriction === null;
+  }
+
+  get restriction(): RestrictedLimits | null {
+    return this.#entry.by === 'default' ? null : this.#security.restrictionOf(this);
   }
 
   get generation(): number {

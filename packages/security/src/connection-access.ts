@@ -17,13 +17,15 @@ export interface Greeting {
   readonly sentHost: string | null;
   /** The name of the link; null: it is a client. */
   readonly link: string | null;
+  /** See `ConnectCredentials.isHostExact`. */
+  readonly isHostExact?: boolean;
 }
 
 /** Returns the host to which a value of `host` leads; null: to none. */
-export function findHost({ hosts, virtualHosts }: HostNames, sentHost: string | null): string | null {
+export function findHost({ hosts, virtualHosts }: HostNames, sentHost: string | null, isExact = false): string | null {
   if (sentHost === null || sentHost === defaultHost || hosts?.includes(sentHost)) return defaultHost;
   if (virtualHosts.has(sentHost)) return sentHost;
-  return hosts === null && virtualHosts.size === 0 ? defaultHost : null;
+  return hosts === null && virtualHosts.size === 0 && !isExact ? defaultHost : null;
 }
 
 /** The refusal that needs no login, because the broker has no virtual hosts whose names it could give away. */
@@ -38,7 +40,7 @@ const hostHint =
 
 /** Admits a client that has logged in to a host. No refusal tells whether a host of other users exists. */
 export function enterHost(login: Access, greeting: Greeting, names: HostNames): Admission {
-  const host = findHost(names, greeting.sentHost);
+  const host = findHost(names, greeting.sentHost, greeting.isHostExact);
   const access = new ConnectionAccess(login, host ?? defaultHost, greeting, names);
   if (host === null || (host !== defaultHost && access.roleIn(host) === 'none'))
     return (

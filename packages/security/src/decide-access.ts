@@ -1,17 +1,20 @@
 import { splitComposite } from '@lockstep/core';
 import {
+  allQueues,
   allTopics,
   defaultHost,
   endsWithConsumers,
   hasPrefix,
   hostOf,
   inHost,
+  isJobQueue,
   isSharedSubscription,
   plainName,
   qualifiedTopicOf,
   temporaryOwnerOf,
   unqualifiedQueueOf,
 } from '@lockstep/kernel';
+import { isOpenToRestricted } from '@lockstep/stomp-server';
 import type { Action, Denial, Permission } from '@lockstep/stomp-server';
 
 import type { DestinationDirectory } from '@lockstep/node';
@@ -47,10 +50,18 @@ export function decideHostAccess(
   destination: string | null,
   { hosts, directory }: { readonly hosts: HostPermissions; readonly directory: DestinationDirectory },
 ): Denial | null {
+  const isRestricted = hosts.restrictionOf(requester) !== null;
+  if (isRestricted && !isOpenToRestricted(action, destination && plainName(destination), requester.temporaryOwner))
+    return { permission: action === 'write' ? 'write' : 'read', destination, isRestricted };
   if (action === 'see' && hosts.seesBroker(requester)) return null;
   if (destination === null) return hosts.administersBroker(requester) ? null : { permission: 'admin', destination };
   const host = hostOf(destination);
   const rules = hosts.rulesOf(host);
+  // Jobs are messages for any destination. An administrator of the broker can read them in a backup.
+  if (action === 'read' && isJobQueue(destination) && !hosts.administersBroker(requester)) {
+    const unread = [allQueues, allTopics].find((all) => rules?.grants(requester, 'read', all) === false);
+    if (unread !== undefined) return { permission: 'read', destination: unread };
+  }
   if (host === defaultHost) return decideAccess(requester, action, destination, { rules, directory });
   if (!hosts.admits(requester, host)) return { permission: action === 'write' ? 'write' : 'read', destination };
   return decideAccess(requester, action, plainName(destination), {

@@ -12,7 +12,7 @@ import type { SecuritySettings } from './security-settings.ts';
  */
 export function digestUsers(settings: Omit<SecuritySettings, 'hosts'>): string | null {
   if (!hasLogins(settings)) return null;
-  const { users, permissions } = settings;
+  const { users, permissions, restricted } = settings;
   const realms = Object.values(realmsOf(settings)).filter((realm) => realm !== null);
   const listed = users.map(({ name, password, isHashedHere, groups, link }) => {
     return [name, isHashedHere === true ? true : password, sorted(groups), link];
@@ -21,8 +21,14 @@ export function digestUsers(settings: Omit<SecuritySettings, 'hosts'>): string |
     const lists = [sorted(read), sorted(write), create === null ? null : sorted(create), sorted(admin)];
     return [host === undefined ? match : [host, match], ...lists, ...(watch.length > 0 ? [sorted(watch)] : [])];
   });
+  const ofRestricted = restricted === undefined ? [] : [sorted(restricted.groups), sorted(restricted.except)];
   // The order of users has no effect. That of permissions has one.
-  const text = JSON.stringify([listed.map((user) => JSON.stringify(user)).sort(), rules ?? null, ...realms]);
+  const text = JSON.stringify([
+    listed.map((user) => JSON.stringify(user)).sort(),
+    rules ?? null,
+    ...realms,
+    ...ofRestricted,
+  ]);
   return createHash('sha256').update(text).digest('base64');
 }
 

@@ -1,5 +1,5 @@
 import type { Clock, Timer } from '@lockstep/kernel';
-import type { Access, Action, Denial, RenewableToken } from '@lockstep/stomp-server';
+import type { Access, Action, Denial, RenewableToken, RestrictedLimits } from '@lockstep/stomp-server';
 
 import type { Requester } from './decide-access.ts';
 import type { Grantee } from './permission-rules.ts';
@@ -19,6 +19,7 @@ export interface GroupPermissions {
   grantedPrefixes(who: Grantee, host?: string): readonly string[] | null;
   roleIn(who: Grantee, host: string): 'none' | 'user' | 'administrator';
   requiredHosts(who: Grantee): readonly string[];
+  restrictionOf(who: Grantee): RestrictedLimits | null;
   /** Has all sessions check their permissions again. */
   recheckSessions(): void;
 }
@@ -79,6 +80,10 @@ export class ExternalAccess implements Access {
 
   get source(): ExternalAccessParts['source'] {
     return this.#parts.source;
+  }
+
+  get restriction(): RestrictedLimits | null {
+    return this.#parts.permissions.restrictionOf(this);
   }
 
   get generation(): number {

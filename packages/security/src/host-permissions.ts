@@ -1,8 +1,16 @@
 import { splitComposite } from '@lockstep/core';
-import { ByHost, defaultHost, everyHost, hostOf, plainName } from '@lockstep/kernel';
+import {
+  ByHost,
+  defaultHost,
+  everyHost,
+  hostOf,
+  plainName,
+  qualifiedTopicOf,
+  unqualifiedQueueOf,
+} from '@lockstep/kernel';
 import { allows, EVERY_GROUP, PermissionRules } from './permission-rules.ts';
 import type { Grantee, PermissionRule } from './permission-rules.ts';
-import type { SecuritySettings, VirtualHostSettings } from './security-settings.ts';
+import type { RestrictedSettings, SecuritySettings, UserSettings, VirtualHostSettings } from './security-settings.ts';
 
 /** True for an entry whose `admin` groups administer the whole broker, unless an earlier one does. */
 export function isRuleOfBroker({ host = everyHost, match }: Pick<PermissionRule, 'host' | 'match'>): boolean {
@@ -13,10 +21,13 @@ export function isRuleOfBroker({ host = everyHost, match }: Pick<PermissionRule,
 export class HostPermissions {
   readonly virtualHosts: ReadonlyMap<string, VirtualHostSettings>;
   readonly #rules: ByHost<PermissionRule, PermissionRules> | null;
+  readonly #restricted: RestrictedSettings | undefined;
   readonly #brokerAdmins: readonly string[];
   readonly #brokerWatchers: readonly string[];
 
-  constructor({ permissions, virtualHosts = [] }: Pick<SecuritySettings, 'permissions' | 'virtualHosts'>) {
+  constructor(settings: Pick<SecuritySettings, 'permissions' | 'virtualHosts' | 'restricted'>) {
+    const { permissions, virtualHosts = [] } = settings;
+    this.#restricted = settings.restricted;
     this.virtualHosts = new Map(virtualHosts.map((host) => [host.name, host]));
     this.#rules = permissions && new ByHost(permissions, (rules) => new PermissionRules(rules));
     this.#brokerAdmins = permissions?.find(isRuleOfBroker)?.admin ?? [];
@@ -38,8 +49,14 @@ export class HostPermissions {
     return splitComposite(plainName(topics)).every((topic) => rules?.mayJoin(plainName(queue), topic) ?? true);
   }
 
-  administersBroker({ groups }: Grantee): boolean {
-    return this.#rules === null || allows(this.#brokerAdmins, groups);
+  /** See `Access.restriction`. */
+  restrictionOf({ groups }: Grantee): RestrictedSettings | null {
+    const section = this.#restricted;
+    return section !== undefined && allows(section.groups, groups) && !allows(section.except, groups) ? section : null;
+  }
+
+  administersBroker(who: Grantee): boolean {
+    return this.restrictionOf(who) === null && (this.#rules === null || allows(this.#brokerAdmins, who.groups));
   }
 
   seesBroker(who: Grantee): boolean {
@@ -54,6 +71,18 @@ export class HostPermissions {
 
   admits({ groups }: Grantee, host: string): boolean {
     return host === defaultHost || allows(this.virtualHosts.get(host)?.groups ?? [], groups);
+  }
+
+  hostsOf(who: Grantee): readonly string[] {
+    const virtual = [...this.virtualHosts.keys()].filter((host) => this.admits(who, host));
+    return this.requiredHosts(who).length > 0 ? virtual : [defaultHost, ...virtual];
+  }
+
+  /** See the action `inherit`. The name is canonical. */
+  passesTopicMessages(queue: string): boolean {
+    const plain = plainName(queue);
+    const [topic, target] = [qualifiedTopicOf(plain), unqualifiedQueueOf(plain)];
+    return topic === null || target === null || (this.rulesOf(hostOf(queue))?.writersAlsoWrite(topic, target) ?? true);
   }
 
   /** See `Access.requiredHosts`. */
@@ -72,4 +101,19 @@ export class HostPermissions {
     const isStranger = host === defaultHost && this.virtualHosts.size > 0 && rules.grantedPrefixes(who).length === 0;
     return isStranger ? 'none' : 'user';
   }
+}
+
+/**
+ * Returns the users of links that a change takes out of their last virtual host. A link needs no permissions, so it would
+ * then get all destinations of the default host.
+ */
+export function findReleasedLinkUsers(before: SecuritySettings, after: SecuritySettings): readonly string[] {
+  const [old, fresh] = [new HostPermissions(before), new HostPermissions(after)];
+  const isReleased = ({ name: user, groups }: UserSettings): boolean => {
+    const earlier = before.users.find(({ name, link }) => name === user && link);
+    if (earlier === undefined || old.hostsOf({ user, groups: earlier.groups }).includes(defaultHost)) return false;
+    const isGranted = fresh.rulesOf(defaultHost)?.grantedPrefixes({ user, groups }).length !== 0;
+    return !isGranted && fresh.hostsOf({ user, groups }).includes(defaultHost);
+  };
+  return after.users.filter((user) => user.link && isReleased(user)).map(({ name }) => name);
 }

@@ -6,7 +6,7 @@ export type { AdminPort, Admitted, EntranceRefusal, NodeSituation, RequestKind }
 export type { ExternalIdentity } from './external-access.ts';
 export { foldName } from './external-logins.ts';
 export type { LoginRefusal, LoginService, LoginServices, LoginVerdict } from './external-logins.ts';
-export { HostPermissions, isRuleOfBroker } from './host-permissions.ts';
+export { findReleasedLinkUsers, HostPermissions, isRuleOfBroker } from './host-permissions.ts';
 export { encodeFilter, escapeFilterValue } from './ldap-filter.ts';
 export type { BerElement } from './ldap-filter.ts';
 export { forgetOldest } from './login-cache.ts';
@@ -24,6 +24,7 @@ export { ANONYMOUS_GROUP, hasLogins, isUserName } from './security-settings.ts';
 export type {
   LdapSettings,
   OidcSettings,
+  RestrictedSettings,
   SecuritySettings,
   UserSettings,
   VirtualHostSettings,

@@ -7,6 +7,7 @@ import type {
   ConnectCredentials,
   ConnectionOrigin,
   Denial,
+  RestrictedLimits,
 } from '@lockstep/stomp-server';
 
 import { ClientAccess } from './client-access.ts';
@@ -275,6 +276,16 @@ export class NodeSecurity implements NodeAccess {
     return this.#hosts.isOperator(who);
   }
 
+  /** See `Access.restriction`. */
+  restrictionOf(who: Grantee): RestrictedLimits | null {
+    return this.#hosts.restrictionOf(who);
+  }
+
+  /** The hosts that a CONNECT of the user can enter. */
+  hostsOf(who: Grantee): readonly string[] {
+    return this.#hosts.hostsOf(who);
+  }
+
   /** See `Access.requiredHosts`. */
   requiredHosts(who: Grantee): readonly string[] {
     return this.#hosts.requiredHosts(who);
@@ -326,9 +337,9 @@ export class NodeSecurity implements NodeAccess {
     };
   }
 
-  #enterHost(ofLogin: Admission, { host, link }: ConnectCredentials): Admission {
+  #enterHost(ofLogin: Admission, { host, link, isHostExact = false }: ConnectCredentials): Admission {
     if (ofLogin.outcome !== 'admitted') return ofLogin;
-    const admission = enterHost(ofLogin.access, { sentHost: host ?? null, link: link ?? null }, this);
+    const admission = enterHost(ofLogin.access, { sentHost: host ?? null, link: link ?? null, isHostExact }, this);
     if ('access' in admission && admission.access instanceof ConnectionAccess) this.recent.noteLogin(admission.access);
     return admission;
   }

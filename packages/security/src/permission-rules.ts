@@ -130,7 +130,9 @@ export class PermissionRules {
   grants(who: Grantee, wanted: 'read' | 'write' | 'moveTo' | 'create', destination: string): boolean {
     const isGrantedBy = (rule: PermissionRule): boolean =>
       allows(wanted === 'moveTo' ? [...rule.write, ...rule.admin] : (rule[wanted] ?? [EVERY_GROUP]), who.groups);
-    return this.#namesOf(who.user, destination).every((name) => this.#holdsInEntries(who.user, name, isGrantedBy));
+    return this.#namesOf(who.user, destination).every((name) =>
+      this.#holdsInEntries(who.user, name, isGrantedBy, wanted === 'read'),
+    );
   }
 
   /** Returns whether the client has admin permission for the destination, or with null for the whole broker. */
@@ -205,8 +207,16 @@ export class PermissionRules {
     return isInUserName ? [destination] : [destination, address];
   }
 
-  /** Returns whether an entry covers the name, and the condition holds for it and for earlier ones that apply to a part. */
-  #holdsInEntries(user: string | null, name: string, holds: (rule: PermissionRule) => boolean): boolean {
+  /**
+   * Returns whether an entry covers the name, and the condition holds for it and for earlier ones that apply to a part.
+   * `passesOwn`: a part with `{user}` does not count, because its messages are left out (`isHiddenTopic`).
+   */
+  #holdsInEntries(
+    user: string | null,
+    name: string,
+    holds: (rule: PermissionRule) => boolean,
+    passesOwn: boolean,
+  ): boolean {
     const isWild = hasWildcard(name);
     const passed: DestinationPattern[] = [];
     for (const rule of this.#candidatesFor(name)) {
@@ -217,7 +227,7 @@ export class PermissionRules {
       const closesAdvisories = rule.write.length === 0 && isAdvisoryTopic(rule.match) && !matchesAdvisories(name);
       if (closesAdvisories) continue;
       if (holds(rule)) passed.push(pattern);
-      else if (!isOverlapCovered(pattern.text, name, passed)) return false;
+      else if (!(passesOwn && rule.isPerUser) && !isOverlapCovered(pattern.text, name, passed)) return false;
     }
     return false;
   }

@@ -1,3 +1,5 @@
+import type { RestrictedLimits } from '@lockstep/stomp-server';
+
 import type { PermissionRule } from './permission-rules.ts';
 
 export interface UserSettings {
@@ -20,6 +22,14 @@ export interface VirtualHostSettings {
   readonly groups: readonly string[];
   readonly maxConnections: number;
   readonly maxBytes: number;
+}
+
+/** The section `restricted` of the configuration. */
+export interface RestrictedSettings extends RestrictedLimits {
+  /** The groups whose users are restricted; `*`: every client. */
+  readonly groups: readonly string[];
+  /** The groups whose users are not, whatever other groups they have. */
+  readonly except: readonly string[];
 }
 
 /** The section `ldap` of the configuration. Times are in milliseconds. */
@@ -60,6 +70,8 @@ export interface SecuritySettings {
   readonly oidc?: OidcSettings | undefined;
   /** Null if every user may do everything. */
   readonly permissions: readonly PermissionRule[] | null;
+  /** Absent: no user is restricted. */
+  readonly restricted?: RestrictedSettings | undefined;
   /** Accepted values of the `host` header in CONNECT; null accepts any. */
   readonly hosts: readonly string[] | null;
   /** Whether clients without a login are refused while `permissions` is null. */

@@ -53,7 +53,8 @@ export class SettingsPreview implements AccessPreview {
     const [now, next] = [connectAgain(access, this.#now), connectAgain(access, this.#next)];
     if (now.outcome !== 'admitted' || (next.outcome === 'admitted' && next.access.host === now.access.host))
       return null;
-    const about = { user: access.user, ...access.greeting, count: 1 };
+    const { sentHost, link } = access.greeting;
+    const about = { user: access.user, sentHost, link, count: 1 };
     if (next.outcome === 'admitted') {
       const reason = `it enters ${describeHost(next.access.host!)} instead of ${describeHost(now.access.host!)}`;
       return { effect: { kind: 'redirected', ...about, reason }, needsAlias: false };

@@ -1,15 +1,28 @@
+import { appliesToHost } from '@lockstep/kernel';
 import type { Admission, ConnectionOrigin } from '@lockstep/stomp-server';
 
+import { findHost } from './connection-access.ts';
 import type { ExternalIdentity } from './external-access.ts';
 import { explainMisspelledGroup, findMisspelledGroups } from './group-spellings.ts';
 import type { LoginStep, LoginTrace } from './login-step.ts';
 import type { NodeSecurity } from './node-security.ts';
 import { allPermissions, PermissionRules } from './permission-rules.ts';
 import type { GrantedPermission } from './permission-rules.ts';
-import { isToken } from './refusals.ts';
+import { isToken, shorten } from './refusals.ts';
 import { levelOfUser } from './user-level.ts';
 
-export type TriedSecurity = Pick<NodeSecurity, 'external' | 'forListener' | 'hasUsers' | 'permissions' | 'user'>;
+export type TriedSecurity = Pick<
+  NodeSecurity,
+  | 'external'
+  | 'forListener'
+  | 'hasUsers'
+  | 'permissions'
+  | 'user'
+  | 'hosts'
+  | 'virtualHosts'
+  | 'hostsOf'
+  | 'restrictionOf'
+>;
 
 /** What a node does with a login. It never contains the passcode. */
 export interface LoginTest {
@@ -22,6 +35,9 @@ export interface LoginTest {
   /** The level of a destination that `{user}` stands for; null after a refusal. */
   readonly level: string | null;
   readonly groups: readonly string[];
+  /** The virtual hosts that the user can enter; absent: the broker has only the default one. */
+  readonly hosts?: readonly string[];
+  /** Those that apply in these hosts, or in the one that the login names. */
   readonly permissions: readonly GrantedPermission[];
   readonly warnings: readonly string[];
 }
@@ -30,6 +46,8 @@ export interface LoginTest {
 export interface TriedLogin {
   readonly name: string;
   readonly passcode: string;
+  /** The header `host`; absent: any host that the user can enter. */
+  readonly host?: string | undefined;
 }
 
 /** The user, or the reason for a refusal. */
@@ -38,7 +56,8 @@ type Verdict = Pick<ExternalIdentity, 'name' | 'groups'> | string;
 /** Checks a login at the source that would check a CONNECT, and opens no session. */
 export async function tryLogin(security: TriedSecurity, login: TriedLogin, from: ConnectionOrigin): Promise<LoginTest> {
   const steps: LoginStep[] = [];
-  const verdict = await askSource(security, login, from, (step) => steps.push(step));
+  const trace: LoginTrace = (step) => steps.push(step);
+  const verdict = enterHosts(security, login, await askSource(security, login, from, trace), trace);
   if (typeof verdict === 'string') {
     if (steps.at(-1)?.failed !== true) steps.push({ step: 'login', detail: verdict, failed: true });
     return {
@@ -52,15 +71,40 @@ export async function tryLogin(security: TriedSecurity, login: TriedLogin, from:
       warnings: [],
     };
   }
-  const { name: user, groups } = verdict;
+  const { name: user, groups, hosts, entered } = verdict;
+  if (security.restrictionOf({ user, groups }) !== null)
+    trace({
+      step: 'restricted',
+      detail: 'the user declares and schedules nothing, and has small limits',
+      failed: false,
+    });
   const rules = security.permissions;
-  const permissions = rules === null ? allPermissions : new PermissionRules(rules).permissionsOf({ user, groups });
+  const applying = rules?.filter((rule) => entered.some((host) => appliesToHost(rule, host)));
+  const permissions = applying ? new PermissionRules(applying).permissionsOf({ user, groups }) : allPermissions;
   const warnings = findMisspelledGroups(groups, rules).map(explainMisspelledGroup);
   if (login.name !== '' && login.name !== user)
     warnings.push(`the broker knows this user as ${user}, not as ${login.name}`);
   if (permissions.every(({ may }) => may.length === 0))
     warnings.push('no entry of `permissions` grants this user anything');
-  return { accepted: true, steps, user, level: levelOfUser(user), groups, permissions, warnings };
+  const ofHosts = security.virtualHosts.size > 0 && { hosts };
+  return { accepted: true, steps, user, level: levelOfUser(user), groups, ...ofHosts, permissions, warnings };
+}
+
+/** Adds the `hosts` that the user can enter, and those of them that the test is about (`entered`). */
+function enterHosts(
+  security: TriedSecurity,
+  { host: sent }: TriedLogin,
+  verdict: Verdict,
+  trace: LoginTrace,
+): (Exclude<Verdict, string> & Record<'hosts' | 'entered', readonly string[]>) | string {
+  if (typeof verdict === 'string') return verdict;
+  const hosts = security.hostsOf({ user: verdict.name, groups: verdict.groups });
+  const entered = sent === undefined ? hosts : hosts.filter((host) => host === findHost(security, sent));
+  const open = `the user can enter ${hosts.join(', ')}`;
+  const detail = entered.length === 0 ? `no access to virtual host ${shorten(sent!)}; ${open}` : open;
+  if (security.virtualHosts.size > 0 || entered.length === 0)
+    trace({ step: 'host', detail, failed: entered.length === 0 });
+  return entered.length === 0 ? detail : { ...verdict, hosts, entered };
 }
 
 async function askSource(

@@ -1,15 +1,9 @@
 import { bareName } from '@lockstep/kernel';
 
+export { levelOfUser } from '@lockstep/stomp-server/codec';
+
 /** In the `match` of a permission, this level stands for the verified name of the client. */
 export const USER_PLACEHOLDER = '{user}';
-
-/**
- * Returns the level of a destination that stands for the user. It is one level and no wildcard, and different names
- * have different levels.
- */
-export function levelOfUser(name: string): string {
-  return name.replace(/[.,*>#_\p{Cc}]/gu, (character) => `_${character.charCodeAt(0).toString(16).padStart(2, '0')}`);
-}
 
 /** Whether `{user}` is a part of a level of the pattern, which is not allowed. */
 export function hasUserWithinLevel(pattern: string): boolean {

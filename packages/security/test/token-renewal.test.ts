@@ -35,6 +35,7 @@ async function startSession() {
     denies: () => null,
     grantedPrefixes: () => null,
     requiredHosts: () => [],
+    restrictionOf: () => null,
     roleIn: () => 'user' as const,
     recheckSessions() {},
   };

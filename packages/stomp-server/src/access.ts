@@ -43,6 +43,18 @@ export interface Denial {
   readonly isOwned?: true;
   /** The level that stands for the user in destinations like this one, if it differs from the name. */
   readonly userLevel?: string;
+  /** No permission would help, because this is closed to restricted users. */
+  readonly isRestricted?: true;
+}
+
+/** What one restricted user may take of a node, with all its connections together. */
+export interface RestrictedLimits {
+  readonly maxConnections: number;
+  readonly maxSubscriptions: number;
+  /** Temporary queues and topics. */
+  readonly maxTemporaryQueues: number;
+  readonly maxFramesPerSecond: number;
+  readonly maxBytesPerSecond: number;
 }
 
 /** The credentials in a CONNECT frame. Undefined: the header is absent. */
@@ -52,6 +64,8 @@ export interface ConnectCredentials {
   readonly host: string | undefined;
   /** The name of the link; absent: it is a client. */
   readonly link?: string;
+  /** `host` must be a virtual host or an alias, even if the broker has none. */
+  readonly isHostExact?: boolean;
 }
 
 /** The client's side of the connection on which the credentials arrived. */
@@ -99,6 +113,8 @@ export interface Access {
    * one of them. Absent or empty: the user may enter the default host.
    */
   requiredHosts?(): readonly string[];
+  /** The limits of a restricted user. Absent or null: the user is not restricted. */
+  readonly restriction?: RestrictedLimits | null;
   /** Present if the client has logged in with a token. */
   readonly token?: RenewableToken;
 }
@@ -158,6 +174,8 @@ export const openAccess: AccessControl = {
 export function explainDenial({ user }: Pick<Access, 'user'>, asked: string | null, denial: Denial): string {
   const who = describeUser(user);
   const { permission, destination, isOwned, userLevel } = denial;
+  if (denial.isRestricted === true)
+    return `${quoteForError(asked ?? '>')}: this is closed to ${who}, who is restricted`;
   if (destination === null) return `${who} has no ${permission} permission for the whole broker (match: '>')`;
   const lacking = `${who} has no ${permission} permission`;
   const level = userLevel === undefined ? '' : `; in the user's own destinations, the name is written ${userLevel}`;

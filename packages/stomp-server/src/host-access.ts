@@ -1,6 +1,6 @@
 import { defaultHost, inHost, plainName } from '@lockstep/kernel';
 import { describeUser, quoteForError } from './session/frame-error.ts';
-import type { Access, Action, Denial, RenewableToken } from './access.ts';
+import type { Access, Action, Denial, RenewableToken, RestrictedLimits } from './access.ts';
 
 const namedHostsMax = 5;
 
@@ -29,6 +29,10 @@ export class HostAccess implements Access {
 
   get owner(): string | null {
     return this.#access.owner;
+  }
+
+  get restriction(): RestrictedLimits | null {
+    return this.#access.restriction ?? null;
   }
 
   get generation(): number {

@@ -19,6 +19,7 @@ export type {
   Denial,
   Permission,
   RenewableToken,
+  RestrictedLimits,
 } from './access.ts';
 export type { BrokerPort, ClientProtocol, SessionEndpoint } from './broker-port.ts';
 export { GroupedTimers } from './connection/grouped-timers.ts';
@@ -49,3 +50,5 @@ export { messageFilter, MessageProperties } from './session/deliveries/message-p
 export { defaultStompLimits } from './session/limits.ts';
 export type { StompLimits } from './session/limits.ts';
 export { HostAccess } from './host-access.ts';
+export { isOpenToRestricted } from './restricted/open-features.ts';
+export { RestrictedUsers } from './restricted/restricted-users.ts';

@@ -3,7 +3,8 @@
 import { hasWildcard, splitComposite } from '@lockstep/core';
 import { bareName, isNamedTopic, unqualifiedQueueOf, virtualTopicOf } from '@lockstep/kernel';
 import { explainDenial } from './access.ts';
-import type { Access, Action } from './access.ts';
+import type { Access, Action, Denial } from './access.ts';
+import { levelOfUser } from './codec/index.ts';
 
 export interface PlanLine {
   readonly action: Action;
@@ -17,12 +18,14 @@ export interface PlanLine {
 
 export type Plan = readonly PlanLine[];
 
-/** Where the messages of a SEND go. It depends only on the destination and the permissions, so a producer can keep it. */
+/** Where the messages of a SEND go. A producer can keep it as long as its destination and the permissions stay. */
 export interface SendPlan {
   readonly destination: string;
   readonly lines: Plan;
   /** The sender may not write to `Q`, so the message is only for the subscribers of `A::Q`. */
   readonly isWithheld: boolean;
+  /** It must be checked at each use, because a subscriber can bind `A::Q` to a topic at any time. */
+  readonly dependsOnBinding: boolean;
 }
 
 /** Returns the first line that the client may not carry out, with the reason as text; null: there is none. */
@@ -30,13 +33,27 @@ export function findDenied(
   access: Access,
   plan: Plan,
   temporaryOwner?: string,
-): { readonly line: PlanLine; readonly reason: string } | null {
+): { readonly line: PlanLine; readonly denial: Denial; readonly reason: string } | null {
   for (const line of plan) {
     const denial = access.denies(line.action, line.destination, temporaryOwner);
     if (denial === null || (denial.permission === 'create' && line.createsNothing === true)) continue;
-    return { line, reason: explainDenial(access, line.destination, denial) };
+    return { line, denial, reason: explainDenial(access, line.destination, denial) };
   }
   return null;
+}
+
+/** Returns the plan for the case that these queues exist, although this node does not know them. */
+export function withExistingQueues(plan: Plan, queues: readonly string[]): Plan {
+  if (queues.length === 0) return plan;
+  return plan.flatMap((line) =>
+    line.destination === null || line.action === 'declare'
+      ? [line]
+      : splitComposite(line.destination).map((part) => ({
+          ...line,
+          destination: part,
+          ...(queues.includes(part) && { createsNothing: true }),
+        })),
+  );
 }
 
 /** Whether the client may read an existing queue, although the log may not contain it yet. */
@@ -46,16 +63,22 @@ export function mayRead(access: Access, queue: string): boolean {
 
 /**
  * Whether a message that a pattern has brought must be left out. The plan checks a pattern by its levels, but
- * `/topic/*.x` also matches `/topic/A::q.x`, which needs the permission for `/topic/A`. So does the pattern in the
- * name of a virtual topic's queue. `topic`: the one from which the queue `destination` has the message.
+ * `/topic/*.x` also matches `/topic/A::q.x`, which needs the permission for `/topic/A`. Nor does it check the user's
+ * own topics in a pattern for all users. The same holds for the pattern in the name of a virtual topic's queue. `topic`: the one from which the queue `destination` has the message.
  */
 export function isHiddenTopic(access: Access, destination: string, topic: string | null): boolean {
-  if (isNamedTopic(destination)) return destination.includes('::') && !mayRead(access, destination);
-  if (topic === null || !topic.includes('::')) return false;
+  if (isNamedTopic(destination)) return mayBeUnchecked(access, destination) && !mayRead(access, destination);
+  if (topic === null || !mayBeUnchecked(access, topic)) return false;
   const pattern = virtualTopicOf(destination);
   if (pattern === null || !hasWildcard(pattern)) return false;
   const queueOfTopic = destination.slice(0, -bareName(pattern).length) + bareName(topic);
   return access.denies('readSource', queueOfTopic) !== null;
+}
+
+function mayBeUnchecked({ user, owner }: Access, topic: string): boolean {
+  if (user === null || owner === null) return topic.includes('::');
+  // A level differs from its name only if it has an escape.
+  return topic.includes('::') || topic.includes(user) || (topic.includes('_') && topic.includes(levelOfUser(user)));
 }
 
 /** The lines for each `/queue/Q` whose subscribers get a message that enters `/queue/A::Q`. */

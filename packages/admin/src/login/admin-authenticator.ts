@@ -189,14 +189,17 @@ export class AdminAuthenticator {
     });
   }
 
-  #explainClosedPort({ user, groups = [] }: Access, security: Pick<NodeSecurity, 'isOperator'>): string | null {
+  #explainClosedPort(
+    { user, groups = [], restriction }: Access,
+    security: Pick<NodeSecurity, 'isOperator'>,
+  ): string | null {
+    if (restriction) return `user ${user} is restricted, and has no access to this port (\`restricted\`)`;
     if (this.#options.isForOperators !== true || security.isOperator({ user, groups })) return null;
     return `user ${user} has neither admin nor watch permission, and this port is only for users with one of them (\`admin.operatorsOnly\`)`;
   }
 
   /** Returns an access that is revoked when the port closes to its user, which ends its session and event streams. */
   whileAdmitted(access: Access): Access {
-    if (this.#options.isForOperators !== true) return access;
     return new SessionAccess(access, () => this.explainClosedPort(access) === null);
   }
 
@@ -225,7 +228,7 @@ export class AdminAuthenticator {
 
   /**
    * Returns the reason why the user may not move messages between these queues, or null. The right to manage the first
-   * queue is checked separately.
+   * queue is checked separately, and so is `create`, which needs the master.
    */
   explainMissingMoveRight(access: Access, from: string, to: string): string | null {
     // Otherwise the user could read messages in the target queue that they may not read in the source queue.
@@ -234,7 +237,7 @@ export class AdminAuthenticator {
       queue !== null && access.denies('read', queue, anyConnection) === null;
     const reads = access.denies('manage', null) !== null && [to, aliasTargetOf(to)].some(isRead);
     const plan: Plan = [
-      { action: 'moveTo', destination: to },
+      { action: 'moveTo', destination: to, createsNothing: true },
       ...planUnqualified('moveTo', to),
       ...(reads ? [{ action: 'read', destination: from } as const] : []),
     ];
@@ -279,7 +282,8 @@ function isWatching(request: RequestKind): boolean {
 }
 
 function explainRefusal(access: Access, action: Action, destination: string | null): string | null {
-  return findDenied(access, [{ action, destination }])?.reason ?? null;
+  // The session that sends the message checks `create`, and other requests create nothing.
+  return findDenied(access, [{ action, destination, createsNothing: true }])?.reason ?? null;
 }
 
 function accessOrReason(admission: Admission): Access | string {

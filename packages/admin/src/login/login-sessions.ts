@@ -1,5 +1,5 @@
 import type { Clock, Random } from '@lockstep/kernel';
-import type { Access, Denial } from '@lockstep/stomp-server';
+import type { Access, Denial, RestrictedLimits } from '@lockstep/stomp-server';
 
 /** Sessions expire after this time without use. */
 const idleMsMax = 12 * 3_600_000;
@@ -85,6 +85,10 @@ export class SessionAccess implements Access {
 
   get owner(): string | null {
     return this.#access.owner;
+  }
+
+  get restriction(): RestrictedLimits | null {
+    return this.#access.restriction ?? null;
   }
 
   get generation(): number {

@@ -111,7 +111,7 @@ export function requireLogin(server: TypedServer, gate: AdminAuthenticator | nul
       if (access.revoked !== null) return challenge(access.revoked);
     }
     request.access = gate.whileAdmitted(access);
-    const shutOut = isHealthCheck(url!) ? null : gate.explainClosedPort(access);
+    const shutOut = isHealthCheck(url!) && !access.restriction ? null : gate.explainClosedPort(access);
     if (shutOut !== null) return reply.code(403).send({ reason: shutOut });
     if (confine() !== undefined) return reply;
     if (url === '/metrics' || isRabbitMqRoute(url!)) gate.noteMonitor(targetOf(request), access);

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import type { ExchangeNames } from '@lockstep/kernel';
 import { parseSubject, subjectForms } from '@lockstep/node';
 import type { Alarm, AlarmCode, Explanation, ReasonCode, LinkView } from '@lockstep/node';
 import type { Access } from '@lockstep/stomp-server';
@@ -6,9 +7,10 @@ import type { Access } from '@lockstep/stomp-server';
 import { accountSchema } from '../account-schema.ts';
 import { countSchema, timestampSchema, nodeIdSchema, textSchema, missingMembersHeader } from '../answers.ts';
 import { refuseCrossOriginRequests } from '../guards.ts';
+import { hostOfRequest } from '../hosts/scopes.ts';
 import { textWhere, inputOf } from '../inputs.ts';
 import type { TypedServer } from '../typed-server.ts';
-import { seesAll, visibleAlarms, visibleLinks, sees, visibleExplanation } from '../visible.ts';
+import { seesAll, visibleAlarms, visibleLinks, sees, visibleExplanation, withVisibleSecrets } from '../visible.ts';
 
 export const alarm: z.ZodType<Alarm> = z
   .object({
@@ -99,7 +101,7 @@ export function addEventRoutes(server: TypedServer): void {
       const unsubscribe = node.services.events.subscribe((event, text) => {
         // The stream ends when the session or the user does.
         if (access.revoked !== null) return void raw.destroy();
-        raw.write(`event: ${event}\ndata: ${visibleText(access, event, text)}\n\n`);
+        raw.write(`event: ${event}\ndata: ${withVisibleSecrets(access, visibleText(access, event, text))}\n\n`);
         if (raw.writableLength > unreadBytesMax) raw.destroy();
       });
       raw.on('close', unsubscribe);
@@ -125,11 +127,12 @@ const explainSchema = {
 };
 
 /** Adds the route that explains why messages are stuck. Every node accepts it and asks the master. */
-export function addExplainRoute(server: TypedServer): void {
-  server.get('/api/v1/explain', { schema: explainSchema }, async ({ query, access, node }, reply) => {
-    const requested = parseSubject(query.subject);
-    const isHidden = requested !== null && requested.kind !== 'message' && !sees(access, requested.name);
-    const explanation = isHidden ? null : await node.explain(query.subject, (queue) => sees(access, queue));
+export function addExplainRoute(server: TypedServer, exchangesOf: (host: string) => ExchangeNames): void {
+  server.get('/api/v1/explain', { schema: explainSchema }, async (request, reply) => {
+    const { query, access, node } = request;
+    const requested = parseSubject(query.subject, exchangesOf(hostOfRequest(request))) ?? parseSubject(query.subject)!;
+    const isHidden = requested.kind !== 'message' && !sees(access, requested.name);
+    const explanation = isHidden ? null : await node.explain(requested.name, (queue) => sees(access, queue));
     const visible = explanation === null ? null : visibleExplanation(access, explanation);
     if (visible === null)
       return reply.code(403).send({ reason: `${query.subject}: the user has no permission for it` });

@@ -19,7 +19,8 @@ const step = z.object({
 
 const schema = {
   summary: 'Try a login at this node, and show its steps',
-  description: 'The node asks the directory and not its cache, so a wrong password counts towards a lockout.',
+  description:
+    'The node asks the directory and not its cache, so a wrong password counts towards a lockout. With `?host=`, the login must also enter that virtual host.',
   body: inputOf({
     name: textWhere(
       (given) => given === '' || (isUserName(given) && !isToken(given)),
@@ -37,6 +38,10 @@ const schema = {
         user: z.string().nullable().meta({ description: 'The name as the broker knows it; null after a refusal' }),
         level: z.string().nullable().meta({ description: 'The level of a destination that `{user}` stands for' }),
         groups: z.array(z.string()),
+        hosts: z
+          .array(z.string())
+          .exactOptional()
+          .meta({ description: 'The virtual hosts that the user can enter, if the broker has any' }),
         permissions: grantedPermissions,
         warnings: z.array(z.string()).meta({ description: 'Such as a group that `permissions` spell in another case' }),
       })
@@ -47,6 +52,10 @@ const schema = {
 /** Adds `POST /api/v1/users/test`. A refused login is a successful test. */
 export function addLoginTestRoute(server: TypedServer, security: TriedSecurity): void {
   server.post('/api/v1/users/test', { preValidation: [refuseCrossOriginRequests, requireJson], schema }, (request) =>
-    tryLogin(security, request.body, { remote: remoteAddressOf(request), certifiedNames: undefined }),
+    tryLogin(
+      security,
+      { ...request.body, host: request.namedHost },
+      { remote: remoteAddressOf(request), certifiedNames: undefined },
+    ),
   );
 }

@@ -4,6 +4,7 @@ import { textKey, valueKey } from '@lockstep/config';
 import { explainSelectorError, parseSelector, Selector } from '@lockstep/core';
 import { frameHeaders } from '@lockstep/node';
 import type { QueueAdminRequest } from '@lockstep/node';
+import { findDenied } from '@lockstep/stomp-server';
 
 import { queueAdminDone, sendOutcome, done } from '../answers.ts';
 import { refuseCrossOriginRequests, requireJson } from '../guards.ts';
@@ -112,8 +113,12 @@ export function addQueueAdminRoutes(server: TypedServer): void {
       params: { name: queue },
       body,
     } = request;
-    if (body.to !== queue) return runOperation(request, reply, { type: 'move', queue, ...body });
-    return reply.code(400).send(invalidRequest(`to: the messages are already in ${queue}`));
+    if (body.to === queue) return reply.code(400).send(invalidRequest(`to: the messages are already in ${queue}`));
+    const denied = findDenied(request.access, [{ action: 'moveTo', destination: body.to }]);
+    const needsQueue = denied?.denial.permission === 'create';
+    if (denied !== null && (!needsQueue || (await request.node.services.queueAdmin.queue(body.to)) === null))
+      return reply.code(403).send({ reason: denied.reason });
+    return runOperation(request, reply, { type: 'move', queue, ...body });
   });
 
   for (const type of ['pause', 'resume', 'retry'] as const) {

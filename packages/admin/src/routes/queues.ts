@@ -5,6 +5,7 @@ import type { PolicyInForce } from '@lockstep/config';
 import { splitComposite } from '@lockstep/core';
 import type { QueueStatus } from '@lockstep/core';
 import { inHost, isDurableQueue, isTopicBacklog, plainName, qualifiedTopicOf, queueNamed } from '@lockstep/kernel';
+import type { ExchangeNames } from '@lockstep/kernel';
 import { parseDestination } from '@lockstep/node';
 import type { DestinationPolicies, MessagesPage, QueueAdminView } from '@lockstep/node';
 import { findDenied, isHiddenTopic } from '@lockstep/stomp-server';
@@ -149,7 +150,11 @@ const messages = {
 };
 
 /** Adds the routes for queues and their messages. Every node accepts them and asks the master. */
-export function addQueueRoutes(server: TypedServer, policies: DestinationPolicies): void {
+export function addQueueRoutes(
+  server: TypedServer,
+  policies: DestinationPolicies,
+  exchangesOf: (host: string) => ExchangeNames,
+): void {
   const describeIn = (request: FastifyRequest, name: string, topic: string | null): PolicyInForce => {
     const host = hostOfRequest(request);
     return describePolicy(policies, inHost(host, name), topic && inHost(host, topic));
@@ -171,7 +176,8 @@ export function addQueueRoutes(server: TypedServer, policies: DestinationPolicie
 
   server.get('/api/v1/policy', { schema: policy }, async (request, reply) => {
     const { query, access, node } = request;
-    const { name } = parseDestination(query.destination)!;
+    const { name } =
+      parseDestination(query.destination, exchangesOf(hostOfRequest(request))) ?? parseDestination(query.destination)!;
     if (!sees(access, name)) return reply.code(403).send({ reason: `${name}: the user has no permission for it` });
     const topic = isTopicBacklog(name) ? ((await node.services.queueAdmin.queue(name))?.topic ?? null) : null;
     return reply.send(describeIn(request, name, topic));

@@ -1,3 +1,4 @@
+import { defaultHost } from '@lockstep/kernel';
 import { CommandError, exitCodes, jsonText, printText, textTable } from '@lockstep/platform/program';
 import type { LoginTest } from '@lockstep/security';
 
@@ -20,14 +21,22 @@ export async function testLogin(
   if (!result.accepted) throw new CommandError(exitCodes.failed, `the login is refused: ${result.reason}`);
 }
 
-function formatResult({ accepted, steps, user, level, permissions, warnings }: LoginTest): string {
+function formatResult({ accepted, steps, user, level, hosts, permissions, warnings }: LoginTest): string {
   const stepRows = steps.map(({ step, failed, detail }) => [step, failed ? 'failed' : 'ok', detail]);
   const ofSteps = textTable(['step', 'result', 'detail'], stepRows);
   if (!accepted) return ofSteps;
-  const permissionRows = permissions.map(({ match, may }) => [match, may.join(', ') || 'nothing']);
+  const permissionRows = permissions.map(({ host = defaultHost, match, may }) => [
+    ...(hosts ? [host] : []),
+    match,
+    may.join(', ') || 'nothing',
+  ]);
   const lines = [
     ...warnings.map((warning) => `warning: ${warning}`),
     `the login of ${user} is accepted${level === user ? '' : `; {user} stands for ${level}`}`,
   ];
-  return [ofSteps, textTable(['first match', 'may'], permissionRows), lines.join('\n')].join('\n\n');
+  return [
+    ofSteps,
+    textTable([...(hosts ? ['host'] : []), 'first match', 'may'], permissionRows),
+    lines.join('\n'),
+  ].join('\n\n');
 }

@@ -71,6 +71,8 @@ export interface SettingsEffect {
   readonly losses: { readonly items: readonly MessageLoss[]; readonly count: number };
   /** Example: `12 queues change, 3 connected clients lose access`. */
   readonly text: string;
+  /** What `clients` is based on; absent: users, permissions and hosts stay as they are. */
+  readonly examined?: string;
 }
 
 /** Entries of a node's own configuration. */

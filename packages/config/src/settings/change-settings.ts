@@ -2,7 +2,7 @@ import type { SettingsRevision } from '@lockstep/core';
 import type { Clock } from '@lockstep/kernel';
 import { formatList } from '@lockstep/node';
 import type { RunningNode, SettingsCheck } from '@lockstep/node';
-import { hasLogins, HostPermissions, isRuleOfBroker } from '@lockstep/security';
+import { findReleasedLinkUsers, hasLogins, HostPermissions, isRuleOfBroker } from '@lockstep/security';
 import type { SecuritySettings } from '@lockstep/security';
 
 import { ConfigError } from '../config-error.ts';
@@ -11,7 +11,7 @@ import type { NodeSettings } from '../load-config.ts';
 import type { SettingsDocument } from '../settings-document.ts';
 import { findDifferences, summarizeDifferences } from './differences.ts';
 import type { ChangeResult, Difference, FileOverride } from './answers.ts';
-import { SettingsRefusal } from './edit-document.ts';
+import { editEntry, SettingsRefusal } from './edit-document.ts';
 import { describeExchangeChanges } from './exchange-changes.ts';
 import { describeEntries } from './file-overrides.ts';
 import { findEffect } from './find-effect.ts';
@@ -116,16 +116,19 @@ async function planChange(
 ): Promise<
   Omit<ChangeResult, 'done' | 'revision' | 'changed' | 'pending'> & HostChanges & { readonly document: string }
 > {
-  const document = await request.edit(old);
-  const text = JSON.stringify(document);
-  if (text.length > documentCharactersMax)
+  const local = ports.local();
+  const edited = await request.edit(old);
+  const { length } = JSON.stringify(edited);
+  if (length > documentCharactersMax)
     throw new SettingsRefusal(
       'refused',
-      `the settings have ${text.length} characters; the limit is ${documentCharactersMax}`,
+      `the settings have ${length} characters; the limit is ${documentCharactersMax}`,
     );
-  const warnings = [...checkDocument(document)];
+  const warnings = [...checkDocument(edited)];
+  const { document, notes } = withoutReleasedLinks(local, old, edited);
+  warnings.push(...notes);
+  const text = JSON.stringify(document);
   const differences = findDifferences(old, document);
-  const local = ports.local();
   const [before, after] = [local.withDocument(old), local.withDocument(document)];
   const review =
     differences.length === 0 ? unreviewed : await reviewChange(node, request, { old, document, differences });
@@ -136,7 +139,8 @@ async function planChange(
   warnings.push(
     ...(await checkHostChanges(node.services.hostRemovals, hosts, request.force === true || request.dryRun)),
   );
-  const { effect, missing } = await findEffect(node, ports.clock, text, [before, after]);
+  const { effect, missing, flows } = await findEffect(node, ports.clock, text, [before, after]);
+  warnings.push(...flows);
   for (const id of differences.length === 0 ? [] : missing.filter((one) => !review.missing.includes(one)))
     warnings.push(`the effect lacks the clients of node ${id}, which is too old or too busy to describe them`);
   return {
@@ -148,6 +152,29 @@ async function planChange(
     needsAllowOpen: review.openings.length > 0,
     overrides: review.overrides,
   };
+}
+
+/** Takes `link` from the users that the change releases (`findReleasedLinkUsers`). @throws ConfigError */
+function withoutReleasedLinks(
+  local: NodeSettings,
+  old: SettingsDocument,
+  edited: SettingsDocument,
+): { readonly document: SettingsDocument; readonly notes: readonly string[] } {
+  const before = local.withDocument(old).security;
+  const notes: string[] = [];
+  let document = edited;
+  if (before.virtualHosts === undefined) return { document, notes };
+  for (const name of findReleasedLinkUsers(before, local.withDocument(edited).security)) {
+    const isLocal = local.security.users.some((user) => user.name === name);
+    if (!isLocal) document = editEntry(document, { section: 'users', name, action: 'change', values: { link: null } });
+    const outcome = isLocal
+      ? "remove `link` from it in the nodes' files"
+      : 'it loses `link`, so remove that from your files too';
+    notes.push(
+      `${name} has no virtual host left, and its links would get all destinations of the default host: ${outcome}`,
+    );
+  }
+  return { document, notes };
 }
 
 /** Returns warnings. @throws SettingsRefusal if the broker would be closed to all administrators */
@@ -163,7 +190,8 @@ function checkAdministrators(before: SecuritySettings, after: SecuritySettings, 
     const hasAdminGroup = (permissions?.find(isRuleOfBroker)?.admin.length ?? (permissions === null ? 1 : 0)) > 0;
     if (hasAdminGroup && hasLogins({ ...after, users: [] }))
       return ['only users of the directory or the issuer can administer the broker: add one for emergencies'];
-    const remedy = "a user with a password needs a group that has `admin` in the permission with match: '>'";
+    const remedy =
+      "a user with a password needs a group that has `admin` in the permission with match: '>', and must not be restricted";
     throw new SettingsRefusal('refused', `nobody could administer the broker with these settings: ${remedy}`);
   }
   const names = formatList(administrators.slice(0, 5).map(({ name }) => name));

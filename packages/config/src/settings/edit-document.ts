@@ -1,8 +1,10 @@
 import { DestinationPattern, parsePolicyPattern } from '@lockstep/core';
-import { appliesToHost, coversExchange, defaultHost, everyHost } from '@lockstep/kernel';
+import { appliesToHost, coversExchange, defaultHost, everyHost, exchangesByHost } from '@lockstep/kernel';
 import { withUserLevel } from '@lockstep/security';
 
 import { quoteValue } from '../config-error.ts';
+import { readPatterns } from '../entry-names.ts';
+import { exchangeKey } from '../exchange-schema.ts';
 import { knownKeys } from '../schema.ts';
 import type { SettingsDocument } from '../settings-document.ts';
 import { entriesOf, entryKeys, formatValue, isHosted } from './differences.ts';
@@ -47,8 +49,21 @@ const nouns = {
   virtualHosts: 'virtual host',
 } as const;
 
-/** Returns the changed document, which is not validated. @throws SettingsRefusal */
+/**
+ * Returns the changed document, which is not validated. A pattern is read as in a frame, so a list stands for several
+ * entries. @throws SettingsRefusal
+ */
 export function editEntry(document: SettingsDocument, edit: EntryEdit): SettingsDocument {
+  const { section, name, action, values } = edit;
+  const isListed = entriesOf(document, section).some(({ match }) => match === name);
+  if (entryKeys[section] !== 'match' || (isListed && (action === 'change' || action === 'remove')))
+    return editNamedEntry(document, edit);
+  const exchanges = exchangesByHost(exchangeKey.array().parse(entriesOf(document, 'exchanges')) as never);
+  const patterns = readPatterns(name, exchanges.of(edit.host ?? hostIn(values) ?? defaultHost));
+  return patterns.reduce((edited, pattern) => editNamedEntry(edited, { ...edit, name: pattern }), document);
+}
+
+function editNamedEntry(document: SettingsDocument, edit: EntryEdit): SettingsDocument {
   const { section, name, action, values, position } = edit;
   const key = entryKeys[section];
   const entries = [...entriesOf(document, section)];
@@ -68,7 +83,9 @@ export function editEntry(document: SettingsDocument, edit: EntryEdit): Settings
     const entry = Object.fromEntries(
       Object.entries({ ...(host !== undefined && { host }), [key]: name, ...old, ...values }).filter(isSet),
     );
-    entries.splice(position ?? (index === -1 ? findPlace(section, entries, name, host) : index), 0, entry);
+    if (index === -1 && position === undefined)
+      return withEntries(document, section, insertEntry(section, entries, entry, name));
+    entries.splice(position ?? index, 0, entry);
   }
   const isHostRemoved = section === 'virtualHosts' && action === 'remove';
   return withEntries(isHostRemoved ? withoutEntriesOf(name, document) : document, section, entries);
@@ -127,22 +144,37 @@ export function passwordOf(document: SettingsDocument, name: string): unknown {
   return entriesOf(document, 'users').find((user) => String(user['name']) === name)?.['password'];
 }
 
-/** The first matching entry applies, so a new pattern goes before the first one that covers it. */
-function findPlace(
+/**
+ * The first matching entry applies, so a new one goes before the first that covers it. One for all hosts does so in each
+ * host, and stays behind a host's entries for the same or a narrower pattern, whatever the order of the hosts.
+ */
+function insertEntry(
   section: EntrySection,
   entries: readonly SettingsEntry[],
+  added: SettingsEntry,
   pattern: string,
-  host: string = defaultHost,
-): number {
-  const index = entries.findIndex((entry) => {
+): readonly SettingsEntry[] {
+  const host = hostIn(added) ?? defaultHost;
+  const isWider = (entry: SettingsEntry): boolean => {
     const { name, match, glob } = entry;
-    if (!appliesToHost({ host: hostIn(entry) }, host)) return false;
-    if (match === '>' && hostIn(entry) === everyHost) return true;
+    if (host === everyHost ? (match ?? name) === pattern : !appliesToHost({ host: hostIn(entry) }, host)) return false;
+    if (match === '>') return pattern !== '>' || hostIn(entry) === everyHost;
     if (section === 'exchanges') return coversExchange(String(name), pattern);
     if (typeof match !== 'string') return false;
-    return String(glob) === 'true' ? parsePolicyPattern(match, true)?.covers(pattern) : hides(match, pattern);
-  });
-  return index === -1 ? entries.length : index;
+    return String(glob) === 'true' ? parsePolicyPattern(match, true)?.covers(pattern) === true : hides(match, pattern);
+  };
+  const [before, behind]: [SettingsEntry[], SettingsEntry[]] = [[], []];
+  // The entries that apply in a host keep their order.
+  const passed = new Set<string>();
+  for (const entry of entries) {
+    const own = hostIn(entry) ?? defaultHost;
+    const isPassed =
+      host === everyHost && own !== everyHost ? passed.has(own) || passed.has(everyHost) : passed.size > 0;
+    const isBehind = isPassed || isWider(entry);
+    if (isBehind) passed.add(own);
+    (isBehind ? behind : before).push(entry);
+  }
+  return [...before, added, ...behind];
 }
 
 /** An entry with `{user}` hides a narrower pattern from the user whose destinations it names. */

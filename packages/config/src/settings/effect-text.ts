@@ -15,6 +15,9 @@ export function summarizeEffect(queues: number, clients: number, forecast: LossF
   ].join(', ');
 }
 
+export const examinedAccess =
+  'checked: the open connections, with their subscriptions, up to 32 destinations that each has sent to, and the queues that exist; clients that are away or send elsewhere can lose access too';
+
 function formatCounts({ destroyed, deadLettered }: Counts): readonly string[] {
   const dead = deadLettered === 1 ? 'becomes a dead letter' : 'become dead letters';
   return [
@@ -83,7 +86,7 @@ export function formatKey(change: Omit<PolicyChange['keys'][number], 'text'>, ol
 }
 
 /** The lines below the summary. The answer of an older node has none. */
-export function effectLines({ policies, losses, access }: Partial<SettingsEffect>): readonly string[] {
+export function effectLines({ policies, losses, access, examined }: Partial<SettingsEffect>): readonly string[] {
   const more = (list: { readonly items: readonly unknown[]; readonly count: number } | undefined, what: string) =>
     list === undefined || list.count === list.items.length
       ? []
@@ -95,5 +98,6 @@ export function effectLines({ policies, losses, access }: Partial<SettingsEffect
     ...more(losses, 'losses'),
     ...(access?.items ?? []).map(({ text }) => `  ${text}`),
     ...more(access, 'effects on clients'),
+    ...(examined === undefined ? [] : [`  ${examined}`]),
   ].map(escapeControls);
 }

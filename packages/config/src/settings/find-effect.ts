@@ -1,15 +1,15 @@
 import { isDeepStrictEqual } from 'node:util';
 
 import type { QueueStatus } from '@lockstep/core';
-import { runInTurns } from '@lockstep/kernel';
-import type { Clock } from '@lockstep/kernel';
-import { queuePages } from '@lockstep/node';
+import { qualifiedTopicOf, queueOfNamedSubscription, runInTurns, unqualifiedQueueOf } from '@lockstep/kernel';
+import type { Clock, Steps } from '@lockstep/kernel';
+import { DestinationPolicies, queuePages } from '@lockstep/node';
 import type { RunningNode } from '@lockstep/node';
-import { findWithOtherRules } from '@lockstep/security';
+import { findWithOtherRules, HostPermissions } from '@lockstep/security';
 
 import type { NodeSettings } from '../load-config.ts';
 import type { AccessChange, SettingsEffect } from './answers.ts';
-import { formatAccessChange, formatLoss, summarizeEffect } from './effect-text.ts';
+import { examinedAccess, formatAccessChange, formatLoss, summarizeEffect } from './effect-text.ts';
 import { PolicyChanges } from './policy-changes.ts';
 
 type Compared = Pick<NodeSettings, 'security' | 'destinations'>;
@@ -18,6 +18,7 @@ type EffectNode = Pick<RunningNode, 'services'>;
 
 const listedPoliciesMax = 20;
 const listedAccessMax = 50;
+const listedFlowsMax = 20;
 /** Those come first that are few and easy to overlook. */
 const accessOrder: readonly AccessChange['kind'][] = [
   'link',
@@ -30,14 +31,18 @@ const accessOrder: readonly AccessChange['kind'][] = [
 
 /**
  * Describes what the nodes would do with the document, and which queues get other entries. `missing`: the nodes that have
- * not said it.
+ * not said it. `flows`: warnings about stored messages that get or lose receivers.
  */
 export async function findEffect(
   node: EffectNode,
   clock: Clock,
   document: string,
   [before, after]: readonly [Compared, Compared],
-): Promise<{ readonly effect: SettingsEffect; readonly missing: readonly string[] }> {
+): Promise<{
+  readonly effect: SettingsEffect;
+  readonly missing: readonly string[];
+  readonly flows: readonly string[];
+}> {
   const isPolicyChange = !isDeepStrictEqual(before.destinations, after.destinations);
   const isPermissionChange = !isDeepStrictEqual(before.security.permissions, after.security.permissions);
   const all = isPolicyChange || isPermissionChange ? await listQueues(node) : [];
@@ -67,8 +72,41 @@ export async function findEffect(
     policies: { items: policies.slice(0, listedPoliciesMax), count: policies.length },
     losses: { items: losses.map((loss) => ({ ...loss, text: formatLoss(loss) })), count },
     text: summarizeEffect(queues, clients, found.losses),
+    ...(!isDeepStrictEqual(before.security, after.security) && { examined: examinedAccess }),
   };
-  return { effect, missing };
+  const flows = isPermissionChange ? await runInTurns(clock, findChangedFlows(all, before, after)) : [];
+  return { effect, missing, flows };
+}
+
+/** Two routes are open only while the permissions show that they give nobody more than the entries do. */
+function* findChangedFlows(
+  queues: readonly Pick<QueueStatus, 'name' | 'topic'>[],
+  before: Compared,
+  after: Compared,
+): Steps<readonly string[]> {
+  const [old, fresh] = [new HostPermissions(before.security), new HostPermissions(after.security)];
+  const policies = new DestinationPolicies(after.destinations);
+  const flows: string[] = [];
+  for (const { name, topic } of queues) {
+    yield 2;
+    if (topic === null || policies.rulesNaming(name).some(({ topics = [] }) => topics.length > 0)) continue;
+    const [address, named] = [qualifiedTopicOf(name), queueOfNamedSubscription(name, topic)];
+    if (address !== null && old.passesTopicMessages(name) !== fresh.passesTopicMessages(name)) {
+      const [messages, queue] = [`the messages that ${name} has from ${address}`, unqualifiedQueueOf(name)!];
+      flows.push(
+        fresh.passesTopicMessages(name)
+          ? `${messages}, also stored ones, begin to reach the subscribers of ${queue}`
+          : `${messages}, also stored ones, stop reaching the subscribers of ${queue}, because a writer of the topic may not write to that queue`,
+      );
+    }
+    if (named === null || policies.policyOf(named).subscribedTopics !== null) continue;
+    if (old.mayJoin(named, topic) !== fresh.mayJoin(named, topic))
+      flows.push(
+        `the messages in ${named}, also stored ones, ${fresh.mayJoin(named, topic) ? 'begin to reach' : 'stop reaching'} ${name}`,
+      );
+  }
+  const more = flows.length - listedFlowsMax;
+  return more > 0 ? [...flows.slice(0, listedFlowsMax), `the same happens to ${more} more queues`] : flows;
 }
 
 /** Reads the list page by page, so that clients are served in between. */

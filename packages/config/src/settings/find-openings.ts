@@ -23,6 +23,8 @@ export function findOpenings({ before, after, isSingleEntry, withoutLocalLogins 
   // Permissions in the files of the nodes are no replacement, because nobody has compared them with these.
   if (before['permissions'] !== undefined && after['permissions'] === undefined)
     openings.push("it removes all permissions, so every user may do everything, unless a node's file has some");
+  if (before['restricted'] !== undefined && after['restricted'] === undefined)
+    openings.push("it removes `restricted`, so these users get the powers of all others, unless a node's file has it");
   return openings;
 }
 

@@ -47,6 +47,7 @@ const newerValues: readonly NewerValue[] = [
     (document) => hostedSections.some((key) => entriesOf(document, key).some((entry) => 'host' in entry)),
   ],
   ['virtualHosts', '`localHost`', (document) => entriesOf(document, 'links').some((entry) => 'localHost' in entry)],
+  ['restrictedUsers', '`restricted`', ({ restricted }) => restricted !== undefined],
   ['issuerKeys', '`oidc.keysFile`', ({ oidc }) => getIn(oidc, ['keysFile']) !== undefined],
   [
     'issuerKeys',

@@ -91,6 +91,8 @@ export const featureLevels = {
   forwardQueues: 7,
   /** A node tells the master that it is short of memory. */
   memoryPressure: 7,
+  /** The settings have `restricted`. */
+  restrictedUsers: 7,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -150,7 +150,7 @@ export function temporaryName(kind: 'queue' | 'topic', n: number, owner: string,
 
 /** Removes the secrets from the names of temporary destinations in a text. The rest identifies one, and reaches none. */
 export function withoutTemporarySecrets(text: string): string {
-  return text.replace(temporarySecrets, '$1');
+  return text.includes('remote-temp-') ? text.replace(temporarySecrets, '$1') : text;
 }
 
 /** Returns the owner of a temporary destination; empty: there is none. */

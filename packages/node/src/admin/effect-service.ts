@@ -157,7 +157,7 @@ export class EffectService {
       if (access === undefined) continue;
       const reason = endpoint.findObjection?.(preview.accessAfter(access)) ?? ended.get(session) ?? null;
       if (reason !== null) list.add({ kind: 'disconnected', ...nobody, user, reason });
-      const sendsTo = traffic.rates(runner.traffic.readRateTime()).sendsTo.map(({ destination }) => destination);
+      const sendsTo = traffic.destinations;
       if (noteNextConnect(access) || reason !== null || (yield* preview.losesPermission(access, names, sendsTo)))
         counts.clients++;
       if (reason !== null) counts.disconnected++;

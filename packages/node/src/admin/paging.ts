@@ -1,4 +1,4 @@
-import { hostOf, plainName, runInTurns, sortInSteps } from '@lockstep/kernel';
+import { hostOf, plainName, runInTurns, sortInSteps, withoutTemporarySecrets } from '@lockstep/kernel';
 import type { Clock, Steps, Timer } from '@lockstep/kernel';
 
 /** Selects a part of a long list. */
@@ -47,7 +47,7 @@ type SortPosition = Pick<SortedRow<unknown>, 'value' | 'key'>;
 
 /**
  * Builds a page from any number of rows in any order, and keeps only a few pages of them in memory. Rows with equal
- * values are sorted by key.
+ * values are sorted by key. No cursor and no search reveals the secret in the name of a temporary destination.
  */
 export class PageMaker<Row extends object> {
   readonly #query: ListQuery;
@@ -65,7 +65,7 @@ export class PageMaker<Row extends object> {
     this.#query = query;
     this.#kind = kind;
     this.#hosts = query.hosts === undefined ? null : new Set(query.hosts);
-    this.#words = query.search.toLowerCase().split(/\s+/).filter(Boolean);
+    this.#words = withoutTemporarySecrets(query.search).toLowerCase().split(/\s+/).filter(Boolean);
     this.#after = query.after === null ? null : readCursor(query.after);
   }
 
@@ -74,7 +74,7 @@ export class PageMaker<Row extends object> {
     if (this.#hosts?.has(this.#kind.hostOf?.(row) ?? hostOf(keyOf(row))) === false) return;
     if (this.#words.length > 0) {
       const text = textsOf(row)
-        .map((one) => one && plainName(one))
+        .map((one) => one && plainName(withoutTemporarySecrets(one)))
         .join(' ')
         .toLowerCase();
       if (!this.#words.every((word) => text.includes(word))) return;
@@ -83,7 +83,8 @@ export class PageMaker<Row extends object> {
     const { sort } = this.#query;
     const field = (row as Readonly<Record<string, string | number | null>>)[sort];
     const value = this.#kind.sortedBy?.(row, sort) ?? field ?? '';
-    const sortedRow = { row, value, key: keyOf(row) };
+    const shown = typeof value === 'string' ? withoutTemporarySecrets(value) : value;
+    const sortedRow = { row, value: shown, key: withoutTemporarySecrets(keyOf(row)) };
     if (this.#after !== null && this.#compare(sortedRow, this.#after) <= 0) return;
     if (this.#lastRow !== null && this.#compare(sortedRow, this.#lastRow) >= 0) return;
     this.#rows.push(sortedRow);

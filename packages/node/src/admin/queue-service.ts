@@ -203,6 +203,12 @@ export class QueueService {
   }
 
   /** Returns null if no master has answered. */
+  async existsAtMaster(name: string): Promise<boolean | null> {
+    const { reply } = await this.#ports.requests.describeQueue.ask(name);
+    return reply === undefined ? null : reply !== 'none';
+  }
+
+  /** Returns null if no master has answered. */
   async page(query: PageQuery): Promise<MessagesPage | null> {
     return (await this.#ports.requests.browseQueue.ask(query)).reply ?? null;
   }

@@ -155,7 +155,7 @@ export async function dialLink(
     connectTimeoutMs,
     login: link.login,
     passcode: link.passcode,
-    ...(link.peer === 'lockstep' ? { headers: [['lockstep-link', link.name]] as const } : {}),
+    ...(link.peer === 'lockstep' ? { headers: linkHeaders(link) } : {}),
     ...(link.host === null ? {} : { host: link.host }),
     ...(dialOf === undefined ? {} : { dial: dialOf(link) }),
   };
@@ -196,4 +196,10 @@ function orderAddresses(uri: string, random: Random): readonly BrokerAddress[] {
     [order[i], order[other]] = [order[other]!, order[i]!];
   }
   return order;
+}
+
+/** The default of `host` is the server's name, which may stand for the default host. A configured one must not. */
+function linkHeaders({ name, host, uri }: LinkSettings): readonly (readonly [string, string])[] {
+  const namesHost = host !== null && !parseBrokerUri(uri).brokers.some(({ address }) => address.host === host);
+  return [['lockstep-link', name], ...(namesHost ? [['lockstep-exact-host', 'true'] as const] : [])];
 }

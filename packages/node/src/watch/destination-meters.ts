@@ -33,6 +33,11 @@ export class DestinationMeters {
     this.#lastMeter?.count(time);
   }
 
+  /** A quiet destination stays until another one needs its place. */
+  get destinations(): readonly string[] {
+    return [...this.#meters.keys()];
+  }
+
   /** The destinations with recent messages, the busiest first. */
   rates(time: TrafficTime): readonly DestinationRate[] {
     const rates = Array.from(this.#meters, ([destination, meter]) => ({ destination, perSecond: meter.rate(time) }));

@@ -34,6 +34,11 @@ export class SessionTraffic {
     (this.#delivered ??= new Meter()).count(time);
   }
 
+  /** Up to 32 destinations to which the client has sent, however long ago. */
+  get destinations(): readonly string[] {
+    return this.#destinations?.destinations ?? [];
+  }
+
   rates(time: TrafficTime): ConnectionRates {
     return {
       inPerSecond: this.#received?.rate(time) ?? 0,

@@ -22,7 +22,7 @@ import type {
 } from '@lockstep/node';
 import type { ClientTls, HttpsListener, LinkDialler, LinkTrust, NodeNetwork } from '@lockstep/platform';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
-import { hasLogins } from '@lockstep/security';
+import { findReleasedLinkUsers, hasLogins } from '@lockstep/security';
 import type { SecuritySettings } from '@lockstep/security';
 import { Lock } from '@rocicorp/lock';
 
@@ -325,6 +325,8 @@ function warnIfOpened(log: ProgramLog, before: SecuritySettings, after: Security
     log.warn('the reload has removed the last user: anybody can do everything');
   else if (before.permissions !== null && after.permissions === null)
     log.warn('the reload has removed all permissions: every user can do everything');
+  for (const user of findReleasedLinkUsers(before, after))
+    log.warn('the user of a link has no virtual host left: its links can use the default host', { user });
 }
 
 function reportReload(options: ReloadOptions, fresh: NodeSettings): ReloadOutcome {

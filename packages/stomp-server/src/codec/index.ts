@@ -20,3 +20,4 @@ export { HeartBeats } from '../connection/heart-beats.ts';
 export { allocateBytes, asNative, decodeRange, encodeUtf8 } from './bytes.ts';
 export { escapeText, unescapeText } from './escaping.ts';
 export type { StompVersion } from './escaping.ts';
+export { levelOfUser } from './user-level.ts';

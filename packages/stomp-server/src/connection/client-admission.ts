@@ -51,7 +51,7 @@ export class ClientAdmission {
       if (!session.isAdmitting) return;
       if (admission.outcome === 'overloaded')
         this.#log('warn', 'client rejected: node overloaded', { reason: admission.message });
-      session.completeLogin(admission);
+      session.completeLogin(admission, from.remote.host);
       if (session.isAdmitting) this.limitWait('its client-id is in use by a client that is silent');
       onChecked();
     });

@@ -111,7 +111,7 @@ export class FrameQueue {
    */
   processRemaining(): void {
     const { session, port } = this.#parts;
-    while (session.isConnected && (port.isAccepting || this.hasWaitingFrames)) {
+    while (session.isConnected && ((port.isAccepting && !session.isWaiting) || this.hasWaitingFrames)) {
       const frame = this.#deferred?.shift() ?? this.#waitingFrames.shift() ?? this.#parseNext();
       if (frame === null) break;
       session.handleFrame(frame);
@@ -137,6 +137,7 @@ export class FrameQueue {
 
   #processNext(): number {
     const { session, port } = this.#parts;
+    if (session.isWaiting) return BLOCKED;
     if (this.#isAccepted()) {
       if (this.#deferred?.processNext() === true) {
         this.#endWait();
@@ -266,6 +267,7 @@ export class FrameQueue {
   #checkWait(): void {
     const { session, parser, endpoint } = this.#parts;
     if (session.isFinishing) return;
+    if (session.isWaiting) return this.#endWait();
     if (this.#waitingFrames.size === 0) {
       const next = this.#parseNext();
       if (next !== null) this.#addWaiting(next);

@@ -90,6 +90,7 @@ export class StompConnection implements SessionEndpoint {
         this.recheckAccess();
         this.flush();
       },
+      onWaitEnded: () => this.resume(),
       onRefused: (code) => options.producers.countRefusal(code),
       onContinued: (refusal) => this.#logRefusal(refusal),
       onUnsubscribing: (subscription) => this.#output.withdraw(subscription),

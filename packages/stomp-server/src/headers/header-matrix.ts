@@ -50,7 +50,7 @@ export class HeaderMatrix<Kind extends string> {
 }
 
 /** Returns the header, with its value, by which the frame asks for that use; null: it does not. */
-function findAsking(frame: HeaderSource, { rule, isAsked }: HeaderRow<never>): string | null {
+export function findAsking(frame: HeaderSource, { rule, isAsked }: HeaderRow<never>): string | null {
   for (const name of rule.names) {
     const text = frame.header(name);
     if (text === undefined || text === '') continue;

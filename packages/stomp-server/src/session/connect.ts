@@ -41,7 +41,8 @@ export function readConnect(frame: Frame): ConnectRequest | FrameError {
   const login = frame.header('login') || undefined;
   const passcode = login === undefined && frame.header('passcode') === '' ? undefined : frame.header('passcode');
   const link = frame.header('lockstep-link') ?? null;
-  const claim: ConnectCredentials = { login, passcode, host: frame.header('host'), ...(link !== null && { link }) };
+  const ofLink = link !== null && { link, isHostExact: frame.header('lockstep-exact-host') === 'true' };
+  const claim: ConnectCredentials = { login, passcode, host: frame.header('host'), ...ofLink };
   return {
     version,
     heartBeat,
@@ -61,7 +62,7 @@ export function refuseLink({ version }: ConnectRequest, access: Access, takesLin
   if (access.mayLink) return null;
   return {
     message: `CONNECT: lockstep-link: ${describeUser(access.user)} may not act as a link`,
-    hint: 'Its user needs `link: true` in `users` of the configuration.',
+    hint: 'Its user needs `link: true` in `users` of the configuration, and must not be restricted.',
   };
 }
 

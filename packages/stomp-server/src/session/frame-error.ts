@@ -4,6 +4,8 @@ import type { PendingBrokerRequest } from './pending-broker-request.ts';
 
 /** Why a client's frame is refused: the content of its ERROR frame. */
 export interface FrameError {
+  /** The client may not create this queue, and the frame is valid if the master has it. */
+  readonly unknownQueue?: string;
   /** One line that names the frame, the error and its location. Truncated to 200 bytes on the wire. */
   readonly message: string;
   /** Plain text for the body: how to correct the error. */

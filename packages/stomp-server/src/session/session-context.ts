@@ -1,5 +1,5 @@
 import { fullAccess } from '../access.ts';
-import { findDenied, isHiddenTopic } from '../plan.ts';
+import { findDenied, isHiddenTopic, withExistingQueues } from '../plan.ts';
 import type { Plan } from '../plan.ts';
 import { Deliveries } from './deliveries/deliveries.ts';
 import { ExchangeDestinations } from './names/exchange-destinations.ts';
@@ -12,6 +12,8 @@ import type { Access, ConnectCredentials, Action } from '../access.ts';
 import type { Frame, FrameWriter } from '../codec/index.ts';
 import type { HeartBeat } from '../connection/heart-beats.ts';
 import type { InputBudget } from '../input-budget.ts';
+import { restrictedHint } from '../restricted/open-features.ts';
+import type { RestrictedSession, RestrictedUsers } from '../restricted/restricted-users.ts';
 import type { StatisticsSource } from '../statistics-source.ts';
 import type { BrokerIdentity } from './connect.ts';
 import type { FrameError } from './frame-error.ts';
@@ -33,6 +35,10 @@ export interface SessionOptions {
   readonly exchanges?: ((host: string) => ExchangeNames) | undefined;
   /** Called only for a client that is connected. Absent: requests for statistics are ordinary messages. */
   readonly statistics?: () => StatisticsSource;
+  /** Asks the master whether a canonical queue exists; null: none has answered. Absent: this node knows all queues. */
+  readonly masterHasQueue?: (queue: string) => Promise<boolean | null>;
+  /** Shared by all connections of the node. Absent: no user is restricted. */
+  readonly restrictedUsers?: RestrictedUsers;
 }
 
 /** Tells a session's connection of the changes that need a socket or a timer. */
@@ -46,6 +52,8 @@ export interface SessionEvents {
   /** The client is another logical broker, and the session is over. Absent: links are refused. */
   readonly onLink?: ((link: string) => void) | undefined;
   onTransactionBegun?(): void;
+  /** `Session.isWaiting` has become false. */
+  onWaitEnded?(): void;
   /**
    * A request that does not go to the broker is done: a new token has been checked, or statistics have been sent. The
    * connection passes this on to `Session.complete`.
@@ -89,6 +97,10 @@ export class SessionContext {
   completions: Map<number, (isAccepted: boolean) => void> | null = null;
   /** Set by CONNECT. */
   access: Access = fullAccess;
+  /** Set by CONNECT; null: the user is not restricted. */
+  restricted: RestrictedSession | null = null;
+  /** The queues of the current frame that this node does not know, and that the master has. */
+  queuesAtMaster: readonly string[] = [];
 
   constructor(options: SessionOptions, writer: FrameWriter, broker: SessionBroker, events: SessionEvents) {
     const { session, secrets, self, limits, budget, exchanges } = options;
@@ -106,6 +118,7 @@ export class SessionContext {
         const token = this.unanswered.add(command, written, undefined, 0);
         this.broker.submit({ type: 'registerOwner', session, token, owner });
       },
+      (command) => this.restricted?.refuseTemporary(command) ?? null,
     );
     this.exchanges = new ExchangeDestinations(exchanges && (() => exchanges(this.broker.host)));
     this.deliveries = new Deliveries(writer, this.temporary, broker, {
@@ -124,14 +137,30 @@ export class SessionContext {
     return this.completions !== null;
   }
 
+  /** Counts the session of a restricted user, or returns the reason to refuse it. */
+  restrict(users: RestrictedUsers | undefined, address: string): FrameError | null {
+    const { restriction } = this.access;
+    const entered = restriction ? users?.enter(this, restriction, address) : undefined;
+    if (entered !== undefined && 'message' in entered) return entered;
+    this.restricted = entered ?? null;
+    return null;
+  }
+
   /** Returns the error if the client may not carry out each line of the plan; otherwise null. */
   check(command: string, plan: Plan, access: Access = this.access): FrameError | null {
-    const denied = findDenied(access, plan, this.temporaryOwner);
+    const denied = findDenied(access, withExistingQueues(plan, this.queuesAtMaster), this.temporaryOwner);
     if (denied === null) return null;
-    const { role } = denied.line;
+    const {
+      line: { role, action },
+      denial,
+    } = denied;
+    const needsQueue = denial.permission === 'create' && (action === 'read' || action === 'write');
     return {
       message: `${command}${role === undefined ? '' : `: ${role}`} ${denied.reason}`,
-      hint: 'An administrator grants permissions with `lockstep permissions set`, or with `permissions` in the configuration.',
+      hint: denial.isRestricted
+        ? restrictedHint
+        : 'An administrator grants permissions with `lockstep permissions set`, or with `permissions` in the configuration.',
+      ...(needsQueue && { unknownQueue: denial.destination! }),
     };
   }
 

@@ -6,6 +6,7 @@ import { readConnect, refuseLink, writeConnected } from './connect.ts';
 import { findFailedDelivery, toSettlementError } from './deliveries/failed-delivery.ts';
 import { hintInHost, hostIsFull, invalidFrame, refusedByBroker, storeIsFull } from './frame-error.ts';
 import { writeStartReceipt } from './deliveries/message-frame.ts';
+import { retryWithMaster } from './names/queue-lookup.ts';
 import { SendHandler } from './send/send-handler.ts';
 import { SessionContext } from './session-context.ts';
 import { SettleHandler } from './deliveries/settle-handler.ts';
@@ -18,7 +19,7 @@ import type { Effect, Refusal } from '@lockstep/core';
 
 import type { Access, Admission } from '../access.ts';
 import type { Frame, FrameWriter, StompError } from '../codec/index.ts';
-import type { ConnectRequest, BrokerIdentity } from './connect.ts';
+import type { ConnectRequest } from './connect.ts';
 import type { FailedDelivery } from './deliveries/failed-delivery.ts';
 import type { FrameError } from './frame-error.ts';
 import type { PendingBrokerRequest } from './pending-broker-request.ts';
@@ -57,7 +58,7 @@ export class Session {
   readonly context: SessionContext;
   readonly settlements: SettleHandler;
   readonly subscribing: SubscribeHandler;
-  readonly #self: BrokerIdentity;
+  readonly #options: SessionOptions;
   readonly #sending: SendHandler;
   readonly #statistics: StatisticsHandler | null;
   readonly #transacting: TransactionHandler;
@@ -71,12 +72,13 @@ export class Session {
   #refusedToken = Infinity;
   /** The generation of the permissions with which its subscriptions were last checked. */
   #checkedGeneration = 0;
+  #asksMaster = false;
 
   constructor(options: SessionOptions, writer: FrameWriter, broker: SessionBroker, events: SessionEvents) {
     const context = new SessionContext(options, writer, broker, events);
     this.context = context;
     this.settlements = new SettleHandler(context);
-    this.#self = options.self;
+    this.#options = options;
     this.subscribing = new SubscribeHandler(context);
     this.#statistics = options.statistics ? new StatisticsHandler(context, options, options.statistics) : null;
     this.#sending = new SendHandler(context, this.subscribing, this.#statistics);
@@ -90,6 +92,11 @@ export class Session {
   /** Whether the login or the client-id is being checked. No frames are accepted until then. */
   get isAdmitting(): boolean {
     return this.#phase === ADMITTING;
+  }
+
+  /** Whether the next frame must wait for `SessionEvents.onWaitEnded`. */
+  get isWaiting(): boolean {
+    return this.#asksMaster || this.context.restricted?.isWaiting === true;
   }
 
   /** Whether its CONNECT asks for something that the broker's feature level lacks. */
@@ -128,10 +135,22 @@ export class Session {
    * The caller calls `settlements.submitAcks` when no more frames follow.
    */
   handleFrame(frame: Frame): void {
-    if (this.isFinishing || this.isAdmitting) return;
+    if (this.isFinishing || this.isAdmitting || this.#asksMaster) return;
     if (frame.command !== 'ACK') this.settlements.submitAcks();
-    const fault = this.#phase === CONNECTING ? this.#connect(frame) : this.#handleConnected(frame);
-    if (fault !== null) this.refuse(frame, fault);
+    const fault =
+      this.#phase === CONNECTING
+        ? this.#connect(frame)
+        : (this.context.restricted?.admit(frame) ?? this.#handleConnected(frame));
+    if (fault === null) return;
+    const { masterHasQueue } = this.#options;
+    if (fault.unknownQueue === undefined || masterHasQueue === undefined) return this.refuse(frame, fault);
+    this.#asksMaster = true;
+    const handle = (again: Frame): FrameError | null => (this.isFinishing ? null : this.#handleConnected(again));
+    const onDone = (again: Frame, remaining: FrameError | null): void => {
+      this.#asksMaster = false;
+      if (remaining !== null) this.refuse(again, remaining);
+    };
+    void retryWithMaster(frame.copy(), fault, { context: this.context, masterHasQueue, handle, onDone });
   }
 
   /** Answers a frame that has had no effect. The session ends, unless the client learns of the refusal otherwise. */
@@ -150,7 +169,7 @@ export class Session {
   }
 
   /** Receives the result of `SessionEvents.checkLogin`. The client is accepted now, or when it has its client-id. */
-  completeLogin(admission: Admission): void {
+  completeLogin(admission: Admission, address: string = ''): void {
     if (this.#phase !== ADMITTING) return;
     const request = this.#connecting;
     assert(request !== null, 'a session keeps its CONNECT until the client is accepted');
@@ -160,13 +179,15 @@ export class Session {
     context.access = admission.access;
     context.broker.host = admission.access.host ?? defaultHost;
     if (request.link !== null) return this.#acceptLink(request, request.link);
+    const excess = context.restrict(this.#options.restrictedUsers, address);
+    if (excess !== null) return this.fail(excess, request.receipt);
     this.#isAttached = true;
     context.events.onAttached?.();
     if (request.continuesAfterRefusals && !this.lacksFeature) {
       context.completions = new Map();
       context.broker.submit({ type: 'beginIndependent', session: context.id });
     }
-    if (request.clientId === null) return this.#accept(request);
+    if (request.clientId === null || context.restricted) return this.#accept({ ...request, clientId: null });
     const token = context.unanswered.add('CONNECT', '', request.receipt, 0);
     const { user, owner } = admission.access;
     const who = { ...(user === null ? {} : { login: user }), ...(owner === '' ? { isGuest: true } : {}) };
@@ -305,6 +326,7 @@ export class Session {
   #close(phase: typeof FINISHING | typeof OVER): void {
     this.#phase = phase;
     if (phase === OVER) this.#statistics?.stop();
+    if (phase === OVER) this.context.restricted?.leave();
     this.context.transactions.endAll();
     this.context.events.onEnding?.();
   }
@@ -434,14 +456,14 @@ export class Session {
     assert(this.#phase === ADMITTING, 'a client is accepted once, and before its session ends');
     const { context } = this;
     // `recheckAccess` skips a session that waits for its client-id.
-    const { revoked } = context.access;
-    if (revoked !== null) return this.fail({ message: revoked }, request.receipt);
+    const objection = findSessionObjection(context, context.access);
+    if (objection !== null) return this.fail(objection, request.receipt);
     this.#phase = OPEN;
     this.#checkedGeneration = context.access.generation;
     this.#connecting = null;
     context.clientId = request.clientId;
     const limits = context.continuesAfterRefusals ? context.limits : null;
-    writeConnected(context.writer, request, context.id, this.#self, limits);
+    writeConnected(context.writer, request, context.id, this.#options.self, limits);
     context.events.onConnected?.(request.heartBeat);
   }
 
@@ -450,7 +472,7 @@ export class Session {
     const { id, access, events, writer } = this.context;
     const fault = refuseLink(request, access, events.onLink !== undefined);
     if (fault !== null) return this.fail(fault, request.receipt);
-    writeConnected(writer, request, id, this.#self);
+    writeConnected(writer, request, id, this.#options.self);
     this.#close(OVER);
     events.onLink?.(link);
   }

@@ -7,6 +7,7 @@ import { defaultFlowOptions } from '../../src/connection/stomp-connection-option
 import { StompConnection } from '../../src/connection/stomp-connection.ts';
 import { ConnectionCount, StompListener, SessionIds } from '../../src/connection/stomp-listener.ts';
 import { InputBudget } from '../../src/input-budget.ts';
+import { RestrictedUsers } from '../../src/restricted/restricted-users.ts';
 import { defaultStompLimits } from '../../src/session/limits.ts';
 import { readFrames, summary } from '../session/support.ts';
 import type { DestinationSendStatus, Effect, Request } from '@lockstep/core';
@@ -206,6 +207,7 @@ export class ConnectionBench {
     const { clock, network, random } = this.#server;
     const ids = new SessionIds('a' as NodeId, random);
     const turns = new InputScheduler(clock);
+    const restrictedUsers = new RestrictedUsers(clock);
     const listener = await StompListener.open({
       network,
       clock,
@@ -221,6 +223,7 @@ export class ConnectionBench {
           limits: { ...defaultStompLimits, ...this.#settings.limits },
           budget: this.budget,
           turns,
+          restrictedUsers,
           flow: { ...defaultFlowOptions, ...this.#settings.flow },
           producers: this.producers,
           clock,

@@ -164,6 +164,11 @@ function Review({ differences, effect, warnings, onKeep }: ReviewProps): JSX.Ele
         <b>{differences.length === 0 ? 'This changes nothing.' : `${effect.text}.`}</b>
       </p>
       <Harm {...effect} />
+      {effect.examined !== undefined && (
+        <p class="quiet">
+          <Sentence text={effect.examined} />
+        </p>
+      )}
       {onKeep !== null && effect.aliases.length > 0 && (
         <p>
           <button type="button" class="wraps" onClick={() => onKeep(effect.aliases)}>

@@ -80,9 +80,11 @@ function Result({ accepted, steps, user, level, permissions, warnings }: LoginTe
 export function Granted({ permissions }: Pick<UserView, 'permissions'>): JSX.Element {
   return (
     <ul>
-      {permissions.map(({ match, may }, i) => (
+      {permissions.map(({ host, match, may }, i) => (
         <li key={i}>
-          <code>{match}</code> {may.length === 0 ? <span class="quiet">nothing</span> : may.join(', ')}
+          <code>{match}</code>
+          {host !== undefined && ` (host ${host})`}{' '}
+          {may.length === 0 ? <span class="quiet">nothing</span> : may.join(', ')}
         </li>
       ))}
     </ul>

@@ -2,7 +2,6 @@ import { hasInnerMultiLevelWildcard, hasWildcard, joinComposite } from '@lockste
 import {
   bareName,
   bareNameBytesMax,
-  destinationName,
   hasHostMark,
   hasPrefix,
   isAdvisoryTopic,
@@ -14,9 +13,11 @@ import {
   isTemporary,
   kindOf,
   mentionsExchange,
+  optionsOf,
   readableNameBytesMax,
-  resolveAlias,
-  withDefaultKind,
+  readName,
+  splitNames,
+  withoutOptions,
 } from '@lockstep/kernel';
 import type { DestinationKind } from '@lockstep/kernel';
 import { unknownExchange } from './exchange-destinations.ts';
@@ -61,20 +62,17 @@ export function resolveDestination(
   // The caller splits composite destinations where they are allowed.
   if (written.includes(','))
     return unsupportedFeature(command, `a composite destination (${quoteForError(written)})`, FORMS);
-  // Clients write `destination: /queue/a`. STOMP 1.1 and 1.2 count the blank as part of the value.
-  const address = withoutOptions(written.trim());
+  const address = withoutOptions(written);
   const ofExchange = exchanges.resolve(command, address);
   if (ofExchange !== null && 'message' in ofExchange) return ofExchange;
-  const text = ofExchange?.topic ?? resolveAlias(address);
-  const kind = hasPrefix(text) ? kindOf(text) : unprefixed;
-  if (kind === null || !CLIENT_KINDS.has(kind) || hasHostMark(text)) {
+  const canonical = ofExchange?.topic ?? readName(written, { unprefixed, isPattern: command === 'SUBSCRIBE' });
+  const kind = kindOf(canonical);
+  if (kind === null || !CLIENT_KINDS.has(kind) || hasHostMark(canonical)) {
     const message = `${command}: no such kind of destination: ${quoteForError(written)}`;
     return unknownExchange(command, address) ?? { message, hint: FORMS };
   }
-  const name = bareName(text);
-  const canonical = destinationName(kind, command === 'SUBSCRIBE' ? name.replace(/(?<=^|\.)#(?=\.|$)/g, '>') : name);
   const fault =
-    checkName(command, written, name) ??
+    checkName(command, written, bareName(canonical)) ??
     checkLength(command, written, canonical) ??
     checkWildcards(command, written, canonical) ??
     checkMeaning(command, canonical) ??
@@ -164,13 +162,9 @@ export function resolveDestinations(
     return { message: `${command}: a comma in the key of an exchange: ${quoteForError(written)}`, hint };
   }
   const parts = new Set<string>();
-  let kind: DestinationKind | null = unprefixed === 'topic' ? 'topic' : null;
-  for (const text of texts) {
-    const part = text.trim();
-    const resolved = resolveDestination(command, kind === null ? part : withDefaultKind(kind, part), names);
+  for (const part of splitNames(written, { exchanges: names.exchanges.declared, unprefixed })) {
+    const resolved = resolveDestination(command, part, names);
     if (typeof resolved !== 'string') return resolved;
-    // The canonical name of a temporary destination does not show its type, but the client's name does.
-    kind ??= kindOf(isOwnTemporary(part) ? part : resolved);
     parts.add(resolved);
   }
   return [...parts];
@@ -184,7 +178,7 @@ export function findExchanges(
 ): readonly ExchangeDestination[] {
   if (!mentionsExchange(written)) return NO_EXCHANGES;
   return written.split(',').flatMap((part) => {
-    const found = exchanges.resolve(command, withoutOptions(part.trim()));
+    const found = exchanges.resolve(command, withoutOptions(part));
     return found === null || 'message' in found ? [] : [found];
   });
 }
@@ -194,20 +188,9 @@ export function toSendDestination(parts: readonly string[]): string {
   return parts.length === 1 ? parts[0]! : joinComposite(parts);
 }
 
-/**
- * ActiveMQ's destination options after a name: `?consumer.prefetchSize=1&consumer.priority=3`. Any other `?` is part of
- * the name.
- */
-const OPTIONS = /\?((?:consumer|producer|jms)\.[^=&?]+=[^&?]*(?:&(?:consumer|producer|jms)\.[^=&?]+=[^&?]*)*)$/;
-
 /** False if a SUBSCRIBE with this name of a queue is refused or reaches another one, because a part of it is syntax. */
 export function isSubscribableName(queue: string): boolean {
-  return withoutOptions(queue.trim()) === queue && !/(?:^|\.)#\./.test(bareName(queue));
-}
-
-/** The destination without its options. */
-function withoutOptions(written: string): string {
-  return written.includes('?') ? written.replace(OPTIONS, '') : written;
+  return withoutOptions(queue) === queue && !/(?:^|\.)#\./.test(bareName(queue));
 }
 
 /**
@@ -218,8 +201,7 @@ export function withConsumerOptions(frame: HeaderSource, written: string): Heade
   if (!written.includes('?')) return frame;
   const options = new Map<string, string>();
   for (const part of written.split(',')) {
-    const [, query = ''] = OPTIONS.exec(part.trim()) ?? [];
-    for (const [name, value] of new URLSearchParams(query)) {
+    for (const [name, value] of new URLSearchParams(optionsOf(part))) {
       if (name.startsWith('consumer.')) options.set(`activemq.${name.slice('consumer.'.length)}`, value);
     }
   }

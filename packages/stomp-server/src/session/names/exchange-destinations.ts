@@ -2,10 +2,9 @@ import {
   addressOfTopic,
   ExchangeNames,
   parseExchangeAddress,
-  patternOfKey,
   plainName,
-  topicOfKey,
   quoteForShell,
+  readName,
 } from '@lockstep/kernel';
 import type { Exchange } from '@lockstep/kernel';
 import type { Message } from '@lockstep/core';
@@ -47,7 +46,7 @@ export class ExchangeDestinations {
       const message = `${command}: a slash in the key of an exchange: ${quoteForError(address)}`;
       return { message, hint: 'Write a slash as %2F. Dots separate the levels of a key.' };
     }
-    const topic = command === 'SEND' ? topicOfKey(exchange, parsed.key) : patternOfKey(exchange, parsed.key);
+    const topic = readName(address, { exchanges: this.declared, isPattern: command === 'SUBSCRIBE' });
     const destination = { address, exchange, topic };
     if (this.#recent.push(destination) > REMEMBERED_MAX) this.#recent.shift();
     return destination;

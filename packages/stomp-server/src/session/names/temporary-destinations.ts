@@ -23,6 +23,7 @@ export class TemporaryDestinations {
   readonly #max: number;
   readonly #secrets: Secrets;
   readonly #register: (owner: string, command: Command, written: string) => void;
+  readonly #refuseMore: (command: Command) => FrameError | null;
   /** Canonical names by the client's names, and vice versa. */
   readonly #canonical = new Map<string, string>();
   readonly #written = new Map<string, string>();
@@ -33,18 +34,25 @@ export class TemporaryDestinations {
 
   /**
    * `register`: called before the first use of a queue that is deleted with the connection. Its last two parameters
-   * identify the SEND or SUBSCRIBE for error messages.
+   * identify the SEND or SUBSCRIBE for error messages. `refuseMore`: a further limit.
    */
   constructor(
     owner: string,
     max: number,
     secrets: Secrets,
     register: (owner: string, command: Command, written: string) => void,
+    refuseMore: (command: Command) => FrameError | null = () => null,
   ) {
+    this.#refuseMore = refuseMore;
     this.#owner = owner;
     this.#max = max;
     this.#secrets = secrets;
     this.#register = register;
+  }
+
+  /** How many destinations the connection has made. */
+  get created(): number {
+    return this.#count;
   }
 
   has(written: string): boolean {
@@ -57,6 +65,8 @@ export class TemporaryDestinations {
   resolve(command: Command, written: string): string | FrameError {
     const known = this.#canonical.get(written);
     if (known !== undefined) return known;
+    const refusal = this.#refuseMore(command);
+    if (refusal !== null) return refusal;
     if (this.#canonical.size >= this.#max && !this.#dropUnused()) {
       return {
         message: `${command} ${quoteForError(written)}: more than ${this.#max} temporary destinations on one connection`,

@@ -24,7 +24,7 @@ import type { FrameError } from '../frame-error.ts';
  * Headers of a SEND that concern only the frame, or that the broker sets in MESSAGE. They are not stored with the
  * message.
  */
-const NOT_STORED_NAMES = (
+export const NOT_STORED_NAMES: readonly string[] = (
   'destination receipt transaction content-length persistent message-id subscription ack redelivered ' +
   `delivery-count dead-letter-reason dead-letter-error ${routeHeader}`
 ).split(' ');

@@ -70,6 +70,11 @@ function isBeyondAscii(octet: number): boolean {
   return octet > 0x7f;
 }
 
+/** A key that no other user's SEND has. */
+export function privateDuplicateKey(key: string, user: string): string {
+  return `${key}${SEPARATOR}${SEPARATOR}${user}`;
+}
+
 /** The `duplicate-id` that a MESSAGE shows; empty: none. `version`: that of the message's header block. */
 export function shownDuplicateId(message: Message, version: StompVersion): string {
   const key = message.attributes?.duplicateId ?? '';

@@ -1,4 +1,4 @@
-import { splitComposite } from '@lockstep/core';
+import { splitComposite, withDuplicateId } from '@lockstep/core';
 import {
   artemisManagementQueue,
   hasPrefix,
@@ -12,7 +12,7 @@ import {
 } from '@lockstep/kernel';
 
 import { TOKEN_DESTINATION } from '../../access.ts';
-import { stripHeaders, HeaderSearch, markWithheld } from '../../codec/index.ts';
+import { escapeText, stripHeaders, HeaderSearch, markWithheld } from '../../codec/index.ts';
 import { refuseRequestHeaders, refuseSendHeaders } from '../../headers/check-headers.ts';
 import { readHeaders } from '../../headers/header-rule.ts';
 import { routingHeaders } from '../../headers/send-headers.ts';
@@ -23,6 +23,7 @@ import { missingHeader, quoteForError, unsupportedFeature, describeUser } from '
 import { jobsDeletedBy, refuseJobCommand } from '../jobs/job-command.ts';
 import { envelopeOfSend } from '../deliveries/message-frame.ts';
 import { toQualifiedTargets } from '../names/qualified-names.ts';
+import { privateDuplicateKey } from './duplicate-id.ts';
 import { planDeclarations, planSend } from './send-plan.ts';
 import { unresolvedTemporaryNames } from '../names/temporary-destinations.ts';
 import { Transaction } from '../transactions/transaction.ts';
@@ -58,7 +59,7 @@ export class SendHandler {
   /** The same if it has a prefix, so that it needs no routing type. */
   #lastPrefixed: string | undefined;
   #lastRouting: string | undefined;
-  #plan: SendPlan = { destination: '', lines: [], isWithheld: false };
+  #plan: SendPlan = { destination: '', lines: [], isWithheld: false, dependsOnBinding: false };
   /** The generation of the permissions with which the cached destination was checked. */
   #lastGeneration = 0;
   /** The exchanges with which the cached destination was resolved; null: it does not depend on them. */
@@ -96,7 +97,8 @@ export class SendHandler {
     const routing = written === this.#lastPrefixed ? undefined : routingOf(frame, written);
     if (!this.#isCached(written, routing) || access.generation !== this.#lastGeneration) {
       if (written === TOKEN_DESTINATION) return refuseRequestHeaders(frame, written) ?? this.#renewToken(frame);
-      const asked = this.#statistics === null ? null : parseStatisticsName(written);
+      const asked =
+        this.#statistics === null || this.#context.restricted !== null ? null : parseStatisticsName(written);
       if (asked !== null && frame.header('reply-to'))
         return refuseRequestHeaders(frame, written) ?? this.#requestStatistics(frame, asked);
       const parts = this.#resolveDestinations(frame, written, this.#context.temporary);
@@ -111,7 +113,8 @@ export class SendHandler {
       this.#lastPrefixed = hasPrefix(written) ? written : undefined;
       this.#lastRouting = routing;
       this.#plan = plan;
-      this.#lastGeneration = asked !== null || isManagement || mayBeQualified(written) ? NOT_CACHED : access.generation;
+      const isFixed = asked === null && !isManagement && !mayBeQualified(written) && !plan.dependsOnBinding;
+      this.#lastGeneration = isFixed ? access.generation : NOT_CACHED;
       this.#lastExchanges = mentionsExchange(written) ? this.#context.exchanges.declared : null;
       this.#isJobCommand = parts.includes(jobCommandTopic);
       this.#hasDeclaredAddress = isDeclaredQueueAddress(written);
@@ -220,7 +223,13 @@ export class SendHandler {
       headerBlock = REPLY_TO.replaceIn(headerBlock, frame.version, name);
     }
     if (this.#plan.isWithheld) headerBlock = markWithheld(headerBlock);
-    return { envelope: envelopeOfSend(frame, this.#hasDeclaredAddress), headerBlock, body: frame.body, attributes };
+    const message = {
+      envelope: envelopeOfSend(frame, this.#hasDeclaredAddress),
+      headerBlock,
+      body: frame.body,
+      attributes,
+    };
+    return this.#context.restricted === null ? message : withSender(message, frame, this.#context.access.user);
   }
 
   /**
@@ -281,6 +290,20 @@ export class SendHandler {
 /** The routing type, which applies only to a destination without a prefix. */
 function routingOf(frame: Frame, written: string): string | undefined {
   return hasPrefix(written) ? undefined : frame.header('destination-type') || frame.header('subscription-type');
+}
+
+/** Names a restricted user in its message, and keeps its duplicate ids apart from those of all others. */
+function withSender(message: NewMessage, frame: Frame, user: string | null): NewMessage {
+  const { headerBlock, attributes } = message;
+  const isNamed = user === null || frame.header('user-id') !== undefined;
+  const line = isNamed ? null : Buffer.from(`user-id:${escapeText(user, frame.version, false)}\n`);
+  return {
+    ...message,
+    headerBlock: line === null ? headerBlock : Buffer.concat([line, headerBlock]),
+    attributes: attributes?.duplicateId
+      ? withDuplicateId(attributes, privateDuplicateKey(attributes.duplicateId, user ?? ''))
+      : attributes,
+  };
 }
 
 function refuseManagement(): FrameError {

@@ -14,7 +14,8 @@ export function planSend(destination: string, { access }: SessionContext): SendP
   const unqualified = planUnqualified('write', destination);
   // The queues of a composite share one message. If only some of them would have to withhold it, it is refused.
   const isWithheld = unqualified.length > 0 && unqualified.every((line) => findDenied(access, [line]) !== null);
-  return { destination, lines: [{ action: 'write', destination }, ...(isWithheld ? [] : unqualified)], isWithheld };
+  const lines: Plan = [{ action: 'write', destination }, ...(isWithheld ? [] : unqualified)];
+  return { destination, lines, isWithheld, dependsOnBinding: access.owner !== null && destination.includes('::') };
 }
 
 /** What the headers of a SEND declare about its queues. */

@@ -32,6 +32,7 @@ import type { MessageSource } from './subscription.ts';
 
 const PREFETCH_BYTES_MAX = 16 * 1024 * 1024;
 const PREFETCH_BYTES_MIN = 64 * 1024;
+const RESTRICTED_PREFETCH_BYTES = 256 * 1024;
 /**
  * Limit for all subscriptions of a connection. Later subscriptions get smaller windows, so that many of them can't
  * exhaust the node's memory.
@@ -143,9 +144,12 @@ export class SubscribeHandler {
     if (this.#context.deliveries.count >= this.#context.limits.subscriptions) {
       return { message: `SUBSCRIBE: more than ${this.#context.limits.subscriptions} subscriptions on one connection` };
     }
+    const excess = this.#context.restricted?.refuseSubscription() ?? null;
+    if (excess !== null) return excess;
     const left = Math.floor((CONNECTION_PREFETCH_BYTES - this.#context.deliveries.prefetchBytes) / 2);
     const prefetchBytes = Math.min(
       parsed.prefetchBytes,
+      this.#context.restricted === null ? Infinity : RESTRICTED_PREFETCH_BYTES,
       Math.max(PREFETCH_BYTES_MIN, Math.min(PREFETCH_BYTES_MAX, left)),
     );
     const request = {

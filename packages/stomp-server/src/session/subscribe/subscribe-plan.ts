@@ -26,6 +26,8 @@ export function planSubscribe(request: ParsedSubscribe, context: SessionContext)
 export function findSessionObjection(context: SessionContext, access: Access): FrameError | null {
   const { revoked } = access;
   if (revoked !== null) return { message: revoked };
+  if (Boolean(access.restriction) !== (context.restricted !== null))
+    return { message: `This user is ${access.restriction ? 'restricted now' : 'no longer restricted'}: connect again` };
   return context.check('SUBSCRIBE', [...context.deliveries.all()].flatMap(planContinuation), access);
 }
 

@@ -101,12 +101,12 @@ export class TransactionHandler {
     return false;
   }
 
-  /** Checks the plans of the transaction again if the permissions have changed since its SENDs. */
+  /** Checks the plans of the transaction again that may have changed since its SENDs. */
   #findForbidden({ generation, plans }: Transaction): FrameError | null {
-    if (generation === this.#context.access.generation) return null;
+    const isCurrent = generation === this.#context.access.generation;
     const fault = this.#context.check(
       'COMMIT: SEND',
-      plans.flatMap(({ lines }) => lines),
+      plans.flatMap(({ lines, dependsOnBinding }) => (isCurrent && !dependsOnBinding ? [] : lines)),
     );
     return fault && { ...fault, hint: 'The transaction had no effect.' };
   }

@@ -1,0 +1,92 @@
+// What is open to restricted users (ADR 0049). An action, a kind of destination or a header that is not listed is closed.
+import { isComposite } from '@lockstep/core';
+import {
+  isNamedDestination,
+  isOwnTemporary,
+  isTemporary,
+  isVirtualTopicQueue,
+  matchesAdvisories,
+  parseStatisticsName,
+  temporaryOwnerOf,
+} from '@lockstep/kernel';
+
+import type { Action } from '../access.ts';
+import type { Frame } from '../codec/index.ts';
+import { brokerFrames } from '../headers/frame-headers.ts';
+import { findAsking, headerMatrices } from '../headers/header-matrix.ts';
+import type { HeaderRow } from '../headers/header-use.ts';
+import { quoteForError } from '../session/frame-error.ts';
+import type { FrameError } from '../session/frame-error.ts';
+import { withConsumerOptions } from '../session/names/destination.ts';
+import { NOT_STORED_NAMES } from '../session/send/attributes.ts';
+
+/** The others ask whether a reader may get a message, or an ERROR may name a destination. */
+const openActions: ReadonlySet<Action> = new Set(['read', 'write', 'readSource', 'inherit', 'see']);
+
+/** Whether the permissions may grant this line of a plan to a restricted user. See `Access.denies`. */
+export function isOpenToRestricted(action: Action, destination: string | null, temporaryOwner: string | null): boolean {
+  if (destination === null || !openActions.has(action) || isComposite(destination)) return false;
+  // No permission would limit what the user stores in a temporary queue of its own.
+  if (isTemporary(destination)) return (action === 'write') !== (temporaryOwnerOf(destination) === temporaryOwner);
+  const isOfBroker = matchesAdvisories(destination) || parseStatisticsName(destination) !== null;
+  return isNamedDestination(destination) && !isOfBroker && !isVirtualTopicQueue(destination);
+}
+
+/** By the first name of each header. */
+const openHeaders: Readonly<Record<keyof typeof headerMatrices, readonly string[]>> = {
+  SEND: [
+    ...['transaction', 'reply-to', 'user-id', 'timestamp', 'correlation-id', 'persistent', 'priority'],
+    ...['expires', 'ttl', 'expiration', 'duplicate-id', 'lockstep-copy-of'],
+  ],
+  SUBSCRIBE: [
+    ...['ack', 'prefetch-count', 'consumer-window-size', 'selector', 'browser', 'transformation'],
+    ...['activemq.noLocal', 'activemq.retroactive', 'activemq.maximumPendingMessageLimit'],
+    ...['ack-timeout', 'max-deliveries', 'redelivery-delay', 'redelivery-backoff'],
+    ...['x-stream-offset', 'x-stream-origin', 'x-stream-filter', 'x-stream-match-unfiltered'],
+  ],
+  UNSUBSCRIBE: ['drain'],
+  ACK: ['transaction'],
+  NACK: ['transaction', 'action', 'delay', 'requeue', 'error'],
+};
+
+const closedRows: ReadonlyMap<string, readonly HeaderRow<never>[]> = new Map(
+  Object.entries(headerMatrices).map(([command, { rows }]) => {
+    const open = openHeaders[command as keyof typeof openHeaders];
+    return [command, rows.filter(({ rule }) => !open.includes(rule.names[0]!))];
+  }),
+);
+
+/** Receivers take these for the broker's word, and a MESSAGE would have them as the sender wrote them. */
+const trustedHeaders: readonly string[] = [
+  ...brokerFrames
+    .flatMap(([frame, headers]) => (frame === 'MESSAGE' ? headers.map(([name]) => name) : []))
+    .filter((name) => !NOT_STORED_NAMES.includes(name) && !openHeaders.SEND.includes(name)),
+  ...['JMSXUserID', '_AMQ_VALIDATED_USER', 'JMSReplyTo'],
+];
+
+export const restrictedHint =
+  'A restricted user sends plain messages, subscribes without leaving anything behind, and makes requests with /temp-queue/NAME as reply-to. See `restricted` in the settings.';
+
+/** Returns the error for a header that the broker would obey, and that is closed to restricted users; otherwise null. */
+export function refuseClosedHeaders(frame: Frame): FrameError | null {
+  const { command } = frame;
+  const refuse = (header: string): FrameError => ({
+    message: `${command}: ${header} is closed to restricted users`,
+    hint: restrictedHint,
+  });
+  const source = command === 'SUBSCRIBE' ? withConsumerOptions(frame, frame.header('destination') ?? '') : frame;
+  for (const row of closedRows.get(command) ?? []) {
+    const header = findAsking(source, row);
+    if (header !== null) return refuse(header);
+  }
+  if (command !== 'SEND') return null;
+  const forged = trustedHeaders.find((name) => frame.findOtherValue(name, () => false) !== undefined);
+  if (forged !== undefined) return refuse(`the header ${forged}`);
+  // The broker translates the first `reply-to`, and some libraries of receivers take the last.
+  let count = 0;
+  const replyTo = frame.findOtherValue(
+    'reply-to',
+    (value) => value === '' || (++count === 1 && value === frame.header('reply-to') && isOwnTemporary(value.trim())),
+  );
+  return replyTo === undefined ? null : refuse(`reply-to:${quoteForError(replyTo)}`);
+}

@@ -1,0 +1,146 @@
+import type { Clock, Timer } from '@lockstep/kernel';
+
+import type { Access, RestrictedLimits } from '../access.ts';
+import type { Frame } from '../codec/index.ts';
+import { describeUser } from '../session/frame-error.ts';
+import type { FrameError } from '../session/frame-error.ts';
+import { refuseClosedHeaders } from './open-features.ts';
+
+/** A user may be this far ahead of its rate. */
+const burstMs = 1000;
+/** The part of a frame that an ACK counts as. Its number depends on what others send. */
+const ackShare = 0.1;
+
+/** The parts of `SessionContext` that count for the limits. */
+interface CountedSession {
+  readonly access: Access;
+  readonly deliveries: { readonly count: number };
+  readonly temporary: { readonly created: number };
+  readonly transactions: { readonly chargedBytes: number };
+  readonly events: { onWaitEnded?(): void };
+}
+
+/** What one user takes of this node. */
+interface Usage {
+  readonly sessions: Set<CountedSession>;
+  /** The time at which the user's frames so far are within its rate. */
+  paidUntilMs: number;
+}
+
+/** Counts what each restricted user takes of this node, over all its connections and virtual hosts. */
+export class RestrictedUsers {
+  readonly #clock: Clock;
+  /** An entry outlasts its connections until it is paid, so that a new connection brings no new burst. */
+  readonly #usage = new Map<string, Usage>();
+  #sweepSize = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Admits a session whose access has these limits. Clients without a login count by their address. */
+  enter(context: CountedSession, limits: RestrictedLimits, address: string): RestrictedSession | FrameError {
+    const { user } = context.access;
+    const key = user === null ? `address ${address}` : `user ${user}`;
+    if (this.#usage.size > this.#sweepSize) this.#sweep();
+    const usage = this.#usage.get(key) ?? { sessions: new Set(), paidUntilMs: -Infinity };
+    if (usage.sessions.size >= limits.maxConnections)
+      return exceeded('CONNECT', context.access, limits, 'maxConnections', 'connections');
+    this.#usage.set(key, usage);
+    return new RestrictedSession(context, limits, usage, this.#clock);
+  }
+
+  #sweep(): void {
+    const nowMs = this.#clock.monotonicMs();
+    for (const [key, { sessions, paidUntilMs }] of this.#usage)
+      if (sessions.size === 0 && paidUntilMs <= nowMs) this.#usage.delete(key);
+    this.#sweepSize = 2 * this.#usage.size;
+  }
+}
+
+/** Holds one session of a restricted user to the open headers and to the user's limits. */
+export class RestrictedSession {
+  readonly #context: CountedSession;
+  readonly #firstLimits: RestrictedLimits;
+  readonly #usage: Usage;
+  readonly #clock: Clock;
+  #timer: Timer | null = null;
+
+  constructor(context: CountedSession, limits: RestrictedLimits, usage: Usage, clock: Clock) {
+    this.#context = context;
+    this.#firstLimits = limits;
+    this.#usage = usage;
+    this.#clock = clock;
+    usage.sessions.add(context);
+    this.#waitForRate();
+  }
+
+  /** Whether the next frame must wait for `SessionEvents.onWaitEnded`, because the user is ahead of its rate. */
+  get isWaiting(): boolean {
+    return this.#timer !== null;
+  }
+
+  /** Counts the frame for the rate, and returns the reason to refuse it or null. */
+  admit(frame: Frame): FrameError | null {
+    const { command, head, bodyLength } = frame;
+    const { maxFramesPerSecond, maxBytesPerSecond } = this.#limits;
+    const frames = command === 'ACK' ? ackShare : 1;
+    const seconds = Math.max(frames / maxFramesPerSecond, (head.end - head.start + bodyLength) / maxBytesPerSecond);
+    this.#usage.paidUntilMs = Math.max(this.#usage.paidUntilMs, this.#clock.monotonicMs()) + 1000 * seconds;
+    this.#waitForRate();
+    const grows = command !== 'COMMIT' && command !== 'ABORT' && frame.header('transaction') !== undefined;
+    if (grows && this.#sum(({ transactions }) => transactions.chargedBytes) >= maxBytesPerSecond)
+      return exceeded(command, this.#context.access, this.#limits, 'maxBytesPerSecond', 'bytes in open transactions');
+    return refuseClosedHeaders(frame);
+  }
+
+  refuseSubscription(): FrameError | null {
+    if (this.#sum(({ deliveries }) => deliveries.count) < this.#limits.maxSubscriptions) return null;
+    return exceeded('SUBSCRIBE', this.#context.access, this.#limits, 'maxSubscriptions', 'subscriptions');
+  }
+
+  /** A temporary queue can hold messages until its connection ends, so it counts that long. */
+  refuseTemporary(command: string): FrameError | null {
+    if (this.#sum(({ temporary }) => temporary.created) < this.#limits.maxTemporaryQueues) return null;
+    return exceeded(command, this.#context.access, this.#limits, 'maxTemporaryQueues', 'temporary destinations');
+  }
+
+  leave(): void {
+    this.#usage.sessions.delete(this.#context);
+    this.#timer?.cancel();
+  }
+
+  /** A session that is no longer restricted ends within a few turns. */
+  get #limits(): RestrictedLimits {
+    return this.#context.access.restriction ?? this.#firstLimits;
+  }
+
+  #sum(countOf: (session: CountedSession) => number): number {
+    let sum = 0;
+    for (const session of this.#usage.sessions) sum += countOf(session);
+    return sum;
+  }
+
+  #waitForRate(): void {
+    const waitMs = this.#usage.paidUntilMs - this.#clock.monotonicMs() - burstMs;
+    if (waitMs <= 0 || this.#timer !== null) return;
+    this.#timer = this.#clock.setTimer(waitMs, () => {
+      this.#timer = null;
+      this.#context.events.onWaitEnded?.();
+    });
+  }
+}
+
+function exceeded(
+  command: string,
+  { user }: Access,
+  limits: RestrictedLimits,
+  key: keyof RestrictedLimits,
+  what: string,
+): FrameError {
+  return {
+    message: `${command}: ${describeUser(user)} has reached its limit of ${limits[key]} ${what} at this node`,
+    hint: `The limit is restricted.${key} in the settings. It counts for all connections of the user together.`,
+    isTemporary: true,
+  };
+}

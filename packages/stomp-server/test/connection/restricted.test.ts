@@ -1,0 +1,158 @@
+import t from 'tap';
+
+import { fullAccess } from '../../src/access.ts';
+import type { RestrictedLimits } from '../../src/access.ts';
+import { isOpenToRestricted } from '../../src/restricted/open-features.ts';
+import { ConnectionBench } from './support.ts';
+import type { RawClient } from './support.ts';
+
+const limits: RestrictedLimits = {
+  maxConnections: 2,
+  maxSubscriptions: 3,
+  maxTemporaryQueues: 2,
+  maxFramesPerSecond: 100,
+  maxBytesPerSecond: 10_000,
+};
+
+/** Every user is restricted while `state.restriction` is set. */
+async function start(): Promise<{ bench: ConnectionBench; state: { restriction: RestrictedLimits | null } }> {
+  const state: { restriction: RestrictedLimits | null } = { restriction: limits };
+  const bench = await ConnectionBench.start({
+    access: {
+      admit({ login: user = null }, _from, answer) {
+        const access = {
+          ...fullAccess,
+          user,
+          get restriction() {
+            return state.restriction;
+          },
+        };
+        answer({ outcome: 'admitted', access });
+        return () => {};
+      },
+    },
+  });
+  return { bench, state };
+}
+
+async function answerTo(bench: ConnectionBench, client: RawClient, head: string, body = ''): Promise<string> {
+  await bench.until(() => client.frames.length > 0);
+  const before = client.frames.length;
+  client.send(`${head}\nreceipt:r\n\n${body}\0`);
+  await bench.until(() => client.frames.length > before);
+  return client.frames.at(-1)!;
+}
+
+const sendsOf = ({ broker }: ConnectionBench) => broker.requests.filter((one) => one.type === 'send');
+
+t.test('only plain reading and writing are open', (t) => {
+  const [own, foreign] = ['/remote-temp-queue/1.me', '/remote-temp-queue/1.you'];
+  for (const name of ['/queue/a', '/topic/a.>', '/queue/a::b', own]) t.ok(isOpenToRestricted('read', name, 'me'), name);
+  t.ok(isOpenToRestricted('write', foreign, 'me'));
+  const closed = [
+    '/queue/a,/queue/b',
+    '/dsub/a',
+    '/scheduled/jobs',
+    '/queue/Consumer.A.VirtualTopic.x',
+    '/topic/ActiveMQ.>',
+  ];
+  for (const name of [...closed, foreign]) t.notOk(isOpenToRestricted('read', name, 'me'), name);
+  for (const name of [own, '/topic/ActiveMQ.Scheduler.Management', '/queue/ActiveMQ.Statistics.Broker'])
+    t.notOk(isOpenToRestricted('write', name, 'me'), name);
+  for (const action of ['declare', 'define', 'redefine', 'end', 'share', 'borrowName', 'manage'] as const)
+    t.notOk(isOpenToRestricted(action, '/queue/a', 'me'), action);
+  t.end();
+});
+
+t.test('headers that declare, schedule, redirect or speak for the broker are refused', async (t) => {
+  const { bench } = await start();
+  const [send, subscribe] = ['SEND\ndestination:/queue/a\n', 'SUBSCRIBE\nid:1\ndestination:/topic/a'];
+  const frames = [
+    ...['AMQ_SCHEDULED_DELAY:1', '_AMQ_SCHED_DELIVERY:1', 'x-queue-type:stream', 'x-expires:1', 'JMSXGroupID:g'].map(
+      (one) => send + one,
+    ),
+    ...['reply-to:/queue/b', 'reply-to:/temp-queue/r\nreply-to:/queue/b', 'reply-to:\nreply-to:/temp-queue/r'].map(
+      (one) => send + one,
+    ),
+    ...['original-destination:/queue/b', 'JMSXUserID:root', 'gap:true', 'destination-type:MULTICAST'].map(
+      (one) => send + one,
+    ),
+    ...['\nx-queue-name:q', '\ndurable:true\nauto-delete:false', '\nexclusive:true', '?consumer.exclusive=true'].map(
+      (one) => subscribe + one,
+    ),
+  ];
+  for (const [i, frame] of frames.entries())
+    t.match(await answerTo(bench, await bench.connected(`login:u${i}\n`), frame), /closed to restricted users/, frame);
+  t.same(
+    bench.broker.requests.filter(({ type }) => type !== 'endSession'),
+    [],
+  );
+});
+
+t.test('a message keeps its own headers, names its sender, and has a private duplicate id', async (t) => {
+  const { bench } = await start();
+  for (const login of ['a:n', 'bob']) {
+    const client = await bench.connected(`login:${login}\nclient-id:service\n`);
+    t.match(
+      await answerTo(bench, client, 'SEND\ndestination:/queue/a\nduplicate-id:1\nx-own:1\npriority:5'),
+      /RECEIPT/,
+    );
+  }
+  const [first, second] = sendsOf(bench).map(({ message }) => message);
+  t.equal(Buffer.from(first!.headerBlock).toString(), 'user-id:a\\cn\nduplicate-id:1\nx-own:1\n');
+  t.not(first!.attributes!.duplicateId, second!.attributes!.duplicateId);
+  t.notOk(bench.broker.requests.some(({ type }) => type === 'claim'));
+});
+
+t.test('the limits count for all connections of a user', async (t) => {
+  const { bench } = await start();
+  const ann = (): Promise<RawClient> => bench.connected('login:ann\n');
+  const [one, two] = [await ann(), await ann()];
+  const [third, bob] = [await ann(), await bench.connected('login:bob\n')];
+  await bench.pass(100);
+  t.match([third.frames[0], bob.frames[0]], [/limit of 2 connections/, /CONNECTED/]);
+  for (const id of [1, 2, 3]) await answerTo(bench, one, `SUBSCRIBE\nid:${id}\ndestination:/topic/a`);
+  t.match(await answerTo(bench, two, 'SUBSCRIBE\nid:1\ndestination:/topic/a'), /limit of 3 subscriptions/);
+  for (const id of [1, 2, 3]) await answerTo(bench, one, `UNSUBSCRIBE\nid:${id}`);
+  for (const id of [1, 2]) {
+    await answerTo(bench, one, `SUBSCRIBE\nid:t\ndestination:/temp-queue/${id}`);
+    await answerTo(bench, one, 'UNSUBSCRIBE\nid:t');
+  }
+  t.match(
+    await answerTo(bench, await ann(), 'SEND\ndestination:/queue/a\nreply-to:/temp-queue/3'),
+    /limit of 2 temporary/,
+  );
+  await answerTo(bench, one, 'BEGIN\ntransaction:t');
+  const inTransaction = 'SEND\ndestination:/queue/a\ntransaction:t';
+  t.match(await answerTo(bench, one, inTransaction, 'x'.repeat(10_000)), /RECEIPT/);
+  t.match(await answerTo(bench, one, inTransaction), /bytes in open transactions/);
+});
+
+t.test('a user above its rate is read more slowly, also on a new connection', async (t) => {
+  const { bench } = await start();
+  const ann = await bench.connected('login:ann\n');
+  ann.send('SEND\ndestination:/queue/a\n\n\0'.repeat(400));
+  await bench.pass(1000);
+  t.ok(Math.abs(sendsOf(bench).length - 200) < 10, 'a burst and one second');
+  await bench.pass(2100);
+  t.same([sendsOf(bench).length, ann.frames.length], [400, 1]);
+  await answerTo(bench, ann, 'SEND\ndestination:/queue/a', 'x'.repeat(50_000));
+  ann.connection.destroy();
+  await bench.pass(100);
+  for (const login of ['ann', 'bob'])
+    (await bench.connected(`login:${login}\n`)).send('SEND\ndestination:/queue/a\n\n\0');
+  await bench.pass(3000);
+  t.equal(sendsOf(bench).length, 402, 'only bob has sent');
+  await bench.pass(3000);
+  t.equal(sendsOf(bench).length, 403);
+});
+
+t.test('a connection ends when its user becomes restricted', async (t) => {
+  const { bench, state } = await start();
+  state.restriction = null;
+  const ann = await bench.connected('login:ann\n');
+  state.restriction = limits;
+  bench.broker.endpoints.get(bench.broker.session)!.recheckAccess();
+  await bench.until(() => ann.frames.length > 1);
+  t.match(ann.frames[1], /restricted now: connect again/);
+});

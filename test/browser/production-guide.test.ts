@@ -1,0 +1,148 @@
+/** Follows docs/operate/browsers.md with the packed package, real tokens and a real browser. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+
+import t from 'tap';
+
+import { connect } from '@lockstep/client';
+
+import { Guide } from '../harness/guide.ts';
+import { ProcessCluster } from '../harness/process-cluster.ts';
+import type { ProcessNode } from '../harness/process-cluster.ts';
+import { lockstep } from '../harness/program-runs.ts';
+import { RawClient } from '../harness/raw-client.ts';
+import { until } from '../harness/until.ts';
+import { prepareFolder } from '../logins/guarded-node.ts';
+import { Issuer } from '../logins/issuer.ts';
+import { freshEnvironment, runCommand, testedTarball } from '../package/run-command.ts';
+import { Chromium } from './chromium.ts';
+
+// The suite's runner limits the time of this file.
+t.setTimeout(0);
+
+const guide = new Guide('docs/operate/browsers.md');
+const { folder, tls } = await prepareFolder(t);
+const installed = join(folder, 'node_modules/lockstep');
+mkdirSync(installed, { recursive: true });
+await runCommand(['tar', '-xzf', await testedTarball(folder), '--strip-components=1'], { cwd: installed });
+
+const password = (await lockstep('passwd', 'all', '--password', 'secret')).stdout.trim();
+const config = JSON.stringify({ users: [{ name: 'rescue', password, groups: ['ops'] }] });
+const [issuer, chromium, cluster] = await Promise.all([
+  Issuer.start(tls),
+  Chromium.start(),
+  ProcessCluster.start({ config, login: 'rescue:secret' }),
+]);
+t.teardown(async () => {
+  issuer.close();
+  await Promise.all([chromium.stop(), cluster.stop(!t.passing())]);
+});
+const master = await cluster.settled();
+await cluster.logged(master, /all members support feature level/);
+const slave = cluster.nodes.find((node) => node !== master)!;
+const adminAs = (login: string): string => `http://${login}:secret@127.0.0.1:${slave.adminPort}`;
+const uriOf = (address: (node: ProcessNode) => string): string =>
+  `failover:(${[master, slave].map(address).join(',')})?randomize=false`;
+const tcpUri = uriOf((node) => cluster.uriOf(node));
+const tokenOf = (sub: string, groups: readonly string[] = ['customers']): Promise<string> =>
+  issuer.sign({ sub, groups, aud: 'lockstep' });
+
+const settings = guide
+  .next('restricted:')
+  .replaceAll('scrypt$…', () => password)
+  .replace("'https://login.example.com'", `'${issuer.url}', ca: '${tls.ca}'`);
+writeFileSync(join(folder, 'browsers.yaml'), settings);
+const applied = await lockstep(
+  'settings',
+  'apply',
+  join(folder, 'browsers.yaml'),
+  '--yes',
+  '--admin',
+  adminAs('rescue'),
+);
+if (applied.code !== 0 || applied.stderr !== '')
+  throw new Error(`the settings must apply without a warning: ${applied.stderr}`);
+
+for (const service of ['orders', 'notifier']) {
+  writeFileSync(join(folder, `${service}.mjs`), guide.next(`login: '${service}'`));
+  const env = { ...freshEnvironment(), BROKER: tcpUri, PASSCODE: 'secret' };
+  const args = ['-u', 'NODE_OPTIONS', 'node', `${service}.mjs`];
+  const child = spawn('env', args, { cwd: folder, env, stdio: ['ignore', 'ignore', 'inherit'] });
+  t.teardown(() => void child.kill('SIGKILL'));
+}
+
+const user = 'user_2abc';
+const script = guide.next("from '/client.js'");
+const files: Readonly<Record<string, () => string | Promise<string>>> = {
+  '/': () => `<!doctype html><button></button><script type="module">${script}</script>`,
+  '/client.js': () => readFileSync(join(installed, 'build/browser/client.js'), 'utf8'),
+  '/session': () => JSON.stringify({ user, broker: uriOf(({ wsPort }) => `ws://127.0.0.1:${wsPort}`) }),
+  '/token': () => tokenOf(user),
+};
+const server = createServer(({ url = '' }, response) => {
+  const type = url.endsWith('.js') ? 'text/javascript' : 'text/html';
+  void Promise.resolve(files[url]?.()).then((text) => response.writeHead(200, { 'content-type': type }).end(text));
+});
+await once(server.listen(0, '127.0.0.1'), 'listening');
+t.teardown(() => server.close().closeAllConnections());
+const page = await chromium.open(`http://127.0.0.1:${(server.address() as AddressInfo).port}/`);
+const shows = (condition: string): Promise<unknown> =>
+  until(condition, async () => (await page.evaluate(condition)) === true);
+await shows("document.querySelector('button')?.onclick instanceof Function");
+
+t.test('a page orders and is notified, and the operator and Prometheus watch', async (t) => {
+  t.same(guide.rest, []);
+  await using operator = await connect(tcpUri, { login: 'ann', passcode: 'secret' });
+  const all = await operator.subscribe('/topic/user.>', { ack: 'auto' });
+  await page.evaluate("document.querySelector('button').click()");
+  await shows("['Ordered tea.', 'tea is on its way.'].every((text) => document.body.textContent.includes(text))");
+  const { value: seen } = await all[Symbol.asyncIterator]().next();
+  t.equal(seen!.headers.get('destination'), '/topic/user.user_5f2abc.news');
+
+  const metrics = (authorization: string): Promise<Response> =>
+    fetch(`http://127.0.0.1:${slave.adminPort}/metrics`, { headers: { authorization } });
+  t.match(await (await metrics(`Basic ${btoa('prometheus:secret')}`)).text(), '/queue/commands');
+  t.equal((await metrics(`Bearer ${await tokenOf(user)}`)).status, 403);
+  const tried = await lockstep('users', 'test', '--password', await tokenOf(user), '--admin', adminAs('ann'));
+  t.match(tried.stdout, /^restricted +ok[^]*\/topic\/user\.user_5f2abc\.> +read/m);
+});
+
+t.test('a stranger gets nothing else, and holds up no service', async (t) => {
+  await using eve = await connect(cluster.uriOf(slave), { passcode: await tokenOf('eve') });
+  const closed = [
+    { 'reply-to': '/queue/notifications' },
+    { AMQ_SCHEDULED_CRON: '* * * * *' },
+    { 'x-queue-type': 'stream', 'x-max-length-bytes': '1' },
+  ];
+  for (const headers of closed)
+    await t.rejects(eve.send('/queue/commands', {}, { headers }), /closed to restricted users/);
+  await t.rejects(eve.send('/queue/commands', {}, { headers: { 'user-id': user } }), /but the sender is user eve/);
+  await t.rejects(eve.subscribe('/topic/user.user_5f2abc.>'), /no read permission/);
+  await t.rejects(eve.subscribe('/topic/ActiveMQ.Advisory.>'), /is restricted/);
+  await using groupless = await connect(cluster.uriOf(slave), { passcode: await tokenOf('nobody', []) });
+  await t.rejects(groupless.subscribe('/topic/ActiveMQ.Advisory.>'), /is restricted/);
+
+  const hoarder = await RawClient.accepted(
+    slave.stompPort,
+    `CONNECT\naccept-version:1.2\npasscode:${await tokenOf('max')}\n\n\0`,
+  );
+  t.teardown(() => hoarder.drop());
+  hoarder.say('SUBSCRIBE\nid:r\ndestination:/temp-queue/r\nack:client\n\n\0');
+  const request = 'SEND\ndestination:/queue/commands\nreply-to:/temp-queue/r\n';
+  hoarder.say(`${`${request}\n{"item":"x"}\0`.repeat(120)}${request}receipt:last\n\n{"item":"x"}\0`);
+  await hoarder.receipt('last');
+  t.same((await eve.request('/queue/commands', { item: 'milk' })).json(), { ordered: 'milk' });
+});
+
+t.test('the page goes on after its node is killed', async (t) => {
+  await cluster.kill(master);
+  await page.evaluate(
+    "document.body.replaceChildren(document.querySelector('button')), document.querySelector('button').click()",
+  );
+  await shows("['Ordered tea.', 'tea is on its way.'].every((text) => document.body.textContent.includes(text))");
+  t.notMatch(await page.evaluate('document.body.textContent'), /milk|x is/);
+});
