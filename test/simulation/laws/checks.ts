@@ -11,6 +11,7 @@ import { checkDisclosures } from './rights/disclosures.ts';
 import { checkFlows } from './rights/flows.ts';
 import { checkHosts } from './rights/hosts.ts';
 import { checkLeftovers } from './rights/leftovers.ts';
+import { checkRestricted } from './rights/restricted.ts';
 import { checkTopicLimits } from './rights/topic-limits.ts';
 import type { Run } from './run.ts';
 
@@ -29,6 +30,7 @@ const lawChecks: readonly ((scene: Scene, stage: Backstage) => LawCheck)[] = [
 
 export function checksOf({ law }: Run): typeof lawChecks {
   if (law === 'changes') return [checkChanges, checkGuarantees];
+  if (law === 'restricted') return [checkRestricted, checkGuarantees, checkFlows];
   if (law === 'order') return [checkOrder];
   return law === 'gaps' ? [checkGaps] : lawChecks;
 }

@@ -5,6 +5,7 @@ import { drawGapRun } from './gaps/draw-gaps.ts';
 import { judge } from './judge.ts';
 import type { Finding } from './law-check.ts';
 import { drawOrderRun } from './order/draw-order.ts';
+import { withRestrictedUsers } from './rights/restricted.ts';
 import type { Run } from './run.ts';
 import { describeRun, shrink } from './shrink.ts';
 
@@ -21,6 +22,7 @@ interface LawSeedOptions extends Pick<SeedOptions, 'seed' | 'log'> {
 /** Some seeds have a second run, for one law. */
 function drawSecondRun(seed: number): Run | null {
   if (seed % 10 === 0) return drawChangeRun(seed);
+  if (seed % 5 === 1) return withRestrictedUsers(drawRun(seed));
   if (seed % 5 === 2) return drawOrderRun(seed);
   return seed % 5 === 3 ? drawGapRun(seed) : null;
 }

@@ -11,7 +11,10 @@ export type Entry = Readonly<Record<string, unknown>>;
 
 export const sections = ['users', 'virtualHosts', 'permissions', 'destinations', 'exchanges', 'links'] as const;
 export type Section = (typeof sections)[number];
-export type Settings = { readonly [Key in Section]?: readonly Entry[] } & { readonly hosts?: readonly string[] };
+export type Settings = { readonly [Key in Section]?: readonly Entry[] } & {
+  readonly hosts?: readonly string[];
+  readonly restricted?: Entry;
+};
 
 /** Who connects where. A client connects whenever it has a frame to send and no connection. */
 export interface Client {
@@ -109,7 +112,7 @@ export interface Repetition {
 export interface Run {
   readonly seed: number;
   /** The run is made for this law, and has no checks of the others. */
-  readonly law?: 'gaps' | 'changes' | 'order';
+  readonly law?: 'gaps' | 'changes' | 'order' | 'restricted';
   /** The size of `paris`. `rome` has one node. */
   readonly nodes: number;
   /** The brokers have no users and no settings. */

@@ -74,7 +74,8 @@ export async function describeRun(run: Run, rule: string): Promise<string> {
   for (const broker of Object.keys(run.settings) as BrokerName[]) {
     lines.push(`settings of ${broker}${broker === 'paris' && run.nodes > 1 ? ` (${run.nodes} nodes)` : ''}:`);
     for (const [section, entries] of Object.entries(firstSettings(run, broker))) {
-      if ((entries as unknown[]).length === 0) continue;
+      if (!Array.isArray(entries)) lines.push(`  ${section}: ${flow(entries)}`);
+      if (!Array.isArray(entries) || entries.length === 0) continue;
       const texts = (entries as unknown[]).map((entry) => flow(entry).replace(`, password: "${passwordHash}"`, ''));
       lines.push(`  ${section}:`, ...texts.map((text) => `    - ${text}`));
     }
