@@ -18,6 +18,7 @@ const cluster = await startWithHosts(3, {
   exchanges: [{ name: 'chat', type: 'topic' }],
   destinations: [{ match: '/queue/Consumer.>', deadLetter: 'individual' }],
   permissions: [
+    { match: '/topic/user.{user}', read: ['web'], write: ['hr'] },
     { match: '/queue/work', read: ['hr'], write: ['web'], create: ['hr'] },
     { match: '/topic/A', read: ['hr'], write: ['hr'] },
     { match: '/queue/Q', read: ['hr'], write: ['hr'] },
@@ -69,6 +70,14 @@ t.test('a binding of A::Q concerns open connections, and a preview says when its
     await run('permissions', 'set', '/topic/A', 'write=hr', '--dry-run'),
     /begin to reach the subscribers of \/queue\/Q/,
   );
+});
+
+t.test("an entry with {user} takes only the reader's own topics out of a pattern", async (t) => {
+  const hr = await open('hr');
+  t.equal(await hr.subscribe('/topic/user.>'), 'RECEIPT');
+  for (const user of ['hr', 'web']) await hr.send(`/topic/user.${user}`, user);
+  await hr.message('web');
+  t.same(hr.bodies, ['web']);
 });
 
 t.test('a preview says what it has checked', async (t) => {

@@ -145,6 +145,8 @@ class Decision {
     switch (action) {
       case 'read':
         return this.#findOtherOwner() ?? this.#needs('read', [name, ...sources]);
+      case 'readOwn':
+        return [name, ...sources].some((one) => this.#rules.closesOwn(who, one)) ? { permission: 'read', destination: name } : null;
       case 'readSource':
         return this.#needs('read', sources);
       case 'share':

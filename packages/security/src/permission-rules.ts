@@ -150,6 +150,13 @@ export class PermissionRules {
     return this.#hasRole(who, 'watch', destination);
   }
 
+  /** Returns whether an entry with `{user}` may keep the client from reading a part of the pattern. */
+  closesOwn({ user, groups }: Grantee, pattern: string): boolean {
+    return this.#rules.some(
+      (rule) => rule.isPerUser && !allows(rule.read, groups) && patternFor(rule, user)?.overlaps(pattern) === true,
+    );
+  }
+
   /** Returns whether an entry with `{user}` gives the destination to another user. */
   belongsToOtherUser({ user }: Grantee, destination: string): boolean {
     if (this.#ruleFor(user, destination)?.isPerUser === true) return false;

@@ -14,6 +14,8 @@ export type Action =
   | 'share'
   /** Use the name of this queue as `x-queue-name`. */
   | 'borrowName'
+  /** Get the user's own topics among those of this pattern, which `read` does not check. */
+  | 'readOwn'
   /** Get what this queue collects from its virtual topic. */
   | 'readSource'
   /** Delete a queue, or delete or replace a durable subscription. */

@@ -4,7 +4,6 @@ import { hasWildcard, splitComposite } from '@lockstep/core';
 import { bareName, isNamedTopic, unqualifiedQueueOf, virtualTopicOf } from '@lockstep/kernel';
 import { explainDenial } from './access.ts';
 import type { Access, Action, Denial } from './access.ts';
-import { levelOfUser } from './codec/index.ts';
 
 export interface PlanLine {
   readonly action: Action;
@@ -65,20 +64,15 @@ export function mayRead(access: Access, queue: string): boolean {
  * Whether a message that a pattern has brought must be left out. The plan checks a pattern by its levels, but
  * `/topic/*.x` also matches `/topic/A::q.x`, which needs the permission for `/topic/A`. Nor does it check the user's
  * own topics in a pattern for all users. The same holds for the pattern in the name of a virtual topic's queue. `topic`: the one from which the queue `destination` has the message.
+ * `checksAll`: false if the subscription has the permission `readOwn`.
  */
-export function isHiddenTopic(access: Access, destination: string, topic: string | null): boolean {
-  if (isNamedTopic(destination)) return mayBeUnchecked(access, destination) && !mayRead(access, destination);
-  if (topic === null || !mayBeUnchecked(access, topic)) return false;
+export function isHiddenTopic(access: Access, destination: string, topic: string | null, checksAll: boolean): boolean {
+  if (isNamedTopic(destination)) return (checksAll || destination.includes('::')) && !mayRead(access, destination);
+  if (topic === null || !(checksAll || topic.includes('::'))) return false;
   const pattern = virtualTopicOf(destination);
   if (pattern === null || !hasWildcard(pattern)) return false;
   const queueOfTopic = destination.slice(0, -bareName(pattern).length) + bareName(topic);
   return access.denies('readSource', queueOfTopic) !== null;
-}
-
-function mayBeUnchecked({ user, owner }: Access, topic: string): boolean {
-  if (user === null || owner === null) return topic.includes('::');
-  // A level differs from its name only if it has an escape.
-  return topic.includes('::') || topic.includes(user) || (topic.includes('_') && topic.includes(levelOfUser(user)));
 }
 
 /** The lines for each `/queue/Q` whose subscribers get a message that enters `/queue/A::Q`. */

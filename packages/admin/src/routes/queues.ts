@@ -194,9 +194,10 @@ export function addQueueRoutes(
       const denied = findDenied(access, await planBoundTopics(node, queue));
       if (denied !== null)
         return reply.code(403).send({ reason: `${queue}: it is bound to a topic that the user may not read` });
+      const checksAll = access.denies('readOwn', queue) !== null;
       const shown = page.messages.filter(
         ({ headers }) =>
-          !isHiddenTopic(access, plainName(headers['destination'] ?? ''), headers['original-destination'] ?? null),
+          !isHiddenTopic(access, plainName(headers['destination'] ?? ''), headers['original-destination'] ?? null, checksAll),
       );
       return reply.send({ ...page, messages: shown });
     },

@@ -21,7 +21,7 @@ import { withConsumerOptions } from '../session/names/destination.ts';
 import { NOT_STORED_NAMES } from '../session/send/attributes.ts';
 
 /** The others ask whether a reader may get a message, or an ERROR may name a destination. */
-const openActions: ReadonlySet<Action> = new Set(['read', 'write', 'readSource', 'inherit', 'see']);
+const openActions: ReadonlySet<Action> = new Set(['read', 'write', 'readOwn', 'readSource', 'inherit', 'see']);
 
 /** Whether the permissions may grant this line of a plan to a restricted user. See `Access.denies`. */
 export function isOpenToRestricted(action: Action, destination: string | null, temporaryOwner: string | null): boolean {

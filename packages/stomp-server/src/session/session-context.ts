@@ -122,7 +122,12 @@ export class SessionContext {
     );
     this.exchanges = new ExchangeDestinations(exchanges && (() => exchanges(this.broker.host)));
     this.deliveries = new Deliveries(writer, this.temporary, broker, {
-      isHidden: (destination, topic) => isHiddenTopic(this.access, destination, topic),
+      isHidden: (subscription, destination, topic) => {
+        const { generation } = this.access;
+        if (subscription.ownTopics?.generation !== generation)
+          subscription.ownTopics = { generation, areClosed: !this.permits('readOwn', subscription.destination) };
+        return isHiddenTopic(this.access, destination, topic, subscription.ownTopics.areClosed);
+      },
       leaveOut: ({ number, destination, hasEnded }, tag) => {
         if (hasEnded) return;
         const token = this.unanswered.add('SUBSCRIBE', destination, undefined, 0, true);

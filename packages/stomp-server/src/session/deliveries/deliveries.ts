@@ -30,7 +30,7 @@ function takeTags(subscription: Subscription): WrittenMessages {
 
 /** Keeps the messages of some topics from the client: see `isHiddenTopic`. */
 interface HiddenTopics {
-  isHidden(destination: string, topic: string | null): boolean;
+  isHidden(subscription: Subscription, destination: string, topic: string | null): boolean;
   /** Settles the message in the client's place. */
   leaveOut(subscription: Subscription, tag: number): void;
 }
@@ -155,7 +155,7 @@ export class Deliveries {
     if (subscription.hasUnnamedTopics) {
       const isGap = subscription.owesGap || delivery.isGap === true;
       const { destination, topic = null } = delivery.message;
-      const isHidden = this.#hidden.isHidden(plainName(destination), topic);
+      const isHidden = this.#hidden.isHidden(subscription, plainName(destination), topic);
       subscription.owesGap = isHidden && isGap;
       if (isHidden) return this.#hidden.leaveOut(subscription, delivery.tag);
       if (isGap) delivery = { ...delivery, isGap };

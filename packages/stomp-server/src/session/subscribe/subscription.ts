@@ -85,6 +85,8 @@ export class Subscription {
   showsTopics = false;
   /** It can get the messages of topics that it does not name. */
   hasUnnamedTopics = false;
+  /** Whether the permissions of that generation keep some of the user's own topics from it; null: not asked yet. */
+  ownTopics: { readonly generation: number; readonly areClosed: boolean } | null = null;
   /** A gap came with a message that was left out, so the next message reports it. */
   owesGap = false;
   /** See `ParsedSubscribe.lines`. */
