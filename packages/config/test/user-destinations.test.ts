@@ -122,7 +122,9 @@ t.test("a pattern for all users leaves out the reader's own topics if their entr
   const access = { ...fullAccess, ...who, owner: who.user, denies };
   t.equal(denies('read', '/topic/user.>'), null);
   t.same(
-    ['/topic/user.o_5fp.x', '/topic/user.ann.x'].map((topic) => isHiddenTopic(access, topic, null, denies('readOwn', '/topic/user.>') !== null)),
+    ['/topic/user.o_5fp.x', '/topic/user.ann.x'].map((topic) =>
+      isHiddenTopic(access, topic, null, denies('readOwn', '/topic/user.>') !== null),
+    ),
     [true, false],
   );
 });

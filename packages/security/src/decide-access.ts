@@ -146,7 +146,9 @@ class Decision {
       case 'read':
         return this.#findOtherOwner() ?? this.#needs('read', [name, ...sources]);
       case 'readOwn':
-        return [name, ...sources].some((one) => this.#rules.closesOwn(who, one)) ? { permission: 'read', destination: name } : null;
+        return [name, ...sources].some((one) => this.#rules.closesOwn(who, one))
+          ? { permission: 'read', destination: name }
+          : null;
       case 'readSource':
         return this.#needs('read', sources);
       case 'share':

@@ -197,7 +197,12 @@ export function addQueueRoutes(
       const checksAll = access.denies('readOwn', queue) !== null;
       const shown = page.messages.filter(
         ({ headers }) =>
-          !isHiddenTopic(access, plainName(headers['destination'] ?? ''), headers['original-destination'] ?? null, checksAll),
+          !isHiddenTopic(
+            access,
+            plainName(headers['destination'] ?? ''),
+            headers['original-destination'] ?? null,
+            checksAll,
+          ),
       );
       return reply.send({ ...page, messages: shown });
     },

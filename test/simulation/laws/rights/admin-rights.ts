@@ -1,4 +1,6 @@
-import { isDone } from '../law-check.ts';
+import { parseQueueName } from '@lockstep/admin';
+
+import { isDone, shapeOf } from '../law-check.ts';
 import type { Exchange, LawCheck, Scene } from '../law-check.ts';
 import { describeActor, isGranted, mayUseAdminPort, nameInRoute } from './grants.ts';
 import type { Rights } from './reference.ts';
@@ -31,6 +33,11 @@ function isPermitted(scene: Scene, { route, parameters, body, broker, host }: Ex
 /** Whether the admin port carries out a request that the user has no permission for. */
 export function checkAdminRights(scene: Scene): LawCheck {
   return {
+    runEnded() {
+      for (const { name } of scene.brokers.flatMap((broker) => [...(scene.queues(broker).after?.values() ?? [])]))
+        if (parseQueueName(name) !== name)
+          scene.report({ rule: 'an operator can name every queue', shape: shapeOf(name), detail: name });
+    },
     answered(exchange) {
       const { route, status, answer } = exchange;
       if (status === 500) scene.report({ rule: 'no request breaks the admin port', shape: route, detail: answer });
