@@ -43,13 +43,7 @@ export function seriesLane(id: Pick<SeriesId, 'broker' | 'link'>): string {
   return `${id.broker}/${id.link}`;
 }
 
-const removalPrefix = 'remove:';
-
-/** Returns the name of a broker's series of messages that are deleted instead of sent. No link can have it. */
-export function removalSeriesOf(broker: string): string {
-  return `${removalPrefix}${broker}`;
-}
-
+/** Versions up to 0.5.0 bind messages to such a series in order to delete them. No link can have its name. */
 export function isRemovalSeries({ link }: SeriesId): boolean {
-  return link.startsWith(removalPrefix);
+  return link.startsWith('remove:');
 }
