@@ -103,10 +103,12 @@ t.test('a relief spares subscribers that wait for their turn, or that settle wit
   bench.do(subscribe('settling', 1, '/topic/a'), subscribe('waiting', 1, '/topic/b', 1));
   const [held, first] = ['/topic/a', '/topic/b'].map((to) => tags(bench.do(...times(100, () => send('p', to, 'x')))));
   // No turn follows these requests.
-  const read = (): void => {
-    bench.broker.edge.handle(settle('settling', 1, 'ack', held!.slice(0, 1)), []);
+  const ack = (of: string, acked: readonly number[]): void => {
+    const settlement = { subscription: 1, outcome: 'ack', tags: acked } as const;
+    bench.broker.edge.handle({ type: 'settle', session: session(of), token: 9999, settlement }, []);
   };
-  bench.broker.edge.handle(settle('waiting', 1, 'ack', first!), []);
+  const read = (): void => ack('settling', held!.slice(0, 1));
+  ack('waiting', first!);
   t.same(relieve(bench, node, read), []);
 });
 
