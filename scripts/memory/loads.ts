@@ -31,10 +31,11 @@ function acknowledgeAll(client: StageClient): void {
 /** Waits until the clients have `count` messages together, or have got none for ten seconds. */
 async function receive(clients: readonly StageClient[], count: number): Promise<void> {
   let last = { count: -1, atMs: 0 };
-  await until('the messages', () => {
+  const hasEnded = (): boolean => {
     if (received(clients) > last.count) last = { count: received(clients), atMs: performance.now() };
     return last.count >= count || performance.now() - last.atMs > 10_000;
-  });
+  };
+  await until('the messages', hasEnded, Infinity);
 }
 
 async function judge(clients: readonly StageClient[], wanted: number, messages: number): Promise<Outcome> {
