@@ -282,7 +282,7 @@ function isWatching(request: RequestKind): boolean {
 }
 
 function explainRefusal(access: Access, action: Action, destination: string | null): string | null {
-  // The session that sends the message checks `create`, and other requests create nothing.
+  // The routes that create a queue check `create` themselves.
   return findDenied(access, [{ action, destination, createsNothing: true }])?.reason ?? null;
 }
 

@@ -76,6 +76,17 @@ const summaries = {
   retry: 'Return dead letters that are in the queue, or came from it, to their original queues',
 } as const;
 
+/** The login checks the other permissions. Only the master knows whether an empty queue exists. */
+async function explainMissingCreate(
+  { access, node }: FastifyRequest,
+  action: 'write' | 'moveTo',
+  destination: string,
+): Promise<string | null> {
+  const denied = findDenied(access, [{ action, destination }]);
+  if (denied?.denial.permission !== 'create') return null;
+  return (await node.services.queueAdmin.queue(destination)) === null ? denied.reason : null;
+}
+
 /** Adds operations on queues. Every node accepts them and forwards them to the master. */
 export function addQueueAdminRoutes(server: TypedServer): void {
   const runOperation = async (
@@ -114,10 +125,8 @@ export function addQueueAdminRoutes(server: TypedServer): void {
       body,
     } = request;
     if (body.to === queue) return reply.code(400).send(invalidRequest(`to: the messages are already in ${queue}`));
-    const denied = findDenied(request.access, [{ action: 'moveTo', destination: body.to }]);
-    const needsQueue = denied?.denial.permission === 'create';
-    if (denied !== null && (!needsQueue || (await request.node.services.queueAdmin.queue(body.to)) === null))
-      return reply.code(403).send({ reason: denied.reason });
+    const reason = await explainMissingCreate(request, 'moveTo', body.to);
+    if (reason !== null) return reply.code(403).send({ reason });
     return runOperation(request, reply, { type: 'move', queue, ...body });
   });
 
@@ -178,6 +187,8 @@ export function addPublishRoutes(server: TypedServer): void {
     };
     const options = { preValidation: [refuseCrossOriginRequests, requireJson], bodyLimit, schema };
     server.post(`/api/v1/${kind}s/:name/messages`, options, async (request, reply) => {
+      const reason = await explainMissingCreate(request, 'write', request.params.name);
+      if (reason !== null) return reply.code(403).send({ reason });
       const { headers, body = '', bodyBase64 } = request.body;
       const publication = {
         destination: request.params.name,
