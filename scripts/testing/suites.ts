@@ -176,7 +176,16 @@ export const suites: readonly [Suite, ...Suite[]] = [
       'test/build/deploy/chart.test.js',
       'test/build/deploy/alert-rules.test.js',
     ],
-    slowest: named('cluster', 'alarms', 'bad-input', 'member-alarms', 'members', 'restore', 'settings', 'surviving-clients'),
+    slowest: named(
+      'cluster',
+      'alarms',
+      'bad-input',
+      'member-alarms',
+      'members',
+      'restore',
+      'settings',
+      'surviving-clients',
+    ),
     // Full loads, and files that start many clusters for what the simulation also tries.
     nightly: [
       ...named('cluster', 'bench', 'bursts', 'cluster-start', 'member-alarms', 'members', 'name-lookups'),

@@ -42,7 +42,8 @@ t.test('a dry run admits no import after another revision', async (t) => {
 });
 
 t.test('the current command restores a host whose name is an alias meanwhile', async (t) => {
-  t.equal((await lockstep('import', file, '--settings', ...admin)).code, 0);
+  const { stdout } = await lockstep('import', file, '--settings', '--json', ...admin);
+  t.match(JSON.parse(stdout), { messages: 1, hosts: { changed: true }, settings: { changed: true } });
   t.match(await queuesOfShop(), [{ name: '/queue/orders', depth: 1 }]);
 });
 

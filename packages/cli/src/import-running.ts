@@ -2,6 +2,7 @@ import type { ListedHost } from '@lockstep/admin';
 import { featureLevels } from '@lockstep/core';
 import { defaultHost, isText, plainName } from '@lockstep/kernel';
 
+import type { ChangeResult, SettingsDocument } from '@lockstep/config';
 import { ExportRewriter } from '@lockstep/node';
 import { CommandError, exitCodes, jsonText, printError } from '@lockstep/platform/program';
 
@@ -62,8 +63,17 @@ export async function importIntoRunning(
     settings === null
       ? undefined
       : (answer.settings ?? (await requestChange('/api/v1/settings', settings, flags).catch(warnOfImported)));
-  if (quiet) ports.print(jsonText({ file, messages, damages, settings: changed }));
+  if (quiet) ports.print(jsonText({ file, messages, damages, ...describeChange(settings?.document, changed) }));
   else if (changed !== undefined) printChange(changed, flags);
+}
+
+/** The fields of `--json`. `hosts` and `policies` name the change that has added the hosts and applied the policies. */
+function describeChange(document: SettingsDocument | undefined, change: ChangeResult | undefined): object {
+  const { differences = [] } = change ?? {};
+  const addsHosts = differences.some((one) => one.section === 'virtualHosts' && one.change === 'added');
+  const hasPolicies =
+    document?.['destinations'] !== undefined || differences.some(({ section }) => section === 'destinations');
+  return { hosts: addsHosts ? change : undefined, policies: hasPolicies ? change : undefined, settings: change };
 }
 
 /** Begins an import, and sends all lines of a checked export but the closing one. `sent`: the number of its messages. */
