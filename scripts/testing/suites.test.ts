@@ -21,11 +21,11 @@ t.test('every test file belongs to a suite, and files with short runs also to th
     all.filter((file) => !run.has(file)),
     [],
   );
-  const unit = new Set([...files('unit'), ...files('commands')]);
+  const unit = new Set([...files('unit'), ...files('programs')]);
   t.same(
     all.filter((file) => file.startsWith('packages/') && !unit.has(file)),
     [],
-    'the unit tests have all tests of the packages, but for the long ones of commands',
+    'the unit tests have all tests of the packages, but for the long ones with processes and sockets',
   );
   for (const file of ['packages/raft-log/build/test/driver/storage/crash.prop', 'test/build/simulation/seeds'])
     t.ok(files('searches').includes(`${file}.test.js`), file);

@@ -43,16 +43,14 @@ const chaos = ['test/build/chaos/gate.test.js', 'scripts/build/endurance/short-r
 /** Minutes of real nodes that grow and lie idle. */
 const growth = ['growth', 'full-heap'].map((name) => `scripts/build/growth/${name}.test.js`);
 
-/** The tests of commands that start many nodes. */
-const longCommands = [
-  'audit.',
-  'backup.',
-  'destinations.',
-  'entrances.',
-  'offline/',
-  'operating.',
-  'virtual-host.',
-].map((name) => `packages/cli/build/test/${name}`);
+/** The long tests of the packages with real processes or sockets. */
+const sockets = 'packages/platform/build/test/clients';
+const longPrograms = [
+  ...['audit.', 'backup.', 'check-config.', 'convert/', 'destinations.', 'entrances.', 'offline/', 'operating.'],
+  ...['send-lines.', 'signals.', 'start.', 'streams.', 'virtual-host.', 'wrong-ports.'],
+]
+  .map((name) => `packages/cli/build/test/${name}`)
+  .concat(sockets);
 
 /** One seed of each kind of simulation. */
 const firstSeeds = 'test/build/simulation/first-seeds.test.js';
@@ -104,7 +102,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
       'test/build/docs',
     ],
     files: ['test/build/deploy/manifests.test.js', firstSeeds],
-    without: [...chaos, ...growth, ...longCommands],
+    without: [...chaos, ...growth, ...longPrograms],
     slowest: [firstSeeds],
     ...sharing,
     startsProgram: commands,
@@ -120,9 +118,9 @@ export const suites: readonly [Suite, ...Suite[]] = [
     env: { SHORT_RUN: '1' },
   },
   {
-    name: 'commands',
-    folders: commands,
-    only: longCommands,
+    name: 'programs',
+    folders: [...commands, sockets],
+    only: longPrograms,
     startsProgram: commands,
     fileSecondsMax: 900,
     env: { SHORT_RUN: '1' },

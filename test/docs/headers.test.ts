@@ -14,8 +14,8 @@ t.test(
 
 t.test('every header that a session reads by name is in the reference', async (t) => {
   const documented = new Set(clientFrames.flatMap(([, headers]) => headers.flatMap(({ names }) => names)));
-  // Only links between logical brokers use this header.
-  documented.add('lockstep-link');
+  // Only links between logical brokers use these headers.
+  documented.add('lockstep-link').add('lockstep-exact-host');
   const folder = new URL('packages/stomp-server/src/session/', root);
   const read = new Set<string>();
   // That file reads the MESSAGE frames of other brokers, not those of clients.

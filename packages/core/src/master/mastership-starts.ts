@@ -1,5 +1,5 @@
 import { writeMastershipStart } from '../model/commands/encoder.ts';
-import { joinHistoriesCommand, originOf } from '../model/commands/streams.ts';
+import { joinHistoriesCommand, originOfRun } from '../model/commands/streams.ts';
 import { hasFeature } from '../model/features.ts';
 import type { MastershipStart } from '../state/replicated-state.ts';
 import type { MasterPorts } from './master-ports.ts';
@@ -27,7 +27,7 @@ export class MastershipStarts {
   propose(wallMs: number): number | null {
     const { duplicateIdsMax: idsMax, duplicateAgeMs: ageMs } = this.#ports.options;
     const limits = { idsMax, ageMs: ageMs + Math.ceil(this.extraAgeMs) };
-    const origin = this.#needsOrigin ? originOf(this.#ports.options.run) : '';
+    const origin = this.#needsOrigin ? originOfRun(this.#ports.options.run) : '';
     const position = this.#ports.proposer.proposeOne((out) => writeMastershipStart(out, wallMs, limits, origin));
     if (position === null) return null;
     this.#entries.push({ position, wallMs });

@@ -1,6 +1,6 @@
 import { ByteWriter } from '../../model/commands/byte-writer.ts';
 import { writeBeginAccounts } from '../../model/commands/queue-admin.ts';
-import { beginRecordsCommand, originOf, writeStreamTime } from '../../model/commands/streams.ts';
+import { beginRecordsCommand, originOfRun, writeStreamTime } from '../../model/commands/streams.ts';
 import { hasFeature } from '../../model/features.ts';
 import type { MasterPorts } from '../master-ports.ts';
 
@@ -30,7 +30,7 @@ export class AccountStart {
     const [begin, time] = [new ByteWriter(0), new ByteWriter(0)];
     writeBeginAccounts(begin);
     writeStreamTime(time, now());
-    const commands = [hasOrigin ? beginRecordsCommand(originOf(options.run)) : begin.view(0, begin.length)];
+    const commands = [hasOrigin ? beginRecordsCommand(originOfRun(options.run)) : begin.view(0, begin.length)];
     // The age of the messages that topics have retained so far begins now.
     if (streams.filled.size > 0 && !streams.isEnabled) commands.push(time.view(0, time.length));
     if (proposer.propose(commands) !== null) this.#proposed = hasOrigin ? 'origin' : 'accounts';

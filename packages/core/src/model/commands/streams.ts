@@ -39,7 +39,7 @@ export function beginRecordsCommand(origin: string): Uint8Array {
 }
 
 /** Returns the origin that a process with this random id gives to offsets. */
-export function originOf(run: string): string {
+export function originOfRun(run: string): string {
   return run.slice(0, 16);
 }
 

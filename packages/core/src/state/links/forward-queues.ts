@@ -73,7 +73,7 @@ export function takeForward(state: ReplicatedState, position: number, brokers: r
 }
 
 /** Counts a copy that was taken from the queues as gone from them. */
-export function countLeft({ accounts }: ReplicatedState, { topic, to }: TopicCopy, reason: LeaveReason): void {
+export function countCopyLeft({ accounts }: ReplicatedState, { topic, to }: TopicCopy, reason: LeaveReason): void {
   for (const [broker] of to) accounts.leave(forwardQueueName(topic, broker), reason);
 }
 

@@ -19,7 +19,7 @@ import type { SeriesId } from '../../links/series-id.ts';
 import type { BoundCopy, BoundLink, ReplicatedLinkState } from './replicated-link-state.ts';
 import { asRedelivered, isGap, LinkRecovery } from './link-recovery.ts';
 import type { LostEntries } from '../recovery/lost-entries.ts';
-import { addForward, beginForwardQueues, countLeft, findForward, takeForward } from './forward-queues.ts';
+import { addForward, beginForwardQueues, countCopyLeft, findForward, takeForward } from './forward-queues.ts';
 import {
   deliveriesIn,
   deliveriesMax,
@@ -290,7 +290,7 @@ export class LinkCommands {
     const transfer = { series: series.id, broker: series.peer.broker };
     for (const { item, number } of gone) {
       if (item.place !== null) this.#state.accounts.leave(item.destination, 'forwarded');
-      else if (!rerouted.has(item)) countLeft(this.#state, item.forward!, 'forwarded');
+      else if (!rerouted.has(item)) countCopyLeft(this.#state, item.forward!, 'forwarded');
       if (!isRemovalSeries(series.id) && !isGap(item)) this.#links.sentHistory.note(transfer, number, item.position);
       this.#state.messages.releaseShared(item.position, item.size);
     }
@@ -299,7 +299,7 @@ export class LinkCommands {
       if (mayBeDelivered && item.forward !== null)
         this.#links.doubtfulThrough = Math.max(this.#links.doubtfulThrough, item.position);
       if (item.forward !== null && !rerouted.has(item)) {
-        if (reason === 'gone') countLeft(this.#state, item.forward, 'deleted');
+        if (reason === 'gone') countCopyLeft(this.#state, item.forward, 'deleted');
         else addForward(this.#state, item.forward, reason === 'message' ? 'oversized' : 'returned');
       } else if (item.place !== null && reason !== 'gone') {
         this.#putBack(mayBeDelivered ? asRedelivered(item) : item, reason);

@@ -11,7 +11,7 @@ import type { LiveMessage } from '../messages/live-messages.ts';
 import { returnedFlag } from '../messages/message-chunk.ts';
 import type { BoundCopy } from './replicated-link-state.ts';
 import type { ReplicatedState } from '../replicated-state.ts';
-import { addForward, countLeft, listForwards, takeForward } from './forward-queues.ts';
+import { addForward, countCopyLeft, listForwards, takeForward } from './forward-queues.ts';
 
 /** What a log has lost besides single entries. */
 export interface LogLosses {
@@ -284,7 +284,7 @@ export class LinkRecovery {
     const copies = [...series.items()].flatMap((copy, i) => {
       if (!records.has(copy.position)) return [copy];
       if (copy.place !== null) this.#state.accounts.leave(copy.destination, 'lost');
-      else if (series.settled + i >= reroutedUpTo) countLeft(this.#state, copy.forward!, 'lost');
+      else if (series.settled + i >= reroutedUpTo) countCopyLeft(this.#state, copy.forward!, 'lost');
       this.#state.messages.releaseShared(copy.position, copy.size);
       return intact === undefined ? [] : [this.#createGap(intact)];
     });

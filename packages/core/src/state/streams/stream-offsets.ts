@@ -13,7 +13,7 @@ export interface OffsetJump {
  * The log from the start of a master whose process was new. Its disk may have been a copy, so the same positions may have
  * had other messages before.
  */
-export interface History {
+export interface OffsetHistory {
   /** Random. */
   readonly origin: string;
   readonly position: number;
@@ -41,7 +41,7 @@ export class StreamOffsets {
   readonly jumps: OffsetJump[] = [];
 
   /** Those after the one of `origin`, ordered by position. Immutable, so snapshots can share it. */
-  histories: readonly History[] = [];
+  histories: readonly OffsetHistory[] = [];
 
   /** The origin that readers get with their offsets. */
   get currentOrigin(): string {

@@ -155,7 +155,7 @@ t.test('the scrubber finds a damaged snapshot file, and the member replaces it',
   }
   cluster.kill('b');
   const again = cluster.start('b');
-  t.ok(await cluster.until(() => again.machine.live.size === 2));
+  t.ok(await cluster.until(() => again.log !== null && again.machine.live.size === 2));
   t.equal(again.log?.status.raft?.standing, 'voter');
   t.notOk(
     again.lines.some((line) => line.includes('damaged')),
