@@ -108,6 +108,16 @@ t.test('a client that gets a message twice can acknowledge it once in a transact
   t.same(bench.client('COMMIT', inT).asked(), ['commit [] [1 ack 11]']);
 });
 
+t.test('the same holds if it has settled the message between its second and its third delivery', async () => {
+  const bench = begun();
+  bench.deliver({ position: 11 });
+  bench.client('ACK', { id: '11' }).answer();
+  bench.deliver({ position: 11 });
+  bench.written();
+  bench.client('ACK', { id: '11', ...inT }).client('ACK', { id: '11', receipt: 'r' });
+  t.same(bench.written(), ['RECEIPT\nreceipt-id:r']);
+});
+
 t.test('a COMMIT fails if the subscription of an acknowledged message has ended', async () => {
   const bench = begun()
     .client('ACK', { id: '11', ...inT })

@@ -76,8 +76,10 @@ export class SettleHandler {
     if (held.transaction === committing)
       return { message: `${command}: message ${held.messageId} waits for the answer to a COMMIT`, isTemporary: true };
     if (held.transaction !== null) {
-      if (held.repeated && held.transaction !== transactionId) transaction?.addVoidSettlement();
-      if (held.transaction === transactionId || held.repeated) return this.#context.writeReceipt(frame);
+      // A client that has got the message more than once may settle each of its deliveries.
+      const isRepeated = held.repeated || this.#context.deliveries.findRepeating(frame) !== undefined;
+      if (isRepeated && held.transaction !== transactionId) transaction?.addVoidSettlement();
+      if (held.transaction === transactionId || isRepeated) return this.#context.writeReceipt(frame);
       const where = `transaction ${quoteForError(held.transaction)}`;
       return { message: `${command}: message ${held.messageId} is already settled in ${where}, which is open` };
     }
