@@ -103,6 +103,7 @@ t.test('an empty node gets the whole state before a link opens, and the other no
     const isLevel = status?.members.every(({ matchIndex }) => matchIndex === status.commitIndex) === true;
     return isLevel && status.members.map(({ role }) => role).join() === 'master,slave,witness';
   });
+  t.notMatch(readFileSync(`${a.data}.log`, 'utf8'), 'members add');
   await until('the message that the branch has kept', async () => (await bodies(a, '/dsub/c.s')).includes('kept'));
 
   await next.kill(a);

@@ -129,7 +129,7 @@ export function describeDetails(report: ReconcileReport): readonly string[] {
       `still missing: ${formatCount(lostEntries, 'log entr', 'y', 'ies')} that none of these nodes has`,
     incomplete > 0 && `still missing: ${messages(incomplete)} of transactions that may depend on those entries`,
     absent.length > 0 &&
-      `not compared: ${formatList(absent)}, which may have further confirmed messages; if a disk returns, run the command again with all files`,
+      `not compared: ${formatList(absent)}; they may have further confirmed messages, unless the broker was made from their data or an earlier run has compared it`,
   ];
   return [
     ...listed(queues.map((one) => `  ${describeQueue(one)}: ${messages(one.messages)}`)),

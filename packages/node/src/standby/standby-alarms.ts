@@ -10,7 +10,7 @@ const downMs = 5000;
 const takeoverMs = 10_000;
 
 const chooseOne =
-  'choose one of them; stop the nodes of the other, and bring their messages over with `lockstep restore DATA... --admin URL`; keep their data';
+  'keep the broker that the clients use; stop the nodes of the other, and bring their messages over with `lockstep restore DATA... --admin URL`; keep their data';
 
 /** The master reports standby members that are down or behind. Each node reports what it knows of its own site. */
 export function standbyAlarms(

@@ -243,6 +243,7 @@ export class Cluster {
         bootstrap.handleHello(hello);
       },
       identified: (hello) => membership.identified(hello),
+      isAwaited: (hello) => this.#restoredMembers.isAwaited(hello),
       greeted: (hello) => {
         bootstrap.greeted(hello);
         this.site.greeted(hello);

@@ -19,16 +19,23 @@ export class RestoredMembers {
     this.#requests = requests;
   }
 
-  /** Call it for each node that has proved who it is. */
-  greeted({ node: id, state, clusterId, witness }: PeerHello): void {
-    const { storage, options, members, log } = this.#context;
-    const configured = options.members.find((one) => one.id === id);
-    if (storage.identity?.admitted?.includes(id) !== false || configured === undefined) return;
+  /** Whether the node is no member yet, and will be added without an operator. */
+  isAwaited({ node: id, state, clusterId }: PeerHello): boolean {
+    const { storage, options, members } = this.#context;
+    if (storage.identity?.admitted?.includes(id) !== false) return false;
     // An empty node takes the id of the cluster from any member that does not know the others yet.
-    if (state === 'founded' && clusterId !== storage.identity.clusterId) return;
+    if (state === 'founded' && clusterId !== storage.identity.clusterId) return false;
+    return options.members.some((one) => one.id === id) && !members.members.some((member) => member.id === id);
+  }
+
+  /** Call it for each node that has proved who it is. */
+  greeted(hello: PeerHello): void {
+    const { options, members, log } = this.#context;
     // The new member must learn where this one is.
-    if (this.#isAdding || members.configuration?.addresses[options.node] === undefined) return;
-    if (members.members.some((member) => member.id === id)) return;
+    if (!this.isAwaited(hello) || this.#isAdding || members.configuration?.addresses[options.node] === undefined)
+      return;
+    const { node: id, witness } = hello;
+    const configured = options.members.find((one) => one.id === id)!;
     this.#isAdding = true;
     const added = { id, role: 'voter', witness, address: formatAddress(configured.address) } as const;
     void this.#requests.change({ add: [added] }).then(({ done }) => {

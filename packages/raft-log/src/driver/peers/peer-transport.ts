@@ -41,6 +41,8 @@ export interface PeerEvents {
   identified(hello: PeerHello): void;
   /** A node of this broker has proved who it is, whatever its cluster, before it is accepted or refused. */
   greeted?(hello: PeerHello): void;
+  /** Whether a node that is no member will be added without an operator. */
+  isAwaited?(hello: PeerHello): boolean;
   /** A process at the peer's address and this node do not accept each other. Called at every attempt. */
   rejected?(peer: NodeId, refusal: HelloRefusal): void;
   /** A member reports that this node is no longer a member, with its history if it sends one. Called at every attempt. */
@@ -319,6 +321,12 @@ export class PeerTransport {
     // These refusals mean that the certificate, if required, is valid.
     const isKnown = refusal === null || refusal.code === 'version' || refusal.code === 'node';
     if (isKnown && hello.kind === 'raft') this.#events.identified(hello);
+    if (
+      (refusal?.code === 'node' || refusal?.code === 'removed') &&
+      !isPeer &&
+      this.#events.isAwaited?.(hello) === true
+    )
+      return { code: 'node', text: `${hello.node} is not a member yet: the restored broker adds it by itself` };
     if (refusal?.code === 'removed' && hello.levels.max >= removalHistoryLevel)
       return { ...refusal, history: this.#events.history() };
     const misfit = refusal === null ? (this.#events.misfit?.(hello) ?? null) : null;
