@@ -144,8 +144,7 @@ export class LinkRecovery {
   /** Marks all waiting messages as redelivered, for a log that may have lost the only trace of a delivery. */
   markAllWaiting(): void {
     const { links, copies, proposalSequences } = this.#state;
-    // The offsets of a stream show its readers what they have had.
-    this.#markQueued(Infinity, (queue) => this.#state.messages.streams.isStream(queue));
+    this.#markQueued(Infinity, () => false);
     for (const link of links.bound.keys()) this.#markBound(link, Infinity);
     copies.setReturned();
     // No new epoch ends a sequence whose `openSequence` is lost. The end of its lease would mark new messages too.
@@ -269,7 +268,8 @@ export class LinkRecovery {
   /** Marks the queued messages below that position as redelivered. */
   #markQueued(before: number, isExempt: (queue: string) => boolean): void {
     for (const [name, { list, isForward }] of this.#state.queues) {
-      if (isExempt(name) || isForward || isJobQueue(name)) continue;
+      // The offsets of a stream show its readers what they have had.
+      if (isExempt(name) || isForward || isJobQueue(name) || this.#state.messages.streams.isStream(name)) continue;
       for (let from = 0; list.findFrom(from) && list.position < before;) {
         from = list.position + 1;
         list.setReturned();
