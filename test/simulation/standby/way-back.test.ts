@@ -446,6 +446,7 @@ t.test('a backup brings the messages that wait for a linked broker to a new brok
   const received = await subscribeAt(drill, 'far');
   sites.world.wires.cut('far', 'a');
   await drill.say(...sends('/topic/news', ['n'], { persistent: 'true' }));
+  sites.world.wires.breakConnections('far', 'a');
   const file = await operator.keep('backup.jsonl', await backUp(drill, sites.master!));
   sites.kill(master);
   master.host.replaceDisk();
@@ -485,6 +486,8 @@ t.test('a linked broker gets once what waited for it, however many subscriptions
   sites.cutLine();
   sites.world.wires.cut('far', 'a');
   await drill.say(...sends('/topic/news', ['n'], { persistent: 'true' }));
+  // Otherwise the socket of the killed master delivers the transfer when the wire is healed.
+  sites.world.wires.breakConnections('far', 'a');
   const [file] = await drill.takeOver();
   t.match((await drill.reconcile([file!])).text, /^3 messages imported.*\/topic\/news, for linked brokers: 1 message/s);
   t.match((await drill.import(file!, { only: '/dsub/c.one' })).text, /is not compared.*\n1 message imported/);
