@@ -14,6 +14,8 @@ export interface Outcome {
 
 export interface Load {
   readonly settings?: object | undefined;
+  /** Its producers wait for as long as a slow machine needs to serve the readers. Otherwise 15 s count as a refusal. */
+  readonly isPatient?: boolean;
   run(stage: Stage): Promise<Outcome>;
 }
 
@@ -79,6 +81,7 @@ export const situations: Readonly<Record<string, Load>> = {
     },
   },
   'many-readers': {
+    isPatient: true,
     async run(stage) {
       const readers = await stage.subscribe(1500, subscribe('/topic/read'));
       await stage.subscribe(1, subscribe('/topic/other'));
