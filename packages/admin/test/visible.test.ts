@@ -49,6 +49,14 @@ t.test('alarms about queues that the user may not see are left out', async (t) =
   t.same(visibleAlarms(fullAccess, alarms), alarms);
 });
 
+t.test('such a user does not learn which logins take the memory', async (t) => {
+  const [alarm] = new FakeNode().alarms.local;
+  const reason = 'producers wait; the largest users are 3 connections of user "ann" 9 MiB';
+  const alarms = [{ ...alarm!, code: 'memory-low', about: null, reason } as const];
+  t.equal(visibleAlarms(bob, alarms)[0]!.reason, 'producers wait');
+  t.equal(visibleAlarms(fullAccess, alarms)[0]!.reason, reason);
+});
+
 t.test('a message in a queue that the user may not see is not explained', async (t) => {
   const about = { by: 'a' as NodeId, confirmed: true, summary: '' };
   const message = (destination: string | null, code: Reason['code']): Explanation => ({

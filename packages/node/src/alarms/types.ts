@@ -114,7 +114,8 @@ export function formatLargestQueues({ queues = [] }: Pick<AlarmCondition, 'queue
     : `. The largest ${named.length === 1 ? 'queue is' : 'queues are'} ${formatList(named)}`;
 }
 
-/** For users who may not see all queues. */
+/** For users who may not see all queues. They learn no logins of other virtual hosts either. */
 export function withoutLargestQueues({ queues, ...alarm }: Alarm): Alarm {
+  if (alarm.code === 'memory-low') return { ...alarm, reason: alarm.reason.replace(/; the largest users [^]*/, '') };
   return queues === undefined ? alarm : { ...alarm, reason: alarm.reason.replace(/\. The largest queue[^]*/, '') };
 }
