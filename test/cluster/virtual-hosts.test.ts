@@ -289,7 +289,10 @@ t.test('links join one host at each end, also through a slave and after a change
   await labHere.send('/topic/kept', 'waiting');
   await defaultHere.send('/topic/kept', 'of another host');
   t.match(await lockstep(node, 'hosts', 'remove', 'lab'), /virtual host lab has \d+ messages: .*--force/);
-  t.match(await lockstep(node, 'hosts', 'remove', 'lab', '--force'), /kept has 2 messages: 2 messages are destroyed/);
+  t.match(
+    await lockstep(node, 'hosts', 'remove', 'lab', '--force'),
+    /forward@lab\/there has 2 messages: 2 messages are destroyed/,
+  );
   t.notMatch(await lockstep(node, 'hosts', 'add', 'lab'), /lab gets/);
   t.match(await lockstep(node, 'hosts'), /^lab +0 +0 /m);
   for (const one of there.nodes) if (one !== master) there.signal(one, 'SIGCONT');
