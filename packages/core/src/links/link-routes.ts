@@ -81,9 +81,13 @@ export class LinkRoutes {
     const ways = all.filter(
       ({ route, path }) => route.filter.host === host && (path.filters !== null || !passed.includes(route.peer)),
     );
-    const passes = (destination: string): boolean =>
-      ways.some(({ filters }) => filters.every((filter) => filter.passes(destination)));
-    return ways.length > 0 && !passes(topic) && interests.covering(topic, broker).every(passes);
+    const stops = (filtersOf: (way: Way) => readonly LinkFilter[]): boolean => {
+      const passes = (destination: string): boolean =>
+        ways.some((way) => filtersOf(way).every((filter) => filter.passes(destination)));
+      return !passes(topic) && interests.covering(topic, broker).every(passes);
+    };
+    // A neighbour names one of its parallel links, so the demand may pass only the known filters of the first hop.
+    return ways.length > 0 && (stops(({ filters }) => filters) || stops(({ route }) => [route.filter]));
   }
 
   #waysTo(broker: string): readonly Way[] {

@@ -208,7 +208,9 @@ export class MessageRouter {
     if (link === undefined || link.passes(destination, bytes, nowMs)) return link;
     if (wanted !== undefined && link.filter.passes(destination)) return undefined;
     // General routes and those of patterns can begin with a link whose filter stops this topic.
-    const others = [...this.#links.values()].filter((other) => other.passes(destination, bytes, nowMs));
+    const others = [...this.#links.values()].filter(
+      (other) => other.isSending && other.passes(destination, bytes, nowMs),
+    );
     const isDetour = ({ name, peer }: LinkCapacity): boolean =>
       !link.filter.passes(destination) && (this.#demand.admitsOver(name, broker, destination) ?? !path.includes(peer));
     return others.find(({ peer }) => peer === link.peer) ?? others.find(isDetour);
