@@ -106,7 +106,9 @@ t.test('after the loss of a majority, the printed advice keeps the messages of a
   const status = await untilStatus(keeper, '`lockstep restore DATA... --admin URL`');
   t.notMatch(`${status}${cluster.log(keeper)}`, /empty data directory/);
   await addAgain(cluster, keeper, survivor);
-  t.match((await lockstep('alarms', ...admin(keeper))).stdout, /has set its former data aside/);
+  await until('the alarm about the former data', async () =>
+    (await lockstep('alarms', ...admin(keeper))).stdout.includes('has set its former data aside'),
+  );
   t.match(await lockstep('restore', keeper.data, '--yes', ...admin(survivor)), { stdout: /^5 messages imported/ });
   t.same(bodiesOf((await read(survivor, 'only4')).slice(1)), numbered('only', 5));
   const folder = readdirSync(keeper.data).find((name) => name.startsWith('replaced-'))!;
