@@ -28,7 +28,7 @@ await client.work('/queue/invoices', writeInvoice, {
   concurrency: 10,
   attempts: 3,
   retryDelayMs: 200,
-  onError: (error, job) => console.log(`attempt ${job.attempt} failed: ${error.message}`),
+  onError: (error, job) => console.log(`invoice ${job.json().number}, attempt ${job.attempt}: ${error.message}`),
 });
 await client.respond('/queue/prices', (request) => ({ euros: priceOf(request.json().item) }));
 

@@ -156,9 +156,11 @@ t.test(
       [0, null],
       [0, null],
     ]);
+    const reports = worker.lines.filter((line) => line.startsWith('invoice '));
     t.same(
-      worker.lines.filter((line) => line.startsWith('attempt')),
-      [1, 2, 3].map((attempt) => `attempt ${attempt} failed: we do not sell gin`),
+      // The worker's node was killed, perhaps with an acknowledgement on its way.
+      reports.filter((line) => !/^invoice [1-9].*: the acknowledgement of .* was lost/.test(line)),
+      [1, 2, 3].map((attempt) => `invoice 0, attempt ${attempt}: we do not sell gin`),
     );
     t.equal(readFileSync(join(folder, 'invoices/1.txt'), 'utf8'), 'tea, cake: 7 €\n');
   },
