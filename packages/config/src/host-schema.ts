@@ -1,4 +1,4 @@
-import { appliesToHost, defaultHost, everyHost, isHostName } from '@lockstep/kernel';
+import { ByHost, defaultHost, everyHost, isHostName } from '@lockstep/kernel';
 import type { z } from 'zod';
 import type { ConfigPath } from './config-error.ts';
 import { listKey, parseBytes, sectionKey, textKey, textOrNumberKey, valueKey } from './leaves.ts';
@@ -98,12 +98,9 @@ export function forEachHost<Entry extends { readonly host?: string | undefined }
   entries: readonly Entry[],
   check: (ofHost: readonly Entry[], placeOf: (index: number) => number, host: string) => readonly Result[],
 ): Result[] {
-  return [...new Set(entries.map(({ host = defaultHost }) => host))].flatMap((host) => {
-    const places = entries.flatMap((entry, place) => (appliesToHost(entry, host) ? [place] : []));
-    return check(
-      places.map((place) => entries[place]!),
-      (index) => places[index]!,
-      host,
-    );
+  const byHost = new ByHost(entries, (ofHost, places) => ({ ofHost, places }));
+  return byHost.named.flatMap((host) => {
+    const { ofHost, places } = byHost.of(host);
+    return check(ofHost, (index) => places[index]!, host);
   });
 }

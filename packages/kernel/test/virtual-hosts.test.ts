@@ -1,6 +1,7 @@
 import t from 'tap';
 
 import {
+  ByHost,
   hostOf,
   individualDeadLetterQueue,
   inHost,
@@ -42,4 +43,31 @@ t.test('derived names stay in the host', async (t) => {
   t.equal(virtualTopicOf('/queue@shop/Consumer.a.VirtualTopic.t'), '/topic@shop/VirtualTopic.t');
   t.equal(qualifiedTopicOf('/queue@shop/a::q'), '/topic@shop/a');
   t.equal(temporaryOwnerOf(inHost('a.b', '/remote-temp-queue/1.owner')), 'owner');
+});
+
+t.test('a host gets its entries and those for all hosts in their order, without a search in the others', async (t) => {
+  let reads = 0;
+  const entries = ['a', '*', undefined, 'b', 'a', '*', ...Array.from({ length: 100 }, (_, i) => `h${i}`)].map(
+    (host) => ({
+      get host() {
+        reads++;
+        return host;
+      },
+    }),
+  );
+  const byHost = new ByHost(
+    entries,
+    (ofHost, places) => ofHost.every((one, i) => one === entries[places[i]!]) && places,
+  );
+  t.same(
+    ['a', '/', '*', 'unnamed'].map((host) => byHost.of(host)),
+    [
+      [0, 1, 4, 5],
+      [1, 2, 5],
+      [1, 5],
+      [1, 5],
+    ],
+  );
+  for (const host of byHost.named) byHost.of(host);
+  t.equal(reads, entries.length);
 });

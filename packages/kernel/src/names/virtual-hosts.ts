@@ -104,21 +104,35 @@ export function appliesToHost(entry: { readonly host?: string | undefined }, hos
 /** Compiles the entries of the settings that apply to a host, once for each host that is used. */
 export class ByHost<Entry extends { readonly host?: string | undefined }, Compiled> {
   readonly #entries: readonly Entry[];
-  readonly #compile: (entries: readonly Entry[]) => Compiled;
-  readonly #named: ReadonlySet<string>;
+  readonly #compile: (entries: readonly Entry[], places: readonly number[]) => Compiled;
+  /** The indexes of the entries by their `host`. */
+  readonly #places = new Map<string, number[]>();
   readonly #compiled = new Map<string, Compiled>();
 
-  constructor(entries: readonly Entry[], compile: (entries: readonly Entry[]) => Compiled) {
+  /** `compile` also gets the indexes of its entries in the whole list. */
+  constructor(entries: readonly Entry[], compile: (entries: readonly Entry[], places: readonly number[]) => Compiled) {
     this.#entries = entries;
     this.#compile = compile;
-    this.#named = new Set(entries.map(({ host = defaultHost }) => host));
+    for (const [place, { host = defaultHost }] of entries.entries())
+      if (this.#places.get(host)?.push(place) === undefined) this.#places.set(host, [place]);
+  }
+
+  /** The hosts that the entries name, which may include `everyHost`. */
+  get named(): readonly string[] {
+    return [...this.#places.keys()];
   }
 
   of(host: string): Compiled {
     // Hosts without entries of their own share one result.
-    const key = this.#named.has(host) ? host : everyHost;
-    const compiled = this.#compiled.get(key) ?? this.#compile(this.#entries.filter((one) => appliesToHost(one, key)));
+    const key = this.#places.has(host) ? host : everyHost;
+    const compiled = this.#compiled.get(key) ?? this.#compileFor(key);
     this.#compiled.set(key, compiled);
     return compiled;
+  }
+
+  #compileFor(host: string): Compiled {
+    const places = [...new Set([host, everyHost])].flatMap((one) => this.#places.get(one) ?? []).sort((a, b) => a - b);
+    const entries = places.map((place) => this.#entries[place]!);
+    return this.#compile(entries, places);
   }
 }
