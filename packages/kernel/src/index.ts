@@ -182,6 +182,7 @@ export type { Steps } from './turn-budget.ts';
 export { memoryShareOf, memorySteps } from './memory.ts';
 export type { MemoryAmount, MemoryGauge, MemoryReading } from './memory.ts';
 export { BoundedCache, limitCaches } from './bounded-cache.ts';
+export { TransitMap } from './transit-map.ts';
 export { TurnList } from './turn-list.ts';
 export type { TurnTask } from './turn-list.ts';
 export {

@@ -23,6 +23,8 @@ export class GarbageCollector {
     // Without a spare core, the helper threads of a minor collection only wait for each other and delay the disk's threads.
     // Freeing buffers on the main thread likewise takes less CPU time.
     if (cores <= 2) setFlagsFromString('--no-parallel-scavenge --no-concurrent-array-buffer-sweeping');
+    // If many messages are in flight at one collection, V8 would create all later ones in the old generation.
+    setFlagsFromString('--no-allocation-site-pretenuring');
   }
 
   /** Sets when V8 starts its next full collection, which runs in short steps: see `growthPercent`. */

@@ -1,5 +1,6 @@
 import { fc } from '@lockstep/testkit';
 import t from 'tap';
+import { TransitMap } from '@lockstep/kernel';
 import { Subscription } from '../../src/session/subscribe/subscription.ts';
 import type { UnacknowledgedMessage } from '../../src/session/subscribe/subscription.ts';
 
@@ -18,7 +19,7 @@ t.test('a cumulative ACK settles all messages up to its own that are in no trans
   });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
-      const subscription = new Subscription(new Map(), 1, 's', '/queue/a', 'client', 0);
+      const subscription = new Subscription(new TransitMap(), 1, 's', '/queue/a', 'client', 0);
       let orders = 0;
       let free: UnacknowledgedMessage[] = [];
       const open = new Map<string, UnacknowledgedMessage[]>([
@@ -59,7 +60,7 @@ t.test('a cumulative ACK settles all messages up to its own that are in no trans
 for (const mode of ['client', 'client-individual'] as const) {
   // A client needs only thirty bytes for a round. If a round took time for each unacknowledged message, the node would be busy for minutes.
   t.test(`${mode}: the time to restore a message does not depend on the number of messages`, async () => {
-    const subscription = new Subscription(new Map(), 1, 's', '/queue/a', mode, 0);
+    const subscription = new Subscription(new TransitMap(), 1, 's', '/queue/a', mode, 0);
     const first = hold(subscription, 0);
     for (let i = 1; i < 65_000; i++) hold(subscription, i);
     for (let round = 0; round < 20_000; round++)
@@ -69,7 +70,7 @@ for (const mode of ['client', 'client-individual'] as const) {
 }
 
 t.test('a subscription keeps no settled messages', async () => {
-  const subscription = new Subscription(new Map(), 1, 's', '/queue/a', 'client', 0);
+  const subscription = new Subscription(new TransitMap(), 1, 's', '/queue/a', 'client', 0);
   for (let i = 0; i < 100_000; i++) {
     const one = hold(subscription, i);
     if (subscription.settleUpTo(one, null).length !== 1) t.fail(`${i} was not settled`);
@@ -78,7 +79,7 @@ t.test('a subscription keeps no settled messages', async () => {
 });
 
 t.test('a redelivery keeps its ack id and replaces the earlier delivery, also in a transaction', async (t) => {
-  const byAckId = new Map<string, UnacknowledgedMessage>();
+  const byAckId = new TransitMap<string, UnacknowledgedMessage>();
   const first = new Subscription(byAckId, 1, 'a', '/topic/t', 'client-individual', 0);
   const second = new Subscription(byAckId, 2, 'b', '/topic/t', 'client-individual', 0);
   first.hold('7', 1, 1);

@@ -1,3 +1,4 @@
+import { TransitMap } from '@lockstep/kernel';
 import type { ConsumerAttributes } from '../../model/consumer-attributes.ts';
 import type { DeclarationTexts } from '../../model/declaration-encoding.ts';
 import type { QueueMessages } from '../../state/queues/queue-messages.ts';
@@ -59,7 +60,7 @@ export class QueueSubscription {
   /**
    * The unacknowledged messages by position, the longest held first, each with the delivery count that the client saw.
    */
-  readonly ledger: Map<number, number> = new Map();
+  readonly ledger: TransitMap<number, number> = new TransitMap();
   /** Oldest first. */
   readonly outstanding: PendingSettlements[] = [];
   /** By priority: the highest position written to the client, and the highest one in flight to it. */

@@ -1,5 +1,5 @@
 import { isComposite } from '@lockstep/core';
-import { assert, plainName } from '@lockstep/kernel';
+import { assert, plainName, TransitMap } from '@lockstep/kernel';
 import { HeaderSearch } from '../../codec/index.ts';
 import { EndedSubscriptionIds, DeliveredIds, VoidDeliveries } from './delivered-ids.ts';
 import { toExchangeAddress } from '../names/exchange-destinations.ts';
@@ -42,7 +42,7 @@ export class Deliveries {
   readonly #byId = new Map<string, Subscription>();
   readonly #byNumber = new Map<number, Subscription>();
   /** The unacknowledged messages. The subscriptions maintain it. */
-  readonly byAckId: Map<string, UnacknowledgedMessage> = new Map();
+  readonly byAckId: TransitMap<string, UnacknowledgedMessage> = new TransitMap();
   readonly #deliveredIds = new DeliveredIds();
   readonly #voidDeliveries = new VoidDeliveries();
   readonly #broker: Pick<BrokerPort, 'appliedPosition'>;

@@ -1,5 +1,6 @@
 import { crc32 } from 'node:zlib';
 import { assert } from '@lockstep/kernel';
+import type { TransitMap } from '@lockstep/kernel';
 import type { AckMode } from '@lockstep/core';
 import type { Plan } from '../../plan.ts';
 import type { ExchangeDestination } from '../names/exchange-destinations.ts';
@@ -92,7 +93,7 @@ export class Subscription {
   /** See `ParsedSubscribe.lines`. */
   lines: Plan | undefined = undefined;
   /** The unacknowledged messages of the whole session. */
-  readonly #byAckId: Map<string, UnacknowledgedMessage>;
+  readonly #byAckId: TransitMap<string, UnacknowledgedMessage>;
   /** Its messages whose `ack` id has a suffix, by message id. */
   readonly #copies = new Map<string, UnacknowledgedMessage[]>();
   #first: UnacknowledgedMessage | null = null;
@@ -102,7 +103,7 @@ export class Subscription {
   #inTransaction = 0;
 
   constructor(
-    byAckId: Map<string, UnacknowledgedMessage>,
+    byAckId: TransitMap<string, UnacknowledgedMessage>,
     number: number,
     id: string,
     destination: string,
