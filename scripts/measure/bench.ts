@@ -1,7 +1,4 @@
-import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
-
-import { buildCommit } from '@lockstep/test/harness';
 
 import { drawCharts } from '../bench/charts/draw.ts';
 import { jobRatios } from '../bench/jobs/job-ratios.ts';
@@ -28,6 +25,7 @@ import { startTrace } from '../bench/trace/start-trace.ts';
 import { flushTrace } from '../bench/trace/trace-file.ts';
 import { measurement } from '../measurements.ts';
 import { list, Option, print, wholeNumber } from '../shared/command-line.ts';
+import { buildRevision } from '../shared/revisions.ts';
 
 const program = measurement(
   'bench',
@@ -115,14 +113,8 @@ if (options.peers) {
 if (options.base !== undefined && !wants('jobs')) program.error('error: --base applies only to the scenario jobs');
 
 async function buildBase(revision: string): Promise<LockstepBuild> {
-  let commit: string;
-  try {
-    const query = ['rev-parse', '--verify', '--quiet', '--end-of-options', `${revision}^{commit}`];
-    commit = execFileSync('git', query, { encoding: 'utf8' }).trim();
-  } catch {
-    return program.error(`error: the repository has no revision ${revision}: fetch its history, or name another one`);
-  }
-  return { product: `Lockstep ${commit.slice(0, 8)}`, program: await buildCommit(commit) };
+  const { commit, build } = await buildRevision(program, revision);
+  return { product: `Lockstep ${commit.slice(0, 8)}`, program: build };
 }
 
 const builds = options.base === undefined ? [workingTree] : [await buildBase(options.base), workingTree];
@@ -162,7 +154,8 @@ for (const nodes of wants('jobs') ? sizes : []) {
   await runJobsOn([...builds.flatMap((build) => lockstepForJobs(build, nodes)), ...peers], run);
 }
 for (const nodes of wanted.every(isForBrowsers) ? [] : sizes) {
-  const peers = !options.peers ? [] : nodes === 1 ? [rabbitMq(1), activeMq] : [rabbitMq(nodes)];
+  const single = nodes === 1 ? [rabbitMq(1, 'classic'), activeMq] : [];
+  const peers = options.peers ? [...single, rabbitMq(nodes, 'quorum')] : [];
   const setups = nodes === 1 ? [lockstep(1)] : options.setups.map((setup) => lockstep(nodes, setup as Setup));
   await runOn([...setups, ...peers], run);
 }

@@ -7,17 +7,13 @@ import { Receipts } from '../failover/receipts.ts';
 import { measurement } from '../measurements.ts';
 import { withCluster } from '../shared/clusters.ts';
 import { Option, print, wholeNumber } from '../shared/command-line.ts';
+import { buildRevision } from '../shared/revisions.ts';
 import { quantile } from '../shared/statistics.ts';
 
 const modes = ['kill', 'stop', 'transfer', 'term', 'follower'] as const;
 type Mode = (typeof modes)[number];
 
-const {
-  rounds,
-  mode: chosen,
-  election,
-  json,
-} = measurement(
+const command = measurement(
   'failover-times',
   `Three producers, one at each node, always have a SEND with an open receipt, and go to the next node when their connection ends.
 
@@ -31,9 +27,10 @@ follower    a slave gets SIGKILL: longest wait of a producer at the master
   .option('--rounds <n>', 'how often each happens', wholeNumber, 30)
   .addOption(new Option('--mode <name>', 'what happens').choices([...modes, 'all'] as const).default('all' as const))
   .option('--election <ms>', 'election timeout', wholeNumber)
+  .option('--revision <revision>', 'measure this revision instead of the working tree')
   .option('--json', 'print JSON', false)
-  .parse()
-  .opts();
+  .parse();
+const { rounds, mode: chosen, election, revision, json } = command.opts();
 
 /** How long a round watches the clients: late effects show within this time. */
 const watchMs = 1500;
@@ -112,9 +109,11 @@ function summary(times: readonly number[]): Record<string, number> {
   return { rounds: times.length, minMs: at(0), medianMs: at(0.5), p90Ms: at(0.9), p99Ms: at(0.99), maxMs: at(1) };
 }
 
+const launch = revision === undefined ? {} : { build: (await buildRevision(command, revision)).build };
+
 for (const mode of modes.filter((known) => chosen === 'all' || chosen === known)) {
   const config = election === undefined ? '' : `cluster: { electionMs: ${election}ms }`;
-  const { times, calm } = await withCluster({ config }, async (cluster) => measure(mode, cluster));
+  const { times, calm } = await withCluster({ config, launch }, async (cluster) => measure(mode, cluster));
   const figures = summary(times);
   const before = calm.length === 0 ? null : summary(calm);
   if (json) print(JSON.stringify({ mode, ...figures, times, calm: before }));

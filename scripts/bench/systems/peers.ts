@@ -36,10 +36,12 @@ export function explainMissingPeers(): string | null {
   }
 }
 
-/** One node with classic queues, or several with quorum queues, whose receipts guarantee the same as Lockstep's. */
-export function rabbitMq(nodes: number): SystemPlan {
-  const name = nodes === 1 ? 'RabbitMQ 4.2, classic' : `RabbitMQ 4.2, quorum of ${nodes}`;
-  return { name, nodes, start: async () => startRabbitMq(name, nodes) };
+type QueueType = 'classic' | 'quorum';
+
+/** The receipts of a quorum queue guarantee the same as Lockstep's. A classic queue does not always sync before them. */
+export function rabbitMq(nodes: number, type: QueueType): SystemPlan {
+  const name = `RabbitMQ 4.2, ${type === 'classic' ? type : `quorum of ${nodes}`}`;
+  return { name, nodes, start: async () => startRabbitMq(name, nodes, type) };
 }
 
 const webStompName = 'RabbitMQ 4.2, Web STOMP';
@@ -48,7 +50,7 @@ const webStompName = 'RabbitMQ 4.2, Web STOMP';
 export const rabbitMqForBrowsers: SystemPlan = {
   name: webStompName,
   nodes: 1,
-  start: async () => startRabbitMq(webStompName, 1, true),
+  start: async () => startRabbitMq(webStompName, 1, 'classic', true),
 };
 
 /** Writes a certificate, and returns the configuration of the listeners. */
@@ -67,7 +69,7 @@ web_stomp.ssl.cacertfile = ${ca}
   return { port, tlsPort, ca: authority.cert, settings };
 }
 
-async function startRabbitMq(name: string, count: number, hasWebStomp: boolean = false): Promise<System> {
+async function startRabbitMq(name: string, count: number, type: QueueType, hasWebStomp = false): Promise<System> {
   const directory = await mkdtemp(join(tmpdir(), 'bench-rabbitmq-'));
   const webSockets = hasWebStomp ? await prepareWebStomp(directory) : undefined;
   const [mapper = 0, ...ports] = await freePorts(1 + count * 2);
@@ -111,7 +113,7 @@ cluster_formation.classic_config.nodes.2 = ${node}
     throw error;
   }
   const nodes = plans.map(({ port }, i) => ({ stompPort: port, process: running[i]! }));
-  const queue = count === 1 ? lasting : `x-queue-type:quorum\n${lasting}`;
+  const queue = type === 'classic' ? lasting : `x-queue-type:quorum\n${lasting}`;
   const connect = `host:/\n${guest}`;
   // RabbitMQ reads `persistent:false` as `durable:false`, and refuses the SEND to a durable queue.
   const dialect = { connect, queue, volatile: '', prefetch: 'prefetch-count:100\n', makesQueuesFirst: true };
