@@ -78,6 +78,8 @@ export interface Behaviour {
 
 export interface Section {
   readonly title: string;
+  /** What the descriptions of its behaviours have in common. */
+  readonly introduction?: string;
   readonly behaviours: readonly Behaviour[];
 }
 

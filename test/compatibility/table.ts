@@ -11,9 +11,10 @@ const unknown = '—';
 
 const preface = `# Lockstep, ActiveMQ and RabbitMQ compared
 
-This page shows how three brokers respond to the same STOMP frames. \`pnpm measure compatibility --peers --write\` writes it from observations of one node of Lockstep,
-ActiveMQ 5.17 and RabbitMQ 3.10. ActiveMQ and RabbitMQ are the packages of Debian 12 with default settings, and with ActiveMQ's scheduler and statistics plugin. Every run of CI observes Lockstep again.
+How three brokers respond to the same STOMP frames. \`pnpm measure compatibility --peers --write\` writes this page from observations of one node of Lockstep, ActiveMQ 5.17 and RabbitMQ 3.10. The last two are Debian 12's packages with default settings, and with ActiveMQ's scheduler and statistics plugin. Every run of CI observes Lockstep again.
 
+- **An empty cell means the same as Lockstep.** A number in brackets refers to a reason below the table.
+- *Received*: the messages that a consumer gets. *Left*: those that remain in the queue.
 - *Accepted*: there is no ERROR, and the connection still works.
 - *ERROR, usable*: the connection still works after the ERROR.
 - *ERROR, unresponsive*: the connection stays open after the ERROR, but the broker does not answer any more.
@@ -42,30 +43,43 @@ export function summary(sections: readonly Section[], { Lockstep, ActiveMQ, Rabb
 
 /** Renders the page, with a dash for each missing observation. */
 export function render(sections: readonly Section[], outcomes: Outcomes): string {
-  const parts = sections.map(({ title, behaviours }) => {
-    const rows = behaviours.map((behaviour) => {
-      const row = columns.map((column) => outcomes[column].get(behaviour.id) ?? unknown);
-      const note = new Set(row).size > 1 ? (behaviour.note ?? '') : '';
-      return `| ${[`\`${behaviour.id}\``, behaviour.description, ...row, note].map(cell).join(' | ')} |`;
-    });
-    const head = ['', 'behaviour', ...columns, 'reason for differences'];
-    return [`## ${title}`, '', `| ${head.join(' | ')} |`, `| ${head.map(() => '---').join(' | ')} |`, ...rows, ''].join(
-      '\n',
-    );
+  return [preface, ...sections.map((section) => renderSection(section, outcomes))].join('\n');
+}
+
+function renderSection({ title, introduction, behaviours }: Section, outcomes: Outcomes): string {
+  const rows = behaviours.map(({ id, description, note = '' }) => {
+    const [own = unknown, ...others] = columns.map((column) => outcomes[column].get(id) ?? unknown);
+    const differences = others.map((outcome) => (outcome === own ? '' : outcome));
+    const cells = [`\`${id}\`: ${description}`, own, ...differences];
+    return { cells, note: differences.join('') === '' ? '' : note };
   });
-  return [preface, ...parts].join('\n');
+  const notes = rows.map(({ note }) => note).filter((note) => note !== '' && note !== 'As above.');
+  const shared = [...new Set(notes.filter((note, i) => notes.indexOf(note) < i))];
+  const head = ['behaviour', ...columns, 'reason for differences'];
+  const table = [
+    head,
+    head.map(() => '---'),
+    ...rows.map(({ cells, note }) => [...cells, shared.includes(note) ? `(${shared.indexOf(note) + 1})` : note]),
+  ];
+  const blocks = [
+    `## ${title}`,
+    introduction ?? '',
+    table.map((cells) => `| ${cells.map(cell).join(' | ')} |`.replace(/(?:  \|)+$/, '')).join('\n'),
+    shared.map((note, i) => `${i + 1}. ${note}`).join('\n'),
+  ];
+  return `${blocks.filter((block) => block !== '').join('\n\n')}\n`;
 }
 
 /** Parses the outcomes from a page. */
 export function parse(page: string): Outcomes {
   const maps = columns.map(() => new Map<string, string>());
   for (const line of page.split('\n')) {
-    const match = /^\| `([^`]+)` \|/.exec(line);
+    const match = /^\| `([^`]+)`: /.exec(line);
     if (match === null) continue;
     const cells = line.split(/(?<!\\) ?\| ?/).map((text) => text.replaceAll('\\|', '|'));
     columns.forEach((_, i) => {
-      const outcome = cells[3 + i];
-      if (outcome !== undefined && outcome !== unknown) maps[i]!.set(match[1]!, outcome);
+      const outcome = (cells[2 + i] ?? '') === '' ? cells[2]! : cells[2 + i]!;
+      if (outcome !== unknown) maps[i]!.set(match[1]!, outcome);
     });
   }
   return { Lockstep: maps[0]!, ActiveMQ: maps[1]!, RabbitMQ: maps[2]! };

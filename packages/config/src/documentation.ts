@@ -33,7 +33,7 @@ journal:
   fsync: always
 \`\`\`
 
-Keep \`users\`, \`ldap\`, \`oidc\`, \`permissions\`, \`hosts\`, \`virtualHosts\`, \`destinations\`, \`exchanges\` and \`links\` in the
+Keep \`users\`, \`ldap\`, \`oidc\`, \`permissions\`, \`restricted\`, \`hosts\`, \`virtualHosts\`, \`destinations\`, \`exchanges\` and \`links\` in the
 [settings of the broker](settings.md), which all nodes share.
 
 | value | notation |

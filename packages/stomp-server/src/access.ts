@@ -176,8 +176,7 @@ export const openAccess: AccessControl = {
 export function explainDenial({ user }: Pick<Access, 'user'>, asked: string | null, denial: Denial): string {
   const who = describeUser(user);
   const { permission, destination, isOwned, userLevel } = denial;
-  if (denial.isRestricted === true)
-    return `${quoteForError(asked ?? '>')}: this is closed to ${who}, who is restricted`;
+  if (denial.isRestricted === true) return `${quoteForError(asked ?? '>')}: ${who} is restricted, and cannot use this`;
   if (destination === null) return `${who} has no ${permission} permission for the whole broker (match: '>')`;
   const lacking = `${who} has no ${permission} permission`;
   const level = userLevel === undefined ? '' : `; in the user's own destinations, the name is written ${userLevel}`;

@@ -60,7 +60,7 @@ const redeliveredNote = 'Messages return to the queue with `redelivered:true` wh
 const ackModes: readonly Behaviour[] = [
   {
     id: 'ack-default',
-    description: 'Messages left after a consumer without an `ack` header received all 3, and lost its connection',
+    description: 'Left after a consumer without an `ack` header received all 3, and lost its connection',
     observe: async (context) => {
       const sender = await context.client();
       for (const body of ['1', '2', '3']) await sender.send(context.queue(), body);
@@ -74,7 +74,7 @@ const ackModes: readonly Behaviour[] = [
   },
   afterLostConnection(
     'ack-none',
-    'Messages left after a consumer with `ack:client` lost its connection without an ACK',
+    'Left after a consumer with `ack:client` lost its connection without an ACK',
     'client',
     doNothing,
     {
@@ -83,7 +83,7 @@ const ackModes: readonly Behaviour[] = [
   ),
   {
     id: 'ack-none-disconnect',
-    description: 'Messages left after a consumer with `ack:client` disconnected without an ACK',
+    description: 'Left after a consumer with `ack:client` disconnected without an ACK',
     observe: async (context) => {
       const { client } = await consumeThree(context, 'client');
       await client.disconnect();
@@ -93,7 +93,7 @@ const ackModes: readonly Behaviour[] = [
   },
   afterLostConnection(
     'ack-client-last',
-    'Messages left after an ACK of `2` of 3 with `ack:client`, and a lost connection',
+    'Left after an ACK of `2` of 3 with `ack:client`, and a lost connection',
     'client',
     async (client, [, two]) => client.ack(two),
     {
@@ -122,14 +122,14 @@ const ackModes: readonly Behaviour[] = [
   ),
   afterLostConnection(
     'ack-individual',
-    'Messages left after an ACK of `2` of 3 with `ack:client-individual`, and a lost connection',
+    'Left after an ACK of `2` of 3 with `ack:client-individual`, and a lost connection',
     'client-individual',
     async (client, [, two]) => client.ack(two),
     { note: redeliveredNote },
   ),
   afterLostConnection(
     'ack-individual-backwards',
-    'Messages left after ACKs of `3`, `2` and `1` with `ack:client-individual`, and a lost connection',
+    'Left after ACKs of `3`, `2` and `1` with `ack:client-individual`, and a lost connection',
     'client-individual',
     async (client, [one, two, three]) => {
       await client.ack(three);
@@ -186,8 +186,7 @@ const unusualAcks: readonly Behaviour[] = [
   },
   {
     id: 'ack-client-two-subscriptions',
-    description:
-      'Messages left for one `ack:client` subscription after a later ACK for another one of the same connection',
+    description: 'Left for one `ack:client` subscription after a later ACK for another one of the same connection',
     observe: async (context) => {
       const sender = await context.client();
       await sender.send(context.queue('a'), 'a');
@@ -218,7 +217,7 @@ const unusualAcks: readonly Behaviour[] = [
 const returnedMessages: readonly Behaviour[] = [
   {
     id: 'unsubscribe-holding',
-    description: 'Messages that another consumer gets after an UNSUBSCRIBE with 3 unacknowledged messages',
+    description: 'Received by another consumer after an UNSUBSCRIBE with 3 unacknowledged messages',
     observe: async (context) => {
       const { client, id } = await consumeThree(context, 'client-individual');
       await client.ask('UNSUBSCRIBE', { id });
@@ -228,7 +227,7 @@ const returnedMessages: readonly Behaviour[] = [
   },
   {
     id: 'resubscribe-holding',
-    description: 'Messages that the same connection gets if it subscribes again after such an UNSUBSCRIBE',
+    description: 'Received by the same connection if it subscribes again after such an UNSUBSCRIBE',
     observe: async (context) => {
       const { client, id } = await consumeThree(context, 'client-individual');
       await client.ask('UNSUBSCRIBE', { id });
@@ -239,7 +238,7 @@ const returnedMessages: readonly Behaviour[] = [
   },
   {
     id: 'nack-again',
-    description: 'Messages redelivered after a NACK of `2` of 3 with `ack:client-individual`',
+    description: 'Redelivered after a NACK of `2` of 3 with `ack:client-individual`',
     observe: async (context) => {
       const { client, messages } = await consumeThree(context, 'client-individual');
       await client.nack(messages[1]);
@@ -259,7 +258,7 @@ const returnedMessages: readonly Behaviour[] = [
   },
   {
     id: 'nack-cumulative',
-    description: 'Messages redelivered after a NACK of `2` of 3 with `ack:client`',
+    description: 'Redelivered after a NACK of `2` of 3 with `ack:client`',
     observe: async (context) => {
       const { client, messages } = await consumeThree(context, 'client');
       await client.nack(messages[1]);
@@ -288,7 +287,7 @@ const returnedMessages: readonly Behaviour[] = [
   },
   {
     id: 'nack-requeue-false',
-    description: 'Messages redelivered after a NACK with `requeue:false`',
+    description: 'Redelivered after a NACK with `requeue:false`',
     observe: async (context) => {
       const { client, messages } = await consumeThree(context, 'client-individual');
       await client.nack(messages[0], { requeue: 'false' });
@@ -298,7 +297,7 @@ const returnedMessages: readonly Behaviour[] = [
   },
   {
     id: 'nack-action-discard',
-    description: 'Messages redelivered after a NACK with `action:discard`',
+    description: 'Redelivered after a NACK with `action:discard`',
     observe: async (context) => {
       const { client, messages } = await consumeThree(context, 'client-individual');
       await client.nack(messages[0], { action: 'discard' });
@@ -308,7 +307,7 @@ const returnedMessages: readonly Behaviour[] = [
   },
   {
     id: 'nack-action-delay',
-    description: 'Messages redelivered after a NACK with `action:delay` and `delay:400`',
+    description: 'Redelivered after a NACK with `action:delay` and `delay:400`',
     observe: async (context) => {
       const { client, messages } = await consumeThree(context, 'client-individual');
       const startedMs = performance.now();
@@ -436,7 +435,7 @@ const returnedMessages: readonly Behaviour[] = [
   },
   {
     id: 'ack-timeout',
-    description: 'Messages that another consumer gets if the first one has `ack-timeout:500`, and sends no ACK',
+    description: 'Received by another consumer if the first one has `ack-timeout:500`, and sends no ACK',
     observe: async (context) => {
       const sender = await context.client();
       await sender.send(context.queue(), '1');
@@ -454,7 +453,7 @@ const returnedMessages: readonly Behaviour[] = [
 const prefetchWindows: readonly Behaviour[] = [
   {
     id: 'prefetch-1',
-    description: 'Messages of 3 that arrive without an ACK with `prefetch-count:1` and `activemq.prefetchSize:1`',
+    description: 'Received of 3 without an ACK with `prefetch-count:1` and `activemq.prefetchSize:1`',
     observe: async (context) => {
       const sender = await context.client();
       for (const body of ['1', '2', '3']) await sender.send(context.queue(), body);
@@ -465,8 +464,7 @@ const prefetchWindows: readonly Behaviour[] = [
   },
   {
     id: 'prefetch-default',
-    description:
-      'Messages of 3 that arrive without an ACK with the default prefetch window and `ack:client-individual`',
+    description: 'Received of 3 without an ACK with the default prefetch window and `ack:client-individual`',
     observe: async (context) => {
       const sender = await context.client();
       for (const body of ['1', '2', '3']) await sender.send(context.queue(), body);
@@ -478,7 +476,7 @@ const prefetchWindows: readonly Behaviour[] = [
   },
   {
     id: 'prefetch-2-client',
-    description: 'Messages of 5 that arrive with a prefetch window of 2 and an ACK of `2` with `ack:client`',
+    description: 'Received of 5 with a prefetch window of 2 and an ACK of `2` with `ack:client`',
     observe: async (context) => {
       const sender = await context.client();
       for (const body of ['1', '2', '3', '4', '5']) await sender.send(context.queue(), body);
@@ -491,7 +489,7 @@ const prefetchWindows: readonly Behaviour[] = [
   },
   {
     id: 'prefetch-auto',
-    description: 'Messages of 3 that arrive with a prefetch window of 1 and `ack:auto`',
+    description: 'Received of 3 with a prefetch window of 1 and `ack:auto`',
     observe: async (context) => {
       const sender = await context.client();
       for (const body of ['1', '2', '3']) await sender.send(context.queue(), body);
@@ -502,7 +500,7 @@ const prefetchWindows: readonly Behaviour[] = [
   },
   {
     id: 'share-fairly',
-    description: 'Number of messages for each of two consumers with a prefetch window of 1, if there are 2 messages',
+    description: 'Split of 2 messages between two consumers with a prefetch window of 1',
     observe: async (context) => {
       const consumers = [await context.client(), await context.client()];
       for (const client of consumers)

@@ -11,7 +11,7 @@ function sharedTopic(
 ): Behaviour {
   return {
     id,
-    description: `Number of messages for each of two connections that subscribe to a topic with ${description}, if there are 4 messages`,
+    description: `Split of 4 topic messages between two connections with ${description}`,
     observe: async (context) => {
       const consumers = [await context.client(), await context.client()];
       for (const client of consumers)
@@ -57,7 +57,7 @@ function removedSchedule(id: string, action: 'REMOVE' | 'REMOVEALL'): Behaviour 
 function durableWith(id: string, description: string, headers: Headers, note: string): Behaviour {
   return {
     id,
-    description: `Topic messages that were sent while a subscriber with ${description} was disconnected, and arrive after its return`,
+    description: `Kept with ${description}`,
     observe: async (context) => {
       const own = { 'client-id': context.tag };
       const subscription = { id: context.name('d'), ack: 'client-individual', ...headers };
@@ -77,7 +77,7 @@ function durableWith(id: string, description: string, headers: Headers, note: st
 function queueWith(id: string, header: string, value: string, note: string): Behaviour {
   return {
     id,
-    description: `Messages that arrive without an ACK with \`${header}:${value}\` and \`ack:client-individual\`, from a queue with \`1\` and \`2\` (which has \`kind:x\`)`,
+    description: `Held with \`${header}:${value}\``,
     observe: async (context) => {
       const sender = await context.client();
       await sender.send(context.queue(), '1');
@@ -160,7 +160,7 @@ const behaviours: readonly Behaviour[] = [
   {
     id: 'duplicate-id-sent-back',
     description:
-      'Messages that arrive if the first one has a `duplicate-id`, and the consumer twice sends it back with all its headers',
+      'Received if the first one has a `duplicate-id`, and the consumer twice sends it back with all its headers',
     observe: async (context) => {
       const client = await context.client();
       await client.subscribe(context.queue());
@@ -178,7 +178,7 @@ const behaviours: readonly Behaviour[] = [
   {
     id: 'direct-exchange-wildcard',
     description:
-      'Messages for a subscriber of `/exchange/amq.direct/K.*` after SENDs of `1` to `…/K.a` and of `2` to `…/K.*`',
+      'Received by a subscriber of `/exchange/amq.direct/K.*` after SENDs of `1` to `…/K.a` and of `2` to `…/K.*`',
     observe: async (context) => {
       const client = await context.client();
       const prefix = `/exchange/amq.direct/${context.name('k')}`;
@@ -261,4 +261,9 @@ const behaviours: readonly Behaviour[] = [
   queueWith('browser-alias', 'activemq.browser', 'true', 'RabbitMQ has no browsers.'),
 ];
 
-export const clientHeaderSection: Section = { title: 'Headers of other clients', behaviours: behaviours };
+export const clientHeaderSection: Section = {
+  title: 'Headers of other clients',
+  introduction:
+    '*Kept*: the topic messages that a subscriber gets after its return, if they were sent while it was disconnected. *Held*: the messages that arrive without an ACK with `ack:client-individual`, from a queue with `1` and `2` (which has `kind:x`).',
+  behaviours: behaviours,
+};

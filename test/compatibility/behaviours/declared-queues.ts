@@ -29,7 +29,7 @@ function fromOtherConnection(
 function afterConnectionEnd(id: string, headers: Headers, description: string, note: string): Behaviour {
   return {
     id,
-    description: `Messages left 4 s after the end of a connection that subscribed to \`/queue/N\` with ${description}, and sent 2 messages`,
+    description: `Left 4 s after the end of a connection that subscribed to \`/queue/N\` with ${description}, and sent 2 messages`,
     observe: async (context) => {
       const client = await context.client();
       await client.subscribe(context.queue(), { ack: 'client-individual', 'prefetch-count': 1, ...headers });
@@ -48,7 +48,7 @@ const behaviours: readonly Behaviour[] = [
   {
     id: 'exclusive-queue',
     description:
-      'Messages that a SUBSCRIBE to `/queue/N` with `exclusive:true` and `auto-delete:true` gets from a SEND to `/amq/queue/N` by another connection',
+      'Received by a SUBSCRIBE to `/queue/N` with `exclusive:true` and `auto-delete:true` from a SEND to `/amq/queue/N` by another connection',
     observe: async (context) => {
       const client = await context.client();
       await client.subscribe(context.queue(), { ...exclusive, 'auto-delete': 'true' });

@@ -9,7 +9,7 @@ const statistics = '/queue/ActiveMQ.Statistics.';
 function scheduledTime(header: string): Behaviour {
   return {
     id: `artemis-${header}`,
-    description: `Messages that arrive at once after SENDs with \`${header}\` in an hour (1) and a minute ago (2)`,
+    description: `Received at once after SENDs with \`${header}\` in an hour (1) and a minute ago (2)`,
     observe: async (context) => {
       const client = await context.client();
       await client.subscribe(context.queue());
@@ -39,7 +39,7 @@ function consumerWindow(size: number): Behaviour {
 function qualifiedName(id: string, sentTo: string, subscribedTo: string, type: 'ANYCAST' | 'MULTICAST'): Behaviour {
   return {
     id: `artemis-${id}`,
-    description: `Messages for a subscriber of \`${subscribedTo}\` after a SEND to \`${sentTo}\`, both \`${type}\``,
+    description: `Received by a subscriber of \`${subscribedTo}\` after a SEND to \`${sentTo}\`, both \`${type}\``,
     observe: async (context) => {
       const nameOf = (form: string): string =>
         form.replace(/[AQ]/g, (letter) => context.name(letter)).replaceAll(':', '\\c');
@@ -157,7 +157,7 @@ export const dialectSection: Section = {
     },
     {
       id: 'expiration-zero',
-      description: 'Messages that a later consumer gets after a SEND with `expiration:0`',
+      description: 'Received by a later consumer after a SEND with `expiration:0`',
       observe: async (context) => {
         const client = await context.client();
         await client.send(context.queue(), '1', { expiration: 0 });

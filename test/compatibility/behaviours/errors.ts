@@ -93,6 +93,7 @@ export const errorSection: Section = {
         await client.subscribe(context.queue());
         return { id: (await client.message()).headers['message-id']! };
       },
+      { note: 'In Lockstep, the ACK of a settled message has no effect.' },
     ),
     invalidFrame('begin-without-name', 'BEGIN without `transaction`', 'BEGIN', () => ({})),
     invalidFrame('begin-twice', 'BEGIN with the name of an open transaction', 'BEGIN', async (_scene, client) => {

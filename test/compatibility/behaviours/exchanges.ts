@@ -29,7 +29,7 @@ function routing(
   const more = Object.entries(headers).map(([name, value]) => ` with \`${name}:${value}\``);
   return {
     id,
-    description: `\`destination\` of the messages for a subscriber of \`/exchange/${subscribed}\`${more.join('')} after SENDs to ${sent.map((one) => `\`${one}\``).join(', ')}`,
+    description: `\`/exchange/${subscribed}\`${more.join('')} after ${sent.map((one) => `\`${one}\``).join(', ')}`,
     observe: async (context) => {
       const [client, sender] = [await context.client(), await context.client()];
       await client.subscribe(named(context, subscribed), headers);
@@ -79,6 +79,8 @@ function durable(id: string, headers: Headers, note: string): Behaviour {
 
 export const exchangeSection: Section = {
   title: 'Declared exchanges',
+  introduction:
+    'A row "A after B, C" shows `destination` of the messages that a subscriber of A gets after SENDs to B and C.',
   behaviours: [
     routing('exchange-key', 'chat/K.a', ['chat/K.a', 'chat/K.b', 'jobs/K.a']),
     routing('exchange-star', 'chat/K.*', ['chat/K', 'chat/K.a', 'chat/K.a.b']),

@@ -53,10 +53,11 @@ const closes = 'Lockstep closes the connection after every ERROR, as STOMP requi
 
 export const headerSection: Section = {
   title: 'Headers',
+  introduction: 'For a MESSAGE, the cells show its header lines.',
   behaviours: [
     {
       id: 'header-repeated',
-      description: 'Header lines in MESSAGE after a SEND with `k:first` and `k:second`',
+      description: 'MESSAGE after a SEND with `k:first` and `k:second`',
       observe: async (context) => receivedLines(context, 'k', ['k:first', 'k:second']),
       note: 'In STOMP, the first value counts. Brokers may drop the others.',
     },
@@ -74,35 +75,35 @@ export const headerSection: Section = {
     },
     {
       id: 'header-escapes',
-      description: 'Header line in MESSAGE 1.2 after a SEND 1.2 with `k:a\\cb\\nc\\\\d\\re`',
+      description: 'MESSAGE 1.2 after a SEND 1.2 with `k:a\\cb\\nc\\\\d\\re`',
       observe: async (context) => receivedLines(context, 'k', { k: 'a\\cb\\nc\\\\d\\re' }),
     },
     {
       id: 'header-escapes-1.1',
-      description: 'Header line in MESSAGE 1.1 after a SEND 1.1 with `k:a\\cb\\nc\\\\d`',
+      description: 'MESSAGE 1.1 after a SEND 1.1 with `k:a\\cb\\nc\\\\d`',
       observe: async (context) => receivedLines(context, 'k', { k: 'a\\cb\\nc\\\\d' }, { from: '1.1', to: '1.1' }),
     },
     {
       id: 'header-escapes-1.0',
-      description: 'Header line in MESSAGE 1.0 after a SEND 1.0 with `k:a\\cb`',
+      description: 'MESSAGE 1.0 after a SEND 1.0 with `k:a\\cb`',
       observe: async (context) => receivedLines(context, 'k', { k: 'a\\cb' }, { from: '1.0', to: '1.0' }),
       note: 'STOMP 1.0 has no escapes, so the backslash is a normal character.',
     },
     {
       id: 'header-colon-to-1.0',
-      description: 'Header line in MESSAGE 1.0 after a SEND 1.2 with `k:a\\cb`',
+      description: 'MESSAGE 1.0 after a SEND 1.2 with `k:a\\cb`',
       observe: async (context) => receivedLines(context, 'k', { k: 'a\\cb' }, { to: '1.0' }),
       note: 'Lockstep encodes headers for the version of the receiver.',
     },
     {
       id: 'header-line-feed-to-1.0',
-      description: 'Header line in MESSAGE 1.0 after a SEND 1.2 with `k:a\\nb`',
+      description: 'MESSAGE 1.0 after a SEND 1.2 with `k:a\\nb`',
       observe: async (context) => receivedLines(context, 'k', { k: 'a\\nb' }, { to: '1.0' }),
       note: 'STOMP 1.0 cannot encode a line end, so Lockstep replaces it by a space.',
     },
     {
       id: 'header-carriage-return-to-1.1',
-      description: 'Header line in MESSAGE 1.1 after a SEND 1.2 with `k:a\\rb`',
+      description: 'MESSAGE 1.1 after a SEND 1.2 with `k:a\\rb`',
       observe: async (context) => receivedLines(context, 'k', { k: 'a\\rb' }, { to: '1.1' }),
       note: 'STOMP 1.1 has no escape for a carriage return, so Lockstep replaces it by a space.',
     },
@@ -120,7 +121,7 @@ export const headerSection: Section = {
     },
     {
       id: 'header-bare-colon',
-      description: 'Header line in MESSAGE 1.2 after a SEND 1.2 with `k:a:b`',
+      description: 'MESSAGE 1.2 after a SEND 1.2 with `k:a:b`',
       observe: async (context) => receivedLines(context, 'k', { k: 'a:b' }),
     },
     {
@@ -131,18 +132,18 @@ export const headerSection: Section = {
     },
     {
       id: 'header-empty-value',
-      description: 'Header line in MESSAGE after a SEND with `k:`',
+      description: 'MESSAGE after a SEND with `k:`',
       observe: async (context) => receivedLines(context, 'k', { k: '' }),
     },
     {
       id: 'header-blanks',
-      description: 'Header line in MESSAGE 1.2 after a SEND 1.2 with `k: v `',
+      description: 'MESSAGE 1.2 after a SEND 1.2 with `k: v `',
       observe: async (context) => receivedLines(context, 'k', { k: ' v ' }),
       note: 'Since STOMP 1.1, spaces belong to the value.',
     },
     {
       id: 'header-blanks-1.0',
-      description: 'Header line in MESSAGE 1.0 after a SEND 1.0 with `k: v `',
+      description: 'MESSAGE 1.0 after a SEND 1.0 with `k: v `',
       observe: async (context) => receivedLines(context, 'k', { k: ' v ' }, { from: '1.0', to: '1.0' }),
       note: 'Lockstep forwards the line unchanged.',
     },
@@ -154,7 +155,7 @@ export const headerSection: Section = {
     },
     {
       id: 'header-content-type',
-      description: 'Header line in MESSAGE after a SEND with `content-type:application/x-mine`',
+      description: 'MESSAGE after a SEND with `content-type:application/x-mine`',
       observe: async (context) => receivedLines(context, 'content-type', { 'content-type': 'application/x-mine' }),
     },
     {
@@ -166,7 +167,7 @@ export const headerSection: Section = {
     },
     {
       id: 'header-subscription-of-sender',
-      description: 'Header lines in MESSAGE after a SEND with `subscription:mine`',
+      description: 'MESSAGE after a SEND with `subscription:mine`',
       observe: async (context) => receivedLines(context, 'subscription', { subscription: 'mine' }),
       note: 'As above.',
     },

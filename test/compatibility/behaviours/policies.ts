@@ -73,7 +73,7 @@ const behaviours: readonly Behaviour[] = [
   {
     id: 'named-queue-of-topic',
     description:
-      'Messages for a SUBSCRIBE to a topic with `x-queue-name:billing`, after SENDs to the topic and to `/amq/queue/billing`. Lockstep: `topics`, `subscribeByName: true`',
+      'Received by a SUBSCRIBE to a topic with `x-queue-name:billing`, after SENDs to the topic and to `/amq/queue/billing`. Lockstep: `topics`, `subscribeByName: true`',
     observe: async (context) => {
       const [first, second] = [await context.client(), await context.client()];
       const [destination, named] = [`/topic/sales.${context.tag}`, { ...durable, 'x-queue-name': 'billing' }];
@@ -89,7 +89,7 @@ const behaviours: readonly Behaviour[] = [
   {
     id: 'virtual-topic-before-subscribe',
     description:
-      'Messages for the first consumer of `/queue/Consumer.A.VirtualTopic.X`, after SENDs to this queue and then to its topic. Lockstep: `collectVirtualTopic: true`',
+      'Received by the first consumer of `/queue/Consumer.A.VirtualTopic.X`, after SENDs to this queue and then to its topic. Lockstep: `collectVirtualTopic: true`',
     observe: async (context) => {
       const client = await context.client();
       const topic = `VirtualTopic.${context.tag}`;
@@ -103,7 +103,7 @@ const behaviours: readonly Behaviour[] = [
   {
     id: 'idle-queue-by-policy',
     description:
-      'Messages left after 5 s without a consumer, if a policy for a part of the name deletes the queue after 1 s. RabbitMQ: `expires`. Lockstep: `glob`, `deleteIdle`, `deleteIdleQueues`',
+      'Left after 5 s without a consumer, if a policy for a part of the name deletes the queue after 1 s. RabbitMQ: `expires`. Lockstep: `glob`, `deleteIdle`, `deleteIdleQueues`',
     observe: async (context) => {
       const client = await context.client();
       const queue = `/queue/errors-idleuser${context.tag}`;

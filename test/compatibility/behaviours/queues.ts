@@ -17,7 +17,7 @@ async function fill(
 const plain: readonly Behaviour[] = [
   {
     id: 'queue-keeps',
-    description: 'Messages that a consumer gets if they were sent before its SUBSCRIBE',
+    description: 'Received if the messages were sent before its SUBSCRIBE',
     observe: async (context) => {
       await fill(context, ['1', {}], ['2', {}], ['3', {}]);
       return listLeftMessages(context);
@@ -25,7 +25,7 @@ const plain: readonly Behaviour[] = [
   },
   {
     id: 'queue-bare-name',
-    description: 'Messages that a consumer of `/queue/N` gets after a SEND to `N`',
+    description: 'Received by a consumer of `/queue/N` after a SEND to `N`',
     observe: async (context) => {
       const sender = await context.client();
       await sender.send(context.name('q'), '1');
@@ -35,7 +35,7 @@ const plain: readonly Behaviour[] = [
   },
   {
     id: 'queue-round-robin',
-    description: 'Number of messages for each of two consumers with `ack:auto`, if there are 4 messages',
+    description: 'Split of 4 messages between two consumers with `ack:auto`',
     observe: async (context) => {
       const consumers = [await context.client(), await context.client()];
       for (const client of consumers) await client.subscribe(context.queue());
@@ -46,7 +46,7 @@ const plain: readonly Behaviour[] = [
   },
   {
     id: 'queue-two-subscriptions',
-    description: 'Number of messages for each of two subscriptions of one connection, if there are 4 messages',
+    description: 'Split of 4 messages between two subscriptions of one connection',
     observe: async (context) => {
       const client = await context.client();
       const ids = [await client.subscribe(context.queue()), await client.subscribe(context.queue())];
@@ -57,7 +57,7 @@ const plain: readonly Behaviour[] = [
   },
   {
     id: 'queue-dots-and-signs',
-    description: 'Messages that a consumer gets from a queue with the name `a.b/c d%e`',
+    description: 'Received from a queue with the name `a.b/c d%e`',
     observe: async (context) => {
       const client = await context.client();
       const name = context.queue('a.b/c d%e');
@@ -79,7 +79,7 @@ const plain: readonly Behaviour[] = [
   },
   {
     id: 'queue-not-persistent',
-    description: 'Messages that a later consumer gets after a SEND with `persistent:false`',
+    description: 'Received by a later consumer after a SEND with `persistent:false`',
     note: "If a SEND creates a queue, RabbitMQ treats its `persistent` as the queue's `durable`. Other connections cannot use a queue that is not durable.",
     observe: async (context) => {
       await fill(context, ['1', { persistent: 'false' }]);
@@ -91,7 +91,7 @@ const plain: readonly Behaviour[] = [
 const timed: readonly Behaviour[] = [
   ...(['expires', 'ttl', 'expiration'] as const).map((header): Behaviour => ({
     id: `expiry-${header}`,
-    description: `Messages that a consumer gets 1 s after a SEND with \`${header}\` ${header === 'expires' ? 'in 300 ms' : 'of 300 ms'}`,
+    description: `Received 1 s after a SEND with \`${header}\` ${header === 'expires' ? 'in 300 ms' : 'of 300 ms'}`,
     observe: async (context) => {
       const sender = await fill(context, ['1', { [header]: header === 'expires' ? Date.now() + 300 : 300 }]);
       await sender.endedWithin(1_000);
@@ -101,7 +101,7 @@ const timed: readonly Behaviour[] = [
   })),
   {
     id: 'expiry-in-time',
-    description: 'Messages that a consumer gets after a SEND with `expires` in one hour',
+    description: 'Received after a SEND with `expires` in one hour',
     note: 'All brokers deliver a message before it expires.',
     observe: async (context) => {
       await fill(context, ['1', { expires: Date.now() + 3_600_000 }]);
@@ -124,7 +124,7 @@ const timed: readonly Behaviour[] = [
   },
   {
     id: 'scheduled-repeat',
-    description: 'Messages that arrive after a SEND with `AMQ_SCHEDULED_DELAY:100`, `_PERIOD:200` and `_REPEAT:2`',
+    description: 'Received after a SEND with `AMQ_SCHEDULED_DELAY:100`, `_PERIOD:200` and `_REPEAT:2`',
     observe: async (context) => {
       const client = await context.client();
       await client.subscribe(context.queue());
@@ -163,7 +163,7 @@ const ordered: readonly Behaviour[] = [
   {
     id: 'consumer-priority',
     description:
-      'Number of messages for each of two consumers, of which the second has `activemq.priority:10` and `x-priority:10`, if there are 2 messages',
+      'Split of 2 messages between two consumers, of which the second has `activemq.priority:10` and `x-priority:10`',
     note: "RabbitMQ's STOMP plugin ignores `x-priority`.",
     observe: async (context) => {
       const low = await context.client();
@@ -183,7 +183,7 @@ const ordered: readonly Behaviour[] = [
   },
   {
     id: 'exclusive-consumer',
-    description: 'Number of messages for each of two consumers with `activemq.exclusive:true`, if there are 2 messages',
+    description: 'Split of 2 messages between two consumers with `activemq.exclusive:true`',
     observe: async (context) => {
       const consumers = [await context.client(), await context.client()];
       for (const client of consumers) {
@@ -232,7 +232,7 @@ const ordered: readonly Behaviour[] = [
   },
   {
     id: 'duplicate-id',
-    description: 'Messages that a consumer gets after two SENDs with the same `duplicate-id`',
+    description: 'Received after two SENDs with the same `duplicate-id`',
     observe: async (context) => {
       await fill(context, ['1', { 'duplicate-id': context.tag }], ['2', { 'duplicate-id': context.tag }]);
       return listLeftMessages(context, 2);
@@ -245,7 +245,7 @@ const ordered: readonly Behaviour[] = [
 function withSelector(id: string, selector: string, note?: string): Behaviour {
   return {
     id,
-    description: `Messages that arrive with \`selector:${selector}\`, of a (kind \`x\`, size 3), b (kind \`y\`, size 12) and c (without these headers)`,
+    description: `Received with \`selector:${selector}\``,
     observe: async (context) => {
       await fill(context, ['a', { kind: 'x', size: 3 }], ['b', { kind: 'y', size: 12 }], ['c', {}]);
       const client = await context.client();
@@ -281,7 +281,7 @@ const selectors: readonly Behaviour[] = [
   },
   {
     id: 'selector-leaves-others',
-    description: 'Messages left for a consumer without a selector, after another one selected `b` from a, b and c',
+    description: 'Left for a consumer without a selector, after another one selected `b` from a, b and c',
     observe: async (context) => {
       await fill(context, ['a', {}], ['b', { kind: 'y' }], ['c', {}]);
       const client = await context.client();
@@ -294,7 +294,7 @@ const selectors: readonly Behaviour[] = [
   },
   {
     id: 'browser',
-    description: 'Messages that a browser (`browser:true`) gets, and those left in the queue afterwards',
+    description: 'Received by a browser (`browser:true`), and those left in the queue afterwards',
     observe: async (context) => {
       await fill(context, ['1', {}], ['2', {}]);
       const client = await context.client();
@@ -388,5 +388,7 @@ const deadLetterBehaviours: readonly Behaviour[] = [
 
 export const queueSection: Section = {
   title: 'Queues',
+  introduction:
+    'Selectors choose among the messages a (kind `x`, size 3), b (kind `y`, size 12) and c (without these headers).',
   behaviours: [...plain, ...timed, ...ordered, ...selectors, ...deadLetterBehaviours],
 };

@@ -30,7 +30,7 @@ const behaviours: readonly Behaviour[] = [
   {
     id: 'relay-user-destination',
     description:
-      'Messages for the subscribers of `/exchange/amq.direct/errors-userA` and `…B` after a SEND to the first',
+      'Received by the subscribers of `/exchange/amq.direct/errors-userA` and `…B` after a SEND to the first',
     observe: async (context) => {
       const { system, user } = await connectRelay(context);
       const other = await context.client('1.2', relayHeaders);

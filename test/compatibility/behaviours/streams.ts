@@ -29,7 +29,7 @@ function reading(id: string, headers: Headers, note: string = activeMq): Behavio
   const written = Object.entries(headers).map(([name, value]) => `\`${name}:${value}\``);
   return {
     id: `stream-${id}`,
-    description: `Messages for a reader with ${written.join(' and ') || 'no offset'}, if 1, 2 and 3 are stored and 4 follows`,
+    description: `Read with ${written.join(' and ') || 'no offset'}`,
     observe: async (context) => {
       const producer = await fill(context);
       const client = await reader(context, headers);
@@ -67,7 +67,7 @@ const behaviours: readonly Behaviour[] = [
   reading('unfiltered', { ...first, 'x-stream-filter': 'b', 'x-stream-match-unfiltered': 'true' }, filters),
   {
     id: 'stream-resume',
-    description: 'Messages for a reader that starts behind the `x-stream-offset` of the first of 3 messages',
+    description: 'Received by a reader that starts behind the `x-stream-offset` of the first of 3 messages',
     observe: async (context) => {
       await fill(context);
       const offset = (await (await reader(context, first)).message()).headers['x-stream-offset'];
@@ -80,7 +80,7 @@ const behaviours: readonly Behaviour[] = [
   },
   {
     id: 'stream-two-readers',
-    description: 'Messages for a second reader with `first` at `/amq/queue/N`, after the first has acknowledged all 3',
+    description: 'Received by a second reader with `first` at `/amq/queue/N`, after the first has acknowledged all 3',
     observe: async (context) => {
       await fill(context);
       const client = await reader(context, first);
@@ -93,7 +93,7 @@ const behaviours: readonly Behaviour[] = [
   },
   {
     id: 'stream-of-topic',
-    description: 'Messages for a later reader with `first`, of a topic with `x-queue-name` and `x-queue-type:stream`',
+    description: 'Received by a later reader with `first`, of a topic with `x-queue-name` and `x-queue-type:stream`',
     observe: async (context) => {
       const headers = { ...stream, ...window, 'x-queue-name': context.name('s') };
       const client = await context.client();
@@ -111,7 +111,7 @@ const behaviours: readonly Behaviour[] = [
     classic: {},
   }).map(([type, headers]): Behaviour => ({
     id: `send-to-named-${type}`,
-    description: `Messages for a subscriber of a topic with \`x-queue-name:N\` and the queue type \`${type}\`, after a SEND to \`/amq/queue/N\``,
+    description: `Received by a subscriber of a topic with \`x-queue-name:N\` and the queue type \`${type}\`, after a SEND to \`/amq/queue/N\``,
     observe: async (context) => {
       const client = await context.client();
       await client.subscribe(context.topic(), { ...headers, 'x-queue-name': context.name('n') });
@@ -135,4 +135,8 @@ const behaviours: readonly Behaviour[] = [
   ),
 ];
 
-export const streamSection: Section = { title: 'Streams', behaviours };
+export const streamSection: Section = {
+  title: 'Streams',
+  introduction: '*Read*: the messages that a reader gets if 1, 2 and 3 are stored, and 4 follows.',
+  behaviours,
+};

@@ -21,7 +21,7 @@ async function listReceivedTopics(
 function wildcard(id: string, pattern: string, note: string): Behaviour {
   return {
     id,
-    description: `Topics with messages for a SUBSCRIBE to \`/topic/${pattern}\`, of \`t\`, \`t.a\`, \`t.a.b\` and \`t.c.b\``,
+    description: `Topics that \`/topic/${pattern}\` matches`,
     observe: async (context) => {
       const t = context.topic();
       return listReceivedTopics(context, `/topic/${pattern.replace('t', context.name('t'))}`, [
@@ -38,7 +38,7 @@ function wildcard(id: string, pattern: string, note: string): Behaviour {
 const plain: readonly Behaviour[] = [
   {
     id: 'topic-all',
-    description: 'Messages that each of two subscribers gets',
+    description: 'Received by each of two subscribers',
     observe: async (context) => {
       const subscribers = [await context.client(), await context.client()];
       for (const client of subscribers) await client.subscribe(context.topic());
@@ -48,7 +48,7 @@ const plain: readonly Behaviour[] = [
   },
   {
     id: 'topic-not-kept',
-    description: 'Messages that a subscriber gets if they were sent before its SUBSCRIBE',
+    description: 'Received if the messages were sent before its SUBSCRIBE',
     observe: async (context) => {
       await (await context.client()).send(context.topic(), '1');
       const client = await context.client();
@@ -58,7 +58,7 @@ const plain: readonly Behaviour[] = [
   },
   {
     id: 'topic-two-subscriptions',
-    description: 'Messages that a connection with two subscriptions to the same topic gets',
+    description: 'Received by a connection with two subscriptions to the same topic',
     observe: async (context) => {
       const client = await context.client();
       await client.subscribe(context.topic());
@@ -69,7 +69,7 @@ const plain: readonly Behaviour[] = [
   },
   {
     id: 'topic-own',
-    description: 'Messages that a subscriber gets after its own SEND to the topic',
+    description: 'Received after its own SEND to the topic',
     observe: async (context) => {
       const client = await context.client();
       await client.subscribe(context.topic());
@@ -90,7 +90,7 @@ const plain: readonly Behaviour[] = [
   },
   {
     id: 'topic-ack-client',
-    description: 'Messages of 3 that arrive without an ACK with a prefetch window of 1 and `ack:client`',
+    description: 'Received of 3 without an ACK with a prefetch window of 1 and `ack:client`',
     observe: async (context) => {
       const client = await context.client();
       await client.subscribe(context.topic(), { ack: 'client', 'prefetch-count': 1, 'activemq.prefetchSize': 1 });
@@ -101,7 +101,7 @@ const plain: readonly Behaviour[] = [
   },
   {
     id: 'topic-nack',
-    description: 'Messages redelivered after a NACK with `ack:client-individual`',
+    description: 'Redelivered after a NACK with `ack:client-individual`',
     observe: async (context) => {
       const client = await context.client();
       await client.subscribe(context.topic(), { ack: 'client-individual' });
@@ -114,7 +114,7 @@ const plain: readonly Behaviour[] = [
   {
     id: 'topic-retroactive',
     description:
-      'Messages that a subscriber with `activemq.retroactive:true` gets if they were sent before its SUBSCRIBE',
+      'Received by a subscriber with `activemq.retroactive:true` if the messages were sent before its SUBSCRIBE',
     observe: async (context) => {
       await (await context.client()).send(context.topic(), '1');
       const client = await context.client();
@@ -125,7 +125,7 @@ const plain: readonly Behaviour[] = [
   },
   {
     id: 'topic-selector',
-    description: "Messages that arrive with `selector:kind = 'x'`, of a (kind `x`) and b (kind `y`)",
+    description: "Received with `selector:kind = 'x'`, of a (kind `x`) and b (kind `y`)",
     observe: async (context) => {
       const client = await context.client();
       await client.subscribe(context.topic(), { selector: "kind = 'x'" });
@@ -204,7 +204,7 @@ const patterns: readonly Behaviour[] = [
   {
     id: 'virtual-topic',
     description:
-      'Messages that a consumer of `/queue/Consumer.C.VirtualTopic.N` gets if they were sent to `/topic/VirtualTopic.N` in its absence',
+      'Received by a consumer of `/queue/Consumer.C.VirtualTopic.N` if the messages were sent to `/topic/VirtualTopic.N` in its absence',
     observe: async (context) => {
       const queue = `/queue/Consumer.C.VirtualTopic.${context.name('v')}`;
       const first = await context.client();
@@ -333,7 +333,7 @@ const temporary: readonly Behaviour[] = [
   },
   {
     id: 'temp-queue-of-another',
-    description: 'Messages that the subscriber of `/temp-queue/r` gets after a SEND to this name by another connection',
+    description: 'Received by the subscriber of `/temp-queue/r` after a SEND to this name by another connection',
     observe: async (context) => {
       const owner = await context.client();
       await owner.subscribe('/temp-queue/r');
@@ -344,7 +344,7 @@ const temporary: readonly Behaviour[] = [
   },
   {
     id: 'temp-queue-own',
-    description: 'Messages that the subscriber of `/temp-queue/r` gets after its own SEND to this name',
+    description: 'Received by the subscriber of `/temp-queue/r` after its own SEND to this name',
     observe: async (context) => {
       const owner = await context.client();
       await owner.subscribe('/temp-queue/r');
@@ -355,7 +355,7 @@ const temporary: readonly Behaviour[] = [
   },
   {
     id: 'temp-topic',
-    description: 'Messages that the subscriber of `/temp-topic/r` gets after its own SEND to this name',
+    description: 'Received by the subscriber of `/temp-topic/r` after its own SEND to this name',
     observe: async (context) => {
       const owner = await context.client();
       await owner.subscribe('/temp-topic/r');
@@ -386,7 +386,7 @@ const temporary: readonly Behaviour[] = [
 const otherBrokersForms: readonly Behaviour[] = [
   {
     id: 'amq-queue',
-    description: 'Messages that a consumer of `/amq/queue/N` gets after a SEND to `/queue/N`',
+    description: 'Received by a consumer of `/amq/queue/N` after a SEND to `/queue/N`',
     observe: async (context) => {
       await (await context.client()).send(context.queue(), '1');
       const client = await context.client();
@@ -397,7 +397,7 @@ const otherBrokersForms: readonly Behaviour[] = [
   },
   {
     id: 'exchange-topic',
-    description: 'Messages that a subscriber of `/topic/K` gets after a SEND to `/exchange/amq.topic/K`',
+    description: 'Received by a subscriber of `/topic/K` after a SEND to `/exchange/amq.topic/K`',
     observe: async (context) =>
       listReceivedTopics(context, context.topic(), [`/exchange/amq.topic/${context.name('t')}`]),
     note: 'In RabbitMQ, both names refer to the same topic.',
@@ -414,7 +414,7 @@ const otherBrokersForms: readonly Behaviour[] = [
   },
   {
     id: 'queue-type',
-    description: 'Messages that a consumer with `x-queue-type:classic`, `durable:true` and `auto-delete:false` gets',
+    description: 'Received by a consumer with `x-queue-type:classic`, `durable:true` and `auto-delete:false`',
     observe: async (context) => {
       const client = await context.client();
       await client.subscribe(context.queue(), { 'x-queue-type': 'classic', durable: 'true', 'auto-delete': 'false' });
@@ -451,6 +451,7 @@ const otherBrokersForms: readonly Behaviour[] = [
 export const topicSection: Section = { title: 'Topics', behaviours: plain };
 export const patternSection: Section = {
   title: 'Wildcards, composite destinations and virtual topics',
+  introduction: 'The topics with messages are `t`, `t.a`, `t.a.b` and `t.c.b`.',
   behaviours: patterns,
 };
 export const durableSection: Section = { title: 'Durable subscriptions', behaviours: durableSubscriptions };

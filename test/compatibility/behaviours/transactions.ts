@@ -35,7 +35,7 @@ export const transactionSection: Section = {
   behaviours: [
     {
       id: 'transaction-commit',
-      description: 'Messages that a consumer gets after two SENDs in a transaction and COMMIT',
+      description: 'Received after two SENDs in a transaction and COMMIT',
       observe: async (context) => {
         const client = await begin(context);
         sendInside(context, client, '1');
@@ -46,7 +46,7 @@ export const transactionSection: Section = {
     },
     {
       id: 'transaction-open',
-      description: 'Messages that a consumer gets after two SENDs in an open transaction',
+      description: 'Received after two SENDs in an open transaction',
       observe: async (context) => {
         const client = await begin(context);
         sendInside(context, client, '1');
@@ -56,7 +56,7 @@ export const transactionSection: Section = {
     },
     {
       id: 'transaction-abort',
-      description: 'Messages that a consumer gets after a SEND in a transaction and ABORT',
+      description: 'Received after a SEND in a transaction and ABORT',
       observe: async (context) => {
         const client = await begin(context);
         sendInside(context, client, '1');
@@ -66,7 +66,7 @@ export const transactionSection: Section = {
     },
     {
       id: 'transaction-cut',
-      description: 'Messages that a consumer gets after a SEND in a transaction and a lost connection',
+      description: 'Received after a SEND in a transaction and a lost connection',
       observe: async (context) => {
         const client = await begin(context);
         sendInside(context, client, '1');
@@ -77,7 +77,7 @@ export const transactionSection: Section = {
     },
     {
       id: 'transaction-disconnect',
-      description: 'Messages that a consumer gets after a SEND in a transaction and DISCONNECT',
+      description: 'Received after a SEND in a transaction and DISCONNECT',
       observe: async (context) => {
         const client = await begin(context);
         sendInside(context, client, '1');
@@ -135,7 +135,7 @@ export const transactionSection: Section = {
     },
     {
       id: 'transaction-ack-commit',
-      description: 'Messages that another consumer gets after an ACK in a transaction, COMMIT and a lost connection',
+      description: 'Received by another consumer after an ACK in a transaction, COMMIT and a lost connection',
       observe: async (context) => {
         (await ackInside(context, 'ACK', 'COMMIT')).drop();
         return listLeftMessages(context, 1);
@@ -143,7 +143,7 @@ export const transactionSection: Section = {
     },
     {
       id: 'transaction-ack-cut',
-      description: 'Messages that another consumer gets after an ACK in an open transaction and a lost connection',
+      description: 'Received by another consumer after an ACK in an open transaction and a lost connection',
       observe: async (context) => {
         await ackInside(context, 'ACK', 'cut');
         return listLeftMessages(context, 1);
@@ -152,14 +152,14 @@ export const transactionSection: Section = {
     },
     {
       id: 'transaction-ack-abort',
-      description: 'Messages that the same consumer gets after an ACK in a transaction and ABORT',
+      description: 'Received by the same consumer after an ACK in a transaction and ABORT',
       observe: async (context) => listDeliveries(await (await ackInside(context, 'ACK', 'ABORT')).messages(1)),
       note: 'In Lockstep, the message stays with the consumer, which can acknowledge it again.',
     },
     {
       id: 'transaction-ack-abort-ack',
       description:
-        'Messages that another consumer gets after an ACK in a transaction, ABORT, a second ACK and a lost connection',
+        'Received by another consumer after an ACK in a transaction, ABORT, a second ACK and a lost connection',
       observe: async (context) => {
         const client = await ackInside(context, 'ACK', 'ABORT');
         const [first] = client.raw.frames.filter(({ command }) => command === 'MESSAGE');
@@ -172,13 +172,13 @@ export const transactionSection: Section = {
     },
     {
       id: 'transaction-nack-commit',
-      description: 'Messages that the same consumer gets after a NACK in a transaction and COMMIT',
+      description: 'Received by the same consumer after a NACK in a transaction and COMMIT',
       observe: async (context) => listDeliveries(await (await ackInside(context, 'NACK', 'COMMIT')).messages(1)),
       note: 'Lockstep and RabbitMQ redeliver a rejected message. ActiveMQ moves it to the dead letter queue.',
     },
     {
       id: 'transaction-nack-abort',
-      description: 'Messages that the same consumer gets after a NACK in a transaction and ABORT',
+      description: 'Received by the same consumer after a NACK in a transaction and ABORT',
       observe: async (context) => listDeliveries(await (await ackInside(context, 'NACK', 'ABORT')).messages(1)),
       note: 'ActiveMQ does not support NACK in transactions.',
     },
@@ -208,7 +208,7 @@ export const transactionSection: Section = {
     },
     {
       id: 'transaction-topic',
-      description: 'Messages that a topic subscriber gets before and after COMMIT',
+      description: 'Received by a topic subscriber before and after COMMIT',
       observe: async (context) => {
         const subscriber = await context.client();
         await subscriber.subscribe(context.topic());

@@ -41,15 +41,24 @@ The broker forwards all other headers of a SEND to the receivers.
 
 const KINDS_INTRODUCTION = `## Headers in each kind of destination
 
-A frame is refused if one of its destinations refuses a header. Each row shows an example value, and holds for all aliases. Headers without a row are obeyed everywhere, except for the queue arguments above that have no effect.
+A frame is refused if one of its destinations refuses a header. Each row shows an example value, and holds for all aliases. Headers without a row are obeyed everywhere, except for the queue arguments above that have no effect. A number in brackets refers to a reason below the table.
 `;
+
+/** Kinds that most headers treat alike. */
+const kindGroups = {
+  subscribers: ['topic', 'topic beside a queue', 'temporary topic', 'advisory'],
+  readers: ['stream', 'named stream', 'topic as a stream'],
+};
 
 /** Generates the header reference, in Markdown. */
 export function headerReference(): string {
   const sections = [INTRODUCTION];
-  for (const [frame, headers] of clientFrames) sections.push(`## ${frame}\n\n${clientTable(headers)}\n`);
+  for (const [i, [frame, headers]] of clientFrames.entries()) {
+    const earlier = clientFrames.slice(0, i).flatMap(([, rules]) => rules);
+    sections.push(`## ${frame}\n\n${clientHeaders(headers, earlier)}\n`);
+  }
   sections.push(
-    `## RabbitMQ's queue arguments\n\nOn SEND and SUBSCRIBE. Other headers that begin with \`x-\` are the application's own.\n\n${argumentTable()}\n`,
+    `## RabbitMQ's queue arguments\n\nOn SEND and SUBSCRIBE. A frame is refused unless the condition holds. Other headers that begin with \`x-\` are the application's own.\n\n${argumentTables()}\n`,
   );
   for (const [frame, headers] of frames.brokerFrames) {
     sections.push(
@@ -60,10 +69,11 @@ export function headerReference(): string {
     );
   }
   const { SEND, SUBSCRIBE, UNSUBSCRIBE, NACK } = headerMatrices;
+  const groups = Object.entries(kindGroups).map(([name, labels]) => `*${name}* stands for ${labels.join(', ')}`);
   sections.push(
     KINDS_INTRODUCTION,
     `### Kinds for SEND\n\n${kindTable(SEND)}\n\n${matrixTable(SEND)}\n`,
-    `### Kinds for SUBSCRIBE\n\n${kindTable(SUBSCRIBE)}\n\n${matrixTable(SUBSCRIBE)}\n`,
+    `### Kinds for SUBSCRIBE\n\n${kindTable(SUBSCRIBE)}\n\nBelow, ${groups.join('; and ')}.\n\n${matrixTable(SUBSCRIBE)}\n`,
     `### Kinds for UNSUBSCRIBE\n\nThe kind is that of the subscription that ends. A frame can also [name a durable subscription](../clients/topics.md#durable-subscriptions) that the connection does not use, and so delete it.\n\n${matrixTable(UNSUBSCRIBE)}\n`,
     `### Kinds for NACK\n\nThe kind is that of the message's subscription.\n\n${matrixTable(NACK)}\n`,
   );
@@ -81,23 +91,31 @@ function kindTable<Kind extends string>({ kinds }: HeaderMatrix<Kind>): string {
 }
 
 function matrixTable<Kind extends string>({ kinds, rows }: HeaderMatrix<Kind>): string {
-  const lines = rows.flatMap(({ rule, example, others = {}, needsPolicy, treatments }) => {
+  const reasons: string[] = [];
+  const headersByCells = new Map<string, string[]>();
+  for (const { rule, example, others = {}, needsPolicy, treatments } of rows) {
     const name = rule.names[0]!;
     const cells = (Object.keys(kinds) as Kind[])
       .filter((kind) => kinds[kind].isCommand !== true || treatments[kind].is !== 'without effect')
       .map((kind) => [kinds[kind], treatments[kind]] as const);
-    if (name in idleArguments || Object.values<Treatment>(treatments).every(({ is }) => is === 'obeyed')) return [];
+    if (name in idleArguments || Object.values<Treatment>(treatments).every(({ is }) => is === 'obeyed')) continue;
     const headers = [[name, example], ...Object.entries(others)].map((one) => code(one.join(':'))).join(' with ');
-    const columns = (['obeyed', 'refused', 'without effect'] as const).map((is) => listKinds(cells, is));
-    return [[needsPolicy === true ? `${headers}, if the policy agrees` : headers, ...columns]];
-  });
-  return table(['header', 'obeyed', 'refused', 'no effect'], lines);
+    const key = (['obeyed', 'refused', 'without effect'] as const)
+      .map((is) => listKinds(cells, is, reasons))
+      .join(' | ');
+    const text = needsPolicy === true ? `${headers}, if the policy agrees` : headers;
+    headersByCells.set(key, [...(headersByCells.get(key) ?? []), text]);
+  }
+  const lines = [...headersByCells].map(([cells, headers]) => [headers.join('<br>'), cells]);
+  const notes = reasons.map((reason, i) => `${i + 1}. ${reason}`).join('\n');
+  return `${table(['header', 'obeyed', 'refused', 'no effect'], lines)}\n\n${notes}`;
 }
 
-/** Lists the kinds with that treatment, grouped by the reason. The largest group of a row is "all others". */
+/** Lists the kinds with that treatment, grouped by the reason, which it adds to `reasons`. The largest group is "all others". */
 function listKinds(
   cells: readonly (readonly [kind: KindDescription, treatment: Treatment])[],
   is: Treatment['is'],
+  reasons: string[],
 ): string {
   const groups = new Map<string, { readonly treatment: Treatment; readonly labels: string[] }>();
   for (const [{ label, isCommand = false }, treatment] of cells) {
@@ -109,27 +127,33 @@ function listKinds(
     .filter(({ treatment }) => treatment.is === is)
     .toSorted((a, b) => Number(a === largest) - Number(b === largest))
     .map((group) => {
-      const labels = group !== largest ? group.labels.join(', ') : groups.size === 1 ? 'all' : 'all others';
-      return group.treatment.is === 'without effect' ? `${labels}: ${group.treatment.reason}` : labels;
+      const labels = group !== largest ? abbreviate(group.labels) : groups.size === 1 ? 'all' : 'all others';
+      if (group.treatment.is !== 'without effect') return labels;
+      if (!reasons.includes(group.treatment.reason)) reasons.push(group.treatment.reason);
+      return `${labels} (${reasons.indexOf(group.treatment.reason) + 1})`;
     });
-  return texts.join(is === 'without effect' ? '<br>' : ', ') || '–';
+  return texts.join(is === 'without effect' ? '; ' : ', ') || '–';
 }
 
-function clientTable(headers: readonly HeaderRule<unknown>[]): string {
-  const rows = headers.map(({ names, type, meaning }) => [names.map(code).join(', '), type.allowed, meaning]);
-  return table(['header', 'allowed', 'meaning'], rows);
+function abbreviate(labels: readonly string[]): string {
+  const whole = Object.entries(kindGroups).filter(([, group]) => group.every((label) => labels.includes(label)));
+  return [...new Set(labels.map((label) => whole.find(([, group]) => group.includes(label))?.[0] ?? label))].join(', ');
 }
 
-function argumentTable(): string {
-  const rows = [
-    ...Object.entries(effectiveArguments).map(([name, { hint, demand, streamDemand }]) => [
-      code(name),
-      (demand ?? streamDemand) ? 'accepted if the policy agrees' : 'accepted',
-      hint,
-    ]),
-    ...Object.entries(idleArguments).map(([name, reason]) => [code(name), 'accepted without effect', reason]),
-  ];
-  return table(['argument', 'the frame is', 'details'], rows);
+/** Describes the headers of a frame, but only names those that an earlier frame has. */
+function clientHeaders(headers: readonly HeaderRule<unknown>[], earlier: readonly HeaderRule<unknown>[]): string {
+  const rows = headers
+    .filter((rule) => !earlier.includes(rule))
+    .map(({ names, type, meaning }) => [names.map(code).join(', '), type.allowed, meaning]);
+  const known = headers.filter((rule) => earlier.includes(rule)).map(({ names }) => code(names[0]!));
+  const described = rows.length > 0 ? [table(['header', 'allowed', 'meaning'], rows)] : [];
+  return [...described, ...(known.length > 0 ? [`As described above: ${known.join(', ')}.`] : [])].join('\n\n');
+}
+
+function argumentTables(): string {
+  const effective = Object.entries(effectiveArguments).map(([name, { hint }]) => [code(name), hint]);
+  const idle = Object.entries(idleArguments).map(([name, reason]) => [code(name), reason]);
+  return `${table(['argument', 'condition or effect'], effective)}\n\n${table(['accepted without effect', 'reason'], idle)}`;
 }
 
 function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
