@@ -6,18 +6,9 @@ interface DocumentationPage {
   readonly path: string;
 }
 
-const queues: DocumentationPage = {
-  title: 'Manage queues',
-  path: 'docs/operate/queue-admin.md',
-};
-const topics: DocumentationPage = {
-  title: 'Topics and durable subscriptions',
-  path: 'docs/clients/topics.md',
-};
-const exchanges: DocumentationPage = {
-  title: 'Exchanges',
-  path: 'docs/clients/topics.md#rabbitmqs-exchanges',
-};
+const queues: DocumentationPage = { title: 'Manage queues', path: 'docs/operate/queue-admin.md' };
+const topics: DocumentationPage = { title: 'Topics and durable subscriptions', path: 'docs/clients/topics.md' };
+const exchanges: DocumentationPage = { title: 'Exchanges', path: 'docs/clients/topics.md#rabbitmqs-exchanges' };
 
 /** Documentation by page name, as in the URL. */
 const documentation: Readonly<Record<string, DocumentationPage>> = {

@@ -1,7 +1,6 @@
 import type { ConnectionView } from '@lockstep/admin/types';
 
 import { rateText } from '../format.ts';
-import { Count } from '../parts/count.tsx';
 import type { Column } from '../parts/table.tsx';
 import { connectionHref } from '../route.ts';
 
@@ -10,18 +9,11 @@ export const clientColumn: Column<{ readonly client: string }> = {
   title: 'Client',
   isAddress: true,
   value: ({ client }) => client,
-  cell: ({ client }) => client,
 };
 
 /** A column of messages per second. Nodes of earlier versions report none. */
 export function rateColumn<Item>(title: string, rateOf: (item: Item) => number | undefined): Column<Item> {
-  return {
-    key: title,
-    title,
-    isNumber: true,
-    value: (item) => rateOf(item) ?? null,
-    cell: (item) => <Count value={rateOf(item) ?? null} text={rateText(rateOf(item) ?? 0)} />,
-  };
+  return { key: title, title, isNumber: true, value: (item) => rateOf(item) ?? null, format: rateText };
 }
 
 /** A destination's page shows this many clients of each kind at first. */

@@ -5,7 +5,6 @@ import type { ConnectionView } from '@lockstep/admin/types';
 import { ask } from '../api/ask.ts';
 import { useResource } from '../api/polled-resource.ts';
 import { bytesText, countText, durationText } from '../format.ts';
-import { Count } from '../parts/count.tsx';
 import { openDialog } from '../parts/dialog.tsx';
 import { HostTag } from '../parts/host-tag.tsx';
 import { Loaded } from '../parts/loaded.tsx';
@@ -58,29 +57,10 @@ const columns: readonly Column<ConnectionView>[] = [
     value: ({ id, clientId }) => (clientId === undefined ? id : `${clientId} (${id})`),
     cell: ({ id, clientId }) => clientId ?? <span class="quiet">{id}</span>,
   },
-  {
-    key: 'user',
-    title: 'User',
-    isWide: true,
-    isMinor: true,
-    value: ({ user }) => user,
-    cell: ({ user }) => user ?? '–',
-  },
-  { key: 'node', title: 'Node', isMinor: true, value: ({ node }) => node, cell: ({ node }) => node },
-  {
-    key: 'transport',
-    title: 'Transport',
-    isMinor: true,
-    value: transportText,
-    cell: (one) => transportText(one) ?? '–',
-  },
-  {
-    key: 'stomp',
-    title: 'STOMP',
-    isMinor: true,
-    value: ({ stompVersion }) => stompVersion ?? null,
-    cell: ({ stompVersion }) => stompVersion ?? '–',
-  },
+  { key: 'user', title: 'User', isWide: true, isMinor: true, value: ({ user }) => user },
+  { key: 'node', title: 'Node', isMinor: true, value: ({ node }) => node },
+  { key: 'transport', title: 'Transport', isMinor: true, value: transportText },
+  { key: 'stomp', title: 'STOMP', isMinor: true, value: ({ stompVersion }) => stompVersion ?? null },
   {
     key: 'age',
     title: 'Age',
@@ -91,28 +71,15 @@ const columns: readonly Column<ConnectionView>[] = [
   },
   rateColumn('In/s', ({ inPerSecond }) => inPerSecond),
   rateColumn('Out/s', ({ outPerSecond }) => outPerSecond),
-  {
-    key: 'subscriptions',
-    title: 'Subs',
-    isNumber: true,
-    isMinor: true,
-    value: ({ subscriptions }) => subscriptions,
-    cell: ({ subscriptions }) => <Count value={subscriptions} />,
-  },
-  {
-    key: 'unsettled',
-    title: 'Unacked',
-    isNumber: true,
-    value: ({ unsettled }) => unsettled,
-    cell: ({ unsettled }) => <Count value={unsettled} />,
-  },
+  { key: 'subscriptions', title: 'Subs', isNumber: true, isMinor: true, value: ({ subscriptions }) => subscriptions },
+  { key: 'unsettled', title: 'Unacked', isNumber: true, value: ({ unsettled }) => unsettled },
   {
     key: 'unsent',
     title: 'Unread',
     isNumber: true,
     isMinor: true,
     value: ({ unsentBytes }) => unsentBytes,
-    cell: ({ unsentBytes }) => <Count value={unsentBytes} text={bytesText(unsentBytes)} />,
+    format: bytesText,
   },
   {
     key: 'close',
@@ -147,7 +114,6 @@ export function Connections(): JSX.Element {
               columns={columns}
               items={findShown(connections)}
               idOf={({ id }) => id}
-              sort={{ key: 'client', isDescending: false }}
               none={connections.length > 0 ? 'No client matches.' : 'No clients are connected.'}
             />
           </div>

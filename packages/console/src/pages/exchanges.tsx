@@ -5,7 +5,6 @@ import { exchangeAddress } from '@lockstep/kernel';
 
 import { useResource } from '../api/polled-resource.ts';
 import { numberText } from '../format.ts';
-import { Count } from '../parts/count.tsx';
 import { HostTag } from '../parts/host-tag.tsx';
 import { Loaded } from '../parts/loaded.tsx';
 import { isFound, Search } from '../parts/search.tsx';
@@ -39,7 +38,7 @@ const columns: readonly Column<ListedExchange>[] = [
       </>
     ),
   },
-  { key: 'type', title: 'Type', value: ({ type }) => type, cell: ({ type }) => type },
+  { key: 'type', title: 'Type', value: ({ type }) => type },
   {
     key: 'topics',
     title: 'Topics',
@@ -48,13 +47,7 @@ const columns: readonly Column<ListedExchange>[] = [
     value: ({ topics }) => topics,
     cell: ({ topics }) => topics ?? <span class="quiet">–</span>,
   },
-  {
-    key: 'bindings',
-    title: 'Bindings',
-    isNumber: true,
-    value: ({ bindings }) => bindings.count,
-    cell: ({ bindings }) => <Count value={bindings.count} />,
-  },
+  { key: 'bindings', title: 'Bindings', isNumber: true, value: ({ bindings }) => bindings.count },
   {
     key: 'actions',
     title: 'Actions',
@@ -95,7 +88,7 @@ export function ExchangesPage(): JSX.Element {
 }
 
 const bindingColumns: readonly Column<ExchangeBinding>[] = [
-  { key: 'address', title: 'Bound to', isWide: true, value: ({ address }) => address, cell: ({ address }) => address },
+  { key: 'address', title: 'Bound to', isWide: true, value: ({ address }) => address },
   {
     key: 'queue',
     title: 'Goes to',
@@ -105,13 +98,7 @@ const bindingColumns: readonly Column<ExchangeBinding>[] = [
       <a href={destinationHref(queue ?? topic)}>{queue === null ? `subscribers of ${shortName(topic)}` : queue}</a>
     ),
   },
-  {
-    key: 'messages',
-    title: 'Waiting',
-    isNumber: true,
-    value: ({ messages }) => messages,
-    cell: ({ messages }) => <Count value={messages} />,
-  },
+  { key: 'messages', title: 'Waiting', isNumber: true, value: ({ messages }) => messages },
   {
     key: 'consumers',
     title: 'Consumers',
@@ -174,7 +161,6 @@ function Routes({ name, type, topics, bindings: { items, count } }: ListedExchan
           columns={bindingColumns}
           items={items}
           idOf={({ queue, topic }) => `${queue} ${topic}`}
-          sort={{ key: 'address', isDescending: false }}
           none="No queue or subscriber is bound to this exchange."
         />
         {count > items.length && <p class="quiet">And {numberText(count - items.length)} more.</p>}

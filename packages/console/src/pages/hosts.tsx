@@ -43,13 +43,7 @@ const columns: readonly Column<Row>[] = [
       </>
     ),
   },
-  {
-    key: 'messages',
-    title: 'Messages',
-    isNumber: true,
-    value: ({ messages }) => messages,
-    cell: ({ messages }) => <Count value={messages} />,
-  },
+  { key: 'messages', title: 'Messages', isNumber: true, value: ({ messages }) => messages },
   {
     key: 'bytes',
     title: 'Size',
@@ -58,13 +52,7 @@ const columns: readonly Column<Row>[] = [
     value: ({ bytes }) => bytes,
     cell: ({ bytes, maxBytes }) => <UsageBar used={bytes} max={maxBytes} format={bytesText} />,
   },
-  {
-    key: 'clients',
-    title: 'Clients',
-    isNumber: true,
-    value: ({ clients }) => clients?.all ?? null,
-    cell: ({ clients }) => <Count value={clients?.all ?? null} />,
-  },
+  { key: 'clients', title: 'Clients', isNumber: true, value: ({ clients }) => clients?.all ?? null },
   {
     key: 'most',
     title: 'Most at a node',
@@ -110,7 +98,6 @@ export function Hosts(): JSX.Element {
             columns={columns}
             items={hosts.filter(({ name }) => isFound(name)).map(toRow)}
             idOf={({ name }) => name}
-            sort={{ key: 'name', isDescending: false }}
             none="No host matches."
           />
         )}

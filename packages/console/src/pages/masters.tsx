@@ -30,7 +30,6 @@ export function Masters({ masters }: Pick<NodeStatus, 'masters'>): JSX.Element {
         columns={columns}
         items={masters}
         idOf={({ term }) => String(term)}
-        sort={{ key: '', isDescending: false }}
         none="No running node has seen a master."
       />
     </section>

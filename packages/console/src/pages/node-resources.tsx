@@ -68,14 +68,7 @@ export function NodeResources({ members }: { readonly members: readonly MemberWi
   return (
     <section class="dense">
       <h2>Resources</h2>
-      <Table
-        label="Resources"
-        columns={columns}
-        items={members}
-        idOf={({ id }) => id}
-        sort={{ key: 'id', isDescending: false }}
-        none="There are no members."
-      />
+      <Table label="Resources" columns={columns} items={members} idOf={({ id }) => id} none="There are no members." />
     </section>
   );
 }

@@ -25,7 +25,6 @@ export function NodesAtAGlance(): JSX.Element {
             columns={columns}
             items={members}
             idOf={({ id }) => id}
-            sort={{ key: '', isDescending: false }}
             none="There are no members."
           />
         )}
@@ -48,13 +47,13 @@ const columns: readonly Column<ClusterMemberStatus>[] = [
     key: 'in',
     title: 'In/s',
     isNumber: true,
-    cell: (member) => <RateCell value={ofNode(member, 'receivedPerSecond')} />,
+    cell: (member) => <Count value={ofNode(member, 'receivedPerSecond')} format={rateText} />,
   },
   {
     key: 'out',
     title: 'Out/s',
     isNumber: true,
-    cell: (member) => <RateCell value={ofNode(member, 'deliveredPerSecond')} />,
+    cell: (member) => <Count value={ofNode(member, 'deliveredPerSecond')} format={rateText} />,
   },
 ];
 
@@ -64,10 +63,6 @@ function ofNode(
   figure: 'connections' | 'receivedPerSecond' | 'deliveredPerSecond',
 ): number | null {
   return figuresOf(id)?.[figure] ?? null;
-}
-
-function RateCell({ value }: { readonly value: number | null }): JSX.Element {
-  return <Count value={value} text={rateText(value ?? 0)} />;
 }
 
 /** Shows the role of a node, or that it is unreachable. */

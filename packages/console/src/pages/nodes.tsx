@@ -69,14 +69,7 @@ export function Nodes(): JSX.Element {
       </div>
       <Loaded resource={resource} what="the members">
         {() => (
-          <Table
-            label="Nodes"
-            columns={columns}
-            items={members}
-            idOf={({ id }) => id}
-            sort={{ key: 'id', isDescending: false }}
-            none="There are no members."
-          />
+          <Table label="Nodes" columns={columns} items={members} idOf={({ id }) => id} none="There are no members." />
         )}
       </Loaded>
       {members.map(({ id, obstacle }) =>

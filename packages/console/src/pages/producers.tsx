@@ -15,7 +15,7 @@ interface Producer extends ConnectionView {
 
 const columns: readonly Column<Producer>[] = [
   identityColumn,
-  { key: 'node', title: 'Node', value: ({ node }) => node, cell: ({ node }) => node },
+  { key: 'node', title: 'Node', value: ({ node }) => node },
   rateColumn('In/s', ({ perSecond }) => perSecond),
 ];
 

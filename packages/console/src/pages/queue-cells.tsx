@@ -81,7 +81,6 @@ export const depthColumn: Column<QueueStatus> = {
   title: 'Messages',
   isNumber: true,
   value: ({ depth }) => depth,
-  cell: ({ depth }) => <Count value={depth} />,
 };
 
 export const sizeColumn: Column<QueueStatus> = {
@@ -90,7 +89,7 @@ export const sizeColumn: Column<QueueStatus> = {
   letters: 8,
   isNumber: true,
   value: ({ bytes }) => bytes,
-  cell: ({ bytes }) => <Count value={bytes} text={bytesText(bytes)} />,
+  format: bytesText,
 };
 
 /** The oldest message of a stream waits for nobody, so its age is dimmed. */

@@ -15,14 +15,8 @@ type Subscriber = SubscriptionView & Pick<ConnectionView, 'id' | 'user' | 'clien
 
 const columns: readonly Column<Subscriber>[] = [
   identityColumn,
-  { key: 'node', title: 'Node', value: ({ node }) => node, cell: ({ node }) => node },
-  {
-    key: 'unsettled',
-    title: 'Unacked',
-    isNumber: true,
-    value: ({ unsettled }) => unsettled,
-    cell: ({ unsettled }) => <Count value={unsettled} />,
-  },
+  { key: 'node', title: 'Node', value: ({ node }) => node },
+  { key: 'unsettled', title: 'Unacked', isNumber: true, value: ({ unsettled }) => unsettled },
 ];
 
 /** Columns for the backlog of topic subscribers. Consumers of queues have none. */
@@ -39,14 +33,7 @@ const topicColumns: readonly Column<Subscriber>[] = [
       </span>
     ),
   },
-  {
-    key: 'dropped',
-    title: 'Dropped',
-    isNumber: true,
-    isMinor: true,
-    value: ({ droppedMessages }) => droppedMessages,
-    cell: ({ droppedMessages }) => <Count value={droppedMessages} />,
-  },
+  { key: 'dropped', title: 'Dropped', isNumber: true, isMinor: true, value: ({ droppedMessages }) => droppedMessages },
 ];
 
 const readerColumns: readonly Column<Subscriber>[] = [
@@ -58,13 +45,7 @@ const readerColumns: readonly Column<Subscriber>[] = [
     value: ({ offset = 0 }) => offset,
     cell: ({ offset }) => String(offset),
   },
-  {
-    key: 'lag',
-    title: 'Lag',
-    isNumber: true,
-    value: ({ waitingMessages }) => waitingMessages,
-    cell: ({ waitingMessages }) => <Count value={waitingMessages} />,
-  },
+  { key: 'lag', title: 'Lag', isNumber: true, value: ({ waitingMessages }) => waitingMessages },
 ];
 
 /** Shows the subscribers of a destination on all nodes. */
@@ -83,44 +64,30 @@ export function Subscribers({
     .filter((one) => one.destination === destination)
     .map((one): Subscriber => ({ id: one.connection, user: null, ...byId.get(one.connection), ...one }));
   const readers = all.filter(({ offset }) => offset !== undefined);
-  const readerSection = (isStream || readers.length > 0) && (
+  const section = (title: string, shown: typeof columns, items: typeof all, key: string): JSX.Element => (
     <section>
-      <h2>Readers</h2>
+      <h2>{title}</h2>
       <Loaded resource={resource} what="the subscriptions">
         {() => (
           <Table
-            label={`Readers of ${destination}`}
-            columns={readerColumns}
-            items={readers}
+            label={`${title} of ${destination}`}
+            columns={shown}
+            items={items}
             idOf={({ connection }, i) => `${connection} ${i}`}
-            sort={{ key: 'lag', isDescending: true }}
+            sort={{ key, isDescending: true }}
             foldsAfter={clientsShown}
-            none="There are no readers."
+            none={`There are no ${title.toLowerCase()}.`}
           />
         )}
       </Loaded>
     </section>
   );
-  if (isStream) return <>{readerSection}</>;
+  if (isStream) return section('Readers', readerColumns, readers, 'lag');
+  const others = all.filter(({ offset }) => offset === undefined);
   return (
     <div>
-      <section>
-        <h2>{isTopic ? 'Subscribers' : 'Consumers'}</h2>
-        <Loaded resource={resource} what="the subscriptions">
-          {() => (
-            <Table
-              label={`${isTopic ? 'Subscribers' : 'Consumers'} of ${destination}`}
-              columns={isTopic ? topicColumns : columns}
-              items={all.filter(({ offset }) => offset === undefined)}
-              idOf={({ connection }, i) => `${connection} ${i}`}
-              sort={{ key: 'unsettled', isDescending: true }}
-              foldsAfter={clientsShown}
-              none={isTopic ? 'There are no subscribers.' : 'There are no consumers.'}
-            />
-          )}
-        </Loaded>
-      </section>
-      {readerSection}
+      {section(isTopic ? 'Subscribers' : 'Consumers', isTopic ? topicColumns : columns, others, 'unsettled')}
+      {readers.length > 0 && section('Readers', readerColumns, readers, 'lag')}
     </div>
   );
 }

@@ -4,7 +4,6 @@ import type { TopicDropView } from '@lockstep/admin/types';
 
 import { useResource } from '../api/polled-resource.ts';
 import { timeText } from '../format.ts';
-import { Count } from '../parts/count.tsx';
 import { Table } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
 import { destinationHref } from '../route.ts';
@@ -18,15 +17,9 @@ const columns: readonly Column<TopicDropView>[] = [
     value: ({ topic }) => topic,
     cell: ({ topic }) => <a href={destinationHref(topic)}>{shortName(topic)}</a>,
   },
-  { key: 'reason', title: 'Reason', value: ({ reason }) => reason, cell: ({ reason }) => reason },
+  { key: 'reason', title: 'Reason', value: ({ reason }) => reason },
   { key: 'cause', title: 'Cause', isMinor: true, cell: ({ cause, text }) => <span title={text}>{cause}</span> },
-  {
-    key: 'messages',
-    title: 'Messages',
-    isNumber: true,
-    value: ({ messages }) => messages,
-    cell: ({ messages }) => <Count value={messages} />,
-  },
+  { key: 'messages', title: 'Messages', isNumber: true, value: ({ messages }) => messages },
   {
     key: 'last',
     title: 'Latest',

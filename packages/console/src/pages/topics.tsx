@@ -4,7 +4,6 @@ import type { TopicView } from '@lockstep/admin/types';
 
 import { useResource } from '../api/polled-resource.ts';
 import { bytesText } from '../format.ts';
-import { Count } from '../parts/count.tsx';
 import { HostTag } from '../parts/host-tag.tsx';
 import { Loaded } from '../parts/loaded.tsx';
 import { isFound, Search } from '../parts/search.tsx';
@@ -23,39 +22,19 @@ const columns: readonly Column<TopicView>[] = [
     value: ({ name }) => name,
     cell: ({ name }) => <a href={destinationHref(name)}>{shortName(name)}</a>,
   },
-  {
-    key: 'consumers',
-    title: 'Subscribers',
-    isNumber: true,
-    isMinor: true,
-    value: ({ consumers }) => consumers,
-    cell: ({ consumers }) => <Count value={consumers} />,
-  },
+  { key: 'consumers', title: 'Subscribers', isNumber: true, isMinor: true, value: ({ consumers }) => consumers },
   rateColumn('In/s', ({ inPerSecond }) => inPerSecond),
   rateColumn('Out/s', ({ outPerSecond }) => outPerSecond),
-  {
-    key: 'waiting',
-    title: 'Waiting',
-    isNumber: true,
-    value: ({ waitingMessages: waiting }) => waiting,
-    cell: ({ waitingMessages: waiting }) => <Count value={waiting} />,
-  },
+  { key: 'waiting', title: 'Waiting', isNumber: true, value: ({ waitingMessages }) => waitingMessages },
   {
     key: 'bytes',
     title: 'Size',
     isNumber: true,
     isMinor: true,
     value: ({ waitingBytes }) => waitingBytes,
-    cell: ({ waitingBytes }) => <Count value={waitingBytes} text={bytesText(waitingBytes)} />,
+    format: bytesText,
   },
-  {
-    key: 'dropped',
-    title: 'Dropped',
-    isNumber: true,
-    isMinor: true,
-    value: ({ droppedMessages: dropped }) => dropped,
-    cell: ({ droppedMessages: dropped }) => <Count value={dropped} />,
-  },
+  { key: 'dropped', title: 'Dropped', isNumber: true, isMinor: true, value: ({ droppedMessages }) => droppedMessages },
 ];
 
 /** Shows the topics with subscribers, and the backlog of these. */
@@ -75,7 +54,6 @@ export function Topics(): JSX.Element {
             columns={columns}
             items={topics.filter(({ name }) => isFound(name))}
             idOf={({ name }) => name}
-            sort={{ key: 'name', isDescending: false }}
             none={
               topics.length > 0
                 ? 'No topic matches.'

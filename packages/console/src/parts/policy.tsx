@@ -33,7 +33,6 @@ export function Policy({ destination }: { readonly destination: string }): JSX.E
             columns={columns}
             items={keys.filter(({ entry }) => showsDefaults || entry !== null)}
             idOf={(_, index) => String(index)}
-            sort={{ key: '', isDescending: false }}
             none="All keys have their defaults."
           />
         )}

@@ -3,6 +3,7 @@ import { useMemo, useRef, useState } from 'preact/hooks';
 
 import { administers } from '../console-session.ts';
 import { numberText } from '../format.ts';
+import { Count } from './count.tsx';
 import { sortBy, sorted, sortOf } from './sorting.ts';
 import type { Sort } from './sorting.ts';
 import { rowPixels, useVisibleRows, wholeMax } from './visible-rows.ts';
@@ -10,9 +11,12 @@ import { rowPixels, useVisibleRows, wholeMax } from './visible-rows.ts';
 export interface Column<Item> {
   readonly key: string;
   readonly title: string;
-  readonly cell: (item: Item) => ComponentChildren;
   /** Value to sort by; absent: the column can't be sorted. */
   readonly value?: (item: Item) => string | number | null;
+  /** Absent: the cell shows `value`, a number as a `Count`. */
+  readonly cell?: (item: Item) => ComponentChildren;
+  /** Writes a number of `value` with its unit. */
+  readonly format?: (value: number) => string;
   readonly isNumber?: boolean;
   /** Width of its usual values, if they are longer than the title. */
   readonly letters?: number;
@@ -33,7 +37,8 @@ interface TableProps<Item> {
   readonly items: readonly Item[];
   /** Returns a unique key. `index` can be used if the item has none. */
   readonly idOf: (item: Item, index: number) => string;
-  readonly sort: Sort;
+  /** The order until the user chooses one; absent: by the first column. */
+  readonly sort?: Sort;
   /** Shown if there are no rows. */
   readonly none: ComponentChildren;
   /** Further rows are shown on request, so that they don't push the rest of the page away. */
@@ -45,7 +50,7 @@ export function Table<Item>(props: TableProps<Item>): JSX.Element {
   const { label, columns: all, items, idOf, sort: usual, none, foldsAfter = Infinity } = props;
   const [isFolded, setFolded] = useState(true);
   const columns = all.filter(({ isForAdministrators }) => isForAdministrators !== true || administers());
-  const sort = sortOf(label, usual);
+  const sort = sortOf(label, usual ?? { key: all[0]!.key, isDescending: false });
   const rows = useMemo(() => {
     const valueOf = all.find(({ key }) => key === sort.key)?.value;
     return valueOf === undefined ? items : sorted(items, valueOf, sort.isDescending);
@@ -70,7 +75,7 @@ export function Table<Item>(props: TableProps<Item>): JSX.Element {
             <tr key={idOf(item, from + i)} aria-rowindex={from + i + 2}>
               {columns.map((column) => (
                 <td key={column.key} class={classOf(column)} style={shareOf(column)} title={tooltipOf(column, item)}>
-                  {column.cell(item)}
+                  {cellOf(column, item)}
                 </td>
               ))}
             </tr>
@@ -85,6 +90,12 @@ export function Table<Item>(props: TableProps<Item>): JSX.Element {
       )}
     </>
   );
+}
+
+function cellOf<Item>({ cell, value, format, isNumber }: Column<Item>, item: Item): ComponentChildren {
+  if (cell !== undefined) return cell(item);
+  const shown = value?.(item) ?? null;
+  return typeof shown === 'string' || isNumber !== true ? (shown ?? '–') : <Count value={shown} format={format} />;
 }
 
 /** A phone has room for this many columns beside a name. */

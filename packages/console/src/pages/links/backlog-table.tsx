@@ -57,7 +57,6 @@ export function BacklogTable(): JSX.Element {
               columns={columns}
               items={value}
               idOf={({ broker }) => broker}
-              sort={{ key: 'broker', isDescending: false }}
               none=""
             />
           </section>

@@ -120,7 +120,6 @@ export function LinksPage(): JSX.Element {
             columns={columns}
             items={links}
             idOf={({ name }) => name}
-            sort={{ key: 'name', isDescending: false }}
             none="This broker has no links to other brokers."
           />
         )}

@@ -51,14 +51,7 @@ export function Account({ queue: { account, depth } }: { readonly queue: QueueAd
   return (
     <section class="lines">
       <h2>Where messages went</h2>
-      <Table
-        label="Where messages went"
-        columns={columns}
-        items={rows}
-        idOf={({ title }) => title}
-        sort={{ key: '', isDescending: false }}
-        none=""
-      />
+      <Table label="Where messages went" columns={columns} items={rows} idOf={({ title }) => title} none="" />
     </section>
   );
 }

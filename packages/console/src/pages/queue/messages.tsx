@@ -77,7 +77,6 @@ export function Messages({
             columns={columnsOf(setOpened)}
             items={messages}
             idOf={({ id }) => id}
-            sort={{ key: '', isDescending: false }}
             none="There are no messages to show."
           />
         )}

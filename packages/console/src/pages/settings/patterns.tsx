@@ -141,7 +141,6 @@ function Entries({
         columns={columns}
         items={rows.filter(({ match, values }) => isFound(match, ...Object.entries(values).flat().map(valueText)))}
         idOf={({ index }) => String(index)}
-        sort={{ key: 'place', isDescending: false }}
         none={entries === null ? <Sentence text={list.absent} hasMarkup /> : 'No entry matches.'}
       />
       {entries !== null && <p class="quiet">{list.rule}</p>}

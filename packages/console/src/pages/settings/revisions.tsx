@@ -80,7 +80,6 @@ export function Revisions(): JSX.Element {
               columns={columnsFor(items[0]?.revision ?? 0)}
               items={items}
               idOf={({ revision }) => String(revision)}
-              sort={{ key: 'revision', isDescending: true }}
               none="There are no revisions yet. Each change of users, permissions or policies makes one."
             />
           )}

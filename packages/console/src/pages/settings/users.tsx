@@ -94,7 +94,6 @@ export function Users(): JSX.Element {
               columns={columnsFor(settings)}
               items={users.filter((user) => isFound(user.name, loginText(user), ...user.groups))}
               idOf={({ name }) => name}
-              sort={{ key: 'name', isDescending: false }}
               none={users.length > 0 ? 'No user or group matches.' : noUsers}
             />
           )}
