@@ -1,6 +1,6 @@
 import type { FastifySchemaCompiler } from 'fastify';
 import { z } from 'zod';
-import { textKey, valueKey } from '@lockstep/config';
+import { matchingKey, textKey, valueKey } from '@lockstep/config';
 import { readCursor } from '@lockstep/node';
 import type { ListQuery } from '@lockstep/node';
 
@@ -59,17 +59,6 @@ export function numberFrom(min: number, max: number, description: string): z.Zod
   });
 }
 
-/** Returns the schema of a text in a query for which `isAllowed` returns true. */
-export function textWhere(
-  isAllowed: (given: string) => boolean,
-  allowed: string,
-  description: string,
-): z.ZodType<string> {
-  return valueKey(textKey(allowed), allowed, description, (given) =>
-    isAllowed(String(given)) ? String(given) : undefined,
-  );
-}
-
 /** Sort fields of each list; the first is the default. */
 const sortFields: Readonly<Record<'queues' | 'topics' | 'subscriptions' | 'connections', readonly string[]>> = {
   queues: [
@@ -121,19 +110,19 @@ export function listQuery(list: keyof typeof sortFields): z.ZodType<ListQuery | 
   const fields = sortFields[list];
   const query = inputOf({
     limit: numberFrom(1, rowsMax, `Rows per page (default: ${rowsDefault})`).optional(),
-    after: textWhere(
-      (given) => readCursor(given) !== null,
+    after: matchingKey(
       'the `next` of the previous page',
+      (given) => readCursor(given) !== null,
       'Start of the page',
     ).optional(),
-    search: textWhere(
-      (given) => given.length <= searchLengthMax,
+    search: matchingKey(
       `a text of at most ${searchLengthMax} characters`,
+      (given) => given.length <= searchLengthMax,
       'Only rows that contain each of these words in a name, client or user; ignores case',
     ).optional(),
-    sort: textWhere(
-      (given) => fields.includes(given.replace(/^-/, '')),
+    sort: matchingKey(
       `one of ${fields.join(', ')}, with a leading - for descending order`,
+      (given) => fields.includes(given.replace(/^-/, '')),
       `Sort field (default: ${fields[0]})${fields.includes('growth') ? '; `growth` is `inPerSecond` minus `outPerSecond`' : ''}`,
     ).optional(),
   });

@@ -1,6 +1,5 @@
 import type { z } from 'zod';
 
-import type { Address } from '@lockstep/kernel';
 import { parseOrigin } from '@lockstep/platform';
 import { isUserName, parsePasswordHash } from '@lockstep/security';
 
@@ -10,6 +9,7 @@ import {
   bytesKey,
   countKey,
   flagKey,
+  matchingKey,
   valueKey,
   choiceKey,
   pathKey,
@@ -23,42 +23,10 @@ import { entryHostKey } from './host-schema.ts';
 export const listenerKinds = ['stomp', 'stomps', 'ws', 'wss'] as const;
 export type ConfiguredListenerKind = (typeof listenerKinds)[number];
 
-/** Has exactly one of the kinds once the rules have been checked. */
-export interface ListenerValues extends Readonly<Partial<Record<ConfiguredListenerKind, Address | undefined>>> {
-  readonly advertise?: Address | undefined;
-  readonly anonymous: boolean;
-  readonly proxyProtocol: boolean;
-  readonly clientCertificates: 'none' | 'optional' | 'required';
-  readonly origins?: readonly string[] | undefined;
-}
-
-export interface TlsValues {
-  readonly cert: string;
-  readonly key: string;
-  readonly ca?: string | undefined;
-}
-
-export interface UserValues {
-  readonly name: string;
-  readonly password?: string | undefined;
-  readonly groups: readonly string[];
-  readonly link: boolean;
-}
-
-export interface PermissionValues {
-  readonly host?: string | undefined;
-  readonly match: string;
-  readonly read: readonly string[];
-  readonly write: readonly string[];
-  readonly create?: readonly string[] | undefined;
-  readonly watch?: readonly string[] | undefined;
-  readonly admin: readonly string[];
-}
-
 const originAllowed = 'an origin, such as https://app.example or http://localhost:8080, or * for all';
 const origin = valueKey(textKey(originAllowed), originAllowed, '', (given) => parseOrigin(String(given)));
 
-export const listener: z.ZodObject = sectionKey('', {
+export const listener = sectionKey('', {
   stomp: addressKey(
     'Address for STOMP over TCP. Each listener has exactly one of the keys `stomp`, `stomps`, `ws` and `wss`.',
   ).optional(),
@@ -85,7 +53,11 @@ export const listener: z.ZodObject = sectionKey('', {
   ).optional(),
 });
 
-export const tls: z.ZodObject = sectionKey(
+/** Has exactly one of the kinds once the rules have been checked. */
+export type ListenerValues = z.output<typeof listener>;
+export type TlsValues = z.output<typeof tls>;
+
+export const tls = sectionKey(
   'Certificate for the listeners `stomps` and `wss`, and for `admin` with `tls: true`. The node notices when its files change.',
   {
     cert: pathKey('PEM file with the certificate and any intermediate certificates.'),
@@ -96,21 +68,15 @@ export const tls: z.ZodObject = sectionKey(
   },
 );
 
-const nameAllowed = '1 to 255 characters, without control characters';
 const name = (description: string): z.ZodType<string> =>
-  valueKey(textKey(nameAllowed), nameAllowed, description, (given) => {
-    return isUserName(String(given)) ? String(given) : undefined;
-  });
+  matchingKey('1 to 255 characters, without control characters', isUserName, description);
 
-const passwordAllowed = 'a hash printed by `lockstep passwd USER`: scrypt$…';
-
-export const user: z.ZodObject = sectionKey('', {
+export const user = sectionKey('', {
   name: name('Name of the user, which clients send as `login`.'),
-  password: valueKey(
-    textKey(passwordAllowed),
-    passwordAllowed,
+  password: matchingKey(
+    'a hash printed by `lockstep passwd USER`: scrypt$…',
+    (hash) => parsePasswordHash(hash) !== undefined,
     'Hash of the password, also one of RabbitMQ or Artemis. Without it, the user needs a certificate: see docs/operate/security.md#users.',
-    (given) => (parsePasswordHash(String(given)) === undefined ? undefined : String(given)),
   ).optional(),
   groups: listKey(name(''), '[ops, shop]', 'Groups of the user, for `permissions`.').prefault([]),
   link: flagKey(
@@ -118,9 +84,9 @@ export const user: z.ZodObject = sectionKey('', {
   ).prefault(false),
 });
 
-const groups = (what: string): z.ZodType => listKey(name(''), '[ops, shop]', what);
+const groups = (what: string): z.ZodType<readonly string[]> => listKey(name(''), '[ops, shop]', what);
 
-export const permission: z.ZodObject = sectionKey('', {
+export const permission = sectionKey('', {
   host: entryHostKey,
   match: patternKey(
     "The destinations to which this entry applies. The level `{user}` stands for the client's name, as in `/topic/user.{user}.>`: see docs/operate/security.md.",
@@ -138,7 +104,7 @@ export const permission: z.ZodObject = sectionKey('', {
   ).prefault([]),
 });
 
-export const restricted: z.ZodObject = sectionKey(
+export const restricted = sectionKey(
   'Users who need not be trusted, such as those of browsers: see docs/operate/security.md#restricted-users. Each limit counts for one user at one node.',
   {
     groups: groups('Groups whose users are restricted. `*` means every client.'),

@@ -1,7 +1,5 @@
 import { z } from 'zod';
 
-import type { Address } from '@lockstep/kernel';
-
 import {
   addressKey,
   durationKey,
@@ -13,29 +11,7 @@ import {
   sectionKey,
 } from './leaves.ts';
 
-export interface ClusterTlsValues {
-  readonly cert: string;
-  readonly key: string;
-  readonly ca: string;
-}
-
-export interface ClusterValues {
-  readonly listen?: Address | undefined;
-  readonly members?: Readonly<Record<string, Address>> | undefined;
-  readonly secretFile?: string | undefined;
-  readonly secret?: string | undefined;
-  readonly tls?: ClusterTlsValues | undefined;
-  readonly witness: boolean;
-  readonly refusedMeansDead: boolean;
-  readonly electionMs: number;
-  readonly heartbeatMs: number;
-  readonly lease: number;
-  readonly masterWait: number;
-  readonly portsWithoutMaster: 'closed' | 'open';
-  readonly standbyLag: number;
-}
-
-export const clusterTlsSection: z.ZodObject = sectionKey('', {
+export const clusterTlsSection = sectionKey('', {
   cert: pathKey(
     "PEM file with this node's certificate and any intermediate certificates. The certificate must name the node: see docs/operate/membership.md.",
   ),
@@ -43,7 +19,9 @@ export const clusterTlsSection: z.ZodObject = sectionKey('', {
   ca: pathKey("PEM file with the certificate authorities for members' certificates. No others are trusted."),
 });
 
-export const clusterSection: z.ZodObject = sectionKey('Without `members`, the logical broker has only this node.', {
+export type ClusterTlsValues = z.output<typeof clusterTlsSection>;
+
+export const clusterSection = sectionKey('Without `members`, the logical broker has only this node.', {
   listen: addressKey(
     "Address where this node listens for the other nodes. Default: this node's address in `members`.",
   ).optional(),

@@ -17,6 +17,23 @@ export interface ConfigProblem {
   readonly isOfNode?: true;
 }
 
+/** A problem whose source (file, variable or flag) is not determined yet. */
+export interface Finding {
+  readonly path: ConfigPath;
+  /** The value as text; empty: none is shown. */
+  readonly given: string;
+  readonly allowed: string;
+}
+
+export function placeFindings(findings: readonly Finding[], origin: (path: ConfigPath) => string): ConfigProblem[] {
+  return findings.map(({ path, given, allowed }) => ({
+    where: origin(path),
+    key: path.join('.'),
+    allowed,
+    given: given === '' ? null : given,
+  }));
+}
+
 /** The configuration is invalid. The message has a line for each problem. */
 export class ConfigError extends Error {
   override readonly name = 'ConfigError';

@@ -21,6 +21,7 @@ import {
 import {
   durationKey,
   flagKey,
+  matchingKey,
   valueKey,
   choiceKey,
   textKey,
@@ -29,6 +30,7 @@ import {
   parseBytes,
   listKey,
   sectionKey,
+  wholeNumberKey,
 } from './leaves.ts';
 import { entryHostKey } from './host-schema.ts';
 
@@ -37,17 +39,8 @@ export const patternAllowed =
 
 /** A key whose value is a destination pattern. */
 export function patternKey(description: string): z.ZodType<string> {
-  return valueKey(textKey(patternAllowed), patternAllowed, description, (given) =>
-    DestinationPattern.parse(String(given)) === undefined || hasHostMark(String(given)) ? undefined : String(given),
-  );
-}
-
-/** `zero`: the meaning of 0. */
-function wholeNumber(zero: string, description: string): z.ZodType<number> {
-  const allowed = `a whole number; 0 means ${zero}`;
-  return valueKey(textOrNumberKey(allowed), allowed, description, (given) =>
-    /^\d{1,9}$/.test(String(given)) ? Number(given) : undefined,
-  );
+  const isPattern = (text: string): boolean => DestinationPattern.parse(text) !== undefined && !hasHostMark(text);
+  return matchingKey(patternAllowed, isPattern, description);
 }
 
 /** `zero`: the meaning of 0. */
@@ -103,13 +96,13 @@ const selector = textKey(selectorAllowed)
     allowed: selectorAllowed,
   });
 
-export const destinationKey: z.ZodObject = sectionKey('', {
+export const destinationKey = sectionKey('', {
   host: entryHostKey,
   match: patternKey('The destinations to which this entry applies.'),
   glob: flagKey(
     'Whether `match` can match within a level: `*` then stands for any characters, also dots, and `?` for one, as in `/queue/*-user*`.',
   ).prefault(false),
-  maxDeliveries: wholeNumber(
+  maxDeliveries: wholeNumberKey(
     'no limit',
     'Number of failed deliveries after which a message becomes a dead letter. A SUBSCRIBE can set another limit with `max-deliveries`.',
   ).prefault(defaultPolicy.maxDeliveries),
@@ -147,7 +140,7 @@ export const destinationKey: z.ZodObject = sectionKey('', {
     ['asked', 'dead-letter', 'discard'],
     'Whether expired messages become dead letters or are dropped. With `asked`, only those sent with `persistent:true` become dead letters.',
   ).prefault(defaultPolicy.expired),
-  maxMessages: wholeNumber('no limit', 'Maximum number of messages in a queue.').prefault(0),
+  maxMessages: wholeNumberKey('no limit', 'Maximum number of messages in a queue.').prefault(0),
   maxBytes: size('no limit', 'Maximum size of the messages in a queue, headers and bodies.').prefault(0),
   countUnacknowledged: flagKey(
     'Whether `maxMessages` and `maxBytes` include the messages that consumers hold. With `false`, only waiting messages count, as in RabbitMQ, and `whenFull` cannot be `wait`.',
@@ -172,7 +165,7 @@ export const destinationKey: z.ZodObject = sectionKey('', {
   stream: flagKey('The queue is a stream, whose readers remove nothing: see docs/clients/streams.md.').prefault(
     defaultPolicy.isStream,
   ),
-  retain: wholeNumber(
+  retain: wholeNumberKey(
     'no such limit',
     'How many of the last messages a topic or a stream keeps. A topic with `retain`, `retainFor` or `retainBytes` retains messages for subscribers with `x-stream-offset` or `activemq.retroactive:true`.',
   ).prefault(defaultPolicy.retained),
@@ -193,15 +186,10 @@ export const destinationKey: z.ZodObject = sectionKey('', {
   selector: selector.optional(),
 });
 
-export interface DuplicateValues {
-  readonly ids: number;
-  readonly age: number;
-}
-
-export const duplicatesKey: z.ZodObject = sectionKey(
+export const duplicatesKey = sectionKey(
   'A SEND that repeats a `duplicate-id` for the same destination gets its RECEIPT and has no other effect. The values of the master apply.',
   {
-    ids: wholeNumber(
+    ids: wholeNumberKey(
       'no detection',
       'How many ids the broker remembers, for all queues of a virtual host together. The oldest are forgotten first. Each uses about 200 bytes of memory.',
     ).prefault(defaultBrokerOptions.duplicateIdsMax),

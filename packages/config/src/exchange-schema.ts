@@ -21,10 +21,9 @@ import {
 } from '@lockstep/kernel';
 import type { ExchangeEntry } from '@lockstep/kernel';
 import type { LinkedExchange } from '@lockstep/node';
-import type { z } from 'zod';
 
 import { quoteValue } from './config-error.ts';
-import type { ConfigPath } from './config-error.ts';
+import type { Finding } from './config-error.ts';
 import { choiceKey, sectionKey, textKey, textOrNumberKey, valueKey } from './leaves.ts';
 import { entryHostKey, forEachHost } from './host-schema.ts';
 
@@ -37,7 +36,7 @@ function isPlainTopic(name: string): boolean {
   return isNamedTopic(name) && !hasHostMark(name) && hasPlainLevels && Buffer.byteLength(bare) <= bareNameBytesMax;
 }
 
-export const exchangeKey: z.ZodObject = sectionKey('', {
+export const exchangeKey = sectionKey('', {
   host: entryHostKey,
   name: valueKey(
     textOrNumberKey(nameAllowed),
@@ -56,12 +55,6 @@ export const exchangeKey: z.ZodObject = sectionKey('', {
     (given) => [withDefaultKind('topic', String(given))].find(isPlainTopic),
   ).optional(),
 });
-
-interface Finding {
-  readonly path: ConfigPath;
-  readonly given: string;
-  readonly allowed: string;
-}
 
 interface Values {
   readonly exchanges?: readonly ExchangeEntry[] | undefined;

@@ -21,8 +21,8 @@ import {
 import { hasLogins, isRabbitMqHash, isRuleOfBroker, USER_PLACEHOLDER } from '@lockstep/security';
 import { isSubscribableName } from '@lockstep/stomp-server';
 
-import { formatProblem } from './config-error.ts';
-import type { ConfigPath, ConfigProblem } from './config-error.ts';
+import { formatProblem, placeFindings } from './config-error.ts';
+import type { ConfigPath, Finding } from './config-error.ts';
 import { explainUnmatched } from './entry-names.ts';
 import { wronglyEncoded } from './odd-characters.ts';
 import type { LinkValues } from './link-schema.ts';
@@ -36,7 +36,7 @@ import { forEachHost } from './host-schema.ts';
 export function findWarnings(file: YamlFile | null, values: ConfigValues, merged: MergedSources): readonly string[] {
   const listsFanout = values.exchanges?.some(({ name }) => name === 'amq.fanout') === true;
   const exchanges = exchangesByHost(values.exchanges ?? []);
-  const warnings: ConfigProblem[] = listPatterns(values).flatMap(({ path, pattern, host = defaultHost, link }) => {
+  const warnings: Finding[] = listPatterns(values).flatMap(({ path, pattern, host = defaultHost, link }) => {
     const isGlob = path[0] === 'destinations' && values.destinations?.[Number(path[1])]?.glob === true;
     const isOfLink = path[0] === 'links' && path[2] === 'include' && values.links?.[Number(path[1])]?.peer === 'stomp';
     if (isOfLink && parseExchangeAddress(pattern) !== null) return [];
@@ -45,9 +45,7 @@ export function findWarnings(file: YamlFile | null, values: ConfigValues, merged
       explainUnmatched(pattern, String(path[0]), exchanges.of(host)) ??
       (isGlob ? null : explainLiteralWildcards(pattern, path[0] === 'destinations' && path[2] === 'match')) ??
       (link === undefined ? null : explainDrain(link, pattern));
-    return allowed === null
-      ? []
-      : [{ where: merged.origin(path), key: path.join('.'), given: `'${pattern}'`, allowed }];
+    return allowed === null ? [] : [{ path, given: `'${pattern}'`, allowed }];
   });
   for (const key of ['permissions', 'destinations'] as const) {
     for (const { index, match, reason } of findCoveredEntries(values[key] ?? [])) {
@@ -57,63 +55,63 @@ export function findWarnings(file: YamlFile | null, values: ConfigValues, merged
       const written = Object.keys(getIn(merged.values, [key, index]) ?? {});
       if (written.includes('topics') && written.every((one) => /^(?:host|match|topics|selector)$/.test(one))) continue;
       const path = [key, index, 'match'];
-      warnings.push({ where: merged.origin(path), key: path.join('.'), given: `'${match}'`, allowed: reason });
+      warnings.push({ path, given: `'${match}'`, allowed: reason });
     }
   }
-  warnings.push(...findPlainPlaceholders(values, merged), ...findUnusedIdleTimes(values, merged));
-  warnings.push(...findUnreachableQueues(values, merged), ...findLoneAliasStreams(values, merged));
+  warnings.push(...findPlainPlaceholders(values), ...findUnusedIdleTimes(values));
+  warnings.push(...findUnreachableQueues(values), ...findLoneAliasStreams(values));
   const weakHashes = describeRabbitMqHashes(values.users ?? []);
-  if (weakHashes !== null)
-    warnings.push({ where: merged.origin(['users']), key: 'users', given: null, allowed: weakHashes });
+  if (weakHashes !== null) warnings.push({ path: ['users'], given: '', allowed: weakHashes });
   for (const { path } of wronglyEncoded(file?.scalars ?? [])) {
     const allowed = 'contains characters that are not UTF-8 and cannot be read: save the file as UTF-8';
-    warnings.push({ where: merged.origin(path), key: path.join('.'), given: null, allowed });
+    warnings.push({ path, given: '', allowed });
   }
   for (const key of (['ldap', 'oidc'] as const).filter((one) => values[one] !== undefined)) {
     const allowed = 'without `permissions`, each of its users can do everything, also administer the broker';
-    if (values.permissions === undefined) warnings.push({ where: merged.origin([key]), key, given: null, allowed });
+    if (values.permissions === undefined) warnings.push({ path: [key], given: '', allowed });
   }
   if (values.virtualHosts !== undefined && values.permissions === undefined && hasLogins(values)) {
     const allowed = 'without `permissions`, each user administers the broker, and can give itself access to every host';
-    warnings.push({ where: merged.origin(['virtualHosts']), key: 'virtualHosts', given: null, allowed });
+    warnings.push({ path: ['virtualHosts'], given: '', allowed });
   }
   if (values.restricted !== undefined && !hasLogins(values) && file?.name !== '/dev/null') {
     const allowed = 'has no effect while the broker has no users: add `users`, `ldap` or `oidc`';
-    warnings.push({ where: merged.origin(['restricted']), key: 'restricted', given: null, allowed });
+    warnings.push({ path: ['restricted'], given: '', allowed });
   }
+  const problems = placeFindings(warnings, (path) => merged.origin(path));
   // `/dev/null` is the usual way to name no file.
   if (file !== null && Object.keys(file.values).length === 0 && file.name !== '/dev/null') {
     const allowed = 'the file has no settings: the node uses the defaults, without users';
-    warnings.push({ where: file.name, key: '', given: null, allowed });
+    problems.push({ where: file.name, key: '', given: null, allowed });
   }
-  return warnings.map(formatProblem);
+  return problems.map(formatProblem);
 }
 
 /** Finds entries in which `deleteIdle` and `deleteIdleQueues` have no effect without each other. */
-function findUnusedIdleTimes({ destinations = [] }: ConfigValues, merged: MergedSources): ConfigProblem[] {
+function findUnusedIdleTimes({ destinations = [] }: ConfigValues): Finding[] {
   const virtualQueues = DestinationPattern.parse(virtualTopicQueueName('*', allVirtualTopics))!;
-  return destinations.flatMap(({ match, glob, deleteIdle, deleteIdleQueues = false }, index) => {
+  return destinations.flatMap(({ match, glob, deleteIdle, deleteIdleQueues }, index) => {
     const isPlain = isNamedQueue(match) && (glob === true ? !isConsumerQueue(match) : !virtualQueues.overlaps(match));
     if (deleteIdleQueues ? deleteIdle > 0 : deleteIdle === 0 || !isPlain) return [];
     const path = ['destinations', index, deleteIdleQueues ? 'deleteIdleQueues' : 'deleteIdle'];
     const allowed = deleteIdleQueues
       ? 'has no effect without a time: set `deleteIdle`'
       : 'has no effect on plain queues: add `deleteIdleQueues: true` to delete them with their messages';
-    return [{ where: merged.origin(path), key: path.join('.'), given: null, allowed }];
+    return [{ path, given: '', allowed }];
   });
 }
 
-function findUnreachableQueues({ destinations = [] }: ConfigValues, merged: MergedSources): ConfigProblem[] {
+function findUnreachableQueues({ destinations = [] }: ConfigValues): Finding[] {
   return destinations.flatMap(({ deadLetterQueue }, index) => {
     if (isSubscribableName(deadLetterQueue)) return [];
     const path = ['destinations', index, 'deadLetterQueue'];
     const allowed = 'no client can subscribe to this name: remove its options or its level #';
-    return [{ where: merged.origin(path), key: path.join('.'), given: `'${deadLetterQueue}'`, allowed }];
+    return [{ path, given: `'${deadLetterQueue}'`, allowed }];
   });
 }
 
 /** Finds entries that make `A::A` a stream, but not `A`. They are valid, because the stream may be used alone. */
-function findLoneAliasStreams({ destinations = [] }: ConfigValues, merged: MergedSources): ConfigProblem[] {
+function findLoneAliasStreams({ destinations = [] }: ConfigValues): Finding[] {
   return forEachHost(destinations, (ofHost, placeOf, host) =>
     ofHost.flatMap(({ host: own = defaultHost, match, stream }, index) => {
       const queue = stream === true && own === host ? aliasTargetOf(match) : null;
@@ -121,7 +119,7 @@ function findLoneAliasStreams({ destinations = [] }: ConfigValues, merged: Merge
       if (ofHost.find((one) => parsePolicyPattern(one.match, one.glob === true)?.covers(queue))?.stream) return [];
       const path = ['destinations', placeOf(index), 'match'];
       const allowed = `the consumers of an ordinary queue ${queue} get nothing from this stream: set \`stream: true\` for both names, or for neither`;
-      return [{ where: merged.origin(path), key: path.join('.'), given: `'${match}'`, allowed }];
+      return [{ path, given: `'${match}'`, allowed }];
     }),
   );
 }
@@ -130,13 +128,11 @@ function findLoneAliasStreams({ destinations = [] }: ConfigValues, merged: Merge
 const namePlaceholder = /\$?\{(?:user(?:_?name)?|name|login|sub|dn|0)\}|%[su]\b/i;
 
 /** Finds placeholders for the user in places where the broker does not replace them. */
-function findPlainPlaceholders({ permissions = [], ldap }: ConfigValues, merged: MergedSources): ConfigProblem[] {
-  const check = (path: ConfigPath, text: string, remedy: string): ConfigProblem[] => {
+function findPlainPlaceholders({ permissions = [], ldap }: ConfigValues): Finding[] {
+  const check = (path: ConfigPath, text: string, remedy: string): Finding[] => {
     const found = namePlaceholder.exec(text)?.[0];
     if (found === undefined) return [];
-    return [
-      { where: merged.origin(path), key: path.join('.'), given: null, allowed: `${found} is plain text: ${remedy}` },
-    ];
+    return [{ path, given: '', allowed: `${found} is plain text: ${remedy}` }];
   };
   const inMatch = `a pattern can name the user only as ${USER_PLACEHOLDER}, which must be a whole level`;
   const inFilter = 'remove this condition, because the node itself compares the login with `userAttribute`';

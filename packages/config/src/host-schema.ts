@@ -1,7 +1,7 @@
 import { appliesToHost, defaultHost, everyHost, isHostName } from '@lockstep/kernel';
 import type { z } from 'zod';
-import type { ConfigPath } from './config-error.ts';
-import { listKey, parseBytes, sectionKey, textKey, textOrNumberKey, valueKey } from './leaves.ts';
+import type { ConfigPath, Finding } from './config-error.ts';
+import { listKey, matchingKey, parseBytes, sectionKey, textOrNumberKey, valueKey, wholeNumberKey } from './leaves.ts';
 import { quoteValue } from './config-error.ts';
 
 const nameAllowed = '1 to 255 bytes without control characters, and neither / nor *';
@@ -17,26 +17,20 @@ export function hostKey(description: string, others: readonly string[] = [defaul
   );
 }
 
-export const entryHostKey: z.ZodType = hostKey(
+export const entryHostKey = hostKey(
   'The virtual host of this entry, or `*` for all. Default: the default host.',
 ).optional();
 
-const countAllowed = 'a whole number; 0 means no limit';
 const sizeAllowed = 'a size, such as 10GiB, or a number of bytes; 0 means no limit';
 
-export const virtualHostKey: z.ZodObject = sectionKey('', {
+export const virtualHostKey = sectionKey('', {
   name: hostKey('The value of the header `host` in CONNECT. It is compared exactly.', []),
   groups: listKey(
-    valueKey(textKey('the name of a group'), 'the name of a group', '', String),
+    matchingKey('the name of a group', () => true, ''),
     '[shop, ops]',
     'Groups whose users can use this host; `*` means every client. It has no effect while the broker has no users.',
   ).prefault([]),
-  maxConnections: valueKey(
-    textOrNumberKey(countAllowed),
-    countAllowed,
-    'Maximum number of its connections at each node.',
-    (given) => (/^\d{1,9}$/.test(String(given)) ? Number(given) : undefined),
-  ).prefault(0),
+  maxConnections: wholeNumberKey('no limit', 'Maximum number of its connections at each node.').prefault(0),
   maxBytes: valueKey(
     textOrNumberKey(sizeAllowed),
     sizeAllowed,
@@ -51,12 +45,6 @@ interface HostValues extends Partial<
   readonly hosts?: readonly string[] | undefined;
   readonly virtualHosts?: readonly { readonly name: string }[] | undefined;
   readonly links?: readonly { readonly localHost?: string | undefined }[] | undefined;
-}
-
-interface Finding {
-  readonly path: ConfigPath;
-  readonly given: string;
-  readonly allowed: string;
 }
 
 /** The sections whose entries can have `host`. */

@@ -12,6 +12,7 @@ export {
   idAllowed,
   idKey,
   idPattern,
+  matchingKey,
   parseAddress,
   parseBytes,
   reachableAddressKey,

@@ -85,12 +85,21 @@ export function valueKey<T>(
     .meta({ description, allowed });
 }
 
-export function textKey(allowed: string): z.ZodType {
+export function textKey(allowed: string): z.ZodType<string> {
   return z.string({ error: `must be ${allowed}` });
 }
 
 export function textOrNumberKey(allowed: string): z.ZodType {
   return z.union([z.string(), z.number()], { error: `must be ${allowed}` });
+}
+
+/** A key whose value is a text for which `isValid` returns true. */
+export function matchingKey(
+  allowed: string,
+  isValid: (text: string) => boolean,
+  description: string,
+): z.ZodType<string> {
+  return valueKey(textKey(allowed), allowed, description, (given) => [String(given)].find(isValid));
 }
 
 export const idPattern: RegExp = /^[A-Za-z0-9._-]{1,64}$/;
@@ -104,8 +113,7 @@ export function idKey(description: string): z.ZodType<string> {
 }
 
 export function pathKey(description: string): z.ZodType<string> {
-  const allowed = 'a path, absolute or relative to the directory of this file';
-  return valueKey(textKey(allowed), allowed, description, (given) => (given === '' ? undefined : String(given)));
+  return matchingKey('a path, absolute or relative to the directory of this file', (path) => path !== '', description);
 }
 
 /** A key whose value is any text that is not empty. */
@@ -162,6 +170,14 @@ export function timeKey(zero: string, description: string): z.ZodType<number> {
   return valueKey(textOrNumberKey(allowed), allowed, description, parseDuration);
 }
 
+/** `zero`: the meaning of 0. */
+export function wholeNumberKey(zero: string, description: string): z.ZodType<number> {
+  const allowed = `a whole number; 0 means ${zero}`;
+  return valueKey(textOrNumberKey(allowed), allowed, description, (given) =>
+    /^\d{1,9}$/.test(String(given)) ? Number(given) : undefined,
+  );
+}
+
 export function countKey(description: string): z.ZodType<number> {
   const allowed = 'a whole number of at least 1';
   return valueKey(textOrNumberKey(allowed), allowed, description, (given) => {
@@ -190,7 +206,7 @@ export function sectionKey<Shape extends z.ZodRawShape>(description: string, sha
 }
 
 /** A list whose items have the same type. */
-export function listKey<Item extends z.ZodType>(item: Item, example: string, description: string): z.ZodType {
+export function listKey<Item>(item: z.ZodType<Item>, example: string, description: string): z.ZodType<readonly Item[]> {
   const allowed = `a list, such as ${example}`;
   return z.array(item, { error: `must be ${allowed}` }).meta({ description, allowed });
 }

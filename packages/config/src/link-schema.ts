@@ -11,44 +11,15 @@ import {
   durationKey,
   flagKey,
   idKey,
-  valueKey,
+  matchingKey,
   choiceKey,
   pathKey,
-  textKey,
   listKey,
   sectionKey,
 } from './leaves.ts';
 import { linkPeers } from '@lockstep/node';
-import type { LinkPeer, LinkSettings } from '@lockstep/node';
+import type { LinkSettings } from '@lockstep/node';
 import { hostKey } from './host-schema.ts';
-
-export interface LinkTlsValues {
-  readonly ca?: string | undefined;
-  readonly cert?: string | undefined;
-  readonly key?: string | undefined;
-}
-
-export interface LinkValues {
-  readonly name: string;
-  readonly peer: LinkPeer;
-  readonly uri: string;
-  readonly duplex: boolean;
-  readonly include: readonly string[];
-  readonly exclude: readonly string[];
-  readonly static: readonly string[];
-  readonly drain: readonly string[];
-  readonly networkTTL: number;
-  readonly preferLocal: boolean;
-  readonly login?: string | undefined;
-  readonly passcode?: string | undefined;
-  readonly host?: string | undefined;
-  readonly localHost?: string | undefined;
-  readonly tls?: LinkTlsValues | undefined;
-  readonly prefetch?: number | undefined;
-  readonly replayDelay: number;
-  readonly bytesPerSecond?: number | undefined;
-  readonly messageBytes?: number | undefined;
-}
 
 const uriAllowed = 'tcp://HOST:PORT (or ssl://, ws://, wss://), or failover:(tcp://HOST:PORT,tcp://HOST:PORT)';
 
@@ -62,16 +33,11 @@ function isUri(given: string): boolean {
   }
 }
 
-const patterns = (what: string): z.ZodType => listKey(patternKey(''), '[/queue/>, /topic/>]', what);
+const patterns = (what: string): z.ZodType<readonly string[]> => listKey(patternKey(''), '[/queue/>, /topic/>]', what);
 
-const anyText = (what: string): z.ZodType<string> => {
-  const allowed = 'text';
-  return valueKey(textKey(allowed), allowed, what, String);
-};
+const anyText = (what: string): z.ZodType<string> => matchingKey('text', () => true, what);
 
-const passcodeAllowed = 'text, in quotes if it looks like a number';
-
-export const linkTls: z.ZodObject = sectionKey('', {
+export const linkTls = sectionKey('', {
   ca: pathKey(
     "PEM file with the certificate authorities for the other broker's certificate. Default: those of Node.js.",
   ).optional(),
@@ -79,7 +45,7 @@ export const linkTls: z.ZodObject = sectionKey('', {
   key: pathKey('PEM file with the private key of `cert`.').optional(),
 });
 
-export const link: z.ZodObject = sectionKey('', {
+export const link = sectionKey('', {
   name: idKey(
     'Name of the link. If you change it, messages in transfer wait for a link with the old name, or for `lockstep links release`.',
   ),
@@ -87,9 +53,7 @@ export const link: z.ZodObject = sectionKey('', {
     linkPeers,
     'Type of the other broker. `stomp` is RabbitMQ or any other STOMP broker. With other products, messages can arrive twice after a failure: see docs/operate/networks.md.',
   ).prefault('lockstep'),
-  uri: valueKey(textKey(uriAllowed), uriAllowed, 'URI of the other broker, with one or more of its nodes.', (given) =>
-    isUri(String(given)) ? String(given) : undefined,
-  ),
+  uri: matchingKey(uriAllowed, isUri, 'URI of the other broker, with one or more of its nodes.'),
   duplex: flagKey('Transfer messages in both directions. With `false`, they only go to the other broker.').prefault(
     false,
   ),
@@ -112,11 +76,10 @@ export const link: z.ZodObject = sectionKey('', {
   login: anyText(
     'User for the login at the other broker. If that is Lockstep, the user needs `link: true`.',
   ).optional(),
-  passcode: valueKey(
-    textKey(passcodeAllowed),
-    passcodeAllowed,
+  passcode: matchingKey(
+    'text, in quotes if it looks like a number',
+    () => true,
     'Passcode of this user, or `{ secret: NAME }` for an entry of `secrets`.',
-    String,
   ).optional(),
   host: anyText(
     'Virtual host of the other broker, sent as `host` in CONNECT. Default: the host in `uri`, or `/` with `peer: stomp`.',
@@ -143,6 +106,8 @@ export const link: z.ZodObject = sectionKey('', {
     'Maximum size of a message, headers and body. Larger messages do not use this link, in either direction. Default: no limit.',
   ).optional(),
 });
+
+export type LinkValues = z.output<typeof link>;
 
 /** The default virtual host of RabbitMQ. Other brokers ignore it. */
 const defaultVirtualHost = '/';

@@ -1,3 +1,5 @@
+import type { z } from 'zod';
+
 import { assert, defaultHost, exchangesByHost, suggestName } from '@lockstep/kernel';
 import type { Address, BrokerId, ExchangeEntry, NodeId } from '@lockstep/kernel';
 import type {
@@ -202,20 +204,11 @@ function withAnonymousListeners(values: ConfigValues): ConfigValues {
   };
 }
 
-interface Issue {
-  readonly code: string;
-  readonly path: readonly PropertyKey[];
-  readonly message: string;
-  readonly keys?: readonly string[];
-  /** The expected type, if the value has another one. */
-  readonly expected?: string;
-}
-
-function problemsOf(issue: Issue, merged: MergedSources, file: YamlFile | null): ConfigProblem[] {
+function problemsOf(issue: z.core.$ZodIssue, merged: MergedSources, file: YamlFile | null): ConfigProblem[] {
   const path = issue.path as ConfigPath;
-  if (issue.code === 'unrecognized_keys') return (issue.keys ?? []).map((key) => unknownKey([...path, key], merged));
+  if (issue.code === 'unrecognized_keys') return issue.keys.map((key) => unknownKey([...path, key], merged));
   const given = getIn(merged.values, path);
-  const hint = spellingHint(file, path, given, issue.expected === 'string');
+  const hint = spellingHint(file, path, given, 'expected' in issue && issue.expected === 'string');
   return [
     {
       where: merged.origin(path),

@@ -3,24 +3,14 @@ import type { z } from 'zod';
 import { encodeFilter } from '@lockstep/security';
 import type { LdapSettings, OidcSettings, SecuritySettings } from '@lockstep/security';
 
-import type { ConfigPath } from './config-error.ts';
-import { durationKey, flagKey, pathKey, textKey, timeKey, valueKey, listKey, sectionKey } from './leaves.ts';
+import type { ConfigPath, Finding } from './config-error.ts';
+import { durationKey, flagKey, matchingKey, pathKey, timeKey, listKey, sectionKey } from './leaves.ts';
 import { missingSecret } from './without-secrets.ts';
 
 /** The sections `ldap` and `oidc` of a configuration. */
 export interface LoginValues {
   readonly ldap?: LdapSettings | undefined;
   readonly oidc?: OidcSettings | undefined;
-}
-
-export function matchingKey(
-  allowed: string,
-  isValid: (text: string) => boolean,
-  description: string,
-): z.ZodType<string> {
-  return valueKey(textKey(allowed), allowed, description, (given) =>
-    isValid(String(given)) ? String(given) : undefined,
-  );
 }
 
 export const anyText = (allowed: string, description: string): z.ZodType<string> =>
@@ -49,7 +39,7 @@ export function hostOfUrl({ hostname }: URL): string {
   return hostname.replace(/^\[|\]$/g, '');
 }
 
-export const ldap: z.ZodObject = sectionKey(
+export const ldap = sectionKey(
   'Users of an LDAP directory or Active Directory log in with their passwords: see docs/operate/company-logins.md.',
   {
     servers: listKey(
@@ -89,7 +79,7 @@ export const ldap: z.ZodObject = sectionKey(
 );
 
 /** Checks the rules between the keys of `ldap`. */
-export function checkLdap({ ldap }: LoginValues): { path: ConfigPath; given: string; allowed: string }[] {
+export function checkLdap({ ldap }: LoginValues): Finding[] {
   if (ldap === undefined) return [];
   const { servers, bindDn, passcode, groupFilter } = ldap;
   const hasAccount = bindDn !== undefined && !bindDn.includes('{name}');
@@ -107,7 +97,7 @@ export function checkLdap({ ldap }: LoginValues): { path: ConfigPath; given: str
 }
 
 /** Checks the syntax of the search filters. */
-export function checkFilters({ ldap }: LoginValues): { path: ConfigPath; given: string; allowed: string }[] {
+export function checkFilters({ ldap }: LoginValues): Finding[] {
   return (['userFilter', 'groupFilter'] as const).flatMap((key) =>
     ldap === undefined || encodeFilter(ldap[key]) !== null
       ? []

@@ -1,10 +1,8 @@
-import type { z } from 'zod';
-
 import { isLoopback } from '@lockstep/kernel';
 
-import type { ConfigPath } from './config-error.ts';
-import { durationKey, pathKey, sectionKey } from './leaves.ts';
-import { anyText, hostOfUrl, matchingKey } from './login-schema.ts';
+import type { Finding } from './config-error.ts';
+import { durationKey, matchingKey, pathKey, sectionKey } from './leaves.ts';
+import { anyText, hostOfUrl } from './login-schema.ts';
 import type { LoginValues } from './login-schema.ts';
 
 /** Anybody who can change the keys on their way can log in as anybody. */
@@ -17,7 +15,7 @@ export function isTrustedUrl(text: string): boolean {
 
 const urlAllowed = 'a URL with https://, or with http:// on loopback';
 
-export const oidc: z.ZodObject = sectionKey(
+export const oidc = sectionKey(
   'Clients log in with a token (JWT) of an OpenID Connect or OAuth 2.0 issuer: see docs/operate/company-logins.md.',
   {
     issuer: anyText(
@@ -50,7 +48,7 @@ export const oidc: z.ZodObject = sectionKey(
 );
 
 /** Checks the rules between the keys of `oidc`. */
-export function checkOidc({ oidc }: LoginValues): { path: ConfigPath; given: string; allowed: string }[] {
+export function checkOidc({ oidc }: LoginValues): Finding[] {
   if (oidc === undefined) return [];
   const { issuer, keysUrl, keysFile } = oidc;
   const rules = [

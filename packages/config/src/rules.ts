@@ -4,9 +4,9 @@ import type { Address } from '@lockstep/kernel';
 import { messageBytesMax, segmentBytesMax } from '@lockstep/node';
 import { hasLogins, hasUserWithinLevel, USER_PLACEHOLDER } from '@lockstep/security';
 
-import type { ConfigPath, ConfigProblem } from './config-error.ts';
+import type { ConfigPath, ConfigProblem, Finding } from './config-error.ts';
 import { hasValidBareName } from './destination-schema.ts';
-import { quoteValue } from './config-error.ts';
+import { placeFindings, quoteValue } from './config-error.ts';
 import { checkExchanges, checkLinkedExchanges } from './exchange-schema.ts';
 import { listPatterns } from './find-warnings.ts';
 import { idAllowed, idPattern } from './leaves.ts';
@@ -17,14 +17,6 @@ import { checkFilters, checkLdap } from './login-schema.ts';
 import { checkOidc } from './oidc-schema.ts';
 import type { ConfigValues } from './schema.ts';
 import { checkHostNames, checkHostReferences } from './host-schema.ts';
-
-/** An error whose source (file, variable or flag) is not determined yet. */
-interface Finding {
-  readonly path: ConfigPath;
-  /** The value as text; empty: none is shown. */
-  readonly given: string;
-  readonly allowed: string;
-}
 
 const OPEN_HINT =
   'is beyond loopback, and without users anybody could log in: bind it to 127.0.0.1, name users (in `users` or LOCKSTEP_USERS), or allow that with `anonymous: true` (or --anonymous)';
@@ -363,13 +355,4 @@ export function checkRules(
 /** Finds the keys that would be unprotected, because the configuration has no users. */
 export function findUnprotected(values: ConfigValues, origin: (path: ConfigPath) => string): ConfigProblem[] {
   return placeFindings([...beyondLoopback(values), ...permissionsWithoutUsers(values)], origin);
-}
-
-function placeFindings(findings: readonly Finding[], origin: (path: ConfigPath) => string): ConfigProblem[] {
-  return findings.map(({ path, given, allowed }) => ({
-    where: origin(path),
-    key: path.join('.'),
-    allowed,
-    given: given === '' ? null : given,
-  }));
 }

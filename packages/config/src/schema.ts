@@ -1,15 +1,8 @@
-import type { RestrictedSettings, VirtualHostSettings } from '@lockstep/security';
 import { z } from 'zod';
 
-import type { Address, ExchangeEntry } from '@lockstep/kernel';
-
-import type { DestinationRule, LimitOptions } from '@lockstep/node';
 import { listener, permission, restricted, tls, user } from './access-schema.ts';
-import type { ListenerValues, PermissionValues, TlsValues, UserValues } from './access-schema.ts';
 import { clusterSection, clusterTlsSection } from './cluster-schema.ts';
-import type { ClusterValues } from './cluster-schema.ts';
 import { destinationKey, duplicatesKey } from './destination-schema.ts';
-import type { DuplicateValues } from './destination-schema.ts';
 import { exchangeKey } from './exchange-schema.ts';
 import {
   addressKey,
@@ -29,73 +22,9 @@ import {
   sectionKey,
 } from './leaves.ts';
 import { link, linkTls } from './link-schema.ts';
-import type { LinkValues } from './link-schema.ts';
 import { ldap } from './login-schema.ts';
-import type { LoginValues } from './login-schema.ts';
 import { oidc } from './oidc-schema.ts';
 import { virtualHostKey } from './host-schema.ts';
-
-export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
-
-/**
- * A configuration in which each value is valid by itself. Rules between keys are checked later. Keys without a fixed
- * default can be absent.
- */
-export interface ConfigValues extends LoginValues {
-  readonly broker: string;
-  readonly node: string;
-  readonly data: string;
-  readonly listeners?: readonly ListenerValues[] | undefined;
-  readonly admin?: AdminValues | undefined;
-  readonly tls?: TlsValues | undefined;
-  readonly users?: readonly UserValues[] | undefined;
-  readonly anonymousNeedsPermissions: boolean;
-  readonly permissions?: readonly PermissionValues[] | undefined;
-  readonly restricted?: RestrictedSettings | undefined;
-  readonly hosts?: readonly string[] | undefined;
-  readonly destinations?: readonly DestinationRule[] | undefined;
-  readonly exchanges?: readonly ExchangeEntry[] | undefined;
-  readonly virtualHosts?: readonly VirtualHostSettings[] | undefined;
-  readonly duplicates: DuplicateValues;
-  readonly links?: readonly LinkValues[] | undefined;
-  readonly secrets?: Readonly<Record<string, string>> | undefined;
-  readonly cluster: ClusterValues;
-  readonly slaveClients: 'serve' | 'refuse';
-  readonly clientThreads: number | 'auto';
-  readonly keepAlive: number;
-  readonly journal: JournalValues;
-  readonly limits: LimitValues;
-  readonly log: { readonly level: LogLevel; readonly pretty: boolean; readonly auditFile?: string | undefined };
-}
-
-export interface AdminValues {
-  readonly listen: Address;
-  readonly tls: boolean;
-  readonly anonymous: boolean;
-  readonly operatorsOnly: boolean;
-  readonly trustedProxies: readonly string[];
-  readonly hosts?: readonly string[] | undefined;
-}
-
-export interface JournalValues {
-  readonly fsync: 'always' | 'interval' | 'never';
-  readonly segmentBytes: number;
-  readonly snapshotBytes?: number | undefined;
-  readonly softLimitBytes?: number | undefined;
-  readonly hardLimitBytes?: number | undefined;
-  readonly cacheBytes?: number | undefined;
-}
-
-export interface LimitValues extends Omit<
-  LimitOptions,
-  'processBytes' | 'halfSentBytes' | 'indexBytes' | 'sendWaitMs' | 'transactionAgeMs'
-> {
-  readonly sendWait: number;
-  readonly transactionAge: number;
-  readonly processBytes?: number | undefined;
-  readonly halfSentBytes?: number | undefined;
-  readonly indexBytes?: number | undefined;
-}
 
 const anonymousAdmin = flagKey(
   'Accept requests without a login, even if there are `users`. Required beyond loopback if there are none.',
@@ -233,7 +162,11 @@ const clientThreads = valueKey(
     given === 'auto' ? given : /^\d+$/.test(String(given)) && Number(given) <= 64 ? Number(given) : undefined,
 );
 
-const top = sectionKey('', {
+/**
+ * The schema of the configuration. It validates the file, and the JSON Schema and the documentation are generated from
+ * it.
+ */
+export const configSchema = sectionKey('', {
   broker: idKey('Id of the logical broker, the same on all its nodes.').prefault('lockstep'),
   node: idKey('Id of this node, unique in its logical broker.').prefault('a'),
   data: pathKey('Data directory, with the journal. No other broker or node can use it later.').prefault('./data'),
@@ -319,14 +252,16 @@ const top = sectionKey('', {
 });
 
 /**
- * The schema of the configuration. It validates the file, and the JSON Schema and the documentation are generated from
- * it.
+ * A configuration in which each value is valid by itself. Rules between keys are checked later. Keys without a fixed
+ * default can be absent. This package turns `isolatedDeclarations` off, so that such types can be inferred.
  */
-export const configSchema: z.ZodType<ConfigValues> = top as unknown as z.ZodType<ConfigValues>;
+export type ConfigValues = z.output<typeof configSchema>;
+export type LogLevel = ConfigValues['log']['level'];
+export type LimitValues = ConfigValues['limits'];
 
 /** The keys of each section, by the path of the section; empty for the top level. */
 export const knownKeys: Readonly<Record<string, readonly string[]>> = {
-  '': Object.keys(top.shape),
+  '': Object.keys(configSchema.shape),
   listeners: Object.keys(listener.shape),
   admin: Object.keys(adminSection.shape),
   cluster: Object.keys(clusterSection.shape),

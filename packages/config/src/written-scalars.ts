@@ -11,7 +11,7 @@ export interface WrittenScalar {
   readonly value: unknown;
   /** The original text, without quotes. */
   readonly text: string;
-  readonly isQuoted: boolean;
+
   /** Offset in the file. */
   readonly offset: number;
 }
@@ -34,6 +34,6 @@ function* scalarsIn(node: unknown, path: ConfigPath): Generator<WrittenScalar> {
 }
 
 function written(node: Scalar, path: ConfigPath, isKey: boolean): WrittenScalar {
-  const { value, source, type, range } = node;
-  return { path, isKey, value, text: source ?? String(value), isQuoted: type !== 'PLAIN', offset: range?.[0] ?? 0 };
+  const { value, source, range } = node;
+  return { path, isKey, value, text: source ?? String(value), offset: range?.[0] ?? 0 };
 }

@@ -29,7 +29,7 @@ export interface DestinationRule {
   readonly countLostConnections: boolean;
   /** Milliseconds. */
   readonly ackTimeout?: number;
-  readonly alarmAfter?: number;
+  readonly alarmAfter?: number | undefined;
   readonly deadLetter: 'shared' | 'individual' | 'none';
   /** Used when `deadLetter` is `shared`: `/queue/…`. */
   readonly deadLetterQueue: string;

@@ -1,5 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { z } from 'zod';
+import { matchingKey } from '@lockstep/config';
 import type { Address } from '@lockstep/kernel';
 import type { EntranceRefusal, RequestKind } from '@lockstep/security';
 import { remoteOf as socketRemote } from '@lockstep/platform';
@@ -9,7 +10,7 @@ import type { Access } from '@lockstep/stomp-server';
 
 import { done } from '../answers.ts';
 import { refuseCrossOriginRequests, requireJson } from '../guards.ts';
-import { textWhere, inputOf } from '../inputs.ts';
+import { inputOf } from '../inputs.ts';
 import { parseQueueName, parseTopicName } from '../queue-names.ts';
 import type { TypedServer } from '../typed-server.ts';
 import type { AdminAuthenticator, Credentials, AdminClient } from './admin-authenticator.ts';
@@ -63,9 +64,9 @@ const actions = ['read', 'write', 'manage', 'end'] as const;
 const actionsSchema = {
   summary: 'What the user may do with a destination',
   querystring: inputOf({
-    destination: textWhere(
-      (given) => parseDestination(given) !== null,
+    destination: matchingKey(
       'a queue or a topic',
+      (given) => parseDestination(given) !== null,
       'Such as `/queue/orders`',
     ),
   }),

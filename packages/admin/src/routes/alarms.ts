@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { matchingKey } from '@lockstep/config';
 import type { ExchangeNames } from '@lockstep/kernel';
 import { parseSubject, subjectForms } from '@lockstep/node';
 import type { Alarm, AlarmCode, Explanation, ReasonCode, LinkView } from '@lockstep/node';
@@ -8,7 +9,7 @@ import { accountSchema } from '../account-schema.ts';
 import { countSchema, timestampSchema, nodeIdSchema, textSchema, missingMembersHeader } from '../answers.ts';
 import { refuseCrossOriginRequests } from '../guards.ts';
 import { hostOfRequest } from '../hosts/scopes.ts';
-import { textWhere, inputOf } from '../inputs.ts';
+import { inputOf } from '../inputs.ts';
 import type { TypedServer } from '../typed-server.ts';
 import { seesAll, visibleAlarms, visibleLinks, sees, visibleExplanation, withVisibleSecrets } from '../visible.ts';
 
@@ -121,7 +122,7 @@ const explainSchema = {
   summary: 'Explain why messages are stuck',
   description: 'The answer is the master’s, if there is one.',
   querystring: inputOf({
-    subject: textWhere((given) => parseSubject(given) !== null, subjectForms, 'Destination or message'),
+    subject: matchingKey(subjectForms, (given) => parseSubject(given) !== null, 'Destination or message'),
   }),
   answers: { 200: explanation },
 };

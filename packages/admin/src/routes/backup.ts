@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { changeSettings, SettingsRefusal } from '@lockstep/config';
+import { changeSettings, matchingKey, SettingsRefusal } from '@lockstep/config';
 import type { SettingsPorts } from '@lockstep/config';
 import { encodeText } from '@lockstep/kernel';
 import { comparedAtOnceMax } from '@lockstep/node';
@@ -7,7 +7,7 @@ import type { Backup } from '@lockstep/node';
 
 import { sendOutcome } from '../answers.ts';
 import { refuseCrossOriginRequests, requireJson } from '../guards.ts';
-import { inputOf, textWhere } from '../inputs.ts';
+import { inputOf } from '../inputs.ts';
 import type { TypedServer } from '../typed-server.ts';
 import { changed } from './settings.ts';
 
@@ -16,14 +16,14 @@ const backupSchema = {
   description:
     'Lines of JSON in the format of `lockstep export`. The header `lockstep-from` names the node that made the copy: a slave, if there is one.',
   querystring: z.object({
-    state: textWhere(
-      (given) => given === 'true' || given === 'false',
+    state: matchingKey(
       'true or false',
+      (given) => given === 'true' || given === 'false',
       'true: also the saved state, which `lockstep restore` reads',
     ).optional(),
-    queue: textWhere(
-      () => true,
+    queue: matchingKey(
       'the full name of a queue',
+      () => true,
       'Only the messages of this queue, such as /queue/orders',
     ).optional(),
   }),

@@ -1,10 +1,11 @@
 import { z } from 'zod';
 
+import { matchingKey } from '@lockstep/config';
 import { isToken, isUserName, tryLogin } from '@lockstep/security';
 import type { TriedSecurity } from '@lockstep/security';
 
 import { refuseCrossOriginRequests, requireJson } from '../guards.ts';
-import { inputOf, textWhere } from '../inputs.ts';
+import { inputOf } from '../inputs.ts';
 import { remoteAddressOf } from '../login/require-login.ts';
 import type { TypedServer } from '../typed-server.ts';
 import { grantedPermissions } from './process.ts';
@@ -22,9 +23,9 @@ const schema = {
   description:
     'The node asks the directory and not its cache, so a wrong password counts towards a lockout. With `?host=`, the login must also enter that virtual host.',
   body: inputOf({
-    name: textWhere(
-      (given) => given === '' || (isUserName(given) && !isToken(given)),
+    name: matchingKey(
       'the name of a user; a token belongs in `passcode`',
+      (given) => given === '' || (isUserName(given) && !isToken(given)),
       'Not needed for a token',
     ).default(''),
     passcode: z.string({ error: 'must be a string' }).meta({ description: 'A password or a token' }),

@@ -1,6 +1,6 @@
 import type { FastifyRequest } from 'fastify';
 import { z } from 'zod';
-import { describePolicy, policySchema } from '@lockstep/config';
+import { describePolicy, matchingKey, policySchema } from '@lockstep/config';
 import type { PolicyInForce } from '@lockstep/config';
 import { splitComposite } from '@lockstep/core';
 import type { QueueStatus } from '@lockstep/core';
@@ -15,7 +15,7 @@ import { accountSchema } from '../account-schema.ts';
 import type { HostQueue } from '../answer-types.ts';
 import { countSchema, nodeIdSchema, listAnswer, streamList } from '../answers.ts';
 import { refuseCrossOriginRequests } from '../guards.ts';
-import { numberFrom, queueName, textWhere, listQuery, inputOf } from '../inputs.ts';
+import { numberFrom, queueName, listQuery, inputOf } from '../inputs.ts';
 import type { AdminNode, TypedServer } from '../typed-server.ts';
 import { sees, visibleQueues, visibleQueuesPage } from '../visible.ts';
 import { hostOfRequest } from '../hosts/scopes.ts';
@@ -127,7 +127,7 @@ const policy = {
   summary: 'The policy in force for a destination',
   description: 'Key by key, with the entry of `destinations` that sets each value. The destination need not exist.',
   querystring: inputOf({
-    destination: textWhere((given) => parseDestination(given) !== null, 'a queue or topic', 'A queue or topic'),
+    destination: matchingKey('a queue or topic', (given) => parseDestination(given) !== null, 'A queue or topic'),
   }),
   answers: { 200: policySchema },
 };
