@@ -20,6 +20,6 @@ const left: Readonly<Record<LeaveReason, z.ZodType<number>>> = {
 export const accountSchema: z.ZodType<QueueAccount> = z
   .object({
     entered: countSchema('Messages that have entered the queue'),
-    left: z.object(left).meta({ description: 'Messages that have left it, by reason' }),
+    left: z.object(left).describe('Messages that have left it, by reason'),
   })
   .meta({ id: 'QueueAccount', description: 'The same on all nodes: `entered` is the sum of `left` and `depth`' });

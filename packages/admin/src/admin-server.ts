@@ -9,7 +9,7 @@ import { z } from 'zod';
 
 import { auditChanges } from './audit-changes.ts';
 import type { ConsoleFile } from './console-files.ts';
-import { guardHosts } from './guards.ts';
+import { guardChanges, guardHosts } from './guards.ts';
 import type { AdminHosts } from './guards.ts';
 import { checkInput } from './inputs.ts';
 import type { AdminAuthenticator } from './login/admin-authenticator.ts';
@@ -147,6 +147,7 @@ export function adminServer(options: AdminOptions): TypedServer {
   const { subject, page, gate, reload, program, times, refused, hosts, audit } = options;
   const server = createServer(options);
   sendProblemDetails(server);
+  guardChanges(server);
   addPages(server, page);
   addOpenApiRoutes(server, gate?.cookie ?? 'lockstep-session');
   requireLogin(server, gate ?? null);

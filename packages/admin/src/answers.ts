@@ -6,16 +6,16 @@ import { NodeClock } from '@lockstep/platform';
 
 /** Schema of a number of items or bytes. */
 export function countSchema(description: string): z.ZodType<number> {
-  return z.int().min(0).meta({ description });
+  return z.int().min(0).describe(description);
 }
 
 export function timestampSchema(description: string): z.ZodType<number> {
-  return z.number().meta({ description: `${description}; milliseconds since the epoch` });
+  return z.number().describe(`${description}; milliseconds since the epoch`);
 }
 
 /** Schema of a text with a narrower type than is validated: an id, or a code of a set that can grow. */
 export function textSchema<Text extends string>(description: string): z.ZodType<Text> {
-  return z.string().meta({ description }) as unknown as z.ZodType<Text>;
+  return z.string().describe(description) as unknown as z.ZodType<Text>;
 }
 
 export function nodeIdSchema(description: string): z.ZodType<NodeId> {
@@ -33,7 +33,7 @@ export const queueAdminDone: z.ZodType<{ readonly done: true; readonly messages:
       warning: z
         .string()
         .exactOptional()
-        .meta({ description: 'Present if a named queue was unknown, or a retry has left dead letters.' }),
+        .describe('Present if a named queue was unknown, or a retry has left dead letters.'),
     })
     .meta({ id: 'DoneWithMessages' });
 
@@ -43,19 +43,19 @@ export const problem: z.ZodType = z
     type: z.literal('about:blank'),
     title: z.string(),
     status: z.int(),
-    detail: z.string().meta({ description: 'Cause and remedy' }),
-    reason: z.string().exactOptional().meta({ description: 'Same as `detail`' }),
-    done: z.literal(false).exactOptional().meta({ description: 'Present if the request was for a change' }),
+    detail: z.string().describe('Cause and remedy'),
+    reason: z.string().exactOptional().describe('Same as `detail`'),
+    done: z.literal(false).exactOptional().describe('Present if the request was for a change'),
     why: z
       .enum(['refused', 'not-found', 'busy', 'outdated', 'no-leader', 'unknown'])
       .exactOptional()
-      .meta({ description: 'unknown: the change may have taken effect, completely or in part' }),
+      .describe('unknown: the change may have taken effect, completely or in part'),
     messages: countSchema('Number of messages affected before the error').exactOptional(),
     revision: countSchema('With `outdated`: the latest revision of the settings').exactOptional(),
     differences: z
       .array(z.object({}).loose())
       .exactOptional()
-      .meta({ description: 'With `outdated`: the changes since the base revision' }),
+      .describe('With `outdated`: the changes since the base revision'),
   })
   .meta({ id: 'Problem' });
 
@@ -89,10 +89,7 @@ export function listAnswer<Row>(row: z.ZodType<Row>): z.ZodType<readonly Row[] |
   const page = z.object({
     items: z.array(row),
     matched: countSchema('Rows on all pages that match the search'),
-    next: z
-      .string()
-      .nullable()
-      .meta({ description: 'Value of `after` for the next page; null: this is the last page' }),
+    next: z.string().nullable().describe('Value of `after` for the next page; null: this is the last page'),
   });
   return z.union([z.array(row), page]);
 }

@@ -4,20 +4,20 @@ import type { SettingsEffect } from '@lockstep/config';
 
 import { countSchema } from './answers.ts';
 
-const text = z.string().meta({ description: 'For people' });
-const entry = (description: string): z.ZodType<string | null> => z.string().nullable().meta({ description });
+const text = z.string().describe('For people');
+const entry = (description: string): z.ZodType<string | null> => z.string().nullable().describe(description);
 
 const policyChange = z.object({
   oldEntry: entry('`match` of the entry that applies before the change; null: none'),
   newEntry: entry('The same after the change'),
   count: countSchema('Queues and durable subscriptions with these entries'),
-  queues: z.array(z.string()).meta({ description: 'The names of the first ten' }),
+  queues: z.array(z.string()).describe('The names of the first ten'),
   keys: z.array(
     z.object({
       key: z.string().meta({ example: 'maxMessages' }),
       old: z.string().meta({ description: 'The value in force, with its unit', example: 'no limit' }),
       new: z.string().meta({ example: '10 messages' }),
-      isNotInherited: z.boolean().meta({ description: 'The old entry sets the key, and the new one has the default' }),
+      isNotInherited: z.boolean().describe('The old entry sets the key, and the new one has the default'),
       text,
     }),
   ),
@@ -30,17 +30,18 @@ const loss = z.object({
   present: countSchema('Messages in the queue'),
   destroyed: countSchema('Those that are destroyed'),
   deadLettered: countSchema('Those that become dead letters'),
-  isConditional: z.boolean().meta({
-    description: 'It happens only if the queue stays unused, the messages expire or age, or a delivery fails',
-  }),
+  isConditional: z
+    .boolean()
+    .describe('It happens only if the queue stays unused, the messages expire or age, or a delivery fails'),
   text,
 });
 
 const accessChange = z.object({
-  kind: z.enum(['disconnected', 'link', 'refused', 'redirected', 'monitor', 'full']).meta({
-    description:
+  kind: z
+    .enum(['disconnected', 'link', 'refused', 'redirected', 'monitor', 'full'])
+    .describe(
       '`disconnected`, `link`: at once. `refused`, `redirected`: at the next CONNECT. `monitor`: it gets fewer metrics. `full`: a host is at a new limit.',
-  }),
+    ),
   user: entry('Null: without a login, or no user is concerned'),
   sentHost: entry('`host` in CONNECT, or the virtual host that is full'),
   link: entry('The name of the link'),
@@ -55,25 +56,23 @@ export const effectSchema: z.ZodType<SettingsEffect> = z.object({
     'Connected clients that are disconnected, lose a permission, or cannot connect to their host again',
   ),
   disconnected: countSchema('Those that are disconnected'),
-  aliases: z.array(z.string()).meta({
-    description:
+  aliases: z
+    .array(z.string())
+    .describe(
       'Values of `host` that clients have sent for the default host, and that are refused unless they become aliases',
-  }),
+    ),
   access: z
     .object({ items: z.array(accessChange), count: countSchema('Number of effects, listed or not') })
-    .meta({ description: 'The first 50 effects on clients, links and monitoring tools' }),
+    .describe('The first 50 effects on clients, links and monitoring tools'),
   destroyed: countSchema('Present messages that the change destroys, without conditional losses'),
   deadLettered: countSchema('Present messages that it makes dead letters, without conditional losses'),
-  isEstimate: z.boolean().meta({ description: 'Too many messages are concerned, or the master has not answered' }),
+  isEstimate: z.boolean().describe('Too many messages are concerned, or the master has not answered'),
   policies: z
     .object({ items: z.array(policyChange), count: countSchema('Number of changes, listed or not') })
-    .meta({ description: 'Changes of the policy in force: the 20 with the most queues' }),
+    .describe('Changes of the policy in force: the 20 with the most queues'),
   losses: z
     .object({ items: z.array(loss), count: countSchema('Number of losses, listed or not') })
-    .meta({ description: 'Queues that lose messages: the 20 largest losses' }),
-  examined: z
-    .string()
-    .exactOptional()
-    .meta({ description: 'What `clients` is based on, if users, permissions or hosts change' }),
+    .describe('Queues that lose messages: the 20 largest losses'),
+  examined: z.string().exactOptional().describe('What `clients` is based on, if users, permissions or hosts change'),
   text,
 });

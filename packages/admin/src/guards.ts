@@ -51,6 +51,15 @@ function hostNameIn(host: string): string {
   return host === '' || !URL.canParse(url) ? host : new URL(url).hostname;
 }
 
+/** Guards all routes that are added later and change something. A route that reads secrets names its own guard. */
+export function guardChanges(server: TypedServer): void {
+  server.addHook('onRoute', (route) => {
+    if (route.method === 'GET' || route.method === 'HEAD') return;
+    const guards = [refuseCrossOriginRequests, ...(route.schema?.body === undefined ? [] : [requireJson])];
+    route.preValidation = [...guards, ...[route.preValidation ?? []].flat()];
+  });
+}
+
 /**
  * Refuses requests from pages of other sites, which must neither change anything nor read messages. Requests without an
  * origin do not come from a page.

@@ -31,6 +31,14 @@ export const checkInput: FastifySchemaCompiler<z.ZodType> = ({ schema }) => {
   };
 };
 
+export const textInput: z.ZodString = z.string({ error: 'must be a string' });
+export const countInput: z.ZodInt = z.int({ error: 'must be a whole number' }).min(0, { error: 'must be at least 0' });
+export const objectInput: z.ZodType<Record<string, unknown>> = z.record(z.string(), z.unknown(), {
+  error: 'must be an object',
+});
+/** False unless it is given. */
+export const flagInput: z.ZodType<boolean> = z.boolean({ error: 'must be true or false' }).default(false);
+
 const oneQueue = 'NAME or /queue/NAME of one queue';
 const oneTopic = 'NAME or /topic/NAME of one topic';
 

@@ -9,8 +9,7 @@ import { fullAccess } from '@lockstep/stomp-server';
 import type { Access } from '@lockstep/stomp-server';
 
 import { done } from '../answers.ts';
-import { refuseCrossOriginRequests, requireJson } from '../guards.ts';
-import { inputOf } from '../inputs.ts';
+import { flagInput, inputOf, textInput } from '../inputs.ts';
 import { parseQueueName, parseTopicName } from '../queue-names.ts';
 import type { TypedServer } from '../typed-server.ts';
 import type { AdminAuthenticator, Credentials, AdminClient } from './admin-authenticator.ts';
@@ -26,18 +25,18 @@ declare module 'fastify' {
   }
 }
 
-const user = z.string().nullable().meta({ description: 'Name of the user; null: not logged in, or no login required' });
+const user = z.string().nullable().describe('Name of the user; null: not logged in, or no login required');
 
 const sessionSchema = {
   summary: 'Current session',
   answers: {
     200: z.object({
-      needed: z.boolean().meta({ description: 'Whether a login is required' }),
-      tokens: z.boolean().meta({ description: 'Whether the passcode can be a token of the issuer in `oidc`' }),
+      needed: z.boolean().describe('Whether a login is required'),
+      tokens: z.boolean().describe('Whether the passcode can be a token of the issuer in `oidc`'),
       user,
-      groups: z.array(z.string()).meta({ description: 'Groups of the user' }),
-      administers: z.boolean().meta({ description: 'Whether the user has all rights' }),
-      watches: z.boolean().meta({ description: 'Whether the user may see the whole broker, with all virtual hosts' }),
+      groups: z.array(z.string()).describe('Groups of the user'),
+      administers: z.boolean().describe('Whether the user has all rights'),
+      watches: z.boolean().describe('Whether the user may see the whole broker, with all virtual hosts'),
     }),
   },
 };
@@ -46,15 +45,9 @@ const logInSchema = {
   summary: 'Log in',
   description: 'With the same names and passcodes as for STOMP.',
   body: inputOf({
-    login: z
-      .string({ error: 'must be a string' })
-      .default('')
-      .meta({ description: 'Not needed if the passcode is a token' }),
-    passcode: z.string({ error: 'must be a string' }),
-    bearer: z
-      .boolean({ error: 'must be true or false' })
-      .default(false)
-      .meta({ description: 'Return a token for programs instead of setting a cookie' }),
+    login: textInput.default('').describe('Not needed if the passcode is a token'),
+    passcode: textInput,
+    bearer: flagInput.describe('Return a token for programs instead of setting a cookie'),
   }),
   answers: { 200: z.object({ user, token: z.string().exactOptional() }) },
 };
@@ -71,7 +64,7 @@ const actionsSchema = {
     ),
   }),
   answers: {
-    200: z.array(z.enum(actions)).meta({ description: '`manage`: purge, pause, move and retry. `end`: delete.' }),
+    200: z.array(z.enum(actions)).describe('`manage`: purge, pause, move and retry. `end`: delete.'),
   },
 };
 
@@ -166,8 +159,7 @@ function addSessionRoutes(server: TypedServer, gate: AdminAuthenticator | null):
     actions.filter((action) => access.denies(action, parseDestination(query.destination)) === null),
   );
 
-  const options = { preValidation: [refuseCrossOriginRequests, requireJson], schema: logInSchema };
-  server.post('/api/v1/session', options, async (request, reply) => {
+  server.post('/api/v1/session', { schema: logInSchema }, async (request, reply) => {
     const { login, passcode, bearer } = request.body;
     if (gate === null || gate.isOpen) return reply.send({ user: null });
     const access = await gate.authenticate(login, passcode, clientOf(request));
@@ -180,15 +172,11 @@ function addSessionRoutes(server: TypedServer, gate: AdminAuthenticator | null):
     return reply.header('set-cookie', cookie(session.token, request)).send({ user: session.user });
   });
 
-  server.delete(
-    '/api/v1/session',
-    { preValidation: refuseCrossOriginRequests, schema: logOutSchema },
-    async (request, reply) => {
-      if (gate === null) return reply.send({ done: true });
-      gate.logOut(credentialsOf(request));
-      return reply.header('set-cookie', `${cookie('', request)}; Max-Age=0`).send({ done: true });
-    },
-  );
+  server.delete('/api/v1/session', { schema: logOutSchema }, async (request, reply) => {
+    if (gate === null) return reply.send({ done: true });
+    gate.logOut(credentialsOf(request));
+    return reply.header('set-cookie', `${cookie('', request)}; Max-Age=0`).send({ done: true });
+  });
 }
 
 /**

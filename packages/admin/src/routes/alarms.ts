@@ -16,18 +16,15 @@ import { seesAll, visibleAlarms, visibleLinks, sees, visibleExplanation, withVis
 export const alarm: z.ZodType<Alarm> = z
   .object({
     code: textSchema<AlarmCode>('Stable code for programs; see docs/operate/monitoring.md. New codes can be added'),
-    severity: z.enum(['warning', 'critical']).meta({ description: 'critical: clients are blocked or refused' }),
-    about: z
-      .string()
-      .nullable()
-      .meta({ description: 'Affected member, destination, link or virtual host; null: the node itself' }),
-    reason: z.string().meta({ description: 'Explanation of the problem' }),
-    remedy: z.string().meta({ description: 'Recommended action' }),
-    connection: z.string().exactOptional().meta({ description: 'Id of the client connection that causes it' }),
+    severity: z.enum(['warning', 'critical']).describe('critical: clients are blocked or refused'),
+    about: z.string().nullable().describe('Affected member, destination, link or virtual host; null: the node itself'),
+    reason: z.string().describe('Explanation of the problem'),
+    remedy: z.string().describe('Recommended action'),
+    connection: z.string().exactOptional().describe('Id of the client connection that causes it'),
     queues: z
       .array(z.object({ name: z.string(), messages: countSchema('Its messages'), bytes: countSchema('Their size') }))
       .exactOptional()
-      .meta({ description: 'The largest queues, for an alarm about space and a user who may see all queues' }),
+      .describe('The largest queues, for an alarm about space and a user who may see all queues'),
     node: nodeIdSchema('Node that raised the alarm'),
     sinceMs: timestampSchema('Start of the alarm, by the clock of that node'),
   })
@@ -37,26 +34,26 @@ const reason = z.looseObject({
   code: textSchema<ReasonCode>(
     'Stable code for programs; see docs/operate/troubleshooting.md for its meaning and fields. New codes can be added',
   ),
-  text: z.string().meta({ description: 'Explanation with a remedy' }),
+  text: z.string().describe('Explanation with a remedy'),
 });
 
 const explanation: z.ZodType<Explanation> = z
   .object({
-    subject: z.string().meta({ description: 'Subject in canonical form' }),
+    subject: z.string().describe('Subject in canonical form'),
     kind: z.enum(['queue', 'topic', 'message']),
     by: nodeIdSchema('Node that answered'),
-    confirmed: z.boolean().meta({ description: 'Whether the answer is from the master; other nodes know less' }),
-    summary: z.string().meta({ description: 'Summary in one line' }),
-    account: accountSchema.exactOptional().meta({ description: 'Present for a queue, from feature level 5 on' }),
+    confirmed: z.boolean().describe('Whether the answer is from the master; other nodes know less'),
+    summary: z.string().describe('Summary in one line'),
+    account: accountSchema.exactOptional().describe('Present for a queue, from feature level 5 on'),
     trace: z
       .object({
-        destination: z.string().meta({ description: 'Current destination' }),
-        path: z.array(z.string()).meta({ description: 'Brokers that forwarded the message, the earliest first' }),
+        destination: z.string().describe('Current destination'),
+        path: z.array(z.string()).describe('Brokers that forwarded the message, the earliest first'),
         arrivedMs: timestampSchema('Time when it arrived from the last of them; 0: it was sent to this broker'),
       })
       .exactOptional()
-      .meta({ description: 'Present for a message that exists and can be read' }),
-    reasons: z.array(reason).meta({ description: 'Reasons, the most important first' }),
+      .describe('Present for a message that exists and can be read'),
+    reasons: z.array(reason).describe('Reasons, the most important first'),
   })
   .meta({ id: 'Explanation' });
 

@@ -6,8 +6,8 @@ import { comparedAtOnceMax } from '@lockstep/node';
 import type { Backup } from '@lockstep/node';
 
 import { sendOutcome } from '../answers.ts';
-import { refuseCrossOriginRequests, requireJson } from '../guards.ts';
-import { inputOf } from '../inputs.ts';
+import { refuseCrossOriginRequests } from '../guards.ts';
+import { countInput, flagInput, inputOf, objectInput, textInput } from '../inputs.ts';
 import type { TypedServer } from '../typed-server.ts';
 import { changed } from './settings.ts';
 
@@ -47,43 +47,29 @@ const importSchema = {
   description:
     'Like `lockstep import FILE`. Blocks consist of complete lines from `lockstep backup`, and are sent in order. The messages become visible together, when the last block is answered. A block without an answer can be sent again.',
   body: inputOf({
-    id: z
-      .string({ error: 'must be a string' })
+    id: textInput
       .min(8, { error: 'must have at least 8 characters' })
       .max(100, { error: 'must have at most 100 characters' })
-      .meta({ description: 'Id of the import: any unique text' }),
-    number: z.int({ error: 'must be a whole number' }).min(0, { error: 'must be at least 0' }).meta({
-      description: 'Number of the block, starting at 0',
-    }),
-    text: z.string({ error: 'must be a string' }).meta({ description: 'Lines of the export; can be empty' }),
-    last: z
-      .boolean({ error: 'must be true or false' })
-      .default(false)
-      .meta({ description: 'Whether this is the last block; must not be set on the first one' }),
-    reconciliation: z
-      .string({ error: 'must be a string' })
-      .optional()
-      .meta({ description: 'Set by `lockstep reconcile` in its first block' }),
+      .describe('Id of the import: any unique text'),
+    number: countInput.describe('Number of the block, starting at 0'),
+    text: textInput.describe('Lines of the export; can be empty'),
+    last: flagInput.describe('Whether this is the last block; must not be set on the first one'),
+    reconciliation: textInput.optional().describe('Set by `lockstep reconcile` in its first block'),
     settings: inputOf({
-      document: z.record(z.string(), z.unknown(), { error: 'must be an object' }),
-      allowOpen: z.boolean({ error: 'must be true or false' }).default(false),
+      document: objectInput,
+      allowOpen: flagInput,
     })
       .optional()
-      .meta({
-        description: 'In the last block: replaces the settings of the broker just before the messages become visible',
-      }),
+      .describe('In the last block: replaces the settings of the broker just before the messages become visible'),
   }),
   answers: {
     200: z.object({
       done: z.literal(true),
-      messages: z.int().meta({ description: 'Number of messages received so far' }),
+      messages: z.int().describe('Number of messages received so far'),
       settings: changed.optional(),
     }),
   },
 };
-
-const text = z.string({ error: 'must be a string' });
-const count = z.int({ error: 'must be a whole number' }).min(0, { error: 'must be at least 0' });
 
 function listOf<Item extends z.ZodType>(item: Item): z.ZodArray<Item> {
   return z
@@ -96,14 +82,14 @@ const comparisonSchema = {
   description: 'For `lockstep reconcile`, which asks before it imports. It changes nothing.',
   body: inputOf({
     query: inputOf({
-      shared: count,
-      queues: listOf(text),
-      ids: listOf(inputOf({ destination: text, id: text, timestampMs: count })),
-      messages: listOf(inputOf({ queue: text, position: count })),
-      topics: listOf(text),
+      shared: countInput,
+      queues: listOf(textInput),
+      ids: listOf(inputOf({ destination: textInput, id: textInput, timestampMs: countInput })),
+      messages: listOf(inputOf({ queue: textInput, position: countInput })),
+      topics: listOf(textInput),
     })
       .optional()
-      .meta({ description: 'Queues, duplicate ids, messages and topics to look up' }),
+      .describe('Queues, duplicate ids, messages and topics to look up'),
   }),
   answers: {
     200: z.object({
@@ -111,8 +97,8 @@ const comparisonSchema = {
       basis: z
         .looseObject({})
         .nullable()
-        .meta({ description: 'Without `query`: the past of the broker; null below feature level 6' }),
-      answers: z.looseObject({}).nullable().meta({ description: 'A list for each list of `query`' }),
+        .describe('Without `query`: the past of the broker; null below feature level 6'),
+      answers: z.looseObject({}).nullable().describe('A list for each list of `query`'),
     }),
   },
 };
@@ -132,11 +118,7 @@ export function addBackupRoutes(server: TypedServer, ports: SettingsPorts | unde
     },
   );
 
-  const options = {
-    preValidation: [refuseCrossOriginRequests, requireJson],
-    bodyLimit: blockBytesMax,
-    schema: importSchema,
-  };
+  const options = { bodyLimit: blockBytesMax, schema: importSchema };
   server.post('/api/v1/import', options, async ({ body: { settings, ...block }, node, access }, reply) => {
     const { imports } = node.services;
     if (settings === undefined) return sendOutcome(reply, await imports.take(block));

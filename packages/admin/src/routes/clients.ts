@@ -14,7 +14,6 @@ import {
   missingMembersHeader,
   timestampSchema,
 } from '../answers.ts';
-import { refuseCrossOriginRequests } from '../guards.ts';
 import { listQuery, inputOf } from '../inputs.ts';
 import type { TypedServer } from '../typed-server.ts';
 import { sees, seesAll } from '../visible.ts';
@@ -27,7 +26,7 @@ const waiting = {
   droppedMessages: countSchema('Messages dropped because too many waited'),
 };
 
-const rate = (what: string): z.ZodNumber => z.number().meta({ description: `${what} per second, over the last 5 s` });
+const rate = (what: string): z.ZodNumber => z.number().describe(`${what} per second, over the last 5 s`);
 const rates = {
   inPerSecond: rate('Messages from clients').exactOptional(),
   outPerSecond: rate('Messages to clients').exactOptional(),
@@ -38,26 +37,26 @@ const activity = {
   transport: z.enum(['tcp', 'websocket']).exactOptional(),
   tls: z.boolean().exactOptional(),
   stompVersion: z.string().exactOptional().meta({ example: '1.2' }),
-  clientId: z.string().exactOptional().meta({ description: 'The `client-id` of its CONNECT; absent: none' }),
+  clientId: z.string().exactOptional().describe('The `client-id` of its CONNECT; absent: none'),
   ageMs: countSchema('Time since the client connected').exactOptional(),
   ...rates,
   sendsTo: z
     .array(z.object({ destination: z.string(), perSecond: rate('Messages') }))
     .exactOptional()
-    .meta({ description: 'Up to 10 destinations to which the client sends, the busiest first' }),
+    .describe('Up to 10 destinations to which the client sends, the busiest first'),
 };
 
 const connectionView: z.ZodType<ConnectionView> = z
   .object({
-    id: z.string().meta({ description: 'Session id, as in CONNECTED' }),
+    id: z.string().describe('Session id, as in CONNECTED'),
     node: nodeIdSchema('Node that serves the connection'),
     client: z.string().meta({ description: 'Address of the client', example: '127.0.0.1:50412' }),
     user: z.string().nullable(),
-    host: z.string().exactOptional().meta({ description: 'Its virtual host; absent: the default one' }),
+    host: z.string().exactOptional().describe('Its virtual host; absent: the default one'),
     groups: z
       .array(z.string())
       .exactOptional()
-      .meta({ description: 'Up to 100 groups of the user; only for administrators and for that user' }),
+      .describe('Up to 100 groups of the user; only for administrators and for that user'),
     moreGroups: countSchema('Number of further groups').exactOptional(),
     subscriptions: countSchema('Subscriptions of this connection'),
     unsettled: countSchema('Messages delivered and not yet acknowledged or returned'),
@@ -69,8 +68,8 @@ const connectionView: z.ZodType<ConnectionView> = z
 const subscriptionView: z.ZodType<SubscriptionView> = z
   .object({
     destination: z.string(),
-    connection: z.string().meta({ description: 'Id of the connection' }),
-    subscription: z.int().meta({ description: 'Number of the subscription within its connection' }),
+    connection: z.string().describe('Id of the connection'),
+    subscription: z.int().describe('Number of the subscription within its connection'),
     node: nodeIdSchema('Node that serves the connection'),
     client: z.string(),
     unsettled: countSchema('Messages delivered and not yet acknowledged or returned'),
@@ -104,7 +103,7 @@ const topicDrop: z.ZodType<TopicDropView> = z
     ]),
     messages: countSchema('Messages that were missed, once for each subscriber'),
     lastMs: timestampSchema('Time of the latest one'),
-    text: z.string().meta({ description: 'The cause and its remedy, for people' }),
+    text: z.string().describe('The cause and its remedy, for people'),
   })
   .meta({ id: 'TopicDrop' });
 
@@ -126,7 +125,7 @@ const drops = {
 const close = {
   summary: 'Close a connection',
   description: 'Its unacknowledged messages go to other consumers.',
-  params: inputOf({ id: z.string().meta({ description: 'Id of the connection in the list' }) }),
+  params: inputOf({ id: z.string().describe('Id of the connection in the list') }),
   answers: { 200: done },
 };
 
@@ -173,8 +172,7 @@ export function addClientRoutes(server: TypedServer): void {
     return reply.send(items.filter(({ topic }) => seesAll(access) || sees(access, topic)));
   });
 
-  const options = { preValidation: refuseCrossOriginRequests, schema: close };
-  server.delete('/api/v1/connections/:id', options, async ({ params: { id }, node }, reply) => {
+  server.delete('/api/v1/connections/:id', { schema: close }, async ({ params: { id }, node }, reply) => {
     if (await node.services.clients.close(id)) return reply.send({ done: true });
     return reply
       .code(404)

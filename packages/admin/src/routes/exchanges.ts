@@ -31,21 +31,21 @@ const binding: z.ZodType<ExchangeBinding> = z.object({
   address: z
     .string()
     .meta({ description: 'The exchange with the binding key', example: exchangeAddress('chat', 'room.#') }),
-  topic: z.string().meta({ description: 'The topic or pattern that this stands for' }),
-  queue: z.string().nullable().meta({ description: 'The queue that collects it; null: clients subscribe to it' }),
+  topic: z.string().describe('The topic or pattern that this stands for'),
+  queue: z.string().nullable().describe('The queue that collects it; null: clients subscribe to it'),
   consumers: countSchema('Consumers of the queue, or subscribers of the topic'),
   messages: countSchema('Messages that wait for them'),
 });
 
 const exchange: z.ZodType<ListedExchange> = z
   .object({
-    name: z.string().meta({ description: 'With a `*` at its end: all exchanges that begin with the rest' }),
+    name: z.string().describe('With a `*` at its end: all exchanges that begin with the rest'),
     type: z.enum(exchangeTypes),
-    topics: z.string().nullable().meta({ description: 'Pattern of its topics; null: each exchange has its own' }),
-    isBuiltIn: z.boolean().meta({ description: 'Whether it works without an entry in the settings, and has none' }),
+    topics: z.string().nullable().describe('Pattern of its topics; null: each exchange has its own'),
+    isBuiltIn: z.boolean().describe('Whether it works without an entry in the settings, and has none'),
     bindings: z
       .object({ items: z.array(binding), count: countSchema('Number of bindings, listed or not') })
-      .meta({ description: `The first ${bindingsMax} of those that the user may see` }),
+      .describe(`The first ${bindingsMax} of those that the user may see`),
   })
   .meta({ id: 'Exchange' });
 

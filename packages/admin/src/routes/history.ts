@@ -7,7 +7,7 @@ import type { TypedServer } from '../typed-server.ts';
 
 const hourMs = 3_600_000;
 const hours = numberFrom(1, 24, 'How many hours the answer reaches back');
-const rate = (description: string): z.ZodNumber => z.number().meta({ description: `${description}, on average` });
+const rate = (description: string): z.ZodNumber => z.number().describe(`${description}, on average`);
 const time = {
   atMs: timestampSchema('End of the sample'),
   spanMs: countSchema('Length of the sample'),

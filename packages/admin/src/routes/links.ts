@@ -2,7 +2,6 @@ import { z } from 'zod';
 import type { LinkView, RemoteBacklogView } from '@lockstep/node';
 
 import { countSchema, timestampSchema, done, sendOutcome, queueAdminDone } from '../answers.ts';
-import { refuseCrossOriginRequests } from '../guards.ts';
 import { inputOf } from '../inputs.ts';
 import type { TypedServer } from '../typed-server.ts';
 import { visibleLinks } from '../visible.ts';
@@ -11,32 +10,30 @@ const linkView: z.ZodType<LinkView> = z
   .object({
     name: z.string(),
     state: z.enum(['paused', 'waiting', 'connecting', 'greeting', 'open']),
-    peer: z.string().nullable().meta({ description: 'The remote broker; null: it has never answered' }),
+    peer: z.string().nullable().describe('The remote broker; null: it has never answered'),
     downSinceMs: timestampSchema('Time since which the link is down; null: it is up').nullable(),
     lastError: z.object({ reason: z.string(), atMs: timestampSchema('Time of the error') }).nullable(),
     bound: countSchema('Messages for the remote broker that it has not confirmed'),
     handedOver: countSchema('Messages that the remote broker has confirmed'),
     taken: countSchema('Messages received from the remote broker'),
-    configured: z
-      .enum(['here', 'there', 'nowhere'])
-      .meta({ description: 'Broker whose configuration contains the link' }),
-    uri: z.string().nullable().meta({ description: 'URI of the remote broker; null: the remote broker connects' }),
-    duplex: z.boolean().nullable().meta({ description: 'Whether messages pass in both directions' }),
-    localHost: z.string().exactOptional().meta({ description: 'Its virtual host here; absent: the default one' }),
+    configured: z.enum(['here', 'there', 'nowhere']).describe('Broker whose configuration contains the link'),
+    uri: z.string().nullable().describe('URI of the remote broker; null: the remote broker connects'),
+    duplex: z.boolean().nullable().describe('Whether messages pass in both directions'),
+    localHost: z.string().exactOptional().describe('Its virtual host here; absent: the default one'),
     drained: z
       .array(
         z.object({
-          queue: z.string().meta({ description: 'Name of the queue in the configuration' }),
+          queue: z.string().describe('Name of the queue in the configuration'),
           messages: countSchema('Messages that this master has stored'),
           lastMs: timestampSchema('Time of the last message; null: none').nullable(),
         }),
       )
       .exactOptional()
-      .meta({ description: 'Queues that the link drains from the remote broker (`drain`)' }),
+      .describe('Queues that the link drains from the remote broker (`drain`)'),
     obstacles: z
       .array(z.object({ destination: z.string(), reason: z.string(), remedy: z.string() }))
       .exactOptional()
-      .meta({ description: 'Destinations whose messages a link to another product leaves where they are' }),
+      .describe('Destinations whose messages a link to another product leaves where they are'),
   })
   .meta({ id: 'Link' });
 
@@ -45,7 +42,7 @@ function noMaster(subject: string): object {
 }
 
 const listLinks = { summary: 'Links to other brokers', answers: { 200: z.array(linkView) } };
-const params = inputOf({ name: z.string().meta({ description: 'Name of the link in the list' }) });
+const params = inputOf({ name: z.string().describe('Name of the link in the list') });
 const summaries = {
   pause: 'Stop transfers over a link until it is resumed',
   resume: 'Resume transfers over a paused link',
@@ -55,7 +52,7 @@ const summaries = {
 
 const backlog: z.ZodType<RemoteBacklogView> = z
   .object({
-    broker: z.string().meta({ description: 'The broker that cannot be reached' }),
+    broker: z.string().describe('The broker that cannot be reached'),
     durableSubscriptions: countSchema('Topics and patterns whose messages are kept until the broker returns'),
     messages: countSchema('Messages that wait for the broker'),
     bytes: countSchema('Size of their headers and bodies'),
@@ -70,13 +67,13 @@ const listBacklogs = {
 
 const discard = {
   summary: 'Delete the messages that wait for a permanently lost broker, and end its subscriptions',
-  params: inputOf({ broker: z.string().meta({ description: 'Id of the broker in the list' }) }),
+  params: inputOf({ broker: z.string().describe('Id of the broker in the list') }),
   answers: { 200: queueAdminDone },
 };
 
 const discardOversized = {
   summary: 'Delete the messages of topics that are too large to reach a linked broker',
-  params: inputOf({ broker: z.string().meta({ description: 'Id of the broker in the alarm link-refused' }) }),
+  params: inputOf({ broker: z.string().describe('Id of the broker in the alarm link-refused') }),
   answers: { 200: queueAdminDone },
 };
 
@@ -88,11 +85,8 @@ export function addLinkRoutes(server: TypedServer): void {
   });
 
   for (const type of ['pause', 'resume', 'release'] as const) {
-    const options = {
-      preValidation: refuseCrossOriginRequests,
-      schema: { summary: summaries[type], params, answers: { 200: done } },
-    };
-    server.post(`/api/v1/links/:name/${type}`, options, async ({ params, node }, reply) =>
+    const schema = { summary: summaries[type], params, answers: { 200: done } };
+    server.post(`/api/v1/links/:name/${type}`, { schema }, async ({ params, node }, reply) =>
       sendOutcome(reply, await node.services.links.execute({ type, link: params.name }), 409),
     );
   }
@@ -102,14 +96,13 @@ export function addLinkRoutes(server: TypedServer): void {
     return backlogs === null ? reply.code(503).send(noMaster('linked brokers')) : reply.send(backlogs);
   });
 
-  const options = { preValidation: refuseCrossOriginRequests, schema: discard };
-  server.delete('/api/v1/backlogs/:broker', options, async ({ params: { broker }, node }, reply) =>
+  server.delete('/api/v1/backlogs/:broker', { schema: discard }, async ({ params: { broker }, node }, reply) =>
     sendOutcome(reply, await node.services.backlogs.discard(broker), 409),
   );
   // Earlier versions would ignore a parameter of the route above, and delete everything.
   server.delete(
     '/api/v1/backlogs/:broker/oversized',
-    { ...options, schema: discardOversized },
+    { schema: discardOversized },
     async ({ params: { broker }, node }, reply) =>
       sendOutcome(reply, await node.services.backlogs.discardOversized(broker), 409),
   );

@@ -4,18 +4,15 @@ import { matchingKey } from '@lockstep/config';
 import { isToken, isUserName, tryLogin } from '@lockstep/security';
 import type { TriedSecurity } from '@lockstep/security';
 
-import { refuseCrossOriginRequests, requireJson } from '../guards.ts';
-import { inputOf } from '../inputs.ts';
+import { inputOf, textInput } from '../inputs.ts';
 import { remoteAddressOf } from '../login/require-login.ts';
 import type { TypedServer } from '../typed-server.ts';
 import { grantedPermissions } from './process.ts';
 
 const step = z.object({
-  step: z
-    .string()
-    .meta({ description: 'Such as `source`, `server`, `entry`, `password`, `keys`, `token` or `groups`' }),
-  detail: z.string().meta({ description: 'The result of the step, or the cause of its failure' }),
-  failed: z.boolean().meta({ description: 'The login can still succeed, if another server answers' }),
+  step: z.string().describe('Such as `source`, `server`, `entry`, `password`, `keys`, `token` or `groups`'),
+  detail: z.string().describe('The result of the step, or the cause of its failure'),
+  failed: z.boolean().describe('The login can still succeed, if another server answers'),
 });
 
 const schema = {
@@ -28,23 +25,23 @@ const schema = {
       (given) => given === '' || (isUserName(given) && !isToken(given)),
       'Not needed for a token',
     ).default(''),
-    passcode: z.string({ error: 'must be a string' }).meta({ description: 'A password or a token' }),
+    passcode: textInput.describe('A password or a token'),
   }),
   answers: {
     200: z
       .object({
         accepted: z.boolean(),
-        reason: z.string().exactOptional().meta({ description: 'The cause of a refusal' }),
+        reason: z.string().exactOptional().describe('The cause of a refusal'),
         steps: z.array(step),
-        user: z.string().nullable().meta({ description: 'The name as the broker knows it; null after a refusal' }),
-        level: z.string().nullable().meta({ description: 'The level of a destination that `{user}` stands for' }),
+        user: z.string().nullable().describe('The name as the broker knows it; null after a refusal'),
+        level: z.string().nullable().describe('The level of a destination that `{user}` stands for'),
         groups: z.array(z.string()),
         hosts: z
           .array(z.string())
           .exactOptional()
-          .meta({ description: 'The virtual hosts that the user can enter, if the broker has any' }),
+          .describe('The virtual hosts that the user can enter, if the broker has any'),
         permissions: grantedPermissions,
-        warnings: z.array(z.string()).meta({ description: 'Such as a group that `permissions` spell in another case' }),
+        warnings: z.array(z.string()).describe('Such as a group that `permissions` spell in another case'),
       })
       .meta({ id: 'LoginTest' }),
   },
@@ -52,7 +49,7 @@ const schema = {
 
 /** Adds `POST /api/v1/users/test`. A refused login is a successful test. */
 export function addLoginTestRoute(server: TypedServer, security: TriedSecurity): void {
-  server.post('/api/v1/users/test', { preValidation: [refuseCrossOriginRequests, requireJson], schema }, (request) =>
+  server.post('/api/v1/users/test', { schema }, (request) =>
     tryLogin(
       security,
       { ...request.body, host: request.namedHost },

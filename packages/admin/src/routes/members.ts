@@ -6,8 +6,8 @@ import type { MasterWait, MembersAnswer, NodeRole, NodeStatus, Readiness } from 
 import type { MemberChangeResult } from '@lockstep/raft-log';
 
 import { countSchema, timestampSchema, nodeIdSchema, textSchema, done, sendOutcome } from '../answers.ts';
-import { refuseCrossOriginRequests, requireJson } from '../guards.ts';
-import { inputOf } from '../inputs.ts';
+import { requireJson } from '../guards.ts';
+import { flagInput, inputOf } from '../inputs.ts';
 import type { TypedServer } from '../typed-server.ts';
 
 const role: z.ZodType<NodeRole> = z
@@ -21,7 +21,7 @@ const waiting: z.ZodType<MasterWait> = z
     closedInMs: z
       .number()
       .nullable()
-      .meta({ description: 'Time until they are disconnected, in milliseconds; null: they are disconnected' }),
+      .describe('Time until they are disconnected, in milliseconds; null: they are disconnected'),
   })
   .meta({ id: 'MasterWait', description: 'Clients of the node that wait for a master' });
 
@@ -29,59 +29,50 @@ const member = {
   id: nodeIdSchema('Id of the node'),
   address: z.string().meta({ description: 'Address for the other members', example: '127.0.0.1:61619' }),
   role,
-  matchIndex: z.int().nullable().meta({
-    description: 'Last log entry of the member; null: unknown to this node',
-  }),
-  lagEntries: z.int().nullable().meta({ description: 'Log entries that the member lacks' }),
-  lagSeconds: z.number().exactOptional().meta({ description: 'How far a standby member is behind in time' }),
-  alive: z.boolean().nullable().meta({
-    description: 'Whether the member is reachable. In a confirmed list of members: it has answered since the request',
-  }),
+  matchIndex: z.int().nullable().describe('Last log entry of the member; null: unknown to this node'),
+  lagEntries: z.int().nullable().describe('Log entries that the member lacks'),
+  lagSeconds: z.number().exactOptional().describe('How far a standby member is behind in time'),
+  alive: z
+    .boolean()
+    .nullable()
+    .describe('Whether the member is reachable. In a confirmed list of members: it has answered since the request'),
 };
 
 const part = z
   .enum(['voter', 'learner', 'witness', 'joining', 'leaving', 'standby'])
-  .meta({ description: 'Role in the membership' });
+  .describe('Role in the membership');
 
 const masterTerm = z.object({
   node: nodeIdSchema('Master of the term'),
   term: z.int(),
   sinceMs: timestampSchema('Start of its mastership'),
   endedMs: timestampSchema('End of its mastership; null: it is still the master').nullable(),
-  why: z.string().nullable().meta({ description: 'Reason for the end' }),
+  why: z.string().nullable().describe('Reason for the end'),
 });
 
 const resourceUse = z.object({ used: z.number(), max: z.number() });
 const usage = z.object({
-  memory: resourceUse.meta({ description: 'Resident bytes, and the memory of the container or the machine' }),
-  heap: resourceUse.meta({ description: 'Bytes of the JavaScript heap' }),
-  files: resourceUse.nullable().meta({ description: 'Open files and sockets; null: unknown, or without a limit' }),
+  memory: resourceUse.describe('Resident bytes, and the memory of the container or the machine'),
+  heap: resourceUse.describe('Bytes of the JavaScript heap'),
+  files: resourceUse.nullable().describe('Open files and sockets; null: unknown, or without a limit'),
   uptimeMs: countSchema('Time since the process started'),
 });
 
 const membersSchema: z.ZodType<MembersAnswer> = z
   .object({
     by: nodeIdSchema('Node that answered'),
-    confirmed: z
-      .boolean()
-      .meta({ description: 'Whether the answer is from the master, after it confirmed its leadership' }),
+    confirmed: z.boolean().describe('Whether the answer is from the master, after it confirmed its leadership'),
     members: z.array(
       z.object({
         ...member,
         part,
-        obstacle: z.string().exactOptional().meta({ description: 'Why the member cannot take part, with a remedy' }),
-        version: z.string().exactOptional().meta({ description: 'Version of the member’s program, if it reports it' }),
-        usage: usage.exactOptional().meta({ description: 'What the member’s process uses, if it reports it' }),
-        consoleUrl: z
-          .string()
-          .exactOptional()
-          .meta({ description: 'Address of the member’s console, if it reports one' }),
+        obstacle: z.string().exactOptional().describe('Why the member cannot take part, with a remedy'),
+        version: z.string().exactOptional().describe('Version of the member’s program, if it reports it'),
+        usage: usage.exactOptional().describe('What the member’s process uses, if it reports it'),
+        consoleUrl: z.string().exactOptional().describe('Address of the member’s console, if it reports one'),
       }),
     ),
-    masters: z
-      .array(masterTerm)
-      .exactOptional()
-      .meta({ description: 'Masters that the running nodes have seen, the newest first' }),
+    masters: z.array(masterTerm).exactOptional().describe('Masters that the running nodes have seen, the newest first'),
   })
   .meta({ id: 'Members' });
 
@@ -92,7 +83,7 @@ export const nodeStatusSchema: z.ZodType<NodeStatus> = z
     role,
     master: nodeIdSchema('Current master; null: unknown').nullable(),
     term: z.int(),
-    commitIndex: z.int().meta({ description: 'Last committed log entry' }),
+    commitIndex: z.int().describe('Last committed log entry'),
     lastIndex: z.int(),
     members: z.array(z.object(member)),
     version: z.string(),
@@ -102,15 +93,13 @@ export const nodeStatusSchema: z.ZodType<NodeStatus> = z
         held: countSchema('Connections with a blocked frame'),
         parkedBytes: countSchema('Size of blocked frames that were already read'),
         holds: countSchema('Number of times that a connection was blocked'),
-        refused: z
-          .record(z.string(), z.int())
-          .meta({ description: 'Refused SEND and COMMIT frames, by the code of the reason' }),
+        refused: z.record(z.string(), z.int()).describe('Refused SEND and COMMIT frames, by the code of the reason'),
       })
-      .meta({ description: 'Flow control and refusals for clients of this node' }),
+      .describe('Flow control and refusals for clients of this node'),
     droppedReplies: countSchema(
       'Messages dropped because the client of their temporary queue had disconnected or was unreachable',
     ),
-    failover: z.string().meta({ description: 'URI with which clients can connect to any node' }),
+    failover: z.string().describe('URI with which clients can connect to any node'),
     disk: z
       .object({
         ownBytes: countSchema('Size of this node’s data'),
@@ -125,16 +114,14 @@ export const nodeStatusSchema: z.ZodType<NodeStatus> = z
           .exactOptional(),
       })
       .nullable(),
-    masters: z
-      .array(masterTerm)
-      .meta({ description: 'Masters since this node started, as seen by it, the newest first' }),
+    masters: z.array(masterTerm).describe('Masters since this node started, as seen by it, the newest first'),
     takeover: z
       .object({
         number: countSchema('Counts the takeovers of the broker'),
         position: countSchema('Last log entry that it has kept'),
       })
       .exactOptional()
-      .meta({ description: 'The takeover that has made or replaced the site of this node' }),
+      .describe('The takeover that has made or replaced the site of this node'),
     waiting: waiting.exactOptional(),
   })
   .meta({ id: 'Status' });
@@ -143,16 +130,13 @@ export const readinessSchema: z.ZodType<Readiness & { readonly role: NodeRole | 
   .object({
     ready: z.boolean(),
     role: role.nullable(),
-    reason: z.string().meta({ description: 'Explanation' }),
+    reason: z.string().describe('Explanation'),
     waiting: waiting.exactOptional(),
   })
   .meta({ id: 'Readiness' });
 
 const answers = { 200: done };
-const params = inputOf({ id: z.string().meta({ description: 'Id of a node' }) });
-
-const flag = (description: string): z.ZodDefault<z.ZodBoolean> =>
-  z.boolean({ error: 'must be true or false' }).default(false).meta({ description });
+const params = inputOf({ id: z.string().describe('Id of a node') });
 
 const list = { summary: 'The nodes of the broker', answers: { 200: membersSchema } };
 
@@ -162,11 +146,8 @@ const add = {
   body: inputOf({
     id: idLeaf('Id of the node'),
     address: reachableAddressKey('Address for the other members'),
-    witness: z
-      .boolean({ error: 'must be true or false' })
-      .default(false)
-      .meta({ description: 'Votes, but stores no messages' }),
-    standby: flag('Receives the log at a second site, but never votes and serves no clients'),
+    witness: flagInput.describe('Votes, but stores no messages'),
+    standby: flagInput.describe('Receives the log at a second site, but never votes and serves no clients'),
   }),
   answers,
 };
@@ -181,7 +162,7 @@ const transfer = {
       .string({ error: 'must be the id of a node' })
       .nullable()
       .default(null)
-      .meta({ description: 'The new master; null: the most suitable node' }),
+      .describe('The new master; null: the most suitable node'),
   }),
   answers,
 };
@@ -190,17 +171,19 @@ const takeover = {
   summary: 'Make the standby members the broker',
   description: 'Only a standby member accepts this. Returns when its site has a master.',
   body: inputOf({
-    yes: flag('Take over; unless `planned`, this confirms that the first site is stopped. False: change nothing'),
-    planned: flag('Both sites run, and exchange their roles'),
+    yes: flagInput.describe(
+      'Take over; unless `planned`, this confirms that the first site is stopped. False: change nothing',
+    ),
+    planned: flagInput.describe('Both sites run, and exchange their roles'),
     without: z
       .array(idLeaf('Id of a node'), { error: 'must be a list of ids of nodes' })
       .default([])
-      .meta({ description: 'Standby members that cannot be reached; they are no members afterwards' }),
+      .describe('Standby members that cannot be reached; they are no members afterwards'),
   }),
   answers: {
     200: z.object({
       done: z.literal(true),
-      changed: z.boolean().meta({ description: 'False without `yes`' }),
+      changed: z.boolean().describe('False without `yes`'),
       planned: z.boolean(),
       leader: nodeIdSchema('The new master. Before a planned switch: the member with the longest log'),
       position: countSchema('Last log entry that it has'),
@@ -215,28 +198,26 @@ const takeover = {
 
 /** Adds the routes for members. Every node accepts them and asks the master. */
 export function addMemberRoutes(server: TypedServer): void {
-  const preValidation = [refuseCrossOriginRequests, requireJson];
-
   server.get('/api/v1/members', { schema: list }, ({ node }) => node.members());
 
-  server.post('/api/v1/members', { preValidation, schema: add }, ({ body: { id, standby, ...rest }, node }, reply) =>
+  server.post('/api/v1/members', { schema: add }, ({ body: { id, standby, ...rest }, node }, reply) =>
     sendResult(reply, node.changeMembers({ type: 'add', id: id as NodeId, ...rest, ...(standby ? { standby } : {}) })),
   );
 
-  server.delete(
-    '/api/v1/members/:id',
-    { preValidation: refuseCrossOriginRequests, schema: remove },
-    ({ params: { id }, node }, reply) => sendResult(reply, node.changeMembers({ type: 'remove', id: id as NodeId })),
+  server.delete('/api/v1/members/:id', { schema: remove }, ({ params: { id }, node }, reply) =>
+    sendResult(reply, node.changeMembers({ type: 'remove', id: id as NodeId })),
   );
 
-  server.post('/api/v1/members/:id/promote', { preValidation, schema: promote }, ({ params: { id }, node }, reply) =>
-    sendResult(reply, node.changeMembers({ type: 'promote', id: id as NodeId })),
+  server.post(
+    '/api/v1/members/:id/promote',
+    { preValidation: requireJson, schema: promote },
+    ({ params: { id }, node }, reply) => sendResult(reply, node.changeMembers({ type: 'promote', id: id as NodeId })),
   );
 
-  server.post('/api/v1/transfer', { preValidation, schema: transfer }, ({ body: { to }, node }, reply) =>
+  server.post('/api/v1/transfer', { schema: transfer }, ({ body: { to }, node }, reply) =>
     sendResult(reply, node.transfer(to as NodeId | null)),
   );
-  server.post('/api/v1/takeover', { preValidation, schema: takeover }, async ({ body, node }, reply) => {
+  server.post('/api/v1/takeover', { schema: takeover }, async ({ body, node }, reply) => {
     const { yes, planned } = body;
     const result = await node.takeOver({ confirmed: yes, planned, without: [...new Set(body.without as NodeId[])] });
     const outcome = result.done ? { ...result, changed: yes, planned } : result;

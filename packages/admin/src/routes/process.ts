@@ -27,10 +27,10 @@ const diagnosisSchema = {
   description: 'For troubleshooting. The content can change at any time, so programs should not rely on it.',
   answers: {
     200: z.object({
-      configuration: z.unknown().meta({ description: 'The last loaded configuration, without secrets' }),
+      configuration: z.unknown().describe('The last loaded configuration, without secrets'),
       replicatedLog: z.unknown(),
-      process: z.unknown().meta({ description: 'Versions, memory and other details of the process' }),
-      log: z.string().meta({ description: 'The last lines of the log' }),
+      process: z.unknown().describe('Versions, memory and other details of the process'),
+      log: z.string().describe('The last lines of the log'),
     }),
   },
 };
@@ -78,22 +78,16 @@ export const grantedPermissions: z.ZodType<UserView['permissions']> = z
       may: z.array(z.enum(['read', 'write', 'create', 'watch', 'admin'])),
     }),
   )
-  .meta({
-    description: 'The first permission that matches a destination applies; without a match, the user has no rights',
-  });
+  .describe('The first permission that matches a destination applies; without a match, the user has no rights');
 
 const user: z.ZodType<UserView> = z
   .object({
     name: z.string(),
-    level: z.string().meta({ description: 'The level of a destination that `{user}` stands for in `permissions`' }),
+    level: z.string().describe('The level of a destination that `{user}` stands for in `permissions`'),
     groups: z.array(z.string()),
-    hasPassword: z
-      .boolean()
-      .meta({ description: 'Whether the user has a password; otherwise only a certificate is accepted' }),
-    hasRabbitMqHash: z
-      .boolean()
-      .meta({ description: 'Whether the password still has the weaker hash that it had at RabbitMQ' }),
-    link: z.boolean().meta({ description: 'Whether other brokers may log in as this user' }),
+    hasPassword: z.boolean().describe('Whether the user has a password; otherwise only a certificate is accepted'),
+    hasRabbitMqHash: z.boolean().describe('Whether the password still has the weaker hash that it had at RabbitMQ'),
+    link: z.boolean().describe('Whether other brokers may log in as this user'),
     permissions: grantedPermissions,
   })
   .meta({ id: 'User' });
@@ -121,19 +115,15 @@ const reloadSchema = {
   answers: {
     200: z.object({
       done: z.literal(true),
-      atNextStart: z.array(z.string()).meta({ description: 'Changed keys that take effect only after a restart' }),
+      atNextStart: z.array(z.string()).describe('Changed keys that take effect only after a restart'),
     }),
   },
 };
 
 /** Adds `POST /api/v1/reload`, which reloads the configuration of the node that receives it. */
 export function addReloadRoute(server: TypedServer, reload: () => Promise<ReloadOutcome>): void {
-  server.post(
-    '/api/v1/reload',
-    { preValidation: refuseCrossOriginRequests, schema: reloadSchema },
-    async (_request, reply) => {
-      const outcome = await reload();
-      return reply.code(outcome.done ? 200 : 400).send(outcome);
-    },
-  );
+  server.post('/api/v1/reload', { schema: reloadSchema }, async (_request, reply) => {
+    const outcome = await reload();
+    return reply.code(outcome.done ? 200 : 400).send(outcome);
+  });
 }

@@ -7,8 +7,7 @@ import type { QueueAdminRequest } from '@lockstep/node';
 import { findDenied } from '@lockstep/stomp-server';
 
 import { queueAdminDone, sendOutcome, done } from '../answers.ts';
-import { refuseCrossOriginRequests, requireJson } from '../guards.ts';
-import { numberFrom, queueName, inputOf, topicName } from '../inputs.ts';
+import { numberFrom, queueName, inputOf, textInput, topicName } from '../inputs.ts';
 import { remoteAddressOf } from '../login/require-login.ts';
 import { invalidRequest } from '../problems.ts';
 import { parseTargetQueue } from '../queue-names.ts';
@@ -33,7 +32,7 @@ const selector = z
     issues.push({ code: 'custom', input: value, message: explainSelectorError(value, parsed) });
   })
   .transform((value) => (value.trim() === '' ? null : value))
-  .meta({ description: 'Move only messages that match, as in SUBSCRIBE' });
+  .describe('Move only messages that match, as in SUBSCRIBE');
 
 const move = {
   summary: 'Move messages to another queue',
@@ -47,7 +46,7 @@ const move = {
       .min(1, { error: 'must be a whole number of at least 1' })
       .nullable()
       .default(null)
-      .meta({ description: 'Maximum number of messages, the oldest first; null: all' }),
+      .describe('Maximum number of messages, the oldest first; null: all'),
   }),
   answers,
 };
@@ -65,7 +64,7 @@ const remove = {
     force: z
       .enum(['true', 'false'], { error: 'must be true or false' })
       .default('false')
-      .meta({ description: 'Delete the queue even if it has consumers' }),
+      .describe('Delete the queue even if it has consumers'),
   }),
   answers,
 };
@@ -96,21 +95,20 @@ export function addQueueAdminRoutes(server: TypedServer): void {
   ): Promise<FastifyReply> => {
     return sendOutcome(reply, await node.services.queueAdmin.carryOut(order, (queue) => sees(access, queue)));
   };
-  const preValidation = refuseCrossOriginRequests;
 
-  server.delete('/api/v1/queues/:name/messages', { preValidation, schema: purge }, (request, reply) =>
+  server.delete('/api/v1/queues/:name/messages', { schema: purge }, (request, reply) =>
     runOperation(request, reply, { type: 'purge', queue: request.params.name }),
   );
 
-  server.delete('/api/v1/queues/:name/messages/:id', { preValidation, schema: removeOne }, (request, reply) =>
+  server.delete('/api/v1/queues/:name/messages/:id', { schema: removeOne }, (request, reply) =>
     runOperation(request, reply, { type: 'delete-message', queue: request.params.name, id: request.params.id }),
   );
 
-  server.post('/api/v1/queues/:name/messages/:id/retry', { preValidation, schema: retryOne }, (request, reply) =>
+  server.post('/api/v1/queues/:name/messages/:id/retry', { schema: retryOne }, (request, reply) =>
     runOperation(request, reply, { type: 'retry-message', queue: request.params.name, id: request.params.id }),
   );
 
-  server.delete('/api/v1/queues/:name', { preValidation, schema: remove }, (request, reply) =>
+  server.delete('/api/v1/queues/:name', { schema: remove }, (request, reply) =>
     runOperation(request, reply, {
       type: 'delete',
       queue: request.params.name,
@@ -118,12 +116,9 @@ export function addQueueAdminRoutes(server: TypedServer): void {
     }),
   );
 
-  const withBody = { preValidation: [refuseCrossOriginRequests, requireJson], schema: move };
-  server.post('/api/v1/queues/:name/move', withBody, async (request, reply) => {
-    const {
-      params: { name: queue },
-      body,
-    } = request;
+  server.post('/api/v1/queues/:name/move', { schema: move }, async (request, reply) => {
+    const { body } = request;
+    const queue = request.params.name;
     if (body.to === queue) return reply.code(400).send(invalidRequest(`to: the messages are already in ${queue}`));
     const reason = await explainMissingCreate(request, 'moveTo', body.to);
     if (reason !== null) return reply.code(403).send({ reason });
@@ -132,13 +127,13 @@ export function addQueueAdminRoutes(server: TypedServer): void {
 
   for (const type of ['pause', 'resume', 'retry'] as const) {
     const schema = { summary: summaries[type], params, answers };
-    server.post(`/api/v1/queues/:name/${type}`, { preValidation, schema }, (request, reply) =>
+    server.post(`/api/v1/queues/:name/${type}`, { schema }, (request, reply) =>
       runOperation(request, reply, { type, queue: request.params.name }),
     );
   }
 
   const all = { summary: 'Return all dead letters to their original queues', answers };
-  server.post('/api/v1/retry', { preValidation, schema: all }, (request, reply) =>
+  server.post('/api/v1/retry', { schema: all }, (request, reply) =>
     runOperation(request, reply, { type: 'retry', queue: null }),
   );
 }
@@ -148,7 +143,7 @@ const bodyLimit = 4 * 1024 * 1024;
 const headers = z
   .record(
     z.string().refine((name) => !frameHeaders.includes(name), 'is set by the broker'),
-    z.string({ error: 'must be a string' }),
+    textInput,
     {
       error: (issue) =>
         // Otherwise, the reason would be lost.
@@ -156,16 +151,16 @@ const headers = z
     },
   )
   .default({})
-  .meta({ description: 'Headers as in a SEND frame, with the same effects' });
+  .describe('Headers as in a SEND frame, with the same effects');
 
 const message = inputOf({
   headers,
-  body: z.string({ error: 'must be a string' }).optional(),
+  body: textInput.optional(),
   bodyBase64: z
     .string({ error: 'must be base64' })
     .regex(/^[A-Za-z0-9+/]*={0,2}$/, 'must be base64')
     .optional()
-    .meta({ description: 'Binary body, instead of `body`' }),
+    .describe('Binary body, instead of `body`'),
 }).refine(({ body, bodyBase64 }) => body === undefined || bodyBase64 === undefined, {
   error: 'body, bodyBase64: use only one of them',
 });
@@ -185,8 +180,7 @@ export function addPublishRoutes(server: TypedServer): void {
       body: message,
       answers: { 200: done },
     };
-    const options = { preValidation: [refuseCrossOriginRequests, requireJson], bodyLimit, schema };
-    server.post(`/api/v1/${kind}s/:name/messages`, options, async (request, reply) => {
+    server.post(`/api/v1/${kind}s/:name/messages`, { bodyLimit, schema }, async (request, reply) => {
       const reason = await explainMissingCreate(request, 'write', request.params.name);
       if (reason !== null) return reply.code(403).send({ reason });
       const { headers, body = '', bodyBase64 } = request.body;

@@ -22,12 +22,9 @@ import { hostOfRequest } from '../hosts/scopes.ts';
 
 const streamSchema = z
   .object({
-    firstOffset: z.int().nullable().meta({ description: 'Offset of the oldest message; null: there is none' }),
-    lastOffset: z.int().nullable().meta({ description: 'Offset of the newest message' }),
-    oldestMs: z
-      .number()
-      .nullable()
-      .meta({ description: 'Approximate time of the oldest message, milliseconds since 1970' }),
+    firstOffset: z.int().nullable().describe('Offset of the oldest message; null: there is none'),
+    lastOffset: z.int().nullable().describe('Offset of the newest message'),
+    oldestMs: z.number().nullable().describe('Approximate time of the oldest message, milliseconds since 1970'),
     retain: countSchema('Limit of its messages; 0: none'),
     retainForMs: countSchema('Limit of their age, in milliseconds; 0: none'),
     retainBytes: countSchema('Limit of their size; 0: none'),
@@ -42,25 +39,23 @@ const status = {
   bytes: countSchema('Size of their headers and bodies'),
   consumers: countSchema('Number of consumers; only the master knows it, and the number of unacknowledged messages'),
   unsettled: countSchema('Messages delivered to consumers and not yet acknowledged'),
-  paused: z.boolean().meta({ description: 'Whether an operator has paused deliveries' }),
-  topic: z.string().nullable().meta({ description: 'Topic or topic pattern that the queue is bound to' }),
-  account: accountSchema.nullable().exactOptional().meta({ description: 'Null or absent below feature level 5' }),
+  paused: z.boolean().describe('Whether an operator has paused deliveries'),
+  topic: z.string().nullable().describe('Topic or topic pattern that the queue is bound to'),
+  account: accountSchema.nullable().exactOptional().describe('Null or absent below feature level 5'),
   stream: streamSchema.exactOptional(),
   oldestAgeMs: countSchema(
     'Approximate time since the oldest message was sent; absent: there is none, or it is from below feature level 6',
   ).exactOptional(),
-  inPerSecond: z.number().meta({ description: 'Messages added per second, over the last five seconds' }),
-  outPerSecond: z
-    .number()
-    .meta({ description: 'Messages removed per second: acknowledged, expired, moved or dropped' }),
-  consumedPerSecond: z.number().exactOptional().meta({ description: 'Those of them that consumers or links took' }),
-  destroyedPerSecond: z.number().exactOptional().meta({ description: 'Those of them that were destroyed' }),
+  inPerSecond: z.number().describe('Messages added per second, over the last five seconds'),
+  outPerSecond: z.number().describe('Messages removed per second: acknowledged, expired, moved or dropped'),
+  consumedPerSecond: z.number().exactOptional().describe('Those of them that consumers or links took'),
+  destroyedPerSecond: z.number().exactOptional().describe('Those of them that were destroyed'),
 };
 
 const queueStatus: z.ZodType<QueueStatus> = z.object(status).meta({ id: 'Queue', description: 'Summary of a queue' });
 
 export const hostQueueSchema: z.ZodType<HostQueue> = z
-  .object({ ...status, host: z.string().meta({ description: 'Its virtual host; `/`: the default one' }) })
+  .object({ ...status, host: z.string().describe('Its virtual host; `/`: the default one') })
   .meta({ id: 'HostQueue' });
 
 const queueView: z.ZodType<QueueAdminView & { readonly policy: PolicyInForce }> = z
@@ -69,32 +64,31 @@ const queueView: z.ZodType<QueueAdminView & { readonly policy: PolicyInForce }> 
     ready: countSchema('Messages that are ready for delivery'),
     policy: policySchema,
     by: nodeIdSchema('Node that answered'),
-    confirmed: z.boolean().meta({
-      description:
+    confirmed: z
+      .boolean()
+      .describe(
         'Whether the answer is from the master, after it confirmed its leadership; other nodes do not know the consumers',
-    }),
+      ),
   })
   .meta({ id: 'QueueView' });
 
 const message = z
   .object({
     id: z.string(),
-    state: z.enum(['ready', 'held', 'settling', 'set-aside', 'bound']).meta({
-      description:
+    state: z
+      .enum(['ready', 'held', 'settling', 'set-aside', 'bound'])
+      .describe(
         'ready: available for delivery; held: delivered and unacknowledged; settling: being removed; set-aside: its record could not be read; bound: being transferred to another broker',
-    }),
+      ),
     headers: z
       .record(z.string(), z.string())
-      .meta({ description: 'Headers as delivered; of repeated headers only the first, which is the effective one' }),
+      .describe('Headers as delivered; of repeated headers only the first, which is the effective one'),
     deadLetter: z
       .object({ reason: z.string(), originalDestination: z.string(), error: z.string().optional() })
       .nullable(),
     bodyBytes: countSchema('Length of the body'),
-    body: z.string().exactOptional().meta({ description: 'Requested part of the body, if the body is UTF-8' }),
-    bodyBase64: z
-      .string()
-      .exactOptional()
-      .meta({ description: 'Requested part of the body, if the body is not UTF-8' }),
+    body: z.string().exactOptional().describe('Requested part of the body, if the body is UTF-8'),
+    bodyBase64: z.string().exactOptional().describe('Requested part of the body, if the body is not UTF-8'),
     truncated: z.boolean(),
   })
   .meta({ id: 'Message' });
@@ -103,7 +97,7 @@ const messagesPage: z.ZodType<MessagesPage> = z
   .object({
     queue: z.string(),
     messages: z.array(message),
-    next: z.int().nullable().meta({ description: 'Value of `from` for the next page; null: this is the last page' }),
+    next: z.int().nullable().describe('Value of `from` for the next page; null: this is the last page'),
   })
   .meta({ id: 'MessagesPage' });
 
@@ -165,11 +159,8 @@ export function addQueueRoutes(
   });
 
   server.get('/api/v1/queues/:name', { schema: queueSchema }, async (request, reply) => {
-    const {
-      params: { name },
-      node,
-    } = request;
-    const view = await node.services.queueAdmin.queue(name);
+    const { name } = request.params;
+    const view = await request.node.services.queueAdmin.queue(name);
     if (view === null) return reply.code(404).send({ reason: `there is no queue ${name}` });
     return reply.send({ ...view, policy: describeIn(request, name, view.topic) });
   });

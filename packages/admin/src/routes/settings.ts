@@ -30,31 +30,25 @@ import { hashUnlessSame } from '@lockstep/security';
 
 import { effectSchema } from '../effect-schema.ts';
 import { sendOutcome, countSchema, timestampSchema } from '../answers.ts';
-import { refuseCrossOriginRequests, requireJson } from '../guards.ts';
-import { inputOf } from '../inputs.ts';
+import { countInput, flagInput, inputOf, objectInput, textInput } from '../inputs.ts';
 import type { TypedServer } from '../typed-server.ts';
 
-const texts = (description: string): z.ZodType<readonly string[]> => z.array(z.string()).meta({ description });
-const flag = (description: string): z.ZodType<boolean> =>
-  z.boolean({ error: 'must be true or false' }).default(false).meta({ description });
-const wholeNumber = z.int({ error: 'must be a whole number' }).min(0, { error: 'must be at least 0' });
-const map = z.record(z.string(), z.unknown(), { error: 'must be an object' });
-const document = map.meta({
-  description:
-    'The keys `users`, `permissions`, `destinations`, `exchanges`, `links`, `hosts` and `virtualHosts` of the configuration file',
-});
+const texts = (description: string): z.ZodType<readonly string[]> => z.array(z.string()).describe(description);
+const document = objectInput.describe(
+  'The keys `users`, `permissions`, `destinations`, `exchanges`, `links`, `hosts` and `virtualHosts` of the configuration file',
+);
 
 const historyItem = z.object({
   revision: countSchema('0: the broker has no settings'),
   atMs: timestampSchema('Time of the change'),
-  author: z.string().nullable().meta({ description: 'The user who made it; null: no login was required' }),
+  author: z.string().nullable().describe('The user who made it; null: no login was required'),
   changes: texts('The differences to the revision before, as text'),
 });
 
 const view: z.ZodType<SettingsView> = historyItem
   .extend({
     document,
-    confirmed: z.boolean().meta({ description: 'False: no master has answered, and this is the copy of the node' }),
+    confirmed: z.boolean().describe('False: no master has answered, and this is the copy of the node'),
     localUsers: texts('Users in the configuration of the node that answers. They win by name.'),
     localKeys: texts('Keys that the configuration of this node sets. They apply while the document lacks them.'),
   })
@@ -63,32 +57,32 @@ const view: z.ZodType<SettingsView> = historyItem
 const result = z.object({
   done: z.literal(true),
   revision: countSchema('The new revision, or else the latest one'),
-  changed: z.boolean().meta({ description: 'False for a dry run, and if there are no differences' }),
+  changed: z.boolean().describe('False for a dry run, and if there are no differences'),
   differences: z.array(
     z.object({
       change: z.enum(['added', 'removed', 'changed']),
       section: z.string(),
-      name: z.string().nullable().meta({ description: '`name` or `match` of the entry; null: the whole section' }),
+      name: z.string().nullable().describe('`name` or `match` of the entry; null: the whole section'),
       details: z.string(),
     }),
   ),
   effect: effectSchema,
   warnings: texts('Entries that never apply, and other probable mistakes'),
-  needsAllowOpen: z.boolean().meta({ description: 'Whether the change is refused without `allowOpen`' }),
+  needsAllowOpen: z.boolean().describe('Whether the change is refused without `allowOpen`'),
   overrides: z
     .array(z.object({ node: z.string(), users: texts('Local users'), keys: texts('Keys that apply again') }))
-    .meta({ description: 'The nodes whose own configuration overrides the change' }),
+    .describe('The nodes whose own configuration overrides the change'),
   pending: texts('Members that have not confirmed the new revision. They get it when they catch up.'),
 });
 export const changed: z.ZodType<ChangeResult> = result.meta({ id: 'SettingsChange' });
 
 const changeOptions = {
-  baseRevision: wholeNumber
+  baseRevision: countInput
     .optional()
-    .meta({ description: 'Refuse the change (409, with `differences`) unless this is the latest revision' }),
-  dryRun: flag('Check the change, and return its differences and effect, but do not make it'),
-  force: flag('Allow a change that removes a virtual host with its messages'),
-  allowOpen: flag('Allow a change that removes the last user, all permissions or all settings'),
+    .describe('Refuse the change (409, with `differences`) unless this is the latest revision'),
+  dryRun: flagInput.describe('Check the change, and return its differences and effect, but do not make it'),
+  force: flagInput.describe('Allow a change that removes a virtual host with its messages'),
+  allowOpen: flagInput.describe('Allow a change that removes the last user, all permissions or all settings'),
 };
 
 const read = {
@@ -97,9 +91,9 @@ const read = {
   querystring: inputOf({
     revision: z.coerce
       .number({ error: 'must be a whole number' })
-      .pipe(wholeNumber)
+      .pipe(countInput)
       .optional()
-      .meta({ description: 'Default: the latest' }),
+      .describe('Default: the latest'),
   }),
   answers: { 200: view },
 };
@@ -128,30 +122,24 @@ const edit = {
       .enum(['users', 'permissions', 'destinations', 'exchanges', 'links', 'virtualHosts', 'hosts'], {
         error: 'must be users, permissions, destinations, exchanges, links, virtualHosts or hosts',
       })
-      .meta({ description: '`hosts`: the aliases of the default host' }),
-    name: z.string({ error: 'must be a string' }).meta({ description: '`name` or `match` of the entry' }),
-    host: z
-      .string({ error: 'must be a string' })
-      .optional()
-      .meta({ description: '`host` of a permission, policy or exchange' }),
+      .describe('`hosts`: the aliases of the default host'),
+    name: textInput.describe('`name` or `match` of the entry'),
+    host: textInput.optional().describe('`host` of a permission, policy or exchange'),
     action: z
       .enum(['add', 'change', 'set', 'remove'], { error: 'must be add, change, set or remove' })
-      .meta({ description: '`add` needs a new entry, `change` and `remove` an existing one; `set` takes either' }),
-    values: map.default({}).meta({ description: 'The keys to set; null removes a key. Other keys stay.' }),
-    password: z
-      .string({ error: 'must be a string' })
+      .describe('`add` needs a new entry, `change` and `remove` an existing one; `set` takes either'),
+    values: objectInput.default({}).describe('The keys to set; null removes a key. Other keys stay.'),
+    password: textInput
       .min(1, { error: 'must not be empty' })
       .optional()
-      .meta({ description: 'For a user: the password itself, of which the node stores a hash' }),
+      .describe('For a user: the password itself, of which the node stores a hash'),
     aliases: z
-      .array(z.string({ error: 'must be a string' }), { error: 'must be a list' })
+      .array(textInput, { error: 'must be a list' })
       .default([])
-      .meta({
-        description: 'Aliases of the default host to add in the same revision, such as `effect.aliases` of a dry run',
-      }),
-    position: wholeNumber.optional().meta({
-      description: 'Index of the entry in its list. By default a new pattern goes before the first one that covers it.',
-    }),
+      .describe('Aliases of the default host to add in the same revision, such as `effect.aliases` of a dry run'),
+    position: countInput
+      .optional()
+      .describe('Index of the entry in its list. By default a new pattern goes before the first one that covers it.'),
     ...changeOptions,
   }),
   answers: { 200: changed },
@@ -160,15 +148,15 @@ const edit = {
 const adopt = {
   summary: 'Copy the entries of a configuration file into the settings of the broker',
   body: inputOf({
-    document: map.optional().meta({ description: 'The entries. Default: those in the file of the node that answers.' }),
+    document: objectInput.optional().describe('The entries. Default: those in the file of the node that answers.'),
     ...changeOptions,
   }),
   answers: {
     200: result.extend({
       keys: texts('The keys to delete from the files of the nodes'),
-      secrets: z.array(z.object({ name: z.string(), key: z.string(), variable: z.string() })).meta({
-        description: 'Secrets that each node needs in `secrets` or in the variable, before the keys are deleted',
-      }),
+      secrets: z
+        .array(z.object({ name: z.string(), key: z.string(), variable: z.string() }))
+        .describe('Secrets that each node needs in `secrets` or in the variable, before the keys are deleted'),
     }) satisfies z.ZodType<AdoptionResult>,
   },
 };
@@ -219,7 +207,7 @@ export function addSettingsRoutes(server: TypedServer, ports: SettingsPorts): vo
       return sendOutcome(reply, refusal);
     }
   };
-  const options = { preValidation: [refuseCrossOriginRequests, requireJson], bodyLimit: 2 * documentCharactersMax };
+  const options = { bodyLimit: 2 * documentCharactersMax };
 
   server.post('/api/v1/settings', { ...options, schema: replace }, (request, reply) =>
     change(request, reply, { ...request.body, kind: 'document', edit: () => request.body.document }),
