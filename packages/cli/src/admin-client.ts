@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 
 import { credentials, readConfigOrExit, trustRemedy } from '@lockstep/config';
 import type { LoginFlags } from '@lockstep/config';
-import { withoutCredentials } from '@lockstep/kernel';
+import { parseJsonOrNull, withoutCredentials } from '@lockstep/kernel';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
 
 import { sendHttp, waitForSilence } from './admin-http.ts';
@@ -128,12 +128,7 @@ function isSuccess({ status }: AdminResponse): boolean {
 
 /** Returns null if the body is not JSON. */
 async function readAnswer({ body }: AdminResponse): Promise<unknown> {
-  const text = await readText(body);
-  try {
-    return JSON.parse(text);
-  } catch {
-    return null;
-  }
+  return parseJsonOrNull(await readText(body));
 }
 
 /** `answerMs`: timeout; null: none. The request and its response also fail when the node answers nothing at all. */

@@ -15,9 +15,8 @@ export function bodyOf(message: { readonly body?: string; readonly bodyBase64?: 
 }
 
 /** Returns the notation in which the body is shown first. */
-export function usualForm({ text }: Body): BodyForm {
-  if (text === null) return 'hex';
-  return jsonText(text) === null ? 'text' : 'json';
+export function usualForm(body: Body): BodyForm {
+  return formsOf(body)[0]!;
 }
 
 export function formsOf({ text }: Body): readonly BodyForm[] {

@@ -24,3 +24,8 @@ export interface Timer {
   /** Prevents the callback. Does nothing if it has already run. */
   cancel(): void;
 }
+
+/** Resolves at least `delayMs` later. It cannot be cancelled. */
+export function sleep(clock: Pick<Clock, 'setTimer'>, delayMs: number): Promise<void> {
+  return new Promise((resolve) => void clock.setTimer(delayMs, resolve));
+}

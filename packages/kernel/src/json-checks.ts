@@ -8,6 +8,15 @@ export type JsonCheck<Value> = (json: unknown) => json is Value;
 
 type FieldChecks<Value> = { readonly [Key in keyof Value]-?: JsonCheck<Value[Key]> };
 
+/** Returns null if the text is not JSON. */
+export function parseJsonOrNull(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return null;
+  }
+}
+
 export function isText(json: unknown): json is string {
   return typeof json === 'string';
 }

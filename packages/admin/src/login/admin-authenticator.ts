@@ -1,4 +1,4 @@
-import { aliasTargetOf } from '@lockstep/kernel';
+import { aliasTargetOf, sleep } from '@lockstep/kernel';
 import type { Address, Clock, Random } from '@lockstep/kernel';
 import { decideAdmission, isToken } from '@lockstep/security';
 import type { AdminPort, Admitted, EntranceRefusal, NodeSecurity, RequestKind } from '@lockstep/security';
@@ -111,7 +111,7 @@ export class AdminAuthenticator {
       // A witness is not told when the broker gets users.
       await security.settled(isWitness && (membersWithLogins === null || !isWatching(request)));
       if (!this.#shouldWait(request) || clock.monotonicMs() >= endMs) break;
-      await new Promise<void>((resolve) => void clock.setTimer(pollMs, resolve));
+      await sleep(clock, pollMs);
     }
     const admitted = this.#decide(request);
     return typeof admitted === 'string' ? null : admitted;
@@ -134,7 +134,7 @@ export class AdminAuthenticator {
       });
       if (isKnown || !needsMaster) return null;
       if (clock.monotonicMs() >= endMs) return withoutPermissions;
-      await new Promise<void>((resolve) => void clock.setTimer(pollMs, resolve));
+      await sleep(clock, pollMs);
     }
   }
 

@@ -1,3 +1,5 @@
+import { parseJsonOrNull } from '@lockstep/kernel';
+
 import { withHost } from '../virtual-host.ts';
 
 /** The node refused a request or failed to answer it. The message is the node's own. */
@@ -43,7 +45,7 @@ export async function ask<T>(
   withinMs: number = answerMsMax,
 ): Promise<ApiAnswer<T>> {
   const { response, text } = await send(method, path, body, withinMs);
-  const value = parse(text);
+  const value = parseJsonOrNull(text);
   if (response.status === 401 && path !== sessionPath) loggedOut();
   // A proxy answers in the place of a node that it can't reach.
   if (response.status >= 502 && reasonOf(value) === null) throw new ApiError(silent, 0);
@@ -66,14 +68,6 @@ async function send(
     return { response, text: await response.text() };
   } catch {
     throw new ApiError(silent, 0);
-  }
-}
-
-function parse(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return null;
   }
 }
 

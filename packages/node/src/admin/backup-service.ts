@@ -1,3 +1,4 @@
+import { sleep } from '@lockstep/kernel';
 import type { NodeId, Timer, Clock, LogPosition } from '@lockstep/kernel';
 
 import type { ExportBlock } from '../export/export-blocks.ts';
@@ -92,7 +93,7 @@ export class BackupService {
       if (failure === undefined) return reply;
       if (failure === 'malformed') throw new Error(`node ${slave}, which makes the copy, has sent a malformed page`);
       // A request to an unreachable member fails at once.
-      await new Promise<void>((resolve) => void clock.setTimer(100, resolve));
+      await sleep(clock, 100);
     } while (clock.monotonicMs() - fromMs < silenceMs);
     throw new Error(`node ${slave}, which makes the copy, no longer answers`);
   }
@@ -146,16 +147,15 @@ async function* backupCopy(
   applied: number,
   { state: hasState = false, queue }: BackupContent,
 ): AsyncGenerator<ExportBlock, void> {
-  const pause = (ms: number): Promise<void> => new Promise((resolve) => void clock.setTimer(ms, resolve));
   const untilMs = clock.monotonicMs() + catchUpTimeoutMs;
   while (replica.applied < applied || records.appliedHistory === null) {
     if (clock.monotonicMs() > untilMs)
       throw new Error('the node that should make the copy is too far behind the master');
-    await pause(pollMs);
+    await sleep(clock, pollMs);
   }
   const read = async (positions: readonly LogPosition[]): Promise<Uint8Array[]> => {
     // Records in memory are returned within the same turn.
-    await pause(0);
+    await sleep(clock, 0);
     const found = await records.readPayloads(positions);
     return found.map((record, i) => {
       if (record === 'lost') throw new Error(`message ${positions[i]} is damaged on all members and can't be read`);
@@ -182,7 +182,7 @@ async function* backupCopy(
     for (const chunk of replica.snapshot()) {
       restore.write(chunk);
       // Lets the broker process messages in between.
-      await pause(0);
+      await sleep(clock, 0);
     }
     restore.finish();
     yield* exportBlocks({

@@ -1,6 +1,6 @@
 import { featureLevels } from '@lockstep/core';
 import type { Broker } from '@lockstep/core';
-import { hostOf, wholeHostName } from '@lockstep/kernel';
+import { hostOf, sleep, wholeHostName } from '@lockstep/kernel';
 import type { Clock, Logger, Timer } from '@lockstep/kernel';
 
 import type { LinkService } from '../links/link-service.ts';
@@ -76,7 +76,7 @@ export class HostRemovals {
     for (const endMs = clock.monotonicMs() + limitMs; broker.replica.removingHosts.includes(host);) {
       if (clock.monotonicMs() >= endMs || this.#isClosed) return false;
       // `close` cancels only the timers of the work itself, so that a request gets its answer.
-      await new Promise<void>((resolve) => void clock.setTimer(pollMs, resolve));
+      await sleep(clock, pollMs);
     }
     return true;
   }

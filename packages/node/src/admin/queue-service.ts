@@ -8,7 +8,7 @@ import type {
   Replica,
   StatusReader,
 } from '@lockstep/core';
-import { isNamedQueue, plainName } from '@lockstep/kernel';
+import { isNamedQueue, plainName, sleep } from '@lockstep/kernel';
 import { messageHeaders } from '@lockstep/stomp-server';
 import type { Clock, NodeId } from '@lockstep/kernel';
 
@@ -176,7 +176,7 @@ export class QueueService {
       mayMissMessages ||= mayHaveWorked && order.type !== 'pause' && order.type !== 'resume';
       // A request with a message count can't be repeated, because it must be known how many messages were moved.
       const isRepeatable = order.type !== 'move' || order.count === null;
-      if (attempts++ < attemptsMax && isRepeatable) await this.#pause(retryMs);
+      if (attempts++ < attemptsMax && isRepeatable) await sleep(this.#ports.clock, retryMs);
       else if (step !== undefined) return { ...step, messages };
       else {
         const reason =
@@ -280,10 +280,6 @@ export class QueueService {
       return record === 'gone' ? [] : [messageView(one, record === 'lost' ? null : record, bodyBytes)];
     });
     return { queue, messages, next: found[pageMessages.length]?.position ?? null };
-  }
-
-  #pause(ms: number): Promise<void> {
-    return new Promise((resolve) => void this.#ports.clock.setTimer(ms, resolve));
   }
 }
 

@@ -8,6 +8,7 @@ import {
   isJobQueue,
   isWholeHostName,
   runInTurns,
+  sleep,
   sortInSteps,
 } from '@lockstep/kernel';
 import type { Clock, Steps } from '@lockstep/kernel';
@@ -118,7 +119,7 @@ export class QueueWork {
     const queueAdmin = broker.master?.queueAdmin ?? null;
     if (queueAdmin === null) return;
     await this.#waitUntilApplied(queueAdmin.inFlight.through, mastershipNumber, earlierCommandsMs);
-    while (queueAdmin.isCopying && clock.monotonicMs() < endMs) await this.#pause(retryMs);
+    while (queueAdmin.isCopying && clock.monotonicMs() < endMs) await sleep(clock, retryMs);
   }
 
   async #continue(order: QueueAdminRequest, cursor: QueueAdminCursor | null): Promise<QueueAdminStep> {
@@ -241,7 +242,7 @@ export class QueueWork {
       return { done: false, why: 'busy', reason };
     }
     if (positions.length > 0 && queueAdmin.awaitsHolders(queue)) {
-      await this.#pause(retryMs);
+      await sleep(this.#ports.clock, retryMs);
       return { messages: 0, next: from };
     }
     if (order.type === 'move' && selector !== null) return this.#moveSelected(order.to, selector, cursor);
@@ -312,7 +313,7 @@ export class QueueWork {
       if (clock.monotonicMs() >= endMs) {
         return { done: false, why: 'busy', reason: 'the log accepts no commands now: try again in a moment' };
       }
-      await this.#pause(retryMs);
+      await sleep(this.#ports.clock, retryMs);
     }
   }
 
@@ -339,11 +340,7 @@ export class QueueWork {
   async #yieldIfDue(): Promise<void> {
     const { clock } = this.#ports;
     if (clock.monotonicMs() - this.#turnSinceMs < turnMs) return;
-    await this.#pause(0);
+    await sleep(clock, 0);
     this.#turnSinceMs = clock.monotonicMs();
-  }
-
-  #pause(ms: number): Promise<void> {
-    return new Promise((resolve) => void this.#ports.clock.setTimer(ms, resolve));
   }
 }

@@ -1,5 +1,6 @@
 import { featureLevels } from '@lockstep/core';
 import type { Mastership, Replica, SettingsRevision } from '@lockstep/core';
+import { sleep } from '@lockstep/kernel';
 import type { Clock, NodeId } from '@lockstep/kernel';
 
 import type { AppliedSettings, SettingsCheck } from '../applied-settings.ts';
@@ -213,7 +214,7 @@ export class SettingsService {
     for (const endMs = clock.monotonicMs() + limitMs; ;) {
       const result = await attempt();
       if (result !== null || clock.monotonicMs() >= endMs) return result;
-      await new Promise<void>((resolve) => void clock.setTimer(pollMs, resolve));
+      await sleep(clock, pollMs);
     }
   }
 }

@@ -11,7 +11,7 @@ import type {
   SettlementGroup,
   TopicInterest,
 } from '@lockstep/core';
-import { decodeTextStrictly, encodeText } from '@lockstep/kernel';
+import { decodeTextStrictly, encodeText, parseJsonOrNull } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
 import type { ChannelFrameReader } from './channel-frame-reader.ts';
@@ -334,12 +334,7 @@ function encodeEvent({ kind, destination, details, host }: AdvisoryEvent): Uint8
 
 /** Returns undefined if the bytes are not a valid event. */
 function decodeEvent(bytes: Uint8Array): AdvisoryEvent | undefined {
-  let fields: unknown;
-  try {
-    fields = JSON.parse(decodeTextStrictly(bytes) ?? '');
-  } catch {
-    return undefined;
-  }
+  const fields = parseJsonOrNull(decodeTextStrictly(bytes) ?? '');
   if (!Array.isArray(fields)) return undefined;
   const [kind, destination, details] = fields as readonly unknown[];
   const isDestination = destination === null || typeof destination === 'string';

@@ -1,6 +1,7 @@
 import { decodeJwt, errors, jwtVerify } from 'jose';
 import type { JWTPayload, JWTVerifyGetKey, JWTVerifyOptions } from 'jose';
 
+import { sleep } from '@lockstep/kernel';
 import type { Clock, Logger } from '@lockstep/kernel';
 import type { LoginService, LoginTrace, LoginVerdict, OidcSettings } from '@lockstep/security';
 
@@ -111,7 +112,7 @@ export class TokenIssuer implements LoginService {
   async #fetchWhenDue(): Promise<IssuerKeys | null> {
     const { issuer, cache } = this.#settings;
     const waitMs = this.#fetchedAtMs + fetchIntervalMs - this.#clock.monotonicMs();
-    if (waitMs > 0) await new Promise<void>((resolve) => void this.#clock.setTimer(waitMs, resolve));
+    if (waitMs > 0) await sleep(this.#clock, waitMs);
     this.#fetchedAtMs = this.#clock.monotonicMs();
     try {
       this.#keys = await loadKeys(this.#settings, this.#network);

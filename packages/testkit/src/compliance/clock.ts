@@ -1,15 +1,10 @@
+import { sleep } from '@lockstep/kernel';
 import type { Clock, Random } from '@lockstep/kernel';
 import type { Test } from 'tap';
 
 import type { MakePortSetup, PortSetup } from './port-setup.ts';
 
 type ClockTest = (t: Test, clock: Clock) => Promise<void>;
-
-function sleep(clock: Clock, delayMs: number): Promise<void> {
-  return new Promise((resolve) => {
-    clock.setTimer(delayMs, resolve);
-  });
-}
 
 function turnEnd(clock: Clock): Promise<void> {
   return new Promise((resolve) => {

@@ -9,6 +9,7 @@ import {
   isText,
   orAbsent,
   orNull,
+  sleep,
   withFields,
   withSomeFields,
 } from '@lockstep/kernel';
@@ -164,7 +165,7 @@ export class OperatorRequests {
       const outcome = await attempt();
       const again = !outcome.done && outcome.why === 'no-leader' && clock.monotonicMs() - startedMs < busyMs;
       if (!again) return outcome;
-      await new Promise<void>((resolve) => void clock.setTimer(retryMs, resolve));
+      await sleep(clock, retryMs);
     }
   }
 
@@ -258,7 +259,7 @@ export class OperatorRequests {
       if (answer.reason === 'invalid') return refusal(answer.detail);
       if (answer.reason === 'not-leader') return noLeader;
       if (clock.monotonicMs() - startedMs >= busyMs) return busy(answer.reason);
-      await new Promise<void>((resolve) => void clock.setTimer(retryMs, resolve));
+      await sleep(clock, retryMs);
     }
   }
 

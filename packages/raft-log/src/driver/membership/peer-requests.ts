@@ -1,4 +1,4 @@
-import { decodeText, encodeText } from '@lockstep/kernel';
+import { decodeText, encodeText, parseJsonOrNull } from '@lockstep/kernel';
 import type { NodeId, Timer } from '@lockstep/kernel';
 import type { DriverContext } from '../context.ts';
 import type { RequestMessage } from '../peers/messages.ts';
@@ -42,14 +42,14 @@ export class PeerRequests {
 
   receive(message: RequestMessage, from: NodeId): void {
     if (message.type === 'ask') {
-      void this.#serve(message.request, parseJson(message.body), from);
+      void this.#serve(message.request, parseJsonOrNull(decodeText(message.body)), from);
       return;
     }
     const pending = this.#pending.get(message.request);
     if (pending === undefined) return;
     this.#pending.delete(message.request);
     pending.timer.cancel();
-    pending.resolve(parseJson(message.body));
+    pending.resolve(parseJsonOrNull(decodeText(message.body)));
   }
 
   async #serve(request: number, question: unknown, from: NodeId): Promise<void> {
@@ -70,13 +70,5 @@ export class PeerRequests {
   stop(): void {
     for (const { timer } of this.#pending.values()) timer.cancel();
     this.#pending.clear();
-  }
-}
-
-function parseJson(body: Uint8Array): unknown {
-  try {
-    return JSON.parse(decodeText(body));
-  } catch {
-    return null;
   }
 }
