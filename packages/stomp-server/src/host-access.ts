@@ -4,44 +4,71 @@ import type { Access, Action, Denial, RenewableToken, RestrictedLimits } from '.
 
 const namedHostsMax = 5;
 
+/** The permissions of a client, of which a subclass narrows some. */
+export abstract class NarrowedAccess implements Access {
+  protected readonly whole: Access;
+
+  constructor(whole: Access) {
+    this.whole = whole;
+  }
+
+  abstract get revoked(): string | null;
+  abstract denies(action: Action, destination: string | null, temporaryOwner?: string): Denial | null;
+
+  get user(): string | null {
+    return this.whole.user;
+  }
+
+  get groups(): readonly string[] {
+    return this.whole.groups ?? [];
+  }
+
+  get owner(): string | null {
+    return this.whole.owner;
+  }
+
+  get restriction(): RestrictedLimits | null {
+    return this.whole.restriction ?? null;
+  }
+
+  get generation(): number {
+    return this.whole.generation;
+  }
+
+  get mayLink(): boolean {
+    return this.whole.mayLink;
+  }
+
+  maySendAs(user: string): boolean {
+    return this.whole.maySendAs(user);
+  }
+
+  roleIn(host: string): 'none' | 'user' | 'administrator' {
+    return this.whole.roleIn?.(host) ?? 'administrator';
+  }
+
+  requiredHosts(): readonly string[] {
+    return this.whole.requiredHosts?.() ?? [];
+  }
+}
+
 /** The permissions of a client within one virtual host. It takes plain names, so it can only be asked about that host. */
-export class HostAccess implements Access {
+export class HostAccess extends NarrowedAccess {
   readonly host: string;
   readonly token?: RenewableToken;
-  readonly #access: Access;
   readonly #needsRole: boolean;
 
   /** `access` takes canonical names. `needsRole`: it is revoked when the user loses the right to use the host. */
   constructor(access: Access, host: string, needsRole: boolean = host !== defaultHost) {
+    super(access instanceof HostAccess ? access.whole : access);
     this.#needsRole = needsRole;
-    this.#access = access instanceof HostAccess ? access.#access : access;
     this.host = host;
     if (access.token !== undefined) this.token = access.token;
   }
 
-  get user(): string | null {
-    return this.#access.user;
-  }
-
-  get groups(): readonly string[] {
-    return this.#access.groups ?? [];
-  }
-
-  get owner(): string | null {
-    return this.#access.owner;
-  }
-
-  get restriction(): RestrictedLimits | null {
-    return this.#access.restriction ?? null;
-  }
-
-  get generation(): number {
-    return this.#access.generation;
-  }
-
   get revoked(): string | null {
     const isShutOut = this.#needsRole && this.roleIn(this.host) === 'none';
-    return this.#access.revoked ?? (isShutOut ? `No access to virtual host ${this.host} any more` : this.missingHost);
+    return this.whole.revoked ?? (isShutOut ? `No access to virtual host ${this.host} any more` : this.missingHost);
   }
 
   /** Tells a user who may not enter the default host which one to name; null: the user may, or this is another host. */
@@ -52,28 +79,12 @@ export class HostAccess implements Access {
     return `${describeUser(this.user)} has no permission in the default virtual host: connect with ${headers.join(' or ')}`;
   }
 
-  get mayLink(): boolean {
-    return this.#access.mayLink;
-  }
-
-  maySendAs(user: string): boolean {
-    return this.#access.maySendAs(user);
-  }
-
   denies(action: Action, destination: string | null, temporaryOwner?: string): Denial | null {
-    const denial = this.#access.denies(action, destination && inHost(this.host, destination), temporaryOwner);
+    const denial = this.whole.denies(action, destination && inHost(this.host, destination), temporaryOwner);
     return denial && { ...denial, destination: denial.destination && plainName(denial.destination) };
   }
 
   grantedPrefixes(): readonly string[] | null {
-    return this.#access.grantedPrefixes?.(this.host) ?? null;
-  }
-
-  roleIn(host: string): 'none' | 'user' | 'administrator' {
-    return this.#access.roleIn?.(host) ?? 'administrator';
-  }
-
-  requiredHosts(): readonly string[] {
-    return this.#access.requiredHosts?.() ?? [];
+    return this.whole.grantedPrefixes?.(this.host) ?? null;
   }
 }

@@ -49,6 +49,6 @@ export { isSentToDeclaredQueue } from './session/deliveries/message-frame.ts';
 export { messageFilter, MessageProperties } from './session/deliveries/message-properties.ts';
 export { defaultStompLimits } from './session/limits.ts';
 export type { StompLimits } from './session/limits.ts';
-export { HostAccess } from './host-access.ts';
+export { HostAccess, NarrowedAccess } from './host-access.ts';
 export { isOpenToRestricted } from './restricted/open-features.ts';
 export { RestrictedUsers } from './restricted/restricted-users.ts';

@@ -1,5 +1,6 @@
 import type { Clock, Random } from '@lockstep/kernel';
-import type { Access, Denial, RestrictedLimits } from '@lockstep/stomp-server';
+import { NarrowedAccess } from '@lockstep/stomp-server';
+import type { Access, Denial } from '@lockstep/stomp-server';
 
 /** Sessions expire after this time without use. */
 const idleMsMax = 12 * 3_600_000;
@@ -65,61 +66,24 @@ export class LoginSessions {
 }
 
 /** The permissions of an admin session. They end with the session. */
-export class SessionAccess implements Access {
-  readonly #access: Access;
+export class SessionAccess extends NarrowedAccess {
   readonly #isOpen: () => boolean;
 
   /** `isOpen` returns whether the session is active, and counts as use of it. */
   constructor(access: Access, isOpen: () => boolean) {
-    this.#access = access;
+    super(access);
     this.#isOpen = isOpen;
   }
 
-  get user(): string | null {
-    return this.#access.user;
-  }
-
-  get groups(): readonly string[] {
-    return this.#access.groups ?? [];
-  }
-
-  get owner(): string | null {
-    return this.#access.owner;
-  }
-
-  get restriction(): RestrictedLimits | null {
-    return this.#access.restriction ?? null;
-  }
-
-  get generation(): number {
-    return this.#access.generation;
-  }
-
   get revoked(): string | null {
-    return this.#isOpen() ? this.#access.revoked : 'The session has expired: log in again';
-  }
-
-  get mayLink(): boolean {
-    return this.#access.mayLink;
-  }
-
-  maySendAs(user: string): boolean {
-    return this.#access.maySendAs(user);
+    return this.#isOpen() ? this.whole.revoked : 'The session has expired: log in again';
   }
 
   denies(...request: Parameters<Access['denies']>): Denial | null {
-    return this.#access.denies(...request);
+    return this.whole.denies(...request);
   }
 
   grantedPrefixes(host?: string): readonly string[] | null {
-    return this.#access.grantedPrefixes?.(host) ?? null;
-  }
-
-  roleIn(host: string): 'none' | 'user' | 'administrator' {
-    return this.#access.roleIn?.(host) ?? 'administrator';
-  }
-
-  requiredHosts(): readonly string[] {
-    return this.#access.requiredHosts?.() ?? [];
+    return this.whole.grantedPrefixes?.(host) ?? null;
   }
 }
