@@ -33,11 +33,6 @@ export class ByteWriter {
     this.#length = at;
   }
 
-  /** Removes everything written after the buffer had this length. */
-  truncate(length: number): void {
-    this.#length = length;
-  }
-
   /** Returns a view of the bytes from `from` to `to`, valid until the next write. */
   view(from: number, to: number): Uint8Array {
     return this.#bytes.subarray(from, to);

@@ -177,10 +177,6 @@ export class PeerTransport {
     peer.outgoing.send(encodeMessage(message), message.type === 'records' ? message.taken : undefined);
   }
 
-  broadcast(message: PeerMessage): void {
-    for (const id of this.#peers.keys()) this.send(id, message);
-  }
-
   flush(): void {
     if (!this.#hasUnflushed) return;
     this.#hasUnflushed = false;
