@@ -34,8 +34,8 @@ export class LoginCache {
 }
 
 /** Makes room for one more entry. */
-export function forgetOldest(memory: Map<string, unknown> | Set<string>): void {
-  if (memory.size < REMEMBERED_MAX) return;
+export function forgetOldest(memory: Map<string, unknown> | Set<string>, sizeMax: number = REMEMBERED_MAX): void {
+  if (memory.size < sizeMax) return;
   const [oldest] = memory.keys();
   if (oldest !== undefined) memory.delete(oldest);
 }

@@ -1,5 +1,6 @@
 import type { Clock, Timer } from '@lockstep/kernel';
 
+import { forgetOldest } from './login-cache.ts';
 import type { PasswordHash } from './password-hash.ts';
 
 /** Number of wrong passcodes for a name without a delay, because people mistype. */
@@ -76,11 +77,6 @@ class LoginThrottle {
 
 function delayAfter(excess: number): number {
   return excess <= 0 ? 0 : Math.min(delayMsMax, firstDelayMs * 2 ** (excess - 1));
-}
-
-function forgetOldest(entries: Map<string, unknown>, entriesMax: number): void {
-  const [oldest] = entries.keys();
-  if (entries.size >= entriesMax && oldest !== undefined) entries.delete(oldest);
 }
 
 /** Computes and compares hashes outside the event loop. */

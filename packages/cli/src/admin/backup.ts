@@ -43,12 +43,9 @@ export async function backup(file: string, flags: AdminFlags): Promise<void> {
 
 async function backupToOutput(flags: AdminFlags): Promise<void> {
   const { body, from } = await requestBackup(flags);
-  let messages: number;
-  try {
-    messages = await copyChecked(body, writeOutput);
-  } catch (error) {
+  const messages = await copyChecked(body, writeOutput).catch((error: unknown) => {
     throw backupError('the backup on standard output is incomplete', error);
-  }
+  });
   if (flags.json === true) printError(jsonText({ file: '-', messages, from }));
   else printError(`${formatCount(messages, 'message')} written to standard output, from node ${from}`);
 }

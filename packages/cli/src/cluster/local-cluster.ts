@@ -2,6 +2,8 @@ import { get } from 'node:http';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import { isObject, parseJsonOrNull } from '@lockstep/kernel';
+
 import { clusterUri, nodeArguments } from './cluster-layout.ts';
 import type { NodeLayout } from './cluster-layout.ts';
 import { ClusterView } from './cluster-view.ts';
@@ -225,13 +227,8 @@ const COMMON_FIELDS = new Set(['level', 'time', 'broker', 'node', 'msg', 'stack'
 
 /** Returns null for output that is not a log line; it is shown unchanged. */
 export function parseNodeLogLine(line: string): NodeLogLine | null {
-  if (!line.startsWith('{')) return null;
-  let parsed: Record<string, unknown>;
-  try {
-    parsed = JSON.parse(line) as Record<string, unknown>;
-  } catch {
-    return null;
-  }
+  const parsed = line.startsWith('{') ? parseJsonOrNull(line) : null;
+  if (!isObject(parsed)) return null;
   const { level, msg } = parsed;
   if (typeof level !== 'string' || typeof msg !== 'string') return null;
   const fields = Object.fromEntries(Object.entries(parsed).filter(([name]) => !COMMON_FIELDS.has(name)));

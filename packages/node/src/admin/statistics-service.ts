@@ -6,7 +6,7 @@ import type { DiskUsage } from '@lockstep/raft-log';
 import type { DestinationFigures, NamedFigures, StatisticsSource } from '@lockstep/stomp-server';
 
 import type { ClientService } from './client-service.ts';
-import type { ListQuery } from './paging.ts';
+import { queuePages } from './queue-pages.ts';
 import type { QueueService } from './queue-service.ts';
 import type { TopicView } from './types.ts';
 
@@ -25,7 +25,6 @@ type QueueState = Pick<QueueStatus, 'depth' | 'bytes' | 'unsettled' | 'consumers
 
 /** The cost of matching a name and checking its permission, in the units of `Steps`. */
 const checkCost = 8;
-const allPages: ListQuery = { limit: 2000, after: null, search: '', sort: 'name', descending: false, readsAll: true };
 const emptyQueue: QueueState = { depth: 0, bytes: 0, unsettled: 0, consumers: 0 };
 
 /** Provides the figures that clients request, from the lists that operators see. */
@@ -74,12 +73,8 @@ export class StatisticsService implements StatisticsSource {
         yield checkCost;
       }
     }
-    let after: string | null = null;
-    do {
-      const page = await queues.list({ ...allPages, after, prefixes: [pattern.prefix] });
-      await runInTurns(clock, addListed(page.items));
-      after = page.next;
-    } while (after !== null);
+    for await (const page of queuePages(queues, { prefixes: [pattern.prefix] }))
+      await runInTurns(clock, addListed(page));
     await runInTurns(clock, addEmptied());
     return [...found.values()];
   }
