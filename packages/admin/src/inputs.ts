@@ -1,6 +1,6 @@
 import type { FastifySchemaCompiler } from 'fastify';
 import { z } from 'zod';
-import { textKey, valueKey } from '@lockstep/config';
+import { matchingKey, textKey, valueKey } from '@lockstep/config';
 import { readCursor } from '@lockstep/node';
 import type { ListQuery } from '@lockstep/node';
 
@@ -31,6 +31,14 @@ export const checkInput: FastifySchemaCompiler<z.ZodType> = ({ schema }) => {
   };
 };
 
+export const textInput: z.ZodString = z.string({ error: 'must be a string' });
+export const countInput: z.ZodInt = z.int({ error: 'must be a whole number' }).min(0, { error: 'must be at least 0' });
+export const objectInput: z.ZodType<Record<string, unknown>> = z.record(z.string(), z.unknown(), {
+  error: 'must be an object',
+});
+/** False unless it is given. */
+export const flagInput: z.ZodType<boolean> = z.boolean({ error: 'must be true or false' }).default(false);
+
 const oneQueue = 'NAME or /queue/NAME of one queue';
 const oneTopic = 'NAME or /topic/NAME of one topic';
 
@@ -57,17 +65,6 @@ export function numberFrom(min: number, max: number, description: string): z.Zod
     const value = /^\d{1,16}$/.test(String(given)) ? Number(given) : NaN;
     return value >= min && value <= max ? value : undefined;
   });
-}
-
-/** Returns the schema of a text in a query for which `isAllowed` returns true. */
-export function textWhere(
-  isAllowed: (given: string) => boolean,
-  allowed: string,
-  description: string,
-): z.ZodType<string> {
-  return valueKey(textKey(allowed), allowed, description, (given) =>
-    isAllowed(String(given)) ? String(given) : undefined,
-  );
 }
 
 /** Sort fields of each list; the first is the default. */
@@ -121,19 +118,19 @@ export function listQuery(list: keyof typeof sortFields): z.ZodType<ListQuery | 
   const fields = sortFields[list];
   const query = inputOf({
     limit: numberFrom(1, rowsMax, `Rows per page (default: ${rowsDefault})`).optional(),
-    after: textWhere(
-      (given) => readCursor(given) !== null,
+    after: matchingKey(
       'the `next` of the previous page',
+      (given) => readCursor(given) !== null,
       'Start of the page',
     ).optional(),
-    search: textWhere(
-      (given) => given.length <= searchLengthMax,
+    search: matchingKey(
       `a text of at most ${searchLengthMax} characters`,
+      (given) => given.length <= searchLengthMax,
       'Only rows that contain each of these words in a name, client or user; ignores case',
     ).optional(),
-    sort: textWhere(
-      (given) => fields.includes(given.replace(/^-/, '')),
+    sort: matchingKey(
       `one of ${fields.join(', ')}, with a leading - for descending order`,
+      (given) => fields.includes(given.replace(/^-/, '')),
       `Sort field (default: ${fields[0]})${fields.includes('growth') ? '; `growth` is `inPerSecond` minus `outPerSecond`' : ''}`,
     ).optional(),
   });
