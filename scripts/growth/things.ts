@@ -196,7 +196,7 @@ const settings = {
     settings: (count) => ({
       users: [{ name: 'operator', password }, ...range(0, count, (i) => ({ name: `user-${i}`, password }))],
       permissions: [
-        { match: '>', admin: ['*'] },
+        { match: '>', read: ['*'], admin: ['*'] },
         ...range(0, count, (i) => ({ match: `/queue/user.${i}.>`, read: ['*'], write: ['*'] })),
       ],
     }),

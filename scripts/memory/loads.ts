@@ -14,8 +14,6 @@ export interface Outcome {
 
 export interface Load {
   readonly settings?: object | undefined;
-  /** Its producers wait for as long as a slow machine needs to serve the readers. Otherwise 15 s count as a refusal. */
-  readonly isPatient?: boolean;
   run(stage: Stage): Promise<Outcome>;
 }
 
@@ -81,7 +79,6 @@ export const situations: Readonly<Record<string, Load>> = {
     },
   },
   'many-readers': {
-    isPatient: true,
     async run(stage) {
       const readers = await stage.subscribe(1500, subscribe('/topic/read'));
       await stage.subscribe(1, subscribe('/topic/other'));
@@ -123,6 +120,9 @@ const timesUsualMax = 1000;
 /** So does one that the node makes slowly, after this time. */
 const growingMsMax = 240_000;
 
+/** Each of these leaves a message that a worker can take. */
+const queuedThings = [things['message'], things['queue'], things['expiring-queue']];
+
 async function growUntilRefused(thing: Thing, stage: Stage): Promise<Outcome> {
   const { usual, frames, beside, permanent, connect, perConnection = 500, lasts } = thing;
   if (frames === undefined) return { note: `${10 * usual} in the settings` };
@@ -134,7 +134,7 @@ async function growUntilRefused(thing: Thing, stage: Stage): Promise<Outcome> {
     const client = await stage.connect(connect?.(from) ?? []);
     const text = range(from, from + batch, (i) => (beside?.(i) ?? '') + frames(i)).join('');
     if ((await client?.request(text)) !== true) return client?.error?.replace(/\S*\/\S*: /, '') ?? 'closed';
-    if (thing === things['message'] || thing === things['queue']) stage.stored += batch;
+    if (queuedThings.includes(thing)) stage.stored += batch;
     if (lasts !== 'connected') client!.socket.drop();
     return null;
   };

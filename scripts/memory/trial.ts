@@ -35,7 +35,6 @@ function configOf({ mebibytes, nodes, loads }: Trial, node: ProcessNode, tls: ob
   const [stomp, ws] = tls === null ? ['stomp', 'ws'] : ['stomps', 'wss'];
   const all = loads.map(({ settings = {} }): Settings => settings);
   const destinations = all.flatMap((one) => one.destinations ?? []);
-  const sendWait = loads.every(({ isPatient }) => isPatient) ? '240s' : '15s';
   return JSON.stringify({
     ...(Object.assign({}, ...all) as Settings),
     ...(destinations.length > 0 && { destinations }),
@@ -46,7 +45,7 @@ function configOf({ mebibytes, nodes, loads }: Trial, node: ProcessNode, tls: ob
     ],
     admin: `127.0.0.1:${node.adminPort}`,
     ...(nodes > 1 && { cluster: patientSettings.cluster }),
-    limits: { ...patientSettings.limits, sendWait, processBytes: `${mebibytes}MiB` },
+    limits: { ...patientSettings.limits, sendWait: '15s', processBytes: `${mebibytes}MiB` },
   });
 }
 

@@ -100,7 +100,11 @@ export class ProcessMemory implements MemoryGauge {
     if (this.#isMeasurementDue(used, isResidentHigh, nowMs)) this.#measure(used, isResidentHigh, nowMs);
     const { collector } = this.#ports;
     collector.fixYoungGeneration(used.youngBytes >= 0.75 * youngShare * this.#budgetBytes);
-    collector.allowGrowth(used.heapBytes, garbageShare * this.#roomAbove(this.#collected));
+    // V8 begins to collect when the young generation would no longer fit. With less room, it would never pause.
+    collector.allowGrowth(
+      used.heapBytes,
+      Math.max(garbageShare * this.#roomAbove(this.#collected), 1.5 * used.youngBytes),
+    );
     const waitMs = Math.max(sampleMs.min, Math.min(sampleMs.max, this.#roomAbove(used) / bytesPerMsMax));
     this.#nextSampleMs = this.#ports.monotonicMs() + waitMs;
     return this.#reading;

@@ -9,6 +9,9 @@ class Bench {
   live = 10;
   garbage = 0;
   resident = 0;
+  young = 0;
+  /** The garbage that V8 may gather. */
+  allowed = 0;
   readonly collections: string[] = [];
   finish: () => void = () => {};
   #nowMs = 0;
@@ -19,7 +22,7 @@ class Bench {
     const bytes = mebibytes * mebibyte;
     this.#percent = bytes / 100;
     const collector = {
-      allowGrowth() {},
+      allowGrowth: (_: number, roomBytes: number): void => void (this.allowed = roomBytes / this.#percent),
       fixYoungGeneration() {},
       collect: (): void => {
         this.collections.push('blocking');
@@ -32,7 +35,7 @@ class Bench {
     };
     const sample = () => {
       const used = (this.live + this.garbage) * this.#percent;
-      return { heapBytes: used, totalBytes: used, youngBytes: 0 };
+      return { heapBytes: used, totalBytes: used, youngBytes: this.young * this.#percent };
     };
     const ports = {
       collector,
@@ -44,7 +47,7 @@ class Bench {
   }
 
   /** Returns the reading after these changes and that time. */
-  after(changes: Partial<Pick<Bench, 'live' | 'garbage' | 'resident'>>, ms = 100): number {
+  after(changes: Partial<Pick<Bench, 'live' | 'garbage' | 'resident' | 'young'>>, ms = 100): number {
     Object.assign(this, changes);
     this.#nowMs += ms;
     return Math.round(this.#gauge.read({ heapBytes: 0, totalBytes: 0 }).totalBytes / this.#percent);
@@ -67,6 +70,14 @@ t.test('high resident memory causes a collection only after garbage has gathered
   const bench = new Bench(100);
   t.same([bench.after({ resident: 95 }, 60_000), bench.collections], [10, []]);
   t.same([bench.after({ garbage: 6 }), bench.collections], [10, ['blocking']]);
+});
+
+t.test('V8 may gather garbage up to the first step, and always more than the young generation holds', async (t) => {
+  const bench = new Bench(100);
+  bench.after({ young: 10 });
+  t.equal(bench.allowed, 33);
+  bench.after({ live: 72 });
+  t.equal(bench.allowed, 15);
 });
 
 t.test('a large heap is collected in steps, unless it is full', async (t) => {
