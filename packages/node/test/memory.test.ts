@@ -39,6 +39,45 @@ t.test('topic messages get their frames only when the pool has room', async (t) 
   t.same([first, second].map(deliveriesOf), [10, 50]);
 });
 
+t.test('while producers wait, a session gets no more than its share of the pool', async (t) => {
+  const bench = await RunnerBench.start(1e9, smallPool);
+  bench.gauge.set({ totalBytes: 75 * percent });
+  t.equal(deliveriesOf(await stalledSubscriber(bench, 'first', 10 * kib, 50)), 2);
+});
+
+t.test('producers wait only briefly for a subscriber that has stopped, and five seconds for a slow one', async (t) => {
+  let nowMs = 0;
+  const bench = await RunnerBench.start(1e9, {}, { monotonicMs: () => nowMs });
+  const endpoints = ['stopped', 'slow'].map((name) => bench.attach(name));
+  for (const name of ['stopped', 'slow']) bench.subscribe(name, 1, 1, `/topic/${name}`);
+  await bench.pass(60_000);
+  await bench.commitAll();
+  for (let token = 1; token <= 200; token++)
+    bench.send('p', token, 100 * kib, token % 2 ? '/topic/stopped' : '/topic/slow');
+  await bench.commitAll();
+  let tag = 0;
+  const closedAfter = async (ms: number): Promise<boolean[]> => {
+    for (const endMs = nowMs + ms; nowMs < endMs; nowMs += 500) {
+      const settlement = { subscription: 1, outcome: 'ack', tags: [++tag] } as const;
+      bench.runner.submit({ type: 'settle', session: 'slow' as SessionId, token: 1 + tag, settlement });
+      bench.gauge.set({ totalBytes: 75 * percent });
+      await bench.pass(500);
+    }
+    return endpoints.map(isClosed);
+  };
+  t.same(await closedAfter(4500), [true, false]);
+  t.same(await closedAfter(1000), [true, true]);
+});
+
+t.test('the memory of TLS counts, although no gauge sees it', async (t) => {
+  const { gauge, runner } = await RunnerBench.start();
+  gauge.set({ totalBytes: 60 * percent });
+  runner.memory.addTransportBytes(15 * percent);
+  t.match(runner.checkMemory(), /short of memory/);
+  runner.memory.addTransportBytes(-15 * percent);
+  t.equal(runner.checkMemory(), null);
+});
+
 t.test('an empty pool closes the connection that has not read for the longest, also of an ended session', async (t) => {
   const bench = await RunnerBench.start(1e9, smallPool);
   const endpoints: Endpoint[] = [];

@@ -21,6 +21,7 @@ import { isSameDeclaration, requestedDeclaration } from '../model/declaration-en
 import type { TransactionPart } from '../state/nodes/proposal-sequence-state.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { MasterMessage, NodeMessage, NodePressure } from '../protocol/messages.ts';
+import type { ReliefScope } from './topics/topic-fan-out.ts';
 import { boundQueueOf } from './declarations/bound-queue.ts';
 import type { EdgeOptions } from './edge-context.ts';
 import { EdgeParts } from './edge-parts.ts';
@@ -113,11 +114,11 @@ export class Edge {
   }
 
   /**
-   * Treats the largest of the subscribers that do not read as slow, if they take more than `keptBytes` together.
+   * Treats the largest of the subscribers in that scope as slow, if they take more than `keptBytes` together.
    * Another turn must follow.
    */
-  relieveTopics(includesReaders: boolean, keptBytes: number, effects: BrokerEffect[]): void {
-    this.#parts.topics.relieve(includesReaders, keptBytes, effects);
+  relieveTopics(scope: ReliefScope, keptBytes: number, effects: BrokerEffect[]): void {
+    this.#parts.topics.relieve(scope, keptBytes, effects);
   }
 
   /** Ends a session with an ERROR, because this node is out of memory. Another turn must follow. */

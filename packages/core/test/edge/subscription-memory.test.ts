@@ -80,10 +80,10 @@ for (const destination of ['/queue/q', '/queue/*', '/topic/t']) {
 /** Relieves now, and after the subscribers have had time to read. */
 function relieve(bench: Bench, node: { nowMs: number }, between: () => void = () => {}): string[] {
   const effects: BrokerEffect[] = [];
-  bench.broker.edge.relieveTopics(false, 10_000, effects);
+  bench.broker.edge.relieveTopics('stalled', 10_000, effects);
   node.nowMs += 1000;
   between();
-  bench.broker.edge.relieveTopics(false, 10_000, effects);
+  bench.broker.edge.relieveTopics('stalled', 10_000, effects);
   return closed(effects);
 }
 
@@ -110,6 +110,9 @@ t.test('a relief spares subscribers that wait for their turn, or that settle wit
   const read = (): void => ack('settling', held!.slice(0, 1));
   ack('waiting', first!);
   t.same(relieve(bench, node, read), []);
+  const effects: BrokerEffect[] = [];
+  for (let i = 0; i < 2; i++) bench.broker.edge.relieveTopics('lagging', 10_000, effects);
+  t.same(closed(effects), ['settling slow-consumer'], 'a subscriber that waits for its turn does not lag');
 });
 
 t.test('a relief drops waiting topic messages if their policy allows that', async (t) => {

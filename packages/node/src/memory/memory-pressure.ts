@@ -39,6 +39,8 @@ const prices = { connection: 16 * 1024, subscription: 3 * 1024, unsettled: 360 }
 
 /** The interval of the checks under pressure, and of the counts without a gauge. */
 const checkMs = 250;
+/** Producers wait this long for topic subscribers that read too slowly. A longer wait could end in a refusal. */
+const laggingMsMax = 5000;
 /** Fewer unsettled messages are no reason to freeze the windows, which can stop a worker that acknowledges in batches. */
 const unfrozenMessagesMax = 10_000;
 /** Clients that take less than this share of the memory together are not the cause of the pressure. */
@@ -62,6 +64,7 @@ export class MemoryPressure {
   #transportBytes = 0;
   #reading: MemoryReading | null = null;
   #countedAtMs = -Infinity;
+  #slowingSinceMs = 0;
   /** The number of the reading on which clients were last closed. */
   #relievedAt = -1;
   #timer: Timer | null = null;
@@ -95,6 +98,7 @@ export class MemoryPressure {
     const wasSlowing = this.share >= memorySteps.slowing;
     this.share = memoryShareOf(reading, unseen, limit);
     const isSlowing = this.share >= memorySteps.slowing;
+    if (isSlowing && !wasSlowing) this.#slowingSinceMs = clock.monotonicMs();
     const isNews = reading.number !== before?.number && (isSlowing || reading.isResidentHigh);
     if ((isNews || isSlowing !== wasSlowing) && !this.#isClosed) {
       this.#timer?.cancel();
@@ -133,7 +137,7 @@ export class MemoryPressure {
 
   /** Waiting producers would never free what subscribers hold that do not read, nor stop the producers of other nodes. */
   #relieve(): readonly BrokerEffect[] {
-    const { broker, limit, logger } = this.#parts;
+    const { broker, clock, limit, logger } = this.#parts;
     const effects: BrokerEffect[] = [];
     if (this.#reading!.number === this.#relievedAt) return effects;
     this.#relievedAt = this.#reading!.number;
@@ -141,7 +145,8 @@ export class MemoryPressure {
     const users = this.share >= memorySteps.closing ? this.listUsers() : [];
     const bytes = users.reduce((sum, one) => sum + one.bytes, 0);
     const isDueToTopics = users.reduce((sum, one) => sum + one.topicBytes, 0) > bytes / 2;
-    broker.edge.relieveTopics(isDueToTopics, keptBytes, effects);
+    const hasLasted = clock.monotonicMs() - this.#slowingSinceMs >= laggingMsMax;
+    broker.edge.relieveTopics(isDueToTopics ? 'all' : hasLasted ? 'lagging' : 'stalled', keptBytes, effects);
     let left = isDueToTopics || bytes <= keptBytes ? 0 : closedShare * bytes;
     for (const { outbox, bytes: own } of users) {
       if (left <= 0) break;

@@ -17,6 +17,9 @@ const stallMs = 1000;
 /** Each relief frees this part of the messages in question, and the next measurement shows whether that was enough. */
 const relievedShare = 0.25;
 
+/** The subscribers that a relief may treat as slow: those that take no messages, also those that take too few, or all. */
+export type ReliefScope = 'stalled' | 'lagging' | 'all';
+
 /** A subscription, and its part of the memory that topic messages take. */
 export interface TopicHolding {
   readonly consumer: TopicSubscription;
@@ -167,9 +170,11 @@ export class TopicFanOut {
   }
 
   /** See `Edge.relieveTopics`. The policies can drop only the messages that wait. */
-  relieve(includesReaders: boolean, keptBytes: number, effects: BrokerEffect[]): void {
+  relieve(scope: ReliefScope, keptBytes: number, effects: BrokerEffect[]): void {
     const nowMs = this.#context.options.monotonicMs();
-    const chosen = this.holdings().filter(({ consumer }) => consumer.measureStall(nowMs) >= stallMs || includesReaders);
+    const isChosen = ({ consumer }: TopicHolding): boolean =>
+      consumer.measureStall(nowMs) >= stallMs || scope === 'all' || (scope === 'lagging' && !consumer.hasWork);
+    const chosen = this.holdings().filter(isChosen);
     const total = chosen.reduce((sum, { bytes }) => sum + bytes, 0);
     let left = total > keptBytes ? relievedShare * total : 0;
     for (const { consumer, bytes } of chosen.sort((one, other) => other.bytes - one.bytes)) {
