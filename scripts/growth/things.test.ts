@@ -43,9 +43,9 @@ const unused: Readonly<Record<string, string>> = {
   'it is a part of the record, which is on disk':
     'user-id timestamp correlation-id persistent lockstep-copy-of JMSXGroupSeq',
   'it is another way to write what a thing uses':
-    'expires expiration AMQ_SCHEDULED_TIME AMQ_SCHEDULED_CRON destination-type x-stream-filter x-stream-match-unfiltered destinations.glob destinations.host',
+    'expires expiration AMQ_SCHEDULED_TIME destination-type x-stream-filter x-stream-match-unfiltered destinations.glob destinations.host',
   'it ends or returns something':
-    'message-id subscription action delay requeue drain AMQ_SCHEDULER_ACTION scheduledJobId',
+    'message-id subscription action delay requeue drain AMQ_SCHEDULER_ACTION scheduledJobId lockstep-unschedule',
   'the account counts it, and dead letters go without it before it fills the heap': 'error',
   'it is a field of a subscription':
     'consumer-window-size activemq.priority activemq.exclusive activemq.noLocal activemq.maximumPendingMessageLimit max-deliveries redelivery-delay redelivery-backoff transformation x-stream-origin',

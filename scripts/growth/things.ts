@@ -67,6 +67,17 @@ const messages = {
     frames: (i) =>
       send('/queue/later', `AMQ_SCHEDULED_DELAY:${dayMs + i}`, 'AMQ_SCHEDULED_PERIOD:1000', 'AMQ_SCHEDULED_REPEAT:5'),
   },
+  'named-schedule': {
+    usual: 2000,
+    lasts: 'stored',
+    frames: (i) =>
+      send(
+        '/queue/later',
+        `lockstep-schedule:report-${i}`,
+        'AMQ_SCHEDULED_CRON:0 0 29 2 *',
+        'lockstep-time-zone:Asia/Tokyo',
+      ),
+  },
   'duplicate-id': {
     usual: 3000,
     lasts: 'stored',

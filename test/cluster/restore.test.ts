@@ -88,7 +88,7 @@ t.test('an empty node gets the whole state before a link opens, and the other no
   await old.kill(hub);
   await send(branch, '/topic/news', 'kept');
 
-  t.match(await lockstep('restore', early, '--data', a.data), { code: 0, stdout: /1 scheduled job.*add `--yes`\n$/s });
+  t.match(await lockstep('restore', early, '--data', a.data), { code: 0, stdout: /1 schedule.*add `--yes`\n$/s });
   t.notOk(existsSync(a.data));
   const input = { input: readFileSync(early), encoding: 'utf8' } as const;
   t.match(

@@ -8,6 +8,7 @@ export type {
   Alarm,
   ClusterMemberStatus,
   ConnectionView,
+  JobView,
   Explanation,
   FiguresEvent,
   FiguresSample,

@@ -166,7 +166,7 @@ function addDisk(metrics: Metrics, { disk }: NodeStatus): void {
 
 function addHosts(metrics: Metrics, hosts: readonly HostView[]): void {
   const add = metrics.gaugesOf('host', hosts, (host) => host.name);
-  add('messages', 'Messages and jobs of the virtual host.', (host) => host.messages);
+  add('messages', 'Messages and schedules of the virtual host.', (host) => host.messages);
   add('bytes', 'Size of the headers and bodies of these messages.', (host) => host.bytes);
   add('max_bytes', 'Its `maxBytes`; omitted without a limit.', (host) => host.maxBytes || null);
   add('connections', 'Its client connections at this node.', (host) => host.connections);

@@ -245,6 +245,8 @@ export class FakeNode implements RunningNode {
     list: async () => [
       {
         id: '17',
+        name: 'tick',
+        timeZone: '',
         destination: '/topic/tick',
         nextMs: 1_790_000_000_000,
         delayMs: 0,
@@ -255,7 +257,7 @@ export class FakeNode implements RunningNode {
     ],
     remove: async (id) => {
       this.asked.push(`remove job ${id}`);
-      return id === '17' ? { done: true } : { done: false, why: 'not-found', reason: `there is no job ${id}` };
+      return id === '17' ? { done: true } : { done: false, why: 'not-found', reason: `there is no schedule ${id}` };
     },
   };
   readonly publisher: OperatorServices['publisher'] = {

@@ -34,6 +34,7 @@ const documentation: Readonly<Record<string, DocumentationPage>> = {
   'temp-topic': topics,
   subscriptions: topics,
   dsub: topics,
+  schedules: { title: 'Schedules', path: 'docs/clients/queues.md#named-schedules' },
   connections: { title: 'Flow control', path: 'docs/clients/flow-control.md' },
   links: { title: 'Networks of brokers', path: 'docs/operate/networks.md' },
   users: { title: 'Security', path: 'docs/operate/security.md' },

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import { Icon } from './parts/icons.tsx';
 import type { IconName } from './parts/icons.tsx';
 import { route } from './route.ts';
-import { administers, logOut, seesBroker, session } from './console-session.ts';
+import { administers, administersHost, logOut, seesBroker, session } from './console-session.ts';
 import { brokerStatus, connectionProblem } from './standing.ts';
 import type { ConnectionProblem } from './standing.ts';
 import { setTheme, theme } from './theme.ts';
@@ -18,6 +18,7 @@ interface ShownEntry {
   /** The page of a single item. */
   readonly single?: string;
   readonly isForAdministrators?: boolean;
+  readonly isForHostAdministrators?: boolean;
   readonly isOfBroker?: boolean;
   /** For the users of virtual hosts, and for administrators, who add the first one. */
   readonly isAboutHosts?: boolean;
@@ -31,6 +32,7 @@ const entries: readonly ShownEntry[] = [
   { page: 'topics', title: 'Topics', icon: 'topics', single: 'topic' },
   { page: 'exchanges', title: 'Exchanges', icon: 'exchanges', single: 'exchange' },
   { page: 'subscriptions', title: 'Durable subscriptions', icon: 'subscriptions', single: 'dsub' },
+  { page: 'schedules', title: 'Schedules', icon: 'schedules', isForHostAdministrators: true },
   { page: 'connections', title: 'Connections', icon: 'connections' },
   { page: 'links', title: 'Network', icon: 'links', isOfBroker: true },
   { page: 'users', title: 'Users', icon: 'users', isForAdministrators: true },
@@ -45,8 +47,9 @@ export function Navigation(): JSX.Element {
   const [isOpen, setOpen] = useState(false);
   const { page: now } = route.value;
   const permitted = entries.filter(
-    ({ isForAdministrators, isOfBroker, isAboutHosts }) =>
+    ({ isForAdministrators, isForHostAdministrators, isOfBroker, isAboutHosts }) =>
       (isForAdministrators !== true || administers()) &&
+      (isForHostAdministrators !== true || administersHost()) &&
       (isOfBroker !== true || seesBroker()) &&
       (isAboutHosts !== true || hasHosts() || administers()),
   );

@@ -49,6 +49,8 @@ export type {
 } from './model/requests.ts';
 export { Broker } from './broker.ts';
 export { isCron } from './schedule/cron.ts';
+export { isJob } from './schedule/job.ts';
+export { isTimeZone } from './schedule/time-zone.ts';
 export { repeatForever as endlessRepeat } from './schedule/turns.ts';
 export type { Advisory, AdvisoryEvent, AdvisoryKind } from './model/advisories.ts';
 export type { JobRemoval } from './master/jobs/job-removal.ts';

@@ -13,12 +13,14 @@ import { hostQueueSchema } from './queues.ts';
 const host: z.ZodType<ListedHost> = z
   .object({
     name: z.string().meta({ description: '`/`: the default host' }),
-    messages: countSchema('Messages and jobs in its queues'),
+    messages: countSchema('Messages and schedules in its queues'),
     bytes: countSchema('Size of their headers and bodies'),
     connections: countSchema('Its connections at the node that answers'),
     maxConnections: countSchema('Limit at each node; 0: none'),
     maxBytes: countSchema('Limit for `bytes`; 0: none'),
-    administers: z.boolean().meta({ description: 'Whether the user may close its connections and remove its jobs' }),
+    administers: z
+      .boolean()
+      .meta({ description: 'Whether the user may close its connections and remove its schedules' }),
   })
   .meta({ id: 'VirtualHost' });
 

@@ -36,24 +36,26 @@ const setTime = {
 
 const job: z.ZodType<JobView> = z
   .object({
-    id: z.string().meta({ description: 'Id of the job; its messages have it in the header `scheduledJobId`' }),
+    id: z.string().meta({ description: 'Id of the schedule; its messages have it in the header `scheduledJobId`' }),
+    name: z.string().meta({ description: 'lockstep-schedule; empty: none' }),
     destination: z.string(),
     nextMs: timestampSchema('Time of the next message; null: it is being sent').nullable(),
     delayMs: z.int().meta({ description: 'AMQ_SCHEDULED_DELAY' }),
     periodMs: z.int().meta({ description: 'AMQ_SCHEDULED_PERIOD' }),
     repeat: z.int().nullable().meta({ description: 'AMQ_SCHEDULED_REPEAT; null: no limit' }),
     cron: z.string().meta({ description: 'AMQ_SCHEDULED_CRON; empty: none' }),
+    timeZone: z.string().meta({ description: 'Time zone of `cron`; empty without `cron`' }),
   })
   .meta({ id: 'Job' });
 
 const listJobs = {
-  summary: 'Jobs that send a message repeatedly, the next to run first',
+  summary: 'Schedules, the next to run first',
   answers: { 200: z.array(job) },
 };
 
 const removeJob = {
-  summary: 'Remove a job, so that it sends no more messages',
-  params: inputOf({ id: z.string().meta({ description: 'Id of the job in the list' }) }),
+  summary: 'Remove a schedule, so that it sends no more messages',
+  params: inputOf({ id: z.string().meta({ description: 'Id of the schedule in the list' }) }),
   answers: { 200: z.object({ done: z.literal(true) }) },
 };
 

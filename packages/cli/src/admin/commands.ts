@@ -214,13 +214,15 @@ export function addOperatingCommands(program: Command): void {
     .action(async (_flags: ClockFlags, command: Command) =>
       (await import('./lists.ts')).setTime(command.optsWithGlobals<ClockFlags>()),
     );
-  const jobs = addJsonCommand(program, 'jobs', 'list the jobs that send a message repeatedly, or remove one').action(
-    async (flags: StatusFlags) => (await import('./lists.ts')).jobs(flags),
-  );
+  const jobs = addJsonCommand(
+    program,
+    'jobs',
+    'list the schedules, which send a message repeatedly or later, or remove one',
+  ).action(async (flags: StatusFlags) => (await import('./lists.ts')).jobs(flags));
   jobs
     .command('remove')
-    .description('remove a job, so that it sends no more messages')
-    .argument('<id>', 'id of the job, as shown by `lockstep jobs`')
+    .description('remove a schedule, so that it sends no more messages')
+    .argument('<id>', 'id of the schedule, as shown by `lockstep jobs`')
     .action(async (id: string, _flags: StatusFlags, command: Command) =>
       (await import('./lists.ts')).removeJob(id, command.optsWithGlobals<StatusFlags>()),
     );

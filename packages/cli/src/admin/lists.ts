@@ -158,26 +158,27 @@ export async function setTime(flags: ClockFlags): Promise<void> {
   printText(flags.json === true ? jsonText(outcome) : text);
 }
 
-/** Example: `every 5 s, 9 times`. */
-function repetitionText({ delayMs, periodMs, repeat, cron }: JobView): string {
+/** Example: `every 5 s, 9 times`. Nodes before 0.6.0 report no time zone and no name. */
+function repetitionText({ delayMs, periodMs, repeat, cron, timeZone }: JobView): string {
   const repetition =
     repeat === 0 ? '' : `every ${formatDuration(periodMs)}${repeat === null ? '' : `, ${repeat} times`}`;
   if (cron === '') return repetition === '' ? `once, after ${formatDuration(delayMs)}` : repetition;
-  return [`cron ${cron}`, ...(repetition === '' ? [] : [repetition])].join(', ');
+  return [`cron ${cron} (${timeZone || 'UTC'})`, ...(repetition === '' ? [] : [repetition])].join(', ');
 }
 
-/** Shows the jobs that send a message repeatedly. */
+/** Shows the schedules. */
 export async function jobs(flags: StatusFlags): Promise<void> {
-  const head = ['job', 'destination', 'next', 'repeated'];
-  await listClients<JobView>(flags, 'jobs', head, 'there are no jobs', (job) => [
+  const head = ['id', 'destination', 'next', 'repeated', 'name'];
+  await listClients<JobView>(flags, 'jobs', head, 'there are no schedules', (job) => [
     job.id,
     job.destination,
     job.nextMs === null ? 'now' : formatTimestamp(job.nextMs),
     repetitionText(job),
+    job.name || '-',
   ]);
 }
 
 export async function removeJob(id: string, flags: StatusFlags): Promise<void> {
   const outcome = await askAdmin(adminUrlOf(flags), 'DELETE', `/api/v1/jobs/${encodeURIComponent(id)}`);
-  printText(flags.json === true ? jsonText(outcome) : `job ${id} is removed: it sends no more messages`);
+  printText(flags.json === true ? jsonText(outcome) : `schedule ${id} is removed: it sends no more messages`);
 }

@@ -103,7 +103,7 @@ function describeQueue({ host, queue }: ReconcileReport['declared'][number]): st
   const name = isRetainedQueue(queue)
     ? `${topicOfRetained(queue)}, retained`
     : isJobQueue(queue)
-      ? 'scheduled jobs'
+      ? 'schedules'
       : isNamedTopic(queue)
         ? `${queue}, for linked brokers`
         : queue;

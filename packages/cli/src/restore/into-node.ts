@@ -201,7 +201,7 @@ function describeState(log: OldLog, index: number): readonly string[] {
   const revision = replica.settings.at(-1)?.revision;
   const kept = [
     formatCount(messages, 'message'),
-    ...(jobs === 0 ? [] : [formatCount(jobs, 'scheduled job')]),
+    ...(jobs === 0 ? [] : [formatCount(jobs, 'schedule')]),
     ...(revision === undefined ? [] : [`revision ${revision} of the settings`]),
   ];
   return [
@@ -238,7 +238,7 @@ async function planImport(
   );
   const lines = [
     `${directory}: node ${owner.node} of broker ${owner.broker} gets the messages of ${file}, with new ids`,
-    `  kept: messages, subscriptions and jobs${settings === null ? '' : ', and the settings'}`,
+    `  kept: messages, subscriptions and schedules${settings === null ? '' : ', and the settings'}`,
     `  lost: pauses and duplicate ids, because the file has no intact state; messages and changes that came later`,
     ...(head['settings'] !== undefined && settings === null
       ? ['  lost: the settings, including all users, because the file is damaged']

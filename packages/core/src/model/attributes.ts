@@ -13,6 +13,20 @@ export interface MessageSchedule {
   readonly repeat: number;
   /** The five fields of a crontab (minute, hour, day of the month, month, day of the week); empty: none. */
   readonly cron: string;
+  /**
+   * With a name, it runs without end: at the times of `cron`, or else at the multiples of `periodMs`. Without both, it
+   * only removes the schedule of that name.
+   */
+  readonly named?: ScheduleName;
+}
+
+/** A schedule with a name replaces the one that has the same name and destination (ADR 0050). */
+export interface ScheduleName {
+  readonly name: string;
+  /** The IANA time zone of `cron`; empty: UTC. */
+  readonly zone: string;
+  /** A hash of the times and the message. A schedule with the same one is not replaced. */
+  readonly digest: string;
 }
 
 /**

@@ -93,6 +93,8 @@ export const featureLevels = {
   memoryPressure: 7,
   /** The settings have `restricted`. */
   restrictedUsers: 7,
+  /** A schedule can have a name and a time zone. */
+  namedSchedules: 7,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

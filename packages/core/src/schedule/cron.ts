@@ -31,7 +31,7 @@ function parseField(text: string, first: number, last: number, names: readonly s
 }
 
 /**
- * The times of a crontab's five fields: minute, hour, day of the month, month, day of the week. In UTC on every node.
+ * The times of a crontab's five fields: minute, hour, day of the month, month, day of the week. In UTC: see `TimeZone`.
  */
 export class Cron {
   readonly #minutes: ReadonlySet<number>;
@@ -69,6 +69,10 @@ export class Cron {
     if (known.length < fields.length) return null;
     const cron = new Cron(known, !day!.startsWith('*') && !weekday.startsWith('*'));
     return cron.after(0) === null ? null : cron;
+  }
+
+  get hasEveryHour(): boolean {
+    return this.#hours.size === 24;
   }
 
   /** Returns the first matching time after `timeMs`, in milliseconds since the epoch. */

@@ -1,9 +1,12 @@
 import { inHostOf, isTopic, jobQueue } from '@lockstep/kernel';
-import type { MessageAttributes } from '../model/attributes.ts';
+import type { MessageAttributes, MessageSchedule } from '../model/attributes.ts';
 import { defaultPriority } from '../model/attributes.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import { noTraits } from '../state/messages/message-traits.ts';
 import type { MessageStore } from '../state/messages/message-store.ts';
+import { scheduleKeyOf } from '../state/messages/schedule-names.ts';
+import type { NamedJob } from '../state/messages/schedule-names.ts';
+import { followsClock } from './turns.ts';
 
 /**
  * True if the message is a job: it is not delivered itself, but sent again whenever it is due. A message that is only
@@ -11,13 +14,28 @@ import type { MessageStore } from '../state/messages/message-store.ts';
  */
 export function isJob(destination: string, attributes: MessageAttributes | null): boolean {
   if (attributes === null || attributes.schedule === null) return false;
-  const { repeat, cron } = attributes.schedule;
-  return repeat > 0 || cron !== '' || splitComposite(destination).some(isTopic);
+  const { schedule } = attributes;
+  return schedule.repeat > 0 || followsClock(schedule) || splitComposite(destination).some(isTopic);
+}
+
+/** True if a schedule with a name only removes the one that has it. */
+export function isScheduleRemoval({ cron, periodMs }: MessageSchedule): boolean {
+  return cron === '' && periodMs === 0;
+}
+
+/** Returns the job that a message with those attributes would replace or remove. */
+export function findNamesake(
+  messages: MessageStore,
+  destination: string,
+  attributes: MessageAttributes | null,
+): NamedJob | undefined {
+  const named = attributes?.schedule?.named;
+  return named && messages.scheduleNames.get(scheduleKeyOf(destination, named.name));
 }
 
 /**
- * Adds a job that was sent at that time. A job with a crontab is due at once, so that the master can calculate its
- * first time.
+ * Adds a job that was sent at that time. One that `followsClock` is due at once, so that the master can calculate its
+ * first time. False: it is not kept, because it only removes its namesake, or is the same.
  */
 export function addJob(
   messages: MessageStore,
@@ -25,17 +43,47 @@ export function addJob(
   position: number,
   size: number,
   timestampMs: number,
-  { schedule }: MessageAttributes,
-): void {
-  const isLater = schedule !== null && schedule.cron === '';
-  const traits = isLater ? { ...noTraits, notBeforeMs: timestampMs + schedule.delayMs } : null;
+  attributes: MessageAttributes,
+): boolean {
+  const schedule = attributes.schedule!;
+  let notBeforeMs = followsClock(schedule) ? 0 : timestampMs + schedule.delayMs;
+  if (schedule.named !== undefined) {
+    const { name, digest } = schedule.named;
+    const old = findNamesake(messages, destination, attributes);
+    let sinceMs = timestampMs;
+    if (old !== undefined) {
+      if (old.digest === digest && !isScheduleRemoval(schedule)) return false;
+      const queue = messages.directory.findJob(old.position)!;
+      // A run of the old job that is in flight will have no effect, so the new job takes over what is due.
+      const dueMs = queue.list.notBeforeMs;
+      if (dueMs === 0) sinceMs = Math.min(old.sinceMs, timestampMs);
+      else if (dueMs <= timestampMs) notBeforeMs = dueMs;
+      messages.dropFound(queue, null);
+    }
+    if (isScheduleRemoval(schedule)) return false;
+    messages.scheduleNames.set({
+      key: scheduleKeyOf(destination, name),
+      position,
+      digest,
+      sinceMs,
+      ranMs: old?.ranMs ?? 0,
+    });
+  }
+  const traits = notBeforeMs === 0 ? null : { ...noTraits, notBeforeMs };
   messages.add(messages.queue(inHostOf(destination, jobQueue)), defaultPriority, position, size, 0, traits);
+  return true;
 }
 
-/** Sets the next due time of a job after a run; 0: the job ends. False: the job does not exist any more. */
-export function advanceJob(messages: MessageStore, position: number, nextMs: number): boolean {
+/** Sets the next due time of a job; 0: the job ends. False: the job does not exist any more. */
+export function advanceJob(messages: MessageStore, position: number, nextMs: number, hasRun: boolean): boolean {
   const queue = messages.directory.findJob(position);
   if (queue === undefined) return false;
+  const named = messages.scheduleNames.at(position);
+  if (named !== undefined) {
+    const ranMs = hasRun ? queue.list.notBeforeMs : named.ranMs;
+    // The next run precedes the last one only after the broker's time was set back.
+    messages.scheduleNames.set({ ...named, ranMs: ranMs < nextMs ? ranMs : 0 });
+  }
   if (nextMs === 0) messages.dropFound(queue, null);
   else {
     queue.list.setNotBefore(nextMs);

@@ -1,5 +1,6 @@
 import type { MessageSchedule } from '../model/attributes.ts';
 import { Cron } from './cron.ts';
+import { TimeZone } from './time-zone.ts';
 
 /** `MessageSchedule.repeat` of an endless series. */
 export const repeatForever: number = Number.MAX_SAFE_INTEGER;
@@ -11,12 +12,9 @@ export const repeatForever: number = Number.MAX_SAFE_INTEGER;
 const arrearsMaxMs = 60_000;
 
 /** Returns the next due time of a job after the one at `dueMs`; 0: none. */
-export function nextRun(
-  { delayMs, periodMs, repeat, cron: text }: MessageSchedule,
-  sentMs: number,
-  dueMs: number,
-  nowMs: number,
-): number {
+export function nextRun(schedule: MessageSchedule, sentMs: number, dueMs: number, nowMs: number): number {
+  const { delayMs, periodMs, repeat, cron: text, named } = schedule;
+  if (named !== undefined) return firstRun(schedule, Math.max(dueMs, nowMs - arrearsMaxMs));
   const cron = text === '' ? null : Cron.parse(text);
   // With a crontab, a new series begins at each matching time and ends with the next one.
   const beganMs = cron === null ? sentMs : (cron.upTo(dueMs - delayMs) ?? sentMs);
@@ -27,12 +25,19 @@ export function nextRun(
   const nextMs = Math.min(againMs, beginMs);
   if (nextMs === Infinity) return 0;
   if (cron === null || nextMs > nowMs - arrearsMaxMs) return nextMs;
-  return firstRun(cron, delayMs, nowMs - arrearsMaxMs);
+  return firstRun(schedule, nowMs - arrearsMaxMs);
 }
 
-/** Returns the first due time of a job with a crontab after `afterMs`; 0: none. */
-export function firstRun(cron: Cron, delayMs: number, afterMs: number): number {
-  const beginMs = cron.after(afterMs);
+/** True if the clock decides when the job runs, and not the time of its SEND. */
+export function followsClock({ cron, named }: MessageSchedule): boolean {
+  return cron !== '' || named !== undefined;
+}
+
+/** Returns the first due time after `afterMs` of a job that `followsClock`; 0: none. This node must know its zone. */
+export function firstRun({ cron: text, delayMs, periodMs, named }: MessageSchedule, afterMs: number): number {
+  if (text === '') return (Math.floor(afterMs / periodMs) + 1) * periodMs;
+  const cron = Cron.parse(text)!;
+  const beginMs = named?.zone ? TimeZone.named(named.zone)!.after(cron, afterMs) : cron.after(afterMs);
   return beginMs === null ? 0 : beginMs + delayMs;
 }
 

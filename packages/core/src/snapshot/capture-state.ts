@@ -2,6 +2,7 @@ import type { Stored } from '../state/declarations/declarations.ts';
 import type { DuplicateLimits } from '../state/messages/duplicate-ids.ts';
 import type { CapturedDuplicateIds } from '../state/messages/id-history.ts';
 import type { PendingCopy } from '../state/messages/pending-copies.ts';
+import type { NamedJob } from '../state/messages/schedule-names.ts';
 import type { RecoveryHistory } from '../model/recovery.ts';
 import type { SettingsRevision } from '../state/settings-history.ts';
 import type { TransactionPart, ProposalSequenceView } from '../state/nodes/proposal-sequence-state.ts';
@@ -32,6 +33,7 @@ export interface CapturedState {
   readonly accounts: Iterable<CapturedAccount>;
   readonly streamStore: Iterable<StreamItem>;
   readonly hostRemovals: readonly (readonly [host: string, position: number])[];
+  readonly scheduleNames: readonly NamedJob[];
   readonly parts: readonly TransactionPart[];
   /** In no particular order. */
   readonly sequences: readonly ProposalSequenceView[];
@@ -65,6 +67,7 @@ export function captureState(state: ReplicatedState): CapturedState {
     accounts: captureAccounts(state.accounts),
     streamStore: captureStreams(state.messages.streams),
     hostRemovals: [...state.hostRemovals],
+    scheduleNames: [...state.messages.scheduleNames.all()],
     parts: parts.slice(),
     sequences,
     queues: new QueueCapture(state.messages),

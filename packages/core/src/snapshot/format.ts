@@ -41,6 +41,8 @@ export const sectionType = {
   /** A piece of the `RecoveryHistory` as JSON, and its last piece. From feature level 6. */
   recoveriesPiece: 100,
   recoveriesEnd: 101,
+  /** See `ScheduleNames`. From feature level 7. */
+  scheduleNames: 110,
 } as const;
 
 /** The lowest bits of a number that also contains the counted deliveries, `nonPersistentFlag` and the lost connections, times `countScale`. */

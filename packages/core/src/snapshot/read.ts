@@ -141,6 +141,8 @@ export class StateSnapshotReader {
       case sectionType.hostRemovals:
         while (input.at < input.end) this.#state.hostRemovals.set(decodeText(input.prefixed()), input.number());
         break;
+      case sectionType.scheduleNames:
+        return this.#scheduleNames(input);
       case sectionType.queue:
         this.#beginQueue(this.#names.read(input), input.number(), input.byte() === 1);
         break;
@@ -189,6 +191,14 @@ export class StateSnapshotReader {
   #removingHosts(input: ByteReader): void {
     const { settings } = this.#state;
     while (input.at < input.end) settings.removingHosts = [...settings.removingHosts, decodeText(input.prefixed())];
+  }
+
+  #scheduleNames(input: ByteReader): void {
+    while (input.at < input.end) {
+      const [key, digest] = [input.text(), input.text()];
+      const [position, sinceMs, ranMs] = [input.number(), input.number(), input.number()];
+      this.#state.messages.scheduleNames.set({ key, digest, position, sinceMs, ranMs });
+    }
   }
 
   #owners(input: ByteReader): void {

@@ -88,6 +88,10 @@ export class StateSnapshot implements Iterable<Uint8Array> {
       this.#section.prefixed(encodeText(host));
       this.#section.number(position);
     });
+    yield* this.#runs(sectionType.scheduleNames, this.#capture.scheduleNames, (job) => {
+      for (const text of [job.key, job.digest]) this.#section.text(text);
+      for (const number of [job.position, job.sinceMs, job.ranMs]) this.#section.number(number);
+    });
     for (const queue of this.#capture.queues.sorted())
       if (this.#capture.hasForwardQueues || !isForwardQueue(queue.name)) yield* this.#queue(queue);
     this.#beginSection(sectionType.end);

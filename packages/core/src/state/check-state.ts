@@ -1,7 +1,7 @@
 import { assert, hostOf } from '@lockstep/kernel';
 import { deadLetterBytesOf } from '../model/dead-letter-reason.ts';
 import { CostAccount } from './limits/cost-account.ts';
-import { recordOverheadBytes } from './limits/costs.ts';
+import { recordOverheadBytes, scheduleNameBytesOf } from './limits/costs.ts';
 import { removedSlot, sharedFlag } from './messages/message-chunk.ts';
 import type { MessageChunk } from './messages/message-chunk.ts';
 import type { TransactionPart } from './nodes/proposal-sequence-state.ts';
@@ -167,6 +167,10 @@ function checkCosts(state: ReplicatedState, recount: Recount, parts: readonly Tr
     for (let from = 0; list.findFrom(from); from = list.position + 1)
       expected.all.heapBytes += deadLetterBytesOf(list.deadLetter?.reason ?? '');
     if (isStream) expected.streams.addMessages(list.length, bytes, overheadBytes, 1, name);
+  }
+  for (const { key, position } of state.messages.scheduleNames.all()) {
+    assert(state.messages.directory.findJob(position) !== undefined, 'a name has outlived its job');
+    for (const cost of [expected.all, expected.ofHost(hostOf(key))]) cost.heapBytes += scheduleNameBytesOf(key);
   }
   for (const size of recount.sizes.values()) expected.all.bytes += size;
   for (const { size } of parts) expected.all.addMessages(1, size, recordOverheadBytes, 0);

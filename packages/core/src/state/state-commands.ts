@@ -81,7 +81,7 @@ export class StateCommands {
         this.#messages.enqueue(position, input);
         return true;
       case commandType.fire:
-        if (!advanceJob(state.messages, input.number(), input.number())) return false;
+        if (!advanceJob(state.messages, input.number(), input.number(), true)) return false;
         input.skip(1);
         this.#messages.enqueue(position, input);
         return true;
@@ -192,7 +192,7 @@ export class StateCommands {
       case commandType.unbind:
         return applyUnbind(this.#state, this.#names, input);
       case commandType.postpone:
-        advanceJob(this.#state.messages, input.number(), input.number());
+        advanceJob(this.#state.messages, input.number(), input.number(), false);
         return;
       case commandType.link:
         this.#links.apply(position, input);

@@ -279,6 +279,10 @@ export class ImportService {
     const { limits, broker, sendsRefused } = this.#ports;
     // The message would become a part of the next import.
     if (running.messages.isVoid) return interrupted;
+    if (message.attributes?.schedule?.named !== undefined && this.#ports.level() < featureLevels.namedSchedules)
+      return refusal(
+        `named schedules need feature level ${featureLevels.namedSchedules}: upgrade and start all members first`,
+      );
     const refused = sendsRefused();
     if (refused !== null) return refusal(refused);
     if (broker.replica.storeBytes > limits.storeBytesMax)

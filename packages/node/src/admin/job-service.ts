@@ -10,6 +10,8 @@ import type { JobOutcome } from './types.ts';
 /** A scheduled message, as an item of `GET /api/v1/jobs`. */
 export interface JobView {
   readonly id: string;
+  /** Empty: it has none. */
+  readonly name: string;
   readonly destination: string;
   /**
    * The next time at which it is sent, by the broker's time in milliseconds since the epoch; null while it is being
@@ -22,6 +24,8 @@ export interface JobView {
   /** Null: it repeats without end. */
   readonly repeat: number | null;
   readonly cron: string;
+  /** The time zone of `cron`; empty without one. */
+  readonly timeZone: string;
 }
 
 export interface JobServicePorts {
@@ -45,7 +49,7 @@ const pollMs = 20;
 const notMaster: JobOutcome = {
   done: false,
   why: 'no-leader',
-  reason: 'no master that can delete jobs has answered: check the master and its version with `lockstep status`',
+  reason: 'no master that can delete schedules has answered: check the master and its version with `lockstep status`',
 };
 
 /** Lists the jobs of scheduled messages as this node knows them, and lets the master delete jobs. */
@@ -98,7 +102,7 @@ export class JobService {
 }
 
 function notCommitted(host: string): JobOutcome {
-  const reason = `the change was not committed in time: check with \`lockstep jobs${hostOption(host)}\` whether the job still exists, and try again`;
+  const reason = `the change was not committed in time: check with \`lockstep jobs${hostOption(host)}\` whether the schedule still exists, and try again`;
   return { done: false, why: 'busy', reason };
 }
 
@@ -106,20 +110,22 @@ function unknownJob(id: string, host: string): JobOutcome {
   return {
     done: false,
     why: 'not-found',
-    reason: `there is no job ${id}: \`lockstep jobs${hostOption(host)}\` lists them`,
+    reason: `there is no schedule ${id}: \`lockstep jobs${hostOption(host)}\` lists them`,
   };
 }
 
 function jobView({ position, nextMs }: ScheduledJob, record: Uint8Array): JobView {
   const { attributes } = readMessage(record, { position, destination: jobQueue, deadLetter: null });
-  const { delayMs = 0, periodMs = 0, repeat = 0, cron = '' } = attributes?.schedule ?? {};
+  const { delayMs = 0, periodMs = 0, repeat = 0, cron = '', named } = attributes?.schedule ?? {};
   return {
     id: String(position),
+    name: named?.name ?? '',
     destination: inspectCommand(record)?.queue ?? '',
     nextMs: nextMs === 0 ? null : nextMs,
     delayMs,
     periodMs,
     repeat: repeat === endlessRepeat ? null : repeat,
     cron,
+    timeZone: cron === '' ? '' : named?.zone || 'UTC',
   };
 }

@@ -1,12 +1,22 @@
-import type { Mastership, MessageFilter, ProposedAdminWork, QueueAdmin, Replica, StatusReader } from '@lockstep/core';
-import { readMessage } from '@lockstep/core';
+import type {
+  BrowsedMessage,
+  Mastership,
+  MessageFilter,
+  ProposedAdminWork,
+  QueueAdmin,
+  Replica,
+  StatusReader,
+} from '@lockstep/core';
+import { inspectCommand, isJob, readMessage } from '@lockstep/core';
 import {
   compareNames,
   defaultHost,
   hostOf,
+  inHostOf,
   isForwardQueue,
   isJobQueue,
   isWholeHostName,
+  jobQueue,
   runInTurns,
   sortInSteps,
 } from '@lockstep/kernel';
@@ -181,7 +191,9 @@ export class QueueWork {
       const reason = `${order.queue} is still getting ${formatQuantity(arriving, 'message')} from an earlier move or import: try again in a moment`;
       return { done: false, why: 'busy', reason, messages: 0 };
     }
-    const queue = order.type === 'retry' ? '' : order.queue;
+    // The delayed messages of a stream wait in the queue of jobs.
+    const hasJobs = order.type === 'delete' && broker.status.describeQueue(order.queue).stream !== undefined;
+    const queue = order.type === 'retry' ? '' : hasJobs ? inHostOf(order.queue, jobQueue) : order.queue;
     const left = order.type === 'move' ? order.count : null;
     return { done: true, messages: 0, next: { queue, from: 0, through: broker.replica.applied, left } };
   }
@@ -189,7 +201,7 @@ export class QueueWork {
   #refusal(order: QueueAdminRequest): Failure | null {
     // No list shows this queue, so nobody would see why the jobs have stopped.
     if ((order.type === 'pause' || order.type === 'move') && isJobQueue(order.queue)) {
-      const reason = `${order.queue} holds the scheduled jobs, and is no queue to ${order.type}: \`lockstep jobs\` lists and deletes them`;
+      const reason = `${order.queue} holds the schedules, and is no queue to ${order.type}: \`lockstep jobs\` lists and deletes them`;
       return { done: false, why: 'refused', reason };
     }
     if (isForwardQueue(order.queue ?? '')) {
@@ -216,7 +228,7 @@ export class QueueWork {
 
   /** The queues that the request concerns, starting with the cursor's. */
   *#queuesOf(order: QueueAdminRequest, cursor: QueueAdminCursor): Steps<readonly string[]> {
-    if (order.type !== 'retry') return order.queue === null ? [] : [order.queue];
+    if (order.type !== 'retry') return order.queue === null ? [] : [...new Set([cursor.queue, order.queue])];
     const host = order.queue === null ? (order.host ?? defaultHost) : hostOf(order.queue);
     const names: string[] = [];
     for (const { name, depth } of this.#ports.broker.status.eachQueue()) {
@@ -230,6 +242,7 @@ export class QueueWork {
     const { queue, from, through, left } = cursor;
     const queueAdmin = this.#ports.broker.master?.queueAdmin ?? null;
     if (queueAdmin === null) return notMaster;
+    if (order.type === 'delete' && queue !== order.queue) return this.#dropDelayed(order.queue, cursor);
     const cameFrom = order.type === 'retry' && order.queue !== null && order.queue !== queue ? order.queue : null;
     const of = order.type !== 'retry' ? 'all' : cameFrom === null ? 'dead' : { cameFrom };
     const selector = order.type === 'move' ? order.selector : null;
@@ -255,13 +268,32 @@ export class QueueWork {
     return typeof done === 'number' ? { messages: done, next, withoutOrigin } : done;
   }
 
-  /** Moves the messages on one page of the queue that match the selector. */
-  async #moveSelected(
-    to: string,
-    selector: string,
+  #moveSelected(to: string, selector: string, cursor: QueueAdminCursor): Promise<StepResult> {
+    const filter = this.#ports.filterOf(selector);
+    return this.#changePage(
+      cursor,
+      (one, record) =>
+        one.state === 'ready' && filter.matches(readMessage(record, one), one.redelivered, one.count + 1),
+      (queueAdmin, positions) => queueAdmin.move(cursor.queue, positions, to),
+    );
+  }
+
+  /** Deletes the jobs that are delayed messages of the stream. Those that repeat go on, like other producers. */
+  #dropDelayed(stream: string, cursor: QueueAdminCursor): Promise<StepResult> {
+    return this.#changePage(
+      cursor,
+      (one, record) => inspectCommand(record)?.queue === stream && !isJob(stream, readMessage(record, one).attributes),
+      (queueAdmin, positions) => queueAdmin.drop(cursor.queue, positions, true, 'deleted'),
+    );
+  }
+
+  /** Changes the messages on one page of the queue that are selected by their records. */
+  async #changePage(
     { queue, from, through, left }: QueueAdminCursor,
+    selects: (message: BrowsedMessage, record: Uint8Array) => boolean,
+    change: (queueAdmin: QueueAdmin, positions: readonly number[]) => ProposedAdminWork | null,
   ): Promise<StepResult> {
-    const { broker, records, filterOf } = this.#ports;
+    const { broker, records } = this.#ports;
     const page = broker.master?.queueAdmin?.browse(queue, from, readMessagesMax);
     if (page === undefined) return notMaster;
     let bytes = 0;
@@ -273,16 +305,11 @@ export class QueueWork {
     const last = checked.at(-1);
     if (last === undefined) return { messages: 0, next: null };
     const late = broker.master?.queueAdmin?.findLateArrivals(queue, through);
-    const ready = checked.filter(({ state, position }) => state === 'ready' && late?.has(position) !== true);
-    const found = await records.readPayloads(ready.map(({ position }) => position));
-    const filter = filterOf(selector);
-    const matching = ready.filter((one, i) => {
-      const record = found[i];
-      if (!(record instanceof Uint8Array)) return false;
-      return filter.matches(readMessage(record, one), one.redelivered, one.count + 1);
-    });
+    const older = checked.filter(({ position }) => late?.has(position) !== true);
+    const found = await records.readPayloads(older.map(({ position }) => position));
+    const matching = older.filter((one, i) => found[i] instanceof Uint8Array && selects(one, found[i]));
     const positions = matching.slice(0, left ?? Infinity).map(({ position }) => position);
-    const done = await this.proposeAndWait((queueAdmin) => queueAdmin.move(queue, positions, to));
+    const done = await this.proposeAndWait((queueAdmin) => change(queueAdmin, positions));
     // Some of the chosen messages may be gone by now. Others on this page then take their place.
     const examined = positions.length < matching.length ? positions.at(-1)! : last.position;
     return typeof done === 'number' ? { messages: done, next: examined + 1 } : done;

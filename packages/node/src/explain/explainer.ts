@@ -244,7 +244,7 @@ export class Explainer {
       return { subject: name, kind, summary: 'gone to another broker', reasons: left };
     }
     if (isJobQueue(message.destination)) {
-      const summary = `a scheduled job: ${formatCommand('jobs', message.destination, '')} shows its destination`;
+      const summary = `a schedule: ${formatCommand('jobs', message.destination, '')} shows its destination`;
       return { subject: name, kind, summary, reasons: [...messageReasons(message, null, input), ...nodeProblems] };
     }
     const dispatch = broker.status.describeQueue(message.destination).dispatch;

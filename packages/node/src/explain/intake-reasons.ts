@@ -30,7 +30,7 @@ function boundReason(bound: ReachedBound, intake: IntakeUsage): Reason | null {
     }
     case 'heap-full': {
       const text =
-        'new queues, subscriptions and jobs are refused: the existing ones take their share of the heap. Delete those that are not needed, or give all nodes a larger heap';
+        'new queues, subscriptions and schedules are refused: the existing ones take their share of the heap. Delete those that are not needed, or give all nodes a larger heap';
       return { code, text };
     }
     case 'streams-full': {

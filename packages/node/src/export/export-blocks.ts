@@ -171,11 +171,17 @@ function toImportedMessage(
     return { ...message, ...originalTopicOf(live, record, stored.topic ?? null) };
   // The exported job continues from its current state: its next time becomes its first one.
   const { delayMs, periodMs, repeat } = schedule;
-  const runsDone =
-    periodMs === 0 || schedule.cron !== '' ? 0 : Math.round((notBeforeMs - timestampMs - delayMs) / periodMs);
-  const attributesLeft = { ...attributes!, schedule: { ...schedule, repeat: Math.max(0, repeat - runsDone) } };
+  const followsClock = schedule.cron !== '' || schedule.named !== undefined;
+  const runsDone = periodMs === 0 || followsClock ? 0 : Math.round((notBeforeMs - timestampMs - delayMs) / periodMs);
   // The first time of a crontab is later than the time at which the message was sent.
-  const sentMs = notBeforeMs === 0 ? timestampMs : notBeforeMs - delayMs - (schedule.cron === '' ? 0 : 1);
+  const sentMs = notBeforeMs === 0 ? timestampMs : notBeforeMs - delayMs - (followsClock ? 1 : 0);
+  // Each run lives as long as the time between these two.
+  const expiresAtMs = attributes!.expiresAtMs && Math.max(1, attributes!.expiresAtMs + sentMs - timestampMs);
+  const attributesLeft = {
+    ...attributes!,
+    expiresAtMs,
+    schedule: { ...schedule, repeat: Math.max(0, repeat - runsDone) },
+  };
   const sentTo = inspectCommand(record)?.queue ?? queue;
   return { ...message, queue: sentTo, timestampMs: sentMs, attributes: attributesLeft };
 }

@@ -8,6 +8,7 @@ import {
   Selector,
   splitComposite,
   isCron,
+  endlessRepeat,
   noAttributes,
   priorityMax,
 } from '@lockstep/core';
@@ -430,10 +431,19 @@ const validators: Readonly<Record<keyof MessageAttributes, (value: unknown) => b
 
 function isSchedule(value: unknown): value is MessageSchedule {
   if (typeof value !== 'object' || value === null) return false;
-  const { delayMs, periodMs, repeat, cron, ...others } = value as Fields;
+  const { delayMs, periodMs, repeat, cron, named, ...others } = value as Fields;
   const numbers = [delayMs, periodMs, repeat];
   const isRepeatable = typeof cron === 'string' && (cron === '' || isCron(cron));
+  // A named schedule repeats without end, by its crontab or else by its period.
+  const isEndless = cron === '' ? periodMs !== 0 && repeat === endlessRepeat : periodMs === 0 && repeat === 0;
+  if (named !== undefined && !(isScheduleName(named) && isEndless && delayMs === 0)) return false;
   return numbers.every((number) => isNatural(number)) && isRepeatable && Object.keys(others).length === 0;
+}
+
+function isScheduleName(value: unknown): boolean {
+  const { name, zone, digest, ...others } = (value ?? {}) as Fields;
+  const isShort = (text: unknown): boolean => typeof text === 'string' && text.length < 256;
+  return [name, zone, digest].every(isShort) && Object.keys(others).length === 0;
 }
 
 /** Parses the result of `exportAttributes`. Undefined if it is invalid. */

@@ -33,7 +33,7 @@ function serviceOf(turns: number): JobService {
 
 t.test('the master removes a job and answers when the removal is complete', async (t) => {
   t.same(await serviceOf(3).remove('17'), { done: true });
-  t.match(await serviceOf(0).remove('18'), { done: false, why: 'not-found', reason: /^there is no job 18/ });
+  t.match(await serviceOf(0).remove('18'), { done: false, why: 'not-found', reason: /^there is no schedule 18/ });
   t.match(await serviceOf(Infinity).remove('17'), { done: false, why: 'busy' });
 });
 

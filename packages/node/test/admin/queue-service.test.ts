@@ -123,7 +123,7 @@ t.test('a purge stops if the master has forgotten which messages have entered si
 t.test('the queue of the jobs is neither paused nor moved, but can be resumed', async (t) => {
   const { carryOut } = await start();
   const queue = '/scheduled/jobs';
-  t.match(await carryOut({ type: 'pause', queue }), { why: 'refused', reason: /holds the scheduled jobs/ });
+  t.match(await carryOut({ type: 'pause', queue }), { why: 'refused', reason: /holds the schedules/ });
   t.match(await carryOut({ type: 'move', queue, to: '/queue/q', selector: null, count: null }), { why: 'refused' });
   t.match(await carryOut({ type: 'resume', queue }), { done: true });
 });

@@ -119,7 +119,7 @@ export const sendKinds: Readonly<Record<SendKind, KindDescription>> = {
     'a request for [statistics](../clients/request-reply.md#ask-for-the-size-of-a-queue), or a new token',
   ),
   jobCommand: describeCommand(
-    'job command',
+    'scheduler command',
     'gets a command',
     '`/topic/ActiveMQ.Scheduler.Management` with `AMQ_SCHEDULER_ACTION`',
   ),

@@ -140,7 +140,7 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
       ['dead-letter-error', 'Dead letters only: `error` of the last NACK, or the refusal of the reply.'],
       ['x-lockstep-route', '`withheld`: the message is in a queue `A::Q`, and its sender may not write to `Q`.'],
       ['original-destination', "Dead letters and messages in a virtual topic's queue: where the message was sent."],
-      ['scheduledJobId', 'Repeated messages only: identifies the job for `AMQ_SCHEDULER_ACTION:REMOVE`.'],
+      ['scheduledJobId', 'Repeated messages only: identifies the schedule for `AMQ_SCHEDULER_ACTION:REMOVE`.'],
       [
         'lockstep-copy-of',
         'Messages with a `duplicate-id` only: lets a client send the message again with the same headers.',

@@ -12,11 +12,11 @@ export const jobHeaders: HeaderTable<JobHeaders> = {
   action: optionalHeader(
     'AMQ_SCHEDULER_ACTION',
     choiceType(['REMOVE', 'REMOVEALL']),
-    'To `/topic/ActiveMQ.Scheduler.Management`: deletes the job `scheduledJobId`, or all jobs: see [jobs](../clients/queues.md#scheduled-and-repeated-messages).',
+    'To `/topic/ActiveMQ.Scheduler.Management`: deletes the schedule `scheduledJobId`, or all: see [schedules](../clients/queues.md#scheduled-and-repeated-messages).',
   ),
   job: optionalHeader(
     'scheduledJobId',
     textType(),
-    'With `AMQ_SCHEDULER_ACTION:REMOVE`: the job, as identified in its messages.',
+    'With `AMQ_SCHEDULER_ACTION:REMOVE`: the schedule, as identified in its messages.',
   ),
 };

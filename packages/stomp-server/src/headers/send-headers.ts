@@ -1,3 +1,5 @@
+import { isTimeZone } from '@lockstep/core';
+
 import { optionalHeader, headerRule } from './header-rule.ts';
 import { booleanType, INT_MAX, integerType, millisecondsType, choiceType, textType } from './header-type.ts';
 import type { HeaderTable } from './header-rule.ts';
@@ -20,7 +22,13 @@ const timeOrNone: HeaderType<number> = {
   parse: (value) => (/^ *-\d+ *$/.test(value) ? 0 : millisecondsType.parse(value)),
 };
 
+const timeZone: HeaderType<string> = {
+  allowed: 'an IANA time zone, such as Europe/Berlin',
+  parse: (value) => (isTimeZone(value.trim()) ? value.trim() : undefined),
+};
+
 export const duplicateIdBytesMax = 255;
+const scheduleNameBytesMax = 200;
 
 export interface SendHeaders {
   readonly isPersistent: boolean | null;
@@ -34,6 +42,9 @@ export interface SendHeaders {
   /** Infinity: no limit. */
   readonly repeat: number;
   readonly cron: string;
+  readonly scheduleName: string;
+  readonly timeZone: string;
+  readonly removedSchedule: string;
   readonly group: string;
   readonly duplicateId: string;
   readonly copyOf: string;
@@ -87,7 +98,25 @@ export const sendHeaders: HeaderTable<SendHeaders> = {
     'AMQ_SCHEDULED_CRON',
     textType(),
     '',
-    'When the message is sent, as the five fields of a crontab, in UTC.',
+    'When the message is sent, as the five fields of a crontab. The default time zone is UTC.',
+  ),
+  scheduleName: headerRule(
+    'lockstep-schedule',
+    textType(scheduleNameBytesMax),
+    '',
+    'Creates or replaces the [schedule of this name](../clients/queues.md#named-schedules). It needs `AMQ_SCHEDULED_CRON` or `AMQ_SCHEDULED_PERIOD`.',
+  ),
+  timeZone: headerRule(
+    'lockstep-time-zone',
+    timeZone,
+    '',
+    'With `lockstep-schedule`: the time zone of `AMQ_SCHEDULED_CRON`.',
+  ),
+  removedSchedule: headerRule(
+    'lockstep-unschedule',
+    textType(scheduleNameBytesMax),
+    '',
+    'Removes the schedule of this name, if the destination has one. The SEND delivers nothing.',
   ),
   group: headerRule(
     ['JMSXGroupID', '_AMQ_GROUP_ID'],

@@ -31,6 +31,10 @@ const schedule: Treatments = {
   jobCommand: refusedWith('Send the command when it is due.'),
 };
 
+const notTemporary = refusedWith('A named schedule would outlive it. Use a queue or a topic.');
+const namedSchedule: Treatments = { ...schedule, temporaryQueue: notTemporary, temporaryTopic: notTemporary };
+const yearly = { AMQ_SCHEDULED_CRON: '0 0 1 1 *' };
+
 const sendUses: HeaderUses<typeof sendHeaders, SendKind> = {
   isPersistent: {
     example: 'false',
@@ -51,6 +55,9 @@ const sendUses: HeaderUses<typeof sendHeaders, SendKind> = {
   periodMs: { example: '1000', treatments: schedule },
   repeat: { example: '2', others: { AMQ_SCHEDULED_PERIOD: '100' }, treatments: schedule },
   cron: { example: '0 0 1 1 *', isAsked: (cron) => cron.trim() !== '', treatments: schedule },
+  scheduleName: { example: 'report', others: yearly, treatments: namedSchedule },
+  timeZone: { example: 'Asia/Tokyo', others: { 'lockstep-schedule': 'report', ...yearly }, treatments: namedSchedule },
+  removedSchedule: { example: 'report', treatments: namedSchedule },
   group: { example: 'g', treatments: grouping },
   duplicateId: { example: 'd', treatments: everyMessage },
   // The value ends with the checksum of the id.

@@ -6,8 +6,8 @@ import { inspectCommand } from '../../model/commands/inspect.ts';
 import { writeJobRun, writeJobPostponement } from '../../model/commands/schedule.ts';
 import type { Message } from '../../model/effects.ts';
 import { readMessage } from '../../model/read-message.ts';
-import { Cron } from '../../schedule/cron.ts';
-import { repeatForever, firstRun } from '../../schedule/turns.ts';
+import { isTimeZone } from '../../schedule/time-zone.ts';
+import { repeatForever, firstRun, followsClock } from '../../schedule/turns.ts';
 import { MasterRecordReader } from '../messages/master-record-reader.ts';
 import type { MasterContext } from '../master-context.ts';
 
@@ -46,7 +46,7 @@ const jobsPerRead = 256;
 const bytesPerRead = 8 * 1024 * 1024;
 
 /**
- * Corrects jobs after the broker's time was set, as if it had always been right. A job with a crontab is due at its
+ * Corrects jobs after the broker's time was set, as if it had always been right. A job that `followsClock` is due at its
  * next time from now; any other job keeps its remaining delay. The number of past runs follows only from a job's times.
  * A repeated job therefore continues as a new job with the remaining repetitions.
  */
@@ -119,9 +119,9 @@ export class JobCorrection {
     const nowMs = this.#context.now();
     const message = readMessage(record, { position: job, destination: jobQueue, deadLetter: null });
     const schedule = message.attributes?.schedule ?? null;
-    if (schedule === null) return postponed(job, dueMs + byMs);
+    if (schedule === null || !isTimeZone(schedule.named?.zone ?? '')) return postponed(job, dueMs + byMs);
     const { cron, delayMs, periodMs, repeat } = schedule;
-    if (cron !== '') return postponed(job, firstRun(Cron.parse(cron)!, delayMs, nowMs));
+    if (followsClock(schedule)) return postponed(job, firstRun(schedule, nowMs));
     if (periodMs === 0 || repeat === 0) return postponed(job, dueMs + byMs);
     const done = Math.round((dueMs - message.timestampMs - delayMs) / periodMs);
     const remaining = repeat === repeatForever ? repeatForever : Math.max(0, repeat - done);

@@ -12,8 +12,8 @@ import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
 import type { Message } from '../../model/effects.ts';
 import { readMessage } from '../../model/read-message.ts';
 import { RecordCache } from '../messages/record-cache.ts';
-import { Cron } from '../../schedule/cron.ts';
-import { firstRun, nextRun } from '../../schedule/turns.ts';
+import { isTimeZone } from '../../schedule/time-zone.ts';
+import { firstRun, followsClock, nextRun } from '../../schedule/turns.ts';
 import { WaitingJobs } from './waiting-jobs.ts';
 import type { MasterContext } from '../master-context.ts';
 
@@ -24,7 +24,8 @@ const runningBytesMax = 16 * 1024 * 1024;
 const retryMs = 200;
 
 interface JobRun {
-  readonly command: Uint8Array;
+  /** Null: this node does not know the job's time zone, so the job waits for another master. */
+  readonly command: Uint8Array | null;
   /** The job ends with this run, and its room is free then. */
   readonly isLast: boolean;
   /** The line in which it waits if it is refused. It begins with the destination; empty: it sends nothing. */
@@ -150,7 +151,7 @@ export class Schedules implements ConsumerNode {
     if (run === null) return false;
     const { command, line, isLast } = run;
     const isNext = isWaiting || !this.#waiting.has(line);
-    if (isNext && limits.admitRun(command, queue.name, isLast ? [position] : []) === null) {
+    if (isNext && command !== null && limits.admitRun(command, queue.name, isLast ? [position] : []) === null) {
       if (!this.#propose(queue.name, position, command)) return false;
       if (isTopic(line)) this.#context.router.reportMissed();
     } else if (isWaiting) return false;
@@ -161,7 +162,7 @@ export class Schedules implements ConsumerNode {
 
   /** Null: the queues of its topic are not known in this turn. */
   #runOf(job: LogPosition, record: Uint8Array, dueMs: number): JobRun | null {
-    const { now, names, router } = this.#context;
+    const { state, now, names, router } = this.#context;
     const message = readMessage(record, { position: job, destination: jobQueue, deadLetter: null });
     const schedule = message.attributes?.schedule ?? null;
     const out = new ByteWriter(0);
@@ -170,9 +171,11 @@ export class Schedules implements ConsumerNode {
       writeJobPostponement(out, { job, nextMs: 0 });
       return { command: out.view(0, out.length), isLast: false, line: '' };
     }
-    if (schedule.cron !== '' && dueMs === 0) {
-      const nextMs = firstRun(Cron.parse(schedule.cron)!, schedule.delayMs, message.timestampMs);
-      writeJobPostponement(out, { job, nextMs });
+    const zone = schedule.named?.zone ?? '';
+    if (!isTimeZone(zone)) return { command: null, isLast: false, line: zone };
+    if (followsClock(schedule) && dueMs === 0) {
+      const { sinceMs = message.timestampMs, ranMs = 0 } = state.messages.scheduleNames.at(job) ?? {};
+      writeJobPostponement(out, { job, nextMs: firstRun(schedule, Math.max(sinceMs, ranMs)) });
       return { command: out.view(0, out.length), isLast: false, line: '' };
     }
     const sentTo = inspectCommand(record)?.queue ?? '';

@@ -17,9 +17,15 @@ import type { QueueAmounts } from '../../model/destinations/queue-amounts.ts';
 import { readRouteTopic } from '../../model/destinations/topic-route.ts';
 import type { BrokerOptions } from '../../model/options.ts';
 import { isStreamByPolicy, policyStream, retainedBinding } from '../../model/stream-rules.ts';
-import { isJob } from '../../schedule/job.ts';
+import { findNamesake, isJob, isScheduleRemoval } from '../../schedule/job.ts';
 import { Cost } from '../../state/limits/cost-account.ts';
-import { declarationBytesOf, overheadBytesOf, recordOverheadBytes } from '../../state/limits/costs.ts';
+import {
+  declarationBytesOf,
+  overheadBytesOf,
+  recordOverheadBytes,
+  scheduleNameBytesOf,
+} from '../../state/limits/costs.ts';
+import { scheduleKeyOf } from '../../state/messages/schedule-names.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
 import { receiversOf, streamGrowthOf } from '../../state/streams/stream-growth.ts';
 import { retainShare, streamShare } from './bounds.ts';
@@ -89,6 +95,17 @@ export class NetCost {
     let recordBytes = 0;
     this.destination ||= destination;
     this.writtenBytes += size + count * recordOverheadBytes;
+    if (attributes?.schedule?.named !== undefined) {
+      const old = findNamesake(state.messages, destination, attributes);
+      const isRemoval = isScheduleRemoval(attributes.schedule);
+      this.isExchange ||= old !== undefined;
+      // What the old job frees pays for nothing else, because several commands in flight can name it.
+      const addedBytes = old && !isRemoval ? size - state.messages.directory.findJob(old.position)!.list.size : 0;
+      for (const cost of [this.all, host]) cost?.addMessages(0, Math.max(0, addedBytes), 0, 0);
+      if (old !== undefined || isRemoval) return this;
+      const nameBytes = scheduleNameBytesOf(scheduleKeyOf(destination, attributes.schedule.named.name));
+      for (const cost of [this.all, host]) if (cost !== null) cost.heapBytes += nameBytes;
+    }
     for (const queue of receivers) {
       // A job that its queues would refuse now would probably wait for ever. It is charged for them when it runs.
       recordBytes = Math.max(recordBytes, this.#addToQueue(queue, count, size, waits ? null : this.all, host));

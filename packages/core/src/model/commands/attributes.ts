@@ -11,8 +11,16 @@ import { ByteReader } from './byte-reader.ts';
 import { ByteWriter } from './byte-writer.ts';
 
 /** The first byte contains the flags of the fields that follow, in this order. */
-const field = { priority: 1, expires: 2, group: 4, duplicateId: 8, persistence: 16, schedule: 32 } as const;
-const allFields = 63;
+const field = {
+  priority: 1,
+  expires: 2,
+  group: 4,
+  duplicateId: 8,
+  persistence: 16,
+  schedule: 32,
+  scheduleName: 64,
+} as const;
+const allFields = 127;
 /** Maximum size of all fields without their texts. */
 const fieldBytesMax = 80;
 
@@ -20,7 +28,10 @@ const fieldBytesMax = 80;
 export function attributesBytesMax(attributes: MessageAttributes | null): number {
   if (attributes === null) return 1;
   const { group, duplicateId, schedule } = attributes;
-  return fieldBytesMax + 3 * (group.length + duplicateId.length + (schedule?.cron.length ?? 0));
+  const bytes = fieldBytesMax + 3 * (group.length + duplicateId.length + (schedule?.cron.length ?? 0));
+  if (schedule?.named === undefined) return bytes;
+  const { name, zone, digest } = schedule.named;
+  return bytes + fieldBytesMax + 3 * (name.length + zone.length + digest.length);
 }
 
 /** Writes attributes; a single byte if there are none. */
@@ -39,7 +50,7 @@ function writeFields(out: ByteWriter, attributes: MessageAttributes): void {
       (hasGroup ? field.group : 0) |
       (duplicateId === '' ? 0 : field.duplicateId) |
       (persistence === 'unsaid' ? 0 : field.persistence) |
-      (schedule === null ? 0 : field.schedule),
+      (schedule === null ? 0 : field.schedule | (schedule.named === undefined ? 0 : field.scheduleName)),
   );
   if (priority !== null) out.byte(priority);
   if (expiresAtMs !== 0) out.number(expiresAtMs);
@@ -54,6 +65,10 @@ function writeFields(out: ByteWriter, attributes: MessageAttributes): void {
   out.number(schedule.periodMs);
   out.number(schedule.repeat);
   out.text(schedule.cron);
+  if (schedule.named === undefined) return;
+  out.text(schedule.named.name);
+  out.text(schedule.named.zone);
+  out.text(schedule.named.digest);
 }
 
 /** A part of the bytes that are being read. */
@@ -96,13 +111,14 @@ function readFields(input: ByteReader, flags: number, id: ByteRange | null): Mes
     groupSequence: has(field.group) ? input.signed() : 0,
     duplicateId: has(field.duplicateId) ? readDuplicateId(input, id) : '',
     persistence: has(field.persistence) ? (input.byte() === 1 ? 'yes' : 'no') : 'unsaid',
-    schedule: has(field.schedule) ? readSchedule(input) : null,
+    schedule: has(field.schedule) ? readSchedule(input, has(field.scheduleName)) : null,
   };
 }
 
-function readSchedule(input: ByteReader): MessageSchedule {
+function readSchedule(input: ByteReader, hasName: boolean): MessageSchedule {
   const [delayMs, periodMs, repeat] = [input.number(), input.number(), input.number()];
-  return { delayMs, periodMs, repeat, cron: input.text() };
+  const schedule = { delayMs, periodMs, repeat, cron: input.text() };
+  return hasName ? { ...schedule, named: { name: input.text(), zone: input.text(), digest: input.text() } } : schedule;
 }
 
 /** Encodes attributes on their own; null gives no bytes. `ttlMs` must be 0, because it is not stored. */

@@ -56,6 +56,11 @@ export const unqueuedHeapBytes = 256;
 /** A job, besides its place in the index: the master may keep its due time and its place in a line. */
 export const jobHeapBytes = 128;
 
+/** Approximate memory in bytes for an entry of `ScheduleNames`. */
+export function scheduleNameBytesOf(key: string): number {
+  return 320 + 2 * key.length;
+}
+
 /** Approximate memory in bytes for a message of an import, which is a `TransactionPart` until the import ends. */
 export function importedHeapBytesOf(attributes: MessageAttributes | null | undefined): number {
   return 96 + (attributes ? 104 + attributes.group.length + attributes.duplicateId.length : 0);

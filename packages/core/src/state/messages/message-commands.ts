@@ -13,7 +13,7 @@ import { splitComposite } from '../../model/destinations/composite.ts';
 import { readRouteBrokers, readRouteTopic } from '../../model/destinations/topic-route.ts';
 import { isInRanges } from '../../model/recovery.ts';
 import type { ImportOmissions, ReconciliationOrder } from '../../model/recovery.ts';
-import { addJob, isJob } from '../../schedule/job.ts';
+import { addJob, findNamesake, isJob } from '../../schedule/job.ts';
 import { committedTopicIdsMax, duplicateKey, unknownOriginal } from './duplicate-ids.ts';
 import { enqueueMessage } from './enqueue-message.ts';
 import { deliveriesMax, flagsOf, returnedFlag } from './message-chunk.ts';
@@ -56,22 +56,11 @@ export class MessageCommands {
     if (this.#id.length > 0 && !this.#isFirst(destination, timestampMs, input.bytes, this.#id)) return;
     const priority = attributes?.priority ?? defaultPriority;
     const size = readContentSize(input);
-    if (attributes !== null && this.#isJob(destination, attributes)) {
-      addJob(state.messages, destination, position, size, timestampMs, attributes);
-      state.messages.retain(position);
-      return;
-    }
     const traits = traitsOf(attributes, timestampMs);
-    const isKept = enqueueMessage(
-      state,
-      destination,
-      priority,
-      position,
-      size,
-      flagsOf(attributes),
-      traits,
-      timestampMs,
-    );
+    const isKept =
+      attributes !== null && this.#isJob(destination, attributes)
+        ? addJob(state.messages, destination, position, size, timestampMs, attributes)
+        : enqueueMessage(state, destination, priority, position, size, flagsOf(attributes), traits, timestampMs);
     if (isKept) state.messages.retain(position);
     else this.#lost.addUnkept(position);
   }
@@ -158,7 +147,9 @@ export class MessageCommands {
     const enqueueNext = (deliveries: number, traits: MessageTraits | null): void => {
       const part = parts[next++]!;
       const isOmitted = 'logs' in order ? !end!.admits(next - 1, part) : isInRanges(order.omitted, next - 1);
-      if (isOmitted) return this.#state.messages.release(part.position);
+      // The broker's own schedule may be newer than the imported one.
+      if (isOmitted || findNamesake(this.#state.messages, part.destination, part.attributes))
+        return this.#state.messages.release(part.position);
       const { links } = this.#state;
       const named = links.hasLinked ? readRouteBrokers(part.destination) : [];
       const brokers = named.filter((broker) => broker !== links.self.broker);
@@ -202,14 +193,13 @@ export class MessageCommands {
   ): boolean {
     const { destination, position, size, timestampMs, attributes } = part;
     const { messages } = this.#state;
-    if (attributes !== null && this.#isJob(destination, attributes)) {
-      addJob(messages, destination, position, size, timestampMs, attributes);
-      return true;
-    }
     const priority = attributes?.priority ?? defaultPriority;
     const counts = deliveries + flagsOf(attributes);
-    if (enqueueMessage(this.#state, destination, priority, position, size, counts, traits, timestampMs, brokers))
-      return true;
+    const isKept =
+      attributes !== null && this.#isJob(destination, attributes)
+        ? addJob(messages, destination, position, size, timestampMs, attributes)
+        : enqueueMessage(this.#state, destination, priority, position, size, counts, traits, timestampMs, brokers);
+    if (isKept) return true;
     messages.release(position);
     this.#lost.addUnkept(position);
     return false;

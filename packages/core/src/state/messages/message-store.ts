@@ -6,6 +6,7 @@ import type { QueueEpochs } from '../queues/queue-messages.ts';
 import { LateArrivals } from '../queues/late-arrivals.ts';
 import { sharedFlag } from './message-chunk.ts';
 import type { MessageTraits } from './message-traits.ts';
+import { ScheduleNames } from './schedule-names.ts';
 import { QualifiedQueues } from '../queues/qualified-queues.ts';
 import { QueueChanges } from '../queues/queue-changes.ts';
 import { QueueDirectory } from '../queues/queue-directory.ts';
@@ -82,6 +83,7 @@ export class MessageStore {
   readonly queues: ReadonlyMap<string, Queue>;
   readonly accounts: QueueAccounts;
   readonly costs: CostAccount = new CostAccount();
+  readonly scheduleNames: ScheduleNames = new ScheduleNames(this.costs);
   readonly lateArrivals: LateArrivals;
   readonly #onRareChange: () => void;
   readonly #counts = new LiveCounts();
@@ -179,6 +181,7 @@ export class MessageStore {
     this.#counts.change(-1);
     if (!found.isShared) this.costs.all.bytes -= found.size;
     if (found.expiresAtMs !== 0) this.#countExpiring(queue, -1);
+    if (queue.isOfJobs) this.scheduleNames.deleteAt(found.position);
     this.changes.note(queue);
     const { records, hasOrigin } = this.streams;
     if (!queue.isStream && records.hasEnded(queue.name) && hasOrigin) records.noteConsumed(queue.name, found.position);

@@ -37,6 +37,6 @@ export function refuseJobCommand(frame: Frame, destination: string): FrameError 
   const fault = asked.action === null ? null : refuseRequestHeaders(frame, destination, 'jobCommand');
   if (fault !== null) return fault;
   const period = ['ACTION_START_TIME', 'ACTION_END_TIME'].find((name) => frame.header(name) !== undefined);
-  const each = 'Delete the jobs one by one: `lockstep jobs` lists them.';
+  const each = 'Delete the schedules one by one: `lockstep jobs` lists them.';
   return period === undefined ? null : unsupportedFeature('SEND', `${ACTION} with ${period}`, each);
 }

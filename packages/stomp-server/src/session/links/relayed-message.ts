@@ -136,7 +136,8 @@ function removeAll(search: HeaderSearch, block: Uint8Array, version: StompVersio
 function readRelayedAttributes(frame: Frame, isRabbit: boolean, nowMs: number): MessageAttributes | null {
   const hasOwnExpiry = isRabbit || frame.header('expires') !== undefined;
   const isIgnored = (name: string): boolean =>
-    name.startsWith('AMQ_SCHEDULED_') || name === '_AMQ_SCHED_DELIVERY' || (hasOwnExpiry && lifetimeHeaders.has(name));
+    /^(?:AMQ_SCHEDULED_|_AMQ_SCHED_DELIVERY$|lockstep-(?:schedule|time-zone|unschedule)$)/.test(name) ||
+    (hasOwnExpiry && lifetimeHeaders.has(name));
   const read = readSendAttributes({
     command: frame.command,
     body: frame.body,

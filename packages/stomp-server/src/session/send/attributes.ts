@@ -13,6 +13,7 @@ import { readHeaders } from '../../headers/header-rule.ts';
 import { effectiveArguments } from '../../headers/queue-arguments.ts';
 import { duplicateIdBytesMax, sendHeaders, groupHeaders } from '../../headers/send-headers.ts';
 import { duplicateKeyOf } from './duplicate-id.ts';
+import { toNamedSchedule } from '../jobs/named-schedule.ts';
 import { quoteForError } from '../frame-error.ts';
 import type { MessageAttributes, MessageSchedule } from '@lockstep/core';
 import type { Frame } from '../../codec/index.ts';
@@ -109,7 +110,8 @@ export function readSendAttributes(
 ): MessageAttributes | null | FrameError {
   const headers = readHeaders(frame, sendHeaders);
   if ('message' in headers) return headers;
-  const schedule = toSchedule(headers);
+  const unnamed = toSchedule(headers);
+  const schedule = unnamed !== null && 'message' in unnamed ? unnamed : (toNamedSchedule(frame, headers) ?? unnamed);
   if (schedule !== null && 'message' in schedule) return schedule;
   const { isPersistent, priority, expiresAtMs, group } = headers;
   const duplicateId = duplicateKeyOf(headers, frame);
@@ -143,7 +145,7 @@ function toSchedule({
   const cron = written.trim();
   if (cron !== '' && !isCron(cron)) {
     const hint =
-      'Write five fields: minute, hour, day of the month, month, day of the week. `0 * * * *` is every hour. Times are in UTC.';
+      'Write five fields: minute, hour, day of the month, month, day of the week. `0 * * * *` is every hour.';
     return { message: `SEND: bad AMQ_SCHEDULED_CRON: ${quoteForError(cron)}`, hint };
   }
   if (repeat > 0 && periodMs === 0) {

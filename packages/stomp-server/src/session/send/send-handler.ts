@@ -21,6 +21,7 @@ import { NOT_STORED, NOT_STORED_WITH_ATTRIBUTES, readSendHeaders } from './attri
 import { resolveDestinations, toSendDestination, resolveDestination } from '../names/destination.ts';
 import { missingHeader, quoteForError, unsupportedFeature, describeUser } from '../frame-error.ts';
 import { jobsDeletedBy, refuseJobCommand } from '../jobs/job-command.ts';
+import { completeNamedSchedule } from '../jobs/named-schedule.ts';
 import { envelopeOfSend } from '../deliveries/message-frame.ts';
 import { toQualifiedTargets } from '../names/qualified-names.ts';
 import { privateDuplicateKey } from './duplicate-id.ts';
@@ -229,6 +230,8 @@ export class SendHandler {
       body: frame.body,
       attributes,
     };
+    if (attributes?.schedule?.named !== undefined)
+      return completeNamedSchedule(message, this.#plan.destination, this.#context.broker.hasFeature('namedSchedules'));
     return this.#context.restricted === null ? message : withSender(message, frame, this.#context.access.user);
   }
 

@@ -1,0 +1,67 @@
+import { hostOf } from '@lockstep/kernel';
+
+import { readRouteTopic } from '../../model/destinations/topic-route.ts';
+import type { CostAccount } from '../limits/cost-account.ts';
+import { scheduleNameBytesOf } from '../limits/costs.ts';
+
+/** What the state knows of the job that has a name (ADR 0050). Times are the broker's. */
+export interface NamedJob {
+  /** See `scheduleKeyOf`. */
+  readonly key: string;
+  readonly position: number;
+  /** See `ScheduleName.digest`. */
+  readonly digest: string;
+  /** Its times apply after this one. */
+  readonly sinceMs: number;
+  /** When the last run of this name was due, also under an earlier definition; 0: there was none. */
+  readonly ranMs: number;
+}
+
+/** A transaction stores a topic with its route. No header can contain the separator. */
+export function scheduleKeyOf(destination: string, name: string): string {
+  return `${readRouteTopic(destination)}\0${name}`;
+}
+
+/** The names of the jobs. An entry ends when its job leaves the queue of jobs. Part of the replicated state. */
+export class ScheduleNames {
+  readonly #costs: CostAccount;
+  readonly #byKey = new Map<string, NamedJob>();
+  readonly #byPosition = new Map<number, NamedJob>();
+
+  constructor(costs: CostAccount) {
+    this.#costs = costs;
+  }
+
+  /** In the order in which they were added. */
+  all(): Iterable<NamedJob> {
+    return this.#byKey.values();
+  }
+
+  get(key: string): NamedJob | undefined {
+    return this.#byKey.get(key);
+  }
+
+  at(position: number): NamedJob | undefined {
+    return this.#byPosition.get(position);
+  }
+
+  /** Adds a job whose name is free, or updates its times. */
+  set(job: NamedJob): void {
+    if (!this.#byKey.has(job.key)) this.#count(job, 1);
+    this.#byKey.set(job.key, job);
+    this.#byPosition.set(job.position, job);
+  }
+
+  deleteAt(position: number): void {
+    const job = this.#byPosition.get(position);
+    if (job === undefined) return;
+    this.#byKey.delete(job.key);
+    this.#byPosition.delete(position);
+    this.#count(job, -1);
+  }
+
+  #count({ key }: NamedJob, sign: 1 | -1): void {
+    for (const cost of [this.#costs.all, this.#costs.ofHost(hostOf(key))])
+      cost.heapBytes += sign * scheduleNameBytesOf(key);
+  }
+}

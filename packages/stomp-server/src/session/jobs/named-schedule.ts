@@ -1,0 +1,66 @@
+// The headers of named schedules (ADR 0050).
+import { createHash } from 'node:crypto';
+import { endlessRepeat, featureLevels, isComposite } from '@lockstep/core';
+import type { MessageSchedule, NewMessage } from '@lockstep/core';
+
+import { HeaderSearch } from '../../codec/index.ts';
+import type { HeaderSource } from '../../headers/header-rule.ts';
+import type { SendHeaders } from '../../headers/send-headers.ts';
+import { versionOf } from '../deliveries/message-frame.ts';
+import type { FrameError } from '../frame-error.ts';
+
+const NAME = 'lockstep-schedule';
+const REMOVAL = 'lockstep-unschedule';
+
+/** Clients give each SEND other values of these, so they are no part of a definition. */
+const UNCOMPARED = ['duplicate-id', '_AMQ_DUPL_ID', 'timestamp'].map((name) => new HeaderSearch(name));
+
+const refuse = (problem: string, hint: string): FrameError => ({ message: `SEND: ${problem}`, hint });
+
+/** Returns the schedule that a SEND defines or removes by name, still without its digest; null: it names none. */
+export function toNamedSchedule(frame: HeaderSource, headers: SendHeaders): MessageSchedule | null | FrameError {
+  const { scheduleName, removedSchedule, timeZone: zone, periodMs, delayMs, dueAtMs, repeat } = headers;
+  const cron = headers.cron.trim();
+  // Otherwise it would count as absent, and each start of a program would add a schedule or deliver a message.
+  const empty = [NAME, REMOVAL].find((name) => frame.header(name) === '');
+  if (empty !== undefined) return refuse(`${empty} is empty`, 'Write the name of the schedule.');
+  if (zone !== '' && (scheduleName === '' || cron === ''))
+    return refuse(`lockstep-time-zone without ${NAME} and AMQ_SCHEDULED_CRON`, 'Add both, or leave the zone out.');
+  const name = scheduleName || removedSchedule;
+  if (name === '') return null;
+  const timings = Number(cron !== '') + Number(periodMs > 0);
+  const hasSeries = delayMs + dueAtMs + repeat > 0;
+  if (removedSchedule !== '' && (scheduleName !== '' || timings > 0 || hasSeries))
+    return refuse(`${REMOVAL} together with a schedule`, `To replace a schedule, send only ${NAME}.`);
+  if (scheduleName !== '' && (timings !== 1 || hasSeries)) {
+    const hint = 'A named schedule repeats without end, and takes no other AMQ_SCHEDULED_ header.';
+    return refuse(`${NAME} needs either AMQ_SCHEDULED_CRON or AMQ_SCHEDULED_PERIOD alone`, hint);
+  }
+  return { delayMs: 0, periodMs, repeat: periodMs > 0 ? endlessRepeat : 0, cron, named: { name, zone, digest: '' } };
+}
+
+/** Adds the digest to a message with the result of `toNamedSchedule`. `isAvailable`: the feature level has names. */
+export function completeNamedSchedule(
+  message: NewMessage,
+  destination: string,
+  isAvailable: boolean,
+): NewMessage | FrameError {
+  if (!isAvailable) {
+    const problem = `named schedules need feature level ${featureLevels.namedSchedules}`;
+    return refuse(problem, 'Upgrade and start all members first.');
+  }
+  if (isComposite(destination))
+    return refuse('a named schedule for several destinations', 'A name belongs to one queue or topic.');
+  const { envelope, headerBlock, body } = message;
+  const attributes = message.attributes!;
+  const schedule = attributes.schedule!;
+  const headers = UNCOMPARED.reduce((block, search) => search.removeFrom(block, versionOf(envelope)), headerBlock);
+  const hash = createHash('sha256').update(
+    JSON.stringify([{ ...attributes, duplicateId: '' }, envelope, headers.length]),
+  );
+  const digest = hash.update(headers).update(body).digest().toString('base64url', 0, 15);
+  return {
+    ...message,
+    attributes: { ...attributes, schedule: { ...schedule, named: { ...schedule.named!, digest } } },
+  };
+}
