@@ -27,7 +27,7 @@ const pages: Readonly<Record<string, string>> = {
   exchanges: 'amq.fanout',
   'exchange/amq.topic': '/exchange/amq.topic/prices.#',
   subscriptions: 'desk.reader',
-  schedules: 'daily-report',
+  schedules: 'leap-day-report',
   connections: 'Close…',
   links: 'This broker has no links to other brokers',
   users: 'This node has no users',

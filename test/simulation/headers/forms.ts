@@ -122,10 +122,13 @@ export const subscriptionForms: Forms<SubscriptionKind> = {
   },
 };
 
+/** A name belongs to one destination. */
+const scheduleNames = ['lockstep-schedule', 'lockstep-time-zone', 'lockstep-unschedule'];
+
 export const sendForms: Forms<SendKind> = {
   queue: {
     'a queue': { headers: at('/queue/N') },
-    'a list': { headers: at('/queue/N,/queue/N-2'), other: at('/queue/N') },
+    'a list': { headers: at('/queue/N,/queue/N-2'), other: at('/queue/N'), not: scheduleNames },
     'a qualified name': { headers: at('A::N'), not: routing },
   },
   temporaryQueue: { 'a temporary queue': { headers: at('/temp-queue/N') } },

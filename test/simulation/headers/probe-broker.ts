@@ -106,6 +106,10 @@ export class ProbeBroker {
     return this.#world.simulation.nowMs;
   }
 
+  get wallMs(): number {
+    return this.#clients.clock.wallMs();
+  }
+
   /** Runs the simulation until the work is done. */
   async run<Result>(work: Promise<Result>): Promise<Result> {
     let isDone = false;

@@ -354,6 +354,27 @@ const jobRemoval: Story = async (trial) => {
   return inbox.labels;
 };
 
+/** How many runs come within a second after the probed SEND, which may replace or remove a schedule. */
+const naming: Story = async (trial) => {
+  const inbox = await trial.subscribe(trial.other);
+  // The probed frame must be the first one that is refused.
+  await send(trial, 'a');
+  await send(trial, 'b', { ...trial.form.headers, 'lockstep-schedule': 'report', AMQ_SCHEDULED_PERIOD: '200' });
+  await send(trial, 'c');
+  await trial.broker.pass(1000);
+  return new Set(inbox.labels).size;
+};
+
+/** Whether a run comes within a minute. The minutes of the zone differ from those of UTC. */
+const zoning: Story = async (trial) => {
+  const inbox = await trial.subscribe(trial.other);
+  const minute = Math.floor(trial.broker.wallMs / 60_000);
+  const minutes = [1, 2].map((later) => (minute + later) % 60);
+  await send(trial, 'a', { ...trial.probed, AMQ_SCHEDULED_CRON: `${minutes.join()} * * * *` });
+  await trial.broker.pass(61_000);
+  return inbox.labels.length > 0;
+};
+
 const deliveryHeaders = (
   'reply-to user-id timestamp correlation-id transaction priority expires ttl expiration ' +
   'AMQ_SCHEDULED_DELAY AMQ_SCHEDULED_TIME AMQ_SCHEDULED_PERIOD AMQ_SCHEDULED_REPEAT AMQ_SCHEDULED_CRON ' +
@@ -367,6 +388,9 @@ export const sendProbes: Probes = {
   JMSXGroupSeq: story(sharing),
   AMQ_SCHEDULER_ACTION: story(jobRemoval, { isGlobal: true }),
   scheduledJobId: story(jobRemoval, { isGlobal: true }),
+  'lockstep-schedule': story(naming),
+  'lockstep-unschedule': story(naming),
+  'lockstep-time-zone': story(zoning),
   ...argumentProbes(overflow, rejectedSend, browsing, storage),
 };
 
