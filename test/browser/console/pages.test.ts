@@ -2,9 +2,10 @@
 import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 
+import { untilLevelRaised } from '../../harness/feature-level.ts';
 import { ProcessCluster } from '../../harness/process-cluster.ts';
 import { looks, OpenConsole, startBrowser } from './open-console.ts';
-import { longLogin, longName, createSampleData } from './sample-data.ts';
+import { longLogin, longName, createSampleData, send } from './sample-data.ts';
 
 const cluster = await ProcessCluster.start();
 const browser = await startBrowser();
@@ -13,7 +14,10 @@ t.teardown(async () => {
   await cluster.stop(!t.passing());
 });
 await cluster.settled();
-await createSampleData(cluster.nodes[0]!.stompPort);
+await untilLevelRaised(cluster);
+const [producer] = await createSampleData(cluster.nodes[0]!.stompPort);
+const leapDay = ['AMQ_SCHEDULED_CRON:0 9 29 2 *', 'lockstep-time-zone:Europe/Berlin'];
+producer!.say(send('/topic/reports', 'x', ['lockstep-schedule:leap-day-report', ...leapDay]));
 
 /** For each page, a text that it shows only with data from the broker. */
 const pages: Readonly<Record<string, string>> = {
@@ -53,6 +57,18 @@ for (const [look, options] of Object.entries(looks).slice(isShortRun ? -1 : 0)) 
     await opened.close();
   });
 }
+
+t.test('the page of schedules shows the zone and the next run, and removes a schedule', async (t) => {
+  const opened = await OpenConsole.at(browser, cluster.nodes[1]!, { timezoneId: 'UTC' });
+  const { page } = opened;
+  await opened.go('schedules');
+  await page.getByRole('row', { name: /^leap-day-report .* Europe\/Berlin \d+-02-29 08:00:00/ }).waitFor();
+  await page.getByRole('button', { name: 'Remove… leap-day-report' }).click();
+  await page.getByRole('button', { name: 'Remove it' }).click();
+  await page.getByText('There are no schedules.').waitFor();
+  t.same(opened.browserErrors, []);
+  await opened.close();
+});
 
 t.test('the charts of the overview begin with the node’s history', async () => {
   const opened = await OpenConsole.at(browser, cluster.nodes[1]!);

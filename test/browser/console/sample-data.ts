@@ -19,8 +19,6 @@ export async function createSampleData(port: number): Promise<readonly RawClient
   producer.say(orders.join(''));
   producer.say(send('/queue/bytes', 'a\u0001b', ['content-length:3']));
   producer.say(send(`/queue/${longName}`, 'x'));
-  const leapDay = ['AMQ_SCHEDULED_CRON:0 9 29 2 *', 'lockstep-time-zone:Europe/Berlin'];
-  producer.say(send('/topic/reports', 'x', ['lockstep-schedule:leap-day-report', ...leapDay]));
   producer.say(send('/queue/idle', 'x', ['receipt:sent']));
   await producer.receipt('sent');
   const worker = await RawClient.open(port);

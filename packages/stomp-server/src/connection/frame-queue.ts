@@ -1,5 +1,6 @@
 import { StompError } from '../codec/index.ts';
 import { blockedTooLong } from '../session/frame-error.ts';
+import { namesSchedule } from '../session/jobs/named-schedule.ts';
 import { BlockedTimer } from './blocked-timer.ts';
 import { BufferedFrames } from './buffered-frames.ts';
 import { DeferredSends } from './deferred-sends.ts';
@@ -240,7 +241,7 @@ export class FrameQueue {
     if (earlier !== null || !port.hasQueueLimits) return earlier;
     for (const destination of session.destinationsOf(frame)) {
       const status = port.sendStatusOf(destination);
-      if (status?.isFull === true) return { destination, reason: status.reason };
+      if (status?.isFull === true && !namesSchedule(frame)) return { destination, reason: status.reason };
     }
     return null;
   }

@@ -17,6 +17,11 @@ const UNCOMPARED = ['duplicate-id', '_AMQ_DUPL_ID', 'timestamp'].map((name) => n
 
 const refuse = (problem: string, hint: string): FrameError => ({ message: `SEND: ${problem}`, hint });
 
+/** Such a SEND does not wait for a full queue, because its sender may be the worker that would drain it next. */
+export function namesSchedule(frame: HeaderSource): boolean {
+  return frame.command === 'SEND' && (frame.header(NAME) ?? frame.header(REMOVAL)) !== undefined;
+}
+
 /** Returns the schedule that a SEND defines or removes by name, still without its digest; null: it names none. */
 export function toNamedSchedule(frame: HeaderSource, headers: SendHeaders): MessageSchedule | null | FrameError {
   const { scheduleName, removedSchedule, timeZone: zone, periodMs, delayMs, dueAtMs, repeat } = headers;
