@@ -125,7 +125,6 @@ t.test('a name outlasts a restart, a backup and an export', async (t) => {
   t.match(await lockstep('restore', backup, '--data', node.data, '--node', node.id, '--yes'), { code: 0 });
   next.revive(node);
   await next.master();
-  await untilLevelRaised(next);
   const client = await HostClient.open(node, 'dee', '/');
   t.equal(await client.send('/topic/news', 'report', { ...leapDay, ttl: '60000' }), 'RECEIPT');
   t.same(await listed(node, 1), [job], 'the restored schedule is the same one');

@@ -1,7 +1,7 @@
 // Definitions race with runs: they wait on their way to the master and in the log, while time passes and masters change.
 import { deepStrictEqual, ok } from 'node:assert';
 import type { LogPosition } from '@lockstep/kernel';
-import { fc } from '@lockstep/testkit';
+import { fc, isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 import { Broker } from '../../src/index.ts';
 import type { Request } from '../../src/index.ts';
@@ -124,6 +124,6 @@ for (const periods of [[100], [100, 200, 400]]) {
       deepStrictEqual(runs.filter((dueMs) => dueMs % sharedMs === 0).length, count, runs.join());
       deepStrictEqual(bench.broker.replica.scheduledJobs().length, 1);
     });
-    fc.assert(property, { numRuns: 200 });
+    fc.assert(property, { numRuns: isShortRun ? 100 : 1000 });
   });
 }

@@ -17,6 +17,7 @@ import {
   importedHeapBytesOf,
   jobHeapBytes,
   queueHeapBytesOf,
+  scheduleNameBytesOf,
   unqueuedHeapBytes,
 } from '../../state/limits/costs.ts';
 import { boundQueues } from '../../state/messages/enqueue-message.ts';
@@ -172,6 +173,7 @@ export class MessageImport {
   #countHeap({ queue, forLinks, attributes, deadLetter }: ImportedMessage): void {
     this.#heapBytes += importedHeapBytesOf(attributes) + deadLetterBytesOf(deadLetter?.reason ?? '');
     if (isJobQueue(queue)) this.#heapBytes += jobHeapBytes;
+    if (attributes?.schedule?.named) this.#heapBytes += scheduleNameBytesOf(queue + attributes.schedule.named.name);
     if (forLinks !== undefined) this.#heapBytes += unqueuedHeapBytes;
     else if (!this.#opened.has(queue) && (this.#target.state.queues.get(queue)?.list.length ?? 0) === 0) {
       this.#opened.add(queue);
