@@ -29,7 +29,12 @@ const slave = slaves[0]!;
 const leapDay = { 'lockstep-schedule': 'leap', AMQ_SCHEDULED_CRON: '0 9 29 2 *', 'lockstep-time-zone': 'Asia/Tokyo' };
 const removal = { 'lockstep-unschedule': 'leap' };
 
-async function send(login: string, host: string, destination: string, headers: Record<string, string>): Promise<string> {
+async function send(
+  login: string,
+  host: string,
+  destination: string,
+  headers: Record<string, string>,
+): Promise<string> {
   return (await HostClient.open(slave, login, host)).send(destination, 'report', headers);
 }
 
@@ -52,7 +57,10 @@ t.test('a name belongs to its destination and host, needs only `write`, and wait
     t.equal(await send('app', '/', '/queue/reports', { ...leapDay, 'duplicate-id': id }), 'RECEIPT');
   t.equal(await send('ann', 'shop', '/queue/reports', leapDay), 'RECEIPT');
   t.match(await listed(slave, 1), [{ name: 'leap', destination: '/queue/reports', timeZone: 'Asia/Tokyo' }]);
-  t.match(await run('root', slave, 'jobs'), /\/queue\/reports +\d+-02-29 00:00:00 UTC +cron 0 9 29 2 \* \(Asia\/Tokyo\) +leap$/m);
+  t.match(
+    await run('root', slave, 'jobs'),
+    /\/queue\/reports +\d+-02-29 00:00:00 UTC +cron 0 9 29 2 \* \(Asia\/Tokyo\) +leap$/m,
+  );
   for (const headers of [leapDay, removal]) {
     t.match(await send('app', '/', '/queue/other', headers), 'no write permission');
     t.match(await send('web', '/', '/queue/reports', headers), 'closed to restricted users');
@@ -115,7 +123,9 @@ t.test('a name outlasts a restart, a backup and an export', async (t) => {
   await run('root', slave, 'backup', backup);
   await cluster.kill(slave, 'SIGTERM');
   t.match(await lockstep('export', slave.data, exported), { code: 0 });
-  const line = readFileSync(exported, 'utf8').split('\n').find((one) => one.includes('/topic/news'));
+  const line = readFileSync(exported, 'utf8')
+    .split('\n')
+    .find((one) => one.includes('/topic/news'));
   const { timestamp, attributes } = JSON.parse(line!) as { timestamp: number; attributes: { expiresAtMs: number } };
   t.equal(attributes.expiresAtMs - timestamp, 60_000, 'its runs keep their time to live');
 
@@ -130,8 +140,8 @@ t.test('a name outlasts a restart, a backup and an export', async (t) => {
   t.same(await listed(node, 1), [job], 'the restored schedule is the same one');
 
   await client.send('/topic/news', '', removal);
-    const [inShop] = await listed(node, 1, 'shop');
-    t.match(await run('root', node, 'import', exported), /imported/);
-    t.match(await listed(node, 1), [{ ...job, id: /^\d+$/ }]);
-    t.same(await listed(node, 1, 'shop'), [inShop], 'an import leaves the schedule of a name that exists');
+  const [inShop] = await listed(node, 1, 'shop');
+  t.match(await run('root', node, 'import', exported), /imported/);
+  t.match(await listed(node, 1), [{ ...job, id: /^\d+$/ }]);
+  t.same(await listed(node, 1, 'shop'), [inShop], 'an import leaves the schedule of a name that exists');
 });

@@ -34,7 +34,10 @@ t.test('jobs are listed, and removed by their ids', async (t) => {
   const { port } = await listenAdmin(server);
   t.teardown(() => server.close());
   const admin = ['--admin', `127.0.0.1:${port}`];
-  t.match((await lockstep(['jobs', ...admin])).stdout, /^17 +\/topic\/tick +2026-09-21 14:13:20 UTC +every 5.0 s +tick$/m);
+  t.match(
+    (await lockstep(['jobs', ...admin])).stdout,
+    /^17 +\/topic\/tick +2026-09-21 14:13:20 UTC +every 5.0 s +tick$/m,
+  );
   t.match(await lockstep(['jobs', 'remove', '17', ...admin]), { code: 0, stdout: /schedule 17 is removed/ });
   t.match(await lockstep(['jobs', 'remove', '18', ...admin]), { code: 1, stderr: /there is no schedule 18/ });
   t.same(node.asked, ['remove job 17', 'remove job 18']);

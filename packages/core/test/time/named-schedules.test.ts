@@ -2,7 +2,17 @@ import t from 'tap';
 import { checkState } from '../../src/state/check-state.ts';
 import { ClockBench, day, hour } from '../support/clock-bench.ts';
 import { defineSchedule } from '../support/named-schedules.ts';
-import { Bench, deliveries, end, everywhere, replies, send, session, subscribe, withOptions } from '../support/test-bench.ts';
+import {
+  Bench,
+  deliveries,
+  end,
+  everywhere,
+  replies,
+  send,
+  session,
+  subscribe,
+  withOptions,
+} from '../support/test-bench.ts';
 import type { UnsentRequest } from '../support/test-bench.ts';
 
 const q = '/queue/q';

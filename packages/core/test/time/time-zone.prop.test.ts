@@ -14,19 +14,22 @@ function runsBetween(zone: string, text: string, fromMs: number, toMs: number): 
   return runs;
 }
 
-t.test('a skipped time runs at the change, a repeated one once, and an hourly crontab keeps its intervals', async (t) => {
-  for (const [text, from, to, expected] of [
-    ['30 2 * * *', '03-29T00:00', '03-31T01:00', '03-29T01:30 03-30T01:00 03-31T00:30'],
-    ['0,30 2,3 * * *', '03-30T00:00', '03-30T05:00', '03-30T01:00 03-30T01:30'],
-    ['30 2 * * *', '10-26T00:00', '10-27T02:00', '10-26T00:30 10-27T01:30'],
-    ['30 * * * *', '03-30T00:00', '03-30T02:00', '03-30T00:30 03-30T01:30'],
-    ['30 * * * *', '10-26T00:00', '10-26T03:00', '10-26T00:30 10-26T01:30 10-26T02:30'],
-    ['0 9 1 1,7 *', '01-01T00:00', '12-31T00:00', '01-01T08:00 07-01T07:00'],
-  ]) {
-    const runs = runsBetween('Europe/Berlin', text!, Date.parse(`2025-${from}Z`), Date.parse(`2025-${to}Z`));
-    t.equal(runs.map((ms) => new Date(ms).toISOString().slice(5, 16)).join(' '), expected, `${text} from ${from}`);
-  }
-});
+t.test(
+  'a skipped time runs at the change, a repeated one once, and an hourly crontab keeps its intervals',
+  async (t) => {
+    for (const [text, from, to, expected] of [
+      ['30 2 * * *', '03-29T00:00', '03-31T01:00', '03-29T01:30 03-30T01:00 03-31T00:30'],
+      ['0,30 2,3 * * *', '03-30T00:00', '03-30T05:00', '03-30T01:00 03-30T01:30'],
+      ['30 2 * * *', '10-26T00:00', '10-27T02:00', '10-26T00:30 10-27T01:30'],
+      ['30 * * * *', '03-30T00:00', '03-30T02:00', '03-30T00:30 03-30T01:30'],
+      ['30 * * * *', '10-26T00:00', '10-26T03:00', '10-26T00:30 10-26T01:30 10-26T02:30'],
+      ['0 9 1 1,7 *', '01-01T00:00', '12-31T00:00', '01-01T08:00 07-01T07:00'],
+    ]) {
+      const runs = runsBetween('Europe/Berlin', text!, Date.parse(`2025-${from}Z`), Date.parse(`2025-${to}Z`));
+      t.equal(runs.map((ms) => new Date(ms).toISOString().slice(5, 16)).join(' '), expected, `${text} from ${from}`);
+    }
+  },
+);
 
 t.test('zones are IANA names in any letter case', async (t) => {
   for (const name of ['', 'UTC', 'europe/berlin', 'Etc/GMT+5', 'America/Port-au-Prince']) t.ok(isTimeZone(name), name);
@@ -57,17 +60,22 @@ t.test('the runs around a change are those of somebody who watches the clocks', 
   const some = (values: number[]) => fc.subarray(values, { minLength: 1 }).map(String);
   const hours = fc.oneof(fc.constant('*'), some([0, 1, 2, 3, 4, 12, 23]));
   const texts = fc.tuple(some([0, 15, 30, 45]), hours, fc.constant('* *'), fc.constantFrom('*', '*', 'sun', 'sat'));
-  const property = fc.property(fc.constantFrom(...changes), texts, fc.nat(2 * dayMs), ({ zone, clocks }, fields, ms) => {
-    const cron = Cron.parse(fields.join(' '))!;
-    let latestMs = clocks[0]!.localMs;
-    const due = clocks.filter(({ localMs }) => {
-      const afterMs = fields[1] === '*' ? localMs - 1 : latestMs;
-      latestMs = Math.max(latestMs, localMs);
-      return cron.after(afterMs)! <= localMs;
-    });
-    const fromMs = clocks[0]!.ms + ms;
-    const expected = due.map((one) => one.ms).filter((dueMs) => dueMs > fromMs);
-    deepStrictEqual(runsBetween(zone, fields.join(' '), fromMs, clocks.at(-1)!.ms), expected);
-  });
+  const property = fc.property(
+    fc.constantFrom(...changes),
+    texts,
+    fc.nat(2 * dayMs),
+    ({ zone, clocks }, fields, ms) => {
+      const cron = Cron.parse(fields.join(' '))!;
+      let latestMs = clocks[0]!.localMs;
+      const due = clocks.filter(({ localMs }) => {
+        const afterMs = fields[1] === '*' ? localMs - 1 : latestMs;
+        latestMs = Math.max(latestMs, localMs);
+        return cron.after(afterMs)! <= localMs;
+      });
+      const fromMs = clocks[0]!.ms + ms;
+      const expected = due.map((one) => one.ms).filter((dueMs) => dueMs > fromMs);
+      deepStrictEqual(runsBetween(zone, fields.join(' '), fromMs, clocks.at(-1)!.ms), expected);
+    },
+  );
   fc.assert(property, { numRuns: 200 });
 });

@@ -56,7 +56,11 @@ const sendUses: HeaderUses<typeof sendHeaders, SendKind> = {
   repeat: { example: '2', others: { AMQ_SCHEDULED_PERIOD: '100' }, treatments: schedule },
   cron: { example: '0 0 1 1 *', isAsked: (cron) => cron.trim() !== '', treatments: schedule },
   scheduleName: { example: 'report', others: yearly, treatments: namedSchedule },
-  timeZone: { example: 'Asia/Kolkata', others: { 'lockstep-schedule': 'report', ...yearly }, treatments: namedSchedule },
+  timeZone: {
+    example: 'Asia/Kolkata',
+    others: { 'lockstep-schedule': 'report', ...yearly },
+    treatments: namedSchedule,
+  },
   removedSchedule: { example: 'report', treatments: namedSchedule },
   group: { example: 'g', treatments: grouping },
   duplicateId: { example: 'd', treatments: everyMessage },

@@ -25,7 +25,8 @@ t.test('a SEND defines or removes a schedule by its name', async (t) => {
 
 t.test('the digest changes with everything but the headers that differ in each SEND', async (t) => {
   const digest = (headers: Headers, body?: string): string =>
-    (sent({ ...name, ...cron, 'duplicate-id': '1', timestamp: '1', ...headers }, body) as MessageSchedule).named!.digest;
+    (sent({ ...name, ...cron, 'duplicate-id': '1', timestamp: '1', ...headers }, body) as MessageSchedule).named!
+      .digest;
   t.equal(digest({ 'duplicate-id': '2', timestamp: '2', receipt: 'r' }), digest({}));
   const changes = [{}, zone, { AMQ_SCHEDULED_CRON: '1 9 * * *' }, { priority: '9' }, { ttl: '5' }, { own: 'x' }];
   t.equal(new Set([...changes.map((headers) => digest(headers)), digest({}, 'c')]).size, changes.length + 1);

@@ -110,7 +110,8 @@ export class NetCost {
       // A job that its queues would refuse now would probably wait for ever. It is charged for them when it runs.
       recordBytes = Math.max(recordBytes, this.#addToQueue(queue, count, size, waits ? null : this.all, host));
       if (this.streams !== null) this.streamDestination ||= destination;
-      if (options.hasQueueLimits() && !(waits && isOfTopic) && !attributes?.schedule?.named) this.#addToLimit(queue, count, size, isOfTopic);
+      if (options.hasQueueLimits() && !(waits && isOfTopic) && !attributes?.schedule?.named)
+        this.#addToLimit(queue, count, size, isOfTopic);
     }
     if (waits) {
       recordBytes = this.#addToQueue(inHostOf(destination, jobQueue), count, size, this.all, host);
