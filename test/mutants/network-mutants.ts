@@ -119,8 +119,8 @@ export const networkMutants: readonly NetworkMutant[] = [
     },
   ),
   broken('a message that a filter stops is kept', quiet, {
-    file: 'core/build/src/links/link-routes.js',
-    from: 'return ways.length > 0 &&',
+    file: 'core/build/src/state/links/replicated-link-state.js',
+    from: 'return isKnown &&',
     to: 'return false &&',
   }),
   broken('topic copies that return from a series are deleted', outages, {

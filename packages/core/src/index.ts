@@ -157,6 +157,8 @@ export type { BoundCopy } from './state/links/replicated-link-state.ts';
 export type { InterestChange, LinkCommand, TopicBinding } from './links/link-command.ts';
 export { LinkFilter, passAll } from './links/link-filter.ts';
 export type { LinkFilterOptions } from './links/link-filter.ts';
+export { LinkRoutes } from './links/link-routes.ts';
+export type { LinkExit } from './links/link-routes.ts';
 export { BoundSeries } from './links/bound-series.ts';
 export type { ReleasedMessages } from './links/bound-series.ts';
 export type { Transfer } from './links/transfer-history.ts';

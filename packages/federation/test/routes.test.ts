@@ -1,3 +1,4 @@
+import { LinkRoutes } from '@lockstep/core';
 import t from 'tap';
 import { NetworkDemand, passAll, MessageRouter } from '../src/index.ts';
 import type { LinkCapacity, WaitingMessage } from '../src/index.ts';
@@ -34,7 +35,12 @@ function routes(
     if (path.length > 0)
       demand.applyAnnouncement(name, { isComplete: true, brokers: [{ broker: path.at(-1)!, set, unset: [] }] });
   }
-  return new MessageRouter(demand, new Map(links.map((one) => [one.name, one])), { ms: 100, msMax: 1000 });
+  return new MessageRouter(
+    demand,
+    new Map(links.map((one) => [one.name, one])),
+    { ms: 100, msMax: 1000 },
+    new LinkRoutes(),
+  );
 }
 
 const message: WaitingMessage = {
@@ -117,7 +123,12 @@ t.test('a topic message without demand takes another link to the same neighbour 
 
 t.test('no topic goes to a broker whose routes are known only in part, because it would overtake the others', (t) => {
   const demand = new NetworkDemand({ broker: 'a', incarnation: 1, mastership: 1, networkTtl: 8 });
-  const router = new MessageRouter(demand, new Map([['x', link('x', 'b', 1)]]), { ms: 100, msMax: 1000 });
+  const router = new MessageRouter(
+    demand,
+    new Map([['x', link('x', 'b', 1)]]),
+    { ms: 100, msMax: 1000 },
+    new LinkRoutes(),
+  );
   demand.openLink('x', 'b', passAll);
   const links = ['/topic/t', ''].map((destination) => {
     const route = { destination, want: { credit: null, durable: true, selectors: null }, since, path: ['b', 'c'] };

@@ -5,7 +5,7 @@ import type { Scenario } from '../scenario.ts';
 import { brokerCounts, pairsOf } from './topologies.ts';
 import type { Shape } from './topologies.ts';
 
-/** The links of one broker may exclude this topic. Subscribers know it only by patterns. */
+/** The links of one broker, or any others, may exclude this topic. Subscribers know it only by patterns. */
 export const privateTopic = '/topic/t.private';
 
 /** A link in the configuration of the broker `from`. */
@@ -85,13 +85,18 @@ export function drawNetwork(random: SimRandom, choices: NetworkChoices): Network
   const pairs = pairsOf(shape, ids.length, random).map(([one, other]) => [ids[one]!, ids[other]!] as const);
   const filters = random.fork('filters');
   const closed = filters.pick([null, ...ids]);
+  const publisher = filters.pick(ids);
+  const share = filters.pick([0, 0, 0.4]);
+  const filtered = new Set(pairs.flatMap((_, i) => (filters.chance(share) ? [`l${i}`, `l${i}-back`] : [])));
   const withFilter = (link: LinkPlan): LinkPlan =>
-    link.from === closed || link.to === closed ? { ...link, exclude: [privateTopic] } : link;
+    (share > 0 ? filtered.has(link.name) : [link.from, link.to].includes(closed!))
+      ? { ...link, exclude: [privateTopic] }
+      : link;
   return {
     shape,
     brokers,
     links: drawLinks(random.fork('links'), pairs, isSplit).map(withFilter),
-    publisher: filters.pick(ids),
+    publisher,
     hasSingleRoutes: isSplit || pairs.length < ids.length,
     intervention,
     paceMs: random.pick([100, 200, 400]),
@@ -106,8 +111,9 @@ export function drawNetwork(random: SimRandom, choices: NetworkChoices): Network
 export function findPrivateReach({ links, publisher }: NetworkScenario): ReadonlySet<string> {
   const reached = new Set([publisher]);
   for (const broker of reached)
-    for (const { from, to, exclude } of links)
-      if (exclude === undefined && (from === broker || to === broker)) reached.add(from).add(to);
+    for (const { from, to, include, exclude } of links)
+      if (exclude === undefined && include[0] !== '/queue/>' && (from === broker || to === broker))
+        reached.add(from).add(to);
   return reached;
 }
 

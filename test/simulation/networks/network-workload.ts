@@ -179,10 +179,7 @@ export class NetworkWorkload {
           const { destination, isPersistent, hasDuplicateId } = describe(id);
           // Messages that move on when their consumers leave arrive after later ones.
           const isUnordered = destinations === sharedQueues;
-          // A pattern can draw a message to a filter although another route would admit it.
-          const mayBeStopped =
-            destination === privateTopic && !scenario.hasSingleRoutes && scenario.links.some(({ exclude }) => exclude);
-          const mayBeLost = !isPersistent || destination === briefTopic || mayBeStopped;
+          const mayBeLost = !isPersistent || destination === briefTopic;
           const traits = { destination, isUnordered, isUnique: hasDuplicateId, mayBeLost };
           history.sent(id, { channel: channelOf(destination), broker: broker.id, ...traits });
         },

@@ -9,7 +9,7 @@ import type { TransferRefusal, SeriesProgress } from './received-series.ts';
 import type { RemoteInterest } from './remote-interests.ts';
 import type { LinkedBroker } from './series-id.ts';
 import type { LinkEntry } from '../model/commands/links.ts';
-import type { LinkRoute } from './link-routes.ts';
+import type { LinkExit, LinkRoute, LinkRoutes } from './link-routes.ts';
 
 /** The combined demand of this broker's clients for a destination. */
 export interface LocalDemand {
@@ -135,8 +135,12 @@ export interface ForwardPort {
   takeLate(): LinkChanges['late'];
   /** See `ReplicatedLinkState.isExcluded`. */
   isExcluded(message: WaitingForward, broker: string): boolean;
+  /** Those of the replicated state, and those that were noted since. */
+  readonly routes: LinkRoutes;
   /** Puts the route into the log if it is new, as soon as that is possible. */
   noteRoute(route: LinkRoute): void;
+  /** This broker's links in that virtual host; null: some are unknown. */
+  exitsIn(host: string): readonly LinkExit[] | null;
   bind(link: string, messages: readonly TopicBinding[]): boolean;
   /** True until the last `bind` for that link is applied. */
   isBinding(link: string): boolean;

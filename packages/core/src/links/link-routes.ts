@@ -1,107 +1,158 @@
 import { hostOf } from '@lockstep/kernel';
 
-import type { LinkFilter } from './link-filter.ts';
-import type { RemoteInterests } from './remote-interests.ts';
+import { LinkFilter } from './link-filter.ts';
+import type { LinkFilterOptions } from './link-filter.ts';
 
-/** A route that a link has announced. */
-export interface AnnouncedPath {
-  /** From the link's peer to the broker that the route leads to. */
-  readonly brokers: readonly string[];
-  /** Those of the further links. Null: unknown, because a broker of version 0.5.0 or older is on the way. */
-  readonly filters: readonly LinkFilter[] | null;
+/** A link over which a broker sends, or would send if it were up. */
+export interface LinkExit {
+  readonly peer: string;
+  readonly filter: LinkFilterOptions;
+  /** The `networkTTL` of the sending broker. */
+  readonly ttl: number;
 }
+
+export const linkRouteKinds = ['own', 'announced', 'inferred'] as const;
 
 export interface LinkRoute {
-  readonly link: string;
-  /** The broker at its other end; empty: the link is gone. */
-  readonly peer: string;
+  /**
+   * `own`: `name` is a link of this broker, which is gone if it has no exit. Otherwise `name` is another broker. If that
+   * does not announce its links, they are `inferred` from the paths of routes, without their filters.
+   */
+  readonly kind: (typeof linkRouteKinds)[number];
+  readonly name: string;
+  readonly host: string;
+  readonly exits: readonly LinkExit[];
+}
+
+interface Edge {
+  readonly from: LinkRoute;
   readonly filter: LinkFilter;
-  readonly paths: readonly AnnouncedPath[];
+  /** The length of the longest route that may begin with it. */
+  readonly hopsMax: number;
 }
 
-/** Returns the route with the paths of an earlier one of its link that it does not replace. */
-export function mergeRoutes(earlier: LinkRoute | undefined, route: LinkRoute): LinkRoute {
-  if (earlier?.peer !== route.peer || earlier.filter.host !== route.filter.host) return route;
-  const paths = new Map([...earlier.paths, ...route.paths].map((path) => [path.brokers.join(), path]));
-  return { ...route, paths: [...paths.values()] };
+/** The links of one virtual host. */
+interface Graph {
+  /** By the broker to which they lead. */
+  readonly into: Map<string, Edge[]>;
+  /** Brokers that only others have named. They may have links to any broker. */
+  readonly unknown: Set<string>;
+  /** Results of `allLinksTo`. */
+  readonly linksByBroker: Map<string, readonly string[]>;
+  hasFilters: boolean;
 }
 
-function textOf(filters: readonly LinkFilter[] | null): string {
-  return JSON.stringify(filters?.map(({ host, options }) => [host, options]) ?? null);
-}
-
-/** A path to a broker, with the filters of all its links that are known. */
-interface Way {
-  readonly route: LinkRoute;
-  readonly path: AnnouncedPath;
-  readonly filters: readonly LinkFilter[];
-}
+export const routeKeyOf = ({ kind, name, host }: Omit<LinkRoute, 'exits'>): string =>
+  JSON.stringify(kind === 'own' ? name : [host, name]);
 
 /**
- * The routes that have led to other brokers, with their filters, as a part of the replicated state. A route stays while
- * it is down, so that a failure does not look like a filter.
+ * The links of all brokers in the network, with their filters. A link stays while it is down, so that a failure does not
+ * look like a filter.
  */
 export class LinkRoutes {
-  readonly #byLink = new Map<string, LinkRoute>();
-  /** Null: outdated. */
-  #byBroker: Map<string, Way[]> | null = null;
+  readonly #routes = new Map<string, LinkRoute>();
+  /** By host, until the next change. */
+  readonly #graphs = new Map<string, Graph>();
 
   get all(): ReadonlyMap<string, LinkRoute> {
-    return this.#byLink;
+    return this.#routes;
   }
 
-  /** Sets the link's peer and filter, and adds to its paths. */
-  add(route: LinkRoute): void {
-    if (route.peer === '') this.#byLink.delete(route.link);
-    else this.#byLink.set(route.link, mergeRoutes(this.#byLink.get(route.link), route));
-    this.#byBroker = null;
+  hasLink(name: string): boolean {
+    return this.#routes.has(routeKeyOf({ kind: 'own', name, host: '' }));
   }
 
-  /** Whether `add` would change nothing. */
-  has({ link, peer, filter, paths }: LinkRoute): boolean {
-    const known = this.#byLink.get(link);
-    if (known === undefined) return peer === '';
-    const isKnown = ({ brokers, filters }: AnnouncedPath): boolean =>
-      this.#waysTo(brokers.at(-1)!).some(
-        ({ route, path }) =>
-          route === known && path.brokers.join() === brokers.join() && textOf(path.filters) === textOf(filters),
-      );
-    return known.peer === peer && textOf([known.filter]) === textOf([filter]) && paths.every(isKnown);
+  ofBroker(name: string, host: string): LinkRoute | undefined {
+    return this.#routes.get(routeKeyOf({ kind: 'announced', name, host }));
+  }
+
+  /** Returns false if nothing has changed. */
+  set(route: LinkRoute): boolean {
+    const known = this.#routes.get(routeKeyOf(route));
+    const isGone = route.kind === 'own' && route.exits.length === 0;
+    if (isGone ? known === undefined : JSON.stringify(known) === JSON.stringify(route)) return false;
+    this.#graphs.clear();
+    this.#routes.set(routeKeyOf(route), route);
+    if (!isGone) return true;
+    const reached = new Set([...this.#routes.values()].filter(({ kind, exits }) => kind === 'own' && exits.length > 0));
+    for (const { host, exits } of reached)
+      for (const next of exits.map(({ peer }) => this.ofBroker(peer, host))) if (next !== undefined) reached.add(next);
+    for (const [key, one] of this.#routes) if (!reached.has(one)) this.#routes.delete(key);
+    return true;
+  }
+
+  /** False: no filter is known in that virtual host. */
+  hasFilters(host: string): boolean {
+    return this.#graphOf(host).hasFilters;
+  }
+
+  /** False: the links from one broker of the path to the next all stop the destination. */
+  admits(destination: string, path: readonly string[]): boolean {
+    if (path.length === 1) return true;
+    const { into, hasFilters } = this.#graphOf(hostOf(destination));
+    const passesTo = (to: string, i: number): boolean => {
+      const edges = into.get(to)?.filter(({ from }) => from.kind !== 'own' && from.name === path[i - 1]) ?? [];
+      return edges.length === 0 || edges.some(({ filter }) => filter.passes(destination));
+    };
+    return !hasFilters || path.every(passesTo);
   }
 
   /**
-   * Whether the routes to the broker let its demand for the topic pass, and not the topic. If they stop the demand too, it
-   * has come another way. `passed`: the brokers that the message has passed.
+   * This broker's links that begin a way on which all filters admit the destination, the shortest way first. A way
+   * returns to a broker that the message has `passed` only if there is no other.
    */
-  excludes(topic: string, broker: string, passed: readonly string[], interests: RemoteInterests): boolean {
-    const all = this.#waysTo(broker);
-    if (all.every(({ filters }) => filters.length === 0)) return false;
-    const host = hostOf(topic);
-    // A route back whose filters are unknown would keep the message in a ring.
-    const ways = all.filter(
-      ({ route, path }) => route.filter.host === host && (path.filters !== null || !passed.includes(route.peer)),
+  linksTo(destination: string, broker: string, passed: readonly string[]): readonly string[] {
+    const { into, unknown } = this.#graphOf(hostOf(destination));
+    const onward = findLinks(into, broker, unknown, ({ from, filter }) =>
+      from.kind !== 'own' && passed.includes(from.name) ? false : filter.passes(destination),
     );
-    const stops = (filtersOf: (way: Way) => readonly LinkFilter[]): boolean => {
-      const passes = (destination: string): boolean =>
-        ways.some((way) => filtersOf(way).every((filter) => filter.passes(destination)));
-      return !passes(topic) && interests.covering(topic, broker).every(passes);
-    };
-    // A neighbour names one of its parallel links, so the demand may pass only the known filters of the first hop.
-    return ways.length > 0 && (stops(({ filters }) => filters) || stops(({ route }) => [route.filter]));
+    // The passed brokers know their neighbours, so the message does not return for the sake of an unknown one.
+    return onward.length > 0 || passed.length === 0
+      ? onward
+      : findLinks(into, broker, [], ({ filter }) => filter.passes(destination));
   }
 
-  #waysTo(broker: string): readonly Way[] {
-    if (this.#byBroker === null) {
-      const byBroker = (this.#byBroker = new Map<string, Way[]>());
-      for (const route of this.#byLink.values())
-        for (const path of route.paths) {
-          const filters = [route.filter, ...(path.filters ?? [])].filter(
-            ({ options: { include, exclude } }) => include.length + exclude.length > 0,
-          );
-          const last = path.brokers.at(-1)!;
-          byBroker.set(last, [...(byBroker.get(last) ?? []), { route, path, filters }]);
-        }
-    }
-    return this.#byBroker.get(broker) ?? [];
+  /** Like `linksTo`, as if there were no filters. */
+  allLinksTo(broker: string, host: string): readonly string[] {
+    const { into, unknown, linksByBroker } = this.#graphOf(host);
+    if (!linksByBroker.has(broker)) linksByBroker.set(broker, findLinks(into, broker, unknown));
+    return linksByBroker.get(broker)!;
   }
+
+  #graphOf(host: string): Graph {
+    const known = this.#graphs.get(host);
+    if (known !== undefined) return known;
+    const graph: Graph = { into: new Map(), unknown: new Set(), linksByBroker: new Map(), hasFilters: false };
+    this.#graphs.set(host, graph);
+    for (const from of this.#routes.values())
+      for (const { peer, filter, ttl } of from.host === host ? from.exits : []) {
+        if (!graph.into.has(peer)) graph.into.set(peer, []);
+        // Another broker passes a route on only if one more hop is allowed.
+        const hopsMax = from.kind === 'own' ? ttl : ttl - 1;
+        graph.into.get(peer)!.push({ from, filter: new LinkFilter(filter, host), hopsMax });
+        if (this.ofBroker(peer, host) === undefined) graph.unknown.add(peer);
+        graph.hasFilters ||= filter.include.length + filter.exclude.length > 0;
+      }
+    return graph;
+  }
+}
+
+/** Searches backwards from the broker, the nearest ones first. `near`: brokers that count as its neighbours. */
+function findLinks(
+  into: Graph['into'],
+  broker: string,
+  near: Iterable<string>,
+  isOpen: (edge: Edge) => boolean = () => true,
+): readonly string[] {
+  const distances = new Map([[broker, 0]]);
+  for (const one of near) if (one !== broker) distances.set(one, 1);
+  const links: string[] = [];
+  for (const [to, hops] of distances)
+    for (const edge of into.get(to) ?? []) {
+      const { kind, name } = edge.from;
+      if (hops >= edge.hopsMax || (kind !== 'own' && distances.has(name)) || !isOpen(edge)) continue;
+      if (kind === 'own') links.push(name);
+      else distances.set(name, hops + 1);
+    }
+  return links;
 }

@@ -271,7 +271,7 @@ export class LinkItemReader {
         links.queuesSince = input.number();
         break;
       case kind.linkRoute:
-        links.routes.add(readLinkRoute(input));
+        links.routes.set(readLinkRoute(input));
         break;
       case kind.forward:
         restoreListedForward(this.#state, this.#topicCopy(input, 0));

@@ -1,4 +1,4 @@
-import type { LinkFilterOptions, RefusedNumber, SeriesId, SeriesProgress } from '@lockstep/core';
+import type { LinkExit, LinkFilterOptions, RefusedNumber, SeriesId, SeriesProgress } from '@lockstep/core';
 
 import type {
   DemandAnnouncement,
@@ -72,15 +72,21 @@ function readFilter(value: unknown): LinkFilterOptions {
   return { include: readArray(include, readString), exclude: readArray(exclude, readString) };
 }
 
+function readExit(value: unknown): LinkExit {
+  const { peer, filter, ttl } = readObject(value);
+  return { peer: readString(peer), filter: readFilter(filter), ttl: readNatural(ttl) };
+}
+
 function readWant(value: unknown): BrokerDemand | null {
   if (value === null) return null;
-  const { credit, durable, selectors, except, filters, exclusive } = readObject(value);
+  const { credit, durable, selectors, except, filters, links, exclusive } = readObject(value);
   return {
     credit: credit === null ? null : readNatural(credit),
     durable: readBoolean(durable),
     selectors: selectors === null ? null : readArray(selectors, readString),
     ...(except === undefined ? {} : { except: readArray(except, readString) }),
     ...(filters === undefined ? {} : { filters: readArray(filters, readFilter) }),
+    ...(links === undefined ? {} : { links: readArray(links, readExit) }),
     ...(exclusive === undefined ? {} : { exclusive: readClaim(exclusive) }),
   };
 }

@@ -23,8 +23,10 @@ export class RouteCost {
     if (route === undefined) return;
     const { destination, want } = route;
     const characters = want?.selectors?.reduce((sum, selector) => sum + selector.length, 0) ?? 0;
-    const listed = want?.except ?? want?.filters?.flatMap(({ include, exclude }) => [...include, ...exclude]);
-    const listBytes = listed?.reduce((sum, name) => sum + listedNameBytes + nameBytesOf(name), 0) ?? 0;
+    const filters = [...(want?.filters ?? []), ...(want?.links?.map(({ filter }) => filter) ?? [])];
+    const peers = want?.links?.map(({ peer }) => peer) ?? [];
+    const listed = want?.except ?? [...peers, ...filters.flatMap(({ include, exclude }) => [...include, ...exclude])];
+    const listBytes = listed.reduce((sum, name) => sum + listedNameBytes + nameBytesOf(name), 0);
     this.#bytes += sign * (routeBytes + nameBytesOf(destination) + characters * bytesPerSelectorCharacter + listBytes);
     this.#bytesPerLink += sign * (isTopic(destination) ? bytesPerLink.topic : bytesPerLink.queue);
   }

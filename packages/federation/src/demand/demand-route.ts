@@ -1,4 +1,4 @@
-import type { DemandStamp, LinkFilterOptions, RemoteInterest } from '@lockstep/core';
+import type { DemandStamp, LinkExit, LinkFilterOptions, RemoteInterest } from '@lockstep/core';
 import { defaultHost, inHost, plainName } from '@lockstep/kernel';
 
 /** The destination of the general route between every two brokers that can reach each other, independent of demand. */
@@ -33,6 +33,8 @@ export interface BrokerDemand {
    * has been announced before, and is not older than this route. Absent: a broker of version 0.5.0 or older is on the way.
    */
   readonly filters?: readonly LinkFilterOptions[];
+  /** Only in a general route: the broker's own links. Absent: like `filters`, or it does not know them all. */
+  readonly links?: readonly LinkExit[];
   /** Absent: no consumer asks to be exclusive, or a broker of version 0.2.0 or older is on the way. */
   readonly exclusive?: ExclusiveClaim;
 }

@@ -1,5 +1,5 @@
 import { compareStamps, LinkFilter } from '@lockstep/core';
-import type { DemandStamp, LocalDemand, RemoteInterest } from '@lockstep/core';
+import type { DemandStamp, LinkExit, LocalDemand, RemoteInterest } from '@lockstep/core';
 import { assert, hostOf, inHost, isNamedTopic, plainName, temporaryDestinationDemand } from '@lockstep/kernel';
 
 import { BestRoutes, LostRoutes } from './best-routes.ts';
@@ -51,7 +51,7 @@ export const isTopicDemand = (destination: string): boolean =>
  * does not depend on the amount of demand.
  */
 export class NetworkDemand {
-  readonly #options: NetworkDemandOptions;
+  readonly options: NetworkDemandOptions;
   readonly #localRoutes = new Map<string, DemandRoute>();
   readonly #localPath: readonly string[];
   /** Topics without local demand that had some, the earliest end first, and whether it was durable. */
@@ -79,7 +79,7 @@ export class NetworkDemand {
   readonly #forwardedPaths = new WeakMap<readonly string[], readonly string[]>();
 
   constructor(options: NetworkDemandOptions) {
-    this.#options = options;
+    this.options = options;
     this.#localPath = [options.broker];
     this.#presenceSince = this.#nextStamp();
     this.#setPresence(presenceDestination);
@@ -105,7 +105,7 @@ export class NetworkDemand {
   endDemand(destination: string): void {
     if (!isTopicDemand(destination)) {
       this.#localRoutes.delete(destination);
-      this.#markChanged(this.#options.broker, destination);
+      this.#markChanged(this.options.broker, destination);
       return;
     }
     this.#ended.set(destination, this.localDemand(destination)?.durable === true);
@@ -115,8 +115,15 @@ export class NetworkDemand {
     const { since } = this.#localRoutes.get(earliest)!;
     this.#ended.delete(earliest);
     this.#localRoutes.delete(earliest);
-    this.#markChanged(this.#options.broker, earliest);
+    this.#markChanged(this.options.broker, earliest);
     if (wasDurable && compareStamps(since, this.#presenceSince) > 0) this.#renewPresence();
+  }
+
+  /** Sets the links that this broker's general route in the virtual host names; null: they are unknown. */
+  setLinks(host: string, links: readonly LinkExit[] | null): void {
+    const want = links === null ? presence : { ...presence, links };
+    if (JSON.stringify(want) !== JSON.stringify(this.localDemand(presenceIn(host))))
+      this.#setPresence(presenceIn(host), want);
   }
 
   /** Passes on another broker's interest that has no route (`toStoredRoute`); undefined: no longer. */
@@ -157,7 +164,7 @@ export class NetworkDemand {
     for (const { broker, route } of this.#best.all()) announcements.markChanged(broker, route.destination);
     for (const [broker, routes] of this.#stored)
       for (const destination of routes.keys()) announcements.markChanged(broker, destination);
-    for (const destination of this.#localRoutes.keys()) announcements.markChanged(this.#options.broker, destination);
+    for (const destination of this.#localRoutes.keys()) announcements.markChanged(this.options.broker, destination);
   }
 
   /** Removes a link that has disconnected, and the routes over it. */
@@ -172,7 +179,7 @@ export class NetworkDemand {
     const mayUse = (route: DemandRoute): boolean => this.mayUse(link, route);
     for (const announcement of brokers) {
       const { broker, set, unset } = announcement;
-      if (broker === this.#options.broker) continue;
+      if (broker === this.options.broker) continue;
       this.#announced.applyAnnouncement(link, announcement, mayUse);
       for (const route of set)
         if (isStoredRoute(route) && mayUse(route)) this.#receivedStored.push({ broker, link, route });
@@ -185,8 +192,8 @@ export class NetworkDemand {
   /** Whether this broker keeps the route if it is announced over that open link. */
   mayUse(link: string, { path, destination }: DemandRoute): boolean {
     return (
-      path.length <= this.#options.networkTtl &&
-      this.isRouteAround(path, this.#options.broker) &&
+      path.length <= this.options.networkTtl &&
+      this.isRouteAround(path, this.options.broker) &&
       isAnnounced(destination, this.#neighbours.get(link)!.filter)
     );
   }
@@ -298,7 +305,7 @@ export class NetworkDemand {
       const claim = found.route.want?.exclusive;
       if (claim === undefined) continue;
       const order = best === undefined ? -1 : best.priority - claim.priority || claim.sinceMs - best.sinceMs;
-      if (order < 0 || (order === 0 && found.broker < (winner?.broker ?? this.#options.broker)))
+      if (order < 0 || (order === 0 && found.broker < (winner?.broker ?? this.options.broker)))
         [winner, best] = [found, claim];
     }
     return winner;
@@ -315,7 +322,7 @@ export class NetworkDemand {
 
   /** Gives this broker's exclusive consumers the rank that they had under its previous master. */
   restoreClaims({ broker, queues }: FormerClaims): void {
-    if (broker !== this.#options.broker) return;
+    if (broker !== this.options.broker) return;
     for (const [queue, exclusive] of queues) {
       const want = this.localDemand(queue);
       if (want?.exclusive?.priority === exclusive.priority && exclusive.sinceMs < want.exclusive.sinceMs)
@@ -367,23 +374,12 @@ export class NetworkDemand {
     if (found === undefined) return;
     const { path } = found.route;
     assert(this.#neighbours.has(found.link), 'a route begins with an open link');
-    assert(!path.includes(this.#options.broker), 'no route leads back through this broker');
-    assert(path.length <= this.#options.networkTtl, 'no route has more hops than the network allows');
+    assert(!path.includes(this.options.broker), 'no route leads back through this broker');
+    assert(path.length <= this.options.networkTtl, 'no route has more hops than the network allows');
   }
 
   #nextStamp(): DemandStamp {
-    return [this.#options.incarnation, this.#options.mastership, ++this.#changeCount];
-  }
-
-  /** Whether the link's general route to the broker admits the destination; null: its filters are unknown. */
-  admitsOver(link: string, broker: string, destination: string): boolean | null {
-    const found = [...this.#announced.findAll(broker, presenceIn(hostOf(destination)))].find(
-      (one) => one.link === link,
-    );
-    if (found === undefined) return false;
-    return found.route.want?.filters === undefined
-      ? null
-      : this.#findAdmitting(broker, destination).includes(found.route);
+    return [this.options.incarnation, this.options.mastership, ++this.#changeCount];
   }
 
   /** The general routes to the broker whose filters are known, and admit the destination. */
@@ -397,8 +393,8 @@ export class NetworkDemand {
     });
   }
 
-  #setPresence(destination: string): void {
-    this.#setLocalRoute({ destination, want: presence, since: this.#presenceSince, path: this.#localPath });
+  #setPresence(destination: string, want: BrokerDemand = this.localDemand(destination) ?? presence): void {
+    this.#setLocalRoute({ destination, want, since: this.#presenceSince, path: this.#localPath });
   }
 
   /** Announces all durable demand again, so that other brokers end the rest. */
@@ -411,7 +407,7 @@ export class NetworkDemand {
 
   #setLocalRoute(route: DemandRoute): void {
     this.#localRoutes.set(route.destination, route);
-    this.#markChanged(this.#options.broker, route.destination, route);
+    this.#markChanged(this.options.broker, route.destination, route);
   }
 
   #removeRoutes(link: string): void {
@@ -454,7 +450,7 @@ export class NetworkDemand {
 
   /** The route as announced to that neighbour; undefined: the neighbour does not learn about it. */
   #routeFor({ peer, filter }: Neighbour, broker: string, destination: string): DemandRoute | undefined {
-    const isLocal = broker === this.#options.broker;
+    const isLocal = broker === this.options.broker;
     const best = this.#best.get(destination, broker);
     const route = isLocal
       ? this.#localRoutes.get(destination)
@@ -462,14 +458,14 @@ export class NetworkDemand {
     if (route === undefined || broker === peer || !this.isRouteAround(route.path, peer)) return undefined;
     if (!isAnnounced(destination, filter)) return undefined;
     if (isLocal) return route;
-    return route.path.length < this.#options.networkTtl ? this.#forwardRoute(route, best?.link) : undefined;
+    return route.path.length < this.options.networkTtl ? this.#forwardRoute(route, best?.link) : undefined;
   }
 
   /** `link`: the one that has announced the route. */
   #forwardRoute(route: DemandRoute, link: string | undefined): DemandRoute {
     const known = this.#forwardedRoutes.get(route);
     if (known !== undefined) return known;
-    const path = this.#forwardedPaths.get(route.path) ?? [this.#options.broker, ...route.path];
+    const path = this.#forwardedPaths.get(route.path) ?? [this.options.broker, ...route.path];
     this.#forwardedPaths.set(route.path, path);
     const { want } = route;
     const filters = want?.filters && [...want.filters, this.#neighbours.get(link!)!.filter.options];

@@ -100,10 +100,7 @@ export class ForwardReader {
   read(link: AnyLink): number {
     if (this.#queues.length === 0 || !link.isSending) return Infinity;
     const sources = this.#queues
-      .filter(
-        ({ host, broker, isPaused }) =>
-          !isPaused && host === link.filter.host && this.#demand.leadsTo(link.name, broker),
-      )
+      .filter((queue) => !queue.isPaused && queue.host === link.filter.host && this.#leadsTo(link.name, queue))
       .map((queue) => this.#open(queue, link));
     const hasRoom = (): boolean => link.window.isOpen && link.windowAvailable(this.#nowMs) > 0;
     const yields = hasRoom() && this.#served.delete(link) && this.#credit.isAwaited(link.name);
@@ -132,6 +129,15 @@ export class ForwardReader {
     const isDropped = ({ queue, excluded }: Source): boolean =>
       excluded.length === 0 || this.#port.drop(queue.name, excluded, 'dropped');
     return sources.every(isDropped) ? position : this.#retry();
+  }
+
+  /** A neighbour announces no route that leads back here, although it may have a way around a filter. */
+  #leadsTo(link: string, { broker, host }: ForwardQueue): boolean {
+    if (this.#demand.leadsTo(link, broker)) return true;
+    const { routes } = this.#port;
+    return (
+      routes.hasFilters(host) && this.#demand.isReached(host, broker) && routes.allLinksTo(broker, host).includes(link)
+    );
   }
 
   /** Moves the cursor back to the first lane that the link no longer has to pass over. */

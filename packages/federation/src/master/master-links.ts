@@ -20,13 +20,13 @@ import { markWithheld } from '@lockstep/stomp-server/codec';
 
 import { isTopicDemand, NetworkDemand } from '../demand/network-demand.ts';
 import { fitsDemand } from '../demand/demand-room.ts';
-import { completesDemand, isPresence, presenceIn } from '../demand/demand-route.ts';
-import type { DemandAnnouncement } from '../demand/demand-route.ts';
+import { completesDemand, isPresence } from '../demand/demand-route.ts';
 import type { LinkAction } from '../link/messages.ts';
 import { Link } from '../link/link.ts';
 import type { LinkDetails, LinkInput, LinkStore } from '../link/link-types.ts';
 import { InterestSynchronizer } from '../routing/interest-synchronizer.ts';
 import { MessageRouter } from '../routing/message-router.ts';
+import { noteRoutes } from '../routing/route-notes.ts';
 import {
   absentLinks,
   isIncomingLink,
@@ -49,7 +49,6 @@ import { LinkOutbox } from './link-outbox.ts';
 import { CreditWatch } from './credit-watch.ts';
 import { ForwardReader, retryMs } from './forward-reader.ts';
 import { sizeOf } from './unstored-buffer.ts';
-import { LinkFilter, passAll } from '@lockstep/core';
 import { awayBacklogs, canReroute, purgeBacklog } from './backlogs.ts';
 
 const temporaryDemand = { credit: null, durable: false, selectors: null };
@@ -106,7 +105,7 @@ export class MasterLinks {
     this.#options = options;
     const demand = new NetworkDemand({ ...self, mastership: port.startPosition, networkTtl });
     this.#demand = demand;
-    this.#router = new MessageRouter(demand, this.#links, replayDelay);
+    this.#router = new MessageRouter(demand, this.#links, replayDelay, port.forwards.routes);
     this.#remoteDemand = new RemoteDemandPort({
       demand,
       router: this.#router,
@@ -134,6 +133,7 @@ export class MasterLinks {
     this.#links.set(name, new Link(linkOptions, this.#demand, store, this.#options.random, this.#port.now()));
     const { host } = options.filter;
     if (host !== defaultHost) this.#demand.setDemand(inHost(host, temporaryDestinationDemand), temporaryDemand);
+    this.#demand.setLinks(host, this.#port.forwards.exitsIn(host));
     this.#announceStatics(options);
   }
 
@@ -159,10 +159,13 @@ export class MasterLinks {
     this.#step(name, input);
     if (input.type !== 'received') return;
     const { message } = input;
-    if (message.type === 'demand') this.#noteRoute(name, message.announcement);
-    // The interests enter the log before the next message. The next announcement may also remove the ended routes of
-    // this one, and is measured against its interests.
-    if (message.type === 'demand') this.#applyRemoteDemand();
+    if (message.type === 'demand') {
+      if (noteRoutes(this.#port.forwards, this.#demand, this.#links.get(name)!, message.announcement))
+        this.#announceLinks();
+      // The interests enter the log after the routes, and before the next message. The next announcement may also remove
+      // the ended routes of this one, and is measured against its interests.
+      this.#applyRemoteDemand();
+    }
     if ((message.type === 'handOver' || message.type === 'pass') && message.creditKey !== null)
       this.#creditWatch.markReceived(name, message.creditKey);
     else if (message.type === 'demand' && completesDemand(message.announcement)) this.#port.handleLinkUp(name);
@@ -268,7 +271,8 @@ export class MasterLinks {
         return false;
     }
     if (isIncomingLink(link) || !this.#links.has(link))
-      this.#port.forwards.noteRoute({ link, peer: '', filter: passAll, paths: [] });
+      this.#port.forwards.noteRoute({ kind: 'own', name: link, host: defaultHost, exits: [] });
+    this.#announceLinks();
     if (!isIncomingLink(link)) return true;
     // The other broker may have removed the link. If not, it opens new series when it connects.
     for (const { id, ended } of this.#port.receivedSeries())
@@ -325,16 +329,9 @@ export class MasterLinks {
     this.#isFlushDue = true;
   }
 
-  /** The general routes enter the log before the interests that come with them. */
-  #noteRoute(link: string, announcement: DemandAnnouncement): void {
-    const { peer, filter } = this.#links.get(link)!;
-    const paths = announcement.brokers.flatMap(({ broker, set }) => {
-      const general = set.find(({ destination }) => destination === presenceIn(filter.host));
-      if (general === undefined || !this.#demand.leadsTo(link, broker, general.destination)) return [];
-      const filters = general.want?.filters?.map((one) => new LinkFilter(one, filter.host)) ?? null;
-      return [{ brokers: [...general.path.slice(0, -1), broker], filters }];
-    });
-    if (paths.length > 0) this.#port.forwards.noteRoute({ link, peer, filter, paths });
+  #announceLinks(): void {
+    for (const host of new Set([...this.#linkOptions.values()].map(({ filter }) => filter.host)))
+      this.#demand.setLinks(host, this.#port.forwards.exitsIn(host));
   }
 
   #forwardTopics(): void {

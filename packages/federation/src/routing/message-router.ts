@@ -1,4 +1,4 @@
-import type { LinkDropCause, LinkFilter } from '@lockstep/core';
+import type { LinkDropCause, LinkFilter, LinkRoutes } from '@lockstep/core';
 import { hostOf, inHost, temporaryDestinationDemand } from '@lockstep/kernel';
 
 import { isPresence } from '../demand/demand-route.ts';
@@ -68,9 +68,16 @@ export class MessageRouter {
   readonly #demand: NetworkDemand;
   readonly #links: ReadonlyMap<string, LinkCapacity>;
   readonly #replayDelay: ReplayDelay;
+  readonly #routes: LinkRoutes;
 
   /** `links`: the links that can take messages; the map may change at any time. */
-  constructor(demand: NetworkDemand, links: ReadonlyMap<string, LinkCapacity>, replayDelay: ReplayDelay) {
+  constructor(
+    demand: NetworkDemand,
+    links: ReadonlyMap<string, LinkCapacity>,
+    replayDelay: ReplayDelay,
+    routes: LinkRoutes,
+  ) {
+    this.#routes = routes;
     this.#demand = demand;
     this.#links = links;
     this.#replayDelay = replayDelay;
@@ -204,15 +211,17 @@ export class MessageRouter {
       if (isPreferred && direct.passes(destination, bytes, nowMs)) return direct;
     }
     const wanted = routes.find((found) => found.broker === broker);
-    const link = this.#links.get((wanted ?? general).link);
-    if (link === undefined || link.passes(destination, bytes, nowMs)) return link;
-    if (wanted !== undefined && link.filter.passes(destination)) return undefined;
-    // General routes and those of patterns can begin with a link whose filter stops this topic.
-    const others = [...this.#links.values()].filter(
-      (other) => other.isSending && other.passes(destination, bytes, nowMs),
-    );
-    const isDetour = ({ name, peer }: LinkCapacity): boolean =>
-      !link.filter.passes(destination) && (this.#demand.admitsOver(name, broker, destination) ?? !path.includes(peer));
-    return others.find(({ peer }) => peer === link.peer) ?? others.find(isDetour);
+    const { link: name, route } = wanted ?? general;
+    const link = this.#links.get(name);
+    if (link === undefined) return undefined;
+    const takes = (other?: LinkCapacity): boolean =>
+      other?.isSending === true && other.passes(destination, bytes, nowMs);
+    // General routes and those of patterns can pass a filter that stops this topic.
+    if (!link.filter.passes(destination) || !this.#routes.admits(destination, route.path)) {
+      const detours = this.#routes.linksTo(destination, broker, path);
+      return detours.map((one) => this.#links.get(one)).find(takes);
+    }
+    if (link.passes(destination, bytes, nowMs)) return link;
+    return wanted ? undefined : [...this.#links.values()].find((other) => other.peer === link.peer && takes(other));
   }
 }

@@ -147,7 +147,7 @@ for (const isOld of [false, true])
         one.tamper = ({ name }, said) => [
           isOld && name === 'b' && said.type === 'demand'
             ? (JSON.parse(
-                JSON.stringify(said, (key, value: unknown) => (key === 'filters' ? undefined : value)),
+                JSON.stringify(said, (key, value: unknown) => (['filters', 'links'].includes(key) ? undefined : value)),
               ) as typeof said)
             : said,
         ];
@@ -155,7 +155,7 @@ for (const isOld of [false, true])
       a.publish('/topic/private.x', 'private');
       net.run(1000);
       t.same([a.forwardCount, net.at('c').forwardCount, b.given], [0, 0, []]);
-      t.equal(a.broker.status.accountOf(queue)?.entered, isOld ? 1 : 0);
+      t.equal(a.broker.status.accountOf(queue)?.entered, 0);
     },
   );
 
@@ -191,6 +191,45 @@ t.test('a message takes a longer route if the filter of the shortest one stops i
   net.run(7000);
   mend(net);
   t.same([bodiesAt(b), a.forwardCount], ['private returned', 0], 'it outlasts a failure of that route');
+});
+
+// `b` has the subscriber. The link that ends with `!` stops the topic, and the last one is a part of the only way around.
+for (const links of [
+  'a-c b-c! c-b',
+  'a-c c-b! c-d d-b',
+  'a-c c-b! a-d d-b',
+  'a-b! a-c c-d d-b',
+  'a-c c-b! a-d d-e e-b',
+])
+  t.test(`a message finds the way around a filter, and waits while that is down: ${links}`, async (t) => {
+    const [net, a, b] = start('abcde', (one) => {
+      for (const [from, , to, stops] of links.split(' ')) one.link(from!, to!, stops ? withoutPrivate : {});
+    });
+    a.publish('/topic/private.x', '1');
+    net.run();
+    cut(net, links.slice(-3));
+    for (const name of 'acde') net.at(name).replace();
+    net.run(2500);
+    a.publish('/topic/private.x', '2');
+    net.run(7000);
+    t.equal(bodiesAt(b), '1');
+    mend(net);
+    t.same([bodiesAt(b), [...net.sites.values()].filter((site) => site.forwardCount > 0).length], ['1 2', 0]);
+  });
+
+t.test('a broker that joins late leaves it to the hub whether an absent branch leads around a filter', async (t) => {
+  const [net, a, b] = start('abcde', (one) => {
+    for (const [from, to] of ['ac', 'cd', 'db', 'ae']) one.link(from!, to!);
+    one.link('c', 'b', withoutPrivate);
+    one.down.add('a-c');
+  });
+  for (const link of ['c-d', 'd-b', 'a-e']) cut(net, link);
+  net.down.delete('a-c');
+  net.run(2500);
+  a.publish('/topic/private.x', '1');
+  net.run(2500);
+  mend(net);
+  t.equal(bodiesAt(b), '1');
 });
 
 t.test('a backlog of an earlier level is sent as before, and gets accounts and filters with level 7', async (t) => {

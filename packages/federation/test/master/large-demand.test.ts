@@ -23,8 +23,11 @@ for (const takesParts of [true, false])
       return [said.type === 'hello' ? { ...said, takesParts } : said];
     };
     net.link('branch', 'hub', { announcedRoutesMax: 10, announceEveryMs: 20 });
-    net.down.add('branch-hub');
     net.run();
+    net.down.add('branch-hub');
+    net.break('branch-hub', null);
+    net.run();
+    parts.length = 0;
     net.at('branch').subscribe('s', queues.join());
     for (const queue of queues) net.at('hub').publish(queue, queue);
     net.run();

@@ -25,8 +25,9 @@ const refused = list(
 );
 const progress = objectOf({ id: series, received: natural, ended: fc.boolean(), refused });
 const demand = { credit: fc.option(natural), durable: fc.boolean(), selectors: fc.option(list(text)) };
-const filters = list(objectOf({ include: list(text), exclude: list(text) }));
-const want = fc.oneof(objectOf(demand), objectOf({ ...demand, except: list(text), filters }));
+const filter = objectOf({ include: list(text), exclude: list(text) });
+const general = { filters: list(filter), links: list(objectOf({ peer: id, filter, ttl: natural })) };
+const want = fc.oneof(objectOf(demand), objectOf({ ...demand, except: list(text), ...general }));
 const route = objectOf({
   destination: text,
   want: fc.option(want),

@@ -2,8 +2,8 @@ import { hostOf } from '@lockstep/kernel';
 
 import type { TopicBinding } from '../../links/link-command.ts';
 import type { ForwardPort, ForwardQueue, WaitingForward } from '../../links/link-port.ts';
-import { mergeRoutes } from '../../links/link-routes.ts';
-import type { LinkRoute } from '../../links/link-routes.ts';
+import { LinkRoutes, routeKeyOf } from '../../links/link-routes.ts';
+import type { LinkExit, LinkRoute } from '../../links/link-routes.ts';
 import { hasFeature } from '../../model/features.ts';
 import { findForward } from '../../state/links/forward-queues.ts';
 import type { LinkChanges } from '../../state/links/replicated-link-state.ts';
@@ -22,8 +22,9 @@ export class MasterForwardPort implements ForwardPort {
   /** Null until the queues have begun. */
   converted: ConvertedExpiry | null = null;
   #hasProposedBegin = false;
-  /** The routes that the log has not accepted yet, by link. */
-  readonly #routes = new Map<string, LinkRoute>();
+  readonly routes: LinkRoutes = new LinkRoutes();
+  /** The changes of `routes` that the log has not accepted yet: the last one of each name, in their order. */
+  readonly #newRoutes = new Map<string, LinkRoute>();
   /** The position of the last entry that binds topic messages, by link. */
   readonly #lastBindings = new Map<string, number>();
   /** By queue: the positions to delete, and the entry that the next step waits for. */
@@ -33,6 +34,7 @@ export class MasterForwardPort implements ForwardPort {
     this.#context = context;
     this.#proposer = proposer;
     this.#changes = changes;
+    for (const route of context.state.links.routes.all.values()) this.routes.set(route);
   }
 
   get mayRemove(): boolean {
@@ -75,8 +77,15 @@ export class MasterForwardPort implements ForwardPort {
   }
 
   noteRoute(route: LinkRoute): void {
-    this.#routes.set(route.link, mergeRoutes(this.#routes.get(route.link), route));
+    if (!this.routes.set(route)) return;
+    this.#newRoutes.delete(routeKeyOf(route));
+    this.#newRoutes.set(routeKeyOf(route), route);
     this.#proposeRoutes();
+  }
+
+  exitsIn(host: string): readonly LinkExit[] | null {
+    if (!this.#context.state.links.hasAllLinks(this.routes)) return null;
+    return [...this.routes.all.values()].flatMap((one) => (one.kind === 'own' && one.host === host ? one.exits : []));
   }
 
   bind(link: string, messages: readonly TopicBinding[]): boolean {
@@ -103,7 +112,7 @@ export class MasterForwardPort implements ForwardPort {
 
   /** Proposes what has waited for the log or for the feature level. Call it in each turn. */
   flush(): void {
-    if (this.#routes.size > 0 || !this.mayRemove) this.#proposeRoutes();
+    if (this.#newRoutes.size > 0 || !this.mayRemove) this.#proposeRoutes();
     if (this.mayRemove) this.converted ??= new ConvertedExpiry(this.#context);
     for (const [queue, purge] of this.#purges) {
       const { state, proposer } = this.#context;
@@ -125,7 +134,9 @@ export class MasterForwardPort implements ForwardPort {
     if (!state.links.hasLinked || !hasFeature(options, 'forwardQueues')) return;
     this.#hasProposedBegin ||= this.mayRemove || this.#proposer.propose({ type: 'beginForwardQueues' });
     if (!this.#hasProposedBegin) return;
-    for (const [link, route] of this.#routes)
-      if (state.links.routes.has(route) || this.#proposer.propose({ type: 'route', route })) this.#routes.delete(link);
+    for (const [key, route] of this.#newRoutes) {
+      if (!this.#proposer.propose({ type: 'route', route })) return;
+      this.#newRoutes.delete(key);
+    }
   }
 }

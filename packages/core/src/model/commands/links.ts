@@ -21,7 +21,7 @@ import {
   writeReceivedMessageHead,
   writeText,
 } from './link-heads.ts';
-import { LinkFilter } from '../../links/link-filter.ts';
+import { linkRouteKinds } from '../../links/link-routes.ts';
 import type { LinkRoute } from '../../links/link-routes.ts';
 
 /** The kind of a `link` command, written after its type. These numbers are stored in logs. */
@@ -241,28 +241,28 @@ export function readInterest(input: ByteReader): InterestChange {
   return { destination, broker, interest: { destination, broker, since, durable: code >= 2, ...via } };
 }
 
-export function writeLinkRoute(out: ByteWriter, { link, peer, filter, paths }: LinkRoute): void {
-  const writeTexts = (texts: readonly string[]): void => writeList(out, texts, (text) => writeText(out, text));
-  const writeFilter = ({ options }: LinkFilter): void => [options.include, options.exclude].forEach(writeTexts);
-  for (const text of [link, peer, filter.host]) writeText(out, text);
-  writeFilter(filter);
-  writeList(out, paths, ({ brokers, filters }) => {
-    writeTexts(brokers);
-    out.byte(filters === null ? 0 : 1);
-    if (filters !== null) writeList(out, filters, writeFilter);
+export function writeLinkRoute(out: ByteWriter, route: LinkRoute): void {
+  out.byte(linkRouteKinds.indexOf(route.kind));
+  for (const text of [route.name, route.host]) writeText(out, text);
+  writeList(out, route.exits, ({ peer, filter, ttl }) => {
+    writeText(out, peer);
+    for (const texts of [filter.include, filter.exclude]) writeList(out, texts, (text) => writeText(out, text));
+    out.number(ttl);
   });
 }
 
 export function readLinkRoute(input: ByteReader): LinkRoute {
-  const [link, peer, host] = [readText(input), readText(input), readText(input)];
   const readTexts = (): readonly string[] => readList(input, () => readText(input));
-  const readFilter = (): LinkFilter => new LinkFilter({ include: readTexts(), exclude: readTexts() }, host);
-  const filter = readFilter();
-  const paths = readList(input, () => ({
-    brokers: readTexts(),
-    filters: input.byte() === 0 ? null : readList(input, readFilter),
-  }));
-  return { link, peer, filter, paths };
+  return {
+    kind: linkRouteKinds[input.byte()]!,
+    name: readText(input),
+    host: readText(input),
+    exits: readList(input, () => ({
+      peer: readText(input),
+      filter: { include: readTexts(), exclude: readTexts() },
+      ttl: input.number(),
+    })),
+  };
 }
 
 /** Reused for each `takeOver`. */

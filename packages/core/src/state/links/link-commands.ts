@@ -107,7 +107,7 @@ export class LinkCommands {
       case 'beginForwardQueues':
         return beginForwardQueues(this.#state);
       case 'route':
-        return links.routes.add(entry.route);
+        return void links.routes.set(entry.route);
       case 'interests':
         for (const change of entry.changes) links.setInterest(change);
         break;

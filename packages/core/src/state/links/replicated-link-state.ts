@@ -187,11 +187,19 @@ export class ReplicatedLinkState {
     return this.#interestedIn(destination).filter((broker) => !this.isExcluded(destination, broker, noBrokers));
   }
 
-  /** True if no link to the broker admits the message. `path`: the brokers that it has passed. */
+  /** True if no way to the broker admits the message. `path`: the brokers that it has passed. */
   isExcluded(destination: string, broker: string, path: readonly string[]): boolean {
-    if (!this.routes.excludes(destination, broker, path, this.interests)) return false;
-    // A link that has not connected since the upgrade to feature level 7 may admit it.
-    return [...this.bound].every(([link, { series }]) => this.routes.all.has(link) || isRemovalSeries(series.id));
+    const [{ routes }, host] = [this, hostOf(destination)];
+    if (!routes.hasFilters(host) || routes.linksTo(destination, broker, path).length > 0) return false;
+    // Demand that no known way admits has come by an unknown one.
+    const isAdmitted = (demand: string): boolean => routes.linksTo(demand, broker, noBrokers).length > 0;
+    const isKnown = routes.allLinksTo(broker, host).length > 0 && this.hasAllLinks(routes);
+    return isKnown && this.interests.covering(destination, broker).every(isAdmitted);
+  }
+
+  /** False: `routes` lack a link that has not connected since the upgrade to feature level 7. */
+  hasAllLinks(routes: LinkRoutes): boolean {
+    return [...this.bound].every(([link, { series }]) => routes.hasLink(link) || isRemovalSeries(series.id));
   }
 
   #interestedIn(destination: string): readonly string[] {

@@ -1,0 +1,39 @@
+import { passAll } from '@lockstep/core';
+import type { ForwardPort, LinkFilter } from '@lockstep/core';
+
+import { presenceIn } from '../demand/demand-route.ts';
+import type { DemandAnnouncement } from '../demand/demand-route.ts';
+import type { NetworkDemand } from '../demand/network-demand.ts';
+
+/** Notes an own link, and the links of the brokers whose general routes it has announced. False: there are none. */
+export function noteRoutes(
+  forwards: ForwardPort,
+  demand: NetworkDemand,
+  { name: link, peer, filter }: { readonly name: string; readonly peer: string; readonly filter: LinkFilter },
+  { brokers }: DemandAnnouncement,
+): boolean {
+  const { host } = filter;
+  const { broker: self, networkTtl: ttl } = demand.options;
+  const presence = presenceIn(host);
+  const infer = (name: string, ...more: readonly string[]): void => {
+    const peers = new Set([...(forwards.routes.ofBroker(name, host)?.exits.map((one) => one.peer) ?? []), ...more]);
+    const exits = [...peers].map((one) => ({ peer: one, filter: passAll.options, ttl }));
+    forwards.noteRoute({ kind: 'inferred', name, host, exits });
+  };
+  const paths = brokers.flatMap(({ broker, set }) => {
+    const general = set.find(({ destination }) => destination === presence);
+    return general && demand.leadsTo(link, broker, presence) ? [[...general.path.slice(0, -1), broker]] : [];
+  });
+  for (const name of paths.map((path) => path.at(-1)!)) {
+    // A longer route may bring an outdated list later.
+    const exits = demand.findRoute(presence, name)?.route.want?.links?.filter((one) => one.peer !== self);
+    if (exits === undefined) infer(name);
+    else forwards.noteRoute({ kind: 'announced', name, host, exits });
+  }
+  for (const path of paths)
+    for (const [i, name] of path.slice(0, -1).entries())
+      if (forwards.routes.ofBroker(name, host)?.kind !== 'announced') infer(name, path[i + 1]!);
+  if (paths.length > 0)
+    forwards.noteRoute({ kind: 'own', name: link, host, exits: [{ peer, filter: filter.options, ttl }] });
+  return paths.length > 0;
+}
