@@ -42,4 +42,4 @@ export { absentLinks, incomingLinkName, isIncomingLink } from './master/link-sta
 export { MasterLinks } from './master/master-links.ts';
 export { InterestSynchronizer } from './routing/interest-synchronizer.ts';
 export { MessageRouter } from './routing/message-router.ts';
-export type { LinkCapacity, WaitingMessage } from './routing/message-router.ts';
+export type { LinkCapacity } from './routing/message-router.ts';

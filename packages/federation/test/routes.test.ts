@@ -1,7 +1,8 @@
 import { LinkRoutes } from '@lockstep/core';
+import type { OfferedMessage } from '@lockstep/core';
 import t from 'tap';
 import { NetworkDemand, passAll, MessageRouter } from '../src/index.ts';
-import type { LinkCapacity, WaitingMessage } from '../src/index.ts';
+import type { LinkCapacity } from '../src/index.ts';
 
 const since = [1, 1, 1] as const;
 
@@ -43,7 +44,7 @@ function routes(
   );
 }
 
-const message: WaitingMessage = {
+const message: OfferedMessage = {
   destination: '/queue/q',
   path: [],
   arrivedMs: 1000,
@@ -51,41 +52,32 @@ const message: WaitingMessage = {
   selects: (selector) => selector === 'mine',
 };
 
-t.test('a message goes to the nearest broker with credit, and then to the one with the most credit', (t) => {
-  const near = { path: ['b'] };
-  const far = { path: ['c', 'd'] };
-  t.match(routes([link('x', 'b', 1), link('y', 'c', 9)], { x: near, y: far }).routeQueueMessage(message, 1000), {
-    link: 'x',
-  });
-  t.match(routes([link('x', 'b', 0), link('y', 'c', 9)], { x: near, y: far }).routeQueueMessage(message, 1000), {
-    link: 'y',
-  });
-  t.match(
-    routes([link('x', 'b', 1), link('y', 'c', 9)], { x: near, y: { path: ['c'] } }).routeQueueMessage(message, 1000),
-    {
-      link: 'y',
-      creditKey: '/queue/q',
-    },
+const x = link('x', 'b', 5);
+
+t.test('a link takes a message only for demand and credit behind it', (t) => {
+  const [y, z] = [link('y', 'c', 0), link('z', 'd', 9)];
+  const router = routes([x, y, z], { x: { path: ['b', 'e'] }, y: { path: ['c'] } });
+  t.same(
+    [x, y, z].map((one) => router.routeQueueMessage(message, one, 1000)),
+    [{ link: 'x', creditKey: '/queue/q' }, null, null],
   );
-  t.equal(routes([link('x', 'b', 0)], { x: near }).routeQueueMessage(message, 1000), null);
   t.end();
 });
 
 t.test('a message that no selector of a remote broker matches is not sent there', (t) => {
-  const of = (selectors: readonly string[]): MessageRouter =>
-    routes([link('x', 'b', 5)], { x: { path: ['b'], selectors } });
-  t.equal(of(['yours']).routeQueueMessage(message, 1000), null);
-  t.match(of(['yours', 'mine']).routeQueueMessage(message, 1000), { link: 'x' });
+  const of = (selectors: readonly string[]): MessageRouter => routes([x], { x: { path: ['b'], selectors } });
+  t.equal(of(['yours']).routeQueueMessage(message, x, 1000), null);
+  t.match(of(['yours', 'mine']).routeQueueMessage(message, x, 1000), { link: 'x' });
   t.end();
 });
 
 t.test('a message can return to a broker on its path after a delay, which grows with each pass', (t) => {
-  const there = routes([link('x', 'b', 5)], { x: { path: ['b'] } });
-  t.equal(there.routeQueueMessage({ ...message, path: ['b'] }, 1000), 1100);
-  t.match(there.routeQueueMessage({ ...message, path: ['b'] }, 1100), { link: 'x' });
-  t.equal(there.routeQueueMessage({ ...message, path: ['b', 'a', 'b', 'a', 'b'] }, 1000), 1400);
+  const there = routes([x], { x: { path: ['b'] } });
+  t.equal(there.routeQueueMessage({ ...message, path: ['b'] }, x, 1000), 1100);
+  t.match(there.routeQueueMessage({ ...message, path: ['b'] }, x, 1100), { link: 'x' });
+  t.equal(there.routeQueueMessage({ ...message, path: ['b', 'a', 'b', 'a', 'b'] }, x, 1000), 1400);
   t.equal(
-    there.routeQueueMessage({ ...message, path: Array.from({ length: 20 }, () => 'b') }, 1000),
+    there.routeQueueMessage({ ...message, path: Array.from({ length: 20 }, () => 'b') }, x, 1000),
     2000,
     'the delay has an upper limit',
   );
@@ -94,9 +86,8 @@ t.test('a message can return to a broker on its path after a delay, which grows 
 
 t.test('a static link gets messages without demand, except those that came from its remote broker', (t) => {
   const fixed = link('x', 'b', 0, { isStatic: () => true });
-  t.same(routes([fixed], {}).routeQueueMessage(message, 1000), { link: 'x', creditKey: null });
-  t.equal(routes([fixed], {}).routeQueueMessage({ ...message, path: ['b'] }, 9e9), null);
-  t.match(routes([fixed, link('y', 'c', 1)], { y: { path: ['c'] } }).routeQueueMessage(message, 1000), { link: 'y' });
+  t.same(routes([fixed], {}).routeQueueMessage(message, fixed, 1000), { link: 'x', creditKey: null });
+  t.equal(routes([fixed], {}).routeQueueMessage({ ...message, path: ['b'] }, fixed, 9e9), null);
   t.end();
 });
 

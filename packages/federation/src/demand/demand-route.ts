@@ -1,4 +1,4 @@
-import type { DemandStamp, LinkExit, LinkFilterOptions, RemoteInterest } from '@lockstep/core';
+import type { DemandStamp, LinkExit, LinkFilterOptions, LocalDemand, RemoteInterest } from '@lockstep/core';
 import { defaultHost, inHost, plainName } from '@lockstep/kernel';
 
 /** The destination of the general route between every two brokers that can reach each other, independent of demand. */
@@ -15,19 +15,8 @@ export function isPresence(destination: string): boolean {
   return destination === presenceDestination || plainName(destination) === markablePresence;
 }
 
-/** The combined demand of a broker's own consumers for a destination. */
-export interface BrokerDemand {
-  /**
-   * How many messages the consumers take at a time, for operators; `grant` messages limit the transfers. null: no
-   * limit.
-   */
-  readonly credit: number | null;
-  /** A durable subscription exists, so the demand continues while its client is disconnected. */
-  readonly durable: boolean;
-  /** Selectors of the consumers, of which any may match; null: some consumer takes everything. */
-  readonly selectors: readonly string[] | null;
-  /** The queues that a pattern does not ask for. Absent: none, or a broker of version 0.5.0 or older is on the way. */
-  readonly except?: readonly string[];
+/** A broker's demand for a destination, as it is announced. Versions up to 0.5.0 do not pass `except` on. */
+export interface BrokerDemand extends Omit<LocalDemand, 'exclusive'> {
   /**
    * Only in a general route: the filters of the links that it has passed. The broker's durable demand that they admit
    * has been announced before, and is not older than this route. Absent: a broker of version 0.5.0 or older is on the way.

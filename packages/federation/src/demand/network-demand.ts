@@ -336,11 +336,6 @@ export class NetworkDemand {
     return new Set([...hosts].filter((host) => this.isReached(host, broker)));
   }
 
-  /** Routes to all other brokers. */
-  allRoutes(): IterableIterator<FoundRoute> {
-    return this.#best.all();
-  }
-
   /** Whether `takeChanges` has left some for its next call. */
   get hasMoreChanges(): boolean {
     return this.#broken.length > 0;

@@ -118,17 +118,13 @@ export class RemoteDemandPort implements RemoteDemandSource {
     return this.#resumed.splice(0);
   }
 
-  choose(message: OfferedMessage, link: string): ChosenLinkCredit | number | null {
-    const nowMs = this.#parts.now();
-    if (this.#parts.links.get(link)?.window.isOpen !== true) return null;
+  choose(message: OfferedMessage, name: string): ChosenLinkCredit | number | null {
+    const [link, nowMs] = [this.#parts.links.get(name), this.#parts.now()];
+    if (link?.window.isOpen !== true) return null;
     // The message was stored before the broker's clock was set back, so it counts as old.
-    const isFromFuture = message.arrivedMs > nowMs + clockDifferenceMsMax;
-    this.#lastServed.set(link, message.destination);
-    return this.#parts.router.routeQueueMessage(
-      isFromFuture ? { ...message, arrivedMs: -Infinity } : message,
-      nowMs,
-      link,
-    );
+    const offered = message.arrivedMs > nowMs + clockDifferenceMsMax ? { ...message, arrivedMs: -Infinity } : message;
+    this.#lastServed.set(name, message.destination);
+    return this.#parts.router.routeQueueMessage(offered, link, nowMs);
   }
 
   reserve({ link: name, creditKey }: ChosenLinkCredit, bytes: number): void {

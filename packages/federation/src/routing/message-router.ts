@@ -1,4 +1,4 @@
-import type { LinkDropCause, LinkFilter, LinkRoutes } from '@lockstep/core';
+import type { ChosenLinkCredit, LinkDropCause, LinkFilter, LinkRoutes, OfferedMessage } from '@lockstep/core';
 import { hostOf, inHost, temporaryDestinationDemand } from '@lockstep/kernel';
 
 import { isPresence } from '../demand/demand-route.ts';
@@ -29,22 +29,7 @@ export interface LinkCapacity {
   passes(destination: string, bytes: number, nowMs: number): boolean;
 }
 
-/** A message that other brokers may want. */
-export interface RoutedMessage {
-  readonly destination: string;
-  /** Brokers that have forwarded the message, the earliest first. */
-  readonly path: readonly string[];
-  /** When it arrived at this broker. */
-  readonly arrivedMs: number;
-  /** Size of header block and body. */
-  readonly bytes: number;
-}
-
-/** A queue's message that exceeds the capacity of local consumers. */
-export interface WaitingMessage extends RoutedMessage {
-  /** Whether the message matches a consumer's selector. */
-  readonly selects: (selector: string) => boolean;
-}
+type RoutedMessage = Omit<OfferedMessage, 'selects'>;
 
 export interface ReplayDelay {
   /**
@@ -52,12 +37,6 @@ export interface ReplayDelay {
    */
   readonly ms: number;
   readonly msMax: number;
-}
-
-/** The link for a message, and the destination or pattern whose credit it uses; null: none. */
-export interface ChosenLink {
-  readonly link: string;
-  readonly creditKey: string | null;
 }
 
 /**
@@ -84,31 +63,27 @@ export class MessageRouter {
   }
 
   /**
-   * Returns the link to the nearest broker with capacity for a queue's message; among equally near ones, to the one
-   * with the most. A number: only a broker that the message has passed has capacity, and the message may return there
-   * at that time. null: no broker has capacity. `only`: the one link to consider; null: all.
+   * Returns the credit with which the link takes a queue's message: that of the nearest broker behind it, or among equally
+   * near ones the largest. A number: the message has passed the link's peer, and may return there at that time. null: the
+   * link does not take it.
    */
-  routeQueueMessage(message: WaitingMessage, nowMs: number, only: string | null = null): ChosenLink | number | null {
-    let best: (ChosenLink & { readonly hops: number; readonly room: number }) | null = null;
-    let earliestMs = Infinity;
-    for (const { link: name, route } of this.#demand.routesFor(message.destination)) {
-      const link = only === null || only === name ? this.#links.get(name) : undefined;
-      if (link === undefined || !link.passes(message.destination, message.bytes, nowMs)) continue;
-      const selectors = route.want?.selectors ?? null;
-      if (selectors !== null && !selectors.some(message.selects)) continue;
-      const room = link.availableFor(route.destination, nowMs);
-      if (room <= 0) continue;
-      const allowedMs = this.earliestReturnMs(message, link.peer);
-      if (allowedMs > nowMs) {
-        earliestMs = Math.min(earliestMs, allowedMs);
-        continue;
-      }
-      const hops = route.path.length;
-      if (best !== null && (hops > best.hops || (hops === best.hops && room <= best.room))) continue;
-      best = { link: name, creditKey: route.destination, hops, room };
+  routeQueueMessage(message: OfferedMessage, link: LinkCapacity, nowMs: number): ChosenLinkCredit | number | null {
+    const { destination, bytes, path, selects } = message;
+    if (!link.passes(destination, bytes, nowMs)) return null;
+    let best: { readonly creditKey: string; readonly hops: number; readonly room: number } | null = null;
+    for (const { link: name, route } of this.#demand.routesFor(destination)) {
+      if (name !== link.name || route.want?.selectors?.some(selects) === false) continue;
+      const [hops, room] = [route.path.length, link.availableFor(route.destination, nowMs)];
+      if (room > 0 && (best === null || hops < best.hops || (hops === best.hops && room > best.room)))
+        best = { creditKey: route.destination, hops, room };
     }
-    if (best !== null) return { link: best.link, creditKey: best.creditKey };
-    return this.#staticFor(message, nowMs, only) ?? (earliestMs === Infinity ? null : earliestMs);
+    if (best !== null) {
+      const allowedMs = this.earliestReturnMs(message, link.peer);
+      return allowedMs > nowMs ? allowedMs : { link: link.name, creditKey: best.creditKey };
+    }
+    // With static links in both directions, a message that could return would move back and forth forever.
+    const isTaken = !path.includes(link.peer) && this.#takesStatic(link, destination, bytes, nowMs);
+    return isTaken ? { link: link.name, creditKey: null } : null;
   }
 
   /** Whether messages of that queue that are bound to the link stay bound until it reconnects, or are taken back. */
@@ -168,21 +143,6 @@ export class MessageRouter {
     const visits = path.filter((broker) => broker === peer).length;
     if (visits === 0) return arrivedMs;
     return arrivedMs + Math.min(this.#replayDelay.ms * 2 ** (visits - 1), this.#replayDelay.msMax);
-  }
-
-  /**
-   * Excludes brokers that the message has passed: with such links in both directions it would move back and forth
-   * forever.
-   */
-  #staticFor({ destination, path, bytes }: WaitingMessage, nowMs: number, only: string | null): ChosenLink | null {
-    for (const link of this.#links.values())
-      if (
-        (only ?? link.name) === link.name &&
-        !path.includes(link.peer) &&
-        this.#takesStatic(link, destination, bytes, nowMs)
-      )
-        return { link: link.name, creditKey: null };
-    return null;
   }
 
   #takesStatic(link: LinkCapacity, queue: string, bytes: number, nowMs: number): boolean {
