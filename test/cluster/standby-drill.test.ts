@@ -116,6 +116,9 @@ t.test('every confirmed message is there once after the whole drill', async (t) 
   await addStandby(first, d);
   for (const node of [a, b]) {
     await until('the node to end', () => node.process === null);
+    const [line] = await cluster.logged(node, /^.*this node stops.*$/m);
+    t.match(line, /"level":"error".*`lockstep restore \S+ --admin URL`/);
+    t.notMatch(line, '"stack"');
     cluster.revive(node);
     await untilRole(node, 'standby');
   }

@@ -1,4 +1,5 @@
 import { exitCodes, stopMsMax } from '@lockstep/platform/program';
+import { DivergenceError, OutdatedDataError } from '@lockstep/raft-log';
 import { adviceFor } from '@lockstep/server';
 import type { NodeInstance } from '@lockstep/server';
 
@@ -72,10 +73,12 @@ export class Shutdown {
   fail(error: unknown): void {
     const { message, stack } = error instanceof Error ? error : new Error(String(error));
     this.#isStopping = true;
-    this.#instance.log.fatal(`this node stops: ${message}`, {
-      advice: adviceFor(error, this.#instance.settings.data),
-      stack,
-    });
+    const { log, settings } = this.#instance;
+    const advice = adviceFor(error, settings.data);
+    // Nothing has failed in this process: its data belongs to a history that the broker has left.
+    if (error instanceof OutdatedDataError || error instanceof DivergenceError)
+      log.error(`this node stops: ${message}`, { advice });
+    else log.fatal(`this node stops: ${message}`, { advice, stack });
     this.#exit(exitCodes.failed);
   }
 
