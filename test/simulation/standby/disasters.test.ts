@@ -1,11 +1,12 @@
 /** Disasters in which the obvious next step must neither lose nor double a message. */
-import { reconcile, recoverDisk, rejoinDisk } from '@lockstep/cli/offline';
+import { reconcile, recoverDisk, rejoinDisk, restoreIntoBroker } from '@lockstep/cli/offline';
 import { defaultPolicyOf } from '@lockstep/core';
 import type { NodeId } from '@lockstep/kernel';
 import t from 'tap';
 
 import { Drill, marked, numbered, sends, startLinked } from './drill.ts';
 import { dataDirectory } from './operator.ts';
+import type { Output } from './operator.ts';
 import { alarmsOf } from './site-faults.ts';
 import { destinations, roleOf } from './two-sites.ts';
 import type { SiteNode } from './two-sites.ts';
@@ -86,6 +87,23 @@ t.test('all messages of a first site that was founded anew come back', async (t)
   t.match((await drill.reconcile(files)).text, /^5 messages imported/);
   t.match((await drill.reconcile(files)).text, /^0 messages imported/);
   t.same(await drill.take('/queue/q'), marked([...numbered('old', 20), ...numbered('new', 5)]));
+});
+
+t.test('after a takeover, only the operator can tell a site that was founded anew from another broker', async (t) => {
+  const drill = await Drill.open();
+  const { sites, operator, master } = drill;
+  sites.cutLine();
+  sites.kill(master);
+  master.host.replaceDisk();
+  sites.start(master);
+  await drill.say(...sends('/queue/q', ['new']));
+  await drill.takeOver([]);
+  const restore = (flags: object): Promise<Output> =>
+    operator.run(master.host, (ports) => restoreIntoBroker([dataDirectory], { yes: true, ...flags }, ports));
+  t.match((await restore({})).error, /no history in common.*`lockstep import`.*`--from-entry 1`/);
+  t.match((await restore({ fromEntry: '1' })).text, /^1 message imported/);
+  await sites.addStandby([master]);
+  t.match(await restoreFolder(drill, master), /^0 messages imported/);
 });
 
 t.test('an empty first site founds no broker beside its standby member, which reports one that has', async (t) => {

@@ -66,7 +66,7 @@ export async function returnWithoutDisks(run: StandbyRun, lost: readonly SiteNod
   const chance = random.pick([1, 1, 0.5]);
   await sites.until('a master', () => sites.master !== null);
   // Without `members rejoin`, a node that still has its disk stays in the replaced cluster until it is added.
-  const allowed = [null, ...sites.master!.log.status.site!.formers.map(({ clusterId }) => clusterId)];
+  const allowed = [null, ...sites.master!.log.status.site!.formers!.map(({ clusterId }) => clusterId)];
   const rule = (): void => {
     const founder = lost.find(({ node }) => !allowed.includes(node?.logStatus().clusterId ?? null));
     if (founder !== undefined) throw new InvariantViolation('a replaced site founds no broker', founder.id);

@@ -69,14 +69,13 @@ export class MissingMessages {
   }
 
   /**
-   * Whether a log without a common ancestor is that of a first site which has started with empty disks. It shares no entry
-   * with the broker, whatever entry the takeover has named.
+   * Whether a log without a common ancestor is known to be that of a first site which has started with empty disks: the
+   * broker has made its node give way, or the operator has named the entry of the takeover. It shares no entry with the broker.
    */
-  #isFoundedAnew({ ancestors, savedAtMs }: LogSummary, fromEntry: number | null): boolean {
-    const { formers } = this.#broker.basis;
-    if (fromEntry !== null) return formers.some(({ position }) => position === fromEntry - 1);
-    // A backup may have been imported before.
-    return formers.length > 0 && ancestors.length === 0 && savedAtMs === undefined;
+  #isFoundedAnew({ successorId }: LogSummary, fromEntry: number | null): boolean {
+    const { basis, lineage } = this.#broker;
+    if ([lineage, ...lineage.ancestors].some(({ clusterId }) => clusterId === successorId)) return true;
+    return basis.formers.some(({ position }) => position + 1 === fromEntry);
   }
 
   /** `log` has loaded its base. Null: the logs before it have dealt with all of it. */

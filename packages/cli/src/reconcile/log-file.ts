@@ -51,6 +51,7 @@ const isSummary = withFields<LogSummary>({
   committedIndex: isCount,
   terms: arrayOf((json): json is TermRun => arrayOf(isCount)(json) && json.length === 3),
   history: orAbsent(isHistory),
+  successorId: orAbsent(isText),
   savedAtMs: orAbsent(isCount),
 });
 

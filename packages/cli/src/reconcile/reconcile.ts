@@ -159,11 +159,9 @@ export function describeStranger(
     return `${node} has no history in common with this broker; restore it into an empty node with \`--data\`, or add its messages to these with \`lockstep import\``;
   if (name !== basis.broker)
     return `the log of node ${node} belongs to the broker ${name}, and this is ${basis.broker}`;
-  const why =
-    clusterId === basis.clusterId
-      ? `node ${node} belongs to this very cluster: check that --admin names the site that has taken over`
-      : `the broker has not replaced the cluster of node ${node}`;
-  return `${why}; if the node has entries that the broker lacks, name the first of them with \`lockstep restore --from-entry\``;
+  if (clusterId === basis.clusterId)
+    return `node ${node} belongs to this very cluster: check that --admin names the site that has taken over; if the node has entries that the broker lacks, name the first of them with \`lockstep restore --from-entry\``;
+  return `node ${node} has no history in common with this broker, which has not replaced its cluster: \`lockstep export\` and \`lockstep import\` add the messages of another broker; if it is of a first site that has started again with empty disks, add \`--from-entry 1\``;
 }
 
 /** Returns the number of imported messages. */

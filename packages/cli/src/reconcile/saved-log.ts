@@ -30,6 +30,8 @@ export interface LogSummary {
   readonly terms: readonly TermRun[];
   /** What it knows to be committed. Files of version 0.5 lack it. */
   readonly history?: History | undefined;
+  /** The cluster that has made the node set this log aside. */
+  readonly successorId?: string | undefined;
   /** Only a backup has it. */
   readonly savedAtMs?: number | undefined;
 }
@@ -63,7 +65,7 @@ export function isOfWitness({ identity }: Survey): boolean {
 /** The survey must have an identity. */
 export async function openDataLog(disk: ReadableDisk, survey: Survey, fromEntry: number | null): Promise<SavedLog> {
   const { identity, snapshot, log, configuration, hardState, damages } = survey;
-  const { broker, node, clusterId, takeover, members } = identity!;
+  const { broker, node, clusterId, takeover, members, aside } = identity!;
   // A replaced node has the notice of its successor.
   const formers = takeover?.formers ?? [];
   const own = formers.findIndex((former) => former.clusterId === clusterId);
@@ -81,6 +83,7 @@ export async function openDataLog(disk: ReadableDisk, survey: Survey, fromEntry:
     clusterId,
     ancestors: formers.slice(0, own === -1 ? undefined : own).map((former) => ({ ...former, term: 0 })),
     fromEntry,
+    successorId: aside?.successorId,
     voters: votersOutgoing.length === 0 ? [voters] : [voters, votersOutgoing],
     isIntact: hardState?.standing === 'voter' && damages.every(({ kind }) => kind === 'torn'),
     baseIndex,

@@ -20,17 +20,10 @@ export class OutdatedDataError extends Error {
   }
 }
 
-/**
- * Stores that the next start sets this node's data aside, and joins a cluster again. `formerClusterId`: the one that it
- * must not join. `further`: addresses of members that it may not know. @throws DiskError
- */
-export function orderSetAside(
-  { storage, members }: DriverContext,
-  formerClusterId = '',
-  further: RejoinFile['addresses'] = {},
-): Promise<void> {
-  const addresses = { ...members.configuration?.addresses, ...further };
-  const aside = { formerClusterId, addresses, mayVote: true, isSaved: false };
+/** Stores that the next start sets this node's data aside, and joins a cluster again. @throws DiskError */
+export function orderSetAside({ storage, members }: DriverContext, known: Partial<AsideOrder> = {}): Promise<void> {
+  const addresses = { ...members.configuration?.addresses, ...known.addresses };
+  const aside = { formerClusterId: '', ...known, addresses, mayVote: true, isSaved: false };
   return storage.changeIdentity((identity) => ({ ...identity, aside }));
 }
 
@@ -50,7 +43,7 @@ export async function finishSetAside(disk: Disk, log: Pick<Logger, 'warn'>): Pro
   // The node may have left the same cluster before.
   const isTaken = (name: string): boolean => name === identityPath || moved.includes(name);
   while (names.includes(folder) && (await disk.list(folder)).some(isTaken)) folder += '+';
-  const { isSaved, ...rejoin } = order;
+  const { isSaved, successorId: _successor, ...rejoin } = order;
   const unsaved = [...new Set([...(await findUnsaved(disk)), ...(isSaved ? [] : [folder])])];
   await writeStandbyFile(disk, 'rejoin', { ...rejoin, unsaved });
   await disk.makeDirectory(folder);

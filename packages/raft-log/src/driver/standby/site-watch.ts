@@ -216,12 +216,13 @@ export class SiteWatch {
   }
 
   /** The node's state belongs to its data, so it takes a new process to begin without them. */
-  async #giveWay({ node, replaces }: PeerHello): Promise<void> {
+  async #giveWay({ node, replaces, clusterId: successorId }: PeerHello): Promise<void> {
     const context = this.#context;
     const { clusterId, joins } = context.storage.identity ?? {};
     // A member that has agreed to a takeover learns from the notice whether it can keep its data.
     if (replaces!.clusterId !== clusterId || (joins !== undefined && !this.isReplaced)) return;
-    await orderSetAside(context, clusterId, { [node]: replaces!.address }).catch(context.fail);
+    const order = { formerClusterId: clusterId, addresses: { [node]: replaces!.address }, successorId: successorId! };
+    await orderSetAside(context, order).catch(context.fail);
     context.fail(new OutdatedDataError(node));
   }
 

@@ -85,8 +85,13 @@ export interface RejoinFile {
   readonly unsaved?: readonly string[];
 }
 
-/** Asks for `finishSetAside`. `isSaved`: an operator has saved the log in a file. */
-export type AsideOrder = Omit<RejoinFile, 'unsaved'> & { readonly isSaved: boolean };
+/** Asks for `finishSetAside`. */
+export interface AsideOrder extends Omit<RejoinFile, 'unsaved'> {
+  /** An operator has saved the log in a file. */
+  readonly isSaved: boolean;
+  /** The cluster whose leader has told this node to give way. */
+  readonly successorId?: string;
+}
 
 /** What an `Identity` holds about takeovers. */
 export interface TakeoverIdentity {
