@@ -3,15 +3,15 @@ import { featureLevels } from '@lockstep/core';
 import { defaultHost, isText, plainName } from '@lockstep/kernel';
 
 import type { ChangeResult, SettingsDocument } from '@lockstep/config';
-import { ExportRewriter } from '@lockstep/node';
+import { ExportRewriter, readLines } from '@lockstep/node';
 import { CommandError, exitCodes, jsonText, printError } from '@lockstep/platform/program';
 
 import { adminUrlOf, askAdmin } from './admin-client.ts';
 import type { AdminFlags } from './admin-client.ts';
 import { printChange, requestChange } from './admin/settings.ts';
 import { BlockSender } from './block-sender.ts';
-import { checkExport, readExportedSettings, refuseHostRemoval } from './offline/check-export.ts';
-import type { CheckExportFlags } from './offline/check-export.ts';
+import { checkExport, isDamagedExport, refuseHostRemoval } from './offline/check-export.ts';
+import type { CheckedExport, CheckExportFlags } from './offline/check-export.ts';
 import { commandPorts } from './offline/command-ports.ts';
 import type { CommandPorts, MachinePorts } from './offline/command-ports.ts';
 import { eachExportLine, readItemFilter, readTargetQueue } from './offline/export-lines.ts';
@@ -19,7 +19,7 @@ import type { ExportedItem } from './offline/export-lines.ts';
 import { ProgressBar } from './offline/progress-bar.ts';
 import { describeFullHost, formatCount } from './offline/texts.ts';
 import { BrokerView } from './reconcile/broker-view.ts';
-import { hasLog, readHead } from './reconcile/log-file.ts';
+import { hasLog, hasLogOrState, readHead } from './reconcile/log-file.ts';
 import { reconcileWith } from './reconcile/reconcile.ts';
 import { describeDetails } from './reconcile/report.ts';
 
@@ -43,13 +43,14 @@ export async function importIntoRunning(
   if (isOfRejoin && isSelective)
     ports.warn(`${file} is not compared with the broker because of these options, ${doubles}`);
   else if (isOfRejoin && (await importMissing(file, flags, ports))) return;
-  const damages = await checkExport(file, flags, ports);
-  const settings = flags.settings === true ? { document: await readExportedSettings(file, damages) } : null;
+  const checked = await checkExport(file, flags, ports);
+  const { damages } = checked;
+  const settings = checked.settings && { document: checked.settings };
   const change = settings && { ...settings, allowOpen: flags.allowOpen === true };
   // The dry run also lets the broker accept the messages of the hosts that the settings add.
   if (settings !== null) await checkSettings(settings, flags);
   const blocks = new BlockSender(ports);
-  const { closingLine, sent } = await sendExport(file, flags, damages.length > 0, blocks, ports);
+  const closingLine = await sendExport(checked, flags, blocks, ports);
   const answer =
     change === null ? { messages: await blocks.end(closingLine) } : await blocks.endWithSettings(closingLine, change);
   const { messages } = answer;
@@ -57,8 +58,7 @@ export async function importIntoRunning(
     ports.print(
       `${formatCount(messages, 'message')} imported into ${queue === null ? 'the broker' : plainName(queue)}`,
     );
-  if (messages < sent)
-    ports.warn(`left out: ${formatCount(sent - messages, 'message')} that would displace newer ones`);
+  warnOfLeftOut(checked, messages, ports);
   const changed =
     settings === null
       ? undefined
@@ -76,32 +76,56 @@ function describeChange(document: SettingsDocument | undefined, change: ChangeRe
   return { hosts: addsHosts ? change : undefined, policies: hasPolicies ? change : undefined, settings: change };
 }
 
-/** Begins an import, and sends all lines of a checked export but the closing one. `sent`: the number of its messages. */
+/**
+ * Begins an import, and sends all lines of the export but the closing one, which it returns. `isThisVersion`: the receiver
+ * ignores the lines of a log, which earlier masters take for damage.
+ */
 export async function sendExport(
-  file: string,
+  { file, damages }: CheckedExport,
   flags: CheckExportFlags,
-  isDamaged: boolean,
   blocks: BlockSender,
   machine: MachinePorts,
-): Promise<{ readonly closingLine: string; readonly sent: number }> {
+  isThisVersion = false,
+): Promise<string> {
   const [queue, isWanted] = [readTargetQueue(flags), readItemFilter(flags)];
-  const { version, origin } = await readHead(file, machine);
-  // The master may run an earlier version, which expects the lines of an intact export without a log.
-  const lines = new ExportRewriter(queue);
   const isWhole = queue === null && (flags.only ?? flags.host) === undefined;
-  const isExtended = isWhole ? version !== 1 : (flags.host ?? defaultHost) !== defaultHost;
-  await blocks.begin();
-  await blocks.add(lines.begin(isExtended, isText(origin) ? origin : ''));
-  let sent = 0;
-  const take = (line: string, one: ExportedItem): Promise<unknown> | null => {
-    if (one === null || !isWanted(one)) return null;
-    if ('body' in one) sent++;
-    return blocks.add(isWhole ? lines.keep(line, one) : lines.rewrite(one));
-  };
   const bar = new ProgressBar('importing', flags.json === true);
-  await eachExportLine(file, bar, take, isDamaged ? () => {} : null, queue !== null, machine);
+  await blocks.begin();
+  if (isWhole && damages.length === 0 && (isThisVersion || !(await hasLogOrState(file, machine))))
+    return sendUnchanged(file, blocks, bar, machine);
+  const { version, origin } = await readHead(file, machine);
+  const lines = new ExportRewriter(queue);
+  const isExtended = isWhole ? version !== 1 : (flags.host ?? defaultHost) !== defaultHost;
+  await blocks.add(lines.begin(isExtended, isText(origin) ? origin : ''));
+  const take = (line: string, one: ExportedItem): Promise<unknown> | null =>
+    one === null || !isWanted(one) ? null : blocks.add(isWhole ? lines.keep(line, one) : lines.rewrite(one));
+  await eachExportLine(file, bar, take, damages.length > 0 ? () => {} : null, queue !== null, machine);
   bar.end();
-  return { closingLine: lines.end(), sent };
+  return lines.end();
+}
+
+/** The receiver checks each line and the checksum itself. */
+async function sendUnchanged(
+  file: string,
+  blocks: BlockSender,
+  bar: ProgressBar,
+  machine: MachinePorts,
+): Promise<string> {
+  const { bytes, chunks } = machine.read(file);
+  let [last, done] = ['', 0];
+  for await (const line of readLines(chunks)) {
+    if (line === '') continue;
+    await blocks.add(last);
+    last = `${line}\n`;
+    bar.update((done += last.length), bytes);
+  }
+  bar.end();
+  return last;
+}
+
+export function warnOfLeftOut({ messages }: CheckedExport, imported: number, machine: MachinePorts): void {
+  if (imported < messages)
+    machine.warn(`left out: ${formatCount(messages - imported, 'message')} that would displace newer ones`);
 }
 
 /** Call it after an import, which no `maxBytes` stops, because a restore must be whole. */
@@ -116,20 +140,18 @@ export async function warnOfFullHosts(flags: ImportRunningFlags): Promise<void> 
 /** Reconciles the file of `members rejoin`. False: it cannot be compared with this broker. */
 async function importMissing(
   file: string,
-  { json = false, partial }: ImportRunningFlags,
+  { json = false, partial = false }: ImportRunningFlags,
   ports: CommandPorts,
 ): Promise<boolean> {
   const broker = await BrokerView.open(ports);
-  // The log in a damaged file cannot be trusted.
-  const isDamaged =
-    partial === true && (await checkExport(file, { partial, json: true }, { ...ports, warn() {} })).length > 0;
+  const isDamaged = await isDamagedExport(file, { partial }, ports);
   const report =
     broker === null || isDamaged
       ? null
       : await reconcileWith(
           broker,
           [file],
-          { yes: true, json, partial: partial === true, fromEntry: null, isForSuccessors: true },
+          { yes: true, json, partial, fromEntry: null, isForSuccessors: true },
           ports,
         );
   if (report === null || typeof report === 'string') {

@@ -1,24 +1,26 @@
-import { DiskError, silentLogger } from '@lockstep/kernel';
+import { silentLogger } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
 import { createRecoveryMachine, lossesOfCopy } from '@lockstep/node';
-import { lockDataDirectory, NodeDisk } from '@lockstep/platform';
-import { CommandError, exitCodes, fileErrorText, printText } from '@lockstep/platform/program';
-import { CorruptionError, NewerFormatError } from '@lockstep/raft-log';
+import { NodeDisk } from '@lockstep/platform';
+import { CommandError, exitCodes, printText } from '@lockstep/platform/program';
 import {
   admitConfiguredNodes,
   keptPosition,
   otherSiteOf,
   readIdentity,
   siteOf,
-  surveyWithCutOffFiles,
   takeOver,
 } from '@lockstep/raft-log/offline';
 import type { Survey } from '@lockstep/raft-log/offline';
 
-import { assessDamage } from './offline/assess-damage.ts';
-import { requireKnownFormats, requireStoppedNode } from './offline/offline-data.ts';
-import { loadOfflineState } from './offline/offline-state.ts';
-import { ProgressBar } from './offline/progress-bar.ts';
+import {
+  examineSurvey,
+  requireKnownFormats,
+  requireStoppedNode,
+  surveyFiles,
+  whileLocked,
+  withFileErrors,
+} from './offline/offline-data.ts';
 import { planRepair } from './offline/repair-plan.ts';
 import { keepIn, repairDisk } from './offline/repair.ts';
 import { systemPorts } from './offline/single-member-log.ts';
@@ -62,22 +64,12 @@ export async function recoverDirectory(
   print: RecoverPorts['print'] = printText,
 ): Promise<void> {
   const directory = await requireStoppedNode(data);
-  try {
-    await requireKnownFormats(directory);
-    const files = new NodeDisk(directory);
-    const lock = flags.yes === true ? await lockDataDirectory(directory) : null;
-    try {
-      const disk = lock?.protect(files) ?? files;
-      await recoverDisk(directory, flags, { ...systemPorts(), disk, print, keep: keepIn(directory) });
-    } finally {
-      await lock?.release();
-    }
-  } catch (error) {
-    if (!(error instanceof DiskError || error instanceof CorruptionError || error instanceof NewerFormatError))
-      throw error;
-    const text = fileErrorText(error, directory) ?? `${directory}: ${error.message}`;
-    throw new CommandError(exitCodes.failed, text, error);
-  }
+  await requireKnownFormats(directory);
+  const work = (disk: Disk): Promise<void> =>
+    recoverDisk(directory, flags, { ...systemPorts(), disk, print, keep: keepIn(directory) });
+  await withFileErrors(directory, '%s', () =>
+    flags.yes === true ? whileLocked(directory, work) : work(new NodeDisk(directory)),
+  );
 }
 
 /** Does the work of `recover` on any disk. `directory` is its name in the output. @throws CommandError */
@@ -86,14 +78,13 @@ export async function recoverDisk(directory: string, flags: RecoveryOptions, por
   const refuse = (why: string): never => {
     throw new CommandError(exitCodes.failed, `${directory} was not changed: ${why}`);
   };
-  const bar = new ProgressBar('checking', false);
-  const { disk: files, survey } = await surveyWithCutOffFiles(disk, bar.update);
-  bar.end();
+  const found = await surveyFiles(disk, false);
+  const { survey } = found;
   for (const line of describeEffects(directory, survey)) print(line);
   const obstacle = findObstacle(survey);
   if (obstacle !== null) refuse(obstacle);
-  const state = await loadOfflineState(files, survey, () => {});
-  const data = { directory, disk: files, survey, state, damages: await assessDamage(files, survey, state) };
+  const data = await examineSurvey(directory, found, false);
+  const { state } = data;
   const damage = survey.damages.find(({ kind }) => kind !== 'torn');
   if (survey.isUncut) print(uncutText);
   if (damage !== undefined) {

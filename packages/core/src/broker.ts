@@ -13,6 +13,8 @@ import { ExpiredCounts } from './master/queues/expired-counts.ts';
 import { Mastership } from './master/mastership.ts';
 import type { MastershipOptions } from './master/mastership.ts';
 import type { CommandLog } from './master/proposer.ts';
+import { describeQueue } from './master/recovery/describe-for-comparison.ts';
+import type { QueueFacts } from './master/recovery/describe-for-comparison.ts';
 import { DestinationNames } from './model/commands/destination-names.ts';
 import { commandType } from './model/commands/format.ts';
 import type { Declaration } from './model/declarations.ts';
@@ -263,6 +265,12 @@ function limitsOfNamedStream(
     retainedMs: lowest([declared?.ageMs ?? 0, ...policies.map((one) => one.retainedMs)]),
     retainedBytes: lowest([declared?.bytesMax ?? 0, ...policies.flatMap((one) => [one.retainedBytes, one.bytesMax])]),
   };
+}
+
+/** Describes a queue of a stopped node under these policies of the settings. */
+export function describeStoredQueue(replica: Replica, policies: BrokerOptions, queue: string): QueueFacts {
+  const options = { ...policies, policyOf: (destination: string) => policyOf(destination, policies, replica) };
+  return describeQueue({ state: replica.state, options }, queue, 0);
 }
 
 /** The backlog of a topic has the topic's policy. A stream has limits of its own, and simply drops messages. */

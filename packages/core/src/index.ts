@@ -47,7 +47,7 @@ export type {
   QualifiedSelector,
   SubscriptionOptions,
 } from './model/requests.ts';
-export { Broker } from './broker.ts';
+export { Broker, describeStoredQueue } from './broker.ts';
 export { isCron } from './schedule/cron.ts';
 export { repeatForever as endlessRepeat } from './schedule/turns.ts';
 export type { Advisory, AdvisoryEvent, AdvisoryKind } from './model/advisories.ts';

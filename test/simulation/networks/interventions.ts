@@ -1,4 +1,4 @@
-import { assessDamage, findObstacle, loadOfflineState, lossText, repairDisk } from '@lockstep/cli/offline';
+import { examineSurvey, findObstacle, lossText, repairDisk } from '@lockstep/cli/offline';
 import type { OfflineData } from '@lockstep/cli/offline';
 import { silentLogger } from '@lockstep/kernel';
 import { createRecoveryMachine } from '@lockstep/node';
@@ -127,8 +127,7 @@ async function excuseRestore(
 
 export async function survey({ disk, host }: SimProcess): Promise<OfflineData> {
   const found = await surveyData(disk, () => {});
-  const state = await loadOfflineState(disk, found, () => {});
-  return { directory: host.name, disk, survey: found, state, damages: await assessDamage(disk, found, state) };
+  return examineSurvey(host.name, { disk, survey: found }, true);
 }
 
 /** Selects the row of a record: one of the preferred entries, or mostly a recent one, which messages in transfer depend on. */

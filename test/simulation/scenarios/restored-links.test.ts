@@ -1,10 +1,9 @@
 // Two linked brokers lose their state in every order, on machines whose clocks go back each time.
-import { SingleMemberLog } from '@lockstep/cli/offline';
 import { silentLogger } from '@lockstep/kernel';
 import type { BrokerId } from '@lockstep/kernel';
 import { createRecoveryMachine } from '@lockstep/node';
 import type { BrokerNode, BrokerNodeOptions } from '@lockstep/node';
-import { takeOver } from '@lockstep/raft-log/offline';
+import { skipLostEntries, takeOver } from '@lockstep/raft-log/offline';
 import { isShortRun, SimWorld } from '@lockstep/testkit';
 import type { SimDevice, SimHost, SimProcess } from '@lockstep/testkit';
 import t from 'tap';
@@ -54,7 +53,9 @@ class Pair {
     if (loss === 'fresh start') host.replaceDisk();
     else if (loss === 'repair') {
       const losses = { isEndLost: true, records: new Set<number>() };
-      await this.#runOffline(host, ({ disk, clock }) => SingleMemberLog.skipLostEnd(disk, clock, losses));
+      await this.#runOffline(host, ({ disk, clock }) =>
+        skipLostEntries({ disk, clock, log: silentLogger }, createRecoveryMachine(clock, losses)),
+      );
     } else {
       host.replaceDisk(this.#backups.get(side)!.crashClone(1));
       await this.#recover(host);

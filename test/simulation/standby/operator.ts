@@ -1,11 +1,10 @@
-import { assessDamage, loadOfflineState } from '@lockstep/cli/offline';
+import { surveyFiles } from '@lockstep/cli/offline';
 import type { CommandPorts } from '@lockstep/cli/offline';
 import type { ComparisonQuery } from '@lockstep/core';
 import { encodeText } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
 import type { BrokerNode } from '@lockstep/node';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
-import { surveyWithCutOffFiles } from '@lockstep/raft-log/offline';
 import { SimDisk } from '@lockstep/testkit';
 import type { SimHost, SimProcess, SimRandom } from '@lockstep/testkit';
 
@@ -180,20 +179,12 @@ export class Operator {
   }
 }
 
-function machineOf({
-  disk,
-  host,
-}: SimProcess): Pick<CommandPorts, 'diskOf' | 'isDirectory' | 'survey' | 'examine' | 'read'> {
+function machineOf({ disk, host }: SimProcess): Pick<CommandPorts, 'diskOf' | 'isDirectory' | 'survey' | 'read'> {
   const diskOf = (directory: string): Disk => (directory === dataDirectory ? disk : inFolder(disk, directory));
   return {
     diskOf,
     isDirectory: (path) => !path.endsWith('.jsonl'),
-    survey: (directory) => surveyWithCutOffFiles(diskOf(directory), () => {}),
-    examine: async (directory, _quiet, fromEntry) => {
-      const { disk: data, survey } = await surveyWithCutOffFiles(diskOf(directory), () => {});
-      const state = await loadOfflineState(data, survey, () => {}, fromEntry);
-      return { directory, disk: data, survey, state, damages: await assessDamage(data, survey, state) };
-    },
+    survey: (directory) => surveyFiles(diskOf(directory), true),
     read: (file) => {
       const content = host.device.contentOf(file.slice(dataDirectory.length + 1));
       async function* chunks(): AsyncGenerator<Uint8Array, void> {

@@ -33,19 +33,29 @@ export interface CheckExportFlags {
 /** Damage to an export. `line`: null if lines are missing at its end. */
 export type ExportDamage = Pick<ExportFileError, 'line' | 'detail'>;
 
+/** An export that `checkExport` has read. */
+export interface CheckedExport {
+  readonly file: string;
+  /** The first thousand places. */
+  readonly damages: readonly ExportDamage[];
+  /** The number of messages that the flags select. */
+  readonly messages: number;
+  /** Null without `--settings`. */
+  readonly settings: SettingsDocument | null;
+}
+
 const listedMax = 1000;
 const printedMax = 20;
 
 /**
- * Reads an export before anything is imported. With `--partial`, prints its damage, and returns the first thousand
- * places.
+ * Reads an export before anything is imported. With `--partial`, prints its damage.
  * @throws CommandError if it is damaged and `--partial` is not given, or if it contains nothing readable
  */
 export async function checkExport(
   file: string,
   flags: CheckExportFlags,
   machine: MachinePorts = thisMachine,
-): Promise<readonly ExportDamage[]> {
+): Promise<CheckedExport> {
   if (flags.host !== undefined && flags.settings === true)
     throw new CommandError(exitCodes.usage, '--settings replaces the settings of all virtual hosts: omit it or --host');
   const quiet = flags.json === true;
@@ -53,14 +63,15 @@ export async function checkExport(
   const bar = new ProgressBar('checking the file', quiet);
   const damages: ExportFileError[] = [];
   let count = 0;
-  let items = 0;
-  let streamItems = 0;
+  let [items, messages, streamItems] = [0, 0, 0];
   const addDamage = (damage: ExportFileError): void => {
     if (++count <= listedMax) damages.push(damage);
   };
   const countItem = (_line: string, one: ExportedItem): null => {
-    if (one !== null && isWanted(one)) items++;
-    if (needsPolicy(one) && isWanted(one)) streamItems++;
+    if (one === null || !isWanted(one)) return null;
+    items++;
+    if ('body' in one) messages++;
+    if (needsPolicy(one)) streamItems++;
     return null;
   };
   await eachExportLine(
@@ -96,7 +107,19 @@ export async function checkExport(
     machine.warn(
       `${file} has streams that need a policy: if the broker lacks it, they become ordinary queues, and a topic loses its retained messages at its next SEND`,
     );
-  return damages.map(({ line, detail }) => ({ line, detail }));
+  const settings = flags.settings === true ? await readExportedSettings(file, damages) : null;
+  return { file, damages: damages.map(({ line, detail }) => ({ line, detail })), messages, settings };
+}
+
+/** The log or state in a damaged file cannot be trusted, so `--partial` imports it like an export. @throws CommandError */
+export async function isDamagedExport(
+  file: string,
+  { partial }: CheckExportFlags,
+  machine: MachinePorts,
+): Promise<boolean> {
+  return (
+    partial === true && (await checkExport(file, { partial, json: true }, { ...machine, warn() {} })).damages.length > 0
+  );
 }
 
 /** Returns the broker's settings in an export that has been checked. @throws CommandError, ConfigError */

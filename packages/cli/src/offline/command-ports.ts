@@ -3,13 +3,11 @@ import { createReadStream, statSync } from 'node:fs';
 import type { Disk } from '@lockstep/kernel';
 import { NodeDisk } from '@lockstep/platform';
 import { CommandError, exitCodes, printError, printText } from '@lockstep/platform/program';
-import { surveyWithCutOffFiles } from '@lockstep/raft-log/offline';
 
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
 import type { AdminFlags } from '../admin-client.ts';
-import { requireKnownFormats, requireStoppedNode, surveyOfflineData } from './offline-data.ts';
+import { requireKnownFormats, requireStoppedNode, surveyFiles } from './offline-data.ts';
 import type { OfflineData } from './offline-data.ts';
-import { ProgressBar } from './progress-bar.ts';
 
 /** The machine on which a command runs. The simulation has its own. Paths are absolute, or relative to the working directory. */
 export interface MachinePorts {
@@ -18,8 +16,6 @@ export interface MachinePorts {
   readonly isDirectory: (path: string) => boolean;
   /** Checks the data directory of a stopped node. @throws CommandError, DiskError */
   readonly survey: (directory: string, quiet: boolean) => Promise<Pick<OfflineData, 'disk' | 'survey'>>;
-  /** Also loads its state, which a witness lacks. `fromEntry`: see `OfflineState.earlier`. @throws CommandError */
-  readonly examine: (directory: string, quiet: boolean, fromEntry: number) => Promise<OfflineData>;
   /** @throws an error of the system if the file is missing */
   readonly read: (file: string) => { readonly bytes: number; readonly chunks: AsyncIterable<Uint8Array> };
   readonly print: (text: string) => void;
@@ -41,12 +37,8 @@ export const thisMachine: MachinePorts = {
   },
   survey: async (directory, quiet) => {
     await requireKnownFormats(await requireStoppedNode(directory));
-    const [disk, bar] = [new NodeDisk(directory), new ProgressBar('checking', quiet)];
-    const found = await surveyWithCutOffFiles(disk, bar.update);
-    bar.end();
-    return found;
+    return surveyFiles(new NodeDisk(directory), quiet);
   },
-  examine: surveyOfflineData,
   // The size comes first: an unread stream of a missing file would end the process with its own error.
   read: (file) => ({ bytes: statSync(file).size, chunks: createReadStream(file) }),
   print: printText,

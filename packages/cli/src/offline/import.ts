@@ -3,22 +3,26 @@ import { resolve } from 'node:path';
 
 import { entriesOf, explainOpenings, findOpenings, parseBytes } from '@lockstep/config';
 import type { SettingsDocument } from '@lockstep/config';
-import { defaultHost, DiskError } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
-import { explainMissingHost, writeSettingsFile } from '@lockstep/node';
+import { writeSettingsFile } from '@lockstep/node';
 import type { ImportService } from '@lockstep/node';
 import { NodeDisk } from '@lockstep/platform';
-import { CommandError, exitCodes, fileErrorText, jsonText, printError, printText } from '@lockstep/platform/program';
-import { CorruptionError } from '@lockstep/raft-log';
+import { CommandError, exitCodes, jsonText, printError, printText } from '@lockstep/platform/program';
 import { surveyData } from '@lockstep/raft-log/offline';
-import { claimDataDirectory, readDataOwner } from '@lockstep/server';
+import { readDataOwner } from '@lockstep/server';
 import type { DataOwner } from '@lockstep/server';
 
 import { BlockSender } from '../block-sender.ts';
-import { sendExport } from '../import-running.ts';
-import { requireKnownFormats, requireStoppedNode, resolveDataDirectory } from './offline-data.ts';
-import { checkExport, readExportedSettings, refuseHostRemoval } from './check-export.ts';
-import type { CheckExportFlags, ExportDamage } from './check-export.ts';
+import { sendExport, warnOfLeftOut } from '../import-running.ts';
+import {
+  requireKnownFormats,
+  requireStoppedNode,
+  resolveDataDirectory,
+  whileLocked,
+  withFileErrors,
+} from './offline-data.ts';
+import { checkExport, refuseHostRemoval } from './check-export.ts';
+import type { CheckedExport, CheckExportFlags } from './check-export.ts';
 import { thisMachine } from './command-ports.ts';
 import { readTargetQueue } from './export-lines.ts';
 import { SingleMemberLog } from './single-member-log.ts';
@@ -42,41 +46,19 @@ const blockCharacters = 8 * 1024 * 1024;
 export async function importMessages(data: string, file: string, flags: ImportFlags): Promise<void> {
   const queue = readTargetQueue(flags);
   const directory = resolveDataDirectory(data);
-  const quiet = flags.json === true;
-  const damages = await checkExport(file, flags);
-  const settings = flags.settings === true ? await readExportedSettings(file, damages) : null;
-  let messages: number;
-  try {
+  const checked = await checkExport(file, flags);
+  const { damages, settings } = checked;
+  const messages = await withFileErrors(directory, 'nothing was imported: %s', async () => {
     const owner = await ownerOf(directory, flags);
-    const lock = await claimDataDirectory(directory, owner);
-    try {
-      messages = await importIntoDisk(lock.protect(new NodeDisk(directory)), owner, { file, damages, settings }, flags);
-    } finally {
-      await lock.release();
-    }
-  } catch (error) {
-    if (!(error instanceof DiskError || error instanceof CorruptionError)) throw error;
-    const text = fileErrorText(error, directory) ?? error.message;
-    throw new CommandError(exitCodes.failed, `nothing was imported: ${text}`, error);
-  }
-  if (quiet) printText(jsonText({ data: directory, file: resolve(file), messages, damages }));
+    return whileLocked(directory, (disk) => importIntoDisk(disk, owner, checked, flags), owner);
+  });
+  if (flags.json === true) printText(jsonText({ data: directory, file: resolve(file), messages, damages }));
   else {
     const target = queue === null ? directory : `${queue} of ${directory}`;
     printText(
       `${formatCount(messages, 'message')} ${settings === null ? '' : 'and the settings '}imported into ${target}`,
     );
   }
-}
-
-/** Settings without `virtualHosts` leave that key to the node's file, which is unknown here. @throws CommandError */
-function requireHost(host: string, settings: SettingsDocument, removing: readonly string[]): true {
-  if (removing.includes(host)) {
-    const text = `the virtual host ${host} is being removed: start the node, which finishes that, and add the host again`;
-    throw new CommandError(exitCodes.failed, `nothing was imported: ${text}`);
-  }
-  if (host === defaultHost || settings['virtualHosts'] === undefined) return true;
-  if (entriesOf(settings, 'virtualHosts').some(({ name }) => String(name) === host)) return true;
-  throw new CommandError(exitCodes.failed, `nothing was imported: ${explainMissingHost(host)}`);
 }
 
 /** No client or command could reach the messages of a host that the settings remove. @throws CommandError */
@@ -96,21 +78,15 @@ function warnOfHostLimits(log: SingleMemberLog, settings: SettingsDocument): voi
   }
 }
 
-/** An export that `checkExport` has read. `settings`: those to import. */
-export interface CheckedExport {
-  readonly file: string;
-  readonly damages: readonly ExportDamage[];
-  readonly settings: SettingsDocument | null;
-}
-
 /** Returns the number of imported messages. `isRestoring`: see `restorePath`. @throws CommandError, DiskError */
 export async function importIntoDisk(
   disk: Disk,
   owner: DataOwner,
-  { file, damages, settings }: CheckedExport,
+  checked: CheckedExport,
   flags: CheckExportFlags,
   isRestoring = false,
 ): Promise<number> {
+  const { settings } = checked;
   const log = await SingleMemberLog.open(disk, owner, undefined, isRestoring);
   let imports: ImportService | null = null;
   try {
@@ -121,7 +97,7 @@ export async function importIntoDisk(
       throw new CommandError(exitCodes.failed, `nothing was imported: ${explainOpenings(openings)}`);
     if (settings !== null) requireUsedHosts(log, settings);
     const document = settings ?? log.settings;
-    imports = await log.openImports((host) => requireHost(host, document, log.replica.removingHosts));
+    imports = await log.openImports(document);
     const post = async (_path: string, block: object): Promise<unknown> => {
       const outcome = await imports!.take(block as Parameters<ImportService['take']>[0]);
       await log.flush();
@@ -129,9 +105,8 @@ export async function importIntoDisk(
       throw new CommandError(exitCodes.failed, outcome.reason);
     };
     const blocks = new BlockSender({ post }, blockCharacters);
-    const messages = await blocks.end(
-      (await sendExport(file, flags, damages.length > 0, blocks, thisMachine)).closingLine,
-    );
+    const messages = await blocks.end(await sendExport(checked, flags, blocks, thisMachine, true));
+    warnOfLeftOut(checked, messages, thisMachine);
     // The node decides by this file whether it may listen beyond loopback.
     if (settings !== null) await writeSettingsFile(disk, await log.addSettings(settings));
     warnOfHostLimits(log, document);

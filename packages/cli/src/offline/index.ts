@@ -1,12 +1,11 @@
 /** The commands, and the parts of `repair` and `recover`, that work on any disk, for the simulation. */
 export { recoverDisk } from '../recover.ts';
-export { assessDamage } from './assess-damage.ts';
+export { examineSurvey, surveyFiles } from './offline-data.ts';
 export type { OfflineData } from './offline-data.ts';
 export { loadOfflineState } from './offline-state.ts';
 export { writeExport } from './export.ts';
 export { lossText } from './repair-plan.ts';
 export { repairDisk } from './repair.ts';
-export { SingleMemberLog } from './single-member-log.ts';
 export { findObstacle } from './verify.ts';
 export { importIntoRunning } from '../import-running.ts';
 export { reconcile } from '../reconcile/reconcile.ts';

@@ -3,12 +3,14 @@ import { resolve } from 'node:path';
 
 import { storedFormats } from '@lockstep/core';
 import { DiskError } from '@lockstep/kernel';
-import { NodeDisk, requireUnlocked } from '@lockstep/platform';
+import type { Disk } from '@lockstep/kernel';
+import { lockDataDirectory, NodeDisk, requireUnlocked } from '@lockstep/platform';
 import { CommandError, exitCodes, fileErrorText, printError, programVersion } from '@lockstep/platform/program';
-import { NewerFormatError } from '@lockstep/raft-log';
+import { CorruptionError, NewerFormatError } from '@lockstep/raft-log';
 import { checkStoredFormats, surveyWithCutOffFiles } from '@lockstep/raft-log/offline';
 import type { ReadableDisk, Survey } from '@lockstep/raft-log/offline';
-import { ownerName, readDataOwner } from '@lockstep/server';
+import { claimDataDirectory, ownerName, readDataOwner } from '@lockstep/server';
+import type { DataOwner } from '@lockstep/server';
 
 import { assessDamage } from './assess-damage.ts';
 import type { AssessedDamage } from './assess-damage.ts';
@@ -42,17 +44,47 @@ export async function requireStoppedNode(path: string): Promise<string> {
 }
 
 /**
- * Read-only.
- * @throws CommandError when a newer version of Lockstep wrote to the directory: this version can neither check nor
- * repair that data
+ * Reports the failures of the files in a data directory as those of the command. `%s` in `text` stands for the cause.
+ * @throws CommandError
  */
-export async function requireKnownFormats(directory: string): Promise<void> {
+export async function withFileErrors<Result>(
+  directory: string,
+  text: string,
+  work: () => Promise<Result>,
+): Promise<Result> {
   try {
-    await checkStoredFormats(new NodeDisk(directory), { machine: storedFormats, program: programVersion() });
+    return await work();
   } catch (error) {
-    if (!(error instanceof NewerFormatError)) throw error;
-    throw new CommandError(exitCodes.failed, `${directory}: ${error.message}`, error);
+    const isOfData =
+      error instanceof DiskError || error instanceof CorruptionError || error instanceof NewerFormatError;
+    if (!isOfData && !(error instanceof Error && 'syscall' in error)) throw error;
+    const cause = fileErrorText(error, directory) ?? `${directory}: ${error.message}`;
+    throw new CommandError(
+      exitCodes.failed,
+      text.replace('%s', () => cause),
+      error,
+    );
   }
+}
+
+/** Lets `change` write to a data directory while no node can. With an `owner`, a missing directory is created. */
+export async function whileLocked<Result>(
+  directory: string,
+  change: (disk: Disk) => Promise<Result>,
+  owner?: DataOwner,
+): Promise<Result> {
+  const lock = await (owner === undefined ? lockDataDirectory(directory) : claimDataDirectory(directory, owner));
+  try {
+    return await change(lock.protect(new NodeDisk(directory)));
+  } finally {
+    await lock.release();
+  }
+}
+
+/** Read-only. @throws CommandError if a newer version has written data that this one can neither check nor repair */
+export async function requireKnownFormats(directory: string): Promise<void> {
+  const known = { machine: storedFormats, program: programVersion() };
+  await withFileErrors(directory, '%s', () => checkStoredFormats(new NodeDisk(directory), known));
 }
 
 /** Surveys all data, read-only. `fromEntry`: see `OfflineState.earlier`. @throws CommandError */
@@ -65,27 +97,38 @@ export async function surveyOfflineData(path: string, quiet: boolean, fromEntry 
 }
 
 /** The same for a directory that this process may have locked. @throws CommandError */
-export async function surveyDisk(directory: string, quiet: boolean, fromEntry = 0): Promise<OfflineData> {
+export function surveyDisk(directory: string, quiet: boolean, fromEntry = 0): Promise<OfflineData> {
   const files = new NodeDisk(directory);
-  try {
+  return withFileErrors(directory, '%s', async () => {
     const entries = await files.list('.');
     if (!entries.includes('journal') && !entries.includes('identity.json')) {
       throw new CommandError(exitCodes.usage, `${directory} is not the data directory of a node: it has no journal`);
     }
     await requireKnownFormats(directory);
-    const surveyBar = new ProgressBar('checking', quiet);
-    const { disk, survey } = await surveyWithCutOffFiles(files, surveyBar.update);
-    surveyBar.end();
-    const replayBar = new ProgressBar('applying', quiet);
-    const state = await loadOfflineState(disk, survey, replayBar.update, fromEntry);
-    replayBar.end();
-    const damages = [...ownerDamage(directory, survey), ...(await assessDamage(disk, survey, state))];
-    return { directory, disk, survey, state, damages };
-  } catch (error) {
-    if (!(error instanceof DiskError)) throw error;
-    const text = fileErrorText(error, directory) ?? `${directory}: ${error.message}`;
-    throw new CommandError(exitCodes.failed, text, error);
-  }
+    const data = await examineSurvey(directory, await surveyFiles(files, quiet), quiet, fromEntry);
+    return { ...data, damages: [...ownerDamage(directory, data.survey), ...data.damages] };
+  });
+}
+
+/** Checks the files on any disk. @throws DiskError */
+export async function surveyFiles(files: Disk, quiet: boolean): Promise<Pick<OfflineData, 'disk' | 'survey'>> {
+  const bar = new ProgressBar('checking', quiet);
+  const found = await surveyWithCutOffFiles(files, bar.update);
+  bar.end();
+  return found;
+}
+
+/** Loads the state, and finds what the damage costs. @throws DiskError */
+export async function examineSurvey(
+  directory: string,
+  { disk, survey }: Pick<OfflineData, 'disk' | 'survey'>,
+  quiet: boolean,
+  fromEntry = 0,
+): Promise<OfflineData> {
+  const bar = new ProgressBar('applying', quiet);
+  const state = await loadOfflineState(disk, survey, bar.update, fromEntry);
+  bar.end();
+  return { directory, disk, survey, state, damages: await assessDamage(disk, survey, state) };
 }
 
 /** The messages can still be exported without this file. */

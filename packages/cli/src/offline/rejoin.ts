@@ -1,11 +1,10 @@
 import { basename, dirname, join, resolve } from 'node:path';
 
 import { Replica } from '@lockstep/core';
-import { DiskError, encodeText, silentLogger } from '@lockstep/kernel';
+import { encodeText, silentLogger } from '@lockstep/kernel';
 import type { Disk, NodeId } from '@lockstep/kernel';
 import { exportBlocks } from '@lockstep/node';
-import { lockDataDirectory, NodeDisk } from '@lockstep/platform';
-import { CommandError, exitCodes, fileErrorText, isStandardOutput } from '@lockstep/platform/program';
+import { CommandError, exitCodes, isStandardOutput } from '@lockstep/platform/program';
 import { finishSetAside } from '@lockstep/raft-log';
 import { keptPosition, readIdentity, writeIdentity } from '@lockstep/raft-log/offline';
 import type { Survey } from '@lockstep/raft-log/offline';
@@ -17,7 +16,8 @@ import { thisMachine } from './command-ports.ts';
 import type { MachinePorts } from './command-ports.ts';
 import { describeExport, readEntry, requireIntactData, writeExport } from './export.ts';
 import type { ExportFlags } from './export.ts';
-import { requireStoppedNode } from './offline-data.ts';
+import { examineSurvey, requireStoppedNode, whileLocked, withFileErrors } from './offline-data.ts';
+import type { OfflineData } from './offline-data.ts';
 import { formatCount } from './texts.ts';
 
 export type RejoinFlags = Pick<ExportFlags, 'fromEntry' | 'partial'>;
@@ -34,24 +34,9 @@ export async function rejoin(data: string, file: string, flags: RejoinFlags): Pr
   if (isStandardOutput(file))
     throw new CommandError(exitCodes.usage, 'name a file: the export may hold the only copies');
   const directory = await requireStoppedNode(data);
-  const whileLocked = async (change: (disk: Disk) => Promise<void>): Promise<void> => {
-    const lock = await lockDataDirectory(directory);
-    try {
-      await change(lock.protect(new NodeDisk(directory)));
-    } finally {
-      await lock.release();
-    }
-  };
-  try {
-    await rejoinDisk(directory, resolve(file), flags, thisMachine, whileLocked);
-  } catch (error) {
-    if (!(error instanceof DiskError)) throw error;
-    throw new CommandError(
-      exitCodes.failed,
-      fileErrorText(error, directory) ?? `${directory}: ${error.message}`,
-      error,
-    );
-  }
+  await withFileErrors(directory, '%s', () =>
+    rejoinDisk(directory, resolve(file), flags, thisMachine, (change) => whileLocked(directory, change)),
+  );
 }
 
 /** `rejoin` on any machine. @throws CommandError, DiskError */
@@ -60,11 +45,11 @@ export async function rejoinDisk(
   file: string,
   flags: RejoinFlags,
   machine: MachinePorts,
-  whileLocked: (change: (disk: Disk) => Promise<void>) => Promise<void>,
+  withLock: (change: (disk: Disk) => Promise<string>) => Promise<string>,
 ): Promise<void> {
   const names = await machine.diskOf(directory).list('.');
   const folder = names.includes(identityName)
-    ? await saveAndSetAside(directory, file, flags, machine, whileLocked)
+    ? await saveLog(directory, file, flags, machine).then((survey) => withLock((disk) => setAside(disk, survey)))
     : names.toSorted().findLast((name) => name.startsWith(asidePrefix));
   if (folder === undefined)
     throw new CommandError(exitCodes.usage, `${directory} is not the data directory of a member`);
@@ -82,14 +67,8 @@ export async function rejoinDisk(
   );
 }
 
-/** Returns the folder. */
-async function saveAndSetAside(
-  directory: string,
-  file: string,
-  flags: RejoinFlags,
-  machine: MachinePorts,
-  whileLocked: (change: (disk: Disk) => Promise<void>) => Promise<void>,
-): Promise<string> {
+/** Writes the file, unless an interrupted run has done that. */
+async function saveLog(directory: string, file: string, flags: RejoinFlags, machine: MachinePorts): Promise<Survey> {
   const { disk, survey } = await machine.survey(directory, false);
   const { identity } = survey;
   if (identity === null)
@@ -97,21 +76,18 @@ async function saveAndSetAside(
   if (identity.aside?.isSaved !== true) {
     const log = await openDataLog(disk, survey, readEntry(findFirstEntry(directory, survey, flags)));
     try {
-      await save(directory, file, log, isOfWitness(survey), flags, machine);
+      await save({ directory, disk, survey }, file, log, flags, machine);
     } finally {
       await log.close();
     }
   }
-  let folder = '';
-  await whileLocked(async (locked) => void (folder = await setAside(locked, survey)));
-  return folder;
+  return survey;
 }
 
 async function save(
-  directory: string,
+  found: Pick<OfflineData, 'directory' | 'disk' | 'survey'>,
   file: string,
   log: SavedLog,
-  isOfWitness: boolean,
   flags: RejoinFlags,
   machine: MachinePorts,
 ): Promise<void> {
@@ -120,7 +96,7 @@ async function save(
   // A run that was killed may have written it.
   if ((await output.list('.')).includes(name) && !(await holdsLog(file, log, machine)))
     throw new CommandError(exitCodes.usage, `${file} already exists: name another file`);
-  if (isOfWitness) {
+  if (isOfWitness(found.survey)) {
     await writeFile(output, name, async (write) => {
       const source = { replica: new Replica(), id: log.broker, read: async () => [], log: logLines(log) };
       for await (const { text } of exportBlocks(source)) await write(text);
@@ -129,7 +105,7 @@ async function save(
     return machine.print(`${entries} written to ${file}: a witness can have the last copies of confirmed messages`);
   }
   const fromEntry = log.fromEntry!;
-  const data = { ...(await machine.examine(directory, false, fromEntry)), fromEntry };
+  const data = { ...(await examineSurvey(found.directory, found, false, fromEntry)), fromEntry };
   requireIntactData(data, flags);
   const messages = await writeFile(output, name, (write) => writeExport(data, write, false, logLines(log)));
   machine.print(describeExport(data, messages, file));

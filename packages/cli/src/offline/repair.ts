@@ -3,11 +3,10 @@ import { link, mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 
 import { lostCommand } from '@lockstep/core';
-import { DiskError, silentLogger } from '@lockstep/kernel';
+import { silentLogger } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
 import { createRecoveryMachine } from '@lockstep/node';
-import { lockDataDirectory, NodeDisk } from '@lockstep/platform';
-import { CommandError, exitCodes, fileErrorText, jsonText, printText } from '@lockstep/platform/program';
+import { CommandError, exitCodes, jsonText, printText } from '@lockstep/platform/program';
 import {
   acceptMissingSegments,
   createMissingSegments,
@@ -17,13 +16,14 @@ import {
   restoreCutOffFiles,
   rewriteRecords,
   rewriteSegments,
+  skipLostEntries,
   surveyData,
   takeOver,
   writeRepairFile,
 } from '@lockstep/raft-log/offline';
 import type { Survey } from '@lockstep/raft-log/offline';
 
-import { surveyDisk, surveyOfflineData } from './offline-data.ts';
+import { surveyDisk, surveyOfflineData, whileLocked, withFileErrors } from './offline-data.ts';
 import type { OfflineData } from './offline-data.ts';
 import { damageJson } from './assess-damage.ts';
 import { planRepair } from './repair-plan.ts';
@@ -39,13 +39,15 @@ export interface RepairFlags {
   readonly yes?: boolean;
 }
 
+const failure = 'the repair failed: %s; run it again';
+
 /** With `--yes`, discards the damaged data of a broker's only member. @throws CommandError */
 export async function repair(data: string, flags: RepairFlags): Promise<void> {
   const quiet = flags.json === true;
   const offlineData = await surveyOfflineData(data, quiet);
   const { directory } = offlineData;
   const ports = systemPorts();
-  const plan = await planRepair(offlineData, ports.clock.wallMs()).catch((error) => failRepair(error, directory));
+  const plan = await withFileErrors(directory, failure, () => planRepair(offlineData, ports.clock.wallMs()));
   const print = (text: string): void => void (quiet || printText(text));
   if (offlineData.damages.some(({ kind }) => kind === 'repair')) print(`${directory}: a repair was interrupted`);
   for (const damage of plan.damages) print(formatDamage(damage));
@@ -69,30 +71,16 @@ export async function repair(data: string, flags: RepairFlags): Promise<void> {
     const hint = reason ?? `\`--yes\` discards the data listed above (${plan.lossText}), and keeps the old files`;
     throw new CommandError(exitCodes.failed, `${directory} was not changed: ${hint}`);
   }
-  await applyRepair(offlineData, ports, async ({ backupName }) => {
+  const conclude = async ({ backupName }: RepairPlan): Promise<void> => {
     await verifyRepair(directory, quiet);
     const backupDirectory = join(directory, backupName);
     const hasKept = existsSync(backupDirectory);
     report(true, hasKept ? backupDirectory : null);
     print(`${directory} is repaired: ${plan.lossText}${hasKept ? `; the old files are in ${backupDirectory}` : ''}`);
-  });
-}
-
-async function applyRepair(
-  found: OfflineData,
-  ports: OfflinePorts,
-  conclude: (plan: RepairPlan) => Promise<void>,
-): Promise<void> {
-  const { directory } = found;
-  const fail = (error: unknown): never => failRepair(error, directory);
-  const lock = await lockDataDirectory(directory).catch(fail);
-  try {
-    await repairDisk(lock.protect(new NodeDisk(directory)), found, keepIn(directory), ports, conclude);
-  } catch (error) {
-    fail(error);
-  } finally {
-    await lock.release();
-  }
+  };
+  await withFileErrors(directory, failure, () =>
+    whileLocked(directory, (disk) => repairDisk(disk, offlineData, keepIn(directory), ports, conclude)),
+  );
 }
 
 /** Returns the parameter `keep` of `repairDisk` for a real directory. */
@@ -143,7 +131,8 @@ export async function repairDisk(
       { disk, clock, random, log: silentLogger },
       createRecoveryMachine(clock, { ...losses, mayBeCopy: true }),
     );
-  else if (mayHideDeliveries || affectsLinks) await SingleMemberLog.skipLostEnd(disk, clock, losses);
+  else if (mayHideDeliveries || affectsLinks)
+    await skipLostEntries({ disk, clock, log: silentLogger }, createRecoveryMachine(clock, losses));
   await discardLostMessages(disk, survey, state, plan, ports);
   await conclude(plan);
   await removeRepairFile(disk);
@@ -173,16 +162,6 @@ async function rewriteFiles(
     await resetHardState(disk, survey);
   } else await acceptMissingSegments(disk);
   return { survey, state };
-}
-
-function failRepair(error: unknown, directory: string): never {
-  const isOfSystem = error instanceof DiskError || (error instanceof Error && 'syscall' in error);
-  if (!isOfSystem) throw error;
-  throw new CommandError(
-    exitCodes.failed,
-    `the repair failed: ${fileErrorText(error, directory) ?? error.message}; run it again`,
-    error,
-  );
 }
 
 /** Removes messages whose records are missing from the state, and counts all lost ones, through the log. */

@@ -1,8 +1,10 @@
-import { findDifferences, summarizeDifferences } from '@lockstep/config';
+import { destinationKey, entriesOf, findDifferences, summarizeDifferences } from '@lockstep/config';
 import type { SettingsDocument } from '@lockstep/config';
 import {
   beginStreamsCommand,
   countLostCommand,
+  defaultBrokerOptions,
+  describeStoredQueue,
   discardCommand,
   featureLevels,
   fromRepair,
@@ -15,15 +17,14 @@ import {
   streamLossCommand,
 } from '@lockstep/core';
 import type { ImportedMessage, ImportTarget, SettingsRevision } from '@lockstep/core';
-import { plainName, silentLogger } from '@lockstep/kernel';
+import { defaultHost, plainName, silentLogger } from '@lockstep/kernel';
 import type { Clock, Disk, LogPosition, Network, NodeId, Random } from '@lockstep/kernel';
-import { createRecoveryMachine, entryBytesMax, ImportService } from '@lockstep/node';
-import type { RecoveryLosses } from '@lockstep/node';
+import { DestinationPolicies, entryBytesMax, explainMissingHost, ImportService } from '@lockstep/node';
+import type { DestinationRule } from '@lockstep/node';
 import { NodeClock, NodeNetwork, NodeRandom } from '@lockstep/platform';
 import { CommandError, exitCodes, programVersion } from '@lockstep/platform/program';
 import { ReplicatedLog, supportedLevels } from '@lockstep/raft-log';
 import type { StateMachine } from '@lockstep/raft-log';
-import { skipLostEntries } from '@lockstep/raft-log/offline';
 import type { DataOwner } from '@lockstep/server';
 
 const discardBatchMax = 10_000;
@@ -46,6 +47,17 @@ function refuseOwnMessage({ queue }: ImportedMessage): never {
   const text = `a message of ${plainName(queue)} waits for the subscriptions of this very broker`;
   const remedy = 'start the node, and import into the running broker with `lockstep import FILE`';
   throw new CommandError(exitCodes.failed, `nothing was imported: ${text}; ${remedy}`);
+}
+
+/** Settings without `virtualHosts` leave that key to the node's file, which is unknown here. @throws CommandError */
+function requireHost(host: string, settings: SettingsDocument, removing: readonly string[]): true {
+  if (removing.includes(host)) {
+    const text = `the virtual host ${host} is being removed: start the node, which finishes that, and add the host again`;
+    throw new CommandError(exitCodes.failed, `nothing was imported: ${text}`);
+  }
+  if (host === defaultHost || settings['virtualHosts'] === undefined) return true;
+  if (entriesOf(settings, 'virtualHosts').some(({ name }) => String(name) === host)) return true;
+  throw new CommandError(exitCodes.failed, `nothing was imported: ${explainMissingHost(host)}`);
 }
 
 /**
@@ -102,14 +114,6 @@ export class SingleMemberLog {
     return singleLog;
   }
 
-  /**
-   * For a log that has lost something: new messages get ids that no lost one had, links a new incarnation, and messages
-   * that a consumer may have had are marked as redelivered.
-   */
-  static async skipLostEnd(disk: Disk, clock: Clock, losses: RecoveryLosses): Promise<void> {
-    await skipLostEntries({ disk, clock, log: silentLogger }, createRecoveryMachine(clock, losses));
-  }
-
   get replica(): Replica {
     return this.#replica;
   }
@@ -121,9 +125,9 @@ export class SingleMemberLog {
 
   /**
    * Returns the service that imports into this log, as it does into a master's. Close it afterwards.
-   * `hasHost`: see `ImportServicePorts`. If it reports an interruption, `flush` throws the cause.
+   * `settings` have the hosts and policies. If it reports an interruption, `flush` throws the cause.
    */
-  async openImports(hasHost: (host: string) => boolean): Promise<ImportService> {
+  async openImports(settings: SettingsDocument): Promise<ImportService> {
     await this.#waitForLevel(supportedLevels.max);
     // From here on, the state notes the times of the messages in streams.
     if (!this.#replica.state.messages.streams.isEnabled) await this.#propose(beginStreamsCommand());
@@ -134,6 +138,14 @@ export class SingleMemberLog {
       if (hasFailed()) return null;
       for (const command of commands) this.#append(command);
       return (this.#proposed - commands.length + 1) as LogPosition;
+    };
+    const policies = new DestinationPolicies(
+      entriesOf(settings, 'destinations').map((entry) => destinationKey.parse(entry) as unknown as DestinationRule),
+    );
+    const options = {
+      ...defaultBrokerOptions,
+      policyOf: (destination: string) => policies.policyOf(destination),
+      hasStreamPolicies: () => policies.hasStreams,
     };
     let start = 0;
     const target: ImportTarget = {
@@ -146,7 +158,7 @@ export class SingleMemberLog {
       isInFlight: () => false,
       isQueueInUse: () => false,
       route: refuseOwnMessage,
-      roomOf: () => null,
+      roomOf: (queue) => describeStoredQueue(replica, options, queue),
     };
     const beginImport = (bytesMax: number): MessageImport | null => {
       start = propose([writer.begin(clock.wallMs(), replica.state.duplicateIds.limits)]) ?? 0;
@@ -154,7 +166,7 @@ export class SingleMemberLog {
     };
     return new ImportService({
       clock,
-      hasHost,
+      hasHost: (host) => requireHost(host, settings, replica.removingHosts),
       requests: null,
       records: log,
       broker: {

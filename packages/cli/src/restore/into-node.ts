@@ -2,20 +2,20 @@ import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 import { readConfig } from '@lockstep/config';
-import { DiskError, isJobQueue, isText, silentLogger } from '@lockstep/kernel';
+import { isJobQueue, isText, silentLogger } from '@lockstep/kernel';
 import type { Disk, NodeId } from '@lockstep/kernel';
 import { createRecoveryMachine, formatList, lossesOfCopy, writeSettingsFile } from '@lockstep/node';
 import { NodeDisk } from '@lockstep/platform';
-import { CommandError, exitCodes, fileErrorText, jsonText, printText } from '@lockstep/platform/program';
+import { CommandError, exitCodes, jsonText, printText } from '@lockstep/platform/program';
 import { LiveSet } from '@lockstep/raft-log';
 import { admitConfiguredNodes, installState, restorePath, surveyData } from '@lockstep/raft-log/offline';
-import { claimDataDirectory, readDataOwner } from '@lockstep/server';
+import { readDataOwner } from '@lockstep/server';
 import type { DataOwner } from '@lockstep/server';
 
-import { checkExport, readExportedSettings } from '../offline/check-export.ts';
+import { checkExport, isDamagedExport, readExportedSettings } from '../offline/check-export.ts';
 import { thisMachine } from '../offline/command-ports.ts';
 import { importIntoDisk } from '../offline/import.ts';
-import { requireStoppedNode, resolveDataDirectory } from '../offline/offline-data.ts';
+import { requireStoppedNode, resolveDataDirectory, whileLocked, withFileErrors } from '../offline/offline-data.ts';
 import { systemPorts } from '../offline/single-member-log.ts';
 import { formatCount } from '../offline/texts.ts';
 import { hasLogOrState, readHead } from '../reconcile/log-file.ts';
@@ -80,8 +80,9 @@ export async function restoreIntoNode(
   flags: NodeRestoreFlags,
 ): Promise<void> {
   const [first] = named as [string];
-  const isExport = named.length === 1 && !thisMachine.isDirectory(first) && !(await isRestorable(first, flags));
-  if (isExport) return follow(await planImport(first, target, flags), flags);
+  const isOneFile = named.length === 1 && !thisMachine.isDirectory(first);
+  if (isOneFile && (!(await hasLogOrState(first, thisMachine)) || (await isDamagedExport(first, flags, thisMachine))))
+    return follow(await planImport(first, target, flags), flags);
   const sources = await withSetAside(named, thisMachine);
   await withSources(sources, flags, thisMachine, async (logs) => {
     const brokers = [...new Set(logs.map(({ broker }) => broker))];
@@ -102,12 +103,6 @@ export async function restoreIntoNode(
       : await planInstall(ordered, { ...target, directory });
     await follow({ ...plan, isIncomplete: plan.isIncomplete || logs.length > 1 }, flags);
   });
-}
-
-/** False for exports and older backups, and with `--partial` for a damaged file, whose state cannot be trusted. */
-async function isRestorable(file: string, { partial = false }: NodeRestoreFlags): Promise<boolean> {
-  if (!(await hasLogOrState(file, thisMachine))) return false;
-  return !partial || (await checkExport(file, { partial, json: true }, { ...thisMachine, warn() {} })).length === 0;
 }
 
 async function follow(
@@ -226,10 +221,11 @@ async function planImport(
   if (directory === undefined)
     throw new CommandError(exitCodes.usage, 'name the directory of the restored node with `--data`');
   await requireEmpty(directory);
-  const damages = await checkExport(file, { partial, json, settings: true });
+  // The file's settings come with it, so no warning about them applies.
+  const checked = await checkExport(file, { partial, json }, { ...thisMachine, warn() {} });
   const head = await readHead(file, thisMachine);
   const settings =
-    head['settings'] === undefined || damages.length > 0 ? null : await readExportedSettings(file, damages);
+    head['settings'] === undefined || checked.damages.length > 0 ? null : await readExportedSettings(file, []);
   const { broker } = head;
   const owner = ownerOf(
     { ...target, directory },
@@ -246,7 +242,7 @@ async function planImport(
   ];
   const carryOut = (): Promise<void> =>
     fillDirectory(directory, owner, async (disk) => {
-      await importIntoDisk(disk, owner, { file, damages, settings }, { json, allowOpen: true }, true);
+      await importIntoDisk(disk, owner, { ...checked, settings }, { json, allowOpen: true }, true);
     });
   return { directory, lines, isIncomplete: false, carryOut };
 }
@@ -286,10 +282,8 @@ async function isEmpty(directory: string): Promise<boolean> {
 
 /** No node starts from the directory until `write` has finished. After a crash, the next restore begins anew. */
 async function fillDirectory(directory: string, owner: DataOwner, write: (disk: Disk) => Promise<void>): Promise<void> {
-  const lock = await claimDataDirectory(directory, owner);
-  try {
+  const fill = async (disk: Disk): Promise<void> => {
     if (!(await isEmpty(directory))) throw refusal(`a node has used ${directory} meanwhile`);
-    const disk = lock.protect(new NodeDisk(directory));
     writeFileSync(join(directory, restorePath), '', { flush: true });
     await disk.syncDirectory('.');
     for (const name of readdirSync(directory))
@@ -298,16 +292,8 @@ async function fillDirectory(directory: string, owner: DataOwner, write: (disk: 
     await admitConfiguredNodes({ ...systemPorts(), disk, log: silentLogger });
     await disk.remove(restorePath);
     await disk.syncDirectory('.');
-  } catch (error) {
-    if (!(error instanceof DiskError)) throw error;
-    throw new CommandError(
-      exitCodes.failed,
-      `the restore failed: ${fileErrorText(error, directory) ?? error.message}; run it again`,
-      error,
-    );
-  } finally {
-    await lock.release();
-  }
+  };
+  await withFileErrors(directory, 'the restore failed: %s; run it again', () => whileLocked(directory, fill, owner));
 }
 
 function refusal(reason: string): CommandError {

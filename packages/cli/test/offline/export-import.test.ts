@@ -151,7 +151,7 @@ t.test('an interrupted import adds no messages and can be repeated', async (t) =
   writeFileSync(join(directory, 'empty.jsonl'), fileOf([]));
   t.equal((await lockstep(['import', data, join(directory, 'empty.jsonl')])).code, 0);
   const log = await SingleMemberLog.open(new NodeDisk(data), { broker: 'lockstep', node: 'a' });
-  const imports = await log.openImports(() => true);
+  const imports = await log.openImports({});
   const text = fileOf(lines).split('\n').slice(0, 3).join('\n');
   t.match(await imports.take({ id: 'interrupted', number: 0, text, last: false }), { done: true, messages: 2 });
   imports.close();
@@ -159,6 +159,30 @@ t.test('an interrupted import adds no messages and can be repeated', async (t) =
   t.same(await exportedMessages(t, data), []);
   t.equal((await lockstep(args)).code, 0);
   t.equal((await exportedMessages(t, data)).length, 4);
+});
+
+t.test('an import displaces no newer message under the policies of the stopped node', async (t) => {
+  const destinations = [
+    { match: '/topic/>', retain: 1 },
+    { match: '/queue/last', maxMessages: 3, whenFull: 'drop-oldest' },
+  ];
+  const binding = { lockstep: 'binding', queue: '/retained/p', topic: '/topic/p', selector: '', notFrom: '' };
+  const fileAt = (timestamp: number, bodies: readonly string[]): string => {
+    const messages = [{ queue: binding.queue, topic: binding.topic }, { queue: '/queue/last' }].flatMap((place) =>
+      bodies.map((body) => ({ ...place, timestamp, envelope: 2, headers: '', body })),
+    );
+    return fileOf(messages, { ...exportHead, settings: { destinations } }, [binding]);
+  };
+  const directory = t.testdir({ new: fileAt(2000, ['new']), old: fileAt(1000, ['1', '2', '3']) });
+  const data = join(directory, 'data');
+  t.match(await lockstep(['import', data, join(directory, 'new'), '--settings']), { code: 0 });
+  t.match(await lockstep(['import', data, join(directory, 'old')]), {
+    stdout: /^2 messages imported/,
+    stderr: /left out: 4 messages that would displace newer ones/,
+  });
+  await lockstep(['export', data, join(directory, 'out')]);
+  const bodies = readFileSync(join(directory, 'out'), 'utf8').match(/(?<="body":")\w+/g);
+  t.same(bodies?.toSorted(), ['2', '3', 'new', 'new']);
 });
 
 t.test('an import passes the maxBytes of a virtual host, and says so', async (t) => {

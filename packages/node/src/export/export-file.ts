@@ -14,7 +14,6 @@ import {
 import type { Binding, ImportedMessage, MessageAttributes, MessageSchedule } from '@lockstep/core';
 import {
   decodeTextStrictly,
-  encodeText,
   hasBareName,
   isNamedDestination,
   isNamedQueue,
@@ -162,7 +161,8 @@ type Fields = Readonly<Record<string, unknown>>;
 
 function decodeField(fields: Fields, name: string): Uint8Array | null {
   const text = fields[name];
-  if (typeof text === 'string') return encodeText(text);
+  // `encodeText` would allocate a buffer for each field.
+  if (typeof text === 'string') return Buffer.from(text);
   const base64 = fields[`${name}Base64`];
   return typeof base64 === 'string' ? Buffer.from(base64, 'base64') : null;
 }

@@ -85,7 +85,11 @@ export function answerComparison(context: MasterContext, query: ComparisonQuery)
   };
 }
 
-export function describeQueue(context: MasterContext, name: string, shared: number): QueueFacts {
+/** A stopped node has no consumers. */
+type QueueContext = Pick<MasterContext, 'state' | 'options'> &
+  Partial<Pick<MasterContext, 'attachments' | 'dispatcher'>>;
+
+export function describeQueue(context: QueueContext, name: string, shared: number): QueueFacts {
   const { state, options, attachments, dispatcher } = context;
   const queue = state.queues.get(name);
   const bound = state.declarations.bindingOf(name);
@@ -98,9 +102,10 @@ export function describeQueue(context: MasterContext, name: string, shared: numb
   const [retained, retainedBytes] = isStream
     ? [policy.retained, policy.retainedBytes]
     : [limitOf(policy.messagesMax), limitOf(policy.bytesMax)];
-  // Consumers hold the oldest messages, which may not count.
-  const counted = dispatcher.countForLimits(name, { countsUnacknowledged: isStream || policy.countsUnacknowledged });
   const length = queue?.list.length ?? 0;
+  // Consumers hold the oldest messages, which may not count.
+  const countsUnacknowledged = isStream || policy.countsUnacknowledged;
+  const counted = dispatcher?.countForLimits(name, { countsUnacknowledged }) ?? { messages: length, bytes: Infinity };
   const newer = retained === 0 || length === 0 ? 0 : Math.min(counted.messages, queue!.list.countFrom(shared + 1));
   const newerBytes = retainedBytes === 0 || length === 0 ? 0 : Math.min(counted.bytes, bytesAfter(queue!, shared));
   return {
@@ -117,7 +122,7 @@ export function describeQueue(context: MasterContext, name: string, shared: numb
             usedMs: bound.usedMs,
           },
     isStream,
-    isUsed: length > 0 || attachments.isUsed(name),
+    isUsed: length > 0 || attachments?.isUsed(name) === true,
     isHostRemoved: (state.hostRemovals.get(hostOf(name)) ?? 0) > shared,
     retains: retainsMessages(policy),
     keepsOnlyLast: retained === 1,

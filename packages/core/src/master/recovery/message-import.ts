@@ -50,8 +50,8 @@ export interface ImportTarget {
   readonly isQueueInUse: (queue: string) => boolean;
   /** The queues that get a message that has waited for this very broker. Null: ask again later. */
   readonly route: (message: ImportedMessage) => readonly string[] | null;
-  /** What the queue can take without destroying a message. Null: its policy is not known. */
-  readonly roomOf: (queue: string) => Pick<QueueFacts, 'roomMessages' | 'roomBytes' | 'lastPosition'> | null;
+  /** What the queue can take without destroying a message. */
+  readonly roomOf: (queue: string) => Pick<QueueFacts, 'roomMessages' | 'roomBytes' | 'lastPosition'>;
 }
 
 export function importTargetOf(context: MasterContext): ImportTarget {
@@ -242,7 +242,7 @@ export class MessageImport {
     for (const [i, { timestampMs }] of state.transactions.unsequenced.entries())
       importedMs.set(this.#queues[i]!, timestampMs);
     return [...importedMs].flatMap(([queue, ms]) => {
-      const lastPosition = state.queues.get(queue)?.list.length ? roomOf(queue)?.lastPosition : undefined;
+      const lastPosition = state.queues.get(queue)?.list.length ? roomOf(queue).lastPosition : undefined;
       return lastPosition ? [{ queue, lastPosition, importedMs: ms }] : [];
     });
   }
@@ -250,7 +250,7 @@ export class MessageImport {
   /** Leaves out the first messages of these queues, as far as they would displace those that are there. */
   protect(queues: readonly string[]): void {
     const { state, roomOf } = this.#target;
-    const rooms = new Map(queues.map((queue) => [queue, { ...roomOf(queue)! }]));
+    const rooms = new Map(queues.map((queue) => [queue, { ...roomOf(queue) }]));
     const parts = state.transactions.unsequenced;
     const omitted: number[] = [];
     for (let i = rooms.size === 0 ? -1 : parts.length - 1; i >= 0; i--) {
