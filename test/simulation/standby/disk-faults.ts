@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 
-import { findObstacle, recoverDisk, repairDisk, writeExport } from '@lockstep/cli/offline';
+import { examineSurvey, findObstacle, recoverDisk, repairDisk, writeExport } from '@lockstep/cli/offline';
 import { CorruptionError, LogDamageError } from '@lockstep/raft-log';
 import { SimDevice, SimDisk } from '@lockstep/testkit';
 import type { SimRandom } from '@lockstep/testkit';
@@ -170,8 +170,8 @@ async function rescue(run: StandbyRun, one: SiteNode): Promise<Rescue> {
   // The record store is read only when it is needed, so the operator verifies the data.
   sites.kill(one);
   let obstacle: string | null = null;
-  await operator.require('repair', one.host, async ({ examine }, process) => {
-    const found = await examine(dataDirectory, true, 0);
+  await operator.require('repair', one.host, async ({ survey }, process) => {
+    const found = await examineSurvey(dataDirectory, await survey(dataDirectory, true), true);
     if (found.damages.every(({ kind }) => kind === 'torn')) return;
     result.isReported = true;
     obstacle = findObstacle(found);
@@ -220,9 +220,9 @@ async function recover({ sites, operator }: StandbyRun, one: SiteNode): Promise<
 
 async function exportAll({ operator }: StandbyRun, { host }: SiteNode): Promise<string> {
   let text = '';
-  await operator.require('export', host, async ({ examine }) => {
+  await operator.require('export', host, async ({ survey }) => {
     text = '';
-    const data = { ...(await examine(dataDirectory, true, 1)), fromEntry: 1 };
+    const data = { ...(await examineSurvey(dataDirectory, await survey(dataDirectory, true), true, 1)), fromEntry: 1 };
     await writeExport(data, async (block) => void (text += block), true);
   });
   return text;

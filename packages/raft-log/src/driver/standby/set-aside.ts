@@ -43,7 +43,7 @@ export async function finishSetAside(disk: Disk, log: Pick<Logger, 'warn'>): Pro
   // The node may have left the same cluster before.
   const isTaken = (name: string): boolean => name === identityPath || moved.includes(name);
   while (names.includes(folder) && (await disk.list(folder)).some(isTaken)) folder += '+';
-  const { isSaved, successorId: _successor, ...rejoin } = order;
+  const { isSaved, ...rejoin } = order;
   const unsaved = [...new Set([...(await findUnsaved(disk)), ...(isSaved ? [] : [folder])])];
   await writeStandbyFile(disk, 'rejoin', { ...rejoin, unsaved });
   await disk.makeDirectory(folder);

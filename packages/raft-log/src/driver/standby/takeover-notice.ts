@@ -79,19 +79,16 @@ export interface RejoinFile {
   readonly formerClusterId: string;
   /** Of the members that may have taken over. The node's own configuration need not name them. */
   readonly addresses: Readonly<Record<string, string>>;
+  /** The cluster whose leader has told this node to give way. */
+  readonly successorId?: string;
   /** It need not become a standby member. */
   readonly mayVote?: boolean;
   /** The folders into which the node has moved its data by itself, so that the operator may not know of them. */
   readonly unsaved?: readonly string[];
 }
 
-/** Asks for `finishSetAside`. */
-export interface AsideOrder extends Omit<RejoinFile, 'unsaved'> {
-  /** An operator has saved the log in a file. */
-  readonly isSaved: boolean;
-  /** The cluster whose leader has told this node to give way. */
-  readonly successorId?: string;
-}
+/** Asks for `finishSetAside`. `isSaved`: an operator has saved the log in a file. */
+export type AsideOrder = Omit<RejoinFile, 'unsaved'> & { readonly isSaved: boolean };
 
 /** What an `Identity` holds about takeovers. */
 export interface TakeoverIdentity {
