@@ -20,17 +20,10 @@ export class OutdatedDataError extends Error {
   }
 }
 
-/**
- * Stores that the next start sets this node's data aside, and joins a cluster again. `formerClusterId`: the one that it
- * must not join. `further`: addresses of members that it may not know. @throws DiskError
- */
-export function orderSetAside(
-  { storage, members }: DriverContext,
-  formerClusterId = '',
-  further: RejoinFile['addresses'] = {},
-): Promise<void> {
-  const addresses = { ...members.configuration?.addresses, ...further };
-  const aside = { formerClusterId, addresses, mayVote: true, isSaved: false };
+/** Stores that the next start sets this node's data aside, and joins a cluster again. @throws DiskError */
+export function orderSetAside({ storage, members }: DriverContext, known: Partial<AsideOrder> = {}): Promise<void> {
+  const addresses = { ...members.configuration?.addresses, ...known.addresses };
+  const aside = { formerClusterId: '', ...known, addresses, mayVote: true, isSaved: false };
   return storage.changeIdentity((identity) => ({ ...identity, aside }));
 }
 

@@ -79,6 +79,8 @@ export interface RejoinFile {
   readonly formerClusterId: string;
   /** Of the members that may have taken over. The node's own configuration need not name them. */
   readonly addresses: Readonly<Record<string, string>>;
+  /** The cluster whose leader has told this node to give way. */
+  readonly successorId?: string;
   /** It need not become a standby member. */
   readonly mayVote?: boolean;
   /** The folders into which the node has moved its data by itself, so that the operator may not know of them. */
