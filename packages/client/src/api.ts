@@ -1,4 +1,5 @@
 import type { StompClientError } from './connection/client-error.ts';
+import type { JobCalls } from './jobs/job-api.ts';
 
 /** The body of a message. A string is sent as UTF-8. Bytes must not change until the message has been sent. */
 export type MessageContent = string | Uint8Array;
@@ -139,22 +140,44 @@ export type MessageHandler<Data = unknown, Result = unknown> = (
   message: ReceivedMessage<Data>,
 ) => Result | Promise<Result>;
 
-export interface RespondOptions extends Pick<SubscribeOptions, 'headers'> {
+/** The message that a handler of `work` gets. */
+export interface Job<Data = unknown> extends ReceivedMessage<Data> {
+  /**
+   * Aborts when the handler should stop. The `code` of its `reason` is `cancelled`, `timeout`, `lost` or `closed`. The
+   * job then counts as unfinished, even if the handler returns.
+   */
+  readonly signal: AbortSignal;
+  /** Shows a value to the job's handles, as JSON. It may skip values, and has no effect for a job of `send`. */
+  progress(value: unknown): void;
+}
+
+export interface RespondOptions<Data = unknown> extends Pick<SubscribeOptions, 'headers'> {
   /** Maximum number of handlers that run at a time, one for each message group. Default: 1 for `work`, 100 for `respond`. */
   readonly concurrency?: number;
   /** Maximum number of unacknowledged messages. More than `concurrency`, the default, makes short jobs faster. */
   readonly prefetch?: number;
   /** Stops the worker, like `stop`. */
   readonly signal?: AbortSignal;
-  /** For logs: called with each error of the handler, if the broker refuses a reply, and if an acknowledgement is refused or `lost`. */
-  readonly onError?: (error: unknown, message: ReceivedMessage) => void;
+  /**
+   * For logs: called with whatever the handler throws, if the broker refuses a reply or the state of a job, and if an
+   * acknowledgement is refused or `lost`.
+   */
+  // oxlint-disable-next-line typescript/no-explicit-any -- as in the `catch` of a promise: usually an Error, but any value can be thrown
+  readonly onError?: (error: any, message: ReceivedMessage<Data>) => void;
 }
 
-export interface WorkOptions extends RespondOptions {
+export interface WorkOptions<Data = unknown> extends RespondOptions<Data> {
   /** A job that has failed this often becomes a dead letter. Default: `maxDeliveries` of the queue's policy, which is 6. */
   readonly attempts?: number;
   /** Milliseconds before the second attempt. Each further delay is twice as long, up to the queue's `redeliveryDelayMax`. Default 1,000. */
   readonly retryDelayMs?: number;
+  /** After this number of milliseconds, `job.signal` aborts and the attempt fails at once. Default: no limit. */
+  readonly timeoutMs?: number;
+}
+
+export interface CloseOptions {
+  /** How long running jobs may take, in milliseconds. Then their signals abort, and they return to their queues. Default 30,000. */
+  readonly timeoutMs?: number;
 }
 
 /** The result of `work` and `respond`. It outlives fail-overs. */
@@ -216,9 +239,12 @@ export interface ReceivedMessage<Data = unknown> {
   readonly resumeFrom: StreamPlace | null;
   /** Whether the reader of a stream may have missed messages before this one. */
   readonly gap: boolean;
-  /** The body as UTF-8. */
+  /** The body as UTF-8. Use it for a body or a reply that was a string. */
   text(): string;
-  /** The value of a body in JSON. @throws SyntaxError */
+  /**
+   * The value of a body in JSON. A string is sent as it is, not as JSON, so read it with `text()`: this call throws for
+   * `'Berlin'`, and gives a number for `'10115'`. @throws SyntaxError
+   */
   json(): Data;
   /**
    * Acknowledges the message. Resolves to true when the broker has confirmed it, and to false if the connection that
@@ -275,7 +301,7 @@ export interface ClientTransaction {
  * A connection to a STOMP broker that survives fail-over: the client reconnects, renews its subscriptions, and repeats
  * requests without a receipt. All methods reject with {@link StompClientError}.
  */
-export interface StompClient {
+export interface StompClient extends JobCalls {
   /** Whether there is a connection at the moment. Requests wait for the next one. */
   readonly isConnected: boolean;
   /**
@@ -312,12 +338,13 @@ export interface StompClient {
    */
   work<Data = unknown>(
     destination: string,
-    handler: MessageHandler<Data>,
-    options?: WorkOptions,
+    handler: (job: Job<Data>) => unknown,
+    options?: WorkOptions<Data>,
   ): Promise<ClientWorker>;
   /**
    * Sends a request, and resolves to its reply. After a lost connection the client asks again, so the handler can run
-   * twice, with the same header `correlation-id`. Rejects with `HandlerError` if the handler has thrown.
+   * twice, with the same header `correlation-id`. Rejects with `HandlerError` if the handler has thrown. If it has
+   * returned a string, read the reply with `text()`, not with `json()`.
    */
   request<Reply = unknown>(
     destination: string,
@@ -325,21 +352,22 @@ export interface StompClient {
     options?: RequestOptions,
   ): Promise<ReceivedMessage<Reply>>;
   /**
-   * Answers each request with the result of the handler: a string or bytes as they are, and any other value as JSON. If
-   * the handler throws, the caller gets the `message` and `code` of the error.
+   * Answers each request with the result of the handler: a string or bytes as they are, and any other value as JSON. The
+   * caller reads a string with `text()`. If the handler throws, the caller gets the `message` and `code` of the error.
    */
   respond<Data = unknown, Reply = unknown>(
     destination: string,
     handler: MessageHandler<Data, Reply>,
-    options?: RespondOptions,
+    options?: RespondOptions<Data>,
   ): Promise<ClientWorker>;
   /** Starts a transaction. */
   begin(): ClientTransaction;
   /**
-   * Stops the workers, and gives their running jobs 30 seconds. Then waits for the receipts of earlier requests if there is a connection, for `connectTimeoutMs` and at most 30 seconds,
-   * and disconnects. Leaves no socket or timer. Never rejects. A handler must not await it.
+   * Stops the workers, and gives their running jobs `timeoutMs`. Then waits for the receipts of earlier requests if there
+   * is a connection, for `connectTimeoutMs` and at most 30 seconds, and disconnects. Leaves no socket or timer. Rejects
+   * only for invalid options. A handler must not await it.
    */
-  close(): Promise<void>;
+  close(options?: CloseOptions): Promise<void>;
   /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void>;
 }

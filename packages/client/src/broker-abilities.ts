@@ -12,8 +12,8 @@ export class BrokerAbilities {
   /** A SEND subscribes the connection to the temporary queue in its `reply-to`. */
   readonly subscribesToReplies: boolean;
   readonly hasStreams: boolean;
-  /** It knows `drain` in UNSUBSCRIBE, and `action:release` in NACK. */
-  readonly drains: boolean;
+  /** It knows `drain` in UNSUBSCRIBE, `action:release` in NACK, and named schedules. */
+  readonly knowsWorkers: boolean;
   /** A refused frame leaves the connection open, and frames pass a SEND that waits for a full queue. */
   readonly continuesAfterRefusal: boolean;
   readonly #server: string;
@@ -28,7 +28,7 @@ export class BrokerAbilities {
     this.isLockstep = server.startsWith('lockstep/');
     this.subscribesToReplies = this.isLockstep || server.startsWith('RabbitMQ/');
     this.hasStreams = this.subscribesToReplies && !/^lockstep\/0\.[0-3]\./.test(server);
-    this.drains = this.isLockstep && !/^lockstep\/0\.[0-5]\./.test(server);
+    this.knowsWorkers = this.isLockstep && !/^lockstep\/0\.[0-5]\./.test(server);
     this.continuesAfterRefusal = connection.connectedHeader('on-refusal') === 'continue';
     this.#bodyBytesMax = limit('max-body-bytes');
     this.#headerBytesMax = limit('max-header-bytes');

@@ -1,24 +1,43 @@
-/** The client for browsers. It has the exports and the types of `index.ts`. */
-import { checkConnectOptions } from './check-arguments.ts';
-import { parseBrokerUri } from './connection/broker-uri.ts';
+/** The small client for browsers. It has the exports and the types of `index.ts`, and refuses the calls of `jobs`. */
 import { StompClientError } from './connection/client-error.ts';
 import { FailoverClient } from './failover-client.ts';
-import { BrowserRuntime } from './runtime/browser-runtime.ts';
-import type { ConnectOptions, StompClient } from './api.ts';
+import { messageOfError } from './outgoing-message.ts';
+import { runtimeForPage } from './runtime/browser-runtime.ts';
+import type { ConnectOptions, StompClient, WorkOptions } from './api.ts';
+import type { JobAttempt, JobHandler } from './client-workers.ts';
+import type { JobRunner } from './job-worker.ts';
 
 export { levelOfUser } from '@lockstep/stomp-server/codec';
 export { HandlerError, StompClientError } from './connection/client-error.ts';
 export { connectInBrowser as connect };
 
+function refuse(): never {
+  throw new StompClientError('misuse', 'a page needs connect of lockstep/client/jobs for this');
+}
+
+class PageClient extends FailoverClient implements StompClient {
+  readonly submit = refuse;
+  readonly job = refuse;
+  readonly schedule = refuse;
+  readonly unschedule = refuse;
+  readonly runOf = refuse;
+
+  protected noteChange(): void {}
+
+  protected attemptOf(handler: JobHandler, options: WorkOptions, report: JobRunner['report']): JobAttempt {
+    if (options.timeoutMs !== undefined) refuse();
+    return async (job) => {
+      try {
+        await handler(job);
+        return 'done';
+      } catch (thrown) {
+        report(thrown, job);
+        return { requeue: options.attempts !== 1, error: messageOfError(thrown) };
+      }
+    };
+  }
+}
+
 async function connectInBrowser(uri: string, options: ConnectOptions = {}): Promise<StompClient> {
-  checkConnectOptions(options);
-  if (options.tls !== undefined) {
-    throw new StompClientError('misuse', 'connect: leave out tls, because a browser manages certificates itself');
-  }
-  const other = parseBrokerUri(uri).brokers.find(({ transport }) => !transport.startsWith('ws'));
-  if (other !== undefined) {
-    const advice = 'Write ws:// or wss://, with the WebSocket port of the broker.';
-    throw new StompClientError('bad-uri', `a browser cannot connect to ${other.transport}://`, undefined, advice);
-  }
-  return FailoverClient.open(uri, options, new BrowserRuntime());
+  return new PageClient(uri, options, runtimeForPage(uri, options)).openFirst();
 }

@@ -52,6 +52,7 @@ const OPTIONS: { readonly [Call in keyof OptionsOf]: Names<OptionsOf[Call]> } = 
     concurrency: true,
     attempts: true,
     retryDelayMs: true,
+    timeoutMs: true,
     prefetch: true,
     headers: true,
     signal: true,
@@ -63,6 +64,11 @@ const OPTIONS: { readonly [Call in keyof OptionsOf]: Names<OptionsOf[Call]> } = 
 
 /** @throws StompClientError `misuse` if `options` is no object, has an unknown name, or a callback that is none */
 export function checkOptions(call: keyof OptionsOf, options: unknown): void {
+  checkKnownOptions(call, options, OPTIONS[call]);
+}
+
+/** Like `checkOptions`, with the allowed names as the keys of `known`. */
+export function checkKnownOptions(call: string, options: unknown, known: object): void {
   if (typeof options !== 'object' || options === null) {
     throw new StompClientError('misuse', `${call}: the options must be an object, not ${describeValue(options)}`);
   }
@@ -70,7 +76,6 @@ export function checkOptions(call: keyof OptionsOf, options: unknown): void {
   if (signal !== undefined && signal !== null && typeof signal.addEventListener !== 'function') {
     throw new StompClientError('misuse', `${call}: signal must be an AbortSignal, such as controller.signal`);
   }
-  const known = OPTIONS[call];
   for (const name of Object.keys(options)) {
     if (!Object.hasOwn(known, name)) {
       const allowed = Object.keys(known).join(', ');

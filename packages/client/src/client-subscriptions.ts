@@ -171,7 +171,7 @@ export class ClientSubscriptions {
   }
 
   #drain(id: string): boolean {
-    if (!this.#broker().drains) return false;
+    if (!this.#broker().knowsWorkers) return false;
     const headers = [
       ['id', id],
       ['drain', 'true'],

@@ -2,15 +2,20 @@ import { pauseUnlessAborted } from './abort.ts';
 import { checkCount, checkMs, checkOptions } from './check-arguments.ts';
 import { REFUSAL_PAUSE_MS, StompClientError } from './connection/client-error.ts';
 import { JobWorker } from './job-worker.ts';
-import { hasHeader, messageOfError, toHeaderList } from './outgoing-message.ts';
+import { hasHeader, toHeaderList } from './outgoing-message.ts';
 import { Responder } from './responder.ts';
-import type { ClientWorker, MessageHandler, RespondOptions, SubscribeOptions, WorkOptions } from './api.ts';
+import type { ClientWorker, Job, MessageHandler, RespondOptions, SubscribeOptions, WorkOptions } from './api.ts';
 import type { BrokerAbilities } from './broker-abilities.ts';
 import type { ClientClock } from './connection/streams.ts';
 import type { IncomingMessage } from './incoming-message.ts';
-import type { JobRunner } from './job-worker.ts';
+import type { HandlerOutcome, JobRunner } from './job-worker.ts';
 import type { MessageStream } from './message-stream.ts';
 import type { HeaderList, OutgoingFrame } from './connection/client-connection.ts';
+
+export type JobHandler = (job: Job) => unknown;
+
+/** Runs a handler of `work` once. Never rejects. */
+export type JobAttempt = (job: IncomingMessage) => Promise<HandlerOutcome>;
 
 export interface ClientWorkersPorts {
   readonly clock: ClientClock;
@@ -18,6 +23,7 @@ export interface ClientWorkersPorts {
   readonly send: (frame: OutgoingFrame) => Promise<void>;
   /** Runs a callback of the program, whose errors do not affect the client. */
   readonly notify: (callback: () => void) => void;
+  readonly attemptOf: (handler: JobHandler, options: WorkOptions, report: JobRunner['report']) => JobAttempt;
 }
 
 const RESPOND_CONCURRENCY = 100;
@@ -40,14 +46,15 @@ export class ClientWorkers {
 
   async work(
     destination: string,
-    handler: MessageHandler,
+    handler: JobHandler,
     options: WorkOptions,
     broker: BrokerAbilities,
   ): Promise<ClientWorker> {
     checkWorker('work', handler, options);
     const given = toHeaderList(options.headers);
     const headers = [...attemptHeaders(options, given, broker), ...given];
-    const runner = retryingRunner(handler, options, this.#reporter(options));
+    const report = this.#reporter(options);
+    const runner = retryingRunner(this.#ports.attemptOf(handler, options, report), report);
     return this.#start('work', destination, { ...options, headers }, options.concurrency ?? 1, runner);
   }
 
@@ -137,7 +144,7 @@ function attemptHeaders(
  * Runs the handler of `work`. The broker makes the dead letter when it gets the NACK of the last attempt. A finished job
  * that comes again is only acknowledged: one that blocks the event loop would lose each of its connections.
  */
-function retryingRunner(handler: MessageHandler, { attempts }: WorkOptions, report: JobRunner['report']): JobRunner {
+function retryingRunner(attempt: JobAttempt, report: JobRunner['report']): JobRunner {
   const unconfirmed = new Set<string>();
   return {
     report,
@@ -145,15 +152,9 @@ function retryingRunner(handler: MessageHandler, { attempts }: WorkOptions, repo
       if (unconfirmed.add(keyOf(message)).size > UNCONFIRMED_MAX)
         unconfirmed.delete(unconfirmed.values().next().value!);
     },
-    async run(message) {
-      if (unconfirmed.size > 0 && message.redelivered && unconfirmed.delete(keyOf(message))) return 'done';
-      try {
-        await handler(message);
-        return 'done';
-      } catch (thrown) {
-        report(thrown, message);
-        return { requeue: attempts !== 1, error: messageOfError(thrown) };
-      }
+    run(message) {
+      const isFinished = unconfirmed.size > 0 && message.redelivered && unconfirmed.delete(keyOf(message));
+      return isFinished ? Promise.resolve('done') : attempt(message);
     },
   };
 }

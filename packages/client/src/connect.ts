@@ -1,6 +1,6 @@
 import { checkConnectOptions } from './check-arguments.ts';
 import type { ConnectOptions, StompClient } from './api.ts';
-import { FailoverClient } from './failover-client.ts';
+import { JobClient } from './jobs/job-client.ts';
 import { NodeRuntime } from './runtime/node-runtime.ts';
 
 /**
@@ -21,5 +21,5 @@ import { NodeRuntime } from './runtime/node-runtime.ts';
  */
 export async function connect(uri: string, options: ConnectOptions = {}): Promise<StompClient> {
   checkConnectOptions(options);
-  return FailoverClient.open(uri, options, new NodeRuntime(options.tls ?? {}, /^\s*failover:/.test(uri)));
+  return new JobClient(uri, options, new NodeRuntime(options.tls ?? {}, /^\s*failover:/.test(uri))).openFirst();
 }

@@ -20,8 +20,10 @@ import { PendingTransaction } from './transaction.ts';
 import type * as api from './api.ts';
 import type { HeaderList, OutgoingFrame, ProgramConnection } from './connection/client-connection.ts';
 import type { ReceivedFrame } from './connection/client-parser.ts';
+import type { ClientWorkersPorts, JobHandler } from './client-workers.ts';
 import type { ClientRuntime } from './connection-options.ts';
 import type { MessageSettler } from './incoming-message.ts';
+import type { JobCalls } from './jobs/job-api.ts';
 import type { AcknowledgedBy, MessageStream } from './message-stream.ts';
 import type { ClientRequest } from './request-queue.ts';
 import type { TransactionStep } from './transaction.ts';
@@ -29,11 +31,13 @@ import type { TransactionStep } from './transaction.ts';
 /** `close` waits for a silent broker as long as a connection attempt does, but no longer than this. */
 const CLOSE_TIMEOUT_MS_MAX = 30_000;
 
+type AttemptOf = ClientWorkersPorts['attemptOf'];
+
 const NO_OPTIONS = {};
 const REPLY_SOURCE = { id: REPLIES, isReader: false };
 
-/** A STOMP client that reconnects. See `StompClient` for what it promises. */
-export class FailoverClient implements api.StompClient, MessageSettler {
+/** A STOMP client that reconnects: see `StompClient`. It has what all pages load, and `JobClient` adds the rest. */
+export abstract class FailoverClient implements Omit<api.StompClient, keyof JobCalls>, MessageSettler {
   /** The broker of the current connection, or of the last one. */
   broker: BrokerAbilities = new BrokerAbilities({ connectedHeader: () => '' });
   readonly #options: api.ConnectOptions;
@@ -59,7 +63,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
   /** Why the client has closed; null after `close`. */
   #closeCause: StompClientError | null = null;
 
-  private constructor(uri: string, options: api.ConnectOptions, runtime: ClientRuntime) {
+  constructor(uri: string, options: api.ConnectOptions, runtime: ClientRuntime) {
     const parsed = parseBrokerUri(uri);
     this.#options = options;
     this.#runtime = runtime;
@@ -71,16 +75,17 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     this.#requests = new RequestQueue(runtime.clock, parsed.timeoutMs);
     this.#subscriptions = new ClientSubscriptions(
       runtime.clock,
-      (request) => this.#submit(request),
+      (request) => this.enqueue(request),
       () => this.#controlFlow(),
       () => this.broker,
     );
-    this.#openRequests = new OpenRequests(runtime.clock, (request, signal) => this.#submit(request, signal));
+    this.#openRequests = new OpenRequests(runtime.clock, (request, signal) => this.enqueue(request, signal));
     this.#workers = new ClientWorkers({
       clock: runtime.clock,
       subscribe: (call, destination, given) => this.#subscribe(call, destination, given, 'worker'),
-      send: (frame) => this.#submit({ frames: [frame], isRepeatable: true }),
+      send: (frame) => this.enqueue({ frames: [frame], isRepeatable: true }),
       notify: (callback) => this.#notify(callback),
+      attemptOf: (...given) => this.attemptOf(...given),
     });
     this.#connector = new BrokerConnector(parsed, {
       connection: toConnectionOptions(options, runtime),
@@ -89,18 +94,22 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     });
   }
 
+  abstract runOf(job: IncomingMessage): Pick<api.Job, 'signal' | 'progress'>;
+  protected abstract attemptOf(...given: Parameters<AttemptOf>): ReturnType<AttemptOf>;
+  /** Called when `isConnected` has changed, before any frame is repeated, and when `close` waits no longer for jobs. */
+  protected abstract noteChange(isClosing: boolean): void;
+
   /** Resolves when connected. */
-  static async open(uri: string, options: api.ConnectOptions, runtime: ClientRuntime): Promise<FailoverClient> {
-    const client = new FailoverClient(uri, options, runtime);
-    checkNotAborted(options.signal);
+  async openFirst(): Promise<this> {
+    const { signal } = this.#options;
+    checkNotAborted(signal);
     try {
-      const connecting = client.#connector.connect();
-      client.#use(await abortable(connecting, options.signal, (reason) => client.#connector.abort(reason)));
+      this.#use(await abortable(this.#connector.connect(), signal, (reason) => this.#connector.abort(reason)));
     } catch (error) {
-      await runtime.close();
+      await this.#runtime.close();
       throw error;
     }
-    return client;
+    return this;
   }
 
   get isConnected(): boolean {
@@ -119,7 +128,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     }
     const connection = this.#connection;
     if (options.receipt !== false || connection === null || this.#requests.holdsBack(destination)) {
-      return this.#submit({ frames: [frame], isRepeatable: true }, options.signal);
+      return this.enqueue({ frames: [frame], isRepeatable: true }, options.signal);
     }
     const excess = this.broker.findExcess(frame);
     if (excess !== null) return Promise.reject(excess);
@@ -158,18 +167,18 @@ export class FailoverClient implements api.StompClient, MessageSettler {
 
   work<Data>(
     destination: string,
-    handler: api.MessageHandler<Data>,
-    options: api.WorkOptions = {},
+    handler: (job: api.Job<Data>) => unknown,
+    options: api.WorkOptions<Data> = {},
   ): Promise<api.ClientWorker> {
-    return this.#workers.work(destination, handler as api.MessageHandler, options, this.broker);
+    return this.#workers.work(destination, handler as JobHandler, options as api.WorkOptions, this.broker);
   }
 
   respond<Data>(
     destination: string,
     handler: api.MessageHandler<Data>,
-    options: api.RespondOptions = {},
+    options: api.RespondOptions<Data> = {},
   ): Promise<api.ClientWorker> {
-    return this.#workers.respond(destination, handler as api.MessageHandler, options);
+    return this.#workers.respond(destination, handler as api.MessageHandler, options as api.RespondOptions);
   }
 
   request<Reply>(
@@ -188,9 +197,10 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     });
   }
 
-  async close(): Promise<void> {
-    const stopping = this.#workers.stopAll(CLOSE_TIMEOUT_MS_MAX);
+  async close(options?: api.CloseOptions): Promise<void> {
+    const stopping = this.#workers.stopAll(options?.timeoutMs ?? CLOSE_TIMEOUT_MS_MAX);
     if (stopping !== null) await stopping;
+    this.noteChange(true);
     if (this.#connection !== null) {
       this.#disconnected ??= this.#disconnect();
       await this.#disconnected;
@@ -207,7 +217,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     const frame = this.#settleFrame(message, command, headers);
     if (frame === null) return Promise.resolve(false);
     this.#subscriptions.get(message.source.id)?.dropCopiesOf(message);
-    return this.#submit({ frames: [frame], isRepeatable: false }).then(
+    return this.enqueue({ frames: [frame], isRepeatable: false }).then(
       () => {
         this.#markSettled(message);
         return true;
@@ -233,7 +243,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     this.#isClosing = true;
     const timeoutMs = Math.min(this.#options.connectTimeoutMs ?? CONNECT_TIMEOUT_MS, CLOSE_TIMEOUT_MS_MAX);
     const timer = this.#runtime.clock.setTimer(timeoutMs, () => this.#finish(null));
-    await ignoreFailure(this.#submit({ frames: [{ command: 'DISCONNECT', headers: [] }], isRepeatable: false }));
+    await ignoreFailure(this.enqueue({ frames: [{ command: 'DISCONNECT', headers: [] }], isRepeatable: false }));
     timer.cancel();
   }
 
@@ -248,7 +258,8 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     }
   }
 
-  #submit(request: ClientRequest, signal?: AbortSignal): Promise<void> {
+  /** Resolves when the receipt arrives. The caller has checked the signal. */
+  enqueue(request: ClientRequest, signal?: AbortSignal): Promise<void> {
     if (this.#isClosed) return Promise.reject(this.#closedError());
     for (const frame of request.frames) {
       const excess = this.broker.findExcess(frame);
@@ -274,7 +285,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     const epoch = this.#epoch;
     const messages = steps.flatMap((step) => ('message' in step ? [step.message] : []));
     this.#abandoned.remove(messages);
-    await this.#submit({ frames, isRepeatable }).catch((error: StompClientError) => {
+    await this.enqueue({ frames, isRepeatable }).catch((error: StompClientError) => {
       if (messages.length > 0 && this.isCurrent(epoch))
         this.#abandoned.add(messages, () => void this.#reconnect(error));
       throw error;
@@ -293,9 +304,12 @@ export class FailoverClient implements api.StompClient, MessageSettler {
   /** Returns all unacknowledged messages. After a DISCONNECT, the broker counts no failed delivery. */
   async #reconnect(cause: StompClientError): Promise<void> {
     const epoch = this.#epoch;
-    await ignoreFailure(this.#submit({ frames: [{ command: 'DISCONNECT', headers: [] }], isRepeatable: false }));
-    if (!this.isCurrent(epoch)) return;
-    this.#connection!.destroy();
+    await ignoreFailure(this.enqueue({ frames: [{ command: 'DISCONNECT', headers: [] }], isRepeatable: false }));
+    if (this.isCurrent(epoch)) this.dropConnection(cause);
+  }
+
+  dropConnection(cause: StompClientError): void {
+    this.#connection?.destroy();
     this.#handleLoss(cause);
   }
 
@@ -334,6 +348,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     this.#isPaused = false;
     this.#epoch++;
     this.broker = new BrokerAbilities(connection);
+    this.noteChange(false);
     this.#requests.resume(connection, this.broker, (add) => {
       this.#subscriptions.renew(add);
       this.#openRequests.renew(this.broker, add);
@@ -354,7 +369,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
       clock: this.#runtime.clock,
       wallMs: () => this.#runtime.wallMs(),
       getToken: passcode,
-      send: (frame) => this.#submit({ frames: [frame], isRepeatable: false }),
+      send: (frame) => this.enqueue({ frames: [frame], isRepeatable: false }),
     });
   }
 
@@ -366,8 +381,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     } else {
       const error = toClientError(frame);
       if (error.code === 'refused') this.#requests.refuse(frame.header('receipt-id'), error);
-      this.#connection?.destroy();
-      this.#handleLoss(error);
+      this.dropConnection(error);
     }
     this.#controlFlow();
   }
@@ -396,6 +410,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     this.#abandoned.clear();
     this.#requests.suspend(error.code === 'lost' ? error : new StompClientError('lost', error.message, error));
     this.#subscriptions.handleLoss();
+    this.noteChange(false);
     this.#notify(() => this.#options.onDisconnected?.(error));
     if (this.#isClosing || this.#isClosed) return;
     // An ERROR is about one frame. It is no reason to give up the others.
@@ -423,6 +438,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     connection?.end();
     connection?.destroy();
     this.#released = this.#runtime.close();
+    this.noteChange(true);
     this.#notify(() => this.#options.onClosed?.(error));
   }
 

@@ -4,7 +4,7 @@ import { errorHeader, formatDelay, NO_HEADERS, toHeaderList } from './outgoing-m
 import type { BrokerAbilities } from './broker-abilities.ts';
 import type { HeaderList } from './connection/client-connection.ts';
 import type { ReceivedFrame } from './connection/client-parser.ts';
-import type { NackOptions, ReceivedMessage, StreamPlace } from './api.ts';
+import type { Job, NackOptions, StreamPlace } from './api.ts';
 
 /** Acknowledges messages over the connection that delivered them. */
 export interface MessageSettler {
@@ -12,6 +12,7 @@ export interface MessageSettler {
   /** Whether the connection with that number is still open. */
   isCurrent(epoch: number): boolean;
   settle(message: IncomingMessage, command: 'ACK' | 'NACK', headers: HeaderList): Promise<boolean>;
+  runOf(job: IncomingMessage): Pick<Job, 'signal' | 'progress'>;
 }
 
 /** The subscription that a message belongs to. */
@@ -27,7 +28,7 @@ const HEAD_BYTES = 512;
 const utf8 = new TextDecoder();
 
 /** A MESSAGE frame. Its headers are decoded when they are first read. */
-export class IncomingMessage implements ReceivedMessage {
+export class IncomingMessage implements Job {
   readonly #frame: ReceivedFrame;
   readonly #settler: MessageSettler;
   readonly #sender: SourceSubscription['sender'];
@@ -36,6 +37,8 @@ export class IncomingMessage implements ReceivedMessage {
   readonly source: SourceSubscription;
   /** The program has called `nack`, or has committed one. */
   isRejected = false;
+  /** The options of that NACK. */
+  rejection: NackOptions | undefined;
   /** The program has added its ACK or NACK to a transaction. */
   isInTransaction = false;
   /** The number of the connection that delivered the message. */
@@ -45,6 +48,8 @@ export class IncomingMessage implements ReceivedMessage {
   /** While it is a worker's job: its index among the running ones, and its message group. */
   jobIndex = 0;
   group: string | undefined = undefined;
+  /** Null while a handler of `work` has it and has needed no run yet. */
+  jobRun: Pick<Job, 'signal' | 'progress'> | null | undefined;
 
   constructor(frame: ReceivedFrame, source: SourceSubscription, epoch: number, settler: MessageSettler) {
     this.#frame = frame;
@@ -115,6 +120,14 @@ export class IncomingMessage implements ReceivedMessage {
     return !this.#settler.isCurrent(this.epoch);
   }
 
+  get signal(): AbortSignal {
+    return this.#settler.runOf(this).signal;
+  }
+
+  progress(value: unknown): void {
+    this.#settler.runOf(this).progress(value);
+  }
+
   /** Decodes only this header. */
   header(name: string): string | undefined {
     return this.#frame.header(name);
@@ -155,7 +168,7 @@ export class IncomingMessage implements ReceivedMessage {
   /** @throws StompClientError */
   rejectionHeaders(options: NackOptions): HeaderList {
     checkOptions('nack', options);
-    const { requeue = true, delayMs, error } = options;
+    const { requeue = true, delayMs, error } = (this.rejection = options);
     const headers = [...toHeaderList(options.headers)];
     if (!requeue) headers.unshift(['requeue', 'false']);
     if (error !== undefined) headers.push(errorHeader(error));

@@ -13,8 +13,10 @@ export type {
   ClientTlsOptions,
   ClientTransaction,
   ClientWorker,
+  CloseOptions,
   ConnectOptions,
   HeaderValues,
+  Job,
   MessageContent,
   MessageHandler,
   MessageToSend,
@@ -30,3 +32,4 @@ export type {
   SubscribeOptions,
   WorkOptions,
 } from './api.ts';
+export type { JobHandle, JobStatus, ScheduleOptions, SubmitOptions } from './jobs/job-api.ts';

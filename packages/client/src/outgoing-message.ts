@@ -69,6 +69,13 @@ export function messageOfError(error: unknown): string {
   }
 }
 
+/** What a caller or a handle learns of anything that a handler has thrown. */
+export function describeError(error: unknown): { readonly message: string; readonly code?: string | number } {
+  const { code } = Object(error) as { readonly code?: unknown };
+  const message = messageOfError(error);
+  return typeof code === 'string' || typeof code === 'number' ? { message, code } : { message };
+}
+
 /** The header of NACK with the reason. */
 export function errorHeader(error: unknown): HeaderList[number] {
   return ['error', messageOfError(error).slice(0, ERROR_CHARACTERS_MAX)];

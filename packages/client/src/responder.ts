@@ -1,5 +1,5 @@
 import { isTemporaryError } from './connection/client-error.ts';
-import { isContent, JSON_TYPE, messageOfError, NO_HEADERS, frameWithBody } from './outgoing-message.ts';
+import { describeError, isContent, JSON_TYPE, messageOfError, NO_HEADERS, frameWithBody } from './outgoing-message.ts';
 import type { MessageHandler } from './api.ts';
 import type { StompClientError } from './connection/client-error.ts';
 import type { HeaderList, OutgoingFrame } from './connection/client-connection.ts';
@@ -75,9 +75,7 @@ function resultReply(request: IncomingMessage, result: unknown): OutgoingFrame {
 }
 
 function errorReply(request: IncomingMessage, error: unknown): OutgoingFrame {
-  const { code } = Object(error) as { readonly code?: unknown };
-  const body = { message: messageOfError(error), code: ['string', 'number'].includes(typeof code) ? code : undefined };
-  return replyTo(request, body, [[REPLY_ERROR, 'true']]);
+  return replyTo(request, describeError(error), [[REPLY_ERROR, 'true']]);
 }
 
 function replyTo(request: IncomingMessage, body: unknown, headers: HeaderList): OutgoingFrame {

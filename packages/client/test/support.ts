@@ -5,7 +5,7 @@ import { SimWorld } from '@lockstep/testkit';
 
 import type { ConnectOptions } from '../src/api.ts';
 import type { StompClientError } from '../src/connection/client-error.ts';
-import { FailoverClient } from '../src/failover-client.ts';
+import { JobClient } from '../src/jobs/job-client.ts';
 
 const LIMITS = { headerBytesMax: 1_000_000, headersMax: 1000, bodyBytesMax: 100_000_000 };
 
@@ -121,6 +121,8 @@ function summary(frame: Frame): string {
 export class ClientBench {
   readonly world: SimWorld = new SimWorld(7);
   readonly events: string[] = [];
+  /** Raise it to imitate a freeze of the clients: their time jumps, and their timers fire late. */
+  frozenMs: number = 0;
   readonly #client = this.world.host('client').start();
 
   async broker(name: string): Promise<ScriptedBroker> {
@@ -132,17 +134,21 @@ export class ClientBench {
     return broker;
   }
 
-  open(uri: string, options: ConnectOptions = {}): Promise<FailoverClient> {
+  open(uri: string, options: ConnectOptions = {}): Promise<JobClient> {
     const { network, clock, random } = this.#client;
     const runtime = {
       network,
-      clock,
+      clock: {
+        monotonicMs: () => clock.monotonicMs() + this.frozenMs,
+        setTimer: (delayMs: number, callback: () => void) => clock.setTimer(delayMs, callback),
+        atTurnEnd: (callback: () => void) => clock.atTurnEnd(callback),
+      },
       randomBelow: (bound: number) => random.below(bound),
       wallMs: () => this.nowMs,
       createId: () => 'client',
       close: async () => {},
     };
-    return FailoverClient.open(
+    return new JobClient(
       uri,
       {
         onConnected: (broker) => this.events.push(`connected ${broker.split(':')[0]}`),
@@ -151,10 +157,10 @@ export class ClientBench {
         ...options,
       },
       runtime,
-    );
+    ).openFirst();
   }
 
-  connect(uri: string, options: ConnectOptions = {}): Promise<FailoverClient> {
+  connect(uri: string, options: ConnectOptions = {}): Promise<JobClient> {
     return this.run(() => this.open(uri, options));
   }
 

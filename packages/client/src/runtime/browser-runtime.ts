@@ -1,8 +1,11 @@
 import { encodeUtf8 } from '@lockstep/stomp-server/codec';
 
+import { checkConnectOptions } from '../check-arguments.ts';
+import { parseBrokerUri } from '../connection/broker-uri.ts';
 import { StompClientError } from '../connection/client-error.ts';
 import { describeEndpoint, STOMP_SUBPROTOCOLS } from '../connection/streams.ts';
 import { BrowserClock } from './browser-clock.ts';
+import type { ConnectOptions } from '../api.ts';
 import type { BrokerAddress } from '../connection/broker-uri.ts';
 import type { Dial } from '../connection/client-connection.ts';
 import type { BrokerEndpoint, ClientStream, StreamHandlers } from '../connection/streams.ts';
@@ -30,8 +33,22 @@ const CONGESTED_BYTES = 1024 * 1024;
 const DRAIN_POLL_MS = 10;
 const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
+/** @throws StompClientError if a browser cannot connect like this */
+export function runtimeForPage(uri: string, options: ConnectOptions): ClientRuntime {
+  checkConnectOptions(options);
+  if (options.tls !== undefined) {
+    throw new StompClientError('misuse', 'connect: leave out tls, because a browser manages certificates itself');
+  }
+  const other = parseBrokerUri(uri).brokers.find(({ transport }) => !transport.startsWith('ws'));
+  if (other !== undefined) {
+    const advice = 'Write ws:// or wss://, with the WebSocket port of the broker.';
+    throw new StompClientError('bad-uri', `a browser cannot connect to ${other.transport}://`, undefined, advice);
+  }
+  return new BrowserRuntime();
+}
+
 /** The clock, chance and WebSockets of a page or a Web Worker, for one client. */
-export class BrowserRuntime implements ClientRuntime {
+class BrowserRuntime implements ClientRuntime {
   readonly clock: BrowserClock = new BrowserClock();
   readonly dial: Dial = (broker, timeoutMs) => this.#open(broker, timeoutMs);
   /** `connect` has refused addresses with TCP. */

@@ -1,0 +1,206 @@
+import { abortable, checkNotAborted, onAbort } from '../abort.ts';
+import { checkDestination, checkKnownOptions, checkMs, describeValue } from '../check-arguments.ts';
+import { StompClientError } from '../connection/client-error.ts';
+import { toConnectionOptions } from '../connection-options.ts';
+import { FailoverClient } from '../failover-client.ts';
+import { hasHeader, messageFrame, toHeaderList } from '../outgoing-message.ts';
+import { firstOffsetOf, JOB_ID_HEADER, JOB_QUEUE_HEADER } from './job-records.ts';
+import { JobRuns } from './job-runs.ts';
+import { JobStates } from './job-states.ts';
+import { StateStream } from './state-stream.ts';
+import { SubmittedJob } from './submitted-job.ts';
+import { WakeCheck } from './wake-check.ts';
+import type * as api from '../api.ts';
+import type { JobAttempt, JobHandler } from '../client-workers.ts';
+import type { HeaderList } from '../connection/client-connection.ts';
+import type { ClientRuntime } from '../connection-options.ts';
+import type { IncomingMessage } from '../incoming-message.ts';
+import type { JobRunner } from '../job-worker.ts';
+import type { JobHandle, ScheduleOptions, SubmitOptions } from './job-api.ts';
+import type { JobRun } from './job-run.ts';
+
+const SUBMIT_OPTIONS: Record<keyof SubmitOptions, true> = { headers: true, delayMs: true, signal: true };
+const UNSCHEDULE_OPTIONS = { destination: true, signal: true } as const;
+const SCHEDULE_OPTIONS: Record<keyof ScheduleOptions, true> = {
+  ...UNSCHEDULE_OPTIONS,
+  body: true,
+  cron: true,
+  timeZone: true,
+  periodMs: true,
+  headers: true,
+};
+/** One queue, by the name that its messages have. */
+const SINGLE_QUEUE = /^\/queue\/(?!.*::)[^,*>]+$/;
+
+/** The whole client: it adds handles, signals and schedules, and tests its connection after a freeze. */
+export class JobClient extends FailoverClient implements api.StompClient {
+  readonly #runtime: ClientRuntime;
+  readonly #heartBeatMs: number;
+  readonly #runs: JobRuns;
+  /** By queue. */
+  readonly #states = new Map<string, JobStates>();
+  /** Withdraw the calls for schedules that have no receipt. */
+  readonly #scheduling = new Set<AbortController>();
+  #wakeCheck: WakeCheck | null = null;
+
+  constructor(uri: string, options: api.ConnectOptions, runtime: ClientRuntime) {
+    super(uri, options, runtime);
+    this.#runtime = runtime;
+    this.#heartBeatMs = toConnectionOptions(options, runtime).heartBeatMs;
+    this.#runs = new JobRuns(runtime.clock, (job) => this.#findHandle(job));
+  }
+
+  async submit<Result>(
+    queue: string,
+    body: api.MessageContent | object,
+    options: SubmitOptions = {},
+  ): Promise<JobHandle<Result>> {
+    this.#checkQueue('submit', queue);
+    checkKnownOptions('submit', options, SUBMIT_OPTIONS);
+    const { signal } = options;
+    const given = toHeaderList(options.headers);
+    if (hasHeader(given, 'duplicate-id') || hasHeader(given, '_AMQ_DUPL_ID')) {
+      const message = "submit: leave out the header 'duplicate-id', because a duplicate's handle would wait for ever";
+      throw new StompClientError('misuse', message, undefined, 'Use send, or keep the id of the first job.');
+    }
+    const key = this.#runtime.createId();
+    const frame = messageFrame(queue, body, { ...options, headers: given }, key, this.broker);
+    checkNotAborted(signal);
+    const id = await abortable(
+      this.#addRecord(queue, key),
+      signal,
+      (reason) => new StompClientError('aborted', 'the call was aborted', reason),
+    );
+    checkNotAborted(signal);
+    const [destination, ...others] = frame.headers;
+    const headers: HeaderList = [destination!, [JOB_ID_HEADER, id], [JOB_QUEUE_HEADER, queue], ...others];
+    await this.enqueue({ frames: [{ ...frame, headers }], isRepeatable: true }, signal);
+    return new SubmittedJob(id, () => this.#holdStates(queue));
+  }
+
+  job<Result>(queue: string, id: string): JobHandle<Result> {
+    this.#checkQueue('job', queue);
+    if (typeof id !== 'string')
+      throw new StompClientError('misuse', `job: the id must be a string, not ${describeValue(id)}`);
+    return new SubmittedJob(id, () => this.#holdStates(queue));
+  }
+
+  async schedule(name: string, options: ScheduleOptions): Promise<void> {
+    checkKnownOptions('schedule', options, SCHEDULE_OPTIONS);
+    const { body = '', cron, timeZone, periodMs } = options;
+    if ((cron === undefined) === (periodMs === undefined) || (cron === undefined && timeZone !== undefined))
+      throw new StompClientError('misuse', 'schedule: give either cron, which can have a timeZone, or periodMs');
+    if (periodMs !== undefined) checkMs('schedule', 'periodMs', periodMs, 1);
+    const times = periodMs === undefined ? { AMQ_SCHEDULED_CRON: cron } : { AMQ_SCHEDULED_PERIOD: Math.ceil(periodMs) };
+    const zone = timeZone === undefined ? {} : { 'lockstep-time-zone': timeZone };
+    const headers = [...toHeaderList({ ...times, ...zone } as api.HeaderValues), ...toHeaderList(options.headers)];
+    await this.#changeSchedule('schedule', name, options, body, headers);
+  }
+
+  async unschedule(name: string, options: Pick<ScheduleOptions, 'destination' | 'signal'>): Promise<void> {
+    checkKnownOptions('unschedule', options, UNSCHEDULE_OPTIONS);
+    await this.#changeSchedule('unschedule', name, options, '', []);
+  }
+
+  override async close(options?: api.CloseOptions): Promise<void> {
+    // Programs bind `close` to events, whose arguments it has always ignored.
+    const timeoutMs = options?.timeoutMs ?? Infinity;
+    if (timeoutMs !== Infinity) checkMs('close', 'timeoutMs', timeoutMs, 0);
+    await super.close(options);
+  }
+
+  runOf(job: IncomingMessage): JobRun {
+    return this.#runs.runOf(job);
+  }
+
+  protected attemptOf(handler: JobHandler, options: api.WorkOptions, report: JobRunner['report']): JobAttempt {
+    return this.#runs.attemptOf(handler, options, report);
+  }
+
+  protected noteChange(isClosing: boolean): void {
+    this.#wakeCheck?.stop();
+    if (isClosing) {
+      this.#runs.handleClosing();
+      for (const states of this.#states.values()) states.flush();
+    } else if (this.isConnected) {
+      if (this.#heartBeatMs > 0) this.#wakeCheck = new WakeCheck(this, this.#runtime.clock, this.#heartBeatMs);
+      if (!this.broker.knowsWorkers) for (const call of this.#scheduling) call.abort();
+    } else {
+      for (const states of this.#states.values()) states.handleLoss();
+      this.#runs.handleLoss();
+    }
+  }
+
+  /** The first record comes before the job, so that no job runs if its states are refused. Resolves to the id. */
+  async #addRecord(queue: string, key: string): Promise<string> {
+    const states = this.#holdStates(queue);
+    try {
+      const id = `${await states.stream.findEnd()}-${key}`;
+      await states.additions.add(JSON.stringify({ id, attempt: 0, state: 'waiting' })).stored;
+      return id;
+    } finally {
+      states.release();
+    }
+  }
+
+  #holdStates(queue: string): JobStates {
+    let states = this.#states.get(queue);
+    if (states === undefined) {
+      states = new JobStates(new StateStream(queue, this, this.#runtime), {
+        cancelled: () => this.#runs.handleCancellations(),
+        closed: () => this.#states.delete(queue),
+      });
+      this.#states.set(queue, states);
+    }
+    return states.hold();
+  }
+
+  #findHandle(job: IncomingMessage): { readonly id: string; readonly states: JobStates } | null {
+    const id = job.header(JOB_ID_HEADER);
+    if (id === undefined || firstOffsetOf(id) === null || !this.broker.isLockstep) return null;
+    const queue = job.header(JOB_QUEUE_HEADER) ?? '';
+    // A sender must not choose where the worker writes.
+    const isOwnQueue = SINGLE_QUEUE.test(queue) && bareNameOf(queue) === bareNameOf(job.destination);
+    return isOwnQueue ? { id, states: this.#holdStates(queue) } : null;
+  }
+
+  #checkQueue(call: string, queue: string): void {
+    checkDestination(call, queue);
+    if (!SINGLE_QUEUE.test(queue))
+      throw new StompClientError('misuse', `${call}: the destination must be one queue, such as /queue/orders`);
+    if (!this.broker.isLockstep || !this.broker.hasStreams)
+      throw this.broker.lacks(call, 'keep the state of a job', 'Use send, or request.');
+  }
+
+  /** Other brokers would deliver the frame as a message, so it must not reach one after a fail-over either. */
+  async #changeSchedule(
+    call: 'schedule' | 'unschedule',
+    name: string,
+    { destination, signal }: Pick<ScheduleOptions, 'destination' | 'signal'>,
+    body: api.MessageContent | object,
+    headers: HeaderList,
+  ): Promise<void> {
+    if (typeof name !== 'string' || name === '')
+      throw new StompClientError('misuse', `${call}: the name must be a string, not ${describeValue(name)}`);
+    checkDestination(call, destination);
+    checkNotAborted(signal);
+    const refusal = (): Error => this.broker.lacks(call, 'name a schedule', 'Use Lockstep 0.6 or newer.');
+    if (!this.broker.knowsWorkers) throw refusal();
+    const sending = new AbortController();
+    const stopListening = onAbort(signal, () => sending.abort(signal!.reason));
+    this.#scheduling.add(sending);
+    try {
+      await this.send(destination, body, { headers: [[`lockstep-${call}`, name], ...headers], signal: sending.signal });
+    } catch (error) {
+      throw sending.signal.aborted && signal?.aborted !== true ? refusal() : error;
+    } finally {
+      stopListening();
+      this.#scheduling.delete(sending);
+    }
+  }
+}
+
+/** A MESSAGE names its queue as the SUBSCRIBE has. */
+function bareNameOf(queue: string): string {
+  return queue.replace(/^(?:\/amq)?\/queue\//, '');
+}

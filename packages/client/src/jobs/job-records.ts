@@ -1,0 +1,61 @@
+/** The format of a job's states. Each message of a queue's state stream is a JSON array of records (ADR 0051). */
+import type { JobStatus } from './job-api.ts';
+
+export interface JobRecord extends Omit<JobStatus, 'state'> {
+  readonly id: string;
+  /** `waiting` in attempt 0 is the first record of a job, and `running` without `progress` that of an attempt. */
+  readonly state: Exclude<JobStatus['state'], 'unknown'> | 'cancelled';
+}
+
+/** The headers of a job with a handle. In any other queue, such as that of dead letters, it is a plain job. */
+export const JOB_ID_HEADER = 'job-handle';
+export const JOB_QUEUE_HEADER = 'job-handle-queue';
+
+export const UNKNOWN_JOB: JobStatus = Object.freeze({ state: 'unknown', attempt: 0 });
+export const CANCELLATION: NonNullable<JobStatus['error']> = Object.freeze({
+  message: 'the job was cancelled',
+  code: 'cancelled',
+});
+
+/** No record of the job has a lower offset. Null: this is no id of a job. */
+export function firstOffsetOf(id: string): number | null {
+  const offset = Number(/^(\d{1,16})-\w{1,32}$/.exec(id)?.[1]);
+  return Number.isSafeInteger(offset) ? offset : null;
+}
+
+export function isFirstRecord({ state, attempt }: JobRecord): boolean {
+  return state === 'waiting' && attempt === 0;
+}
+
+/** No later record changes it. A job that has failed otherwise runs again if an operator retries its dead letter. */
+export function isFinalStatus({ state, error }: JobStatus): boolean {
+  return state === 'done' || error === CANCELLATION;
+}
+
+export function applyRecord(status: JobStatus, record: JobRecord): JobStatus {
+  if (isFinalStatus(status)) return status;
+  const { state, attempt, progress, result, error } = record;
+  if (state === 'cancelled') return { ...status, state: 'failed', error: CANCELLATION };
+  if (state === 'running' && progress === undefined) return { state, attempt };
+  // An attempt that has exceeded the broker's acknowledgement timeout runs on beside a later one.
+  if (state !== 'done' && attempt < status.attempt) return status;
+  if (state === 'running') return status.error === undefined ? { state, attempt, progress } : status;
+  return {
+    state,
+    attempt,
+    ...(status.progress === undefined ? null : { progress: status.progress }),
+    ...(result === undefined ? null : { result }),
+    ...(error === undefined ? null : { error }),
+  };
+}
+
+/** Skips whatever else has been sent to the stream. */
+export function parseRecords(text: string): readonly JobRecord[] {
+  try {
+    return (JSON.parse(text) as (Partial<JobRecord> | null)[]).filter(
+      (record) => typeof record?.id === 'string' && typeof record.state === 'string',
+    ) as JobRecord[];
+  } catch {
+    return [];
+  }
+}

@@ -1,0 +1,125 @@
+import { checkMs } from '../check-arguments.ts';
+import { HandlerError, StompClientError } from '../connection/client-error.ts';
+import { messageOfError, toHeaderList } from '../outgoing-message.ts';
+import { CANCELLATION } from './job-records.ts';
+import { JobRun, RecordedRun } from './job-run.ts';
+import type { WorkOptions } from '../api.ts';
+import type { JobAttempt, JobHandler } from '../client-workers.ts';
+import type { ClientClock } from '../connection/streams.ts';
+import type { IncomingMessage } from '../incoming-message.ts';
+import type { JobRunner } from '../job-worker.ts';
+import type { JobStates } from './job-states.ts';
+
+/** The id of a job with a handle, and the states of its queue, which the caller must release. Null: it has none. */
+type FindHandle = (job: IncomingMessage) => { readonly id: string; readonly states: JobStates } | null;
+
+const COMES_AGAIN = 'The broker delivers the job again.';
+
+/** Runs the handlers of a client's `work`, and aborts their signals. */
+export class JobRuns {
+  readonly #clock: ClientClock;
+  readonly #findHandle: FindHandle;
+  readonly #running = new Set<JobRun>();
+  #isClosing = false;
+
+  constructor(clock: ClientClock, findHandle: FindHandle) {
+    this.#clock = clock;
+    this.#findHandle = findHandle;
+  }
+
+  /** The signal of a message that is no running job never aborts. */
+  runOf(job: IncomingMessage): JobRun {
+    if (job.jobRun === null) return this.#add(new JobRun(job));
+    return (job.jobRun ??= new JobRun(job)) as JobRun;
+  }
+
+  /** @throws StompClientError `misuse` */
+  attemptOf(handler: JobHandler, options: WorkOptions, report: JobRunner['report']): JobAttempt {
+    const { attempts, timeoutMs = Infinity } = options;
+    if (timeoutMs !== Infinity) checkMs('work', 'timeoutMs', timeoutMs, 1);
+    const call = timeoutMs === Infinity ? handler : (job: IncomingMessage) => this.#limit(handler, job, timeoutMs);
+    const given = toHeaderList(options.headers).find(([name]) => name === 'max-deliveries');
+    const lastAttempt = attempts ?? (given === undefined ? null : Number(given[1]) || Infinity);
+    return async (job) => {
+      job.jobRun = null;
+      const handle = this.#findHandle(job);
+      const recorded = handle && this.#add(new RecordedRun(job, handle.id, { ...handle, lastAttempt, report }));
+      let [hasStarted, hasFailed] = [true, false];
+      let result: unknown;
+      try {
+        if (recorded !== null) hasStarted = await recorded.start();
+        if (hasStarted) result = await call(job);
+      } catch (thrown) {
+        [hasFailed, result] = [true, thrown];
+      }
+      const run = this.#end(job);
+      try {
+        if (recorded?.isCancelled === true) return 'done';
+        if (run?.reason && run.reason.code !== 'timeout' && (run.isObserved || !hasStarted)) {
+          if (hasStarted) report(run.reason, job);
+          return 'left';
+        }
+        if (!hasFailed) return recorded === null ? 'done' : await recorded.succeed(result);
+        report(result, job);
+        const nack = { requeue: attempts !== 1, error: messageOfError(result) };
+        return recorded === null ? nack : await recorded.fail(result, nack);
+      } finally {
+        handle?.states.release();
+      }
+    };
+  }
+
+  handleCancellations(): void {
+    for (const run of this.#running)
+      if (run instanceof RecordedRun && run.isCancelled) run.abort(new HandlerError(CANCELLATION.message, 'cancelled'));
+  }
+
+  handleLoss(): void {
+    for (const run of this.#running) this.#abortIfOver(run);
+  }
+
+  /** The client waits no longer for its jobs. */
+  handleClosing(): void {
+    this.#isClosing = true;
+    for (const run of this.#running) {
+      if (run instanceof RecordedRun && run.reason === null && !run.job.isStale && !run.job.isSettled)
+        run.noteReturned();
+      this.#abortIfOver(run);
+    }
+  }
+
+  #add<Run extends JobRun>(run: Run): Run {
+    run.job.jobRun = run;
+    this.#running.add(run);
+    this.#abortIfOver(run);
+    return run;
+  }
+
+  #end(job: IncomingMessage): JobRun | undefined {
+    const run = (job.jobRun ??= undefined) as JobRun | undefined;
+    if (run !== undefined) this.#running.delete(run);
+    return run;
+  }
+
+  #abortIfOver(run: JobRun): void {
+    const { job } = run;
+    if (this.#isClosing)
+      run.abort(new StompClientError('closed', 'the client has closed during the job', undefined, COMES_AGAIN));
+    // A job that its handler has settled does not depend on the connection.
+    else if (job.isStale && !job.isSettled)
+      run.abort(new StompClientError('lost', 'the connection of the job was lost', undefined, COMES_AGAIN));
+  }
+
+  /** Does not wait for a handler that is late: it may hang for ever. */
+  #limit(handler: JobHandler, job: IncomingMessage, timeoutMs: number): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      const timer = this.#clock.setTimer(timeoutMs, () => {
+        const advice = 'Pass job.signal to slow calls, or raise timeoutMs.';
+        const error = new StompClientError('timeout', `the job took more than ${timeoutMs} ms`, undefined, advice);
+        reject(error);
+        this.runOf(job).abort(error);
+      });
+      void new Promise((end) => end(handler(job))).then(resolve, reject).then(() => timer.cancel());
+    });
+  }
+}

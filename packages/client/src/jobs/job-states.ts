@@ -1,0 +1,182 @@
+import { checkNotAborted } from '../abort.ts';
+import { isTemporaryError, REFUSAL_PAUSE_MS } from '../connection/client-error.ts';
+import { parseRecords } from './job-records.ts';
+import { JobView } from './job-view.ts';
+import { RecordBatches } from './record-batches.ts';
+import type { ReceivedMessage } from '../api.ts';
+import type { HeaderList } from '../connection/client-connection.ts';
+import type { RecordBatch } from './record-batches.ts';
+import type { StateReader, StateStream } from './state-stream.ts';
+
+export interface JobStatesEvents {
+  /** More jobs are cancelled. */
+  cancelled(): void;
+  /** Nothing has used it for a while, and it has ended its subscriptions. */
+  closed(): void;
+}
+
+/** Headers by which a worker selects the messages with cancellations, and its own. */
+const CANCELS = 'lockstepCancels';
+const WORKER = 'lockstepWorker';
+const BATCH = 'lockstepBatch';
+const IDLE_MS = 30_000;
+/** A worker repeats its record if it has not come back after this time, since a limit may have removed it. */
+const ECHO_MS = 5000;
+/** How often a result is offered to a stream that is full. */
+const OFFERS_MAX = 60;
+
+/** What one client does with the state stream of one queue. */
+export class JobStates {
+  readonly stream: StateStream;
+  /** First records and cancellations are repeated after a fail-over. */
+  readonly additions: RecordBatches;
+  readonly cancellations: RecordBatches;
+  /** A worker's records end with their connection, like its jobs. Later, they could follow those of another worker. */
+  readonly attempts: RecordBatches;
+  readonly #events: JobStatesEvents;
+  readonly #token: string;
+  #view: JobView | null = null;
+  #connection = new AbortController();
+  /** The reader of cancellations, and the last batch of `attempts` that has come back to it. */
+  #watch: { readonly from: number; readonly reader: Promise<StateReader>; echoed: number } | null = null;
+  /** Jobs come roughly in order, so that reader starts somewhat earlier, and each time much earlier. */
+  #lead = 1000;
+  /** The ids of cancelled jobs, with the offsets of these records. */
+  readonly #cancelled = new Map<string, number>();
+  #pruneAtSize = 10_000;
+  #users = 0;
+  #wasUsed = true;
+
+  constructor(stream: StateStream, events: JobStatesEvents) {
+    const { clock } = stream.runtime;
+    this.stream = stream;
+    this.#events = events;
+    this.#token = stream.runtime.createId();
+    this.additions = new RecordBatches(clock, (body) => this.#send(body));
+    this.cancellations = new RecordBatches(clock, (body) => this.#send(body, [[CANCELS, 'true']]));
+    this.attempts = new RecordBatches(clock, (body, batch) => this.#sendAttempts(body, batch));
+    this.#closeWhenIdle();
+  }
+
+  get view(): JobView {
+    if (this.#view === null || this.#view.hasEnded) this.#view = new JobView(this.stream);
+    return this.#view;
+  }
+
+  /** Keeps the subscriptions until `release`. */
+  hold(): this {
+    this.#users++;
+    return this;
+  }
+
+  release(): void {
+    this.#users--;
+    this.#wasUsed = true;
+  }
+
+  flush(): void {
+    for (const batches of [this.additions, this.cancellations, this.attempts]) batches.flush();
+  }
+
+  handleLoss(): void {
+    this.#connection.abort();
+    this.attempts.flush();
+    this.#connection = new AbortController();
+  }
+
+  isCancelled(id: string): boolean {
+    return this.#cancelled.has(id);
+  }
+
+  /**
+   * Records the start of an attempt, unless `isWanted` says no, and waits until that record comes back. The stream has one
+   * order, so the worker then knows of every cancellation before it.
+   */
+  async start(record: string, firstOffset: number, isWanted: () => boolean): Promise<void> {
+    for (;;) {
+      const watch = this.#watchFrom(firstOffset);
+      const reader = await watch.reader;
+      if (!isWanted()) return;
+      const batch = this.attempts.add(record);
+      batch.needsEcho = true;
+      await batch.stored;
+      while (watch.echoed < batch.number && !reader.hasEnded && (await reader.advance(ECHO_MS)));
+      if (watch.echoed >= batch.number) return;
+    }
+  }
+
+  /** Sends a record at once, and again after a fail-over. Rejects at the first refusal, but goes on trying if that may pass. */
+  async store(record: string, offersLeft: number = OFFERS_MAX): Promise<void> {
+    try {
+      await this.#send(`[${record}]`);
+    } catch (error) {
+      const again = (): void => void this.store(record, offersLeft - 1).catch(() => {});
+      if (isTemporaryError(error) && offersLeft > 1) this.stream.runtime.clock.setTimer(REFUSAL_PAUSE_MS, again);
+      throw error;
+    }
+  }
+
+  #send(body: string, more: HeaderList = []): Promise<void> {
+    const { client, name, headers } = this.stream;
+    return client.send(name, body, { headers: [...headers, ...more] });
+  }
+
+  async #sendAttempts(body: string, { number, settlements, needsEcho }: RecordBatch): Promise<void> {
+    const { client, name, headers } = this.stream;
+    const { signal } = this.#connection;
+    const echo = needsEcho ? Object.entries({ [WORKER]: this.#token, [BATCH]: String(number) }) : [];
+    const options = { headers: [...headers, ...echo], duplicateId: null };
+    if (settlements.length === 0) return client.send(name, body, { ...options, signal });
+    checkNotAborted(signal);
+    const transaction = client.begin();
+    transaction.send(name, body, options);
+    for (const settle of settlements) settle(transaction);
+    return transaction.commit();
+  }
+
+  #watchFrom(firstOffset: number): { readonly reader: Promise<StateReader>; readonly echoed: number } {
+    if (this.#watch !== null && this.#watch.from <= firstOffset) return this.#watch;
+    const from = Math.max(0, firstOffset - this.#lead);
+    if (this.#watch !== null) this.#lead *= 8;
+    this.#closeWatch();
+    const ended = (): void => void (this.#watch === watch && (this.#watch = null));
+    const message = (received: ReceivedMessage, offset: number): boolean => {
+      const number = received.headers.get(BATCH);
+      if (number === undefined) this.#noteCancellations(received, offset);
+      else watch.echoed = Number(number);
+      return true;
+    };
+    const selector = `${CANCELS} IS NOT NULL OR ${WORKER} = '${this.#token}'`;
+    const watch = { from, reader: this.stream.read(from, [['selector', selector]], { message, ended }), echoed: 0 };
+    watch.reader.catch(ended);
+    return (this.#watch = watch);
+  }
+
+  #closeWatch(): void {
+    this.#watch?.reader.then((reader) => reader.close()).catch(() => {});
+  }
+
+  #noteCancellations(message: ReceivedMessage, offset: number): void {
+    for (const { id } of parseRecords(message.text())) this.#cancelled.set(id, offset);
+    this.#events.cancelled();
+    if (this.#cancelled.size < this.#pruneAtSize) return;
+    this.#pruneAtSize = 2 * this.#cancelled.size;
+    // The limits of the stream then also bound this memory.
+    const prune = (first: number): void => {
+      for (const [id, at] of this.#cancelled) if (at < first) this.#cancelled.delete(id);
+      this.#pruneAtSize = 2 * this.#cancelled.size + 10_000;
+    };
+    this.stream.find('first').then(prune, () => {});
+  }
+
+  #closeWhenIdle(): void {
+    if (this.#users > 0 || this.#wasUsed) {
+      this.#wasUsed = false;
+      this.stream.runtime.clock.setTimer(IDLE_MS, () => this.#closeWhenIdle());
+      return;
+    }
+    this.#view?.close();
+    this.#closeWatch();
+    this.#events.closed();
+  }
+}

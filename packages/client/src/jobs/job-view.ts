@@ -1,0 +1,223 @@
+import { Backlog } from '../backlog.ts';
+import { NO_HEADERS } from '../outgoing-message.ts';
+import { applyRecord, firstOffsetOf, isFinalStatus, isFirstRecord, parseRecords, UNKNOWN_JOB } from './job-records.ts';
+import { shareRuns } from './state-stream.ts';
+import type { ReceivedMessage } from '../api.ts';
+import type { JobStatus } from './job-api.ts';
+import type { JobRecord } from './job-records.ts';
+import type { StateReader, StateStream } from './state-stream.ts';
+
+export interface KnownJob {
+  readonly id: string;
+  /** Null until its earlier records are read. */
+  status: JobStatus | null;
+  /** The status includes the messages below this offset. */
+  position: number;
+  /** An estimate of its memory. */
+  bytes: number;
+  isRecent: boolean;
+  /** The calls that use it. Each is told of changes, and of the end of the view. */
+  readonly holders: (() => void)[];
+}
+
+interface StateMessage {
+  readonly offset: number;
+  readonly records: readonly JobRecord[];
+  readonly bytesEach: number;
+}
+
+/** The memory for jobs that no call uses, and what a job takes besides its records. */
+const RECENT_BYTES_MAX = 16 * 1024 * 1024;
+const JOB_BYTES = 500;
+/** A search also learns this much of later jobs, since programs ask for one after the other. */
+const AHEAD_BYTES_MAX = RECENT_BYTES_MAX / 2;
+
+/**
+ * The states of a queue's jobs, for all handles of a client. One reader follows the end of the stream, and remembers the
+ * recent jobs. Calls for other jobs share a search, which starts at the lowest of their first offsets.
+ */
+export class JobView {
+  /** It may have missed records, so its users need another one. */
+  hasEnded = false;
+  readonly #stream: StateStream;
+  readonly #reader: Promise<StateReader>;
+  readonly #jobs = new Map<string, KnownJob>();
+  readonly #recent = new Backlog<KnownJob>();
+  #recentBytes = 0;
+  readonly #missing = new Set<KnownJob>();
+  /** During a search: what the reader has had meanwhile. */
+  #meanwhile: StateMessage[] | null = null;
+  readonly #search = shareRuns(() => this.#searchMissing());
+
+  constructor(stream: StateStream) {
+    this.#stream = stream;
+    this.#reader = stream.read('next', NO_HEADERS, {
+      message: (message, offset) => this.#follow(message, offset),
+      ended: () => this.close(),
+    });
+    this.#reader.catch(() => (this.hasEnded = true));
+  }
+
+  /** Keeps the job in memory until `release`. */
+  hold(id: string, onChange: () => void): KnownJob {
+    const job = this.#jobs.get(id) ?? newJob(id, null);
+    this.#jobs.set(id, job);
+    job.holders.push(onChange);
+    return job;
+  }
+
+  release(job: KnownJob, onChange: () => void): void {
+    job.holders.splice(job.holders.indexOf(onChange), 1);
+    this.#dropIfUnused(job);
+  }
+
+  /** Gives a held job a status with all that was recorded before this call, unless the view ends. */
+  async update(job: KnownJob): Promise<void> {
+    const reader = await this.#reader;
+    if (job.status === null) {
+      this.#missing.add(job);
+      await this.#search();
+    }
+    if (job.status !== null && !isFinalStatus(job.status))
+      await this.#stream.catchUp(reader, await this.#stream.findLast());
+  }
+
+  close(): void {
+    this.hasEnded = true;
+    this.#reader.then((reader) => reader.close()).catch(() => {});
+    for (const { holders } of this.#jobs.values()) for (const onChange of holders) onChange();
+  }
+
+  #follow(message: ReceivedMessage, offset: number): boolean {
+    if (message.gap) return false;
+    const parsed = parseMessage(message, offset);
+    this.#meanwhile?.push(parsed);
+    for (const record of parsed.records) {
+      const job = this.#jobs.get(record.id) ?? (isFirstRecord(record) ? this.#remember(newJob(record.id)) : null);
+      if (job === null || job.status === null || offset < job.position) continue;
+      const { bytes } = job;
+      apply(job, record, parsed);
+      if (job.isRecent) this.#recentBytes += job.bytes - bytes;
+      for (const onChange of job.holders) onChange();
+    }
+    this.#forgetOldest();
+    return true;
+  }
+
+  async #searchMissing(): Promise<void> {
+    const wanted = [...this.#missing].filter(({ status }) => status === null);
+    this.#missing.clear();
+    if (wanted.length === 0) return;
+    const search = new JobSearch(wanted);
+    const meanwhile: StateMessage[] = (this.#meanwhile = []);
+    let reader: StateReader | undefined;
+    try {
+      const last = await this.#stream.findLast();
+      if (search.from <= last) {
+        reader = await this.#stream.read(search.from, NO_HEADERS, search);
+        await this.#stream.catchUp(reader, last);
+        if (reader.hasEnded && !search.hasStopped) return this.close();
+      }
+    } finally {
+      reader?.close();
+      this.#meanwhile = null;
+    }
+    for (const { id, status, position, bytes } of search.finish(meanwhile)) {
+      const job = this.#jobs.get(id) ?? newJob(id, null);
+      if (job.status === null) this.#remember(Object.assign(job, { status, position, bytes }));
+    }
+    this.#forgetOldest();
+  }
+
+  #remember(job: KnownJob): KnownJob {
+    job.isRecent = true;
+    this.#jobs.set(job.id, job);
+    this.#recent.push(job);
+    this.#recentBytes += job.bytes;
+    return job;
+  }
+
+  #forgetOldest(): void {
+    while (this.#recentBytes > RECENT_BYTES_MAX) {
+      const job = this.#recent.shift()!;
+      job.isRecent = false;
+      this.#recentBytes -= job.bytes;
+      this.#dropIfUnused(job);
+    }
+  }
+
+  #dropIfUnused(job: KnownJob): void {
+    if (!job.isRecent && job.holders.length === 0) this.#jobs.delete(job.id);
+  }
+}
+
+/** One pass over the older part of the stream. */
+class JobSearch {
+  readonly from: number;
+  /** It has ended before the end of the stream, because the wanted jobs cannot change any more. */
+  hasStopped = false;
+  readonly #jobs = new Map<string, KnownJob>();
+  /** The wanted jobs without a final status. */
+  readonly #open: Set<string>;
+  #aheadBytes = 0;
+  /** It reads as many messages again as the wanted jobs have needed. */
+  #messagesLeft = 0;
+  #position = 0;
+  #isFinished = false;
+
+  constructor(wanted: readonly KnownJob[]) {
+    this.#open = new Set(wanted.map(({ id }) => id));
+    for (const id of this.#open) this.#jobs.set(id, newJob(id));
+    this.from = wanted.reduce((from, { id }) => Math.min(from, firstOffsetOf(id)!), Infinity);
+  }
+
+  message(message: ReceivedMessage, offset: number): boolean {
+    if (this.#isFinished) return false;
+    this.#read(parseMessage(message, offset));
+    this.#messagesLeft += this.#open.size > 0 ? 1 : -1;
+    this.hasStopped = this.#messagesLeft < 0;
+    return !this.hasStopped;
+  }
+
+  /** Returns the jobs whose status it knows. `later`: the messages from a point that it has reached, unless it has stopped. */
+  finish(later: readonly StateMessage[]): readonly KnownJob[] {
+    this.#isFinished = true;
+    if (this.hasStopped) return [...this.#jobs.values()].filter(({ status }) => isFinalStatus(status!));
+    for (const message of later) if (message.offset >= this.#position) this.#read(message);
+    for (const job of this.#jobs.values()) job.position = this.#position;
+    return [...this.#jobs.values()];
+  }
+
+  #read(message: StateMessage): void {
+    this.#position = message.offset + 1;
+    for (const record of message.records) {
+      const { id } = record;
+      if (isFirstRecord(record) && !this.#jobs.has(id) && this.#aheadBytes < AHEAD_BYTES_MAX) {
+        this.#jobs.set(id, newJob(id));
+        this.#aheadBytes += JOB_BYTES;
+      }
+      const job = this.#jobs.get(id);
+      if (job === undefined) continue;
+      const { bytes } = job;
+      apply(job, record, message);
+      if (this.#open.has(id)) {
+        if (isFinalStatus(job.status!)) this.#open.delete(id);
+      } else if (job.bytes > bytes && (this.#aheadBytes += job.bytes - bytes) > RECENT_BYTES_MAX) this.#jobs.delete(id);
+    }
+  }
+}
+
+function newJob(id: string, status: JobStatus | null = UNKNOWN_JOB): KnownJob {
+  return { id, status, position: 0, bytes: JOB_BYTES, isRecent: false, holders: [] };
+}
+
+function parseMessage(message: ReceivedMessage, offset: number): StateMessage {
+  const records = parseRecords(message.text());
+  return { offset, records, bytesEach: Math.ceil(message.body.length / records.length) };
+}
+
+function apply(job: KnownJob, record: JobRecord, { bytesEach }: StateMessage): void {
+  const status = applyRecord(job.status!, record);
+  if (status !== job.status) job.bytes = Math.max(job.bytes, JOB_BYTES + bytesEach);
+  job.status = status;
+}

@@ -1,0 +1,171 @@
+import { StompClientError } from '../connection/client-error.ts';
+import { readOffset } from '../incoming-message.ts';
+import { JSON_TYPE, NO_HEADERS } from '../outgoing-message.ts';
+import type { ClientSubscription, ReceivedMessage } from '../api.ts';
+import type { BrokerAbilities } from '../broker-abilities.ts';
+import type { HeaderList } from '../connection/client-connection.ts';
+import type { ReceivedFrame } from '../connection/client-parser.ts';
+import type { ClientClock } from '../connection/streams.ts';
+import type { ClientRuntime } from '../connection-options.ts';
+import type { FailoverClient } from '../failover-client.ts';
+import type { MessageStream } from '../message-stream.ts';
+
+/** A policy can override these limits. */
+const DECLARATION: HeaderList = [
+  ['x-queue-type', 'stream'],
+  ['x-max-age', '7D'],
+  ['x-max-length-bytes', String(128 * 1024 * 1024)],
+];
+/** How long new jobs get the same first offset. */
+const END_AGE_MS = 1000;
+/** If a reader gets nothing for this long, the stream may be empty. */
+const QUIET_MS = 250;
+
+/** Returns a function whose calls share the next run that starts after them. Runs do not overlap. */
+export function shareRuns<T>(run: () => Promise<T>): () => Promise<T> {
+  let last: Promise<unknown> = Promise.resolve();
+  let next: Promise<T> | null = null;
+  const start = (): Promise<T> => ((next = null), run());
+  return () => (next ??= last = last.then(start, start)) as Promise<T>;
+}
+
+/** The stream with the states of a queue's jobs. */
+export class StateStream {
+  readonly name: string;
+  readonly client: FailoverClient;
+  readonly runtime: ClientRuntime;
+  /** The offset of the newest message. An empty stream gives the offset that `next` has. */
+  readonly findLast: () => Promise<number> = shareRuns(() => this.find('last'));
+  /** A SEND needs it too, or it would make an ordinary queue of a stream that was deleted. */
+  #declaration = DECLARATION;
+  #end: { readonly offset: Promise<number>; readonly atMs: number; readonly broker: BrokerAbilities } | null = null;
+
+  constructor(queue: string, client: FailoverClient, runtime: ClientRuntime) {
+    this.name = `${queue}.job-states`;
+    this.client = client;
+    this.runtime = runtime;
+  }
+
+  /** Of a SEND. */
+  get headers(): HeaderList {
+    return [JSON_TYPE, ...this.#declaration];
+  }
+
+  /** An offset that no later message is below. */
+  findEnd(): Promise<number> {
+    const [atMs, { broker }] = [this.runtime.clock.monotonicMs(), this.client];
+    if (this.#end?.broker !== broker || atMs - this.#end.atMs > END_AGE_MS) {
+      this.#end = { offset: this.find('next'), atMs, broker };
+      this.#end.offset.catch(() => (this.#end = null));
+    }
+    return this.#end.offset;
+  }
+
+  /** The offset at which such a reader would start. Only the RECEIPT of a SUBSCRIBE tells it. */
+  find(from: 'first' | 'last' | 'next'): Promise<number> {
+    return this.#declaring(async (declaration) => {
+      const id = ['id', this.runtime.createId()] as const;
+      const asked = Object.entries({ destination: this.name, 'x-stream-offset': from, selector: 'FALSE' });
+      let offset = 0;
+      const onReceipt = (receipt: ReceivedFrame): void => void (offset = readOffset(receipt) ?? 0);
+      const headers = [id, ...asked, ...declaration];
+      await this.client.enqueue({ frames: [{ command: 'SUBSCRIBE', headers }], isRepeatable: true, onReceipt });
+      this.client.enqueue({ frames: [{ command: 'UNSUBSCRIBE', headers: [id] }], isRepeatable: false }).catch(() => {});
+      return offset;
+    });
+  }
+
+  async read(from: 'next' | number, headers: HeaderList, events: StateReaderEvents): Promise<StateReader> {
+    const messages = await this.#declaring((declaration) =>
+      this.client.read(this.name, { from, headers: [...headers, ...declaration] }),
+    );
+    const start = from === 'next' ? ((messages as MessageStream).nextOffset ?? 0) : from;
+    return new StateReader(messages, start, this.runtime.clock, events);
+  }
+
+  /** Resolves when the reader has had all messages up to the offset `last`, or has ended. */
+  async catchUp(reader: StateReader, last: number): Promise<void> {
+    while (reader.position <= last && !reader.hasEnded) {
+      if (await reader.advance(QUIET_MS)) continue;
+      const end = await this.find('next');
+      if ((await this.find('first')) >= end) return;
+    }
+  }
+
+  /** Restricted users may declare nothing, and the stream may have been declared with other limits. */
+  async #declaring<T>(subscribe: (declaration: HeaderList) => Promise<T>): Promise<T> {
+    const declaration = this.#declaration;
+    try {
+      return await subscribe(declaration);
+    } catch (error) {
+      if (declaration === NO_HEADERS || !isLastingRefusal(error)) throw error;
+      const result = await subscribe(NO_HEADERS).catch((other: unknown) => {
+        // The first refusal says why it could not become one.
+        throw /is no stream/.test((other as Error).message) ? error : other;
+      });
+      this.#declaration = NO_HEADERS;
+      return result;
+    }
+  }
+}
+
+function isLastingRefusal(error: unknown): boolean {
+  return error instanceof StompClientError && error.code === 'refused' && !error.isTemporary;
+}
+
+export interface StateReaderEvents {
+  /** Returns false to end the reader. */
+  message(message: ReceivedMessage, offset: number): boolean;
+  ended?(): void;
+}
+
+/** A subscription to a state stream. */
+export class StateReader {
+  /** It has had all messages below this offset. */
+  position: number;
+  hasEnded = false;
+  readonly #messages: ClientSubscription;
+  readonly #clock: ClientClock;
+  #advanced: Promise<boolean> | null = null;
+  #wake: ((hasAdvanced: boolean) => void) | null = null;
+
+  constructor(messages: ClientSubscription, position: number, clock: ClientClock, events: StateReaderEvents) {
+    this.position = position;
+    this.#messages = messages;
+    this.#clock = clock;
+    void this.#loop(events);
+  }
+
+  /** Resolves at the next message or at the end; to false if neither comes within that time. Callers share the timer. */
+  advance(withinMs: number): Promise<boolean> {
+    this.#advanced ??= new Promise((resolve) => {
+      const timer = this.#clock.setTimer(withinMs, () => this.#wake?.(false));
+      this.#wake = (hasAdvanced) => {
+        timer.cancel();
+        this.#advanced = this.#wake = null;
+        resolve(hasAdvanced);
+      };
+    });
+    return this.#advanced;
+  }
+
+  close(): void {
+    this.#messages.unsubscribe().catch(() => {});
+  }
+
+  async #loop(events: StateReaderEvents): Promise<void> {
+    try {
+      for await (const message of this.#messages) {
+        const offset = message.offset!;
+        this.position = offset + 1;
+        if (!events.message(message, offset)) break;
+        this.#wake?.(true);
+      }
+    } catch {
+      // Its users start another reader, whose SUBSCRIBE gets the error again.
+    }
+    this.hasEnded = true;
+    events.ended?.();
+    this.#wake?.(true);
+  }
+}

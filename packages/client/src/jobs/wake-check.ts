@@ -1,0 +1,57 @@
+import { StompClientError } from '../connection/client-error.ts';
+import type { ClientClock, ClientTimer } from '../connection/streams.ts';
+import type { FailoverClient } from '../failover-client.ts';
+
+/** Shorter pauses happen on busy machines, and no gateway forgets a connection so soon. */
+const PAUSE_MS_MIN = 10_000;
+const ANSWER_MS = 1000;
+/** It has no effect, and never waits for a queue. */
+const QUESTION = { command: 'UNSUBSCRIBE', headers: [['id', 'lockstep-client-wakes']] } as const;
+
+/**
+ * Tests the connection after the process was frozen for so long that the broker may have given it up. A gateway that has
+ * forgotten it sends no reset, and the heart-beats would need two more intervals to notice.
+ */
+export class WakeCheck {
+  readonly #client: FailoverClient;
+  readonly #clock: ClientClock;
+  readonly #pauseMs: number;
+  #timer: ClientTimer | null = null;
+
+  constructor(client: FailoverClient, clock: ClientClock, heartBeatMs: number) {
+    this.#client = client;
+    this.#clock = clock;
+    this.#pauseMs = Math.max(2 * heartBeatMs, PAUSE_MS_MIN);
+    this.#watch();
+  }
+
+  /** The connection has ended. */
+  stop(): void {
+    this.#timer?.cancel();
+    this.#timer = null;
+  }
+
+  #watch(): void {
+    this.#after(this.#pauseMs / 8, (tookMs) => (tookMs > this.#pauseMs ? this.#ask() : this.#watch()));
+  }
+
+  #ask(): void {
+    this.#awaitAnswer();
+    const onAnswer = (): void => void (this.#timer !== null && this.#watch());
+    this.#client.enqueue({ frames: [QUESTION], isRepeatable: false }).then(onAnswer, onAnswer);
+  }
+
+  #awaitAnswer(): void {
+    this.#after(ANSWER_MS, (tookMs) => {
+      // The process was held up again, so the answer may be yet to read.
+      if (tookMs > 1.25 * ANSWER_MS) return this.#awaitAnswer();
+      this.#client.dropConnection(new StompClientError('lost', 'the connection was lost while the process was frozen'));
+    });
+  }
+
+  #after(delayMs: number, callback: (tookMs: number) => void): void {
+    const startMs = this.#clock.monotonicMs();
+    this.#timer?.cancel();
+    this.#timer = this.#clock.setTimer(delayMs, () => callback(this.#clock.monotonicMs() - startMs));
+  }
+}
