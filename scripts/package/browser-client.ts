@@ -1,28 +1,34 @@
-/** Bundles the client for browsers: one ES module without imports, for bundlers and for pages that load it as it is. */
+/** Bundles the clients for browsers: ES modules without imports, for bundlers and for pages that load one as it is. */
 import type { BuildOptions } from 'rolldown';
 
 import { packageSources } from './package-sources.ts';
 
 /** Properties that neither programs nor the browser use, so that the minifier may shorten them. */
 const internalNames = `
-  ackId atTurnEnd bodyLength connectedHeader continuesAfterRefusal dropCopiesOf findExcess finishAll handleClose
-  handleLoss handleReceipt hasEnded hasStreams hasWorker holdsBack isCancelled isCurrent isEstablished isInDoubt
-  isInTransaction isLockstep isMidFrame isReader isRejected isRepeatable isRepeated isSettled isStale isStarving
-  isStopping isWithdrawn isWritten markAnswered markCommitted markRefused markSettled monotonicMs nextOffset
-  noteReceived noteSent noteUnconfirmed onFailedAttempt onReceipt pendingBytes randomBelow rejectAll
-  rejectionHeaders runDueTimers sendHeartBeat setReading setTimer stopListening subscribesToReplies takeMessages
-  transportHandlers waitForDrain waitsSinceMs writeMessage writeWithReceipt
+  ackId aside atTurnEnd attemptOf bodyLength bufferedBytes connectedHeader continuesAfterRefusal createId
+  dropConnection dropCopiesOf dueMs endJob enqueue epoch findExcess finishAll frameEnd frameFor getToken handleClose
+  handleLoss handleReceipt hasEnded hasStreams hasWorker headerBlock holdsBack initialReconnectDelayMs isCancelled
+  isConfirmed isCurrent isEstablished isFull isInDoubt isInTransaction isLockstep isMidFrame isReader isRejected
+  isRepeatable isRepeated isSettled isStale isStarving isStopped isStopping isWithdrawn isWritten jobIndex jobRun
+  knowsWorkers lacks markAnswered markCommitted markRefused markSettled maxReconnectDelayMs monotonicMs nextOffset
+  noteChange noteReceived noteSent noteUnconfirmed onFailedAttempt onReceipt onSilent openFirst ordinal pendingBytes
+  randomBelow receiveMs reconnects rejectAll rejection rejectionHeaders runDueTimers runOf sendHeartBeat sendMs
+  setReading setTimer stopAll stopListening subscribesToReplies takeMessages transportHandlers waitForDrain
+  waitsSinceMs wallMs writeMessage writeWithReceipt
 `
   .trim()
   .split(/\s+/);
 const minify = { mangleProps: { include: new RegExp(`^(?:${internalNames.join('|')})$`) } };
 
-export const browserClient: BuildOptions = {
-  input: { client: './packages/client/src/browser.ts' },
+/** Each is a whole client. A module that loads the rest on demand would fail in builds that allow only one file. */
+const entries = { client: 'browser.ts', 'client-jobs': 'browser-jobs.ts' };
+
+export const browserClients: readonly BuildOptions[] = Object.entries(entries).map(([name, file], index) => ({
+  input: { [name]: `./packages/client/src/${file}` },
   platform: 'browser',
   resolve: { alias: packageSources(process.cwd()) },
   // Removes the branches for Node.js from the codec. Some bundlers add a polyfill when they see the name.
   transform: { target: 'es2022', define: { 'typeof Buffer': '"undefined"' } },
   treeshake: { moduleSideEffects: false },
-  output: { dir: 'build/browser', cleanDir: true, format: 'esm', minify, comments: false },
-};
+  output: { dir: 'build/browser', cleanDir: index === 0, format: 'esm', minify, comments: false },
+}));

@@ -7,7 +7,7 @@ import { build, defineConfig } from 'rolldown';
 import type { ConfigExport, Plugin, RolldownOptions } from 'rolldown';
 import { dts } from 'rolldown-plugin-dts';
 
-import { browserClient } from './browser-client.ts';
+import { browserClients } from './browser-client.ts';
 import { injectedGlobals, isolatedModules } from './isolation.ts';
 import { licenses } from './licenses.ts';
 import { optionsSource } from './options-source.ts';
@@ -25,6 +25,25 @@ const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { readon
 const shared = { platform: 'node', resolve: { alias: packageSources(process.cwd()) } } as const;
 
 /**
+ * In Node.js, `lockstep/client/jobs` is `lockstep/client`. A bundler with conditions of its own lacks `module`, and arrives
+ * at these files too. It obeys the field `browser`, which test runners with the condition `browser` ignore.
+ */
+const clientFiles = {
+  'client-jobs.js': "export * from './client.js';\n",
+  'client-jobs.cjs': "'use strict';\nmodule.exports = require('./client.cjs');\n",
+  'client-jobs.d.ts': "export * from './client.cjs';\n",
+  'client-jobs.d.cts': "export * from './client.cjs';\n",
+  'package.json': JSON.stringify({
+    type: 'module',
+    browser: Object.fromEntries(
+      ['client', 'client-jobs'].flatMap((name) =>
+        ['js', 'cjs'].map((ending) => [`./${name}.${ending}`, `../browser/${name}.js`]),
+      ),
+    ),
+  }),
+};
+
+/**
  * Both forms of an entry only export what its bundle has, so a program that loads both has one copy of each class. The
  * ES module imports the short CommonJS file, because Node.js would search the whole bundle for the names.
  */
@@ -38,6 +57,8 @@ const entryFiles: Plugin = {
       const esModule = `export { ${file.exports.join(', ')} } from './${file.name}.cjs';\n`;
       this.emitFile({ type: 'asset', fileName: `${file.name}.cjs`, source: commonJs });
       this.emitFile({ type: 'asset', fileName: `${file.name}.js`, source: esModule });
+      if (file.name !== 'client') continue;
+      for (const [fileName, source] of Object.entries(clientFiles)) this.emitFile({ type: 'asset', fileName, source });
     }
   },
 };
@@ -111,7 +132,11 @@ function bundleEntry([name, path]: [string, string], index: number): RolldownOpt
   ];
 }
 
-const config: ConfigExport = defineConfig([program, browserClient, ...Object.entries(library).flatMap(bundleEntry)]);
+const config: ConfigExport = defineConfig([
+  program,
+  ...browserClients,
+  ...Object.entries(library).flatMap(bundleEntry),
+]);
 
 // oxlint-disable-next-line import/no-default-export -- rolldown expects it
 export default config;

@@ -146,12 +146,45 @@ t.test('a program that esbuild has bundled runs without the package, and only th
   }
 });
 
+t.test('esbuild finds the modules for browsers, also with conditions of its own', async (t) => {
+  for (const [entry, hasJobs] of [
+    ['lockstep/client', false],
+    ['lockstep/client/jobs', true],
+  ] as const) {
+    writeFileSync(join(application, 'page.mjs'), `import { connect } from '${entry}';\nconnect('ws://broker:80');\n`);
+    for (const flags of [[], ['--conditions=production']]) {
+      const page = await run(tool('esbuild'), 'page.mjs', '--bundle', '--platform=browser', ...flags);
+      t.same(
+        [page.includes('new WebSocket('), page.includes('job-states')],
+        [true, hasJobs],
+        `${entry} ${flags.join()}`,
+      );
+    }
+  }
+});
+
+t.test(
+  "the programs of the client's guide compile in strict TypeScript, given the types of their bodies",
+  async (t) => {
+    const guide = readFileSync(join(root, 'docs/clients/lockstep-client.md'), 'utf8');
+    const files = [...guide.matchAll(/^```js\n(.*?)^```$/gms)].map(([, source = ''], index) => {
+      const typed = source.replace(/client\.(?:work|respond|request|read|job)(?=\()/g, '$&<Record<string, any>>');
+      writeFileSync(join(application, `guide-${index}.mts`), typed);
+      return `guide-${index}.mts`;
+    });
+    t.ok(files.length > 5);
+    const settings = ['--strict', '--module', 'nodenext', '--target', 'es2022', '--types', 'node', '--skipLibCheck'];
+    t.equal(await run(join(root, 'node_modules/.bin/tsc'), ...settings, '--noEmit', ...files), '');
+  },
+);
+
 /** Uses every exported type. `@ts-expect-error` fails the compilation if the next line is correct. */
 const program = `
   import { BrokerError, createBroker } from 'lockstep';
   import type { CreateBrokerOptions, EmbeddedBroker, QueuedMessage, QueueSummary } from 'lockstep';
   import { connect, HandlerError, StompClientError } from 'lockstep/client';
   import type { ClientWorker, ReceivedMessage, StompClient } from 'lockstep/client';
+  import type { CloseOptions, Job, JobHandle, JobStatus, ScheduleOptions, SubmitOptions } from 'lockstep/client/jobs';
 
   export async function main(): Promise<unknown> {
     const options: CreateBrokerOptions = { data: './data', listeners: [{ stomp: 0 }], limits: { bodyBytes: '1MiB' } };
@@ -173,6 +206,15 @@ const program = `
     await client.respond<Order, number>('/queue/prices', async (request) => request.json().count);
     const price: number = (await client.request<number>('/queue/prices', { count: 1 })).json();
     for await (const event of await client.read<Order>('/queue/log')) event.json().count.toFixed(event.offset ?? 0);
+    const handle: JobHandle<number> = await client.submit<number>('/queue/orders', {}, {} satisfies SubmitOptions);
+    const status: JobStatus<number> = await client.job<number>('/queue/orders', handle.id).status();
+    await client.work('/queue/orders', (job: Job<Order>) => job.signal.aborted || job.progress(status.result), {
+      onError: (error, job) => error.message + job.json().count,
+    });
+    await client.schedule('often', { destination: '/queue/orders', periodMs: 1000 } satisfies ScheduleOptions);
+    await client.close({ timeoutMs: 0 } satisfies CloseOptions);
+    // @ts-expect-error
+    await client.schedule('both', { destination: '/queue/orders', periodMs: 1000, cron: '* * * * *' });
     // @ts-expect-error
     await client.work<Order>('/queue/orders', (job) => job.json().amount);
     // @ts-expect-error

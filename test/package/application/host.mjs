@@ -27,6 +27,8 @@ const [lockstep, clients] = [await import('lockstep'), await import('lockstep/cl
 const require = createRequire(import.meta.url);
 assert.deepEqual({ ...require('lockstep') }, { ...lockstep });
 assert.deepEqual({ ...require('lockstep/client') }, { ...clients });
+for (const jobs of [require('lockstep/client/jobs'), await import('lockstep/client/jobs')])
+  assert.deepEqual({ ...jobs }, { ...clients });
 await useEverything(lockstep, clients, { log: { level: 'error', auditFile: 'audit.log' } });
 
 const [first, second] = ['first-', 'second-'].map((name) => mkdtempSync(join(process.cwd(), name)));
