@@ -94,7 +94,7 @@ export interface JobsResult {
   readonly kind: 'jobs';
   readonly system: string;
   readonly nodes: number;
-  /** Whether the messages have a `duplicate-id`; null: the system is a peer. */
+  /** Whether the messages have a `duplicate-id`; null: the system is a peer, or the jobs have handles. */
   readonly hasIds: boolean | null;
   readonly runs: readonly JobFigures[];
 }

@@ -12,8 +12,10 @@ const retryMs = 500;
 export type JobClient =
   /** `library`: the URL of the client's module. */
   | { readonly kind: 'lockstep'; readonly library: string; readonly hasIds: boolean }
+  /** The producer waits for the result of each job. */
+  | { readonly kind: 'handles'; readonly library: string }
   /** `folder`: where the client is installed. */
-  | { readonly kind: 'bullmq' | 'nats'; readonly folder: string };
+  | { readonly kind: 'bullmq' | 'bullmq-results' | 'nats'; readonly folder: string };
 
 export interface JobQueue {
   readonly client: JobClient;
@@ -25,12 +27,13 @@ export interface JobQueue {
 /** Sends a job, and resolves when the server has confirmed it. */
 type SendJob = () => Promise<unknown>;
 
-/** Starts the worker. `onDone` is called when the server has confirmed the end of a job. */
+/** Starts the worker. `onDone` is called when the server has confirmed the end of a job, or the producer has its result. */
 export async function openJobQueue(queue: JobQueue, onDone: () => void): Promise<SendJob> {
   const { client } = queue;
   if (client.kind === 'lockstep') return openLockstep(queue, client, onDone);
+  if (client.kind === 'handles') return openHandles(queue, client.library, onDone);
   const load = createRequire(join(client.folder, 'package.json'));
-  return (client.kind === 'bullmq' ? openBullMq : openNats)(queue, load, onDone);
+  return (client.kind === 'nats' ? openNats : openBullMq)(queue, load, onDone);
 }
 
 // The clients are found at run time, so these types name what the load uses of them.
@@ -66,24 +69,58 @@ async function openLockstep(
   return () => producer.send(destination, body, options);
 }
 
+interface HandlesClient {
+  submit(queue: string, body: string): Promise<{ result(): Promise<unknown> }>;
+  work(queue: string, handler: (job: LockstepJob) => number, options: { concurrency: number }): Promise<unknown>;
+}
+
+async function openHandles({ ports, name }: JobQueue, library: string, onDone: () => void): Promise<SendJob> {
+  const { connect } = (await import(library)) as { connect: (uri: string) => Promise<HandlesClient> };
+  const producer = await connect(`tcp://127.0.0.1:${ports[0]}`);
+  const worker = await connect(`tcp://127.0.0.1:${ports.at(-1)}`);
+  await worker.work(`/queue/${name}`, (job) => job.text().length, { concurrency: openJobs });
+  return async () => void (await producer.submit(`/queue/${name}`, body)).result().then(onDone);
+}
+
+interface BullMqEvents {
+  waitUntilReady(): Promise<unknown>;
+  setMaxListeners(count: number): void;
+}
+
+interface BullMqQueue extends BullMqEvents {
+  add(name: string, data: string): Promise<{ waitUntilFinished(events: BullMqEvents): Promise<unknown> }>;
+}
+
 interface BullMq {
-  readonly Queue: new (name: string, options: object) => { add(name: string, data: string): Promise<unknown> };
+  readonly Queue: new (name: string, options: object) => BullMqQueue;
+  readonly QueueEvents: new (name: string, options: object) => BullMqEvents;
   readonly Worker: new (
     name: string,
-    handler: () => Promise<void>,
+    handler: (job: { readonly data: string }) => Promise<unknown>,
     options: object,
   ) => { on(event: 'completed', listener: () => void): void; waitUntilReady(): Promise<unknown> };
 }
 
-async function openBullMq({ ports, name }: JobQueue, load: NodeJS.Require, onDone: () => void): Promise<SendJob> {
-  const { Queue, Worker } = load('bullmq') as BullMq;
+async function openBullMq(
+  { client, ports, name }: JobQueue,
+  load: NodeJS.Require,
+  onDone: () => void,
+): Promise<SendJob> {
+  const { Queue, QueueEvents, Worker } = load('bullmq') as BullMq;
   const connection = { host: '127.0.0.1', port: ports[0] };
-  const options = { connection, concurrency: openJobs, removeOnComplete: { count: 0 } };
-  const worker = new Worker(name, async () => {}, options);
-  worker.on('completed', onDone);
+  const hasResults = client.kind === 'bullmq-results';
+  const options = { connection, concurrency: openJobs, ...(hasResults ? {} : { removeOnComplete: { count: 0 } }) };
+  const worker = new Worker(name, async ({ data }) => (hasResults ? data.length : undefined), options);
   await worker.waitUntilReady();
   const queue = new Queue(name, { connection });
-  return () => queue.add('job', body);
+  if (!hasResults) {
+    worker.on('completed', onDone);
+    return () => queue.add('job', body);
+  }
+  const events = new QueueEvents(name, { connection });
+  await events.waitUntilReady();
+  queue.setMaxListeners(Infinity);
+  return async () => void (await queue.add('job', body)).waitUntilFinished(events).then(onDone);
 }
 
 interface NatsJob {

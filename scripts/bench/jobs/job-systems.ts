@@ -47,7 +47,15 @@ export const workingTree: LockstepBuild = { product: 'Lockstep', program };
 export function lockstepForJobs({ product, program: build }: LockstepBuild, nodes: number): readonly JobSystem[] {
   const library = new URL('../../client/build/src/index.js', pathToFileURL(build)).href;
   const { start } = lockstep(nodes, 'plain', { build });
-  return [true, false].map((hasIds) => ({ product, nodes, client: { kind: 'lockstep', library, hasIds }, start }));
+  const plain = [true, false].map((hasIds): JobSystem => ({
+    product,
+    nodes,
+    client: { kind: 'lockstep', library, hasIds },
+    start,
+  }));
+  // An earlier revision may have no handles.
+  if (build !== program) return plain;
+  return [...plain, { product: 'With handles', nodes, client: { kind: 'handles', library }, start }];
 }
 
 /** Says how to install the peers' servers; null if they are installed. */
@@ -73,9 +81,12 @@ export function installPeerClients(): string {
 /** BullMQ has no replication, so it runs only beside one node. */
 export function peersForJobs(nodes: number, folder: string): readonly JobSystem[] {
   const nats: JobSystem = { product: 'NATS', nodes, client: { kind: 'nats', folder }, start: () => startNats(nodes) };
-  return nodes > 1
-    ? [nats]
-    : [{ product: 'BullMQ', nodes, client: { kind: 'bullmq', folder }, start: startRedis }, nats];
+  if (nodes > 1) return [nats];
+  return [
+    { product: 'BullMQ', nodes, client: { kind: 'bullmq', folder }, start: startRedis },
+    { product: 'BullMQ, results', nodes, client: { kind: 'bullmq-results', folder }, start: startRedis },
+    nats,
+  ];
 }
 
 /** It syncs before it confirms. */
