@@ -1,5 +1,7 @@
 // curl -X PUT -d '["tea","cake"]' http://127.0.0.1:3000/invoices/1
 // curl http://127.0.0.1:3000/prices/tea
+// curl -d '[1,2]' http://127.0.0.1:3000/statements
+// curl http://127.0.0.1:3000/statements/ID (with -X DELETE, it cancels the job)
 import { createServer } from 'node:http';
 import { json } from 'node:stream/consumers';
 
@@ -8,7 +10,26 @@ import { connect, HandlerError } from 'lockstep/client';
 const { BROKER = 'failover:(tcp://127.0.0.1:61613,tcp://127.0.0.1:61623,tcp://127.0.0.1:61633)' } = process.env;
 const client = await connect(BROKER, { onConnected: (node) => console.log(`connected to ${node}`) });
 
+async function addStatement(request) {
+  const numbers = await json(request).catch(() => null);
+  if (!Array.isArray(numbers) || !numbers.every(Number.isInteger))
+    return [400, { error: 'the body must be a list of invoice numbers in JSON' }];
+  const { id } = await client.submit('/queue/statements', { numbers });
+  return [202, { id }];
+}
+
+// The id is all that it needs, so any instance of this service can answer.
+async function showStatement(id, cancels) {
+  const job = client.job('/queue/statements', id);
+  if ((await job.status()).state === 'unknown') return [404, { error: 'there is no such statement' }];
+  if (cancels) await job.cancel();
+  return [200, await job.status()];
+}
+
 async function answer(request) {
+  if (request.method === 'POST' && request.url === '/statements') return addStatement(request);
+  const [, id] = /^(?:GET|DELETE) \/statements\/(.+)$/.exec(`${request.method} ${request.url}`) ?? [];
+  if (id !== undefined) return showStatement(id, request.method === 'DELETE');
   const [, number] = /^PUT \/invoices\/(\d+)$/.exec(`${request.method} ${request.url}`) ?? [];
   if (number !== undefined) {
     const items = await json(request).catch(() => null);
@@ -18,7 +39,7 @@ async function answer(request) {
     return [202, { number }];
   }
   const [, item] = /^GET \/prices\/(\w+)$/.exec(`${request.method} ${request.url}`) ?? [];
-  if (item === undefined) return [404, { error: 'use PUT /invoices/NUMBER or GET /prices/ITEM' }];
+  if (item === undefined) return [404, { error: 'use PUT /invoices/NUMBER, GET /prices/ITEM or POST /statements' }];
   const reply = await client.request('/queue/prices', { item }, { timeoutMs: 60_000 });
   return [200, reply.json()];
 }

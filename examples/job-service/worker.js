@@ -1,5 +1,6 @@
-// Writes invoices into the folder `invoices`, and answers questions for prices. Start as many workers as you like.
-import { mkdir, writeFile } from 'node:fs/promises';
+// Writes invoices into the folder `invoices`, adds them up, and answers questions for prices. Start as many workers as you like.
+import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
+import { setTimeout } from 'node:timers/promises';
 
 import { connect } from 'lockstep/client';
 
@@ -21,8 +22,30 @@ async function writeInvoice(job) {
   await writeFile(`invoices/${number}.txt`, `${items.join(', ')}: ${total} €\n`);
 }
 
+async function readTotal(number) {
+  const text = await readFile(`invoices/${number}.txt`, 'utf8').catch(() => '');
+  return /(\d+) €\n$/.exec(text)?.[1];
+}
+
+// A long job: it waits for invoices that are not written yet. The signal ends that wait.
+async function makeStatement(job) {
+  const { numbers } = job.json();
+  console.log(`statement of ${numbers.join(', ')}`);
+  let euros = 0;
+  for (const [index, number] of numbers.entries()) {
+    job.progress({ found: index, of: numbers.length });
+    let total;
+    while ((total = await readTotal(number)) === undefined) await setTimeout(100, null, { signal: job.signal });
+    euros += Number(total);
+  }
+  return { euros };
+}
+
 await mkdir('invoices', { recursive: true });
 const client = await connect(BROKER, { onConnected: (node) => console.log(`connected to ${node}`) });
+
+// Every worker does this at each start, and there is still one schedule.
+await client.schedule('count', { destination: '/queue/counts', periodMs: Number(process.env.COUNT_MS ?? 60_000) });
 
 await client.work('/queue/invoices', writeInvoice, {
   concurrency: 10,
@@ -30,7 +53,13 @@ await client.work('/queue/invoices', writeInvoice, {
   retryDelayMs: 200,
   onError: (error, job) => console.log(`invoice ${job.json().number}, attempt ${job.attempt}: ${error.message}`),
 });
+await client.work('/queue/statements', makeStatement, {
+  concurrency: 10,
+  timeoutMs: 600_000,
+  onError: (error) => console.log(`statement stopped: ${error.message}`),
+});
 await client.respond('/queue/prices', (request) => ({ euros: priceOf(request.json().item) }));
+await client.work('/queue/counts', async () => console.log(`count: ${(await readdir('invoices')).length} invoices`));
 
-// `close` lets the running jobs finish.
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void client.close());
+// `close` gives the running jobs two seconds, and leaves the unfinished ones to other workers.
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void client.close({ timeoutMs: 2000 }));

@@ -10,6 +10,7 @@ import { gzipSync } from 'node:zlib';
 import t from 'tap';
 
 import { connect } from '@lockstep/client';
+import type { JobStatus } from '@lockstep/client';
 
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
@@ -42,7 +43,7 @@ const uriOf = (address: (node: ProcessNode) => string): string =>
 const [tcpUri, wsUri] = [uriOf((node) => cluster.uriOf(node)), uriOf(({ wsPort }) => `ws://127.0.0.1:${wsPort}`)];
 
 function start(file: string, broker: string) {
-  const env = { ...freshEnvironment(), BROKER: broker, PORT: '0' };
+  const env = { ...freshEnvironment(), BROKER: broker, PORT: '0', COUNT_MS: '500' };
   const child = spawn('env', ['-u', 'NODE_OPTIONS', 'node', file], {
     cwd: folder,
     env,
@@ -55,7 +56,8 @@ function start(file: string, broker: string) {
   return {
     lines,
     url: () => until(`${file} to listen`, () => /^listening at (\S+)/m.exec(lines.join('\n'))?.[1] ?? null),
-    stop: () => (child.kill('SIGTERM'), ended),
+    stop: (signal: NodeJS.Signals = 'SIGTERM') => (child.kill(signal), ended),
+    count: (start: string) => lines.filter((line) => line.startsWith(start)).length,
   };
 }
 
@@ -79,7 +81,9 @@ t.test('the module for browsers is small, needs nothing of Node.js, and is what 
   const module = readFileSync(join(installed, 'build/browser/client.js'), 'utf8');
   const { length } = gzipSync(module);
   t.ok(length <= 20_000, `${length} bytes with gzip`);
-  t.notMatch(module, /\b(?:Buffer|process\.|require\(|import\b|node:)/);
+  t.notMatch(module, 'job-states');
+  for (const text of [module, readFileSync(join(installed, 'build/browser/client-jobs.js'), 'utf8')])
+    t.notMatch(text, /\b(?:Buffer|process\.|require\(|import\b|node:)/);
   const find = (...conditions: string[]): Promise<string> =>
     runCommand(
       ['node', ...conditions.map((name) => `--conditions=${name}`), '-p', "require.resolve('lockstep/client')"],
@@ -193,4 +197,64 @@ t.test('a page whose timers do not fire, as in a hidden tab, keeps sending heart
     connect('ws://127.0.0.1:${third.wsPort}', { heartBeatMs: 4000, onDisconnected: ({ message }) => resolve(message) });
   }))`);
   t.equal(events, 'beats');
+});
+
+t.test('a page needs the whole client for handles and signals', async (t) => {
+  const source = JSON.stringify(readFileSync(join(installed, 'build/browser/client-jobs.js'), 'utf8'));
+  const result = await page.evaluate(`(async () => {
+    const small = await (await import('lockstep/client')).connect('${wsUri}');
+    const refusal = await (async () => small.submit('/queue/page', ''))().catch(({ message }) => message);
+    const { connect } = await import(URL.createObjectURL(new Blob([${source}], { type: 'text/javascript' })));
+    const client = await connect('${wsUri}');
+    await client.work('/queue/page', (job) => (job.progress(1), [job.text(), job.signal.aborted]));
+    const result = await (await client.submit('/queue/page', 'tea')).result();
+    await Promise.all([small.close(), client.close()]);
+    return [refusal, result];
+  })()`);
+  t.same(result, ['a page needs connect of lockstep/client/jobs for this', ['tea', false]]);
+});
+
+t.test('handles and the schedule outlive kill -9 of a worker and of the master', async (t) => {
+  cluster.revive(own);
+  await cluster.connected();
+  const [first, front, back] = [start('worker.js', tcpUri), start('api.js', tcpUri), start('api.js', tcpUri)];
+  const [frontUrl, backUrl] = [await front.url(), await back.url()];
+  const ask = async (url: string, method: string, body?: unknown): Promise<JobStatus & { id: string }> =>
+    (await fetch(url, { method, body: JSON.stringify(body) ?? null })).json() as never;
+  /** One instance of the API adds the job, and the other one follows it. */
+  const add = async (...numbers: number[]): Promise<string> =>
+    `${backUrl}/statements/${(await ask(`${frontUrl}/statements`, 'POST', numbers)).id}`;
+  const reach = (url: string, pattern: RegExp): Promise<unknown> =>
+    until(String(pattern), async () => pattern.test(JSON.stringify(await ask(url, 'GET'))));
+  // A statement runs until its invoices exist, so the test decides when it ends.
+  const [early, long, endless, last] = [await add(1), await add(1, 9001), await add(9002), await add(9003)];
+  await reach(early, /"done"/);
+  await reach(long, /"running".*"found":1/);
+
+  await first.stop('SIGKILL');
+  const second = start('worker.js', tcpUri);
+  await until('the repetition', () => second.count('statement of 1, 9001') > 0);
+  const victim = await cluster.settled();
+  await cluster.kill(victim);
+  await ask(`${frontUrl}/invoices/9001`, 'PUT', ['tea']);
+  await reach(long, /"done"/);
+  await using client = await connect(tcpUri);
+  const results = [early, long].map((url) => client.job('/queue/statements', url.split('/').at(-1)!).result());
+  t.same(await Promise.all(results), [{ euros: 7 }, { euros: 10 }]);
+
+  t.match(await ask(endless, 'DELETE'), { state: 'failed', error: { code: 'cancelled' } });
+  const { adminPort } = await cluster.master(victim);
+  const admin = async (path: string): Promise<unknown> =>
+    (await fetch(`http://127.0.0.1:${adminPort}/api/v1/${path}`)).json();
+  // Its handler never ends by itself, and the last statement stays.
+  await until('the abort', async () => ((await admin('queues/statements')) as { messages?: number }).messages === 1);
+  const runs = second.count('count: ');
+  await until('further runs', () => second.count('count: ') > runs + 1);
+  t.match(await admin('jobs'), { length: 1, 0: { name: 'count' } }, 'three starts have made one schedule');
+  t.same(await Promise.all([second.stop(), front.stop()]), [
+    [0, null],
+    [0, null],
+  ]);
+  t.notMatch((await ask(last, 'GET')).state, /done|failed|unknown/, 'close has left the job to another worker');
+  t.equal((await fetch(`${backUrl}/statements/1-none`)).status, 404);
 });

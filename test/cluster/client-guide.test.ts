@@ -17,6 +17,8 @@ t.teardown(async () => cluster.stop(!t.passing()));
 /** The output of each program, in the order of the guide. */
 const outputs = [
   'ready\norder 1\nSyntaxError\norder 2\n',
+  '12 done\n',
+  '{"short":true}\n',
   '6\n',
   'ann\n',
   'hello en\n',
