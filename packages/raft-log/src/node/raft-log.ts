@@ -106,7 +106,8 @@ export class RaftLog {
     this.tail.push(entry);
     if (entry.configuration !== undefined)
       this.configurations.append({ index: entry.index, configuration: entry.configuration });
-    if (!canWait) this.dueIndex = entry.index;
+    // The next write takes this entry along, so it also shares the append of the entries that are due.
+    if (!canWait || this.#submittedIndex < this.dueIndex) this.dueIndex = entry.index;
   }
 
   /** Whether entries wait for others to share a write. */
