@@ -302,7 +302,7 @@ export class ReplicatedLog {
 
   /** True: this member leads, and has not heard from that one for an election timeout. */
   isSilent(member: NodeId): boolean {
-    return this.raft?.status.peers.some(({ id, alive }) => id === member && !alive) === true;
+    return this.raft?.isSilent(member) === true;
   }
 
   /**

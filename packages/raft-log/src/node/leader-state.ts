@@ -84,6 +84,11 @@ export class LeaderState {
     }));
   }
 
+  isSilent(id: NodeId): boolean {
+    const peer = this.#peers.get(id);
+    return peer !== undefined && !this.#peers.isAlive(peer);
+  }
+
   propose(payloads: readonly Uint8Array[], canWait: boolean): number | ProposeRefusal {
     const { log, term, options } = this.#member;
     const refusal = this.#refusal;
@@ -114,7 +119,7 @@ export class LeaderState {
 
   /** Returns false if this member must stop leading. `unread`: see `RaftInput`. */
   tick(ticks: number, unread: number): boolean {
-    this.#peers.countQuorums();
+    this.#peers.expireQuorums();
     if (this.#peers.hasQuorumWithinElectionTimeout) this.#missedQuorumTicks = 0;
     else if (unread === 0) this.#missedQuorumTicks++;
     if (this.#missedQuorumTicks >= MISSED_QUORUM_TICKS_MAX) return false;

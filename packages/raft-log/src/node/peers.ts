@@ -9,12 +9,16 @@ export class Peers {
   readonly #byId: Map<NodeId, FollowerProgress> = new Map();
   /** All other members, including those that are leaving. */
   all: readonly FollowerProgress[] = [];
-  /** Whether a majority has replied within the last election timeout. `countQuorums` sets this and the next two. */
+  /** Whether a majority has replied within the last election timeout. `expireQuorums` sets this and the next two. */
   hasQuorumWithinElectionTimeout = false;
   /** Whether a majority has replied within two heartbeats. */
   hasQuorumWithinTwoHeartbeats = false;
   /** Whether a majority has replied to a round that began within the last election timeout. */
   hasQuorumForRecentRound = false;
+  /** The ticks at which these three end, unless more replies arrive. */
+  #votersHeardUntil = 0;
+  #heardUntil = 0;
+  #confirmedUntil = 0;
 
   /** `voters`: the members that elected this leader, and so have just been heard. */
   constructor(member: Member, voters: ReadonlySet<NodeId>) {
@@ -76,28 +80,39 @@ export class Peers {
     return candidates.length > 0 && candidates.every(({ needsState }) => needsState);
   }
 
-  /** Call it after each change of the time, the configuration, or a peer's `standing`, `heardAt` or `confirmedAt`. */
+  /** Call it after each change of the configuration, or of a peer's `standing`, `heardAt` or `confirmedAt`. */
   countQuorums(): void {
-    const { now, options } = this.#member;
-    const isRecent = (at: number | null, ticks: number): boolean => at !== null && now - at < ticks;
-    this.hasQuorumWithinElectionTimeout = this.#agree((peer) => peer.standing === 'voter' && this.isAlive(peer));
-    this.hasQuorumWithinTwoHeartbeats = this.#agree(({ heardAt }) => isRecent(heardAt, 2 * options.heartbeatTicks + 1));
-    this.hasQuorumForRecentRound = this.#agree(
-      ({ standing, confirmedAt }) => standing === 'voter' && isRecent(confirmedAt, options.electionTicks),
-    );
+    const { electionTicks, heartbeatTicks } = this.#member.options;
+    this.#votersHeardUntil = this.#lastsUntil('heardAt', electionTicks, true);
+    this.#heardUntil = this.#lastsUntil('heardAt', 2 * heartbeatTicks + 1, false);
+    this.#confirmedUntil = this.#lastsUntil('confirmedAt', electionTicks, true);
+    this.expireQuorums();
   }
 
-  /** Whether this member and the peers that pass the test are a majority. */
-  #agree(test: (peer: FollowerProgress) => boolean): boolean {
-    return this.#member.majorities.agree((id) => {
+  /** Call it after each change of the time. */
+  expireQuorums(): void {
+    const { now } = this.#member;
+    this.hasQuorumWithinElectionTimeout = now < this.#votersHeardUntil;
+    this.hasQuorumWithinTwoHeartbeats = now < this.#heardUntil;
+    this.hasQuorumForRecentRound = now < this.#confirmedUntil;
+  }
+
+  /** Returns the first tick at which that event is `ticks` old for too many members. This member always counts. */
+  #lastsUntil(event: 'heardAt' | 'confirmedAt', ticks: number, needsVote: boolean): number {
+    return this.#member.majorities.reached((id) => {
       const peer = this.#byId.get(id);
-      return peer === undefined ? id === this.#member.id : test(peer);
+      if (peer === undefined) return id === this.#member.id ? Infinity : 0;
+      const at = peer[event];
+      return at === null || (needsVote && peer.standing !== 'voter') ? 0 : at + ticks;
     });
   }
 
   /** Whether a majority has replied to that round or a later one. */
   isRoundConfirmed(round: number): boolean {
-    return this.#agree((peer) => peer.standing === 'voter' && peer.ackedRound >= round);
+    return this.#member.majorities.agree((id) => {
+      const peer = this.#byId.get(id);
+      return peer === undefined ? id === this.#member.id : peer.standing === 'voter' && peer.ackedRound >= round;
+    });
   }
 
   /** Whether the member is alive and holds everything that it has acknowledged. */

@@ -140,6 +140,11 @@ export class RaftNode {
     return this.#member.log.configurations.at(index);
   }
 
+  /** True: this member leads, and has not heard from that one for an election timeout. */
+  isSilent(member: NodeId): boolean {
+    return this.#roles.leadership?.isSilent(member) === true;
+  }
+
   termAt(index: number): number | null {
     return this.#member.log.termAt(index);
   }
