@@ -1,47 +1,53 @@
-/** A first-in, first-out queue whose `shift` takes amortized constant time. */
+/**
+ * A first-in, first-out queue whose `shift` takes amortized constant time. It allocates nothing for a single item, which
+ * is all that the queues of most clients ever hold.
+ */
 export class Fifo<T> {
-  #items: (T | undefined)[] = [];
+  #size = 0;
+  #first: T | undefined = undefined;
+  /** The other items begin at `#head`. */
+  readonly #rest: (T | undefined)[] = [];
   #head = 0;
 
   get size(): number {
-    return this.#items.length - this.#head;
+    return this.#size;
   }
 
   push(item: T): void {
-    this.#items.push(item);
+    if (this.#size++ === 0) this.#first = item;
+    else this.#rest.push(item);
   }
 
   peek(): T | undefined {
-    return this.#items[this.#head];
+    return this.#first;
   }
 
   /** Returns the item at that distance from the first; undefined: there is none. */
   at(index: number): T | undefined {
-    return this.#items[this.#head + index];
+    return index === 0 ? this.#first : this.#rest[this.#head + index - 1];
   }
 
   /** Removes and returns the last item. */
   pop(): T | undefined {
-    if (this.size === 0) return undefined;
-    const item = this.#items.pop();
-    if (this.#head === this.#items.length) {
-      this.#items.length = 0;
-      this.#head = 0;
-    }
+    if (this.#size <= 1) return this.shift();
+    const item = this.#rest.pop();
+    if (--this.#size === 1) this.#rest.length = this.#head = 0;
     return item;
   }
 
   shift(): T | undefined {
-    if (this.#head === this.#items.length) return undefined;
-    // Setting the length would free the array's memory, and the next `push` would allocate it again.
-    if (this.#items.length === 1) return this.#items.pop();
-    const item = this.#items[this.#head];
-    this.#items[this.#head++] = undefined;
-    if (this.#head === this.#items.length) {
-      this.#items.length = 0;
-      this.#head = 0;
-    } else if (this.#head >= 64 && this.#head * 2 > this.#items.length) {
-      this.#items.splice(0, this.#head);
+    const item = this.#first;
+    if (this.#size <= 1) {
+      this.#size = 0;
+      this.#first = undefined;
+      return item;
+    }
+    const rest = this.#rest;
+    this.#first = rest[this.#head];
+    rest[this.#head++] = undefined;
+    if (--this.#size === 1) rest.length = this.#head = 0;
+    else if (this.#head >= 64 && this.#head * 2 > rest.length) {
+      rest.splice(0, this.#head);
       this.#head = 0;
     }
     return item;

@@ -34,9 +34,10 @@ export class FrameWriter {
   /** The offset of the first byte that is not yet in `#chunks`. */
   #start = 0;
   #at = 0;
-  #chunks: Uint8Array[] = [];
+  /** Null instead of empty: each minor collection would copy a new array for every connection that has written. */
+  #chunks: Uint8Array[] | null = null;
   /** For frames that end with NUL alone: the number of chunks up to the end of each message. */
-  #messageEnds: number[] = [];
+  #messageEnds: number[] | null = null;
   #sealedBytes = 0;
   #nextPieceBytes = PIECE_BYTES_MIN;
 
@@ -111,7 +112,7 @@ export class FrameWriter {
     this.#writeOctet(LF);
     if (body.length > COPIED_BODY_BYTES_MAX) {
       this.#seal();
-      this.#chunks.push(body);
+      (this.#chunks ??= []).push(body);
       this.#sealedBytes += body.length;
     } else this.#writeBytes(body);
     this.#reserve(2);
@@ -138,7 +139,7 @@ export class FrameWriter {
       this.#writeBytes(frame);
       return this.#writeOctet(LF);
     }
-    this.#messageEnds.push(this.#chunks.push(frame));
+    (this.#messageEnds ??= []).push((this.#chunks ??= []).push(frame));
     this.#sealedBytes += frame.length;
   }
 
@@ -150,8 +151,7 @@ export class FrameWriter {
 
   /** Like `take`, but grouped by frame. For frames that end with NUL alone, each of which is a message. */
   takeMessages(isContinued: boolean = false): Uint8Array[][] {
-    const ends = this.#messageEnds;
-    this.#messageEnds = [];
+    const ends = this.#messageEnds ?? [];
     const chunks = this.take(isContinued);
     if (ends.length === 1 && ends[0] === chunks.length) return [chunks];
     return ends.map((end, index) => chunks.slice(ends[index - 1] ?? 0, end));
@@ -163,10 +163,9 @@ export class FrameWriter {
    */
   take(isContinued: boolean = false): Uint8Array[] {
     this.#seal();
-    const chunks = this.#chunks;
+    const chunks = this.#chunks ?? [];
     const bytes = this.#sealedBytes;
-    this.#chunks = [];
-    if (!this.#endsWithLf) this.#messageEnds = [];
+    this.#chunks = this.#messageEnds = null;
     this.#sealedBytes = 0;
     if (isContinued) return chunks;
     this.#piece = EMPTY;
@@ -179,7 +178,7 @@ export class FrameWriter {
 
   #endMessage(): void {
     this.#seal();
-    this.#messageEnds.push(this.#chunks.length);
+    (this.#messageEnds ??= []).push(this.#chunks!.length);
   }
 
   #writeOctet(octet: number): void {
@@ -242,7 +241,7 @@ export class FrameWriter {
 
   #seal(): void {
     if (this.#at === this.#start) return;
-    this.#chunks.push(this.#piece.subarray(this.#start, this.#at));
+    (this.#chunks ??= []).push(this.#piece.subarray(this.#start, this.#at));
     this.#sealedBytes += this.#at - this.#start;
     this.#start = this.#at;
   }

@@ -23,8 +23,8 @@ const SUFFIX = /\.\d{1,25}$/;
 const NONE: readonly WrittenMessages[] = [];
 
 function takeTags(subscription: Subscription): WrittenMessages {
-  const tags = subscription.unsubmittedTags;
-  subscription.unsubmittedTags = [];
+  const tags = subscription.unsubmittedTags ?? [];
+  subscription.unsubmittedTags = null;
   return { subscription, tags };
 }
 
@@ -168,7 +168,7 @@ export class Deliveries {
     else this.#deliveredIds.addVolatile(volatileId);
     let ackId: string | null = null;
     if (subscription.mode === 'auto') {
-      if (subscription.unsubmittedTags.length > 0) subscription.unsubmittedTags.push(delivery.tag);
+      if (subscription.unsubmittedTags !== null) subscription.unsubmittedTags.push(delivery.tag);
       else {
         // The first `push` would allocate room for 17 tags.
         subscription.unsubmittedTags = [delivery.tag];

@@ -71,8 +71,8 @@ export class Subscription {
   stamp = '';
   /** The declared exchanges under whose names the client has subscribed, as they were then; null: none. */
   exchanges: readonly ExchangeDestination[] | null = null;
-  /** With `ack:auto`: the tags of the messages in the writer. */
-  unsubmittedTags: number[] = [];
+  /** With `ack:auto`: the tags of the messages in the writer; null: none. */
+  unsubmittedTags: number[] | null = null;
   /** Messages with `ack:auto` that have been written, and may still be sent. */
   unsentMessages = 0;
   /** With `ack:auto`: the tags of the messages that were withdrawn from the output, until the broker is told. */
