@@ -96,8 +96,7 @@ export class ProcessMemory implements MemoryGauge {
     // Only a full collection shrinks the old generation.
     if (used.heapBytes < this.#previous.heapBytes) this.#collected = used;
     this.#previous = used;
-    const isResidentHigh = this.#ports.residentBytes() >= residentShare * this.#budgetBytes;
-    if (this.#isMeasurementDue(used, isResidentHigh, nowMs)) this.#measure(used, isResidentHigh, nowMs);
+    if (this.#isMeasurementDue(used, nowMs)) this.#measure(used, this.#isResidentHigh(), nowMs);
     const { collector } = this.#ports;
     collector.fixYoungGeneration(used.youngBytes >= 0.75 * youngShare * this.#budgetBytes);
     collector.allowGrowth(used.heapBytes, garbageShare * this.#roomAbove(this.#collected));
@@ -116,14 +115,19 @@ export class ProcessMemory implements MemoryGauge {
     return Math.min(room('heapBytes'), room('totalBytes'));
   }
 
-  #isMeasurementDue(used: MemoryAmount, isResidentHigh: boolean, nowMs: number): boolean {
+  /** Reads two files, which costs more than the rest of a sample. */
+  #isResidentHigh(): boolean {
+    return this.#ports.residentBytes() >= residentShare * this.#budgetBytes;
+  }
+
+  #isMeasurementDue(used: MemoryAmount, nowMs: number): boolean {
     const [live, share] = [this.#shareOf(this.#reading), this.#shareOf(used)];
     const pauseMs = (live < memorySteps.slowing ? 10 : 1) * Math.max(repeatMs.min, repeatFactor * this.#measuringMs);
     if (live >= steps[0]! && nowMs - this.#measuredAtMs >= Math.min(repeatMs.max, pauseMs)) return true;
     const hasGrown = (kind: keyof MemoryAmount): boolean =>
       used[kind] - this.#reading[kind] >= resolution * this.#limit[kind];
     if (!hasGrown('heapBytes') && !hasGrown('totalBytes')) return false;
-    return isResidentHigh || share >= (steps.find((step) => step > live) ?? 0);
+    return share >= (steps.find((step) => step > live) ?? 0) || this.#isResidentHigh();
   }
 
   #measure(used: MemoryAmount, isResidentHigh: boolean, startMs: number): void {
