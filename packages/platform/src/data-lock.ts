@@ -115,7 +115,8 @@ export class DataLock {
   async #renew(): Promise<void> {
     const nowMs = Date.now();
     await this.#file.utimes(nowMs / 1000, nowMs / 1000);
-    this.#recordRenewal(nowMs, await readFile(this.#path, 'utf8'));
+    // A read by a worker thread would wake the process four times.
+    this.#verify(nowMs);
   }
 
   #verify(renewedMs: number): void {
