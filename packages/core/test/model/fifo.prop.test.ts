@@ -1,5 +1,3 @@
-import assert from 'node:assert/strict';
-
 import { fc } from '@lockstep/testkit';
 import t from 'tap';
 
@@ -15,14 +13,14 @@ t.test('a queue behaves like an array', async (t) => {
       for (const [step, count] of runs) {
         for (let i = 0; i < count; i++) {
           if (step === 'push') fifo.push((items[items.length] = next++));
-          else assert.equal(fifo[step](), items[step]());
+          else if (fifo[step]() !== items[step]()) return false;
           const { length } = items;
-          assert.deepEqual(
-            [fifo.size, fifo.peek(), fifo.at(0), fifo.at(1), fifo.at(length - 1), fifo.at(length)],
-            [length, items[0], items[0], items[1], items.at(-1), undefined],
-          );
+          const found = [fifo.size, fifo.peek(), fifo.at(0), fifo.at(1), fifo.at(length - 1), fifo.at(length)];
+          const expected = [length, items[0], items[0], items[1], items.at(-1), undefined];
+          if (found.some((value, at) => value !== expected[at])) return false;
         }
       }
+      return true;
     }),
   );
   t.pass();
