@@ -63,7 +63,7 @@ export class EffectDelivery {
   /** Those of them that are below their share. */
   readonly #starvedOutboxes = new Set<SessionOutbox>();
   #isPoolCheckDue = false;
-  readonly #outboxesToFlush = new Set<SessionOutbox>();
+  #outboxesToFlush = new Set<SessionOutbox>();
   #batch = new Batch();
   #isStopping = false;
 
@@ -96,7 +96,8 @@ export class EffectDelivery {
       outbox.endpoint.flush();
       this.#recount(outbox, false);
     }
-    if (this.#outboxesToFlush.size > 0) this.#outboxesToFlush.clear();
+    // `clear` links a set's old table to its new one, so the tables of all turns would survive minor collections.
+    if (this.#outboxesToFlush.size > 0) this.#outboxesToFlush = new Set();
     if (this.pool.isEmpty) this.#checkPoolLater();
   }
 

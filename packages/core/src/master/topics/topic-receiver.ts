@@ -32,7 +32,7 @@ export class TopicReceiver {
   /** For messages that delete jobs; null: the message deletes none. */
   readonly #jobRemovals = new WeakMap<Publish, JobRemoval | null>();
   /** Nodes with waiting messages. */
-  readonly #waiting = new Set<AttachedNode>();
+  #waiting = new Set<AttachedNode>();
 
   constructor(context: MasterContext) {
     this.#context = context;
@@ -154,7 +154,10 @@ export class TopicReceiver {
       else publisher.noteCompleted(number);
       if (message !== null && unstored !== null) unstored.isComplete = true;
     }
-    if (waiting.size === 0) this.#waiting.delete(attachedNode);
+    if (waiting.size > 0) return;
+    // An emptied set links its old table to a new one, so the tables of all turns would survive minor collections.
+    if (this.#waiting.size === 1 && this.#waiting.has(attachedNode)) this.#waiting = new Set();
+    else this.#waiting.delete(attachedNode);
   }
 
   /**

@@ -14,8 +14,8 @@ const MASTERSHIPS_MAX = 16;
  */
 class NumberRuns {
   /** Ascending, non-adjacent ranges `starts[i]..ends[i]`, inclusive. */
-  readonly #starts: number[] = [];
-  readonly #ends: number[] = [];
+  #starts: number[] = [];
+  #ends: number[] = [];
   readonly #runsMax: number;
 
   constructor(runsMax: number) {
@@ -26,8 +26,14 @@ class NumberRuns {
     const starts = this.#starts;
     const ends = this.#ends;
     const last = ends.length - 1;
-    if (last >= 0 && value <= ends[last]!) return this.#insert(value);
-    if (last >= 0 && ends[last] === value - 1) {
+    if (last < 0) {
+      // The first `push` would allocate room for 17 runs, and many clients only ever have one.
+      this.#starts = [value];
+      this.#ends = [value];
+      return;
+    }
+    if (value <= ends[last]!) return this.#insert(value);
+    if (ends[last] === value - 1) {
       ends[last] = value;
       return;
     }
