@@ -184,21 +184,6 @@ t.test('a page sends and receives any bytes, and is told that it cannot use TCP'
   t.same(result, [true, 'bad-uri']);
 });
 
-t.test('a page whose timers do not fire, as in a hidden tab, keeps sending heart-beats', async (t) => {
-  // Without heart-beats, the broker closes the connection after two intervals.
-  const events = await page.evaluate(`import('lockstep/client').then(({ connect }) => new Promise((resolve) => {
-    window.setTimeout = () => 0;
-    const { send } = WebSocket.prototype;
-    let beats = 0;
-    WebSocket.prototype.send = function (data) {
-      if (data === '\\n' && ++beats === 3) resolve('beats');
-      send.call(this, data);
-    };
-    connect('ws://127.0.0.1:${third.wsPort}', { heartBeatMs: 4000, onDisconnected: ({ message }) => resolve(message) });
-  }))`);
-  t.equal(events, 'beats');
-});
-
 t.test('a page needs the whole client for handles and signals', async (t) => {
   const source = JSON.stringify(readFileSync(join(installed, 'build/browser/client-jobs.js'), 'utf8'));
   const result = await page.evaluate(`(async () => {
@@ -212,6 +197,21 @@ t.test('a page needs the whole client for handles and signals', async (t) => {
     return [refusal, result];
   })()`);
   t.same(result, ['a page needs connect of lockstep/client/jobs for this', ['tea', false]]);
+});
+
+t.test('a page whose timers do not fire, as in a hidden tab, keeps sending heart-beats', async (t) => {
+  // Without heart-beats, the broker closes the connection after two intervals.
+  const events = await page.evaluate(`import('lockstep/client').then(({ connect }) => new Promise((resolve) => {
+    window.setTimeout = () => 0;
+    const { send } = WebSocket.prototype;
+    let beats = 0;
+    WebSocket.prototype.send = function (data) {
+      if (data === '\\n' && ++beats === 3) resolve('beats');
+      send.call(this, data);
+    };
+    connect('ws://127.0.0.1:${third.wsPort}', { heartBeatMs: 4000, onDisconnected: ({ message }) => resolve(message) });
+  }))`);
+  t.equal(events, 'beats');
 });
 
 t.test('handles and the schedule outlive kill -9 of a worker and of the master', async (t) => {
@@ -247,7 +247,10 @@ t.test('handles and the schedule outlive kill -9 of a worker and of the master',
   const admin = async (path: string): Promise<unknown> =>
     (await fetch(`http://127.0.0.1:${adminPort}/api/v1/${path}`)).json();
   // Its handler never ends by itself, and the last statement stays.
-  await until('the abort', async () => ((await admin('queues/statements')) as { messages?: number }).messages === 1);
+  await until('the abort', async () => {
+    const left = JSON.stringify(await admin('queues/statements/messages'));
+    return left.includes('[9003]') && !left.includes('[9002]');
+  });
   const runs = second.count('count: ');
   await until('further runs', () => second.count('count: ') > runs + 1);
   t.match(await admin('jobs'), { length: 1, 0: { name: 'count' } }, 'three starts have made one schedule');

@@ -16,7 +16,7 @@ import { RequestQueue } from './request-queue.ts';
 import { REPLIES, OpenRequests } from './open-requests.ts';
 import { sendAll } from './send-all.ts';
 import { TokenRenewal } from './token-renewal.ts';
-import { PendingTransaction } from './transaction.ts';
+import { PendingTransaction, staleMessageError } from './transaction.ts';
 import type * as api from './api.ts';
 import type { HeaderList, OutgoingFrame, ProgramConnection } from './connection/client-connection.ts';
 import type { ReceivedFrame } from './connection/client-parser.ts';
@@ -277,7 +277,7 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof JobC
     for (const step of steps) {
       const isSettlement = 'message' in step;
       const frame = isSettlement ? this.#settleFrame(step.message, step.command, step.headers) : step;
-      if (frame === null) throw staleMessage();
+      if (frame === null) throw staleMessageError();
       if (isSettlement) isRepeatable = false;
       frames.push({ ...frame, headers: [...transaction, ...frame.headers] });
     }
@@ -447,16 +447,6 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof JobC
     if (cause === null) return new StompClientError('closed', 'the client has been closed');
     return new StompClientError('closed', `the client has closed: ${cause.message}`, cause);
   }
-}
-
-function staleMessage(): StompClientError {
-  const advice = 'The transaction had no effect. The broker delivers the message again.';
-  return new StompClientError(
-    'lost',
-    'the connection that delivered an acknowledged message is closed',
-    undefined,
-    advice,
-  );
 }
 
 async function ignoreFailure(work: Promise<void>): Promise<void> {

@@ -55,6 +55,16 @@ export class PendingTransaction implements ClientTransaction {
   }
 }
 
+export function staleMessageError(): StompClientError {
+  const advice = 'The transaction had no effect. The broker delivers the message again.';
+  return new StompClientError(
+    'lost',
+    'the connection that delivered an acknowledged message is closed',
+    undefined,
+    advice,
+  );
+}
+
 function enlist(message: ReceivedMessage): IncomingMessage {
   if (!(message instanceof IncomingMessage))
     throw new StompClientError('misuse', 'the message is not from a subscription');
