@@ -23,7 +23,6 @@ import type { ReceivedFrame } from './connection/client-parser.ts';
 import type { ClientWorkersPorts, JobHandler } from './client-workers.ts';
 import type { ClientRuntime } from './connection-options.ts';
 import type { MessageSettler } from './incoming-message.ts';
-import type { JobCalls } from './jobs/job-api.ts';
 import type { AcknowledgedBy, MessageStream } from './message-stream.ts';
 import type { ClientRequest } from './request-queue.ts';
 import type { TransactionStep } from './transaction.ts';
@@ -37,7 +36,7 @@ const NO_OPTIONS = {};
 const REPLY_SOURCE = { id: REPLIES, isReader: false };
 
 /** A STOMP client that reconnects: see `StompClient`. It has what all pages load, and `JobClient` adds the rest. */
-export abstract class FailoverClient implements Omit<api.StompClient, keyof JobCalls>, MessageSettler {
+export abstract class FailoverClient implements Omit<api.StompClient, keyof api.JobCalls>, MessageSettler {
   /** The broker of the current connection, or of the last one. */
   broker: BrokerAbilities = new BrokerAbilities({ connectedHeader: () => '' });
   readonly #options: api.ConnectOptions;

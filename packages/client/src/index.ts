@@ -17,6 +17,8 @@ export type {
   ConnectOptions,
   HeaderValues,
   Job,
+  JobHandle,
+  JobStatus,
   MessageContent,
   MessageHandler,
   MessageToSend,
@@ -25,11 +27,12 @@ export type {
   ReceivedMessage,
   RequestOptions,
   RespondOptions,
+  ScheduleOptions,
   SendAllOptions,
   SendOptions,
   StompClient,
   StreamPlace,
+  SubmitOptions,
   SubscribeOptions,
   WorkOptions,
 } from './api.ts';
-export type { JobHandle, JobStatus, ScheduleOptions, SubmitOptions } from './jobs/job-api.ts';

@@ -16,12 +16,11 @@ import type { HeaderList } from '../connection/client-connection.ts';
 import type { ClientRuntime } from '../connection-options.ts';
 import type { IncomingMessage } from '../incoming-message.ts';
 import type { JobRunner } from '../job-worker.ts';
-import type { JobHandle, ScheduleOptions, SubmitOptions } from './job-api.ts';
 import type { JobRun } from './job-run.ts';
 
-const SUBMIT_OPTIONS: Record<keyof SubmitOptions, true> = { headers: true, delayMs: true, signal: true };
+const SUBMIT_OPTIONS: Record<keyof api.SubmitOptions, true> = { headers: true, delayMs: true, signal: true };
 const UNSCHEDULE_OPTIONS = { destination: true, signal: true } as const;
-const SCHEDULE_OPTIONS: Record<keyof ScheduleOptions, true> = {
+const SCHEDULE_OPTIONS: Record<keyof api.ScheduleOptions, true> = {
   ...UNSCHEDULE_OPTIONS,
   body: true,
   cron: true,
@@ -30,6 +29,7 @@ const SCHEDULE_OPTIONS: Record<keyof ScheduleOptions, true> = {
   headers: true,
 };
 /** One queue, by the name that its messages have. */
+// oxlint-disable-next-line lockstep/no-destination-literals -- the client has no `kernel`
 const SINGLE_QUEUE = /^\/queue\/(?!.*::)[^,*>]+$/;
 
 /** The whole client: it adds handles, signals and schedules, and tests its connection after a freeze. */
@@ -53,8 +53,8 @@ export class JobClient extends FailoverClient implements api.StompClient {
   async submit<Result>(
     queue: string,
     body: api.MessageContent | object,
-    options: SubmitOptions = {},
-  ): Promise<JobHandle<Result>> {
+    options: api.SubmitOptions = {},
+  ): Promise<api.JobHandle<Result>> {
     this.#checkQueue('submit', queue);
     checkKnownOptions('submit', options, SUBMIT_OPTIONS);
     const { signal } = options;
@@ -78,14 +78,14 @@ export class JobClient extends FailoverClient implements api.StompClient {
     return new SubmittedJob(id, () => this.#holdStates(queue));
   }
 
-  job<Result>(queue: string, id: string): JobHandle<Result> {
+  job<Result>(queue: string, id: string): api.JobHandle<Result> {
     this.#checkQueue('job', queue);
     if (typeof id !== 'string')
       throw new StompClientError('misuse', `job: the id must be a string, not ${describeValue(id)}`);
     return new SubmittedJob(id, () => this.#holdStates(queue));
   }
 
-  async schedule(name: string, options: ScheduleOptions): Promise<void> {
+  async schedule(name: string, options: api.ScheduleOptions): Promise<void> {
     checkKnownOptions('schedule', options, SCHEDULE_OPTIONS);
     const { body = '', cron, timeZone, periodMs } = options;
     if ((cron === undefined) === (periodMs === undefined) || (cron === undefined && timeZone !== undefined))
@@ -97,7 +97,7 @@ export class JobClient extends FailoverClient implements api.StompClient {
     await this.#changeSchedule('schedule', name, options, body, headers);
   }
 
-  async unschedule(name: string, options: Pick<ScheduleOptions, 'destination' | 'signal'>): Promise<void> {
+  async unschedule(name: string, options: Pick<api.ScheduleOptions, 'destination' | 'signal'>): Promise<void> {
     checkKnownOptions('unschedule', options, UNSCHEDULE_OPTIONS);
     await this.#changeSchedule('unschedule', name, options, '', []);
   }
@@ -176,7 +176,7 @@ export class JobClient extends FailoverClient implements api.StompClient {
   async #changeSchedule(
     call: 'schedule' | 'unschedule',
     name: string,
-    { destination, signal }: Pick<ScheduleOptions, 'destination' | 'signal'>,
+    { destination, signal }: Pick<api.ScheduleOptions, 'destination' | 'signal'>,
     body: api.MessageContent | object,
     headers: HeaderList,
   ): Promise<void> {
@@ -202,5 +202,6 @@ export class JobClient extends FailoverClient implements api.StompClient {
 
 /** A MESSAGE names its queue as the SUBSCRIBE has. */
 function bareNameOf(queue: string): string {
+  // oxlint-disable-next-line lockstep/no-destination-literals -- the client has no `kernel`
   return queue.replace(/^(?:\/amq)?\/queue\//, '');
 }

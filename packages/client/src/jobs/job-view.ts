@@ -2,8 +2,7 @@ import { Backlog } from '../backlog.ts';
 import { NO_HEADERS } from '../outgoing-message.ts';
 import { applyRecord, firstOffsetOf, isFinalStatus, isFirstRecord, parseRecords, UNKNOWN_JOB } from './job-records.ts';
 import { shareRuns } from './state-stream.ts';
-import type { ReceivedMessage } from '../api.ts';
-import type { JobStatus } from './job-api.ts';
+import type { JobStatus, ReceivedMessage } from '../api.ts';
 import type { JobRecord } from './job-records.ts';
 import type { StateReader, StateStream } from './state-stream.ts';
 

@@ -2,7 +2,7 @@ import { abortable, checkNotAborted, onAbort } from '../abort.ts';
 import { checkKnownOptions } from '../check-arguments.ts';
 import { HandlerError, StompClientError } from '../connection/client-error.ts';
 import { CANCELLATION, firstOffsetOf, UNKNOWN_JOB } from './job-records.ts';
-import type { JobHandle, JobStatus } from './job-api.ts';
+import type { JobHandle, JobStatus } from '../api.ts';
 import type { JobStates } from './job-states.ts';
 
 interface WaitOptions {

@@ -194,7 +194,7 @@ t.test('a wait ends with its signal or with the client, and the job goes on', as
   const waiting = t.rejects(handle.result({ signal: controller.signal }), {
     code: 'aborted',
   });
-  for await (const _ of handle.watch({ signal: controller.signal })) controller.abort();
+  for await (const { state } of handle.watch({ signal: controller.signal })) controller.abort(state);
   await waiting;
   const closing = t.rejects(handle.result(), { code: 'closed' });
   t.equal((await handle.status()).state, 'waiting');
@@ -232,7 +232,10 @@ t.test('the permissions of the manual suffice, also for restricted users', async
   const errors: string[] = [];
   const stranger = await logIn('stranger');
   await new Promise<void>((resolve) => {
-    const onError = (error: Error): void => void (errors.push(error.message), resolve());
+    const onError = (error: Error): void => {
+      errors.push(error.message);
+      resolve();
+    };
     void stranger.work('/queue/a', () => errors.push('has run'), { onError, retryDelayMs: 0, attempts: Infinity });
   });
   await stranger.close();
