@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import { applyRecord, parseRecords, UNKNOWN_JOB } from '../src/jobs/job-records.ts';
+import { applyRecord, parseJobRecords, UNKNOWN_JOB } from '../src/jobs/job-records.ts';
 import type { JobStatus } from '../src/api.ts';
 import type { JobRecord } from '../src/jobs/job-records.ts';
 
@@ -37,5 +37,5 @@ t.test('late records change nothing, unless they have a result', async (t) => {
 });
 
 t.test('other messages in the stream have no records', async (t) => {
-  for (const text of ['text', '{}', 'null', '[null,1,{"id":"1-a"}]']) t.same(parseRecords(text), []);
+  for (const text of ['text', '{}', 'null', '[null,1,{"id":"1-a"}]']) t.same(parseJobRecords(text), []);
 });

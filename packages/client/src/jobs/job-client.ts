@@ -5,7 +5,7 @@ import { toConnectionOptions } from '../connection-options.ts';
 import { FailoverClient } from '../failover-client.ts';
 import { hasHeader, messageFrame, toHeaderList } from '../outgoing-message.ts';
 import { firstOffsetOf, JOB_ID_HEADER, JOB_QUEUE_HEADER } from './job-records.ts';
-import { JobRuns } from './job-runs.ts';
+import { HandlerRuns } from './handler-runs.ts';
 import { JobStates } from './job-states.ts';
 import { StateStream } from './state-stream.ts';
 import { SubmittedJob } from './submitted-job.ts';
@@ -16,7 +16,7 @@ import type { HeaderList } from '../connection/client-connection.ts';
 import type { ClientRuntime } from '../connection-options.ts';
 import type { IncomingMessage } from '../incoming-message.ts';
 import type { JobRunner } from '../job-worker.ts';
-import type { JobRun } from './job-run.ts';
+import type { HandlerRun } from './handler-run.ts';
 
 const SUBMIT_OPTIONS: Record<keyof api.SubmitOptions, true> = { headers: true, delayMs: true, signal: true };
 const UNSCHEDULE_OPTIONS = { destination: true, signal: true } as const;
@@ -36,7 +36,7 @@ const SINGLE_QUEUE = /^\/queue\/(?!.*::)[^,*>]+$/;
 export class JobClient extends FailoverClient implements api.StompClient {
   readonly #runtime: ClientRuntime;
   readonly #heartBeatMs: number;
-  readonly #runs: JobRuns;
+  readonly #runs: HandlerRuns;
   /** By queue. */
   readonly #states = new Map<string, JobStates>();
   /** Withdraw the calls for schedules that have no receipt. */
@@ -47,7 +47,7 @@ export class JobClient extends FailoverClient implements api.StompClient {
     super(uri, options, runtime);
     this.#runtime = runtime;
     this.#heartBeatMs = toConnectionOptions(options, runtime).heartBeatMs;
-    this.#runs = new JobRuns(runtime.clock, (job) => this.#findHandle(job));
+    this.#runs = new HandlerRuns(runtime.clock, (job) => this.#findHandle(job));
   }
 
   async submit<Result>(
@@ -109,7 +109,7 @@ export class JobClient extends FailoverClient implements api.StompClient {
     await super.close(options);
   }
 
-  runOf(job: IncomingMessage): JobRun {
+  runOf(job: IncomingMessage): HandlerRun {
     return this.#runs.runOf(job);
   }
 

@@ -50,7 +50,7 @@ export function applyRecord(status: JobStatus, record: JobRecord): JobStatus {
 }
 
 /** Skips whatever else has been sent to the stream. */
-export function parseRecords(text: string): readonly JobRecord[] {
+export function parseJobRecords(text: string): readonly JobRecord[] {
   try {
     return (JSON.parse(text) as (Partial<JobRecord> | null)[]).filter(
       (record) => typeof record?.id === 'string' && typeof record.state === 'string',

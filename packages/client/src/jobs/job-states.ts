@@ -1,7 +1,7 @@
 import { checkNotAborted } from '../abort.ts';
 import { isTemporaryError, REFUSAL_PAUSE_MS } from '../connection/client-error.ts';
-import { parseRecords } from './job-records.ts';
-import { JobView } from './job-view.ts';
+import { parseJobRecords } from './job-records.ts';
+import { StatusView } from './status-view.ts';
 import { RecordBatches } from './record-batches.ts';
 import type { ReceivedMessage } from '../api.ts';
 import type { HeaderList } from '../connection/client-connection.ts';
@@ -35,7 +35,7 @@ export class JobStates {
   readonly attempts: RecordBatches;
   readonly #events: JobStatesEvents;
   readonly #token: string;
-  #view: JobView | null = null;
+  #view: StatusView | null = null;
   #connection = new AbortController();
   /** The reader of cancellations, and the last batch of `attempts` that has come back to it. */
   #watch: { readonly from: number; readonly reader: Promise<StateReader>; echoed: number } | null = null;
@@ -58,8 +58,8 @@ export class JobStates {
     this.#closeWhenIdle();
   }
 
-  get view(): JobView {
-    if (this.#view === null || this.#view.hasEnded) this.#view = new JobView(this.stream);
+  get view(): StatusView {
+    if (this.#view === null || this.#view.hasEnded) this.#view = new StatusView(this.stream);
     return this.#view;
   }
 
@@ -157,7 +157,7 @@ export class JobStates {
   }
 
   #noteCancellations(message: ReceivedMessage, offset: number): void {
-    for (const { id } of parseRecords(message.text())) this.#cancelled.set(id, offset);
+    for (const { id } of parseJobRecords(message.text())) this.#cancelled.set(id, offset);
     this.#events.cancelled();
     if (this.#cancelled.size < this.#pruneAtSize) return;
     this.#pruneAtSize = 2 * this.#cancelled.size;

@@ -12,7 +12,7 @@ import type { JobRecord } from './job-records.ts';
 import type { JobStates } from './job-states.ts';
 
 /** One attempt at a job. A job without a handle or a time limit gets one only when its handler asks for the signal. */
-export class JobRun {
+export class HandlerRun {
   readonly job: IncomingMessage;
   /** Why it should stop. The first reason counts. */
   reason: StompClientError | HandlerError | null = null;
@@ -53,7 +53,7 @@ const ATTEMPTS = 6;
 const ERROR_CHARACTERS_MAX = 4000;
 
 /** An attempt at a job with a handle. */
-export class RecordedRun extends JobRun {
+export class RecordedRun extends HandlerRun {
   readonly id: string;
   readonly states: JobStates;
   readonly #ports: RecordedRunPorts;

@@ -2,7 +2,7 @@ import { checkMs } from '../check-arguments.ts';
 import { HandlerError, StompClientError } from '../connection/client-error.ts';
 import { messageOfError, toHeaderList } from '../outgoing-message.ts';
 import { CANCELLATION } from './job-records.ts';
-import { JobRun, RecordedRun } from './job-run.ts';
+import { HandlerRun, RecordedRun } from './handler-run.ts';
 import type { WorkOptions } from '../api.ts';
 import type { JobAttempt, JobHandler } from '../client-workers.ts';
 import type { ClientClock } from '../connection/streams.ts';
@@ -16,10 +16,10 @@ type FindHandle = (job: IncomingMessage) => { readonly id: string; readonly stat
 const COMES_AGAIN = 'The broker delivers the job again.';
 
 /** Runs the handlers of a client's `work`, and aborts their signals. */
-export class JobRuns {
+export class HandlerRuns {
   readonly #clock: ClientClock;
   readonly #findHandle: FindHandle;
-  readonly #running = new Set<JobRun>();
+  readonly #running = new Set<HandlerRun>();
   #isClosing = false;
 
   constructor(clock: ClientClock, findHandle: FindHandle) {
@@ -28,9 +28,9 @@ export class JobRuns {
   }
 
   /** The signal of a message that is no running job never aborts. */
-  runOf(job: IncomingMessage): JobRun {
-    if (job.jobRun === null) return this.#add(new JobRun(job));
-    return (job.jobRun ??= new JobRun(job)) as JobRun;
+  runOf(job: IncomingMessage): HandlerRun {
+    if (job.jobRun === null) return this.#add(new HandlerRun(job));
+    return (job.jobRun ??= new HandlerRun(job)) as HandlerRun;
   }
 
   /** @throws StompClientError `misuse` */
@@ -88,20 +88,20 @@ export class JobRuns {
     }
   }
 
-  #add<Run extends JobRun>(run: Run): Run {
+  #add<Run extends HandlerRun>(run: Run): Run {
     run.job.jobRun = run;
     this.#running.add(run);
     this.#abortIfOver(run);
     return run;
   }
 
-  #end(job: IncomingMessage): JobRun | undefined {
-    const run = (job.jobRun ??= undefined) as JobRun | undefined;
+  #end(job: IncomingMessage): HandlerRun | undefined {
+    const run = (job.jobRun ??= undefined) as HandlerRun | undefined;
     if (run !== undefined) this.#running.delete(run);
     return run;
   }
 
-  #abortIfOver(run: JobRun): void {
+  #abortIfOver(run: HandlerRun): void {
     const { job } = run;
     if (this.#isClosing)
       run.abort(new StompClientError('closed', 'the client has closed during the job', undefined, COMES_AGAIN));

@@ -1,6 +1,13 @@
 import { Backlog } from '../backlog.ts';
 import { NO_HEADERS } from '../outgoing-message.ts';
-import { applyRecord, firstOffsetOf, isFinalStatus, isFirstRecord, parseRecords, UNKNOWN_JOB } from './job-records.ts';
+import {
+  applyRecord,
+  firstOffsetOf,
+  isFinalStatus,
+  isFirstRecord,
+  parseJobRecords,
+  UNKNOWN_JOB,
+} from './job-records.ts';
 import { shareRuns } from './state-stream.ts';
 import type { JobStatus, ReceivedMessage } from '../api.ts';
 import type { JobRecord } from './job-records.ts';
@@ -35,7 +42,7 @@ const AHEAD_BYTES_MAX = RECENT_BYTES_MAX / 2;
  * The states of a queue's jobs, for all handles of a client. One reader follows the end of the stream, and remembers the
  * recent jobs. Calls for other jobs share a search, which starts at the lowest of their first offsets.
  */
-export class JobView {
+export class StatusView {
   /** It may have missed records, so its users need another one. */
   hasEnded = false;
   readonly #stream: StateStream;
@@ -211,7 +218,7 @@ function newJob(id: string, status: JobStatus | null = UNKNOWN_JOB): KnownJob {
 }
 
 function parseMessage(message: ReceivedMessage, offset: number): StateMessage {
-  const records = parseRecords(message.text());
+  const records = parseJobRecords(message.text());
   return { offset, records, bytesEach: Math.ceil(message.body.length / records.length) };
 }
 
