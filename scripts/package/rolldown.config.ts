@@ -26,18 +26,17 @@ const shared = { platform: 'node', resolve: { alias: packageSources(process.cwd(
 
 /**
  * In Node.js, `lockstep/client/jobs` is `lockstep/client`. A bundler with conditions of its own lacks `module`, and arrives
- * at these files too. It obeys the field `browser`, which test runners with the condition `browser` ignore.
+ * at these files too. For their imports, it obeys the field `browser`, which test runners with the condition `browser` ignore.
  */
 const clientFiles = {
-  'client-jobs.js': "export * from './client.js';\n",
-  'client-jobs.cjs': "'use strict';\nmodule.exports = require('./client.cjs');\n",
+  'client-jobs-bundle.cjs': "'use strict';\nmodule.exports = require('./client-bundle.cjs');\n",
   'client-jobs.d.ts': "export * from './client.cjs';\n",
   'client-jobs.d.cts': "export * from './client.cjs';\n",
   'package.json': JSON.stringify({
     type: 'module',
     browser: Object.fromEntries(
       ['client', 'client-jobs'].flatMap((name) =>
-        ['js', 'cjs'].map((ending) => [`./${name}.${ending}`, `../browser/${name}.js`]),
+        ['.cjs', '-bundle.cjs'].map((ending) => [`./${name}${ending}`, `../browser/${name}.js`]),
       ),
     ),
   }),
@@ -53,10 +52,12 @@ const entryFiles: Plugin = {
     for (const file of Object.values(files)) {
       if (file.type !== 'chunk') continue;
       const assignments = file.exports.map((name) => `exports.${name} = bundle.${name};\n`).join('');
-      const commonJs = `'use strict';\nconst bundle = require('./${file.fileName}');\n${assignments}`;
-      const esModule = `export { ${file.exports.join(', ')} } from './${file.name}.cjs';\n`;
-      this.emitFile({ type: 'asset', fileName: `${file.name}.cjs`, source: commonJs });
-      this.emitFile({ type: 'asset', fileName: `${file.name}.js`, source: esModule });
+      for (const name of file.name === 'client' ? ['client', 'client-jobs'] : [file.name]) {
+        const commonJs = `'use strict';\nconst bundle = require('./${name}-bundle.cjs');\n${assignments}`;
+        const esModule = `export { ${file.exports.join(', ')} } from './${name}.cjs';\n`;
+        this.emitFile({ type: 'asset', fileName: `${name}.cjs`, source: commonJs });
+        this.emitFile({ type: 'asset', fileName: `${name}.js`, source: esModule });
+      }
       if (file.name !== 'client') continue;
       for (const [fileName, source] of Object.entries(clientFiles)) this.emitFile({ type: 'asset', fileName, source });
     }
