@@ -5,7 +5,7 @@ import { toConnectionOptions } from '../connection-options.ts';
 import { FailoverClient } from '../failover-client.ts';
 import { hasHeader, messageFrame, toHeaderList } from '../outgoing-message.ts';
 import { firstOffsetOf, JOB_ID_HEADER, JOB_QUEUE_HEADER } from './job-records.ts';
-import { JobRuns } from './job-runs.ts';
+import { HandlerRuns } from './handler-runs.ts';
 import { JobStates } from './job-states.ts';
 import { StateStream } from './state-stream.ts';
 import { SubmittedJob } from './submitted-job.ts';
@@ -16,12 +16,11 @@ import type { HeaderList } from '../connection/client-connection.ts';
 import type { ClientRuntime } from '../connection-options.ts';
 import type { IncomingMessage } from '../incoming-message.ts';
 import type { JobRunner } from '../job-worker.ts';
-import type { JobHandle, ScheduleOptions, SubmitOptions } from './job-api.ts';
-import type { JobRun } from './job-run.ts';
+import type { HandlerRun } from './handler-run.ts';
 
-const SUBMIT_OPTIONS: Record<keyof SubmitOptions, true> = { headers: true, delayMs: true, signal: true };
+const SUBMIT_OPTIONS: Record<keyof api.SubmitOptions, true> = { headers: true, delayMs: true, signal: true };
 const UNSCHEDULE_OPTIONS = { destination: true, signal: true } as const;
-const SCHEDULE_OPTIONS: Record<keyof ScheduleOptions, true> = {
+const SCHEDULE_OPTIONS: Record<keyof api.ScheduleOptions, true> = {
   ...UNSCHEDULE_OPTIONS,
   body: true,
   cron: true,
@@ -30,13 +29,14 @@ const SCHEDULE_OPTIONS: Record<keyof ScheduleOptions, true> = {
   headers: true,
 };
 /** One queue, by the name that its messages have. */
+// oxlint-disable-next-line lockstep/no-destination-literals -- the client has no `kernel`
 const SINGLE_QUEUE = /^\/queue\/(?!.*::)[^,*>]+$/;
 
 /** The whole client: it adds handles, signals and schedules, and tests its connection after a freeze. */
 export class JobClient extends FailoverClient implements api.StompClient {
   readonly #runtime: ClientRuntime;
   readonly #heartBeatMs: number;
-  readonly #runs: JobRuns;
+  readonly #runs: HandlerRuns;
   /** By queue. */
   readonly #states = new Map<string, JobStates>();
   /** Withdraw the calls for schedules that have no receipt. */
@@ -47,14 +47,14 @@ export class JobClient extends FailoverClient implements api.StompClient {
     super(uri, options, runtime);
     this.#runtime = runtime;
     this.#heartBeatMs = toConnectionOptions(options, runtime).heartBeatMs;
-    this.#runs = new JobRuns(runtime.clock, (job) => this.#findHandle(job));
+    this.#runs = new HandlerRuns(runtime.clock, (job) => this.#findHandle(job));
   }
 
   async submit<Result>(
     queue: string,
     body: api.MessageContent | object,
-    options: SubmitOptions = {},
-  ): Promise<JobHandle<Result>> {
+    options: api.SubmitOptions = {},
+  ): Promise<api.JobHandle<Result>> {
     this.#checkQueue('submit', queue);
     checkKnownOptions('submit', options, SUBMIT_OPTIONS);
     const { signal } = options;
@@ -78,14 +78,14 @@ export class JobClient extends FailoverClient implements api.StompClient {
     return new SubmittedJob(id, () => this.#holdStates(queue));
   }
 
-  job<Result>(queue: string, id: string): JobHandle<Result> {
+  job<Result>(queue: string, id: string): api.JobHandle<Result> {
     this.#checkQueue('job', queue);
     if (typeof id !== 'string')
       throw new StompClientError('misuse', `job: the id must be a string, not ${describeValue(id)}`);
     return new SubmittedJob(id, () => this.#holdStates(queue));
   }
 
-  async schedule(name: string, options: ScheduleOptions): Promise<void> {
+  async schedule(name: string, options: api.ScheduleOptions): Promise<void> {
     checkKnownOptions('schedule', options, SCHEDULE_OPTIONS);
     const { body = '', cron, timeZone, periodMs } = options;
     if ((cron === undefined) === (periodMs === undefined) || (cron === undefined && timeZone !== undefined))
@@ -97,7 +97,7 @@ export class JobClient extends FailoverClient implements api.StompClient {
     await this.#changeSchedule('schedule', name, options, body, headers);
   }
 
-  async unschedule(name: string, options: Pick<ScheduleOptions, 'destination' | 'signal'>): Promise<void> {
+  async unschedule(name: string, options: Pick<api.ScheduleOptions, 'destination' | 'signal'>): Promise<void> {
     checkKnownOptions('unschedule', options, UNSCHEDULE_OPTIONS);
     await this.#changeSchedule('unschedule', name, options, '', []);
   }
@@ -109,7 +109,7 @@ export class JobClient extends FailoverClient implements api.StompClient {
     await super.close(options);
   }
 
-  runOf(job: IncomingMessage): JobRun {
+  runOf(job: IncomingMessage): HandlerRun {
     return this.#runs.runOf(job);
   }
 
@@ -176,7 +176,7 @@ export class JobClient extends FailoverClient implements api.StompClient {
   async #changeSchedule(
     call: 'schedule' | 'unschedule',
     name: string,
-    { destination, signal }: Pick<ScheduleOptions, 'destination' | 'signal'>,
+    { destination, signal }: Pick<api.ScheduleOptions, 'destination' | 'signal'>,
     body: api.MessageContent | object,
     headers: HeaderList,
   ): Promise<void> {
@@ -202,5 +202,6 @@ export class JobClient extends FailoverClient implements api.StompClient {
 
 /** A MESSAGE names its queue as the SUBSCRIBE has. */
 function bareNameOf(queue: string): string {
+  // oxlint-disable-next-line lockstep/no-destination-literals -- the client has no `kernel`
   return queue.replace(/^(?:\/amq)?\/queue\//, '');
 }

@@ -1,5 +1,5 @@
 /** The format of a job's states. Each message of a queue's state stream is a JSON array of records (ADR 0051). */
-import type { JobStatus } from './job-api.ts';
+import type { JobStatus } from '../api.ts';
 
 export interface JobRecord extends Omit<JobStatus, 'state'> {
   readonly id: string;
@@ -50,7 +50,7 @@ export function applyRecord(status: JobStatus, record: JobRecord): JobStatus {
 }
 
 /** Skips whatever else has been sent to the stream. */
-export function parseRecords(text: string): readonly JobRecord[] {
+export function parseJobRecords(text: string): readonly JobRecord[] {
   try {
     return (JSON.parse(text) as (Partial<JobRecord> | null)[]).filter(
       (record) => typeof record?.id === 'string' && typeof record.state === 'string',
