@@ -1,3 +1,4 @@
+import { Fifo } from '@lockstep/core';
 import type { Effect, StoredDelivery } from '@lockstep/core';
 import type { SessionId } from '@lockstep/kernel';
 import type { PayloadRead } from '@lockstep/raft-log';
@@ -15,9 +16,6 @@ export interface WaitingEffect {
   /** The record of a stored delivery, once it has been read. */
   record: PayloadRead | null;
 }
-
-/** Number of removed effects at the front of the queue before it is compacted. */
-const compactionMin = 1024;
 
 /**
  * The remaining effects of one session, in order. A message waits for its record, or until the `OutputPool` has room
@@ -38,10 +36,9 @@ export class SessionOutbox implements WatchedSession {
   unreadSinceMs: number = Infinity;
   /** The session has ended and gets no more effects. */
   hasEnded = false;
-  #queue: WaitingEffect[] = [];
-  #head = 0;
-  /** The records of all effects before this index have been requested. */
-  #requestedEnd = 0;
+  #queue = new Fifo<WaitingEffect>();
+  /** The records of this many effects at the front have been requested. */
+  #requested = 0;
 
   constructor(session: SessionId, endpoint: SessionEndpoint, sinceMs: number) {
     this.sinceMs = sinceMs;
@@ -50,12 +47,12 @@ export class SessionOutbox implements WatchedSession {
   }
 
   get isWaiting(): boolean {
-    return this.#head < this.#queue.length;
+    return this.#queue.size > 0;
   }
 
   /** The effects that wait here, and the messages that the client has not settled. */
   get unsettled(): number {
-    return this.#queue.length - this.#head + (this.endpoint.unacknowledged ?? 0);
+    return this.#queue.size + (this.endpoint.unacknowledged ?? 0);
   }
 
   push(effect: SessionEffect): void {
@@ -64,32 +61,25 @@ export class SessionOutbox implements WatchedSession {
 
   /** The first waiting effect. */
   get first(): WaitingEffect | undefined {
-    return this.#queue[this.#head];
+    return this.#queue.peek();
   }
 
   shift(): void {
-    this.#head++;
-    if (this.#requestedEnd < this.#head) this.#requestedEnd = this.#head;
-    if (this.#head === this.#queue.length) this.clear();
-    else if (this.#head > compactionMin && this.#head * 2 > this.#queue.length) {
-      this.#queue = this.#queue.slice(this.#head);
-      this.#requestedEnd -= this.#head;
-      this.#head = 0;
-    }
+    this.#queue.shift();
+    if (this.#requested > 0) this.#requested--;
   }
 
   /** The first effect whose record has not been requested. */
   get nextToRequest(): WaitingEffect | undefined {
-    return this.#queue[this.#requestedEnd];
+    return this.#queue.at(this.#requested);
   }
 
   markRequested(): void {
-    this.#requestedEnd++;
+    this.#requested++;
   }
 
   clear(): void {
-    this.#queue.length = 0;
-    this.#head = 0;
-    this.#requestedEnd = 0;
+    this.#queue = new Fifo();
+    this.#requested = 0;
   }
 }
