@@ -41,7 +41,8 @@ async function receive(clients: readonly StageClient[], count: number): Promise<
 async function judge(clients: readonly StageClient[], wanted: number, messages: number): Promise<Outcome> {
   await receive(clients, messages);
   const lost = wanted - clients.filter(({ isClosed }) => !isClosed).length;
-  const note = `${lost} of ${wanted} clients closed, ${received(clients)} of ${messages} messages`;
+  const error = clients.find((client) => client.error !== null)?.error;
+  const note = `${lost} of ${wanted} clients closed${error ? ` (${error})` : ''}, ${received(clients)} of ${messages} messages`;
   return { note, isFault: lost > 0 || received(clients) < messages };
 }
 

@@ -36,13 +36,13 @@ const sendBufferBytesMax = (): number => Number(readFileSync('/proc/sys/net/ipv4
 export class ClientSocket {
   readonly #tcp: Socket;
   readonly #stream: Socket | WebSocket;
-  readonly #ports: { readonly own: number; readonly node: number };
+  readonly #ports: { own: number; readonly node: number };
   #rest = '';
   #isClosed = false;
 
   private constructor(tcp: Socket, { port, isWebSocket, ca, onFrame }: ClientSocketOptions) {
     this.#tcp = tcp;
-    this.#ports = { own: tcp.localPort!, node: port };
+    this.#ports = { own: 0, node: port };
     const socket = ca === undefined ? tcp : connectTls({ socket: tcp, host: '127.0.0.1', ca });
     const createConnection = (): Socket => socket;
     this.#stream = isWebSocket ? new WebSocket(`ws://127.0.0.1:${port}/`, 'v12.stomp', { createConnection }) : socket;
@@ -60,8 +60,10 @@ export class ClientSocket {
   /** Rejects if the connection or the WebSocket handshake fails. */
   static async open(options: ClientSocketOptions): Promise<ClientSocket> {
     const tcp = connect({ host: '127.0.0.1', port: options.port, noDelay: true });
-    await once(tcp, 'connect');
+    // The HTTP client of Node.js 24 refuses a connected socket with unread input, such as the node's TLS handshake.
     const socket = new ClientSocket(tcp, options);
+    await once(tcp, 'connect');
+    socket.#ports.own = tcp.localPort!;
     if (options.isWebSocket) await once(socket.#stream, 'open');
     return socket;
   }
