@@ -57,8 +57,7 @@ export function storeAlarms(usage: StoreUsage): readonly AlarmCondition[] {
   }
   if (refusing.has('heap-full') || heapRatio > warningShare) {
     const reason = `queues, streams or subscriptions take ${Math.floor(heapRatio * 100)}% of their share of the heap; new ones are refused at 100%`;
-    const remedy =
-      'delete those that are not needed, or give all nodes a larger heap (NODE_OPTIONS=--max-old-space-size=MIB)';
+    const remedy = 'delete those that are not needed, or give all nodes more memory (docs/operate/sizing.md#memory)';
     findings.push({
       code: 'heap-full',
       severity: refusing.has('heap-full') || heapRatio > 0.99 ? 'critical' : 'warning',
