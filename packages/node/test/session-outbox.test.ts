@@ -1,5 +1,5 @@
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
+// oxlint-disable-next-line import/no-nodejs-modules -- it counts objects of this process, and touches nothing outside
+import { queryObjects } from 'node:v8';
 
 import type { SessionId } from '@lockstep/kernel';
 import t from 'tap';
@@ -8,25 +8,17 @@ import { SessionOutbox } from '../src/session-outbox.ts';
 import type { SessionEffect } from '../src/session-outbox.ts';
 import { Endpoint } from './runner-bench.ts';
 
-const recordBytes = 200 * 2 ** 20;
-
-function weighBuffers(): number {
-  setFlagsFromString('--expose-gc');
-  // The second collection waits until the first has freed the buffers.
-  runInNewContext('gc(); gc()');
-  return process.memoryUsage().arrayBuffers;
-}
+class CountedRecord extends Uint8Array {}
 
 t.test('an outbox frees the record of a delivered message while others wait', async (t) => {
   const outbox = new SessionOutbox('s' as SessionId, new Endpoint(Number), 0);
-  const addStored = (bytes: number): void => {
+  const addStored = (): void => {
     outbox.push({ type: 'deliverStored' } as SessionEffect);
-    outbox.nextToRequest!.record = new Uint8Array(bytes);
+    outbox.nextToRequest!.record = new CountedRecord(1);
     outbox.markRequested();
   };
-  [recordBytes, 1].forEach(addStored);
-  const before = weighBuffers();
+  addStored();
+  addStored();
   outbox.shift();
-  t.ok(before - weighBuffers() > 0.9 * recordBytes);
-  t.equal(outbox.unsettled, 1);
+  t.same([queryObjects(CountedRecord, { format: 'count' }), outbox.unsettled], [1, 1]);
 });
