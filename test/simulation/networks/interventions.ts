@@ -44,7 +44,9 @@ function release({ brokers, random, watch }: NetworkStage): (() => void) | null 
   if (master === null || down.length === 0) return null;
   const { name } = down.find(({ bound }) => bound > 0) ?? random.pick(down);
   const series = master.broker.replica.state.links.bound.get(name)?.series;
-  if (series !== undefined) watch.release(series.id, series.settled);
+  // A second release says that the link never returns.
+  if (series === undefined) return null;
+  watch.release(series.id, series.settled);
   return master.services.nodeLinks.release(name) ? () => {} : null;
 }
 

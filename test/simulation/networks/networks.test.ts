@@ -20,6 +20,8 @@ const drawn: readonly NetworkOptions[] = [
   { seed: 204 },
   // A repair reported no loss, although another broker had not received the lost topic message.
   { seed: 220 },
+  // A released link returned, and the filter of its twin had stopped messages meanwhile.
+  { seed: 100_612 },
   // Two restores of one backup took the same incarnation, because the clock was behind.
   { seed: 8_123_016 },
 ];

@@ -58,8 +58,8 @@ export class LinkRoutes {
     return this.#routes;
   }
 
-  hasLink(name: string): boolean {
-    return this.#routes.has(routeKeyOf({ kind: 'own', name, host: '' }));
+  ofLink(name: string): LinkRoute | undefined {
+    return this.#routes.get(routeKeyOf({ kind: 'own', name, host: '' }));
   }
 
   ofBroker(name: string, host: string): LinkRoute | undefined {

@@ -29,9 +29,15 @@ export function linkOfReceived(port: LinkPort, id: SeriesId, isKnown: (link: str
   return isKnown(hosted) || port.bound(hosted) !== null ? hosted : incomingLinkName(seriesWithoutHost(id));
 }
 
+/** Whether the link counts as a way for topics in a network that has filters. */
+export function affectsFilters({ forwards: { routes } }: LinkPort, link: string): boolean {
+  const route = routes.ofLink(link);
+  return route !== undefined && routes.hasFilters(route.host);
+}
+
 /**
  * Links that have not been opened in this mastership: those of other brokers that have not connected, and removed ones
- * to which messages are bound. `sinceMs`: when the mastership began.
+ * that have messages or affect filters. `sinceMs`: when the mastership began.
  */
 export function absentLinks(
   port: LinkPort,
@@ -40,14 +46,16 @@ export function absentLinks(
 ): readonly LinkDetails[] {
   const names = new Set<string>();
   for (const name of port.boundLinks()) if (isIncomingLink(name) || (port.bound(name)?.size ?? 0) > 0) names.add(name);
+  for (const { kind, name } of port.forwards.routes.all.values())
+    if (kind === 'own' && affectsFilters(port, name)) names.add(name);
   for (const { id, ended } of port.receivedSeries())
     // The other series came over this broker's own links, or over those to other products.
     if (!ended && !isIncomingLink(id.link) && !id.broker.includes(':')) names.add(linkOfReceived(port, id, isKnown));
   return [...names]
     .filter((name) => !isKnown(name))
     .map((name) => {
-      const series = port.bound(name);
-      const peer = series?.peer.broker ?? name.slice(0, name.indexOf(separator));
+      const [series, route] = [port.bound(name), port.forwards.routes.ofLink(name)];
+      const peer = series?.peer.broker ?? route?.exits[0]!.peer ?? name.slice(0, name.indexOf(separator));
       return {
         name,
         state: 'waiting',

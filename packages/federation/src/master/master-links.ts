@@ -29,6 +29,7 @@ import { MessageRouter } from '../routing/message-router.ts';
 import { noteRoutes } from '../routing/route-notes.ts';
 import {
   absentLinks,
+  affectsFilters,
   isIncomingLink,
   linkOfReceived,
   linkRefusals,
@@ -270,7 +271,8 @@ export class MasterLinks {
       if (!this.#port.propose({ type: 'endSeries', series: series.id, received: series.settled, refused: [] }))
         return false;
     }
-    if (isIncomingLink(link) || !this.#links.has(link))
+    // The link may return, and be the only way around a filter. So it counts until it is released again.
+    if (isIncomingLink(link) ? series === null || !affectsFilters(this.#port, link) : !this.#links.has(link))
       this.#port.forwards.noteRoute({ kind: 'own', name: link, host: defaultHost, exits: [] });
     this.#announceLinks();
     if (!isIncomingLink(link)) return true;

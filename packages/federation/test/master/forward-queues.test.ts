@@ -232,6 +232,24 @@ t.test('a broker that joins late leaves it to the hub whether an absent branch l
   t.equal(bodiesAt(b), '1');
 });
 
+t.test('a link that another broker opens is a way around a filter until its second release', async (t) => {
+  const [net, a] = start('ab', (one) => {
+    one.link('a', 'b', withoutPrivate);
+    one.link('b', 'a', { name: 'b/open' });
+  });
+  cut(net, 'b/open');
+  const depths = [1, 2].map(() => {
+    a.links!.release('b/open');
+    a.publish('/topic/private.x', 'private');
+    net.run();
+    return [depthAt(a), a.links!.details.some(({ name }) => name === 'b/open')];
+  });
+  t.same(depths, [
+    [1, true],
+    [0, false],
+  ]);
+});
+
 t.test('a backlog of an earlier level is sent as before, and gets accounts and filters with level 7', async (t) => {
   const [net, a, b] = start('ab', (one) => one.link('a', 'b', withoutPrivate), 6);
   a.publish('/topic/t', '1');

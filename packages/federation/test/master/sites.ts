@@ -361,7 +361,7 @@ export class Net {
   }
 
   link(from: string, to: string, options: Partial<BrokerLink> = {}): void {
-    const name = `${from}-${to}`;
+    const { name = `${from}-${to}` } = options;
     this.#ends.set(name, [this.at(from), this.at(to)]);
     this.at(from).plans.push({ ...plainLink, ...options, name });
     this.at(to).plans.push({ ...plainLink, ...options, name, connects: false });

@@ -199,7 +199,9 @@ export class ReplicatedLinkState {
 
   /** False: `routes` lack a link that has not connected since the upgrade to feature level 7. */
   hasAllLinks(routes: LinkRoutes): boolean {
-    return [...this.bound].every(([link, { series }]) => routes.hasLink(link) || isRemovalSeries(series.id));
+    return [...this.bound].every(
+      ([link, { series }]) => routes.ofLink(link) !== undefined || isRemovalSeries(series.id),
+    );
   }
 
   #interestedIn(destination: string): readonly string[] {
