@@ -3,25 +3,21 @@ import t from 'tap';
 
 import { Fifo } from '../../src/model/fifo.ts';
 
+/** The counts lead to both sides of the border of a block. */
+const step = fc.tuple(fc.constantFrom('push', 'shift', 'pop'), fc.constantFrom(1, 2, 100, 255, 256, 257, 600));
+
 t.test('a queue behaves like an array', async (t) => {
-  const run = fc.tuple(fc.constantFrom('push', 'shift', 'pop'), fc.constantFrom(1, 2, 70, 150));
-  fc.assert(
-    fc.property(fc.array(run, { maxLength: 20 }), (runs) => {
-      const fifo = new Fifo<number>();
-      const items: number[] = [];
-      let next = 0;
-      for (const [step, count] of runs) {
-        for (let i = 0; i < count; i++) {
-          if (step === 'push') fifo.push((items[items.length] = next++));
-          else if (fifo[step]() !== items[step]()) return false;
-          const { length } = items;
-          const found = [fifo.size, fifo.peek(), fifo.at(0), fifo.at(1), fifo.at(length - 1), fifo.at(length)];
-          const expected = [length, items[0], items[0], items[1], items.at(-1), undefined];
-          if (found.some((value, at) => value !== expected[at])) return false;
-        }
+  const behavesAlike = fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
+    const [fifo, array] = [new Fifo<number>(), [] as number[]];
+    let next = 0;
+    return steps.every(([operation, count]) => {
+      for (let i = 0; i < count; i++) {
+        if (operation === 'push') fifo.push(array[array.push(next++) - 1]!);
+        else if (fifo[operation]() !== array[operation]()) return false;
       }
-      return true;
-    }),
-  );
-  t.pass();
+      const hasSameEnds = fifo.peek() === array[0] && fifo.at(array.length) === undefined;
+      return hasSameEnds && fifo.size === array.length && array.every((item, i) => fifo.at(i) === item);
+    });
+  });
+  t.doesNotThrow(() => fc.assert(behavesAlike));
 });
