@@ -32,7 +32,7 @@ async function countCalls(event: () => Promise<void>): Promise<number> {
 }
 
 // With a policy, the nodes also check for alarms and keep a history.
-const stage = await TurnStage.start(3, [{ match: '/topic/other', retain: 1 }], false);
+const stage = await TurnStage.start(3, [{ match: '/topic/other', retain: 1 }]);
 const producer = await stage.connect(stage.master);
 await stage.pass(5000);
 

@@ -59,11 +59,7 @@ export class TurnStage {
   #work = { longestTurn: 0, total: 0 };
 
   /** `policies`: entries of `destinations`. With them, the nodes also check for alarms and keep a history. */
-  static async start(
-    nodes: number,
-    policies: readonly object[] = [],
-    checksInvariants: boolean = true,
-  ): Promise<TurnStage> {
+  static async start(nodes: number, policies: readonly object[] = []): Promise<TurnStage> {
     const stage = new TurnStage();
     const { world } = stage;
     const names = ['n1', 'n2', 'n3'].slice(0, nodes) as NodeId[];
@@ -84,7 +80,7 @@ export class TurnStage {
       );
       const journal = { ...options.journal, cacheBytes: 64 * mebibyte };
       const monitoring = policies.length > 0 && { alarms: { finders: [], lookups: () => [] } };
-      return BrokerNode.start({ ...options, limits, journal, destinations, checksInvariants, ...monitoring });
+      return BrokerNode.start({ ...options, limits, journal, destinations, ...monitoring });
     });
     stage.nodes.push(...(await stage.finish(Promise.all(starts))));
     await stage.until('a master', () => stage.nodes.every((node) => node.readiness().ready));
