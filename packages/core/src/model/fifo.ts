@@ -5,7 +5,8 @@ const blockLength = 256;
  * shrink late, and the backlogs of all subscribers of a topic would do that at the same moment.
  */
 export class Fifo<T> {
-  #first: (T | undefined)[] = [];
+  /** It begins with one place: most queues of clients never need more, and an empty array would grow to 17. */
+  #first: (T | undefined)[] = [undefined];
   /** The further blocks. */
   #later: (T | undefined)[][] | null = null;
   #head = 0;
