@@ -250,6 +250,7 @@ t.test('a send without a connection rejects after the timeout in the URI', async
   const client = await bench.connect('failover:(tcp://one:61613)?timeout=3000');
   bench.world.host('one').kill();
   await bench.until(() => !client.isConnected);
+  bench.world.host('client').clock.timerDelayMs = 0;
   const fromMs = bench.nowMs;
   await bench.run(() => t.rejects(client.send('/queue/a', 'x'), { code: 'timeout', advice: /had no effect/ }));
   t.equal(Math.round(bench.nowMs - fromMs), 3000);

@@ -14,7 +14,7 @@ import { Nodes } from './pages/nodes.tsx';
 import { Overview } from './pages/overview.tsx';
 import { QueuePage } from './pages/queue/queue-page.tsx';
 import { Queues } from './pages/queues.tsx';
-import { Schedules } from './pages/schedules.tsx';
+import { SchedulesPage } from './pages/schedules.tsx';
 import { Permissions, Policies } from './pages/settings/patterns.tsx';
 import { Revisions } from './pages/settings/revisions.tsx';
 import { Users } from './pages/settings/users.tsx';
@@ -37,7 +37,7 @@ const pages: Readonly<Record<string, () => JSX.Element>> = {
   exchanges: ExchangesPage,
   topics: Topics,
   subscriptions: Subscriptions,
-  schedules: Schedules,
+  schedules: SchedulesPage,
   connections: Connections,
   links: LinksPage,
   users: Users,

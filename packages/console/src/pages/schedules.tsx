@@ -89,7 +89,7 @@ const columns: readonly Column<JobView>[] = [
 ];
 
 /** Shows the schedules of the virtual host. */
-export function Schedules(): JSX.Element {
+export function SchedulesPage(): JSX.Element {
   const resource = useResource<readonly JobView[]>('api/v1/jobs', 5000);
   const { value } = resource;
   return (

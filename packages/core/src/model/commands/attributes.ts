@@ -101,6 +101,7 @@ function readDuplicateId(input: ByteReader, id: ByteRange | null): string {
 function readFields(input: ByteReader, flags: number, id: ByteRange | null): MessageAttributes {
   assert(flags <= allFields, `a message has the unknown attributes ${flags}`);
   const has = (one: number): boolean => (flags & one) !== 0;
+  assert(has(field.schedule) || !has(field.scheduleName), 'only a schedule has a name');
   const priority = has(field.priority) ? input.byte() : null;
   assert(priority === null || priority <= priorityMax, `a message has the priority ${priority}`);
   return {
