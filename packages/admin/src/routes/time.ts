@@ -2,7 +2,6 @@ import { z } from 'zod';
 import type { ClockView, JobView } from '@lockstep/node';
 
 import { timestampSchema, nodeIdSchema, missingMembersHeader, sendOutcome } from '../answers.ts';
-import { refuseCrossOriginRequests, requireJson } from '../guards.ts';
 import { inputOf } from '../inputs.ts';
 import type { TypedServer } from '../typed-server.ts';
 
@@ -67,16 +66,13 @@ export function addTimeRoutes(server: TypedServer): void {
     return reply.send(answer.items);
   });
 
-  server.post(
-    '/api/v1/clocks',
-    { preValidation: [refuseCrossOriginRequests, requireJson], schema: setTime },
-    async ({ body, node }, reply) => sendOutcome(reply, await node.services.clocks.set(body)),
+  server.post('/api/v1/clocks', { schema: setTime }, async ({ body, node }, reply) =>
+    sendOutcome(reply, await node.services.clocks.set(body)),
   );
 
   server.get('/api/v1/jobs', { schema: listJobs }, ({ node }) => node.services.jobs.list());
 
-  const options = { preValidation: refuseCrossOriginRequests, schema: removeJob };
-  server.delete('/api/v1/jobs/:id', options, async ({ params: { id }, node }, reply) =>
+  server.delete('/api/v1/jobs/:id', { schema: removeJob }, async ({ params: { id }, node }, reply) =>
     sendOutcome(reply, await node.services.jobs.remove(id)),
   );
 }
