@@ -39,7 +39,9 @@ export class HandlerRuns {
     if (timeoutMs !== Infinity) checkMs('work', 'timeoutMs', timeoutMs, 1);
     const call = timeoutMs === Infinity ? handler : (job: IncomingMessage) => this.#limit(handler, job, timeoutMs);
     const given = toHeaderList(options.headers).find(([name]) => name === 'max-deliveries');
-    const lastAttempt = attempts ?? (given === undefined ? null : Number(given[1]) || Infinity);
+    // With one attempt, the broker is told no limit, and repeats a job that its handler returns.
+    const counted = attempts === 1 ? undefined : attempts;
+    const lastAttempt = counted ?? (given === undefined ? null : Number(given[1]) || Infinity);
     return async (job) => {
       job.jobRun = null;
       const handle = this.#findHandle(job);

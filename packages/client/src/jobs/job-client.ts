@@ -57,7 +57,7 @@ export class JobClient extends FailoverClient implements api.StompClient {
   ): Promise<api.JobHandle<Result>> {
     this.#checkQueue('submit', queue);
     checkKnownOptions('submit', options, SUBMIT_OPTIONS);
-    const { signal } = options;
+    const { signal, delayMs } = options;
     const given = toHeaderList(options.headers);
     if (hasHeader(given, 'duplicate-id') || hasHeader(given, '_AMQ_DUPL_ID')) {
       const message = "submit: leave out the header 'duplicate-id', because a duplicate's handle would wait for ever";
@@ -67,7 +67,7 @@ export class JobClient extends FailoverClient implements api.StompClient {
     const frame = messageFrame(queue, body, { ...options, headers: given }, key, this.broker);
     checkNotAborted(signal);
     const id = await abortable(
-      this.#addRecord(queue, key),
+      this.#addRecord(queue, delayMs ? `${key}-${Math.ceil(this.#runtime.wallMs() + delayMs)}` : key),
       signal,
       (reason) => new StompClientError('aborted', 'the call was aborted', reason),
     );

@@ -17,10 +17,18 @@ export const CANCELLATION: NonNullable<JobStatus['error']> = Object.freeze({
   code: 'cancelled',
 });
 
+/** The id of a job: an offset, a random key and, if it has a delay, the time at which it is due. */
+const JOB_ID = /^(\d{1,16})-\w{1,32}(?:-(\d{1,16}))?$/;
+
 /** No record of the job has a lower offset. Null: this is no id of a job. */
 export function firstOffsetOf(id: string): number | null {
-  const offset = Number(/^(\d{1,16})-\w{1,32}$/.exec(id)?.[1]);
+  const offset = Number(JOB_ID.exec(id)?.[1]);
   return Number.isSafeInteger(offset) ? offset : null;
+}
+
+/** In milliseconds since 1970. 0: the job has no delay. */
+export function dueTimeOf(id: string): number {
+  return Number(JOB_ID.exec(id)?.[2] ?? 0);
 }
 
 export function isFirstRecord({ state, attempt }: JobRecord): boolean {

@@ -1,6 +1,6 @@
 import { checkNotAborted } from '../abort.ts';
 import { isTemporaryError, REFUSAL_PAUSE_MS } from '../connection/client-error.ts';
-import { parseJobRecords } from './job-records.ts';
+import { dueTimeOf, parseJobRecords } from './job-records.ts';
 import { StatusView } from './status-view.ts';
 import { RecordBatches } from './record-batches.ts';
 import type { ReceivedMessage } from '../api.ts';
@@ -24,13 +24,15 @@ const IDLE_MS = 30_000;
 const ECHO_MS = 5000;
 /** How often a result is offered to a stream that is full. */
 const OFFERS_MAX = 60;
+/** A cancellation is repeated this long before its job is due. The clocks of producer and broker may differ by less. */
+const REMINDER_LEAD_MS = 60_000;
 
 /** What one client does with the state stream of one queue. */
 export class JobStates {
   readonly stream: StateStream;
   /** First records and cancellations are repeated after a fail-over. */
   readonly additions: RecordBatches;
-  readonly cancellations: RecordBatches;
+  readonly #cancellations: RecordBatches;
   /** A worker's records end with their connection, like its jobs. Later, they could follow those of another worker. */
   readonly attempts: RecordBatches;
   readonly #events: JobStatesEvents;
@@ -53,7 +55,7 @@ export class JobStates {
     this.#events = events;
     this.#token = stream.runtime.createId();
     this.additions = new RecordBatches(clock, (body) => this.#send(body));
-    this.cancellations = new RecordBatches(clock, (body) => this.#send(body, [[CANCELS, 'true']]));
+    this.#cancellations = new RecordBatches(clock, (body) => this.#send(body, [[CANCELS, 'true']]));
     this.attempts = new RecordBatches(clock, (body, batch) => this.#sendAttempts(body, batch));
     this.#closeWhenIdle();
   }
@@ -75,7 +77,7 @@ export class JobStates {
   }
 
   flush(): void {
-    for (const batches of [this.additions, this.cancellations, this.attempts]) batches.flush();
+    for (const batches of [this.additions, this.#cancellations, this.attempts]) batches.flush();
   }
 
   handleLoss(): void {
@@ -86,6 +88,19 @@ export class JobStates {
 
   isCancelled(id: string): boolean {
     return this.#cancelled.has(id);
+  }
+
+  /** The delay of a job can outlast the records of the stream, so the broker adds this one again before the job is due. */
+  async cancel(id: string): Promise<void> {
+    const { client, name, headers, runtime } = this.stream;
+    const record = JSON.stringify({ id, state: 'cancelled' });
+    const againMs = dueTimeOf(id) - REMINDER_LEAD_MS;
+    if (againMs <= runtime.wallMs()) return this.#cancellations.add(record).stored;
+    const marked: HeaderList = [...headers, [CANCELS, 'true']];
+    const transaction = client.begin();
+    transaction.send(name, `[${record}]`, { headers: marked });
+    transaction.send(name, `[${record}]`, { headers: [...marked, ['AMQ_SCHEDULED_TIME', String(againMs)]] });
+    return transaction.commit();
   }
 
   /**

@@ -46,8 +46,7 @@ export class SubmittedJob<Result> implements JobHandle<Result> {
     const { state, error } = await this.status();
     if (state === 'done' || state === 'failed' || firstOffsetOf(this.id) === null) return error === CANCELLATION;
     const states = this.#holdStates();
-    const { stored } = states.cancellations.add(JSON.stringify({ id: this.id, state: 'cancelled' }));
-    await stored.finally(() => states.release());
+    await states.cancel(this.id).finally(() => states.release());
     // The order in the stream decides between the result and the cancellation.
     return (await this.status()).error === CANCELLATION;
   }

@@ -10,6 +10,7 @@ import type { Test } from 'tap';
 import { createBroker } from '../../src/embedded/index.ts';
 
 const broker = await createBroker({
+  admin: '127.0.0.1:0',
   limits: { bodyBytes: '64KiB' },
   destinations: [
     { match: '/queue/short.job-states', stream: true, retain: 1 },
@@ -134,6 +135,13 @@ t.test('a handler can settle its job itself, and a result that cannot be stored 
   t.same((await take(client, '/queue/DLQ.own', 3)).sort(), ['big', 'large', 'rejected']);
 });
 
+t.test('a job that its handler puts off has not failed, also with a single attempt', async (t) => {
+  const client = await open(t);
+  await client.work('/queue/off', (job) => job.nack({ delayMs: 3_600_000 }), { attempts: 1 });
+  const handle = await client.submit('/queue/off', '');
+  t.equal((await reach(handle, ({ error }) => error !== undefined)).state, 'waiting');
+});
+
 t.test('a cancelled job does not start, however old it is, and a running one is aborted', async (t) => {
   const [client, worker] = [await open(t), await open(t)];
   const old = await client.submit('/queue/stop', 'old', { headers: { priority: 0 } });
@@ -158,6 +166,18 @@ t.test('a cancelled job does not start, however old it is, and a running one is 
   t.same(seen, ['running', 'cancelled', 'last']);
   t.match(await old.status(), { state: 'failed', attempt: 0, error: { code: 'cancelled' } });
   t.same([await broker.messages('/queue/stop'), await broker.messages('/queue/DLQ.stop')], [[], []]);
+});
+
+t.test('the cancellation of a delayed job is added again a minute before the job is due', async (t) => {
+  const [client, other] = [await open(t), await open(t)];
+  const [delayMs, startMs] = [30 * 86_400_000, Date.now()];
+  const { id } = await client.submit('/queue/reminders', '', { delayMs });
+  const endMs = Date.now();
+  t.equal(await other.job('/queue/reminders', id).cancel(), true);
+  const schedules = (await (await fetch(`${broker.adminUrl}/api/v1/jobs`)).json()) as { nextMs: number }[];
+  t.match(schedules, [{ destination: '/queue/reminders.job-states' }]);
+  const submittedMs = schedules[0]!.nextMs + 60_000 - delayMs;
+  t.ok(startMs <= submittedMs && submittedMs <= endMs);
 });
 
 t.test('a handle learns of a time limit, and of a worker that closes', async (t) => {
