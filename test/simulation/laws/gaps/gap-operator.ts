@@ -71,6 +71,7 @@ export class GapOperator {
   async import(): Promise<void> {
     const timeline = this.#timeline;
     if (this.#backup === null) return;
+    const before = timeline.messages.length;
     const copies: (readonly [copy: number, original: number])[] = [];
     const lines = this.#backup.lines.slice(0, -1).map((line) => {
       const fields = JSON.parse(line) as Entry;
@@ -86,11 +87,16 @@ export class GapOperator {
     const text = lines.join('') + JSON.stringify({ ...JSON.parse(this.#backup.lines.at(-1)!), sha256 });
     const id = `import in step ${this.#scene.step}`;
     await this.ask('POST /api/v1/import', '', { id, number: 0, text: '' });
-    if ((await this.ask('POST /api/v1/import', '', { id, number: 1, text, last: true })) === null) return;
+    const answer = await this.ask('POST /api/v1/import', '', { id, number: 1, text, last: true });
+    if (answer === null) return;
     timeline.memory.isRestored ||= this.#backup.broker !== timeline.broker;
+    // The first messages for a stream are left out if they would displace newer ones, and the answer does not count them.
+    const leftOut = timeline.messages.length - before - (JSON.parse(answer) as { messages: number }).messages;
+    const counts = new Map<string, number>();
     for (const [copy, original] of copies) {
-      const { isOrdered, isOwed } = timeline.messages[original]!;
-      if (isOrdered) timeline.confirm(copy, { expires: !isOwed });
+      const { destination, isOrdered, isOwed } = timeline.messages[original]!;
+      counts.set(destination, (counts.get(destination) ?? 0) + 1);
+      if (isOrdered) timeline.confirm(copy, { expires: !isOwed || counts.get(destination)! <= leftOut });
     }
   }
 
