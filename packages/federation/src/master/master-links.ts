@@ -417,9 +417,12 @@ export class MasterLinks {
           this.#port.renewIncarnation(action.known),
         );
         break;
-      case 'passOn':
-        this.#forwardTransient(this.#withinFilter(name, action.message));
+      case 'passOn': {
+        // It must not overtake stored messages that the log has not accepted yet.
+        const message = this.#withinFilter(name, action.message);
+        this.#propose(() => this.#forwardTransient(message));
         break;
+      }
     }
   }
 
@@ -430,14 +433,16 @@ export class MasterLinks {
     return { ...message, headerBlock: markWithheld(message.headerBlock) };
   }
 
-  #forwardTransient(message: ForwardedMessage): void {
+  /** False: the log accepts nothing now, and nothing has happened. */
+  #forwardTransient(message: ForwardedMessage): boolean {
     const { broker } = this.#self;
     if (!isAddressed(message.destination) || message.to.some(([name]) => name === broker)) {
       if (isTopicDemand(message.destination)) this.#port.deliverUnstored(message);
-      else this.#propose(() => this.#port.enqueueUnnumbered(message));
+      else if (!this.#port.enqueueUnnumbered(message)) return false;
     }
     const to = message.to.filter(([name]) => name !== broker);
     if (to.length > 0) this.#port.relayUnstored({ ...message, to, path: [...message.path, broker] });
+    return true;
   }
 
   /**

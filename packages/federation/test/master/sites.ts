@@ -60,9 +60,11 @@ export const plainLink: BrokerLink = {
 };
 
 class Log implements CommandLog {
+  isRefusing = false;
   readonly commands: Uint8Array[] = [];
 
-  propose(commands: readonly Uint8Array[]): LogPosition {
+  propose(commands: readonly Uint8Array[]): LogPosition | null {
+    if (this.isRefusing) return null;
     for (const command of commands) this.commands.push(command.slice());
     return (this.commands.length - commands.length + 1) as LogPosition;
   }

@@ -128,6 +128,20 @@ t.test('a transaction keeps the order of its persistent and non-persistent messa
   t.end();
 });
 
+t.test('a non-persistent message waits behind a stored one that the log does not accept yet', (t) => {
+  const net = createChain();
+  for (const site of ['b', 'c']) net.at(site).subscribe('s', '/topic/t');
+  net.run();
+  net.at('b').log.isRefusing = true;
+  net.at('a').publish('/topic/t', '0', { persistence: 'yes' });
+  net.at('a').publish('/topic/t', '1', { persistence: 'no' });
+  for (let step = 0; step < 20; step++) net.step();
+  net.at('b').log.isRefusing = false;
+  net.run();
+  for (const site of ['b', 'c']) t.same(net.at(site).given, ['s 0', 's 1'], `at ${site}`);
+  t.end();
+});
+
 t.test('a new subscription to a pattern gets the two topics of a transaction in order', (t) => {
   const net = createChain();
   const a = net.at('a');
