@@ -138,7 +138,8 @@ t.test('a first site without its disks waits for the standby site, and loses not
   await untilStatus(d, 'run `lockstep takeover` here');
   for (const node of first) await cluster.kill(node);
   t.match((await lockstep('takeover', '--yes', ...admin(d))).stdout, '`lockstep restore DATA... --admin URL`');
-  const restored = await lockstep('restore', ...first.map(({ data }) => data), '--yes', ...admin(d));
-  t.match(restored, { stdout: /^5 messages imported/ });
+  const restore = ['restore', ...first.map(({ data }) => data), '--yes', ...admin(d)];
+  t.match(await lockstep(...restore), { stderr: /no history in common.*empty disks, add `--from-entry 1`/ });
+  t.match(await lockstep(...restore, '--from-entry', '1'), { stdout: /^5 messages imported/ });
   t.same(bodiesOf((await read(d, 'new4')).slice(1)), ['old', ...numbered('new', 5)]);
 });
