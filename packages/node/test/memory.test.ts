@@ -120,6 +120,14 @@ t.test('high resident memory empties the caches, and slows nobody', async (t) =>
   t.equal(bench.cacheReleases, 1);
 });
 
+t.test('a session gets no more than its share of the pool for as long as resident memory is high', async (t) => {
+  const bench = await RunnerBench.start(1e9, smallPool);
+  bench.gauge.set({ totalBytes: 10 * percent }, true);
+  t.equal(deliveriesOf(await stalledSubscriber(bench, 'first', 10 * kib, 3)), 2);
+  bench.gauge.set({ totalBytes: 10 * percent }, false);
+  t.ok(deliveriesOf(await stalledSubscriber(bench, 'second', 10 * kib, 50)) > 2);
+});
+
 t.test('windows freeze only if the node has many unsettled messages', async (t) => {
   const bench = await RunnerBench.start(1e9);
   const [worker, other] = [bench.attach('worker'), bench.attach('other')];

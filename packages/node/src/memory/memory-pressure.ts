@@ -99,7 +99,8 @@ export class MemoryPressure {
     this.share = memoryShareOf(reading, unseen, limit);
     const isSlowing = this.share >= memorySteps.slowing;
     if (isSlowing && !wasSlowing) this.#slowingSinceMs = clock.monotonicMs();
-    const isNews = reading.number !== before?.number && (isSlowing || reading.isResidentHigh);
+    const isNews =
+      reading.number !== before?.number && (isSlowing || reading.isResidentHigh || this.#parts.pool.isTight);
     if ((isNews || isSlowing !== wasSlowing) && !this.#isClosed) {
       this.#timer?.cancel();
       this.#timer = clock.setTimer(0, () => this.#check());
@@ -129,8 +130,9 @@ export class MemoryPressure {
     if (isSlowing) for (const outbox of outboxes.values()) unsettled += outbox.unsettled;
     const refusesConsumers = share >= memorySteps.refusing;
     broker.edge.setPressure({ freezesWindows: unsettled > unfrozenMessagesMax, refusesConsumers });
-    pool.isTight = isSlowing;
-    if (isSlowing || this.#reading!.isResidentHigh) releaseCaches();
+    // A TLS socket keeps buffers for its largest write, which no gauge sees.
+    pool.isTight = isSlowing || this.#reading!.isResidentHigh;
+    if (pool.isTight) releaseCaches();
     if (isSlowing) this.slowedChecks++;
     wake(isSlowing ? this.#relieve() : []);
   }
