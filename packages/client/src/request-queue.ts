@@ -150,6 +150,8 @@ export class RequestQueue {
     const written = [...this.#requests.values()].filter(({ isWritten }) => isWritten);
     const named = written.find(({ id, frames }) => Number(receipt) <= id && Number(receipt) > id - frames.length);
     if (named !== undefined) return this.#take(named.id)?.reject(error);
+    // The renewal can wait behind other frames, which are not at fault.
+    if (/^The token of .* has expired/.test(error.message)) return;
     if (this.#isSearching && written.length === 1) this.#take(written[0]!.id)?.reject(error);
     this.#isSearching = this.#requests.size > 0;
   }

@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import { ClientBench, codeOf, FAILOVER } from './support.ts';
+import { ClientBench, codeOf, FAILOVER, LOCKSTEP } from './support.ts';
 
 t.test('a send resolves with its receipt, and by default it is persistent and has a duplicate id', async (t) => {
   const bench = new ClientBench();
@@ -103,6 +103,19 @@ t.test('an ERROR that is not about a send rejects no send', async (t) => {
   one.sendsReceipts = true;
   one.session.refuse({ message: 'this node stops' });
   t.equal(await bench.run(() => codeOf(send)), 'fine');
+});
+
+t.test('no send is blamed for an expired token, however often that ends the connection', async (t) => {
+  const bench = new ClientBench();
+  const one = await bench.broker('one');
+  one.connectedHeaders = LOCKSTEP;
+  one.onFrame = (frame, session) => {
+    const isCut = frame.command === 'SEND' && one.sessions.length < 4;
+    if (isCut) session.refuse({ message: 'The token of ann has expired: log in again' });
+    return isCut;
+  };
+  const client = await bench.connect('failover:(tcp://one:61613)');
+  t.equal(await bench.run(() => codeOf(client.send('/queue/a', 'x'))), 'fine');
 });
 
 t.test('the ERROR for missed heart-beats counts as a lost connection, however often it comes', async (t) => {
