@@ -165,13 +165,11 @@ function withoutReleasedLinks(
   let document = edited;
   if (before.virtualHosts === undefined) return { document, notes };
   for (const name of findReleasedLinkUsers(before, local.withDocument(edited).security)) {
-    const isLocal = local.security.users.some((user) => user.name === name);
-    if (!isLocal) document = editEntry(document, { section: 'users', name, action: 'change', values: { link: null } });
-    const outcome = isLocal
-      ? "remove `link` from it in the nodes' files"
-      : 'it loses `link`, so remove that from your files too';
+    // A member refuses the change for a user in its file.
+    if (local.security.users.some((user) => user.name === name)) continue;
+    document = editEntry(document, { section: 'users', name, action: 'change', values: { link: null } });
     notes.push(
-      `${name} has no virtual host left, and its links would get all destinations of the default host: ${outcome}`,
+      `${name} has no virtual host left, and its links would get all destinations of the default host: it loses \`link\`, so remove that from your files too`,
     );
   }
   return { document, notes };
@@ -187,7 +185,8 @@ function checkAdministrators(before: SecuritySettings, after: SecuritySettings, 
   );
   if (administrators.length === 0) {
     // Only the directory or the issuer knows the members of its groups.
-    const hasAdminGroup = (permissions?.find(isRuleOfBroker)?.admin.length ?? (permissions === null ? 1 : 0)) > 0;
+    const groups = ['', ...(permissions?.find(isRuleOfBroker)?.admin ?? []), ...(after.restricted?.except ?? [])];
+    const hasAdminGroup = groups.some((group) => rules.administersBroker({ user: null, groups: [group] }));
     if (hasAdminGroup && hasLogins({ ...after, users: [] }))
       return ['only users of the directory or the issuer can administer the broker: add one for emergencies'];
     const remedy =

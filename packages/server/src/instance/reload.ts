@@ -216,7 +216,16 @@ export class Reloader implements SettingsFollower {
       if (fresh.unprotected.length === 0) requireLogins(settings, fresh);
       readLinkTrust(fresh.links);
       fresh.loginFiles.forEach(readLoginFile);
-      return answer([...fresh.unprotected, ...fresh.missingSecrets, ...findValuesAboveLevel(document, level)]);
+      const released = findReleasedLinkUsers((this.#settings ?? settings).security, fresh.security).map(
+        (user) =>
+          `${user} would have no virtual host left, and its links would get all destinations of the default host: remove \`link\` from it in the node's file, and reload the node`,
+      );
+      return answer([
+        ...released,
+        ...fresh.unprotected,
+        ...fresh.missingSecrets,
+        ...findValuesAboveLevel(document, level),
+      ]);
     } catch (error) {
       if (!(error instanceof ConfigError || error instanceof CommandError)) throw error;
       return answer([error.message]);

@@ -192,3 +192,24 @@ t.test('a reload names the changed keys that wait for the next start', async (t)
     atNextStart: ['admin.anonymous', 'cluster.secret', 'keepAlive', 'log.pretty'],
   });
 });
+
+t.test("a node refuses settings that take the only virtual host from a link's user in its file", async (t) => {
+  const user = { name: 'lyon', password: await hashPassword('secret'), groups: ['shop'], link: true };
+  const permissions = [{ match: '>', admin: ['ops'] }];
+  const virtualHosts = [{ name: 'shop', groups: ['shop'] }];
+  const directory = t.testdir({ 'lockstep.yaml': JSON.stringify({ users: [user] }) });
+  const ignore = (): void => {};
+  const reloader = new Reloader([]);
+  reloader.begin({
+    settings: await readConfig(`${directory}/lockstep.yaml`, {}, {}, false),
+    clientTransports: { security: { reload: ignore } },
+    destinations: { reload: ignore },
+    links: { renew: ignore },
+    node: { services: { links: { reload: ignore } } },
+    log: { info: ignore },
+  } as unknown as ReloadOptions);
+  const document = JSON.stringify({ permissions, virtualHosts });
+  reloader.putInForce({ revision: 1, author: '', document } as never);
+  t.same(reloader.check(document, 7).problems, []);
+  t.match(reloader.check(JSON.stringify({ permissions }), 7).problems, [/lyon would have no virtual host left/]);
+});
