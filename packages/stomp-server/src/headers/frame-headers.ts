@@ -56,7 +56,7 @@ export const envelopeHeaders: HeaderTable<Record<'replyTo' | 'userId' | 'timesta
   userId: documented(
     'user-id',
     'the `login` of the connection',
-    'Forwarded, and added for a [restricted user](../operate/security.md#restricted-users). Any other name is refused, so receivers can trust it, unless the broker has no users or a [link](links.md#links-to-other-products) brings the message.',
+    'Forwarded, and added for a [restricted user](../operate/security.md#restricted-users). Any other name is refused, so receivers can trust it, unless the broker has no users or a [link](links.md#links-to-other-products) brings the message. In a [message that is sent on](../clients/queues.md#send-a-received-message-again), it becomes `original-user-id`.',
   ),
   timestamp: documented('timestamp', 'text', "Forwarded instead of the broker's own timestamp."),
   correlationId: documented('correlation-id', 'text', 'Forwarded. The replies to a request for statistics repeat it.'),

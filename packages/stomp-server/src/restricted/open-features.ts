@@ -1,6 +1,7 @@
 // What is open to restricted users (ADR 0049). An action, a kind of destination or a header that is not listed is closed.
 import { isComposite } from '@lockstep/core';
 import {
+  aliasTargetOf,
   isNamedDestination,
   isOwnTemporary,
   isTemporary,
@@ -28,6 +29,8 @@ export function isOpenToRestricted(action: Action, destination: string | null, t
   if (destination === null || !openActions.has(action) || isComposite(destination)) return false;
   // No permission would limit what the user stores in a temporary queue of its own.
   if (isTemporary(destination)) return (action === 'write') !== (temporaryOwnerOf(destination) === temporaryOwner);
+  // `A::A` has the permissions and the consumers of `A`, but not its policy.
+  if (action === 'write' && aliasTargetOf(destination) !== null) return false;
   const isOfBroker = matchesAdvisories(destination) || parseStatisticsName(destination) !== null;
   return isNamedDestination(destination) && !isOfBroker && !isVirtualTopicQueue(destination);
 }
@@ -61,7 +64,7 @@ const trustedHeaders: readonly string[] = [
   ...brokerFrames
     .flatMap(([frame, headers]) => (frame === 'MESSAGE' ? headers.map(([name]) => name) : []))
     .filter((name) => !NOT_STORED_NAMES.includes(name) && !openHeaders.SEND.includes(name)),
-  ...['JMSXUserID', '_AMQ_VALIDATED_USER', 'JMSReplyTo'],
+  ...['JMSXUserID', '_AMQ_VALIDATED_USER', 'JMSReplyTo', 'original-user-id'],
 ];
 
 export const restrictedHint =

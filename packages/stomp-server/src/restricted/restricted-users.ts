@@ -4,6 +4,7 @@ import type { Access, RestrictedLimits } from '../access.ts';
 import type { Frame } from '../codec/index.ts';
 import { describeUser } from '../session/frame-error.ts';
 import type { FrameError } from '../session/frame-error.ts';
+import type { OpenTransactions } from '../session/transactions/transaction.ts';
 import { refuseClosedHeaders } from './open-features.ts';
 
 /** A user may be this far ahead of its rate. */
@@ -16,7 +17,7 @@ interface CountedSession {
   readonly access: Access;
   readonly deliveries: { readonly count: number };
   readonly temporary: { readonly created: number };
-  readonly transactions: { readonly chargedBytes: number };
+  readonly transactions: Pick<OpenTransactions, 'chargedBytes' | 'find'>;
   readonly events: { onWaitEnded?(): void };
 }
 
@@ -89,14 +90,17 @@ export class RestrictedSession {
     this.#usage.paidUntilMs = Math.max(this.#usage.paidUntilMs, this.#clock.monotonicMs()) + 1000 * seconds;
     this.#waitForRate();
     const grows = command !== 'COMMIT' && command !== 'ABORT' && frame.header('transaction') !== undefined;
-    if (grows && this.#sum(({ transactions }) => transactions.chargedBytes) >= maxBytesPerSecond)
-      return exceeded(command, this.#context.access, this.#limits, 'maxBytesPerSecond', 'bytes in open transactions');
-    return refuseClosedHeaders(frame);
+    if (!grows || this.#sum(({ transactions }) => transactions.chargedBytes) < maxBytesPerSecond)
+      return refuseClosedHeaders(frame);
+    const { access, transactions } = this.#context;
+    const own = transactions.find(command, frame.header('transaction')!);
+    const fault = exceeded(command, access, this.#limits, 'maxBytesPerSecond', 'bytes in open transactions');
+    return { ...fault, isTemporary: 'message' in own || own.chargedBytes < maxBytesPerSecond };
   }
 
-  refuseSubscription(): FrameError | null {
+  refuseSubscription(command: string): FrameError | null {
     if (this.#sum(({ deliveries }) => deliveries.count) < this.#limits.maxSubscriptions) return null;
-    return exceeded('SUBSCRIBE', this.#context.access, this.#limits, 'maxSubscriptions', 'subscriptions');
+    return exceeded(command, this.#context.access, this.#limits, 'maxSubscriptions', 'subscriptions');
   }
 
   /** A temporary queue can hold messages until its connection ends, so it counts that long. */

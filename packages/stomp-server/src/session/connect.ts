@@ -61,7 +61,7 @@ export function refuseLink({ version }: ConnectRequest, access: Access, takesLin
   if (version !== '1.2') return { message: 'CONNECT: lockstep-link: links speak STOMP 1.2' };
   if (access.mayLink) return null;
   return {
-    message: `CONNECT: lockstep-link: ${describeUser(access.user)} may not act as a link`,
+    message: `CONNECT: lockstep-link: ${describeUser(access.user)} may not act as a link${access.restriction ? ', because it is restricted' : ''}`,
     hint: 'Its user needs `link: true` in `users` of the configuration, and must not be restricted.',
   };
 }

@@ -3,6 +3,8 @@ import t from 'tap';
 import { fullAccess } from '../../src/access.ts';
 import type { RestrictedLimits } from '../../src/access.ts';
 import { isOpenToRestricted } from '../../src/restricted/open-features.ts';
+import { planSend } from '../../src/session/send/send-plan.ts';
+import type { SessionContext } from '../../src/session/session-context.ts';
 import { ConnectionBench } from './support.ts';
 import type { RawClient } from './support.ts';
 
@@ -32,6 +34,7 @@ async function start(): Promise<{ bench: ConnectionBench; state: { restriction: 
       },
     },
   });
+  Object.assign(bench.broker, { hasFeature: () => true });
   return { bench, state };
 }
 
@@ -64,6 +67,21 @@ t.test('only plain reading and writing are open', (t) => {
   t.end();
 });
 
+t.test('no qualified name takes a message to the consumers of a queue past its policy', (t) => {
+  const isOpen = (destination: string, writable: readonly string[]): boolean => {
+    const denies = (_: string, name: string) => (writable.includes(name) ? null : { permission: 'write', destination });
+    const { lines } = planSend(destination, {
+      access: { ...fullAccess, denies },
+      restricted: {},
+    } as unknown as SessionContext);
+    return lines.every((line) => isOpenToRestricted(line.action, line.destination, 'me'));
+  };
+  for (const name of ['/queue/q::q', '/topic/q::q', '/queue/own::q', '/queue/::q'])
+    t.notOk(isOpen(name, [name, '/queue/q']), name);
+  t.ok(isOpen('/queue/user.a::b.in', ['/queue/user.a::b.in']), 'the name of a user can contain `::`');
+  t.end();
+});
+
 t.test('headers that declare, schedule, redirect or speak for the broker are refused', async (t) => {
   const { bench } = await start();
   const [send, subscribe] = ['SEND\ndestination:/queue/a\n', 'SUBSCRIBE\nid:1\ndestination:/topic/a'];
@@ -74,9 +92,13 @@ t.test('headers that declare, schedule, redirect or speak for the broker are ref
     ...['reply-to:/queue/b', 'reply-to:/temp-queue/r\nreply-to:/queue/b', 'reply-to:\nreply-to:/temp-queue/r'].map(
       (one) => send + one,
     ),
-    ...['original-destination:/queue/b', 'JMSXUserID:root', 'gap:true', 'destination-type:MULTICAST'].map(
-      (one) => send + one,
-    ),
+    ...[
+      'original-destination:/queue/b',
+      'JMSXUserID:root',
+      'gap:true',
+      'original-user-id:root',
+      'destination-type:MULTICAST',
+    ].map((one) => send + one),
     ...['\nx-queue-name:q', '\ndurable:true\nauto-delete:false', '\nexclusive:true', '?consumer.exclusive=true'].map(
       (one) => subscribe + one,
     ),
@@ -126,6 +148,32 @@ t.test('the limits count for all connections of a user', async (t) => {
   const inTransaction = 'SEND\ndestination:/queue/a\ntransaction:t';
   t.match(await answerTo(bench, one, inTransaction, 'x'.repeat(10_000)), /RECEIPT/);
   t.match(await answerTo(bench, one, inTransaction), /bytes in open transactions/);
+});
+
+t.test('a transaction that alone exceeds the limit is refused for good', async (t) => {
+  const { bench } = await start();
+  const ann = await bench.connected('login:ann\non-refusal:continue\n');
+  for (const id of ['large', 'small']) await answerTo(bench, ann, `BEGIN\ntransaction:${id}`);
+  const send = 'SEND\ndestination:/queue/a\ntransaction:';
+  await answerTo(bench, ann, `${send}large`, 'x'.repeat(10_000));
+  t.match(await answerTo(bench, ann, `${send}small`), 'refused:temporary');
+  t.match(await answerTo(bench, ann, `${send}large`), 'refused:permanent');
+});
+
+t.test('refused frames leave no queue of replies without its subscription', async (t) => {
+  const { bench } = await start();
+  const ann = await bench.connected('login:ann\non-refusal:continue\n');
+  const request = 'SEND\ndestination:/queue/a\nreply-to:/temp-queue/';
+  const count = (type: string): number => bench.broker.requests.filter((one) => one.type === type).length;
+  for (const id of [1, 2, 3]) await answerTo(bench, ann, `SUBSCRIBE\nid:${id}\ndestination:/topic/a`);
+  t.match(await answerTo(bench, ann, `${request}r`), /SEND: .* limit of 3 subscriptions/);
+  t.match(await answerTo(bench, ann, 'SUBSCRIBE\nid:s\ndestination:/temp-queue/s'), /limit of 3 subscriptions/);
+  for (const id of [1, 2]) await answerTo(bench, ann, `UNSUBSCRIBE\nid:${id}`);
+  for (const name of ['r', 's', 'r']) t.match(await answerTo(bench, ann, request + name), /RECEIPT/);
+  t.equal(count('subscribe'), 5);
+  t.match(await answerTo(bench, ann, 'SUBSCRIBE\nid:3\ndestination:/temp-queue/r'), /already in use/);
+  t.equal(count('unsubscribe'), 2, 'the subscription that it would have replaced stays');
+  t.match(await answerTo(bench, ann, 'SUBSCRIBE\nid:4\ndestination:/temp-queue/r'), /RECEIPT/);
 });
 
 t.test('a user above its rate is read more slowly, also on a new connection', async (t) => {

@@ -59,6 +59,25 @@ t.test('so is one that only some receivers would take for its user-id', async ()
   t.same(sent('1.0', 'user-id:\nuser-id: ann\nuser-ids:admin'), []);
 });
 
+t.test('a received message that is sent on has the name of another sender in original-user-id', async () => {
+  const sent = (lines: string): SessionBench => {
+    const bench = new SessionBench();
+    bench.access = { ...fullAccess, user: 'ann', maySendAs: (name) => name === 'ann' };
+    bench.client('CONNECT', { 'accept-version': '1.2' }).written();
+    return bench.bytes(Buffer.from(`SEND\ndestination:/queue/a\nmessage-id:7\n${lines}\n\nb\0`));
+  };
+  const stored = (block: string): string[] => [`send /queue/a ${JSON.stringify(block)} b`];
+  t.same(sent('x-user-id:b:ob\nuser-id:b:ob').asked(), stored('x-user-id:b\\cob\noriginal-user-id:b\\cob\n'));
+  t.same(sent('user-id:ann').asked(), stored('user-id:ann\n'));
+  for (const lines of [
+    'user-id:bob\nuser-id:bob',
+    'user-id:bob\nuser-id :bob',
+    'user-id :bob',
+    'user-id:ann\nuser-id:bob',
+  ])
+    t.match(errorOf(sent(lines).written()), 'user-id bob, but the sender is user ann', JSON.stringify(lines));
+});
+
 t.test('the envelope records the version, and whether the SEND had a content-length', async () => {
   const envelope = (version: '1.0' | '1.1' | '1.2', headers: Headers): number => {
     const bench = SessionBench.connected(version).client('SEND', { destination: '/queue/a', ...headers }, 'b');

@@ -1,3 +1,4 @@
+import { splitComposite } from '@lockstep/core';
 import { isOfKind, isTemporary, replaceTemporaryNames, temporaryName, temporarySecretDigits } from '@lockstep/kernel';
 import type { Random } from '@lockstep/kernel';
 import { quoteForError } from '../frame-error.ts';
@@ -29,6 +30,8 @@ export class TemporaryDestinations {
   readonly #written = new Map<string, string>();
   /** Destinations from which the client has unsubscribed, the earliest first. */
   readonly #unsubscribed = new Set<string>();
+  /** Destinations without a message or a subscription of the client so far. A refused frame can leave one behind. */
+  readonly #unused = new Set<string>();
   #count = 0;
   #isRegistered = false;
 
@@ -55,8 +58,13 @@ export class TemporaryDestinations {
     return this.#count;
   }
 
-  has(written: string): boolean {
-    return this.#canonical.has(written);
+  isUnused(canonical: string): boolean {
+    return this.#unused.has(canonical);
+  }
+
+  /** Records that the client sends or subscribes to the destination, which can be a composite. */
+  markUsed(destination: string): void {
+    if (this.#unused.size > 0) for (const part of splitComposite(destination)) this.#unused.delete(part);
   }
 
   /**
@@ -79,6 +87,7 @@ export class TemporaryDestinations {
     const canonical = temporaryName(kind, ++this.#count, this.#owner, secret);
     this.#canonical.set(written, canonical);
     this.#written.set(canonical, written);
+    this.#unused.add(canonical);
     return canonical;
   }
 

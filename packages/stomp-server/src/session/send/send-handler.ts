@@ -110,6 +110,7 @@ export class SendHandler {
       const plan = planSend(resolved, this.#context);
       const fault = this.#context.check('SEND', plan.lines);
       if (fault !== null) return fault;
+      this.#context.temporary.markUsed(resolved);
       this.#lastWritten = written;
       this.#lastPrefixed = hasPrefix(written) ? written : undefined;
       this.#lastRouting = routing;
@@ -123,8 +124,6 @@ export class SendHandler {
     const { destination } = this.#plan;
     const refused = this.#isJobCommand ? refuseJobCommand(frame, destination) : null;
     if (refused !== null) return refused;
-    const sender = frame.findOtherValue('user-id', (name) => access.maySendAs(name));
-    if (sender !== undefined) return forgedSender(sender, access.user);
     const message = this.#readMessage(frame);
     const declared = this.#declared;
     this.#declared = null;
@@ -217,6 +216,13 @@ export class SendHandler {
     const attributes = readSendHeaders(frame, this.#declareQueue);
     if (attributes !== null && 'message' in attributes) return attributes;
     let headerBlock = stripHeaders(frame, attributes === null ? NOT_STORED : NOT_STORED_WITH_ATTRIBUTES);
+    const { access } = this.#context;
+    const sender = frame.findOtherValue('user-id', (name) => access.maySendAs(name));
+    if (sender !== undefined) {
+      const renamed = this.#context.restricted === null ? withOriginalSender(headerBlock, frame, sender) : null;
+      if (renamed === null) return forgedSender(sender, access.user);
+      headerBlock = renamed;
+    }
     const replyTo = frame.header('reply-to')?.trim();
     if (replyTo !== undefined && isOwnTemporary(replyTo)) {
       const name = this.#resolveReplyTo(replyTo);
@@ -232,19 +238,17 @@ export class SendHandler {
     };
     if (attributes?.schedule?.named !== undefined)
       return completeNamedSchedule(message, this.#plan.destination, this.#context.broker.hasFeature('namedSchedules'));
-    return this.#context.restricted === null ? message : withSender(message, frame, this.#context.access.user);
+    return this.#context.restricted === null ? message : withSender(message, frame, access.user);
   }
 
   /**
-   * The canonical name of the client's temporary destination, to which receivers can reply. If the queue is new, this
+   * The canonical name of the client's temporary destination, to which receivers can reply. If the queue is unused, this
    * also subscribes to it, as RabbitMQ's clients expect; other clients subscribe before they send the request
    * (docs/clients/request-reply.md).
    */
   #resolveReplyTo(written: string): string | FrameError {
-    const { temporary } = this.#context;
-    const isNew = !temporary.has(written);
     const name = resolveDestination('SEND', written, this.#context);
-    return typeof name === 'string' && isNew ? (this.#subscribing.awaitReplies(written, name) ?? name) : name;
+    return typeof name === 'string' ? (this.#subscribing.awaitReplies(written, name) ?? name) : name;
   }
 
   #requestStatistics(frame: Frame, name: StatisticsName): FrameError | null {
@@ -307,6 +311,20 @@ function withSender(message: NewMessage, frame: Frame, user: string | null): New
       ? withDuplicateId(attributes, privateDuplicateKey(attributes.duplicateId, user ?? ''))
       : attributes,
   };
+}
+
+/**
+ * Renames the `user-id` of a received message that is sent on, because the broker cannot vouch for the copy. Null: the
+ * frame is no such copy, or has other lines that a receiver could take for that header.
+ */
+function withOriginalSender(block: Uint8Array, frame: Frame, sender: string): Uint8Array | null {
+  let count = 0;
+  if (!frame.header('message-id') || frame.findOtherValue('user-id', () => ++count === 1) !== undefined) return null;
+  const line = `\nuser-id:${escapeText(sender, frame.version, false)}\n`;
+  const start = Buffer.concat([Buffer.from('\n'), block]).indexOf(line);
+  return start === -1
+    ? null
+    : Buffer.concat([block.subarray(0, start), Buffer.from('original-'), block.subarray(start)]);
 }
 
 function refuseManagement(): FrameError {

@@ -10,11 +10,13 @@ import type { SessionContext } from '../session-context.ts';
 
 type Expiry = Extract<Request, { type: 'expireQueue' }>;
 
-export function planSend(destination: string, { access }: SessionContext): SendPlan {
+export function planSend(destination: string, { access, restricted }: SessionContext): SendPlan {
   const unqualified = planUnqualified('write', destination);
   // The queues of a composite share one message. If only some of them would have to withhold it, it is refused.
   const isWithheld = unqualified.length > 0 && unqualified.every((line) => findDenied(access, [line]) !== null);
-  const lines: Plan = [{ action: 'write', destination }, ...(isWithheld ? [] : unqualified)];
+  // The consumers of `Q` would get a message that the policy of `Q` has not bounded. That action is closed.
+  const onward: Plan = restricted === null ? unqualified : unqualified.map(() => ({ action: 'moveTo', destination }));
+  const lines: Plan = [{ action: 'write', destination }, ...(isWithheld ? [] : onward)];
   return { destination, lines, isWithheld, dependsOnBinding: access.owner !== null && destination.includes('::') };
 }
 

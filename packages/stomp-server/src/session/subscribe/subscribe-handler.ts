@@ -96,12 +96,13 @@ export class SubscribeHandler {
     const expiries = hasNoSay ? [] : planExpiries(frame, durable ?? destination, durable ? 'end' : 'redefine', context);
     const recheck = durable !== null || namesDurable ? context.recheckOf(() => planSubscribe(request, context)) : null;
     const replySubscription = this.#replySubscriptions.get(destination);
+    const fault = this.#refuseSubscription('SUBSCRIBE', request.id, replySubscription);
+    if (fault !== null) return fault;
     if (replySubscription !== undefined) this.#endSubscription(replySubscription, undefined);
     const more = { ...checked, ...toQualifiedOptions(destination, written, context), ...(recheck && { recheck }) };
-    const fault = this.#addSubscription(request, frame.header('receipt'), more);
-    if (fault !== null) return fault;
+    const added = this.#addSubscription(request, frame.header('receipt'), more);
     const wantsJson = /-json$/i.test(frame.header('transformation')?.trim() ?? '');
-    this.#asked.set(context.deliveries.findById(request.id)!, { written, wantsJson });
+    this.#asked.set(added, { written, wantsJson });
     for (const expiry of expiries) context.broker.submit(expiry);
     return null;
   }
@@ -111,16 +112,20 @@ export class SubscribeHandler {
    * subscriptions, too, with the same id.
    */
   awaitReplies(id: string, destination: string): FrameError | null {
-    if (!isOfKind('temp-queue', id) || this.#context.deliveries.findById(id) !== undefined) return null;
+    const { temporary, deliveries } = this.#context;
+    if (!temporary.isUnused(destination) || !isOfKind('temp-queue', id) || deliveries.findById(id) !== undefined)
+      return null;
+    const fault = this.#refuseSubscription('SEND', id);
+    if (fault !== null) return fault;
     const request = {
       prefetchMessages: PREFETCH_MESSAGES_DEFAULT,
       prefetchBytes: Infinity,
       attributes: null,
       options: null,
     };
-    const fault = this.#addSubscription({ id, destination, mode: 'auto', ...request }, undefined);
-    if (fault === null) this.#replySubscriptions.set(destination, this.#context.deliveries.findById(id)!);
-    return fault;
+    const added = this.#addSubscription({ id, destination, mode: 'auto', ...request }, undefined);
+    this.#replySubscriptions.set(destination, added);
+    return null;
   }
 
   /** Whether the client has subscribed to the destination with a `transformation` to JSON. */
@@ -132,20 +137,23 @@ export class SubscribeHandler {
     return false;
   }
 
+  /** `replaced`: the subscription whose place the new one takes. */
+  #refuseSubscription(command: string, id: string, replaced?: Subscription): FrameError | null {
+    const { deliveries, limits, restricted } = this.#context;
+    if ((deliveries.findById(id) ?? replaced) !== replaced)
+      return { message: `${command}: subscription id ${quoteForError(id)} is already in use` };
+    if (replaced !== undefined) return null;
+    if (deliveries.count >= limits.subscriptions)
+      return { message: `${command}: more than ${limits.subscriptions} subscriptions on one connection` };
+    return restricted?.refuseSubscription(command) ?? null;
+  }
+
   #addSubscription(
     parsed: ParsedSubscribe,
     receipt: string | undefined,
     more: Pick<SubscribeRequest, 'qualifiedSelector' | 'isBare' | 'recheck' | 'refusalAsReader'> = {},
-  ): FrameError | null {
+  ): Subscription {
     const { id, destination, mode, prefetchMessages, attributes, options, exchanges, showsTopics = false } = parsed;
-    if (this.#context.deliveries.findById(id) !== undefined) {
-      return { message: `SUBSCRIBE: subscription id ${quoteForError(id)} is already in use` };
-    }
-    if (this.#context.deliveries.count >= this.#context.limits.subscriptions) {
-      return { message: `SUBSCRIBE: more than ${this.#context.limits.subscriptions} subscriptions on one connection` };
-    }
-    const excess = this.#context.restricted?.refuseSubscription() ?? null;
-    if (excess !== null) return excess;
     const left = Math.floor((CONNECTION_PREFETCH_BYTES - this.#context.deliveries.prefetchBytes) / 2);
     const prefetchBytes = Math.min(
       parsed.prefetchBytes,
@@ -185,8 +193,9 @@ export class SubscribeHandler {
       if (!isAccepted && isOpen) this.#endSubscription(added, undefined);
     });
     this.#context.temporary.setSubscribed(destination, true);
+    this.#context.temporary.markUsed(destination);
     this.#context.broker.submit({ ...request, token });
-    return null;
+    return added;
   }
 
   unsubscribe(frame: Frame): FrameError | null {
