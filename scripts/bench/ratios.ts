@@ -4,12 +4,12 @@ import { hasFixedRate } from './scenarios.ts';
 
 type Compared = FlowResult | BacklogResult | IdleResult;
 
-/** Lockstep beside each peer of as many nodes, in the same run: a table for people, or nothing where there was no peer. */
+/** Lockstep beside each peer or earlier revision of as many nodes, in the same run: a table for people, or nothing where there was no peer. */
 export function ratios({ results }: Report): readonly string[] {
   const compared = results.filter(
     (result) => result.kind === 'flow' || result.kind === 'backlog' || result.kind === 'idle',
   );
-  const isOwn = ({ system }: Compared): boolean => system.startsWith('Lockstep');
+  const isOwn = ({ system }: Compared): boolean => system.startsWith('Lockstep,');
   const rows = compared.flatMap((peer) => {
     if (isOwn(peer) || peer.system === relayName) return [];
     const lockstep = compared.find((one) => isOwn(one) && one.nodes === peer.nodes && nameOf(one) === nameOf(peer));
@@ -45,7 +45,8 @@ function ratiosOf(lockstep: Compared, peer: Compared): string {
     return `filled ${fill}, drained ${drain}, memory ${formatRatio(most(peer), most(lockstep))}`;
   }
   if (lockstep.kind === 'idle' && peer.kind === 'idle') {
-    return `memory a connection ${formatRatio(peer.kilobytesEach, lockstep.kilobytesEach)}`;
+    const cpu = formatRatio(peer.cpuPercent, lockstep.cpuPercent);
+    return `memory a connection ${formatRatio(peer.kilobytesEach, lockstep.kilobytesEach)}, CPU ${cpu}`;
   }
   return '';
 }

@@ -7,17 +7,15 @@ import {
   installPeerClients,
   lockstepForJobs,
   peersForJobs,
-  workingTree,
 } from '../bench/jobs/job-systems.ts';
-import type { LockstepBuild } from '../bench/jobs/job-systems.ts';
 import { runJobsOn } from '../bench/jobs/run-jobs.ts';
 import { ratios } from '../bench/ratios.ts';
 import { machine } from '../bench/results.ts';
 import type { Report, Result } from '../bench/results.ts';
 import { runBrowsersOn, runOn } from '../bench/run.ts';
 import { browsers, curves, flows } from '../bench/scenarios.ts';
-import { lockstep, lockstepForBrowsers, setups } from '../bench/systems/lockstep.ts';
-import type { Setup } from '../bench/systems/lockstep.ts';
+import { lockstep, lockstepForBrowsers, setups, workingTree } from '../bench/systems/lockstep.ts';
+import type { LockstepBuild, Setup } from '../bench/systems/lockstep.ts';
 import { activeMq, explainMissingPeers, rabbitMq, rabbitMqForBrowsers } from '../bench/systems/peers.ts';
 import { compareWithMachine, ResultPrinter } from '../bench/table.ts';
 import { explainSlowSamples, readTrace } from '../bench/trace/slow-samples.ts';
@@ -63,7 +61,7 @@ const program = measurement(
     "RabbitMQ 4.2 and Debian's ActiveMQ take turns with Lockstep; in the scenario jobs, BullMQ and NATS do",
     false,
   )
-  .option('--base <revision>', 'in the scenario jobs, this revision of Lockstep takes turns too, with its own client')
+  .option('--base <revision>', 'this revision of Lockstep takes turns too; in the scenario jobs, with its own client')
   .option(
     '--trace',
     'tell where the slowest hundredth of the samples spends its time; this slows the nodes down',
@@ -110,14 +108,14 @@ if (options.peers) {
     (wanted.length > 0 ? explainMissingPeers() : null) ?? (wants('jobs') ? explainMissingJobPeers() : null);
   if (missing !== null) program.error(`error: --peers needs programs that are not installed: ${missing}`);
 }
-if (options.base !== undefined && !wants('jobs')) program.error('error: --base applies only to the scenario jobs');
 
 async function buildBase(revision: string): Promise<LockstepBuild> {
   const { commit, build } = await buildRevision(program, revision);
   return { product: `Lockstep ${commit.slice(0, 8)}`, program: build };
 }
 
-const builds = options.base === undefined ? [workingTree] : [await buildBase(options.base), workingTree];
+const bases = options.base === undefined ? [] : [await buildBase(options.base)];
+const builds = [...bases, workingTree];
 const peerClients = options.peers && wants('jobs') ? installPeerClients() : null;
 const trace = options.trace ? await startTrace() : null;
 
@@ -157,10 +155,10 @@ for (const nodes of wanted.every(isForBrowsers) ? [] : sizes) {
   const single = nodes === 1 ? [rabbitMq(1, 'classic'), activeMq] : [];
   const peers = options.peers ? [...single, rabbitMq(nodes, 'quorum')] : [];
   const setups = nodes === 1 ? [lockstep(1)] : options.setups.map((setup) => lockstep(nodes, setup as Setup));
-  await runOn([...setups, ...peers], run);
+  await runOn([...setups, ...bases.map((base) => lockstep(nodes, 'plain', base)), ...peers], run);
 }
 if (sizes.includes(1) && wanted.some(isForBrowsers))
-  await runBrowsersOn([lockstepForBrowsers, ...(options.peers ? [rabbitMqForBrowsers] : [])], run);
+  await runBrowsersOn([...builds.map(lockstepForBrowsers), ...(options.peers ? [rabbitMqForBrowsers] : [])], run);
 if (options.json) print(JSON.stringify(report));
 else for (const line of ['', ...compareWithMachine(report), ...ratios(report), ...jobRatios(results)]) print(line);
 if (trace !== null) {

@@ -8,9 +8,10 @@ import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
 import { killChild, spawnServer } from '@lockstep/test/compatibility';
-import { freePorts, program, until } from '@lockstep/test/harness';
+import { freePorts, until } from '@lockstep/test/harness';
 
-import { lockstep } from '../systems/lockstep.ts';
+import { lockstep, workingTree } from '../systems/lockstep.ts';
+import type { LockstepBuild } from '../systems/lockstep.ts';
 import type { Measured } from '../processes.ts';
 import type { JobClient } from './job-clients.ts';
 
@@ -34,19 +35,11 @@ export interface JobSystem {
   readonly start: () => Promise<JobServer>;
 }
 
-/** A build of Lockstep, with its own client. */
-export interface LockstepBuild {
-  readonly product: string;
-  /** Its `lockstep.js`. */
-  readonly program: string;
-}
-
-export const workingTree: LockstepBuild = { product: 'Lockstep', program };
-
 /** With and without `duplicate-id`. Each has its own nodes, because remembered ids also cost time in snapshots. */
-export function lockstepForJobs({ product, program: build }: LockstepBuild, nodes: number): readonly JobSystem[] {
-  const library = new URL('../../client/build/src/index.js', pathToFileURL(build)).href;
-  const { start } = lockstep(nodes, 'plain', { build });
+export function lockstepForJobs(build: LockstepBuild, nodes: number): readonly JobSystem[] {
+  const { product, program } = build;
+  const library = new URL('../../client/build/src/index.js', pathToFileURL(program)).href;
+  const { start } = lockstep(nodes, 'plain', build);
   const plain = [true, false].map((hasIds): JobSystem => ({
     product,
     nodes,
@@ -54,7 +47,7 @@ export function lockstepForJobs({ product, program: build }: LockstepBuild, node
     start,
   }));
   // An earlier revision may have no handles.
-  if (build !== program) return plain;
+  if (build !== workingTree) return plain;
   return [...plain, { product: 'With handles', nodes, client: { kind: 'handles', library }, start }];
 }
 

@@ -1,4 +1,4 @@
-import { Authority, clientLogin, freePorts, ProcessCluster } from '@lockstep/test/harness';
+import { Authority, clientLogin, freePorts, ProcessCluster, program } from '@lockstep/test/harness';
 import type { Launch } from '@lockstep/test/harness';
 
 import { lockstepDialect } from '../scenario.ts';
@@ -15,17 +15,26 @@ cluster: { electionMs: 10s }
 export const setups = { plain: false, 'node-tls': 'nodes', secured: true } as const;
 export type Setup = keyof typeof setups;
 
-function traced(launch: Launch): Launch {
-  return { ...launch, nodeOptions: traceOptions() };
+/** A build of Lockstep, with its own client. */
+export interface LockstepBuild {
+  readonly product: string;
+  /** Its `lockstep.js`. */
+  readonly program: string;
 }
 
-export function lockstep(nodes: number, setup: Setup = 'plain', launch: Launch = {}): SystemPlan {
-  const name = `Lockstep, ${nodes === 1 ? 'one node' : `${nodes} nodes`}${setup === 'plain' ? '' : `, ${setup}`}`;
+export const workingTree: LockstepBuild = { product: 'Lockstep', program };
+
+function traced(build: LockstepBuild): Launch {
+  return { build: build.program, nodeOptions: traceOptions() };
+}
+
+export function lockstep(nodes: number, setup: Setup = 'plain', build: LockstepBuild = workingTree): SystemPlan {
+  const name = `${build.product}, ${nodes === 1 ? 'one node' : `${nodes} nodes`}${setup === 'plain' ? '' : `, ${setup}`}`;
   return {
     name,
     nodes,
     start: async () => {
-      const cluster = await ProcessCluster.start({ nodes, config, secured: setups[setup], launch: traced(launch) });
+      const cluster = await ProcessCluster.start({ nodes, config, secured: setups[setup], launch: traced(build) });
       await cluster.settled();
       const { ca } = cluster;
       const login = ca === undefined ? '' : `login:${clientLogin.login}\npasscode:${clientLogin.passcode}\n`;
@@ -44,30 +53,31 @@ export function lockstep(nodes: number, setup: Setup = 'plain', launch: Launch =
   };
 }
 
-const browsersName = 'Lockstep, one node';
-
 /** One node that also listens for WebSocket with TLS. */
-export const lockstepForBrowsers: SystemPlan = {
-  name: browsersName,
-  nodes: 1,
-  start: async () => {
-    const cluster = await ProcessCluster.prepare({ nodes: 1, launch: traced({}) });
-    const [node, authority] = [cluster.nodes[0]!, await Authority.create('authority')];
-    const { cert, key } = await authority.certify(cluster.directory, 'bench');
-    const [tlsPort = 0] = await freePorts(1);
-    await cluster.configure(`${config}tls: ${JSON.stringify({ cert, key })}
+export function lockstepForBrowsers(build: LockstepBuild): SystemPlan {
+  const name = `${build.product}, one node`;
+  return {
+    name,
+    nodes: 1,
+    start: async () => {
+      const cluster = await ProcessCluster.prepare({ nodes: 1, launch: traced(build) });
+      const [node, authority] = [cluster.nodes[0]!, await Authority.create('authority')];
+      const { cert, key } = await authority.certify(cluster.directory, 'bench');
+      const [tlsPort = 0] = await freePorts(1);
+      await cluster.configure(`${config}tls: ${JSON.stringify({ cert, key })}
 listeners: [{ stomp: 127.0.0.1:${node.stompPort} }, { ws: 127.0.0.1:${node.wsPort} }, { wss: 127.0.0.1:${tlsPort} }]
 admin: { listen: 127.0.0.1:${node.adminPort} }
 `);
-    cluster.revive(node, [], true);
-    await cluster.settled();
-    const webSockets = { port: node.wsPort, tlsPort, ca: authority.cert };
-    return {
-      name: browsersName,
-      dialect: lockstepDialect,
-      nodes: [node],
-      webSockets,
-      stop: async () => cluster.stop(),
-    };
-  },
-};
+      cluster.revive(node, [], true);
+      await cluster.settled();
+      const webSockets = { port: node.wsPort, tlsPort, ca: authority.cert };
+      return {
+        name,
+        dialect: lockstepDialect,
+        nodes: [node],
+        webSockets,
+        stop: async () => cluster.stop(),
+      };
+    },
+  };
+}
