@@ -13,7 +13,7 @@ class Bench {
 
   constructor(before: readonly RemoteInterest[] = []) {
     for (const interest of before) this.interests.set(interest);
-    this.keeper = new InterestSynchronizer(this.demand, before, holdMs, 0);
+    this.keeper = new InterestSynchronizer(this.demand, before, holdMs, 0, () => false);
     this.demand.openLink('l', 'b', passAll);
   }
 

@@ -112,6 +112,15 @@ export class LinkRoutes {
       : findLinks(into, broker, [], ({ filter }) => filter.passes(destination));
   }
 
+  /** Whether filters stop the destination on every way to the broker, wherever the `doubtful` brokers may lead. */
+  stops(destination: string, broker: string, doubtful: readonly string[]): boolean {
+    const host = hostOf(destination);
+    const { into, hasFilters } = this.#graphOf(host);
+    if (!hasFilters || this.allLinksTo(broker, host).length === 0) return false;
+    const silent = [...into.keys()].filter((name) => this.ofBroker(name, host)?.kind !== 'announced');
+    return findLinks(into, broker, [...silent, ...doubtful], ({ filter }) => filter.passes(destination)).length === 0;
+  }
+
   /** Like `linksTo`, as if there were no filters. */
   allLinksTo(broker: string, host: string): readonly string[] {
     const { into, unknown, linksByBroker } = this.#graphOf(host);

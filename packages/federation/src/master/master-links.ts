@@ -26,7 +26,7 @@ import { Link } from '../link/link.ts';
 import type { LinkDetails, LinkInput, LinkStore } from '../link/link-types.ts';
 import { InterestSynchronizer } from '../routing/interest-synchronizer.ts';
 import { MessageRouter } from '../routing/message-router.ts';
-import { noteRoutes } from '../routing/route-notes.ts';
+import { isCutOff, noteRoutes } from '../routing/route-notes.ts';
 import {
   absentLinks,
   affectsFilters,
@@ -115,7 +115,9 @@ export class MasterLinks {
       now: () => port.now(),
     });
     this.#creditWatch = new CreditWatch(port, demand, this.#router, this.#remoteDemand);
-    this.#interests = new InterestSynchronizer(demand, port.interests(), holdMs, port.now());
+    this.#interests = new InterestSynchronizer(demand, port.interests(), holdMs, port.now(), (one) =>
+      isCutOff(port.forwards, demand, one),
+    );
     this.#forwards = new ForwardReader(port.forwards, demand, this.#router, this.#remoteDemand);
     this.#updateLocalDemand();
     demand.setDemand(temporaryDestinationDemand, temporaryDemand);
@@ -268,13 +270,14 @@ export class MasterLinks {
   release(link: string): boolean {
     const series = this.#port.bound(link);
     if (series !== null) {
-      if (!this.#port.propose({ type: 'endSeries', series: series.id, received: series.settled, refused: [] }))
-        return false;
+      const { id, settled: received } = series;
+      if (!this.#port.propose({ type: 'endSeries', series: id, received, refused: [], isDoubtful: true })) return false;
     }
     // The link may return, and be the only way around a filter. So it counts until it is released again.
     if (isIncomingLink(link) ? series === null || !affectsFilters(this.#port, link) : !this.#links.has(link))
       this.#port.forwards.noteRoute({ kind: 'own', name: link, host: defaultHost, exits: [] });
     this.#announceLinks();
+    this.#interests.recheck();
     if (!isIncomingLink(link)) return true;
     // The other broker may have removed the link. If not, it opens new series when it connects.
     for (const { id, ended } of this.#port.receivedSeries())

@@ -12,11 +12,14 @@ import type { NetworkDemand, DemandChange } from '../demand/network-demand.ts';
 
 /** Interests that expire in one call, and thus in one entry of the log. */
 const expiredPerCallMax = 1000;
+/** How long an interest outlasts the filters that cut it off. Its topic may be moving to a link that connects later. */
+const cutOffMs = 10_000;
 
 /**
  * Keeps the replicated interests consistent with the demand that the master learns from other brokers. A route
  * disappears when its link goes down, but an interest stays until its broker withdraws it, so a subscriber behind a
  * broken link misses nothing. Meanwhile, the durable ones are passed on to neighbours. The others end after `holdMs`.
+ * A withdrawal cannot pass a filter, so an interest also ends when filters have cut it off.
  */
 export class InterestSynchronizer {
   readonly #demand: NetworkDemand;
@@ -26,13 +29,23 @@ export class InterestSynchronizer {
   readonly #holdMs: number;
   /** Since when interests have had no route; by destination, then broker. */
   readonly #unreachableSince = new Map<string, Map<string, number>>();
+  readonly #isCutOff: (interest: RemoteInterest) => boolean;
+  /** When the interests that are cut off end. */
+  readonly #endsMs = new WeakMap<RemoteInterest, number>();
   #nextMs = Infinity;
 
   /**
    * `interests`: those in the replicated state when the mastership begins. They have no routes until links announce
    * demand.
    */
-  constructor(demand: NetworkDemand, interests: Iterable<RemoteInterest>, holdMs: number, nowMs: number) {
+  constructor(
+    demand: NetworkDemand,
+    interests: Iterable<RemoteInterest>,
+    holdMs: number,
+    nowMs: number,
+    isCutOff: (interest: RemoteInterest) => boolean,
+  ) {
+    this.#isCutOff = isCutOff;
     this.#demand = demand;
     this.#holdMs = holdMs;
     for (const interest of interests) {
@@ -47,6 +60,11 @@ export class InterestSynchronizer {
     return this.#nextMs;
   }
 
+  /** Lets the next `applyChanges` examine all interests that have no route. */
+  recheck(): void {
+    this.#nextMs = 0;
+  }
+
   /**
    * `demanded`: the demand that has changed since the last call. Returns the changes for the log. Each is returned
    * once, and must be committed unless the mastership ends.
@@ -58,7 +76,7 @@ export class InterestSynchronizer {
     const changes: InterestChange[] = [];
     for (const { destination, broker } of demanded) {
       // It is the last part of an announcement, and may have withdrawn interests.
-      if (isPresence(destination)) this.#nextMs = Math.min(this.#nextMs, nowMs);
+      if (isPresence(destination)) this.recheck();
       if (!isTopicDemand(destination)) continue;
       const change = this.#updateInterest(destination, broker, nowMs);
       if (change !== null) changes.push(change);
@@ -132,7 +150,7 @@ export class InterestSynchronizer {
       }
       for (const [broker, sinceMs] of brokers) {
         const interest = this.#interests.get(destination, broker)!;
-        if (this.#hasEnded(interest, nowMs - sinceMs)) changes.push(this.#end(destination, broker));
+        if (this.#hasEnded(interest, sinceMs, nowMs)) changes.push(this.#end(destination, broker));
         else if (!interest.durable) this.#nextMs = Math.min(this.#nextMs, sinceMs + this.#holdMs);
       }
     }
@@ -143,8 +161,15 @@ export class InterestSynchronizer {
     return !durable && unreachableMs >= this.#holdMs;
   }
 
-  #hasEnded(interest: RemoteInterest, unreachableMs: number): boolean {
-    return this.hasExpired(interest, unreachableMs) || (interest.durable && this.#demand.isWithdrawn(interest));
+  #hasEnded(interest: RemoteInterest, sinceMs: number, nowMs: number): boolean {
+    if (this.hasExpired(interest, nowMs - sinceMs) || (interest.durable && this.#demand.isWithdrawn(interest)))
+      return true;
+    const endMs = this.#isCutOff(interest)
+      ? Math.min(this.#endsMs.get(interest) ?? Infinity, nowMs + cutOffMs)
+      : Infinity;
+    this.#endsMs.set(interest, endMs);
+    if (endMs > nowMs) this.#nextMs = Math.min(this.#nextMs, endMs);
+    return endMs <= nowMs;
   }
 
   /** Stores an interest that a neighbour has passed on, unless this broker knows better. */
@@ -165,7 +190,7 @@ export class InterestSynchronizer {
     const route = this.#demand.findRoute(destination, broker)?.route;
     if (route === undefined) {
       if (known === undefined) return null;
-      if (this.#hasEnded(known, 0)) return this.#end(destination, broker);
+      if (this.#hasEnded(known, nowMs, nowMs)) return this.#end(destination, broker);
       this.#markUnreachable(destination, broker, nowMs);
       return null;
     }
@@ -202,6 +227,8 @@ export class InterestSynchronizer {
 
   #markReachable(destination: string, broker: string): void {
     this.#demand.setStored(broker, destination, undefined);
+    const interest = this.#interests.get(destination, broker);
+    if (interest !== undefined) this.#endsMs.delete(interest);
     const brokers = this.#unreachableSince.get(destination);
     if (brokers?.delete(broker) === true && brokers.size === 0) this.#unreachableSince.delete(destination);
   }

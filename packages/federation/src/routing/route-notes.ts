@@ -1,5 +1,6 @@
 import { passAll } from '@lockstep/core';
-import type { ForwardPort, LinkFilter } from '@lockstep/core';
+import type { ForwardPort, LinkFilter, RemoteInterest } from '@lockstep/core';
+import { hostOf } from '@lockstep/kernel';
 
 import { presenceIn } from '../demand/demand-route.ts';
 import type { DemandAnnouncement } from '../demand/demand-route.ts';
@@ -36,4 +37,15 @@ export function noteRoutes(
   if (paths.length > 0)
     forwards.noteRoute({ kind: 'own', name: link, host, exits: [{ peer, filter: filter.options, ttl }] });
   return paths.length > 0;
+}
+
+/** Whether the interest's broker is reached, but no way to it admits the interest, not even one that is down. */
+export function isCutOff(forwards: ForwardPort, demand: NetworkDemand, interest: RemoteInterest): boolean {
+  const { destination, broker, via = [] } = interest;
+  const host = hostOf(destination);
+  const isAway = (name: string): boolean => demand.findRoute(presenceIn(host), name) === undefined;
+  // A broker may have passed the interest on, and left before it named the link that brought it.
+  return (
+    !isAway(broker) && forwards.routes.stops(destination, broker, via.filter(isAway)) && forwards.exitsIn(host) !== null
+  );
 }

@@ -250,6 +250,93 @@ t.test('a link that another broker opens is a way around a filter until its seco
   ]);
 });
 
+/** Gives the link `withoutPrivate` at both ends. */
+function addFilter(net: Net, link: string): void {
+  for (const site of net.sites.values())
+    for (const [i, plan] of site.plans.entries())
+      if (plan.name === link) site.links!.add((site.plans[i] = { ...plan, ...withoutPrivate }));
+  net.run(2500);
+}
+
+/** `b` has a durable subscription to a private topic, which all `links` admit so far. */
+function startPrivate(links: string): ReturnType<typeof start> {
+  const net = new Net(...'abcd'.split(''));
+  for (const site of net.sites.values()) site.featureLevel = 7;
+  for (const name of links.split(' ')) net.link(name[0]!, name[2]!, { name });
+  net.at('b').subscribeDurably('s', '/topic/private.x', 's');
+  net.run();
+  return [net, net.at('a'), net.at('b')];
+}
+
+for (const [links, filtered] of [
+  ['a-b', 'a-b'],
+  ['a-c c-b', 'a-c'],
+  ['a-c c-b c-d', 'c-b'],
+  ['a-b a-c c-b', 'a-b c-b'],
+] as const)
+  t.test(`a new filter on ${filtered} ends the subscription that it cuts off: ${links}`, async (t) => {
+    const [net, a, b] = startPrivate(links);
+    if (links.includes('c-d')) cut(net, 'c-d');
+    for (const link of filtered.split(' ')) addFilter(net, link);
+    a.publish('/topic/private.x', '1');
+    net.run(10_000);
+    a.publish('/topic/private.x', '2');
+    net.run();
+    t.same([a.forwardCount, net.at('c').forwardCount, b.given, imbalancesAt(a)], [0, 0, [], []]);
+    t.equal(a.broker.status.accountOf(queue)?.entered, 1);
+  });
+
+for (const links of ['a-b b-a', 'a-b a-c c-b', 'a-b c-b a-c'])
+  t.test(`a new filter ends no subscription that has another way, which is down: ${links}`, async (t) => {
+    const [net, a, b] = startPrivate(links);
+    cut(net, links.slice(-3));
+    addFilter(net, 'a-b');
+    a.publish('/topic/private.x', '1');
+    net.run();
+    a.replace();
+    net.run(15_000);
+    mend(net);
+    t.equal(bodiesAt(b), '1');
+  });
+
+t.test('a topic that moves to a new link in one change loses nothing', async (t) => {
+  const [net, a, b] = startPrivate('a-b');
+  addFilter(net, 'a-b');
+  a.publish('/topic/private.x', '1');
+  net.run(2500);
+  net.link('a', 'b', { name: 'new' });
+  for (const site of [a, b]) site.links!.add(site.plans.at(-1)!);
+  net.run(2500);
+  t.equal(bodiesAt(b), '1');
+});
+
+t.test('the release of the last way around a filter ends the subscription behind it', async (t) => {
+  const [net, a] = startPrivate('a-b b/a');
+  addFilter(net, 'a-b');
+  cut(net, 'b/a');
+  a.publish('/topic/private.x', '1');
+  const depths = [1, 2].map(() => {
+    a.links!.release('b/a');
+    net.run(11_000);
+    return depthAt(a);
+  });
+  t.same(depths, [1, 0]);
+});
+
+t.test('a released message is marked, because the other broker may have delivered it', async (t) => {
+  const [net, a, b] = startPair();
+  b.subscribe('q', '/queue/q');
+  net.run();
+  b.isStopped = true;
+  a.publish('/queue/q', '1');
+  net.run();
+  cut(net, 'a-b');
+  a.links!.release('a-b');
+  a.subscribe('q', '/queue/q');
+  net.run();
+  t.same([a.given, [...a.redelivered]], [['q 1'], [0]]);
+});
+
 t.test('a backlog of an earlier level is sent as before, and gets accounts and filters with level 7', async (t) => {
   const [net, a, b] = start('ab', (one) => one.link('a', 'b', withoutPrivate), 6);
   a.publish('/topic/t', '1');
