@@ -1,5 +1,6 @@
 import { countLeft, destroyingReasons, leaveReasons } from '@lockstep/core';
 import type { LeaveReason, QueueAccount, QueueDetails } from '@lockstep/core';
+import { isForwardQueue } from '@lockstep/kernel';
 
 import type { Reason } from './types.ts';
 import { formatQuantity } from './wording.ts';
@@ -48,7 +49,9 @@ export function destroyedReasons({ name, account, stream }: QueueDetails): reado
   if (!account || messages === 0) return [];
   const reasons = destroyingReasons.filter((reason) => account.left[reason] > 0);
   const causeOf = (reason: LeaveReason): string | undefined =>
-    (stream && trimCauses[reason]) ?? destructionCauses[reason];
+    reason === 'dropped' && isForwardQueue(name)
+      ? 'by the filters of links (check include and exclude)'
+      : ((stream && trimCauses[reason]) ?? destructionCauses[reason]);
   const causes = reasons.map((reason) => `${account.left[reason]} ${reason} ${causeOf(reason)}`);
   const text = `${formatQuantity(messages, 'message')} of ${name} ${messages === 1 ? 'was' : 'were'} destroyed so far: ${causes.join('; ')}`;
   const counts = Object.fromEntries(reasons.map((reason) => [reason, account.left[reason]]));
