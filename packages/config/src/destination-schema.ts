@@ -198,3 +198,6 @@ export const duplicatesKey = sectionKey(
     ),
   },
 );
+
+/** The only keys that apply to a queue `/forward/BROKER`. */
+export const forwardKeys: ReadonlySet<string> = new Set(['maxMessages', 'maxBytes', 'whenFull']);

@@ -23,6 +23,7 @@ import { isSubscribableName } from '@lockstep/stomp-server';
 
 import { formatProblem, placeFindings } from './config-error.ts';
 import type { ConfigPath, Finding } from './config-error.ts';
+import { forwardKeys } from './destination-schema.ts';
 import { explainUnmatched } from './entry-names.ts';
 import { wronglyEncoded } from './odd-characters.ts';
 import type { LinkValues } from './link-schema.ts';
@@ -59,7 +60,11 @@ export function findWarnings(file: YamlFile | null, values: ConfigValues, merged
     }
   }
   warnings.push(...findPlainPlaceholders(values), ...findUnusedIdleTimes(values));
-  warnings.push(...findUnreachableQueues(values), ...findLoneAliasStreams(values));
+  warnings.push(
+    ...findUnreachableQueues(values),
+    ...findLoneAliasStreams(values),
+    ...findUnusedForwardKeys(values, merged),
+  );
   const weakHashes = describeRabbitMqHashes(values.users ?? []);
   if (weakHashes !== null) warnings.push({ path: ['users'], given: '', allowed: weakHashes });
   for (const { path } of wronglyEncoded(file?.scalars ?? [])) {
@@ -98,6 +103,22 @@ function findUnusedIdleTimes({ destinations = [] }: ConfigValues): Finding[] {
       ? 'has no effect without a time: set `deleteIdle`'
       : 'has no effect on plain queues: add `deleteIdleQueues: true` to delete them with their messages';
     return [{ path, given: '', allowed }];
+  });
+}
+
+/** Finds patterns and keys that have no effect on the queues `/forward/BROKER`. */
+function findUnusedForwardKeys({ destinations = [] }: ConfigValues, merged: MergedSources): Finding[] {
+  return destinations.flatMap(({ match }, index) => {
+    if (!isForwardQueue(match)) return [];
+    const path = ['destinations', index];
+    if (hasWildcard(match)) {
+      const allowed = 'matches nothing: write one entry for each broker, with its id in place of the wildcard';
+      return [{ path: [...path, 'match'], given: `'${match}'`, allowed }];
+    }
+    const allowed = `has no effect on ${match}, which has only ${[...forwardKeys].join(', ')}`;
+    return Object.keys(getIn(merged.values, path) ?? {})
+      .filter((key) => !forwardKeys.has(key) && key !== 'host' && key !== 'match')
+      .map((key) => ({ path: [...path, key], given: '', allowed }));
   });
 }
 

@@ -39,6 +39,15 @@ t.test('keys that cannot work together are reported', async (t) => {
   t.same(warningsOf({ match: '/queue/>', deleteIdle: '1h' }), []);
 });
 
+t.test('patterns and keys that have no effect on a forward queue get a warning', async (t) => {
+  t.match(
+    warningsOf({ match: '/forward/>', maxMessages: 5 }).join(),
+    /matches nothing: write one entry for each broker/,
+  );
+  t.match(warningsOf({ match: '/forward/b', timeToLive: '1s' }).join(), /timeToLive.*has no effect on \/forward\/b/);
+  t.same(warningsOf({ match: '/forward/b', maxMessages: 5, maxBytes: '1MiB', whenFull: 'drop-oldest' }), []);
+});
+
 t.test('an entry that makes A::A a stream without A gets a warning', async (t) => {
   const [alias, all] = ['/queue/a::a', '/queue/>'].map((match) => ({ match, stream: true })) as [object, object];
   const warning = /destinations.0.match.*ordinary queue \/queue\/a get nothing/;

@@ -1,12 +1,13 @@
-import { allQueues, defaultHost, everyHost, inHost } from '@lockstep/kernel';
+import { allQueues, defaultHost, everyHost, inHost, isForwardQueue } from '@lockstep/kernel';
 import { isDeepStrictEqual } from 'node:util';
 
-import { policyDestinationOf } from '@lockstep/core';
+import { hasWildcard, policyDestinationOf } from '@lockstep/core';
 import type { QueueStatus } from '@lockstep/core';
 import type { Steps } from '@lockstep/kernel';
 import { DestinationPolicies } from '@lockstep/node';
 import type { DestinationRule } from '@lockstep/node';
 
+import { forwardKeys } from '../destination-schema.ts';
 import { defaultRule, formatWithUnit, policyKeys } from './policy-in-force.ts';
 import type { PolicyChange } from './answers.ts';
 import { formatKey, formatQueues } from './effect-text.ts';
@@ -45,7 +46,7 @@ export class PolicyChanges {
     ];
     const collectors = new Set(edited.flatMap((rule) => ((rule.topics ?? []).length > 0 ? [nameOf(rule)] : [])));
     for (const rule of edited) {
-      this.#groupOf(nameOf(rule));
+      if (!isForwardQueue(rule.match) || !hasWildcard(rule.match)) this.#groupOf(nameOf(rule));
       yield cost;
     }
     for (const { name, topic } of queues) {
@@ -88,6 +89,7 @@ function compareKeys(oldRule: Rule, freshRule: Rule): PolicyChange['keys'] {
   ];
   const isOtherEntry = oldRule !== undefined && freshRule !== undefined && old.match !== fresh.match;
   return policyKeys
+    .filter((key) => forwardKeys.has(key) || ![old, fresh].some(({ match }) => isForwardQueue(match)))
     .filter((key) => !isDeepStrictEqual(old[key], fresh[key]))
     .map((key) => ({
       key,

@@ -12,7 +12,7 @@ import { faultAlarmMs, formatByteCount, formatQuantity } from '@lockstep/node';
 import type { DestinationPolicies, DestinationRule } from '@lockstep/node';
 import { z } from 'zod';
 
-import { destinationKey } from '../destination-schema.ts';
+import { destinationKey, forwardKeys } from '../destination-schema.ts';
 
 /** An entry of `destinations`. */
 interface PolicyEntry {
@@ -67,7 +67,6 @@ const queueKeys: ReadonlySet<Key> = new Set([
   'subscribeByName',
   'stream',
 ] as const);
-const forwardKeys: ReadonlySet<Key> = new Set(['maxMessages', 'maxBytes', 'whenFull'] as const);
 const timeKeys: ReadonlySet<Key> = new Set([
   'ackTimeout',
   'alarmAfter',

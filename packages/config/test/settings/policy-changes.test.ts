@@ -44,3 +44,13 @@ t.test('ten of many queues are named, and an entry with the same values changes 
   t.match(names, /q9 and 4990 more \(entry >\)$/);
   t.same(await preview([], [{ match: '>', maxDeliveries: 6 }], queues), ['0']);
 });
+
+t.test('a forward queue changes only with its limits, and only by its own name', async (t) => {
+  const queues = { '/forward/b': null };
+  t.same(await preview([], [{ match: '/forward/>', maxMessages: 5 }], queues), ['0']);
+  t.same(await preview([], [{ match: '/forward/b', maxMessages: 5, timeToLive: '1s' }], queues), [
+    '1',
+    '  /forward/b (entry /forward/b instead of the defaults)',
+    '    maxMessages: no limit → 5 messages',
+  ]);
+});
