@@ -92,8 +92,8 @@ const confirmations = {
   pause: (link: string) => `link ${link} is paused until \`lockstep resume ${link}\`: it transfers no messages`,
   resume: (link: string) => `link ${link} is resumed`,
   release: (link: string) => {
-    const removed = link.includes('/') ? `link ${link} is removed until the other broker connects again; ` : '';
-    return `${removed}messages that waited for the remote broker of link ${link} are back in their queues; if that broker received them, they are delivered twice`;
+    const again = '. In a network with filters, the link stays in `lockstep links` until its second release';
+    return `messages that waited for the remote broker of link ${link} are back in their queues; if that broker received them, they are delivered twice${link.includes('/') ? again : ''}`;
   },
 } as const;
 
