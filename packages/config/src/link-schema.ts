@@ -58,7 +58,7 @@ export const link = sectionKey('', {
     false,
   ),
   include: patterns(
-    'Destinations whose messages can pass. Replies to temporary destinations always pass. With `peer: stomp`, an entry can be `/exchange/NAME/KEY` for one of `exchanges`. Default: all.',
+    'Destinations whose messages can pass. Replies to temporary destinations need no entry. With `peer: stomp`, an entry can be `/exchange/NAME/KEY` for one of `exchanges`. Default: all.',
   ).prefault([]),
   exclude: patterns('Destinations whose messages cannot pass, even if `include` matches them.').prefault([]),
   static: patterns(
