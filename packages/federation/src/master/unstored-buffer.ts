@@ -2,9 +2,9 @@ import { Fifo } from '@lockstep/core';
 import type { ForwardedMessage, LinkPort, UnstoredMessage } from '@lockstep/core';
 
 /** Memory for the waiting messages, together with the bytes that wait in the link's connection. */
-const memoryBytesMax = 32 << 20;
+export const memoryBytesMax: number = 32 << 20;
 /** Memory for a message besides its header block and body. */
-const overheadBytes = 400;
+export const overheadBytes = 400;
 
 export function sizeOf({ headerBlock, body }: ForwardedMessage): number {
   return headerBlock.length + body.length;

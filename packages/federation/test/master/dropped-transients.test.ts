@@ -216,3 +216,34 @@ t.test('large relayed messages that wait for the log have a limit of bytes', asy
     t.equal(c.given.length, round * (largeMax + 1));
   }
 });
+
+t.test('received messages behind one that the log does not accept have a limit of bytes', async (t) => {
+  const [net, a, b, c] = createChain();
+  // All that waited arrives at once, which is more than a subscriber may fall behind.
+  for (const site of [b, c]) site.policies.set(topic, { whenSlow: 'drop-oldest' });
+  for (const round of [1, 2]) {
+    b.log.isRefusing = true;
+    a.publish(topic, 'stored');
+    for (let i = 0; i < 2 * largeMax + 1; i++) {
+      sendLarge(a, 1);
+      for (let step = 0; step < 10; step++) net.step();
+    }
+    t.same([a.drops, b.drops.splice(0)], [[], missedBy('link-full', 'b', 'c')], `round ${round}`);
+    b.log.isRefusing = false;
+    net.run();
+    t.equal(b.given.splice(0).length + b.drops.splice(0).length, 1 + 2 * largeMax);
+  }
+  b.changeMaster(false);
+  t.same(b.drops, []);
+});
+
+t.test('received messages behind one that the log does not accept count when the master resigns', async (t) => {
+  const [net, a, b] = createChain();
+  b.log.isRefusing = true;
+  a.publish(topic, 'stored');
+  sendTransients(a, 1);
+  for (let step = 0; step < 20; step++) net.step();
+  t.same(b.drops, []);
+  b.changeMaster(false);
+  t.same(b.drops, missedBy('link-down', 'b', 'c'));
+});
