@@ -104,6 +104,11 @@ export class ClientSessions {
     return this.#outboxes.get(session)?.endpoint.mayRead(queue) ?? false;
   }
 
+  /** See `Access.grantedPrefixes`. */
+  grantedPrefixes(session: SessionId): readonly string[] {
+    return this.#outboxes.get(session)?.endpoint.access?.grantedPrefixes?.() ?? [];
+  }
+
   #adviseConnection(
     session: SessionId,
     { client, user, host = defaultHost }: SessionEndpoint,

@@ -70,6 +70,7 @@ export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPo
           .readPayloads(positions)
           .then((read) => runner().recordsRead(positions, read)),
     },
+    grantedPrefixes: (session) => runner().sessions.grantedPrefixes(session),
     mayRead: (session, queue) => runner().sessions.mayRead(session, queue),
     mayJoin: (queue, topics) => options.access?.mayJoin?.(queue, topics) ?? true,
     isSentToDeclaredQueue,

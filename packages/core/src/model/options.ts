@@ -46,6 +46,8 @@ export interface BrokerOptions {
    * receives messages, and after `Edge.recheckAccess`.
    */
   readonly mayRead: (session: SessionId, queue: string) => boolean;
+  /** The plain names with which the permissions of the session's client begin, up to their wildcards. */
+  readonly grantedPrefixes: (session: SessionId) => readonly string[];
   /**
    * True if the permissions show that each writer of the queue may write to the topics, and each reader of the topics may
    * read the queue. A subscription to the topics can then take the queue's messages.
@@ -141,6 +143,7 @@ export const defaultBrokerOptions: BrokerOptions = {
   policyOf: defaultPolicyOf,
   collectors: () => [],
   mayRead: () => true,
+  grantedPrefixes: () => [],
   mayJoin: () => true,
   isSentToDeclaredQueue: () => false,
   hasQueueLimits: () => false,

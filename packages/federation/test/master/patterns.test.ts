@@ -1,5 +1,6 @@
 /** Subscribers to patterns of queues, whose messages are at another broker. */
 import type { MessageFilter } from '@lockstep/core';
+import type { SessionId } from '@lockstep/kernel';
 import t from 'tap';
 
 import { Net } from './sites.ts';
@@ -126,3 +127,29 @@ t.test(
     t.same([branch.given, depthOf(hub, queue)], [['worker 1', 'worker 2', 'worker 3'], 0]);
   },
 );
+
+t.test('a pattern draws nothing from the queues of virtual topics that its subscriber may not read', async (t) => {
+  const [net, hub, branch] = chain();
+  const topics = ['x', "it's_1", "it's-1", 'eu.a', 'europe'];
+  for (const topic of topics) hub.subscribe('first' + topic, `/queue/Consumer.a.VirtualTopic.${topic}`);
+  net.run();
+  for (const topic of topics) hub.end('first' + topic);
+  branch.readableTopics = ["/topic/VirtualTopic.it's_1", '/topic/VirtualTopic.eu.>'];
+  branch.subscribe('worker', '/queue/Consumer.a.>', 1000, { selector: "n <> 'other' OR n = 'none'" });
+  net.run();
+  publishMany(hub, '/topic/VirtualTopic.x', 'hidden', 150);
+  net.run(1000);
+  for (const topic of topics.slice(1)) hub.publish(`/topic/VirtualTopic.${topic}`, topic);
+  for (const body of ['plain', 'other']) hub.publish('/queue/Consumer.a.b.VirtualTopic.x', body);
+  net.run();
+  t.same(branch.given.splice(0).toSorted(), ['worker eu.a', "worker it's_1", 'worker plain']);
+  const left = [...topics.map((topic) => `VirtualTopic.${topic}`), 'b.VirtualTopic.x'];
+  t.same(
+    left.map((name) => depthOf(hub, `/queue/Consumer.a.${name}`)),
+    [150, 0, 1, 0, 1, 1],
+  );
+  branch.readableTopics = null;
+  branch.broker.edge.recheckAccess('worker' as SessionId);
+  net.run(1000);
+  t.equal(branch.given.length, 152, 'they follow the permission');
+});

@@ -2,6 +2,7 @@ import {
   Broker,
   defaultBrokerOptions,
   defaultPolicy,
+  DestinationPattern,
   lostCommand,
   noAttributes,
   noConsumerAttributes,
@@ -22,7 +23,9 @@ import type {
   QueueDeclaration,
   Request,
 } from '@lockstep/core';
+import { isNamedTopic, virtualTopicOf } from '@lockstep/kernel';
 import type { LogPosition, Random, SessionId } from '@lockstep/kernel';
+import { messageFilter } from '@lockstep/stomp-server';
 
 import { MasterLinks, passAll } from '../../src/index.ts';
 import type { BrokerLink, ConnectionPort, LinkInput, LinkMessage } from '../../src/index.ts';
@@ -81,6 +84,8 @@ export class Site implements ConnectionPort {
   readonly plans: BrokerLink[] = [];
   readonly filters: Map<string, MessageFilter> = new Map();
   retainedTopics: readonly string[] = [];
+  /** The topics and patterns of topics that its clients may read; null: all. They may read the queues of no others. */
+  readableTopics: readonly string[] | null = null;
   /** What its connections report as waiting for the network. */
   unsentBytes = 0;
   /** Differences from the default policy, by destination. */
@@ -114,7 +119,8 @@ export class Site implements ConnectionPort {
     const now = (): number => (net.nowMs += net.msPerReading);
     const payload = (position: LogPosition): Uint8Array | null => this.log.commands[position - 1] ?? null;
     const records = { payload, read: () => {} };
-    const filterOf = (text: string): MessageFilter => this.filters.get(text.replaceAll(/[()]/gu, ''))!;
+    const filterOf = (text: string): MessageFilter =>
+      this.filters.get(text.replaceAll(/[()]/gu, '')) ?? messageFilter(text);
     const clock = { wallMs: now, monotonicMs: now };
     const sendsRefused = (): string | null => this.full;
     const policyOf = (destination: string): DestinationPolicy => ({
@@ -126,6 +132,8 @@ export class Site implements ConnectionPort {
       policyOf,
       retainedTopics: () => this.retainedTopics,
       collectors: () => this.collectors,
+      mayRead: (_: SessionId, name: string) => this.#mayRead(virtualTopicOf(name) ?? name),
+      grantedPrefixes: () => (this.readableTopics ?? []).map((one) => DestinationPattern.parse(one)!.prefix),
       hasQueueLimits: () => this.policies.size > 0,
       sendsRefused,
       onTopicDrop: (...drop: readonly string[]) => void this.drops.push(drop.join(' ')),
@@ -307,6 +315,12 @@ export class Site implements ConnectionPort {
 
   close(link: string): void {
     this.net.break(link, this);
+  }
+
+  #mayRead(name: string): boolean {
+    return (
+      !isNamedTopic(name) || (this.readableTopics?.some((one) => DestinationPattern.parse(one)!.covers(name)) ?? true)
+    );
   }
 
   #realise(effects: readonly BrokerEffect[]): void {

@@ -22,6 +22,7 @@ import type { LocalCopySubscriptions } from './local-copy-subscriptions.ts';
 import type { QueueSubscriptions } from './queue-subscriptions.ts';
 import type { EdgeSession, SessionSubscribeRequest } from '../sessions/edge-session.ts';
 import { idleMin, MultiQueueSubscription } from './queue-subscription.ts';
+import { selectorForLinks } from './selector-for-links.ts';
 
 /** Costs in the units of `Steps`: to match a name or check a permission, and to add or end a consumer. */
 const checkCost = 4;
@@ -42,7 +43,8 @@ export class MultiQueueSubscriptions {
   readonly #localCopies: LocalCopySubscriptions;
   /** Subscriptions with patterns. */
   readonly #index = new DestinationIndex<MultiQueueSubscription>();
-  readonly #withPatterns = new Set<MultiQueueSubscription>();
+  /** The same, with the result of `selectorForLinks` for each pattern. */
+  readonly #withPatterns = new Map<MultiQueueSubscription, readonly string[]>();
   /** Number of subscriptions by pattern and selector; empty: none. */
   readonly #patterns = new Map<string, Map<string, number>>();
   #lastWindow = 0;
@@ -76,11 +78,8 @@ export class MultiQueueSubscriptions {
     for (const name of names) this.#addConsumer(subscription, name);
     if (patterns.length === 0) return subscription;
     this.#context.state.messages.newlyNonEmpty ??= new Set();
-    this.#withPatterns.add(subscription);
-    for (const pattern of patterns) {
-      this.#index.add(pattern, subscription);
-      this.#count(pattern, subscription, 1);
-    }
+    for (const pattern of patterns) this.#index.add(pattern, subscription);
+    this.#updateSelectors(subscription);
     this.#start(this.#addMatching(subscription));
     return subscription;
   }
@@ -140,9 +139,10 @@ export class MultiQueueSubscriptions {
     return false;
   }
 
-  /** The client's read permissions have changed. */
-  recheckAccess(subscription: MultiQueueSubscription): void {
+  /** The client's read permissions have changed. True: so has the interest in its patterns. */
+  recheckAccess(subscription: MultiQueueSubscription): boolean {
     this.#start(this.#followAccess(subscription));
+    return this.#withPatterns.has(subscription) && this.#updateSelectors(subscription);
   }
 
   /** Interest for the master, which reports it to linked brokers. */
@@ -182,7 +182,7 @@ export class MultiQueueSubscriptions {
    * and get them again in steps.
    */
   dropIdleBeforeAttachment(): void {
-    for (const subscription of this.#withPatterns) {
+    for (const subscription of this.#withPatterns.keys()) {
       if (subscription.consumers.size <= idleMin) continue;
       for (const consumer of subscription.consumers.values()) {
         if (!consumer.isIdle || subscription.names.has(consumer.destination)) continue;
@@ -217,17 +217,31 @@ export class MultiQueueSubscriptions {
   }
 
   #removePatterns(subscription: MultiQueueSubscription): void {
-    if (!this.#withPatterns.delete(subscription)) return;
-    for (const pattern of subscription.patterns) {
+    const selectors = this.#withPatterns.get(subscription);
+    if (selectors === undefined) return;
+    this.#withPatterns.delete(subscription);
+    for (const [i, pattern] of subscription.patterns.entries()) {
       this.#index.delete(pattern, subscription);
-      this.#count(pattern, subscription, -1);
+      this.#count(pattern, selectors[i]!, -1);
     }
     if (this.#patterns.size === 0) this.#context.state.messages.newlyNonEmpty = null;
   }
 
-  #count(pattern: string, { request }: MultiQueueSubscription, change: 1 | -1): void {
+  /** Returns true if one of them has changed. */
+  #updateSelectors(subscription: MultiQueueSubscription): boolean {
+    const before = this.#withPatterns.get(subscription);
+    const selectors = subscription.patterns.map((pattern, i) => {
+      const selector = selectorForLinks(subscription, pattern, this.#context.options);
+      if (before !== undefined) this.#count(pattern, before[i]!, -1);
+      this.#count(pattern, selector, 1);
+      return selector;
+    });
+    this.#withPatterns.set(subscription, selectors);
+    return selectors.some((selector, i) => selector !== before?.[i]);
+  }
+
+  #count(pattern: string, selector: string, change: 1 | -1): void {
     const bySelector = this.#patterns.get(pattern) ?? new Map<string, number>();
-    const selector = request.attributes?.selector ?? '';
     const count = (bySelector.get(selector) ?? 0) + change;
     if (count > 0) bySelector.set(selector, count);
     else bySelector.delete(selector);
@@ -348,7 +362,7 @@ export class MultiQueueSubscriptions {
   }
 
   *#sweepAll(): Steps {
-    for (const subscription of this.#withPatterns) {
+    for (const subscription of this.#withPatterns.keys()) {
       yield* this.#sweep(subscription);
       yield 1;
     }

@@ -88,7 +88,7 @@ export class SessionSubscriptions {
   recheckAccess(session: EdgeSession): void {
     for (const one of this.of(session).values()) {
       if (one.kind !== 'multi-queue') continue;
-      this.#parts.multiQueue.recheckAccess(one);
+      if (this.#parts.multiQueue.recheckAccess(one)) this.#sendPatternInterest(one, null);
       const consumer = namedConsumerOf(one);
       if (consumer !== undefined) this.#parts.bare.recheck(consumer);
     }
