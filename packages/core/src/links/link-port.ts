@@ -13,7 +13,10 @@ import type { LinkExit, LinkRoute, LinkRoutes } from './link-routes.ts';
 
 /** The combined demand of this broker's clients for a destination. */
 export interface LocalDemand {
-  /** Number of messages that they can accept at a time; null: unlimited. */
+  /**
+   * Number of messages that they can accept at a time; null: unlimited. 0: the queue is paused, so the credit that links
+   * have granted must not be used. Its consumers keep their groups, and their rank as exclusive ones.
+   */
   readonly credit: number | null;
   /** True if the demand continues while no client is connected. */
   readonly durable: boolean;
@@ -91,7 +94,7 @@ export interface LocalCapacity {
   readonly totalCapacity: number;
   /** Messages received from links that are not in the log yet. They will use the capacity or be forwarded again. */
   readonly arriving: number;
-  /** Messages that the queue's limits admit, including `arriving`; Infinity: any number. */
+  /** Messages that the queue's limits admit, including `arriving`; Infinity: any number; 0 while it is paused. */
   readonly queueSpace: number;
   /** Messages in the queue that no client holds; 0 for a pattern. */
   readonly waiting: number;

@@ -1,6 +1,7 @@
 import { DestinationPattern, hasWildcard } from '@lockstep/core';
 import { isNamedDestination } from '@lockstep/kernel';
 
+import { isTaking } from '../demand/demand-route.ts';
 import type { DemandAnnouncement, BrokerDemand } from '../demand/demand-route.ts';
 
 interface Wanted {
@@ -18,7 +19,7 @@ export class LocalDemandView {
     if (isComplete) this.#wanted.clear();
     for (const { broker, set, unset } of brokers) {
       for (const destination of unset) this.#set(destination, broker, null);
-      for (const { destination, want } of set) this.#set(destination, broker, want);
+      for (const route of set) this.#set(route.destination, broker, isTaking(route) ? route.want : null);
     }
   }
 

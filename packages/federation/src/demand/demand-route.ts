@@ -71,6 +71,11 @@ export function isStoredRoute({ want, since }: DemandRoute): boolean {
   return since[2] === 0 && want?.durable === true;
 }
 
+/** Whether messages may go to the demand now. See `LocalDemand.credit`. */
+export function isTaking({ want }: DemandRoute): boolean {
+  return want?.credit !== 0;
+}
+
 /** Changes in one broker's demand, as a neighbour announces them. */
 export interface BrokerAnnouncement {
   /** The broker with the demand. */

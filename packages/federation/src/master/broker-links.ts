@@ -69,6 +69,10 @@ export interface RemoteCapacity {
   readonly link: string;
   readonly broker: string;
   readonly room: number;
+  /** The queue is paused at that broker. */
+  readonly isPaused?: boolean;
+  /** Its consumers take only the messages that match one of these. Absent or null: they take all. */
+  readonly selectors?: readonly string[] | null;
   /** The link takes the queue's messages without demand. */
   readonly isStatic: boolean;
   /** The largest message that takes the link. Absent: there is no limit. */

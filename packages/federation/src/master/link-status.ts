@@ -2,6 +2,7 @@ import { idInHost, isHostedId, seriesWithoutHost } from '@lockstep/core';
 import type { ForwardedMessage, LinkedBroker, LinkPort, SeriesId } from '@lockstep/core';
 import { bareName, defaultHost, hostMarkOf, hostOf, isForwardQueue } from '@lockstep/kernel';
 
+import { isTaking } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
 import type { LinkDetails, LinkStore } from '../link/link-types.ts';
 import type { Link } from '../link/link.ts';
@@ -94,11 +95,11 @@ export function remoteCapacityFor(
     if (link === undefined) return [];
     return [capacityOver(link.name, broker, link.window.isOpen ? link.windowAvailable(nowMs) : 0, false)];
   }
-  const wanted = demand
-    .routesFor(queue)
-    .map(({ link, broker, route }) =>
-      capacityOver(link, broker, links.get(link)?.availableFor(route.destination, nowMs) ?? 0, false),
-    );
+  const wanted = demand.routesFor(queue).map(({ link, broker, route }) => ({
+    ...capacityOver(link, broker, links.get(link)?.availableFor(route.destination, nowMs) ?? 0, false),
+    ...(route.want?.selectors && { selectors: route.want.selectors }),
+    ...(!isTaking(route) && { room: 0, isPaused: true }),
+  }));
   const statics = [...links.values()]
     .filter((link) => link.isStatic(queue))
     .map((link) => capacityOver(link.name, link.details.peer ?? '', link.windowAvailable(nowMs), true));

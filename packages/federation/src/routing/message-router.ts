@@ -1,7 +1,7 @@
 import type { ChosenLinkCredit, LinkDropCause, LinkFilter, LinkRoutes, OfferedMessage } from '@lockstep/core';
 import { hostOf, inHost, temporaryDestinationDemand } from '@lockstep/kernel';
 
-import { isPresence } from '../demand/demand-route.ts';
+import { isPresence, isTaking } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
 
 /** The state of a link that routing depends on. */
@@ -72,7 +72,7 @@ export class MessageRouter {
     if (!link.passes(destination, bytes, nowMs)) return null;
     let best: { readonly creditKey: string; readonly hops: number; readonly room: number } | null = null;
     for (const { link: name, route } of this.#demand.routesFor(destination)) {
-      if (name !== link.name || route.want?.selectors?.some(selects) === false) continue;
+      if (name !== link.name || !isTaking(route) || route.want?.selectors?.some(selects) === false) continue;
       const [hops, room] = [route.path.length, link.availableFor(route.destination, nowMs)];
       if (room > 0 && (best === null || hops < best.hops || (hops === best.hops && room > best.room)))
         best = { creditKey: route.destination, hops, room };
@@ -99,7 +99,8 @@ export class MessageRouter {
   /** Whether the link takes a message of that queue now, for credit or without. */
   hasCapacity(queue: string, link: LinkCapacity, nowMs: number): boolean {
     for (const { link: name, route } of this.#demand.routesFor(queue))
-      if (name === link.name && link.availableFor(route.destination, nowMs) > 0) return link.passes(queue, 0, nowMs);
+      if (name === link.name && isTaking(route) && link.availableFor(route.destination, nowMs) > 0)
+        return link.passes(queue, 0, nowMs);
     return this.#takesStatic(link, queue, 0, nowMs);
   }
 
@@ -128,7 +129,7 @@ export class MessageRouter {
     for (const { link: name, route } of this.#demand.routesNamed(destination)) {
       const link = this.#links.get(name);
       if (link === undefined || counted.has(name) || !this.#demand.isRouteAround(route.path, from)) continue;
-      if (!link.passes(destination, 0, nowMs)) continue;
+      if (!isTaking(route) || !link.passes(destination, 0, nowMs)) continue;
       counted.add(name);
       room += link.creditFor(route.destination, backlogAt(name));
     }

@@ -46,6 +46,17 @@ t.test('the bridge fetches the messages of a queue with local demand, up to the 
   t.end();
 });
 
+t.test('the bridge fetches nothing for a paused queue', (t) => {
+  const bench = new BridgeBench();
+  bench.near.demand.setDemand('/queue/q', wanted);
+  bench.connect();
+  bench.runUntilIdle();
+  bench.near.demand.setDemand('/queue/q', { ...wanted, credit: 0 });
+  bench.runUntilIdle();
+  t.same(bench.remote.subscribed, []);
+  t.end();
+});
+
 t.test('the bridge does not store a message again that ActiveMQ redelivers because an ACK was lost', (t) => {
   const bench = new BridgeBench({ product: 'activemq' });
   bench.near.demand.setDemand('/queue/q', wanted);

@@ -14,6 +14,7 @@ export function linkReasons(
   queue: string,
   { ready, consumers }: DispatchDetails,
   { links, nowMs }: ExplainInput,
+  isPaused: boolean = false,
 ): readonly Reason[] {
   if (ready === 0) return [];
   const isExclusiveElsewhere =
@@ -22,7 +23,7 @@ export function linkReasons(
     ? '. The exclusive consumer (activemq.exclusive) is at another broker, and those here are on standby'
     : '';
   const remoteDemand = links.remoteDemand(queue).map((remote): Reason => {
-    const { link, broker, room, isStatic, refusedForMs, messageBytesMax } = remote;
+    const { link, broker, room, isStatic, refusedForMs, messageBytesMax, selectors } = remote;
     const obstacle = links.obstacles
       ?.filter((one) => one.link === link && one.destination === queue)
       .map(describeObstacle)
@@ -35,11 +36,16 @@ export function linkReasons(
       const text = `broker ${broker} refuses messages of ${queue} (through link ${link}), probably because the queue or the storage there is full: check it on that broker with \`lockstep explain ${queue}\`. The link tries again in ${formatDuration(refusedForMs)}`;
       return { code: 'link-refused', text, link, broker, retryMs: refusedForMs };
     }
-    const next =
-      messageBytesMax === undefined
-        ? 'which are about to be sent there'
-        : `but none above ${formatByteCount(messageBytesMax)}: for larger ones, raise \`messageBytes\` at the broker that opens the link`;
-    const capacity = room > 0 ? `can take ${formatQuantity(room, 'message')}, ${next}` : 'can take no more now';
+    const limits: string[] = [];
+    if (selectors) limits.push(`only those that match ${selectors.map((one) => `\`${one}\``).join(' or ')}`);
+    if (messageBytesMax !== undefined)
+      limits.push(
+        `none above ${formatByteCount(messageBytesMax)}: for larger ones, raise \`messageBytes\` at the broker that opens the link`,
+      );
+    const unlimited = isPaused ? ' when the queue is resumed' : ', which are about to be sent there';
+    const next = limits.length > 0 ? `, but ${limits.join(', and ')}` : unlimited;
+    const full = remote.isPaused === true ? 'can take none while the queue is paused there' : 'can take no more now';
+    const capacity = room > 0 ? `can take ${formatQuantity(room, 'message')}${next}` : full;
     const text = isStatic
       ? `link ${link} forwards messages of ${queue} without demand (\`static\`) and ${capacity}`
       : `consumers of broker ${broker} want messages of ${queue} (through link ${link}) and ${capacity}`;

@@ -45,7 +45,7 @@ export function queueReasons(queue: QueueDetails, input: ExplainInput, nearest: 
     ...pausedReason(queue),
     ...bound,
     ...slowReasons(dispatch, input),
-    ...linkReasons(queue.name, dispatch, input),
+    ...linkReasons(queue.name, dispatch, input, queue.paused),
     ...waitingReasons(queue, dispatch, input, nearest),
     ...groupReasons(dispatch, input),
     ...notSelectedReason(queue, dispatch),

@@ -67,3 +67,19 @@ t.test('messages that another broker refuses are reported with the time of the n
   ]);
   t.end();
 });
+
+t.test('messages are not about to be sent if a queue is paused, or the remote consumers have selectors', async (t) => {
+  const textFor = (remote: object, paused: boolean): string | undefined => {
+    const far = [{ link: 'hub', broker: 'paris', room: 5, isStatic: false, refusedForMs: null, ...remote }];
+    const links = { details: [], remoteDemand: () => far, lostDemand: () => [] };
+    const reasons = queueReasons({ ...queue(3, { ready: 3 }), paused }, facts({ links }), null);
+    return reasons.find(({ code }) => code === 'far-consumers')?.text.split(' and can take ')[1];
+  };
+  t.equal(textFor({}, false), '5 messages, which are about to be sent there');
+  t.equal(textFor({}, true), '5 messages when the queue is resumed');
+  t.equal(textFor({ room: 0, isPaused: true }, false), 'none while the queue is paused there');
+  t.equal(
+    textFor({ selectors: ['a = 1', 'b = 2'] }, false),
+    '5 messages, but only those that match `a = 1` or `b = 2`',
+  );
+});

@@ -76,7 +76,8 @@ export class LocalDemandTracker {
     if (hasWildcard(destination)) return this.patterns.demandFor(destination);
     const consumers = this.#consumersOf(destination);
     if (consumers.length === 0) return null;
-    const credit = consumers.reduce((sum, { window }) => sum + window.messagesMax, 0);
+    const isPaused = this.#context.state.queues.get(destination)?.paused === true;
+    const credit = isPaused ? 0 : consumers.reduce((sum, { window }) => sum + window.messagesMax, 0);
     const selectors = new Set(consumers.map(({ attributes }) => attributes.selector));
     const demand = { credit, durable: false, selectors: selectors.has('') ? null : [...selectors].toSorted() };
     const exclusive = consumers.filter(({ attributes }) => attributes.exclusive);
@@ -103,7 +104,7 @@ export class LocalDemandTracker {
         totalCapacity += window.messagesMax;
         // A full window that several queues share wakes only the consumers that have asked it.
         const hasCapacity = window.hasCapacity || window.admits();
-        if (isServed && found?.paused !== true && hasCapacity) freeCapacity += window.messagesMax - window.messages;
+        if (isServed && hasCapacity) freeCapacity += window.messagesMax - window.messages;
       }
       return { arriving, freeCapacity, totalCapacity, waiting };
     }

@@ -192,7 +192,8 @@ export class MasterLinkPort implements LinkPort {
 
   capacityFor(destination: string): LocalCapacity {
     const queueSpace = hasWildcard(destination) ? Infinity : this.#context.limits.queues.countFree(destination);
-    return { ...this.#localDemand.capacityFor(destination), queueSpace };
+    const isPaused = this.#state.queues.get(destination)?.paused === true;
+    return { ...this.#localDemand.capacityFor(destination), queueSpace: isPaused ? 0 : queueSpace };
   }
 
   connect(remoteDemand: RemoteDemandSource, sendUnstored: (unstored: UnstoredMessage) => void): void {
