@@ -49,7 +49,7 @@ import { RemoteDemandPort } from './remote-demand-port.ts';
 import { LinkOutbox } from './link-outbox.ts';
 import { CreditWatch } from './credit-watch.ts';
 import { ForwardReader, retryMs } from './forward-reader.ts';
-import { memoryBytesMax, overheadBytes, sizeOf } from './unstored-buffer.ts';
+import { sizeOf } from './unstored-buffer.ts';
 import { awayBacklogs, canReroute, purgeBacklog } from './backlogs.ts';
 
 const temporaryDemand = { credit: null, durable: false, selectors: null };
@@ -82,8 +82,6 @@ export class MasterLinks {
   readonly #forwards: ForwardReader;
   /** Proposals that the log has not accepted yet, in order. */
   readonly #proposals: (() => boolean)[] = [];
-  /** The received messages among them that are not stored. No window limits them. */
-  readonly #transients = { messages: new Set<ForwardedMessage>(), bytes: 0 };
   readonly #startedMs: number;
   readonly #options: MasterLinksOptions;
   /** The dispatcher may have messages for links. */
@@ -291,7 +289,6 @@ export class MasterLinks {
 
   close(): void {
     for (const outbox of this.#outboxes.values()) outbox.clear();
-    for (const message of this.#transients.messages) this.#port.countDropped(message, 'link-down');
     this.#port.close();
   }
 
@@ -423,9 +420,12 @@ export class MasterLinks {
           this.#port.renewIncarnation(action.known),
         );
         break;
-      case 'passOn':
-        this.#receiveTransient(this.#withinFilter(name, action.message));
+      case 'passOn': {
+        // It must not overtake stored messages that the log has not accepted yet.
+        const message = this.#withinFilter(name, action.message);
+        this.#propose(() => this.#forwardTransient(message));
         break;
+      }
     }
   }
 
@@ -434,21 +434,6 @@ export class MasterLinks {
     const queue = message.destination.includes('::') ? unqualifiedQueueOf(message.destination) : null;
     if (queue === null || this.#linkOptions.get(link)!.filter.passes(queue)) return message;
     return { ...message, headerBlock: markWithheld(message.headerBlock) };
-  }
-
-  /** It must not overtake stored messages that the log has not accepted yet. */
-  #receiveTransient(message: ForwardedMessage): void {
-    if (this.#proposals.length === 0 && this.#forwardTransient(message)) return;
-    const [waiting, bytes] = [this.#transients, sizeOf(message) + overheadBytes];
-    if (waiting.bytes > memoryBytesMax) return this.#port.countDropped(message, 'link-full');
-    waiting.messages.add(message);
-    waiting.bytes += bytes;
-    this.#proposals.push(() => {
-      if (!this.#forwardTransient(message)) return false;
-      waiting.messages.delete(message);
-      waiting.bytes -= bytes;
-      return true;
-    });
   }
 
   /** False: the log accepts nothing now, and nothing has happened. */

@@ -1,10 +1,15 @@
-import { bareName, inHostOf, queueNamed, topicNamed } from '@lockstep/kernel';
+import {
+  allVirtualTopics,
+  bareName,
+  inHostOf,
+  topicNamed,
+  virtualTopicPrefix,
+  virtualTopicQueueName,
+} from '@lockstep/kernel';
 import { intersectPatterns } from '../../model/destinations/destination-pattern.ts';
 import type { BrokerOptions } from '../../model/options.ts';
 import { parseSelector, Selector } from '../../model/selector/selector.ts';
 import type { MultiQueueSubscription } from './queue-subscription.ts';
-
-const virtualTopics = topicNamed('VirtualTopic.');
 
 /**
  * Returns the selector with which a pattern draws messages from linked brokers; empty: none. The permission for the
@@ -18,24 +23,21 @@ export function selectorForLinks(
 ): string {
   const own = request.attributes?.selector ?? '';
   const mayRead = (topic: string): boolean => options.mayRead(session.id, inHostOf(pattern, topic));
-  const queues = intersectPatterns(pattern, inHostOf(pattern, queueNamed('Consumer.*.VirtualTopic.>')));
+  const queues = intersectPatterns(pattern, virtualTopicQueueName('*', inHostOf(pattern, allVirtualTopics)));
   if (queues === null || mayRead(topicNamed(bareName(queues).split('.').slice(2).join('.')))) return own;
   const readable = options
     .grantedPrefixes(session.id)
-    .filter((prefix) => prefix.startsWith(virtualTopics))
+    .filter((prefix) => prefix.startsWith(topicNamed(virtualTopicPrefix)))
     .flatMap((prefix) => [prefix, `${prefix}.>`].filter(mayRead));
   // `%` also matches several levels. A queue with more of them before `VirtualTopic` is an ordinary one.
-  const ordinary = [`NOT ${isQueueOf('VirtualTopic.%')}`, isQueueOf('%.VirtualTopic.%')];
-  const permitted = [...ordinary, ...readable.map((topic) => isQueueOf(toLike(bareName(topic))))].join(' OR ');
+  const ordinary = [`NOT ${isQueueOf('%', allVirtualTopics)}`, isQueueOf('%.%', allVirtualTopics)];
+  const permitted = [...ordinary, ...readable.map((topic) => isQueueOf('%', topic))].join(' OR ');
   const selector = own === '' ? permitted : `(${own}) AND (${permitted})`;
   // It may exceed the limits of a selector.
   return parseSelector(selector) instanceof Selector ? selector : own;
 }
 
-function isQueueOf(topics: string): string {
-  return `destination LIKE '${queueNamed('Consumer.%.')}${topics}' ESCAPE '!'`;
-}
-
-function toLike(topics: string): string {
-  return topics.replaceAll(/[!%_]/g, '!$&').replaceAll("'", "''").replace(/\.>$/, '.%');
+function isQueueOf(consumer: string, topics: string): string {
+  const like = topics.replaceAll(/[!%_]/g, '!$&').replaceAll("'", "''").replace(/\.>$/, '.%');
+  return `destination LIKE '${virtualTopicQueueName(consumer, like)}' ESCAPE '!'`;
 }
