@@ -51,6 +51,7 @@ import { CreditWatch } from './credit-watch.ts';
 import { ForwardReader, retryMs } from './forward-reader.ts';
 import { sizeOf } from './unstored-buffer.ts';
 import { awayBacklogs, canReroute, purgeBacklog } from './backlogs.ts';
+import { WaitingProposals } from './waiting-proposals.ts';
 
 const temporaryDemand = { credit: null, durable: false, selectors: null };
 
@@ -80,8 +81,7 @@ export class MasterLinks {
   readonly #creditWatch: CreditWatch;
   readonly #interests: InterestSynchronizer;
   readonly #forwards: ForwardReader;
-  /** Proposals that the log has not accepted yet, in order. */
-  readonly #proposals: (() => boolean)[] = [];
+  readonly #proposals: WaitingProposals;
   readonly #startedMs: number;
   readonly #options: MasterLinksOptions;
   /** The dispatcher may have messages for links. */
@@ -104,6 +104,7 @@ export class MasterLinks {
     this.#connections = connections;
     this.#startedMs = port.now();
     this.#options = options;
+    this.#proposals = new WaitingProposals(port);
     const demand = new NetworkDemand({ ...self, mastership: port.startPosition, networkTtl });
     this.#demand = demand;
     this.#router = new MessageRouter(demand, this.#links, replayDelay, port.forwards.routes);
@@ -179,7 +180,7 @@ export class MasterLinks {
   /** Does all work that is due. */
   processTurn(): void {
     this.#isFlushDue = false;
-    while (this.#proposals[0]?.() === true) this.#proposals.shift();
+    this.#proposals.retry();
     this.#updateLocalDemand();
     for (const queue of this.#port.takeChangedCapacity()) this.#creditWatch.markRoom(queue);
     for (const name of [...this.#links.keys()]) this.#step(name, { type: 'tick' });
@@ -196,7 +197,7 @@ export class MasterLinks {
   /** Milliseconds until the broker's `flush` and `processTurn` are due even if nothing happens; Infinity: never. */
   get nextTurnInMs(): number {
     if (this.#isFlushDue || this.#demand.hasMoreChanges) return 0;
-    if (this.#proposals.length > 0) return retryMs;
+    if (!this.#proposals.isEmpty) return retryMs;
     let nextMs = Math.min(this.#interests.nextMs, this.#forwards.nextMs);
     for (const link of this.#links.values()) nextMs = Math.min(nextMs, link.nextMs);
     return Math.max(0, nextMs - this.#port.now());
@@ -246,7 +247,7 @@ export class MasterLinks {
     const reached = this.#demand.reachedIn(broker);
     const hasHost = (host: string): boolean => !reached.has(host);
     // Changes of interests take effect in the order of their proposals.
-    if (this.#proposals.length > 0 || !port.forwards.mayRemove) return false;
+    if (!this.#proposals.isEmpty || !port.forwards.mayRemove) return false;
     const hasEnded = this.#interests.endAll(broker, (changes) => port.propose({ type: 'interests', changes }), hasHost);
     if (hasEnded) purgeBacklog(port, broker, hasHost, (link) => this.#links.get(link)?.state === 'open');
     return hasEnded;
@@ -259,7 +260,7 @@ export class MasterLinks {
 
   /** Ends the interests in a virtual host that has no links any more. Repeat it until none is left. */
   discardHost(host: string): void {
-    if (this.#proposals.length === 0)
+    if (this.#proposals.isEmpty)
       this.#interests.endHost(host, (changes) => this.#port.propose({ type: 'interests', changes }));
   }
 
@@ -289,6 +290,7 @@ export class MasterLinks {
 
   close(): void {
     for (const outbox of this.#outboxes.values()) outbox.clear();
+    this.#proposals.close();
     this.#port.close();
   }
 
@@ -324,7 +326,7 @@ export class MasterLinks {
     const demanded = this.#demand.takeChanges();
     if (this.#port.checksInvariants) for (const change of demanded) this.#demand.checkRoute(change);
     const changes = this.#interests.applyChanges(this.#port.now(), demanded);
-    if (changes.length > 0) this.#propose(() => this.#port.propose({ type: 'interests', changes }));
+    if (changes.length > 0) this.#proposals.add(() => this.#port.propose({ type: 'interests', changes }));
     const queues = new Set<string>();
     for (const { destination } of demanded)
       if (!isPresence(destination) && !isTopicDemand(destination)) queues.add(destination);
@@ -410,8 +412,8 @@ export class MasterLinks {
         const { command } = action;
         if (command.type === 'takeOver') {
           const received = { ...command, message: this.#withinFilter(name, command.message) };
-          this.#propose(() => this.#port.receiveMessage(received));
-        } else this.#propose(() => this.#port.propose(command));
+          this.#proposals.add(() => this.#port.receiveMessage(received));
+        } else this.#proposals.add(() => this.#port.propose(command));
         break;
       }
       case 'renewIncarnation':
@@ -423,7 +425,7 @@ export class MasterLinks {
       case 'passOn': {
         // It must not overtake stored messages that the log has not accepted yet.
         const message = this.#withinFilter(name, action.message);
-        this.#propose(() => this.#forwardTransient(message));
+        this.#proposals.add(() => this.#forwardTransient(message), message);
         break;
       }
     }
@@ -467,11 +469,6 @@ export class MasterLinks {
       const copy = to.length === message.to.length ? message : { ...message, to };
       if (this.#outboxes.get(link.name)!.addUnstored({ message: copy, after, state })) link.spendRate(bytes, nowMs);
     }
-  }
-
-  /** Proposes in the order of the calls; the rest waits while the log accepts nothing. */
-  #propose(proposal: () => boolean): void {
-    if (this.#proposals.length > 0 || !proposal()) this.#proposals.push(proposal);
   }
 
   #sendPending(name: string): void {
