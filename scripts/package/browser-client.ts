@@ -5,16 +5,17 @@ import { packageSources } from './package-sources.ts';
 
 /** Properties that neither programs nor the browser use, so that the minifier may shorten them. */
 const internalNames = `
-  ackId aside atTurnEnd attemptOf bodyLength bufferedBytes connectedHeader continuesAfterRefusal createId
-  dropConnection dropCopiesOf dueMs endJob enqueue epoch findExcess finishAll frameEnd frameFor getToken handleClose
-  handleLoss handleReceipt hasEnded hasStreams hasWorker headerBlock holdsBack initialReconnectDelayMs isCancelled
-  isConfirmed isCurrent isEstablished isFull isInDoubt isInTransaction isLockstep isMidFrame isReader isRejected
-  isRepeatable isRepeated isSettled isStale isStarving isStopped isStopping isWithdrawn isWritten jobIndex jobRun
-  knowsWorkers lacks markAnswered markCommitted markRefused markSettled maxReconnectDelayMs monotonicMs nextOffset
-  noteChange noteReceived noteSent noteUnconfirmed onFailedAttempt onReceipt onSilent openFirst ordinal pendingBytes
-  randomBelow receiveMs reconnects rejectAll rejection rejectionHeaders runDueTimers runOf sendHeartBeat sendMs
-  setReading setTimer stopAll stopListening subscribesToReplies takeMessages transportHandlers waitForDrain
-  waitsSinceMs wallMs writeMessage writeWithReceipt
+  ackId answer aside attemptOf atTurnEnd bodyLength bufferedBytes changed clock command connectedHeader connection
+  continuesAfterRefusal createId deliver dropConnection dropCopiesOf dueMs endJob enqueue epoch findExcess finish
+  finishAll frameEnd frameFor frames getToken handleClose handleLoss handleReceipt hasCopyOf hasEnded hasStreams
+  hasWorker headerBlock holdsBack initialReconnectDelayMs isCancelled isConfirmed isCurrent isEstablished isFull
+  isInDoubt isInTransaction isLockstep isMidFrame isReader isRejected isRepeatable isRepeated isRevoked isSettled
+  isStale isStarving isStopped isStopping isWithdrawn isWritten jobIndex jobRun knowsWorkers lacks listen markAnswered
+  markCommitted markRefused markSettled maxReconnectDelayMs monotonicMs nextOffset noteChange noteReceived noteSent
+  noteUnconfirmed notify onFailedAttempt onReceipt onSilent openFirst ordinal pendingBytes randomBelow receiveMs
+  reconnects rejectAll rejection rejectionHeaders renew report retry runDueTimers runOf sender sendHeartBeat sendMs
+  setReading setTimer settle stopAll stopListening subscribesToReplies suspend takeMessages transportHandlers
+  waitForDrain waitsSinceMs wallMs writeMessage writeWithReceipt
 `
   .trim()
   .split(/\s+/);

@@ -7,6 +7,10 @@ export class Backlog<Item> {
     return this.#next < this.#items.length ? this.#items[this.#next] : undefined;
   }
 
+  get all(): Item[] {
+    return this.#items.slice(this.#next) as Item[];
+  }
+
   push(item: Item): void {
     this.#items.push(item);
   }

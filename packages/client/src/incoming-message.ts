@@ -22,6 +22,8 @@ export interface SourceSubscription {
   readonly isReader: boolean;
   /** The broker of the current connection's offsets. Its RECEIPT can follow the first messages. */
   readonly sender?: { readonly origin: string | null };
+  /** Whether the job has timed out, and has come again into the buffer of its worker. */
+  hasCopyOf?(job: IncomingMessage): boolean;
 }
 
 const HEAD_BYTES = 512;
@@ -41,6 +43,8 @@ export class IncomingMessage implements Job {
   rejection: NackOptions | undefined;
   /** The program has added its ACK or NACK to a transaction. */
   isInTransaction = false;
+  /** It has returned to its queue while it was in a worker's buffer. */
+  isRevoked = false;
   /** The number of the connection that delivered the message. */
   readonly epoch: number;
   /** Its number among the messages that the program has taken from the subscription; 0 once it is settled. */
@@ -171,6 +175,9 @@ export class IncomingMessage implements Job {
     const { requeue = true, delayMs, error } = (this.rejection = options);
     const headers = [...toHeaderList(options.headers)];
     if (!requeue) headers.unshift(['requeue', 'false']);
+    // The timeout has counted this failure, and the NACK meets a delivery that has not run.
+    else if (delayMs === undefined && this.#settler.broker.knowsWorkers && this.source.hasCopyOf?.(this) === true)
+      headers.push(['action', 'release']);
     if (error !== undefined) headers.push(errorHeader(error));
     if (delayMs === undefined) return headers;
     if (!requeue) throw new StompClientError('misuse', 'nack: a message with requeue: false cannot have delayMs');

@@ -36,7 +36,8 @@ export class JobWorker implements ClientWorker {
     this.pause = pause;
     this.#messages = messages;
     this.#runner = runner;
-    const loop = this.#loop(concurrency);
+    // The first handler may close the client, which must know the worker by then.
+    const loop = Promise.resolve().then(() => this.#loop(concurrency));
     this.ended = loop.catch(() => {});
     // A promise of its own, so that a failure that the program ignores is an unhandled rejection.
     this.done = loop.then(() => {});

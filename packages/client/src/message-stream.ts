@@ -100,6 +100,7 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   }
 
   push(message: IncomingMessage): void {
+    if (this.hasWorker && message.id === 'revoked') return this.#markRevoked(new Set(message.text().split('\n')));
     if (this.#end !== undefined) return this.#release(message);
     if (this.#ack === 'auto') this.#pass(message);
     const group = this.isStarving ? this.#findBusyGroup(message) : undefined;
@@ -125,6 +126,10 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   dropCopiesOf(message: IncomingMessage): void {
     const copies = this.#copies.size === 0 ? undefined : this.#copies.get(message.ackId);
     if (copies !== undefined) copies.isSettled = true;
+  }
+
+  hasCopyOf(job: IncomingMessage): boolean {
+    return this.#copies.has(job.ackId);
   }
 
   /** The broker has confirmed an ACK or NACK for a message of the current connection. */
@@ -245,13 +250,21 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     return this.#groups.size === 0 ? undefined : this.#groups.get(groupOf(message));
   }
 
-  /** False: it is a copy that must not run. */
+  /** They are released in their turn. The copies that the broker sends now would cross an earlier NACK. */
+  #markRevoked(ackIds: ReadonlySet<string>): void {
+    for (const backlog of [...this.#groups.values(), this.#messages])
+      for (const message of backlog.all) message.isRevoked ||= ackIds.has(message.ackId);
+  }
+
+  /** False: it must not run, because it is a copy or the worker has lost it. */
   #leaveBuffer(message: IncomingMessage): boolean {
     this.#bufferedBytes -= message.size;
     this.#events.changed(-message.size);
     const copies = this.#copies.size === 0 ? undefined : this.#copies.get(message.ackId);
     if (copies?.last === message) this.#copies.delete(message.ackId);
-    return copies === undefined || (copies.last === message && !copies.isSettled);
+    if (copies !== undefined && (copies.last !== message || copies.isSettled)) return false;
+    if (message.isRevoked) message.nack(RELEASE).catch(() => {});
+    return !message.isRevoked;
   }
 
   /** Returns a message of a draining worker, unless it is a copy of a job. If that fails, it returns at the end. */

@@ -208,6 +208,52 @@ t.test(
   },
 );
 
+t.test('a worker releases the buffered jobs that it has lost, and runs those that have come again', async (t) => {
+  const { bench, one, jobs, subscribe, deliver } = await startWorker({ concurrency: 4 }, FAILOVER, 'lockstep/0.6.0');
+  t.equal(subscribe.header('lockstep-worker'), 'true');
+  await deliver(one, ['1', '2', '3'], { JMSXGroupID: 'g' });
+  one.session.deliver(subscribe.header('id')!, 'revoked', 'ack-1\nack-2\nack-3');
+  await deliver(one, ['3'], { JMSXGroupID: 'g', redelivered: 'true' });
+  jobs.get('1')!.end();
+  await bench.pass(100);
+  t.same([...jobs.keys()], ['1', '3']);
+  t.same(one.said, ['ACK ack-1', 'NACK ack-2']);
+  t.equal(one.frames[1]!.header('action'), 'release');
+});
+
+t.test('a job that fails after its acknowledgement timeout releases its next delivery', async (t) => {
+  const { bench, one, jobs, deliver } = await startWorker({}, FAILOVER, 'lockstep/0.6.0');
+  await deliver(one, ['1']);
+  await deliver(one, ['1'], { redelivered: 'true' });
+  jobs.get('1')!.fail(new Error('late'));
+  await bench.pass(100);
+  await deliver(one, ['1'], { redelivered: 'true' });
+  jobs.get('1')!.fail(new Error('in time'));
+  await bench.pass(100);
+  t.same(
+    one.frames.map((frame) => `${frame.header('error')} ${frame.header('action')}`),
+    ['late release', 'in time undefined'],
+  );
+});
+
+t.test('close waits for a first job that calls it', async (t) => {
+  const bench = new ClientBench();
+  const one = await bench.broker('one');
+  one.connectedHeaders = LOCKSTEP;
+  const client = await bench.connect(FAILOVER);
+  one.onFrame = (frame, session) => {
+    if (frame.command === 'SUBSCRIBE') session.deliver(frame.header('id')!, '1');
+    return false;
+  };
+  let end!: () => void;
+  const handler = (): Promise<void> => (void client.close(), new Promise((resolve) => (end = resolve)));
+  await bench.run(() => client.work('/queue/a', handler));
+  await bench.pass(100);
+  end();
+  await bench.pass(100);
+  t.same(one.said.slice(2), ['ACK ack-1', 'UNSUBSCRIBE', 'DISCONNECT']);
+});
+
 function refuseOnce(broker: ScriptedBroker, command: string): void {
   broker.onFrame = (frame, session) => {
     if (frame.command !== command) return false;

@@ -35,6 +35,7 @@ const subscribe: Samples<typeof subscribeHeaders & typeof routingHeaders> = {
   maxDeliveries: ['5'],
   redeliveryDelayMs: ['5'],
   redeliveryBackoff: ['2'],
+  isWorker: ['true', { 'max-deliveries': '1' }],
   queueType: ['stream'],
   routing: ['MULTICAST', { destination: 'a' }],
 };
@@ -85,6 +86,7 @@ function outcome(command: 'SUBSCRIBE' | 'UNSUBSCRIBE' | 'SEND' | 'NACK', headers
   bench.answer().written();
   const own = { SUBSCRIBE: { id: 's', ...queue }, UNSUBSCRIBE: { id: 's' }, SEND: queue, NACK: { id: '11' } }[command];
   const requests = bench.client(command, { ...own, ...headers }).requests();
+  if ('max-deliveries' in headers) bench.answer().deliver({ position: 11 });
   const asked = requests.map((request) =>
     request.type === 'send'
       ? { ...request, message: request.message.attributes }

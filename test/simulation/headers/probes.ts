@@ -146,6 +146,11 @@ const ownMessages: Story = async (trial) => {
   return inbox.labels;
 };
 
+const lastDelivery: Story = async (trial) => {
+  const inbox = await trial.open({ ...manual, ...trial.probed }, plain(1));
+  return inbox.messages.map(({ frame }) => frame.header('lockstep-last-delivery'));
+};
+
 const statisticsFormat: Story = async (trial) => {
   const inbox = await trial.subscribe(trial.probed);
   const request = { destination: '/queue/ActiveMQ.Statistics.Broker', 'reply-to': trial.other['destination']! };
@@ -202,6 +207,7 @@ export const subscribeProbes: Probes = {
   'max-deliveries': story(rejection('SUBSCRIBE')),
   'redelivery-delay': story(rejection('SUBSCRIBE')),
   'redelivery-backoff': story(rejection('SUBSCRIBE')),
+  'lockstep-worker': story(lastDelivery),
   'activemq.subscriptionName': story(absence, { holdsAnyway: ['x-queue-name, kept', 'a collecting queue'] }),
   'x-queue-name': story(gap),
   durable: story(absence),

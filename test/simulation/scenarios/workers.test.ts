@@ -71,6 +71,26 @@ t.test('after one slow job, the jobs behind it and their copies count no deliver
   }
 });
 
+t.test('a worker that asks learns which messages it has lost, and which delivery is the last', async (t) => {
+  const sim = await ScriptedCluster.start();
+  const [master, slave] = sim.nodes;
+  for (const [subscribe, destination] of variants) {
+    const worker = await sim.connect(slave);
+    const limits = { 'ack-timeout': '1000', 'max-deliveries': '2' };
+    const headers = { id: '0', ack: 'client-individual', ...subscribe, ...limits, 'lockstep-worker': 'true' };
+    await sim.request(worker, 'SUBSCRIBE', headers);
+    for (const body of ['a', 'b']) await sim.request(worker, 'SEND', { destination }, body);
+    await sim.until('the jobs', () => worker.bodies.length === 2);
+    const successor = await sim.connect(master);
+    await sim.request(successor, 'SUBSCRIBE', headers);
+    await sim.until('the notice', () => worker.bodies.length > 2 && successor.bodies.length > 0);
+    const lost = ['a', 'b'].map((body) => ackOf(worker, body)['id']).join('\n');
+    t.same([worker.messages[2]!.header('message-id'), worker.bodies[2]], ['revoked', lost], destination);
+    const marks = [worker, successor].map(({ messages }) => messages[0]!.header('lockstep-last-delivery'));
+    t.same(marks, [undefined, 'true'], destination);
+  }
+});
+
 t.test('an ACK in a transaction stops no timeout before its COMMIT', async (t) => {
   const sim = await ScriptedCluster.start();
   const [master, slave] = sim.nodes;

@@ -43,13 +43,11 @@ export class HandlerRun {
 
 export interface RecordedRunPorts {
   readonly states: JobStates;
-  /** A failure in this attempt makes a dead letter. Null: the policy of the queue decides, which no client knows. */
-  readonly lastAttempt: number | null;
+  /** The option of `work`, for brokers that do not mark the last delivery. */
+  readonly attempts: number;
   readonly report: (error: unknown, job: IncomingMessage) => void;
 }
 
-/** The default of the policy `maxDeliveries`. */
-const ATTEMPTS = 6;
 const ERROR_CHARACTERS_MAX = 4000;
 
 /** An attempt at a job with a handle. */
@@ -118,16 +116,16 @@ export class RecordedRun extends HandlerRun {
   /** Records an error. `wanted` is the NACK, unless the handler has settled the job itself. */
   fail(error: unknown, wanted: NackOptions): Promise<'done' | NackOptions> {
     const { job } = this;
-    const { lastAttempt } = this.#ports;
     const nack = job.isRejected ? job.rejection! : wanted;
     const action = toHeaderList(nack.headers).find(([name]) => name === 'action')?.[1];
     const isGivenUp = nack.requeue === false || action === 'discard' || action === 'dead-letter';
-    const isExhausted = action !== 'release' && job.attempt >= (lastAttempt ?? ATTEMPTS);
+    const isAtLimit = job.header('lockstep-last-delivery') === 'true' || job.attempt >= this.#ports.attempts;
+    const isExhausted = action !== 'release' && isAtLimit;
     const isLast = isGivenUp || isExhausted || (job.isSettled && !job.isRejected);
     const described = describeError(error);
     const shortened = { ...described, message: described.message.slice(0, ERROR_CHARACTERS_MAX) };
     const record = this.#record({ state: isLast ? 'failed' : 'waiting', error: shortened });
-    return this.#settle(record, isLast && lastAttempt === null ? { ...nack, requeue: false } : nack);
+    return this.#settle(record, nack);
   }
 
   /** Stores the record and settles the job in one transaction, so that a worker that dies leaves both or neither. */

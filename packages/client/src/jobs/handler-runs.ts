@@ -1,6 +1,6 @@
 import { checkMs } from '../check-arguments.ts';
 import { HandlerError, StompClientError } from '../connection/client-error.ts';
-import { messageOfError, toHeaderList } from '../outgoing-message.ts';
+import { messageOfError } from '../outgoing-message.ts';
 import { CANCELLATION } from './job-records.ts';
 import { HandlerRun, RecordedRun } from './handler-run.ts';
 import type { WorkOptions } from '../api.ts';
@@ -35,17 +35,15 @@ export class HandlerRuns {
 
   /** @throws StompClientError `misuse` */
   attemptOf(handler: JobHandler, options: WorkOptions, report: JobRunner['report']): JobAttempt {
-    const { attempts, timeoutMs = Infinity } = options;
+    const { attempts = Infinity, timeoutMs = Infinity } = options;
     if (timeoutMs !== Infinity) checkMs('work', 'timeoutMs', timeoutMs, 1);
     const call = timeoutMs === Infinity ? handler : (job: IncomingMessage) => this.#limit(handler, job, timeoutMs);
-    const given = toHeaderList(options.headers).find(([name]) => name === 'max-deliveries');
     // With one attempt, the broker is told no limit, and repeats a job that its handler returns.
-    const counted = attempts === 1 ? undefined : attempts;
-    const lastAttempt = counted ?? (given === undefined ? null : Number(given[1]) || Infinity);
+    const ports = { attempts: attempts === 1 ? Infinity : attempts, report };
     return async (job) => {
       job.jobRun = null;
       const handle = this.#findHandle(job);
-      const recorded = handle && this.#add(new RecordedRun(job, handle.id, { ...handle, lastAttempt, report }));
+      const recorded = handle && this.#add(new RecordedRun(job, handle.id, { ...handle, ...ports }));
       let [hasStarted, hasFailed] = [true, false];
       let result: unknown;
       try {

@@ -84,6 +84,13 @@ export type Effect =
       readonly subscription: number;
       readonly destination: string;
     }
+  /** The subscription has stalled, and has lost these deliveries. */
+  | {
+      readonly type: 'revoked';
+      readonly session: SessionId;
+      readonly subscription: number;
+      readonly tags: readonly number[];
+    }
   /**
    * Another session requests this one's client-id. If the client is still connected, the session replies with `confirmClient`.
    */

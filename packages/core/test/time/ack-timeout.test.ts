@@ -76,6 +76,14 @@ t.test('a late ACK is confirmed, and settles the message unless another consumer
   t.equal(waiting.broker.status.describeQueue(q).depth, 0);
 });
 
+t.test('a late NACK counts no second failure', async (t) => {
+  const bench = new Bench(everywhere({ redeliveryDelayMs: 500 }));
+  const [a] = tags(bench.do(subscribeWithTimeout('slow'), send('p', q, 'a')));
+  t.same(deliveries(bench.pass(1000)), []);
+  const effects = [...bench.do(settle('slow', 1, 'requeue', [a!])), ...bench.pass(500)];
+  t.same(deliveries(effects), ['slow/1 a again #2']);
+});
+
 t.test('a transaction is refused if another consumer has one of its messages after a timeout', async (t) => {
   const bench = new Bench();
   const [a] = tags(bench.do(subscribeWithTimeout('slow'), send('p', q, 'a')));

@@ -14,7 +14,8 @@ const broker = await createBroker({
   limits: { bodyBytes: '64KiB' },
   destinations: [
     { match: '/queue/short.job-states', stream: true, retain: 1 },
-    { match: '/queue/patient', maxDeliveries: 0, deadLetter: 'individual' },
+    { match: '/queue/patient', maxDeliveries: 8, deadLetter: 'individual' },
+    { match: '/queue/hasty', maxDeliveries: 2, deadLetter: 'individual' },
     { match: '/queue/>', deadLetter: 'individual' },
   ],
   virtualHosts: [{ name: 'shop' }],
@@ -98,7 +99,8 @@ t.test('a job waits between its attempts, and fails with the last one', async (t
   for (const [name, options, last] of [
     ['twice', { attempts: 2 }, 2],
     ['once', { attempts: 1 }, 1],
-    ['patient', {}, 6],
+    ['patient', {}, 8],
+    ['hasty', {}, 2],
   ] as const) {
     await client.work(`/queue/${name}`, failing, { ...options, retryDelayMs: 0 });
     const handle = await client.submit(`/queue/${name}`, '');

@@ -79,6 +79,7 @@ export interface SubscribeHeaders {
   readonly maxDeliveries: number | null;
   readonly redeliveryDelayMs: number | null;
   readonly redeliveryBackoff: number | null;
+  readonly isWorker: boolean;
   readonly queueType: 'classic' | 'quorum' | 'stream' | null;
 }
 
@@ -168,6 +169,12 @@ export const subscribeHeaders: HeaderTable<SubscribeHeaders> = {
     'redelivery-backoff',
     factorType,
     'The factor by which this delay grows with each redelivery.',
+  ),
+  isWorker: headerRule(
+    'lockstep-worker',
+    booleanType,
+    false,
+    'Asks for `lockstep-last-delivery`, and for a MESSAGE with `message-id:revoked` when an acknowledgement timeout returns all messages. Its body has their `ack` values, one in each line. Release those that you have not started.',
   ),
   queueType: optionalHeader(
     'x-queue-type',

@@ -144,6 +144,11 @@ const subscribeUses: HeaderUses<typeof subscribeHeaders, SubscriptionKind> = {
   },
   redeliveryDelayMs: { example: '1000', treatments: redeliveryDelay },
   redeliveryBackoff: { example: '4', others: { 'redelivery-delay': '100' }, treatments: redeliveryDelay },
+  isWorker: {
+    example: 'true',
+    others: { 'max-deliveries': '1' },
+    treatments: { ...forSubscriptions(noEffect('It holds no messages of a queue.')), ...forConsumers(obeyed) },
+  },
   queueType: [
     { example: 'stream', isAsked: (type) => type === 'stream', treatments: streamDeclaration },
     {

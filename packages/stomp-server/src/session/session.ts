@@ -284,6 +284,8 @@ export class Session {
       // Handled by the connection.
       case 'contested':
         return;
+      case 'revoked':
+        return this.#phase === OPEN ? this.context.deliveries.reportRevoked(effect) : undefined;
       case 'browsed':
         if (this.#phase === OPEN) this.context.deliveries.endBrowse(effect.subscription);
         return;

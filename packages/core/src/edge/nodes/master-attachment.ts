@@ -241,7 +241,7 @@ export class MasterAttachment {
       case 'synced':
         return localCopies.handleSynced(message.number, effects);
       case 'revoked':
-        return consumers.get(message.consumer)?.revoke();
+        return consumers.handleRevoked(message.consumer, effects);
       case 'contested':
         return consumers.handleContested(message.consumer, effects);
       case 'subscribed':

@@ -279,6 +279,10 @@ export class MultiQueueSubscription {
     return delivered?.consumer.isUnsettled(delivered.position) === true;
   }
 
+  tagsOf(holder: QueueSubscription): number[] {
+    return [...this.#delivered].flatMap(([tag, { consumer }]) => (consumer === holder ? [tag] : []));
+  }
+
   /** Returns the tags by consumer and position. */
   indexTags(tags: readonly number[]): ReadonlyMap<QueueSubscription, ReadonlyMap<number, number>> {
     const index = new Map<QueueSubscription, Map<number, number>>();

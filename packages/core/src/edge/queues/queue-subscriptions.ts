@@ -71,6 +71,15 @@ export class QueueSubscriptions {
     if (holder?.isOpen === true) effects.push({ type: 'contested', session: holder.session.id });
   }
 
+  handleRevoked(key: ConsumerKey, effects: BrokerEffect[]): void {
+    const consumer = this.#byKey.get(key);
+    consumer?.revoke();
+    if (consumer?.isOpen !== true) return;
+    const { session, subscription, parent, ledger } = consumer;
+    const tags = parent?.tagsOf(consumer) ?? [...ledger.keys()];
+    effects.push({ type: 'revoked', session: session.id, subscription, tags });
+  }
+
   /** Client-ids that the master has not granted yet. */
   pendingClaims(): readonly QueueSubscription[] {
     return [...this.#byKey.values()].filter(

@@ -37,7 +37,8 @@ export class SettlementBatch {
 
   /** Settles those of the messages that are in the consumer's ledger. True: some of them go through the log. */
   add(consumer: QueueSubscription, requested: LedgerAction, positions: readonly number[]): boolean {
-    const action = hasFeature(this.#context.options, 'accounts') ? requested : toEarlierAction(requested);
+    const known = hasFeature(this.#context.options, 'accounts') ? requested : toEarlierAction(requested);
+    const action = this.#countingOnce(consumer, known, positions);
     let group: PendingSettlements | null = null;
     for (const position of positions) {
       const count = this.#take(consumer, action, position);
@@ -55,9 +56,10 @@ export class SettlementBatch {
   /** Like `add`, for a transaction, which proposes the group itself. Null: nothing goes through the log. */
   takeForTransaction(
     consumer: QueueSubscription,
-    action: LedgerAction,
+    requested: LedgerAction,
     positions: readonly number[],
   ): PendingSettlements | null {
+    const action = this.#countingOnce(consumer, requested, positions);
     let group: PendingSettlements | null = null;
     for (const position of positions) {
       const count = this.#take(consumer, action, position);
@@ -112,6 +114,13 @@ export class SettlementBatch {
     this.#groups = [];
     this.#sessions = [];
     this.#hasWaitingClient = false;
+  }
+
+  /** A NACK counts no failure for deliveries that an acknowledgement timeout has ended already. */
+  #countingOnce(consumer: QueueSubscription, action: LedgerAction, positions: readonly number[]): LedgerAction {
+    if (action.outcome !== 'requeue' || !consumer.attributes?.ackTimeoutMs) return action;
+    const list = this.#context.state.queues.get(consumer.destination)?.list;
+    return positions.some((one) => isInMemory(one) || consumer.holds(list, one)) ? action : { outcome: 'return' };
   }
 
   /** Removes the message from the ledger, and returns its entry; undefined: there is nothing to log. */

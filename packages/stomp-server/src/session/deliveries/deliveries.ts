@@ -4,7 +4,7 @@ import { HeaderSearch } from '../../codec/index.ts';
 import { EndedSubscriptionIds, DeliveredIds, VoidDeliveries } from './delivered-ids.ts';
 import { toExchangeAddress } from '../names/exchange-destinations.ts';
 import { missingHeader, quoteForError } from '../frame-error.ts';
-import { versionOf, writeBrowseEnd, writeMessageFrame } from './message-frame.ts';
+import { versionOf, writeBrowseEnd, writeMessageFrame, writeRevocation } from './message-frame.ts';
 import { writeSharedFrame } from './shared-frame.ts';
 import type { Effect } from '@lockstep/core';
 import type { BrokerPort } from '../../broker-port.ts';
@@ -45,7 +45,7 @@ export class Deliveries {
   readonly byAckId: TransitMap<string, UnacknowledgedMessage> = new TransitMap();
   readonly #deliveredIds = new DeliveredIds();
   readonly #voidDeliveries = new VoidDeliveries();
-  readonly #broker: Pick<BrokerPort, 'appliedPosition'>;
+  readonly #broker: Pick<BrokerPort, 'appliedPosition' | 'policyOf'>;
   readonly #endedIds = new EndedSubscriptionIds();
   /** Subscriptions with `ack:auto` that have messages in the writer. */
   readonly #withWritten: Subscription[] = [];
@@ -59,7 +59,7 @@ export class Deliveries {
   constructor(
     writer: FrameWriter,
     temporary: TemporaryDestinations,
-    broker: Pick<BrokerPort, 'appliedPosition'>,
+    broker: Pick<BrokerPort, 'appliedPosition' | 'policyOf'>,
     hidden: HiddenTopics,
   ) {
     this.#hidden = hidden;
@@ -199,7 +199,23 @@ export class Deliveries {
       shownAckId,
       destination,
       subscription.isBrowser,
+      subscription.worker !== null && this.#isLast(delivery, subscription.worker.maxDeliveries),
     );
+  }
+
+  /** Whether the message does not come again if this delivery fails. A dead letter always does. */
+  #isLast({ message, deliveryCount }: Delivery, ownMax: number | null): boolean {
+    if (message.deadLetter !== null) return false;
+    return deliveryCount >= (ownMax ?? this.#broker.policyOf(plainName(message.destination)).maxDeliveries);
+  }
+
+  /** Tells a worker which messages it has lost, so that it does not start those in its buffer. */
+  reportRevoked({ subscription: number, tags }: Extract<Effect, { type: 'revoked' }>): void {
+    const subscription = this.#byNumber.get(number);
+    if (!subscription?.worker || subscription.isDraining) return;
+    const lost = new Set(tags);
+    const ids = [...subscription.all()].flatMap((held) => (lost.has(held.tag) ? [held.ackValue] : []));
+    writeRevocation(this.#writer, subscription, ids);
   }
 
   /** Tells a browser that it has received all messages, by a final MESSAGE that can be acknowledged like the others. */

@@ -105,6 +105,7 @@ export function writeMessageFrame(
   ackId: string | null,
   destination: string = plainName(delivery.message.destination),
   isBrowser: boolean = false,
+  isLast: boolean = false,
 ): void {
   const { message } = delivery;
   const { version } = writer;
@@ -117,6 +118,7 @@ export function writeMessageFrame(
   // In 1.0 and 1.1, NMS.Stomp distinguishes bytes from text by this header.
   if (version === '1.2' || (message.envelope & HAS_CONTENT_LENGTH) !== 0) writer.number(CONTENT_LENGTH, body.length);
   writer.headerBlock(deliveryLines(delivery));
+  if (isLast) writer.header('lockstep-last-delivery', 'true');
   if (delivery.isGap !== undefined) writer.header(STREAM_OFFSET, messageId);
   if (delivery.isGap === true) writer.header('gap', 'true');
   // A dead letter no longer expires.
@@ -135,6 +137,15 @@ export function writeMessageFrame(
   const block = delivery.isGap === undefined ? message.headerBlock : withoutReaderLines(message.headerBlock);
   writer.headerBlock(transcodeHeaderBlock(block, sentVersion, version));
   writer.end(body);
+}
+
+/** The `message-id` marks it, because no sender can choose that. */
+export function writeRevocation(writer: FrameWriter, subscription: Subscription, ackValues: readonly string[]): void {
+  writer.begin('MESSAGE');
+  writer.header(MESSAGE_ID, 'revoked');
+  writer.header(SUBSCRIPTION, subscription.id);
+  writer.header(DESTINATION, subscription.destination);
+  writer.end(Buffer.from(ackValues.join('\n')));
 }
 
 /** A program that sends a received message on may have copied these headers. */

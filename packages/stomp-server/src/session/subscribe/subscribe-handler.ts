@@ -180,6 +180,7 @@ export class SubscribeHandler {
     if (exchanges !== undefined && exchanges.length > 0) added.exchanges = exchanges;
     if (added.isCumulative) added.stamp = stampOf(this.#context.id, subscription);
     added.showsTopics = showsTopics;
+    if (parsed.isWorker && source !== 'copies') added.worker = { maxDeliveries: attributes?.maxDeliveries ?? null };
     added.hasUnnamedTopics = splitComposite(destination).some((one) => hasWildcard(one) || isDurableQueue(one));
     added.lines = parsed.lines;
     this.submitUnsubscribes('all');

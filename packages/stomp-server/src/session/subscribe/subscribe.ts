@@ -46,6 +46,7 @@ export interface ParsedSubscribe {
   readonly exchanges?: readonly ExchangeDestination[];
   /** See `Subscription.showsTopics`. */
   readonly showsTopics?: boolean;
+  readonly isWorker?: boolean;
   /** The client has given one of Artemis' routing types. */
   readonly hasRouting?: boolean;
   /** See `SubscriptionShape`. */
@@ -111,6 +112,7 @@ export function readSubscribe(frame: Frame, context: SessionContext): ParsedSubs
     exchanges,
     showsTopics,
     hasRouting,
+    isWorker: asked.isWorker,
     hasQueueName: asked.queueName !== null && asked.subscriptionName === null,
     lines: named?.lines,
   };

@@ -84,6 +84,8 @@ export class Subscription {
   hasEnded = false;
   /** The client has subscribed to topics and consumes the queue that collects them, so MESSAGE names the topic. */
   showsTopics = false;
+  /** Null unless the client has asked for `lockstep-worker`. Without a limit of its own, that of the policy applies. */
+  worker: { readonly maxDeliveries: number | null } | null = null;
   /** It can get the messages of topics that it does not name. */
   hasUnnamedTopics = false;
   /** Whether the permissions of that generation keep some of the user's own topics from it; null: not asked yet. */
