@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 
 import t from 'tap';
 
@@ -71,7 +71,7 @@ t.test('a backup that fails leaves no file', async (t) => {
   const file = join(t.testdir(), 'backup.jsonl');
   const { code, stderr } = await lockstep('backup', file, '--admin', `127.0.0.1:${(await freePorts(1))[0]}`);
   t.match([code, stderr], [3, /cannot connect/]);
-  t.notOk(existsSync(file) || existsSync(`${file}.part`));
+  t.same(readdirSync(dirname(file)), []);
   t.throws(() => readFileSync(file));
 });
 

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
-import { closeSync, existsSync, openSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { closeSync, openSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 
 import t from 'tap';
@@ -18,7 +18,7 @@ t.test('an interrupted backup reports the reason and leaves no file', async (t) 
   const file = join(t.testdir(), 'backup');
   const { code, stderr } = await lockstep(['backup', file, '--admin', `127.0.0.1:${port}`]);
   t.match([code, stderr], [1, /backup was not written: the disk hummed\n$/]);
-  t.notOk(existsSync(file) || existsSync(`${file}.part`));
+  t.same(readdirSync(dirname(file)), []);
   const output = await lockstep(['backup', '-', '--admin', `127.0.0.1:${port}`]);
   t.match([output.code, output.stderr], [1, /backup on standard output is incomplete: the disk hummed\n$/]);
 });

@@ -1,4 +1,5 @@
-import { fstatSync, writeFileSync } from 'node:fs';
+import { randomBytes } from 'node:crypto';
+import { fstatSync, rmSync, writeFileSync } from 'node:fs';
 import { open, rename, unlink } from 'node:fs/promises';
 
 import { decodeText, encodeText, escapeControlsInJson, escapeControlsInLines, escapeControls } from '@lockstep/kernel';
@@ -77,7 +78,14 @@ export async function writeOutputFile<T>(
   path: string,
   fill: (write: (text: string) => Promise<void>) => Promise<T>,
 ): Promise<T> {
-  const temporary = `${path}.part`;
+  // Another command may be writing the same file, or may have been killed while it did.
+  const temporary = `${path}.${randomBytes(4).toString('hex')}.part`;
+  const signals = ['SIGINT', 'SIGTERM'] as const;
+  const interrupt = (signal: NodeJS.Signals): void => {
+    rmSync(temporary, { force: true });
+    process.kill(process.pid, signal);
+  };
+  for (const signal of signals) process.once(signal, interrupt);
   try {
     const output = await open(temporary, 'wx', 0o600);
     let result: T;
@@ -92,6 +100,8 @@ export async function writeOutputFile<T>(
   } catch (error) {
     await unlink(temporary).catch(() => undefined);
     throw error;
+  } finally {
+    for (const signal of signals) process.off(signal, interrupt);
   }
 }
 
