@@ -22,6 +22,8 @@ export interface MemberAlarmInput {
   readonly isNew: boolean;
   /** See `ReplicatedLogStatus.holder`. */
   readonly holder?: NodeId | undefined;
+  /** See `ReplicatedLogStatus.awaited`. */
+  readonly awaited?: readonly NodeId[] | undefined;
   /** It has the alarm `two-takeovers`. */
   readonly hasRival?: boolean;
   readonly isWitness?: boolean;
@@ -40,7 +42,22 @@ export function memberAlarms(input: MemberAlarmInput): readonly AlarmCondition[]
   );
   // To the refused process, all other members seem to be down.
   const isRefused = duplicates.some(({ about }) => about === input.node);
-  return isRefused ? duplicates : [...duplicates, ...availabilityAlarms(input)];
+  if (isRefused) return duplicates;
+  return [...duplicates, ...availabilityAlarms(input), ...(input.awaited ?? []).map((id) => notJoined(id, input))];
+}
+
+function notJoined(id: NodeId, { node, members }: MemberAlarmInput): AlarmCondition {
+  const isAlone = members.length === 1;
+  const reason = `node ${id} has not joined the restored node ${node}${isAlone ? ', which has the only copy of new messages' : ''}`;
+  const remedy = `start ${id} with an empty data directory, or take it out of \`cluster.members\` and restart ${node}; if it was restored too, it is a second broker: keep one, stop the other, move its data away, and run \`lockstep restore DATA --admin URL\` with that`;
+  return {
+    code: 'member-down',
+    severity: isAlone ? 'critical' : 'warning',
+    about: id,
+    reason,
+    remedy,
+    afterMs: downMs,
+  };
 }
 
 function runsTwice(id: NodeId, detail: string, isRefused: boolean): AlarmCondition {

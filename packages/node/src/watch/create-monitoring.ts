@@ -94,13 +94,14 @@ function createAlarms(parts: NodeParts, { links, backlogs }: NodeLinking, explai
     }),
     finders: [
       () => {
-        const { members, raft, holder, site } = log.status;
+        const { members, raft, holder, awaited, site } = log.status;
         return memberAlarms({
           node,
           isMaster: broker.isMaster,
           members,
           isNew: raft === null,
           holder,
+          awaited,
           hasRival: (site?.rival ?? null) !== null,
           isWitness: cluster.witness === true,
           removed: log.removedEntries,

@@ -159,6 +159,8 @@ export interface ReplicatedLogStatus {
   readonly waitingFor: readonly NodeId[];
   /** A node with data, such as a standby member, that counts this empty one as a member. This one then founds no cluster. */
   readonly holder?: NodeId;
+  /** The nodes in the configuration of a restored node that have not joined it yet. */
+  readonly awaited?: readonly NodeId[];
   /** Null until `state` is `founded`. */
   readonly raft: RaftStatus | null;
   readonly leading: boolean;

@@ -195,12 +195,14 @@ export class ReplicatedLog {
     const raft = this.raft?.status ?? null;
     const site = this.#cluster.site.status(raft);
     const { holder } = this.#cluster.bootstrap;
+    const { awaited } = this.#cluster.restoredMembers;
     return {
       node: this.#context.options.node,
       clusterId: this.#cluster.bootstrap.clusterId,
       state: this.#cluster.bootstrap.state,
       waitingFor: this.#loop === null ? this.#cluster.bootstrap.missingMembers : [],
       ...(holder === null || raft !== null ? {} : { holder }),
+      ...(awaited.length === 0 ? {} : { awaited }),
       raft,
       leading: this.leading,
       appliedIndex: this.#context.appliedIndex,

@@ -67,7 +67,7 @@ export class Cluster {
   readonly #divergent: DivergentPeers;
   readonly #standbyLag: StandbyLag;
   readonly #leftBehind: LeftBehind;
-  readonly #restoredMembers: RestoredMembers;
+  readonly restoredMembers: RestoredMembers;
   readonly #transferWait: LeadershipTransferWait;
   #loop: Loop | null = null;
 
@@ -102,7 +102,7 @@ export class Cluster {
     this.#leftBehind = new LeftBehind(context, () => this.site.isReplaced);
     this.membership = new MembershipDriver(context, (member) => lag.of(member));
     this.requests = new OperatorRequests(context, this.membership, this.reads, (to) => this.transferLeadership(to));
-    this.#restoredMembers = new RestoredMembers(context, this.requests);
+    this.restoredMembers = new RestoredMembers(context, this.requests);
     const { requests, membership, site: watch } = this;
     this.takeovers = new Takeovers(context, { ...reopening, requests, membership, watch, lag });
   }
@@ -132,7 +132,7 @@ export class Cluster {
       },
       this.#peerEvents(),
     );
-    if (members.configuration !== null) members.tellDifferences();
+    if (members.configuration !== null && this.restoredMembers.awaited.length === 0) members.tellDifferences();
     this.#leftBehind.start();
   }
 
@@ -170,7 +170,7 @@ export class Cluster {
     }
     this.requests.tick();
     this.membership.tick(status);
-    this.#restoredMembers.tick(status?.configurationCommitted === true);
+    this.restoredMembers.tick(status?.configurationCommitted === true);
     this.site.tick(status);
   }
 
@@ -243,11 +243,11 @@ export class Cluster {
         bootstrap.handleHello(hello);
       },
       identified: (hello) => membership.identified(hello),
-      isAwaited: (hello) => this.#restoredMembers.isAwaited(hello),
+      isAwaited: (hello) => this.restoredMembers.isAwaited(hello),
       greeted: (hello) => {
         bootstrap.greeted(hello);
         this.site.greeted(hello);
-        this.#restoredMembers.greeted(hello);
+        this.restoredMembers.greeted(hello);
       },
       rejected: (peer, refusal) => this.takeovers.rejected(peer, refusal),
       duplicate: (node, text) => membership.handleDuplicate(node, text),

@@ -1,4 +1,5 @@
 import { formatAddress } from '@lockstep/kernel';
+import type { NodeId } from '@lockstep/kernel';
 
 import type { DriverContext } from '../context.ts';
 import type { PeerHello } from '../peers/peer-hello.ts';
@@ -19,13 +20,20 @@ export class RestoredMembers {
     this.#requests = requests;
   }
 
-  /** Whether the node is no member yet, and will be added without an operator. */
-  isAwaited({ node: id, state, clusterId }: PeerHello): boolean {
+  /** The nodes that are no members yet, and will be added without an operator. */
+  get awaited(): readonly NodeId[] {
     const { storage, options, members } = this.#context;
-    if (storage.identity?.admitted?.includes(id) !== false) return false;
+    const admitted = storage.identity?.admitted;
+    if (admitted === undefined) return [];
+    const known = [...admitted, ...members.members.map(({ id }) => id)];
+    return options.members.map(({ id }) => id).filter((id) => !known.includes(id));
+  }
+
+  isAwaited({ node: id, state, clusterId }: PeerHello): boolean {
     // An empty node takes the id of the cluster from any member that does not know the others yet.
-    if (state === 'founded' && clusterId !== storage.identity.clusterId) return false;
-    return options.members.some((one) => one.id === id) && !members.members.some((member) => member.id === id);
+    return (
+      this.awaited.includes(id) && (state !== 'founded' || clusterId === this.#context.storage.identity?.clusterId)
+    );
   }
 
   /** Call it for each node that has proved who it is. */
