@@ -53,7 +53,7 @@ export async function requireBroker(ports: CommandPorts): Promise<BrokerView> {
   throw new CommandError(exitCodes.failed, text);
 }
 
-interface Source extends SavedLog {
+export interface Source extends SavedLog {
   /** Absolute. */
   readonly path: string;
 }

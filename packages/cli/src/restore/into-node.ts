@@ -2,6 +2,7 @@ import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 import { readConfig } from '@lockstep/config';
+import type { SettingsDocument } from '@lockstep/config';
 import { isJobQueue, isText, silentLogger } from '@lockstep/kernel';
 import type { Disk, NodeId } from '@lockstep/kernel';
 import { createRecoveryMachine, formatList, lossesOfCopy, writeSettingsFile } from '@lockstep/node';
@@ -18,9 +19,12 @@ import { importIntoDisk } from '../offline/import.ts';
 import { requireStoppedNode, resolveDataDirectory, whileLocked, withFileErrors } from '../offline/offline-data.ts';
 import { systemPorts } from '../offline/single-member-log.ts';
 import { formatCount } from '../offline/texts.ts';
+import { byLatestEnd, joinAncestors, sharedEnd } from '../reconcile/compare-logs.ts';
+import type { Lineage } from '../reconcile/compare-logs.ts';
 import { hasLogOrState, readHead } from '../reconcile/log-file.ts';
 import { OldLog } from '../reconcile/old-log.ts';
 import { withSources } from '../reconcile/reconcile.ts';
+import type { Source } from '../reconcile/reconcile.ts';
 import type { SavedLog } from '../reconcile/saved-log.ts';
 import { recoverDirectory } from '../recover.ts';
 import { withSetAside } from './sources.ts';
@@ -88,6 +92,8 @@ export async function restoreIntoNode(
     const brokers = [...new Set(logs.map(({ broker }) => broker))];
     if (brokers.length > 1)
       throw refusal(`the sources belong to the brokers ${formatList(brokers)}: name those of one`);
+    const states = logs.filter(({ path, hasState }) => hasState && named.includes(path));
+    await requireCommonHistory(states);
     // Positions jump when a cluster replaces another one, so the highest one is of the latest cluster.
     const { clusterId } = logs.toSorted((one, other) => other.lastIndex - one.lastIndex)[0]!;
     const ordered = logs.toSorted(
@@ -97,12 +103,42 @@ export async function restoreIntoNode(
     const directory = target.directory ?? (own.find(({ hasState }) => hasState) ?? own[0])?.path;
     if (directory === undefined)
       throw new CommandError(exitCodes.usage, 'name the directory of the restored node with `--data`');
-    const isInPlace = own.some(({ path }) => path === resolve(directory)) && !existsSync(join(directory, restorePath));
+    const present = own.find(({ path }) => path === resolve(directory));
+    const isInPlace = present !== undefined && !existsSync(join(directory, restorePath));
+    if (isInPlace) requireLatest(present, states);
     const plan = isInPlace
       ? await planRecovery(directory, flags)
       : await planInstall(ordered, { ...target, directory });
     await follow({ ...plan, isIncomplete: plan.isIncomplete || logs.length > 1 }, flags);
   });
+}
+
+/** Nothing tells which of two unrelated states is the broker. @throws CommandError */
+async function requireCommonHistory(states: readonly Source[]): Promise<void> {
+  if (new Set(states.map(({ clusterId }) => clusterId)).size < 2) return;
+  let first: Lineage | undefined;
+  for (const head of states) {
+    const log = new OldLog(head, []);
+    await log.loadBase();
+    const lineage = { ...head, ancestors: joinAncestors(log.replica.state.recoveries.successions, head.ancestors) };
+    if (sharedEnd((first ??= lineage), lineage) === null)
+      throw refusal(
+        `${states[0]!.path} and ${head.path} have no history in common: name only one; if a node was started with an empty directory, move that away, and add its messages afterwards with \`lockstep export\` and \`lockstep import\``,
+      );
+  }
+}
+
+/** A later comparison brings only messages, so an older state would undo settings and acknowledgements. @throws CommandError */
+function requireLatest(own: Source, states: readonly Source[]): void {
+  // An old copy that has been started again can have the later term.
+  const newer = states.find(
+    (other) =>
+      other.committedIndex > own.lastIndex || (other.clusterId === own.clusterId && byLatestEnd(other, own) < 0),
+  );
+  if (newer === undefined) return;
+  throw refusal(
+    `${newer.path} is newer than ${own.path} (entry ${newer.lastIndex} against ${own.lastIndex}): move that directory away, and restore without it; afterwards, \`lockstep restore DATA --admin URL\` adds the messages that only it has`,
+  );
 }
 
 async function follow(
@@ -120,7 +156,7 @@ async function follow(
     return print('nothing was changed: to go on, add `--yes`');
   }
   print(
-    `${directory} is restored: start its node, and start the other nodes of its configuration with empty directories; they join by themselves`,
+    `${directory} is restored: restore no other node; start this one, and the others of its \`cluster.members\` with empty directories: they join by themselves, as voters; add further nodes and standby members with \`lockstep members add\``,
   );
   if (isIncomplete)
     print(
@@ -153,9 +189,21 @@ async function planInstall(
   const live = new LiveSet();
   await log.loadBase(live);
   const { index, term } = await log.replayUnbroken(live);
+  let revision = replica.settings.at(-1);
+  const links = planLinks(JSON.parse(revision?.document ?? '{}') as SettingsDocument, head.broker, owner);
+  // A node uses a revision in its file that is later than that of its state, and proposes it as the master.
+  if (revision !== undefined && links.without !== null)
+    revision = {
+      revision: revision.revision + 1,
+      atMs: systemPorts().clock.wallMs(),
+      author: '',
+      changes: 'restored without links',
+      document: JSON.stringify(links.without),
+    };
   const lines = [
     `${directory}: node ${owner.node} of broker ${owner.broker} gets the state of ${head.savedAtMs === undefined ? `node ${head.node}` : head.node}, up to entry ${index}`,
     ...describeState(log, index),
+    ...links.lines,
   ];
   const carryOut = (): Promise<void> =>
     fillDirectory(directory, owner, async (disk) => {
@@ -174,9 +222,31 @@ async function planInstall(
         createRecoveryMachine(ports.clock, lossesOfCopy),
       );
       // The node decides by this file whether it may listen beyond loopback.
-      if (replica.settings.length > 0) await writeSettingsFile(disk, replica.settings.at(-1)!);
+      if (revision !== undefined) await writeSettingsFile(disk, revision);
     });
   return { directory, lines, isIncomplete: index < head.lastIndex, carryOut };
+}
+
+/**
+ * Linked brokers would take a copy with another id for a further broker, and exchange real messages with it.
+ * `without`: the settings that it gets instead; null: they stay as they are.
+ */
+function planLinks(
+  settings: SettingsDocument | null,
+  original: string,
+  { broker }: DataOwner,
+): { readonly without: SettingsDocument | null; readonly lines: readonly string[] } {
+  const { links = [], ...without } = settings ?? {};
+  const names = (links as readonly { readonly name: string }[]).map(({ name }) => name);
+  if (names.length === 0) return { without: null, lines: [] };
+  const which = `the ${names.length === 1 ? 'link' : 'links'} ${formatList(names)}`;
+  if (broker === original)
+    return {
+      without: null,
+      lines: [`  opened at the start: ${which}; for a test, choose another id with \`--broker\``],
+    };
+  const remedy = `if it replaces ${original}, \`lockstep settings apply BACKUP\` brings all settings back`;
+  return { without, lines: [`  left out: ${which}, because ${broker} is another broker; ${remedy}`] };
 }
 
 function toPositions(live: LiveSet): Float64Array {
@@ -227,11 +297,9 @@ async function planImport(
   const settings =
     head['settings'] === undefined || checked.damages.length > 0 ? null : await readExportedSettings(file, []);
   const { broker } = head;
-  const owner = ownerOf(
-    { ...target, directory },
-    isText(broker) && /^[\w.-]+$/.test(broker) ? broker : 'lockstep',
-    'a',
-  );
+  const original = isText(broker) && /^[\w.-]+$/.test(broker) ? broker : 'lockstep';
+  const owner = ownerOf({ ...target, directory }, original, 'a');
+  const links = planLinks(settings, original, owner);
   const lines = [
     `${directory}: node ${owner.node} of broker ${owner.broker} gets the messages of ${file}, with new ids`,
     `  kept: messages, subscriptions and schedules${settings === null ? '' : ', and the settings'}`,
@@ -239,10 +307,17 @@ async function planImport(
     ...(head['settings'] !== undefined && settings === null
       ? ['  lost: the settings, including all users, because the file is damaged']
       : []),
+    ...links.lines,
   ];
   const carryOut = (): Promise<void> =>
     fillDirectory(directory, owner, async (disk) => {
-      await importIntoDisk(disk, owner, { ...checked, settings }, { json, allowOpen: true }, true);
+      await importIntoDisk(
+        disk,
+        owner,
+        { ...checked, settings: links.without ?? settings },
+        { json, allowOpen: true },
+        true,
+      );
     });
   return { directory, lines, isIncomplete: false, carryOut };
 }

@@ -1,4 +1,4 @@
-import { createWriteStream, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { createWriteStream, mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
@@ -57,7 +57,7 @@ async function hasSurvivor(sources: readonly string[]): Promise<boolean> {
   return directories.length > 0;
 }
 
-/** Records are read by their places in a file of UTF-8, so standard input and files in UTF-16 are copied first. */
+/** Records are read by their places in a file of UTF-8, so pipes and files in UTF-16 are copied first. */
 class SourceCopies {
   readonly #parent: string;
   readonly #folders: string[] = [];
@@ -68,7 +68,7 @@ class SourceCopies {
 
   /** Returns the absolute path of the source or of its copy. */
   async readable(source: string): Promise<string> {
-    if (source !== '-' && (thisMachine.isDirectory(source) || !(await isUtf16(source)))) return resolve(source);
+    if (source !== '-' && (thisMachine.isDirectory(source) || (await isPlainFile(source)))) return resolve(source);
     mkdirSync(this.#parent, { recursive: true, mode: 0o700 });
     this.#folders.push(mkdtempSync(join(this.#parent, 'restore-input-')));
     const copy = join(this.#folders.at(-1)!, 'backup.jsonl');
@@ -85,7 +85,8 @@ class SourceCopies {
   }
 }
 
-async function isUtf16(file: string): Promise<boolean> {
-  for await (const chunk of thisMachine.read(file).chunks) return chunk.subarray(0, 4).includes(0);
-  return false;
+async function isPlainFile(file: string): Promise<boolean> {
+  if (!statSync(file).isFile()) return false;
+  for await (const chunk of thisMachine.read(file).chunks) return !chunk.subarray(0, 4).includes(0);
+  return true;
 }
