@@ -219,3 +219,119 @@ t.test('the last node of three becomes the broker, and a disk that turns up adds
   t.match(await at(survivor, 'restore', found, '--yes'), { code: 0, stdout: /^1 message imported from the log of / });
   t.same(await bodies(survivor, '/queue/q'), ['shared', 'later']);
 });
+
+/** Replaces the data of a single node by a backup. */
+async function startFrom(cluster: ProcessCluster, node: ProcessNode, file: string): Promise<void> {
+  await cluster.kill(node);
+  rmSync(node.data, { recursive: true });
+  await lockstep('restore', file, '--data', node.data, '--yes');
+  cluster.revive(node);
+  await cluster.master();
+}
+
+t.test('a broker with another id gets the settings without the links', async (t) => {
+  const [cluster, node] = await startSingle(t);
+  const staging = await prepare(t, { nodes: 1, flags: ['--broker', 'staging'] });
+  const copy = staging.nodes[0]!;
+  const [file, settings] = [join(cluster.directory, 'backup'), join(cluster.directory, 'settings.yaml')];
+  const policy = 'destinations: [{ match: /queue/q, maxDeliveries: 2 }]';
+  writeFileSync(settings, `${policy}\nlinks: [{ name: hub, uri: '${staging.uriOf(copy)}' }]`);
+  await at(node, 'settings', 'apply', settings, '--yes');
+  await at(node, 'backup', file);
+  await cluster.kill(node);
+  const plain = join(cluster.directory, 'plain');
+  await lockstep('export', node.data, plain);
+
+  const into = ['--data', copy.data, '--broker', 'staging', '--yes'];
+  t.match(await lockstep('restore', file, '--data', copy.data), { stdout: /opened at the start: the link hub/ });
+  for (const source of [file, plain]) {
+    t.match(await lockstep('restore', source, ...into), { code: 0, stdout: /left out: the link hub/ });
+    staging.revive(copy);
+    await staging.master();
+    const { stdout } = await at(copy, 'settings', 'show');
+    t.match(stdout, 'maxDeliveries');
+    t.notMatch(stdout, 'hub');
+    await staging.kill(copy);
+    rmSync(copy.data, { recursive: true });
+  }
+});
+
+t.test('an older or unrelated directory does not become the broker in place of a backup', async (t) => {
+  const [cluster, node] = await startSingle(t);
+  const [file, copy] = [join(cluster.directory, 'backup'), join(cluster.directory, 'copy')];
+  await send(node, '/queue/q', 'first');
+  await cluster.kill(node, 'SIGTERM');
+  cpSync(node.data, copy, { recursive: true });
+  cluster.revive(node);
+  await send(await cluster.master(), '/queue/q', 'second');
+  await at(node, 'backup', file);
+  await cluster.kill(node, 'SIGTERM');
+  t.match(await lockstep('restore', file, copy, '--data', copy, '--yes'), { code: 1, stderr: /backup is newer than/ });
+  t.match(await lockstep('restore', file, node.data, '--data', node.data), { code: 0 });
+
+  rmSync(node.data, { recursive: true });
+  cluster.revive(node);
+  await cluster.kill(await cluster.master());
+  for (const data of [node.data, join(cluster.directory, 'empty')])
+    t.match(await lockstep('restore', file, node.data, '--data', data), { code: 1, stderr: /no history in common/ });
+});
+
+t.test('a restored node has an alarm for each node that has not joined it', async (t) => {
+  const [[old, node], next] = await Promise.all([startSingle(t), prepare(t, {})]);
+  const [a, b, c] = next.nodes as [ProcessNode, ProcessNode, ProcessNode];
+  const file = join(old.directory, 'backup');
+  await at(node, 'backup', file);
+  await lockstep('restore', file, '--data', a.data, '--yes');
+  const alarms = async (): Promise<string> => (await at(a, 'alarms')).stdout;
+  next.revive(a);
+  await until('the alarms', async () => /node b has not joined.*only copy.*node c has not/s.test(await alarms()));
+  t.notMatch(readFileSync(`${a.data}.log`, 'utf8'), 'the configured list is ignored');
+  for (const other of [b, c]) next.revive(other);
+  await until('their end', async () => !(await alarms()).includes('has not joined'));
+});
+
+t.test('a stream needs its policy, and messages that another history has imported are not doubled', async (t) => {
+  const [cluster, node] = await startSingle(t);
+  const [first, second, third] = [1, 2, 3].map((i) => join(cluster.directory, `b${i}`)) as [string, string, string];
+  await send(node, '/queue/q', 'early');
+  await at(node, 'backup', first);
+  await at(node, 'policies', 'set', '/queue/s', 'stream=true', 'retain=9');
+  await send(node, '/queue/s', 'one');
+  await at(node, 'backup', second);
+  await startFrom(cluster, node, first);
+  t.match(await at(node, 'restore', second, '--yes'), { code: 1, stderr: /the stream \/queue\/s.*policies set/ });
+  t.match(await at(node, 'restore', second, '--only', 's'), { stdout: /left out: 1 message.*no policy/ });
+  await at(node, 'policies', 'set', '/queue/s', 'stream=true', 'retain=9');
+  await at(node, 'restore', second, '--yes');
+  await send(node, '/queue/s', 'two');
+  await at(node, 'backup', third);
+
+  await startFrom(cluster, node, second);
+  await at(node, 'restore', third, '--yes');
+  t.same(await bodies(node, '/queue/s'), ['one', 'two']);
+});
+
+t.test('a queue gets its schedules back, and no expired messages', async (t) => {
+  const [cluster, node] = await startSingle(t);
+  const file = join(cluster.directory, 'backup');
+  await send(node, '/queue/s', 'now', '--header', 'x-queue-type:stream');
+  await send(node, '/queue/s', 'delayed', '--header', 'AMQ_SCHEDULED_DELAY:3600000');
+  await send(node, '/queue/cron', 'yearly', '--header', 'AMQ_SCHEDULED_CRON:0 0 1 1 *');
+  await at(node, 'policies', 'set', '/queue/short', 'timeToLive=3s');
+  await send(node, '/queue/short', 'brief');
+  await send(node, '/queue/s', 'soon', '--header', 'AMQ_SCHEDULED_DELAY:3000');
+  await at(node, 'backup', file);
+  await until('the delay to end', async () => (await bodies(node, '/queue/s')).includes('soon'));
+  await send(node, '/topic/ActiveMQ.Scheduler.Management', '', '--header', 'AMQ_SCHEDULER_ACTION:REMOVEALL');
+
+  for (const queue of ['s', 'cron']) {
+    t.match(await at(node, 'restore', file, '--only', queue, '--yes'), { stdout: /^1 message .*schedules: 1/s });
+    t.match(await at(node, 'restore', file, '--only', queue, '--yes'), { stdout: /^0 messages imported/ });
+  }
+  t.same(await bodies(node, '/scheduled/jobs'), ['delayed', 'yearly']);
+  await until('the expiry', async () => (await bodies(node, '/queue/short')).length === 0);
+  const { stdout } = await at(node, 'restore', file, '--only', 'short', '--yes');
+  t.match(stdout, /^0 messages imported/);
+  // On a busy machine, the message can expire before the backup.
+  t.equal(stdout.includes('they have expired'), readFileSync(file, 'utf8').includes('"body":"brief"'));
+});

@@ -134,12 +134,22 @@ export class MissingMessages {
     for (const { from, position, logs } of replica.state.recoveries.reconciliations) {
       if (position <= shared) continue;
       // `restore --only` has compared no log.
-      const isKnown =
-        logs.length > 0 && logs.every((log) => this.#known.some((known) => !known.isInherited && includes(known, log)));
+      const isKnown = logs.length > 0 && logs.every((log) => this.#hasTaken(log));
       if (isKnown) imported.push([from, position]);
       else for (const log of logs) this.#add({ ...log, isInherited: true });
     }
     return imported;
+  }
+
+  /** Whether the broker has compared all of this log, or was made from it. */
+  #hasTaken(log: LogExtent): boolean {
+    if (this.#known.some((known) => !known.isInherited && includes(known, log))) return true;
+    const { lineage, basis } = this.#broker;
+    const end = sharedEnd(log, lineage);
+    if (end === null || end.position === Infinity) return false;
+    const lacking = joinRanges(...basis.successions.map((one) => one.lacking));
+    const ends = log.ends.flatMap(([term]) => (term <= end.term ? [[term, end.position] as const] : []));
+    return includes({ ...log, ends, holes: [], lacking }, log);
   }
 
   async #select(

@@ -24,6 +24,9 @@ export const reasons = {
   changed: 'the subscription has changed since',
   hostRemoved: 'the virtual host has been removed since',
   notRetained: 'the topic does not retain messages',
+  notStream: 'no policy makes it a stream',
+  expired: 'they have expired',
+  due: 'their time has passed, so they may have been sent; `lockstep import --only` adds them, with all other messages of the queue',
   displaced: 'newer messages have taken their place',
 } as const;
 
@@ -88,8 +91,9 @@ export class ImportPlan {
     const chosen = new Map<MissingMessage['live'], PlannedMessage>();
     for (const [i, [queue, all]] of [...byQueue].entries()) {
       const reason = this.#declare(difference, queue, facts[i]!);
-      if (reason === 'notRetained' && all.length > 0) this.#requireRetention(difference, queue);
-      if (reason !== null) this.#leaveOut(queue, reason, all.length);
+      if ((reason === 'notRetained' || reason === 'notStream') && all.length > 0)
+        this.#requirePolicy(difference, queue);
+      if (reason !== null) this.leaveOut(queue, reason, all.length);
       const matching = reason === null ? await this.#matchBinding(queue, all) : [];
       if (reason === null && all.length > 0) this.#requireChange(difference, queue, facts[i]!);
       for (const message of this.#fit(queue, matching, facts[i]!, shared)) chosen.set(message.live, message);
@@ -134,7 +138,7 @@ export class ImportPlan {
       if (topics.has(destination)) this.#displaced.push({ destination, id, timestampMs, messages: [] });
   }
 
-  #leaveOut(queue: string, reason: OmissionReason, count: number): void {
+  leaveOut(queue: string, reason: OmissionReason, count: number): void {
     if (count === 0) return;
     const counts = this.leftOut.get(queue) ?? new Map<OmissionReason, number>();
     this.leftOut.set(queue, counts.set(reason, (counts.get(reason) ?? 0) + count));
@@ -184,7 +188,7 @@ export class ImportPlan {
       if (resentMs === undefined) return [message];
       // A queue that was bound later has missed the second SEND.
       if ((boundMs.get(message.live.destination) ?? -1) >= resentMs) return [{ ...message, sentTo: null }];
-      this.#leaveOut(message.live.destination, 'resent', 1);
+      this.leaveOut(message.live.destination, 'resent', 1);
       return [];
     });
   }
@@ -206,6 +210,8 @@ export class ImportPlan {
     const stream = replica.state.declarations.streamOf(queue);
     if (stream !== undefined && !stream.isByPolicy && hasHad(stream.position) && !facts.isStream && !facts.isUsed)
       return 'ended';
+    const isNewStream = stream !== undefined && !hasHad(stream.position) && !facts.isStream && !facts.isUsed;
+    if (isNewStream && stream.isByPolicy && !isRetainedQueue(queue)) return 'notStream';
     if (binding !== undefined) {
       const { topic, selector, notFrom } = binding;
       const old = { queue, topic, selector, notFrom, owner: replica.durableOwnerOf(queue) };
@@ -223,8 +229,7 @@ export class ImportPlan {
       // The broker deletes the binding of a topic's stream while that is empty.
       if (present === null || isRetainedQueue(queue)) this.newBindings.add(queue);
     }
-    if (stream !== undefined && !hasHad(stream.position) && !facts.isStream && !facts.isUsed)
-      this.newStreams.set(queue, stream);
+    if (isNewStream) this.newStreams.set(queue, stream);
     return null;
   }
 
@@ -242,14 +247,14 @@ export class ImportPlan {
     throw new CommandError(exitCodes.failed, `nothing was imported: ${text}; ${remedy}`);
   }
 
-  /** The lost site may have begun to retain the topic. No later run would bring these messages again. @throws CommandError */
-  #requireRetention({ log, hasHad }: LogDifference, queue: string): void {
-    const old = log.replica.state.declarations.bindingOf(queue);
+  /** The lost site may have set the policy of a stream. No later run would bring these messages again. @throws CommandError */
+  #requirePolicy({ log, hasHad }: LogDifference, queue: string): void {
+    const old = isRetainedQueue(queue) ? log.replica.state.declarations.bindingOf(queue) : undefined;
     // The broker has had the stream, so its own operator has ended the retention.
     if (this.#isPartial || (old !== undefined && hasHad(old.position))) return;
-    const topic = topicOfRetained(plainName(queue));
+    const name = isRetainedQueue(queue) ? topicOfRetained(plainName(queue)) : `the stream ${plainName(queue)}`;
     const host = hostOf(queue) === defaultHost ? '' : ` in the virtual host ${hostOf(queue)}`;
-    const text = `the lost site has retained messages of ${topic}${host}, and the broker has no policy that retains them`;
+    const text = `the lost site has retained messages of ${name}${host}, and the broker has no policy that retains them`;
     const remedy =
       'set it again with `lockstep policies set` and run the command again, or give these messages up with `--partial`';
     throw new CommandError(exitCodes.failed, `nothing was imported: ${text}; ${remedy}`);
@@ -266,7 +271,7 @@ export class ImportPlan {
       const record = (await message.log.read(message.live.position))!.command!;
       if (topicMatcher(bound!)(readMessage(record, message.live).destination)) matching.push(message);
     }
-    this.#leaveOut(queue, bound === undefined ? 'ended' : 'changed', messages.length - matching.length);
+    this.leaveOut(queue, bound === undefined ? 'ended' : 'changed', messages.length - matching.length);
     return matching;
   }
 
@@ -292,7 +297,7 @@ export class ImportPlan {
       room.messages--;
       room.bytes -= all[first - 1]!.live.size;
     }
-    this.#leaveOut(queue, 'displaced', first);
+    this.leaveOut(queue, 'displaced', first);
     return all.slice(first).map((message) => ({ ...message, isLastValue: facts.keepsOnlyLast }));
   }
 }

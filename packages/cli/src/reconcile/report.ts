@@ -120,7 +120,8 @@ export function describeDetails(report: ReconcileReport): readonly string[] {
   const { queues, declared, leftOut, outdated, doubtful, unreadable, lostEntries, incomplete, absent } = report;
   const messages = (count: number): string => formatCount(count, 'message');
   const notes = [
-    outdated > 0 && `${messages(outdated)} of these had become needless when the import ended, and are not counted`,
+    outdated > 0 &&
+      `${messages(outdated)} of these had become needless when the import ended, and are not counted; a named schedule of the broker stays as it is, even if that of the sources differs`,
     doubtful > 0 &&
       `${messages(doubtful)} of these may have been consumed here: nothing shows whether their transactions had ended at the takeover`,
     unreadable > 0 &&

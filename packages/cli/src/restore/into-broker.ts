@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 
-import { readMessage } from '@lockstep/core';
-import type { ImportedMessage } from '@lockstep/core';
-import { ExportFileError, ExportFileReader, readLines } from '@lockstep/node';
+import type { ImportedMessage, LiveMessage } from '@lockstep/core';
+import { inHostOf, isJobQueue, jobQueue } from '@lockstep/kernel';
+import { ExportFileError, ExportFileReader, exportMessage, readLines } from '@lockstep/node';
 import { CommandError, exitCodes, jsonText } from '@lockstep/platform/program';
 
 import { adminUrlOf, readAdmin } from '../admin-client.ts';
@@ -10,6 +10,7 @@ import type { AdminFlags } from '../admin-client.ts';
 import type { CommandPorts } from '../offline/command-ports.ts';
 import { readOnlyQueue } from '../offline/export-lines.ts';
 import { readEntry } from '../offline/export.ts';
+import { systemPorts } from '../offline/single-member-log.ts';
 import type { BrokerView } from '../reconcile/broker-view.ts';
 import { joinAncestors, sharedEnd } from '../reconcile/compare-logs.ts';
 import type { LogDifference, MissingMessage } from '../reconcile/find-missing.ts';
@@ -62,7 +63,6 @@ function restoreQueue(
     const present = await countPresent(queue, flags);
     const plan = new ImportPlan(broker, true);
     const differences: LogDifference[] = [];
-    let isKnown = false;
     for (const head of logs) {
       const log = new OldLog(head, logs);
       await log.loadBase();
@@ -70,41 +70,46 @@ function restoreQueue(
       const shared = sharedEnd({ clusterId: head.clusterId, ancestors }, broker.lineage);
       if (shared === null) return describeStranger(head, broker);
       await log.replay(broker, Math.min(shared.position, head.lastIndex), () => {});
-      isKnown ||= log.replica.hasQueue(queue) || log.replica.topicOf(queue) !== null;
-      differences.push(await findLacking(log, queue, present));
-      await plan.add(differences.at(-1)!);
+      const difference = await findLacking(log, queue, present, plan);
+      if (difference === null) continue;
+      differences.push(difference);
+      await plan.add(difference);
     }
-    if (!isKnown) return `the sources have no message of ${flags.only}`;
+    if (differences.length === 0) return `the sources have no message of ${flags.only}`;
     const isNeeded = plan.messages.length + plan.newBindings.size + plan.newStreams.size > 0;
     const imported = flags.yes !== true ? null : isNeeded ? await importPlan(broker, plan, [], flags, ports) : 0;
     return makeReport(logs, differences, plan, imported, logs);
   });
 }
 
-/** A restored message has a new id, so it is known by its time and content. Equal messages are counted. */
-function fingerprintOf({
-  timestampMs,
-  headerBlock,
-  body,
-}: Pick<ImportedMessage, 'timestampMs' | 'headerBlock' | 'body'>): string {
-  const hash = createHash('sha256').update(`${timestampMs} ${headerBlock.length} `);
+/**
+ * A restored message has a new id, so it is known by its time and content. Equal messages are counted. The time of a job
+ * that repeats changes with each run.
+ */
+function fingerprintOf({ queue, timestampMs, headerBlock, body, attributes }: ImportedMessage, isJob: boolean): string {
+  const { periodMs = 0, cron = '' } = (isJob ? attributes?.schedule : null) ?? {};
+  const time = periodMs > 0 || cron !== '' ? 0 : timestampMs;
+  const hash = createHash('sha256').update(`${isJob ? queue : ''}\n${time} ${headerBlock.length} `);
   return hash.update(headerBlock).update(body).digest().toString('latin1', 0, 16);
 }
 
-/** Counts the messages that the queue has now, by their fingerprints. */
+/** Counts the messages that the queue has now, and the jobs of its virtual host, by their fingerprints. */
 async function countPresent(
   queue: string,
   { host: _host, ...flags }: BrokerRestoreFlags,
 ): Promise<Map<string, number>> {
-  const { body } = await readAdmin(adminUrlOf(flags), `/api/v1/backup?queue=${encodeURIComponent(queue)}`);
-  const [reader, counts] = [new ExportFileReader(), new Map<string, number>()];
+  const counts = new Map<string, number>();
   try {
-    for await (const line of readLines(body)) {
-      const item = reader.parseLine(line);
-      const key = item?.queue === queue && 'body' in item ? fingerprintOf(item) : null;
-      if (key !== null) counts.set(key, (counts.get(key) ?? 0) + 1);
+    for (const name of new Set([inHostOf(queue, jobQueue), queue])) {
+      const { body } = await readAdmin(adminUrlOf(flags), `/api/v1/backup?queue=${encodeURIComponent(name)}`);
+      const reader = new ExportFileReader();
+      for await (const line of readLines(body)) {
+        const item = reader.parseLine(line);
+        const key = item !== null && 'body' in item ? fingerprintOf(item, isJobQueue(name)) : null;
+        if (key !== null) counts.set(key, (counts.get(key) ?? 0) + 1);
+      }
+      reader.finish();
     }
-    reader.finish();
   } catch (error) {
     if (!(error instanceof ExportFileError)) throw error;
     const text = 'nothing was imported: the broker did not list all messages of the queue; repeat the command';
@@ -113,25 +118,41 @@ async function countPresent(
   return counts;
 }
 
-/** Adds the messages that it returns to `present`. */
-async function findLacking(log: OldLog, queue: string, present: Map<string, number>): Promise<LogDifference> {
+/** Whether a message has expired, or the last run of a job is past. */
+function isOver({ attributes, deadLetter }: ImportedMessage, live: LiveMessage, nowMs: number): boolean {
+  const { expiresAtMs = 0, schedule = null } = attributes ?? {};
+  if (!isJobQueue(live.destination) || schedule === null)
+    return deadLetter === null && expiresAtMs > 0 && expiresAtMs <= nowMs;
+  const isEndless = schedule.cron !== '' || (schedule.named !== undefined && schedule.periodMs > 0);
+  return !isEndless && live.notBeforeMs + schedule.periodMs * schedule.repeat <= nowMs;
+}
+
+/** Adds the messages that it returns to `present`. Null: the log knows neither the queue nor a job for it. */
+async function findLacking(
+  log: OldLog,
+  queue: string,
+  present: Map<string, number>,
+  plan: ImportPlan,
+): Promise<LogDifference | null> {
   const [messages, seen]: [MissingMessage[], Map<string, number>] = [[], new Map()];
+  const [jobs, nowMs] = [inHostOf(queue, jobQueue), systemPorts().clock.wallMs()];
   let unreadable = 0;
   for (const live of log.replica.messages()) {
-    if (live.destination !== queue) continue;
+    const { destination } = live;
+    if (destination !== queue && destination !== jobs) continue;
     const record = (await log.read(live.position))?.command ?? null;
-    if (record === null) {
-      unreadable++;
-      continue;
-    }
-    const message = readMessage(record, live);
-    const key = fingerprintOf(message);
+    if (record === null && destination === queue) unreadable++;
+    const message = record && exportMessage(live, record, new Map());
+    if (message === null || (destination !== queue && message.queue !== queue)) continue;
+    const key = fingerprintOf(message, destination === jobs);
     const count = (seen.get(key) ?? 0) + 1;
     seen.set(key, count);
     if (count <= (present.get(key) ?? 0)) continue;
     present.set(key, count);
-    messages.push({ log, live, timestampMs: message.timestampMs, send: null, isDoubtful: false });
+    if (isOver(message, live, nowMs)) plan.leaveOut(destination, destination === jobs ? 'due' : 'expired', 1);
+    else messages.push({ log, live, timestampMs: message.timestampMs, send: null, isDoubtful: false });
   }
+  if (seen.size === 0 && !log.replica.hasQueue(queue) && log.replica.topicOf(queue) === null) return null;
   // The queue gets its declarations back, and with no shared entry, all its present messages keep their places.
   const { declarations } = log.replica.state;
   const own = [declarations.bindingOf(queue)?.position, declarations.streamOf(queue)?.position];
