@@ -297,6 +297,7 @@ t.test('a stream needs its policy, and messages that another history has importe
   await at(node, 'backup', first);
   await at(node, 'policies', 'set', '/queue/s', 'stream=true', 'retain=9');
   await send(node, '/queue/s', 'one');
+  await send(node, '/queue/q', 'late');
   await at(node, 'backup', second);
   await startFrom(cluster, node, first);
   t.match(await at(node, 'restore', second, '--yes'), { code: 1, stderr: /the stream \/queue\/s.*policies set/ });
@@ -309,6 +310,7 @@ t.test('a stream needs its policy, and messages that another history has importe
   await startFrom(cluster, node, second);
   await at(node, 'restore', third, '--yes');
   t.same(await bodies(node, '/queue/s'), ['one', 'two']);
+  t.same(await bodies(node, '/queue/q'), ['early', 'late']);
 });
 
 t.test('a queue gets its schedules back, and no expired messages', async (t) => {
