@@ -13,9 +13,9 @@ const internalNames = `
   isStale isStarving isStopped isStopping isWithdrawn isWritten jobIndex jobRun knowsWorkers lacks listen markAnswered
   markCommitted markRefused markSettled maxReconnectDelayMs monotonicMs nextOffset noteChange noteReceived noteSent
   noteUnconfirmed notify onFailedAttempt onReceipt onSilent openFirst ordinal pendingBytes randomBelow receiveMs
-  reconnects rejectAll rejection rejectionHeaders renew report retry runDueTimers runOf sender sendHeartBeat sendMs
-  setReading setTimer settle stopAll stopListening subscribesToReplies suspend takeMessages transportHandlers
-  waitForDrain waitsSinceMs wallMs writeMessage writeWithReceipt
+  receiving reconnects refuse rejectAll rejection rejectionHeaders renew report retry runDueTimers runOf sender
+  sendHeartBeat sending sendMs setReading setTimer settle source stopAll stopListening subscribesToReplies suspend
+  takeMessages transport transportHandlers waitForDrain waitsSinceMs wallMs writeMessage writeWithReceipt
 `
   .trim()
   .split(/\s+/);
