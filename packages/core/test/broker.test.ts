@@ -128,7 +128,10 @@ t.test('a message becomes a dead letter after exactly maxDeliveries counted deli
   }
   t.match(effects.at(-1), { message: { deadLetter: { reason: 'max-deliveries', originalDestination: '/queue/q' } } });
   for (let i = 0; i < 5; i++)
-    effects = bench.do(settle('d', 1, i % 2 === 0 ? 'requeue' : 'dead-letter', tags(effects)));
+    effects =
+      i % 2 === 0
+        ? bench.do(settle('d', 1, 'requeue', tags(effects)))
+        : [...bench.do(settle('d', 1, 'dead-letter', tags(effects))), ...bench.pass(60_000)];
   t.same(deliveries(effects), ['d/1 1 again #9'], 'a rejected or requeued dead letter stays in its queue');
 });
 

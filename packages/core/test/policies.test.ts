@@ -56,6 +56,7 @@ t.test('a dead letter stays in its queue, whatever the policy of that queue', as
   let effects = bench.do(subscribe('d', 1, '/queue/DLQ.once'));
   for (const outcome of ['requeue', 'dead-letter', 'requeue'] as const) {
     effects = bench.do(settle('d', 1, outcome, tags(effects)));
+    if (outcome === 'dead-letter') effects = bench.pass(60_000);
   }
   t.same(deliveries(effects), ['d/1 m again #5']);
   t.match(effects.at(-1), {

@@ -291,7 +291,7 @@ export function unsubscribe(of: string, subscription: number): UnsentRequest {
 export function settle(
   of: string,
   subscription: number,
-  outcome: 'ack' | 'requeue' | 'dead-letter' | 'discard',
+  outcome: 'ack' | 'requeue' | 'return' | 'dead-letter' | 'discard',
   tags: readonly number[],
 ): UnsentRequest {
   return { type: 'settle', session: session(of), settlement: { subscription, outcome, tags } };

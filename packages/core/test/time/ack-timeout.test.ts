@@ -1,4 +1,5 @@
 import t from 'tap';
+import type { Effect } from '../../src/index.ts';
 import {
   Bench,
   deliveries,
@@ -186,14 +187,89 @@ t.test('a job that hangs among others that end times out alone', async (t) => {
 
 t.test('a stalled consumer gets one message at a time while the queue has another consumer', async (t) => {
   const bench = new Bench();
-  bench.do(subscribeWithTimeout('slow'), ...sends('a', 'b', 'c', 'd'));
+  bench.do(subscribeWithTimeout('slow'), ...sends('a'));
   bench.do(subscribe('other', 1, q, 1));
-  const delivered = bench.pass(1000);
-  t.same(deliveries(delivered), ['other/1 a again #2', 'slow/1 b again']);
-  t.same(deliveries(bench.do(settle('slow', 1, 'ack', tags(delivered).slice(1)))), [
-    'slow/1 c again',
-    'slow/1 d again',
-  ]);
+  const delivered = [...bench.pass(1000), ...bench.do(...sends('b', 'c', 'd'))];
+  t.same(deliveries(delivered), ['other/1 a again #2', 'slow/1 b']);
+  t.same(deliveries(bench.do(settle('slow', 1, 'ack', tags(delivered).slice(1)))), ['slow/1 c', 'slow/1 d']);
+});
+
+t.test('a returned message waits for a busy consumer rather than go to one that hangs', async (t) => {
+  for (const group of ['', 'g']) {
+    const bench = new Bench(everywhere({ maxDeliveries: 2 }));
+    const held = tags(bench.do(subscribe('busy', 1, q, 1), ...sends('x')));
+    bench.do(subscribeWithTimeout('hung', 1, 1), send('p', q, 'a', { group }), send('p', q, 'b', { group }));
+    t.same(deliveries([1, 2, 3].flatMap(() => bench.pass(1000))), group === '' ? ['hung/1 b'] : []);
+    t.equal(deliveries(bench.do(settle('busy', 1, 'ack', held)))[0], 'busy/1 a again #2');
+  }
+});
+
+t.test('a new message that tests a hanging consumer keeps its attempts for a healthy one', async (t) => {
+  const bench = new Bench(everywhere({ maxDeliveries: 1 }));
+  const held = tags(bench.do(subscribe('busy', 1, q, 1), ...sends('x')));
+  bench.do(subscribeWithTimeout('hung', 1, 1), ...sends('a', 'b'));
+  t.same(deliveries([1, 2, 3].flatMap(() => bench.pass(1000))), ['hung/1 b']);
+  t.same(deliveries(bench.do(settle('busy', 1, 'ack', held))), ['busy/1 b again']);
+});
+
+t.test('a hanging consumer gets returned messages when the other leaves or stalls, or after a late ACK', async (t) => {
+  const events: ((bench: Bench) => Effect[])[] = [
+    (bench) => bench.do(end('busy', 'clean')),
+    (bench) => bench.pass(500),
+    (bench) => bench.do(settle('hung', 1, 'ack', [])),
+  ];
+  for (const event of events) {
+    const bench = new Bench();
+    bench.do(subscribeWithTimeout('hung', 1, 1), ...sends('a'));
+    bench.pass(500);
+    bench.do(subscribeWithTimeout('busy', 1, 1), ...sends('x'));
+    t.same(deliveries(bench.pass(500)), []);
+    t.match(deliveries(event(bench)).join(), /hung\/1/);
+  }
+});
+
+t.test('a hanging consumer gets a returned message that no healthy one selects', async (t) => {
+  const bench = new Bench({ filterOf: () => ({ matches: () => false }) });
+  bench.do(subscribe('picky', 1, q, 1, 1e6, { selector: 'none' }), subscribeWithTimeout('hung'), ...sends('a'));
+  t.same(deliveries([...bench.pass(1000), ...bench.pass(1000)]), ['hung/1 a again #2', 'hung/1 a again #3']);
+});
+
+/** Gives the consumer `c` the messages a, b and c, each from a queue of its own. Returns their tags. */
+function holdThreeQueues(bench: Bench): number[] {
+  bench.do(subscribe('c', 1, '/queue/x.*', 10, 1e6, { ackTimeoutMs: 1000 }));
+  return ['a', 'b', 'c'].flatMap((name) => tags(bench.do(send('p', `/queue/x.${name}`, name))));
+}
+
+t.test('the time of a message starts when no older one of any queue of its subscription is open', async (t) => {
+  const bench = new Bench();
+  for (const tag of holdThreeQueues(bench).slice(0, 2))
+    t.same(deliveries([...bench.pass(999), ...bench.do(settle('c', 1, 'ack', [tag]))]), []);
+  t.same(deliveries(bench.pass(999)), []);
+  t.same(deliveries(bench.pass(1)), ['c/1 c again #2']);
+});
+
+t.test('a job that hangs times out although those of other queues end', async (t) => {
+  const bench = new Bench();
+  const [, b] = holdThreeQueues(bench);
+  bench.pass(900);
+  bench.do(settle('c', 1, 'ack', [b!]));
+  t.same(deliveries(bench.pass(100)), ['c/1 a again #2']);
+});
+
+t.test('a stalled subscription loses the messages of all its queues, and only the oldest counts', async (t) => {
+  const bench = new Bench();
+  holdThreeQueues(bench);
+  t.same(deliveries(bench.pass(1000)).sort(), ['c/1 a again #2', 'c/1 b again', 'c/1 c again']);
+  t.same(deliveries(bench.pass(1000)).sort(), ['c/1 a again #3', 'c/1 b again', 'c/1 c again']);
+});
+
+t.test('a new master, which does not know the order among the queues, does not count the wait either', async (t) => {
+  const bench = new Bench();
+  const held = holdThreeQueues(bench);
+  bench.changeMaster();
+  bench.rest();
+  for (const tag of held.toReversed())
+    t.same(deliveries([...bench.pass(999), ...bench.do(settle('c', 1, 'ack', [tag]))]), []);
 });
 
 t.test('while the only consumer hangs on a message, no other one counts a delivery', async (t) => {
@@ -244,8 +320,9 @@ t.test('a late ACK restarts the time of the messages that wait behind it', async
   // Without tags, it is the ACK of a second copy.
   for (const late of [[a!], [b!], []])
     t.same(deliveries([...bench.pass(999), ...bench.do(settle('slow', 1, 'ack', late))]), []);
+  bench.do(subscribe('idle', 1, q));
   t.same(deliveries(bench.pass(999)), []);
-  t.same(deliveries(bench.pass(1)), ['slow/1 c again #2']);
+  t.same(deliveries(bench.pass(1)), ['idle/1 c again #2']);
 });
 
 t.test('the next master does not give a stalled consumer the messages that it has lost uncounted', async (t) => {

@@ -6,57 +6,80 @@ import type { Cancel, Timers } from '../../time/timers.ts';
  */
 const suspensionMs = 500;
 
-export interface AckTimeoutPorts {
+/** The part of a `Consumer` that its timeout needs. */
+interface TimedConsumer {
+  oldestDelivery(): number;
+  wasReported(delivery: number): boolean;
+}
+
+export interface AckTimeoutPorts<T> {
   readonly timers: Timers;
   readonly monotonicMs: () => number;
-  /** Runs when the oldest delivery may be overdue. The caller then calls `watch`. */
-  readonly onTimeout: () => void;
+  /** The consumer's oldest delivery is overdue. */
+  onAckTimeout(consumer: T): void;
 }
 
 /**
- * Limits how long a delivery may be the oldest open one of its consumer (`ack-timeout`). The later ones may still wait in
- * the client's buffer, so their time has not started.
+ * Limits how long a delivery may be the oldest open one of its subscription (`ack-timeout`), which has a consumer for each
+ * of its queues. The later ones may still wait in the client's buffer, so their time has not started.
  */
-export class AckTimeout {
+export class AckTimeout<T extends TimedConsumer> {
   readonly #ms: number;
-  readonly #ports: AckTimeoutPorts;
+  readonly #ports: AckTimeoutPorts<T>;
   #cancelTimer: Cancel | null = null;
+  /** The consumers of the deliveries, in order. Those that have ended without a settlement stay until they are first. */
+  readonly deliveries: Map<number, T> = new Map();
   /** The number of the oldest open delivery, or 0, and when its time has started by the monotonic clock. */
   #oldest = 0;
   #startMs = 0;
-  /** The consumer has settled later deliveries since then. */
+  /** The client has settled later deliveries since then. */
   hasSettledOthers = false;
+  /** The message at which the client has stalled, until it settles anything. */
+  hangsOn: { readonly consumer: T; readonly position: number } | null = null;
 
-  constructor(ms: number, ports: AckTimeoutPorts) {
+  constructor(ms: number, ports: AckTimeoutPorts<T>) {
     this.#ms = ms;
     this.#ports = ports;
   }
 
-  /** Whether the time of that delivery has started, and has passed. */
-  isOverdue(delivery: number): boolean {
-    return delivery !== 0 && delivery === this.#oldest && this.#remainingMs <= 0;
+  /** Finds the oldest open delivery. The time of another one than before starts now. */
+  watch(): void {
+    const before = this.#oldest;
+    this.#oldest = this.#findOldest();
+    if (this.#oldest !== before) this.#restart();
+    if (this.#oldest !== 0 && this.#cancelTimer === null) this.#startTimer(Math.max(1, this.#remainingMs));
   }
 
-  /** Names the consumer's oldest open delivery; 0: it has none. The time of another one than before starts now. */
-  watch(oldest: number): void {
-    if (oldest !== this.#oldest) this.#restart();
-    this.#oldest = oldest;
-    if (oldest !== 0 && this.#cancelTimer === null) this.#startTimer(Math.max(1, this.#remainingMs));
+  /** The delivery is being settled. */
+  remove(consumer: T, delivery: number): void {
+    // A node reports to a new master queue by queue, so the oldest delivery may have waited behind this one.
+    if (consumer.wasReported(delivery) && this.deliveries.get(this.#oldest) !== consumer) this.#restart();
+    this.deliveries.delete(delivery);
   }
 
-  /**
-   * The consumer has settled something, and `oldest` is left. `isLate`: it had lost that delivery, so the open ones have
-   * waited behind it.
-   */
-  noteSettlement(oldest: number, isLate: boolean): void {
+  /** The client has settled something. `isLate`: it had lost that delivery, so the open ones have waited behind it. */
+  noteSettlement(isLate: boolean): void {
+    this.hangsOn = null;
     if (isLate) this.#restart();
     else this.hasSettledOthers = true;
-    this.watch(oldest);
+    this.watch();
   }
 
-  /** Ends the timer when the consumer is gone. */
-  close(): void {
+  /** One of the consumers is gone. The timer ends unless others hold messages. */
+  noteLeaving(): void {
+    this.watch();
+    if (this.#oldest !== 0) return;
     this.#cancelTimer?.();
+    this.#cancelTimer = null;
+  }
+
+  #findOldest(): number {
+    if (this.deliveries.get(this.#oldest)?.oldestDelivery() === this.#oldest) return this.#oldest;
+    for (const [delivery, consumer] of this.deliveries) {
+      if (consumer.oldestDelivery() === delivery) return delivery;
+      this.deliveries.delete(delivery);
+    }
+    return 0;
   }
 
   get #remainingMs(): number {
@@ -73,8 +96,10 @@ export class AckTimeout {
     const dueMs = monotonicMs() + ms;
     this.#cancelTimer = timers.after(ms, () => {
       if (!wasSuspended && monotonicMs() - dueMs >= suspensionMs) return this.#startTimer(suspensionMs, true);
+      const isOverdue = this.#oldest !== 0 && this.#findOldest() === this.#oldest && this.#remainingMs <= 0;
+      if (isOverdue) this.#ports.onAckTimeout(this.deliveries.get(this.#oldest)!);
       this.#cancelTimer = null;
-      this.#ports.onTimeout();
+      this.watch();
     });
   }
 }

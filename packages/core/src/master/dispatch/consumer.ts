@@ -51,13 +51,10 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   isGone = false;
   /** The priority in the list of ready consumers; usually that of its attributes. */
   currentPriority: number;
-  /** Null: unacknowledged messages never time out. */
-  ackTimeout: AckTimeout | null = null;
-  /**
-   * Set if it has settled nothing within its timeout, until it settles a message in time. `position`: the message that it
-   * hangs on; 0 after a late settlement. `lastDelivery`: the dispatcher's, at its latest timeout.
-   */
-  stall: { readonly position: number; readonly lastDelivery: number } | null = null;
+  /** Shared with its subscription's consumers of other queues. Null: unacknowledged messages never time out. */
+  ackTimeout: AckTimeout<Consumer> | null = null;
+  /** The dispatcher's last delivery when it lost all its messages by a timeout; 0 once it settles a message in time. */
+  stalledAt = 0;
   /** The last delivery number when its node reported the messages that it holds; 0: it has reported none. */
   lastReported = 0;
   /** The broker's time of its last settlement in this mastership; 0: there was none. */
@@ -89,6 +86,16 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
     return this.currentPriority === -Infinity;
   }
 
+  /** Its subscription has stalled, and has settled nothing since, not even late. */
+  get hangs(): boolean {
+    return this.ackTimeout !== null && this.ackTimeout.hangsOn !== null;
+  }
+
+  /** False: it represents a linked broker. */
+  get isClient(): boolean {
+    return this.receiver.node !== '';
+  }
+
   /** Whether the delivery came before its node's last report. The numbers wrap after 2^32. */
   wasReported(delivery: number): boolean {
     return this.lastReported !== 0 && ((this.lastReported - delivery) | 0) >= 0;
@@ -102,7 +109,8 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
     this.window.add(found.size);
     this.#positions.push(found.position);
     this.#deliveries.push(delivery);
-    if (this.window.messages === 1) this.ackTimeout?.watch(delivery);
+    this.ackTimeout?.deliveries.set(delivery, this);
+    if (this.ackTimeout !== null && this.window.messages === 1) this.ackTimeout.watch();
     if (this.#positions.length > 2 * this.window.messages + 64) this.#compact(list);
   }
 
@@ -113,6 +121,7 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
     if (found.holder !== this.holderId) return false;
     found.noteDelivery(this.holderId + 1, found.deliveryNumber);
     this.window.remove(found.size);
+    this.ackTimeout?.remove(this, found.deliveryNumber);
     if (this.#positions[this.#head] === position) this.#head++;
     return true;
   }
@@ -123,8 +132,9 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
     return this.#positions.slice();
   }
 
-  /** Returns the delivery of its oldest unacknowledged message, which `list` has then found; 0: it has none. */
-  oldestDelivery(list: QueueMessages): number {
+  /** Returns the delivery of its oldest unacknowledged message, which the queue's list has then found; 0: it has none. */
+  oldestDelivery(): number {
+    const { list } = this.queue.queue;
     while (this.#head < this.#positions.length && !this.#isOpen(list, this.#head)) this.#head++;
     return this.#deliveries[this.#head] ?? 0;
   }

@@ -24,7 +24,7 @@ function stateOf(consumer: DispatchConsumer): ConsumerDetails['state'] {
 
 function consumerDetails(consumer: DispatchConsumer, timeOf: TimeOf): ConsumerDetails {
   const { key, receiver, queue, window } = consumer;
-  const oldestDelivery = consumer.oldestDelivery(queue.queue.list);
+  const oldestDelivery = consumer.oldestDelivery();
   return {
     node: receiver.node,
     consumer: key,
@@ -54,7 +54,7 @@ export function describeDispatch(
   if (dispatch === undefined) {
     return { ready: depth, delayed: 0, nextDueMs: null, settling: 0, setAside: 0, consumers: [] };
   }
-  const clients = [...dispatch.consumers].filter(({ receiver }) => receiver.node !== '');
+  const clients = [...dispatch.consumers].filter(({ isClient }) => isClient);
   const consumers = clients.map((consumer) => consumerDetails(consumer, timeOf));
   const { inFlight, settling, setAside } = dispatch;
   const { count: delayed, nextMs } = dispatch.delayed;

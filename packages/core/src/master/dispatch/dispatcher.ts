@@ -54,7 +54,7 @@ export interface DispatcherOptions extends Pick<
   readonly canDispatch: (queue: string) => boolean;
   /** True if the queue is about to be declared as a stream. */
   readonly isStreamByPolicy?: (queue: string) => boolean;
-  /** The consumer may have held a message for longer than its `ack-timeout`. */
+  /** The consumer has held its oldest message for longer than its `ack-timeout`. */
   readonly onAckTimeout: (consumer: DispatchConsumer) => void;
   /** The logical broker's time, milliseconds since the epoch. */
   readonly now: () => number;
@@ -126,8 +126,9 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     const consumer = this.#addConsumer(receiver, request, (added) => this.#windows.windowOf(added, request));
     const { ackTimeoutMs } = consumer.attributes;
     if (ackTimeoutMs > 0) {
-      const onTimeout = (): void => this.#options.onAckTimeout(consumer);
-      consumer.ackTimeout = new AckTimeout(ackTimeoutMs, { ...this.#options, onTimeout });
+      const shared = this.#windows.ackTimeoutsOf(consumer);
+      consumer.ackTimeout = shared?.get(ackTimeoutMs) ?? new AckTimeout<Consumer>(ackTimeoutMs, this.#options);
+      shared?.set(ackTimeoutMs, consumer.ackTimeout);
     }
     this.changedDestinations?.add(request.destination);
     return consumer;
@@ -160,7 +161,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     this.#consumers.delete(consumer.holderId);
     consumer.queue.remove(consumer);
     consumer.window.close();
-    consumer.ackTimeout?.close();
+    consumer.ackTimeout?.noteLeaving();
     this.#state.messages.changes.note(consumer.queue.queue);
     this.onUnsubscribed?.(consumer.queue.queue.name);
     if (consumer.receiver === this.#linkConsumers) consumer.queue.linkConsumers--;

@@ -7,6 +7,8 @@ export class ExclusiveConsumer {
   /** Consumers that ask to be exclusive. */
   #candidates = 0;
   #exclusive: Consumer | null = null;
+  /** The previous exclusive consumer still holds messages. */
+  #awaitsPrevious = false;
 
   /** `consumers`: all consumers of the queue; the caller keeps the set current. */
   constructor(consumers: ReadonlySet<Consumer>) {
@@ -20,14 +22,14 @@ export class ExclusiveConsumer {
 
   /** `assign` must choose the exclusive consumer before anything is delivered. */
   get isUnassigned(): boolean {
-    return this.#candidates > 0 && this.#exclusive === null;
+    return this.#candidates > 0 && (this.#exclusive === null || this.#awaitsPrevious);
   }
 
   /** The consumer receives nothing, because another consumer is or will be exclusive. */
   excludes(consumer: Consumer): boolean {
     if (this.#candidates === 0 || consumer === this.#exclusive) return false;
     // If all candidates have stalled, the other consumers go on.
-    return this.#exclusive === null || this.#exclusive.stall === null || consumer.attributes.exclusive;
+    return this.#exclusive === null || this.#exclusive.stalledAt === 0 || consumer.attributes.exclusive;
   }
 
   /** Like `excludes`, for display: no consumer is on standby before the exclusive one is chosen. */
@@ -39,7 +41,7 @@ export class ExclusiveConsumer {
   add({ attributes: { exclusive, priority } }: Consumer): void {
     if (!exclusive) return;
     this.#candidates++;
-    if (priority > (this.#exclusive?.attributes.priority ?? 0) || this.#exclusive?.stall) this.#exclusive = null;
+    if (priority > (this.#exclusive?.attributes.priority ?? 0) || this.#exclusive?.stalledAt) this.#exclusive = null;
   }
 
   /** Causes a new choice if the consumer is the exclusive one. */
@@ -63,21 +65,25 @@ export class ExclusiveConsumer {
 
   /**
    * Chooses the highest priority. Among equals, a consumer with unacknowledged messages wins: it was exclusive under
-   * the previous master. Stalled consumers come last, and take turns.
+   * the previous master. Stalled consumers come last, and take turns. False: another client holds messages that come
+   * first, so the choice must be repeated.
    */
-  assign(): void {
+  assign(): boolean {
     let first: Consumer | null = null;
     for (const consumer of this.#consumers) {
       if (consumer.attributes.exclusive && (first === null || takesPrecedence(consumer, first))) first = consumer;
     }
     this.#exclusive = first;
+    this.#awaitsPrevious = [...this.#consumers].some(
+      (other) => other !== first && other.attributes.exclusive && other.isClient && other.window.messages > 0,
+    );
+    return !this.#awaitsPrevious;
   }
 }
 
 /** Compares two exclusive consumers, of which `later` subscribed later. */
 function takesPrecedence(later: Consumer, earlier: Consumer): boolean {
-  if (later.stall !== null || earlier.stall !== null)
-    return (later.stall?.lastDelivery ?? -1) < (earlier.stall?.lastDelivery ?? -1);
+  if (later.stalledAt !== 0 || earlier.stalledAt !== 0) return later.stalledAt < earlier.stalledAt;
   const difference = later.attributes.priority - earlier.attributes.priority;
   return difference > 0 || (difference === 0 && earlier.window.messages === 0 && later.window.messages > 0);
 }

@@ -179,7 +179,7 @@ export class MessageGroups {
         this.#shares.assign(group, owner);
         this.#updateFirstWaiting(group);
       }
-      if (owner === null || (isActive(owner) && owner.stall === null)) continue;
+      if (owner === null || (isActive(owner) && owner.stalledAt === 0)) continue;
       if (inFlight === 0) this.#forget(group);
       else if (owner.isGone) this.#shares.assign(group, null);
     }

@@ -154,6 +154,11 @@ export class MessagePicker<T extends InspectionClient> {
     return this.#groups?.countReserved(consumer) ?? 0;
   }
 
+  /** True for a client that receives messages whenever it has capacity, and does not hang. */
+  isHealthy(consumer: Consumer): boolean {
+    return consumer.isClient && !consumer.hangs && this.#ports.isActive(consumer);
+  }
+
   /** See `MessageGroups.checkInFlight`. */
   checkGroups(inFlight: ReadonlyMap<number, number>): void {
     assert(this.#groups !== null || inFlight.size === 0, 'a message of an unknown group is in flight');
@@ -176,9 +181,10 @@ export class MessagePicker<T extends InspectionClient> {
 
   /** Decides whether the asking consumer receives the free message that the list has found. */
   readonly #examine: ExamineMessage = (list) => {
-    const { view } = this.#consumer!;
+    const { view, ackTimeout } = this.#consumer!;
     if (this.#firstPriority !== -1 && this.#isBehindFirst(list.priority, list.position)) return cursorDecision.stop;
-    let found = this.#select(view);
+    let found: ReturnType<ExamineMessage> = this.#select(view);
+    if (found === cursorDecision.take && ackTimeout !== null) found = this.#leaveToHealthy(this.#consumer!);
     if (found === cursorDecision.take && list.group !== 0) found = this.#getOrCreateGroups.admit(this.#consumer!);
     if (found === cursorDecision.wait) {
       view.stoppedAtPriority = list.priority;
@@ -186,6 +192,21 @@ export class MessagePicker<T extends InspectionClient> {
     }
     return found;
   };
+
+  /**
+   * `stop`: the consumer hangs, and the message that the list has found has returned, so it waits for a healthy consumer
+   * that selects it. New messages show whether the consumer has recovered.
+   */
+  #leaveToHealthy(consumer: Consumer): 1 | 3 | 4 {
+    if (!consumer.hangs || !this.#list.wasDelivered) return cursorDecision.take;
+    // No other consumer would take it.
+    if (this.groupOwner() === consumer) return cursorDecision.take;
+    for (const other of this.#ports.consumers) {
+      const selected = this.isHealthy(other) ? this.#select(other.view) : cursorDecision.pass;
+      if (selected !== cursorDecision.pass) return selected === cursorDecision.take ? cursorDecision.stop : selected;
+    }
+    return cursorDecision.take;
+  }
 
   #isBehindFirst(priority: number, position: number): boolean {
     return priority < this.#firstPriority || (priority === this.#firstPriority && this.#firstPosition < position);

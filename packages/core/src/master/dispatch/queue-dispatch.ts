@@ -33,7 +33,7 @@ export class QueueDispatch implements QueueListener {
   #inFlight = 0;
   #inFlightBytes = 0;
   #setAside = 0;
-  /** The only consumer has stalled, and gets its messages again before any later ones. */
+  /** The exclusive or only consumer returns messages, which no later ones may overtake. */
   #awaitsReturns = false;
   #unreadable: UnreadableMessages | null = null;
   /** Created with the first delayed message that is found. */
@@ -149,26 +149,25 @@ export class QueueDispatch implements QueueListener {
     this.#readyConsumers.setPriority(consumer, -Infinity);
   }
 
-  /** Takes the groups and the exclusive place from a consumer that hangs on the message. */
-  stall(consumer: Consumer, position: number): void {
-    consumer.stall = { position, lastDelivery: this.#context.lastDelivery };
-    this.#awaitsReturns = this.consumers.size === 1;
+  /** Takes the groups and the exclusive place from a consumer that has settled nothing within its timeout. */
+  stall(consumer: Consumer): void {
+    consumer.stalledAt = this.#context.lastDelivery;
     this.exclusive.vacate(consumer);
     this.picker.releaseInactive();
     for (const other of consumer.attributes.exclusive ? this.consumers : [consumer]) this.#listIfReady(other);
   }
 
   /** True if the consumer has stalled, and has the one message that it gets while others can take the rest. */
-  isRationed({ stall, window }: Consumer): boolean {
-    return stall !== null && window.messages > 0 && this.consumers.size > 1;
+  isRationed({ stalledAt, window }: Consumer): boolean {
+    return stalledAt !== 0 && window.messages > 0 && this.consumers.size > 1;
   }
 
   /** The client has settled deliveries: `isTimely` if it still held any of them, `isLate` if it had lost any. */
   noteSettlement(consumer: Consumer, isTimely: boolean, isLate: boolean): void {
-    consumer.ackTimeout?.noteSettlement(consumer.oldestDelivery(this.queue.list), isLate);
-    if (isLate) consumer.stall &&= { ...consumer.stall, position: 0 };
+    if (consumer.hangs && this.hasWork) this.#context.wake(this);
+    consumer.ackTimeout?.noteSettlement(isLate);
     if (!isTimely || !consumer.isServedLast) return;
-    consumer.stall = null;
+    consumer.stalledAt = 0;
     this.#readyConsumers.setPriority(consumer, consumer.attributes.priority);
     if (consumer.attributes.exclusive) this.picker.releaseInactive();
   }
@@ -236,8 +235,7 @@ export class QueueDispatch implements QueueListener {
     if (this.#awaitsReturns) return;
     if (this.exclusive.isUnassigned) {
       // Messages that the previous exclusive consumer returns must come first.
-      if (this.settling > 0) return;
-      this.exclusive.assign();
+      if (this.settling > 0 || !this.exclusive.assign()) return;
       this.picker.releaseInactive();
     }
     const { views } = this.picker;
@@ -323,7 +321,12 @@ export class QueueDispatch implements QueueListener {
   startSettlement(consumer: Consumer | null, position: number, comesBack: boolean): boolean {
     const { list } = this.queue;
     if (consumer?.startSettlement(list, position) === true) {
-      if (comesBack) this.picker.noteReturning();
+      if (comesBack) {
+        this.picker.noteReturning();
+        // A dead letter can return indefinitely, and would keep the only consumer from all others.
+        this.#awaitsReturns ||=
+          consumer.attributes.exclusive || (this.consumers.size === 1 && list.deadLetter === null);
+      }
       if (!consumer.isGone) this.#listIfReady(consumer);
       return true;
     }
@@ -397,6 +400,7 @@ export class QueueDispatch implements QueueListener {
       this.#releaseIfIdle();
     } else {
       this.picker.endReturning();
+      if (this.#awaitsReturns) this.#context.wake(this);
       consumer.noteDelivery(list, this.#context.nextDelivery());
     }
   }

@@ -1,6 +1,7 @@
 import { assert } from '@lockstep/kernel';
 import type { ConsumerRequest } from '../../protocol/messages.ts';
-import type { ConsumerNode } from './consumer.ts';
+import type { AckTimeout } from './ack-timeout.ts';
+import type { Consumer, ConsumerNode } from './consumer.ts';
 import type { DispatchConsumer } from './queue-dispatch.ts';
 import { PrefetchWindow } from '../../model/prefetch-window.ts';
 import type { WindowFreeze } from '../../model/prefetch-window.ts';
@@ -22,6 +23,8 @@ export class SharedPrefetchWindow extends PrefetchWindow {
   /** The consumer whose turn it is, while others wait. */
   #called: DispatchConsumer | null = null;
   #partCount = 0;
+  /** Those of its consumers, by their length, which can differ with the policies of the queues. */
+  readonly ackTimeouts: Map<number, AckTimeout<Consumer>> = new Map();
 
   constructor(messagesMax: number, bytesMax: number, freeze: WindowFreeze | undefined, owner: WindowOwner) {
     super(messagesMax, bytesMax, freeze);
@@ -135,6 +138,11 @@ export class SharedPrefetchWindows {
       windows.set(number, sharedWindow);
     }
     return sharedWindow.partOf(consumer);
+  }
+
+  /** The timeouts that the consumer shares with others; undefined: it has a window of its own. */
+  ackTimeoutsOf({ window }: Consumer): SharedPrefetchWindow['ackTimeouts'] | undefined {
+    return window instanceof WindowPart ? window.sharedWindow.ackTimeouts : undefined;
   }
 
   get hasAvailable(): boolean {

@@ -47,33 +47,39 @@ export class MasterSettlements {
   }
 
   /**
-   * Returns the consumer's oldest message to its queue if its `ack-timeout` has passed, and all others too if the consumer
-   * has settled nothing in that time. Until it settles a message, it is served only when no other consumer has capacity.
+   * Returns the consumer's oldest message to its queue, and all others of its subscription too if that has settled nothing
+   * within its `ack-timeout`. Until it settles a message, it is served only when no other consumer has capacity.
    */
   returnOverdue(consumer: DispatchConsumer): void {
-    const { ackTimeout, queue } = consumer;
-    if (consumer.isGone || ackTimeout === null) return;
-    const { list } = queue.queue;
-    if (ackTimeout.isOverdue(consumer.oldestDelivery(list))) {
-      if (ackTimeout.hasSettledOthers) this.#takeBack(consumer, [list.position], () => true);
-      else this.#takeBackAll(consumer);
+    const ackTimeout = consumer.ackTimeout!;
+    const { queue, picker, consumers } = consumer.queue;
+    const position = consumer.unacknowledged(queue.list)[0]!;
+    if (ackTimeout.hasSettledOthers) return void this.#takeBack(consumer, [position], () => true);
+    // The client has not got beyond the message that it hangs on, whatever it has been sent since.
+    const { hangsOn } = ackTimeout;
+    const list = hangsOn?.consumer.queue.queue.list;
+    const stillHangs = list?.find(hangsOn!.position) === true && (list.expiresAtMs || Infinity) > this.#ports.now();
+    const culprit = stillHangs ? hangsOn! : { consumer, position };
+    // A new message has only tested the client. Its attempts are left for the healthy consumers.
+    const isNew = queue.list.find(position) && !queue.list.wasDelivered;
+    const isTest = hangsOn !== null && isNew && [...consumers].some((other) => picker.isHealthy(other));
+    for (const holder of new Set(ackTimeout.deliveries.values())) {
+      const counted = holder === culprit.consumer && !isTest ? culprit.position : 0;
+      if (this.#takeBackAll(holder as DispatchConsumer, counted)) ackTimeout.hangsOn = culprit;
     }
-    ackTimeout.watch(consumer.oldestDelivery(list));
   }
 
-  #takeBackAll(consumer: DispatchConsumer): void {
-    const { queue, receiver, stall } = consumer;
-    const { list } = queue.queue;
-    const positions = consumer.unacknowledged(list);
-    // The client has not got beyond the message that it hangs on, whatever it has been sent since.
-    const stillHangs =
-      stall !== null && list.find(stall.position) && (list.expiresAtMs || Infinity) > this.#ports.now();
-    const culprit = stillHangs ? stall.position : positions[0]!;
+  /** Only the message at `counted` counts a delivery. False: nothing was taken back. */
+  #takeBackAll(consumer: DispatchConsumer, counted: number): boolean {
+    const { queue, receiver } = consumer;
+    const positions = consumer.unacknowledged(queue.queue.list);
     // A node that gets no `revoked` knows only by their counts that its client has lost the messages.
     const revokes = receiver.isAttached && hasFeature(this.#ports.options, 'workers');
-    if (!this.#takeBack(consumer, positions, (position) => position === culprit || !revokes)) return;
+    const counts = (position: number): boolean => position === counted || !revokes;
+    if (positions.length === 0 || !this.#takeBack(consumer, positions, counts)) return false;
     if (revokes) receiver.revoke?.(consumer.key);
-    queue.stall(consumer, culprit);
+    queue.stall(consumer);
+    return true;
   }
 
   /** False: the log does not accept commands at present, and the time of the messages starts again. */

@@ -15,6 +15,9 @@ import type { LeaveReason } from '../../model/queue-account.ts';
 /** New dead letters keep their errors while less than this part of the heap's bound is in use. */
 const errorsHeapShare = 0.25;
 
+/** The least delay of a rejected message that stays in its queue, where the same consumer would reject it again. */
+const rejectedDelayMs = 1000;
+
 /** `timeout`: like `requeue`, because the acknowledgement timeout has passed. */
 interface WrittenGroup extends Pick<SettlementGroup, 'destination' | 'delayMs' | 'error'> {
   readonly outcome: SettlementGroup['outcome'] | 'timeout';
@@ -160,16 +163,16 @@ function redeliveryPolicyOf(
   rejected: boolean,
   delayMs: number | undefined,
 ): RedeliveryPolicy {
-  if (rejected) return { policy, maxDeliveries: 0, delayMs: 0, backoff: 1, delayMaxMs: 0 };
-  const deliveriesMax = maxDeliveries ?? policy.maxDeliveries;
-  if (delayMs !== undefined) return { policy, maxDeliveries: deliveriesMax, delayMs, backoff: 1, delayMaxMs: Infinity };
+  const deliveriesMax = rejected ? 0 : (maxDeliveries ?? policy.maxDeliveries);
+  if (delayMs !== undefined && !rejected)
+    return { policy, maxDeliveries: deliveriesMax, delayMs, backoff: 1, delayMaxMs: Infinity };
   // The default maximum only ends the growth of a delay.
   const hasOwnMax = policy.redeliveryDelayMaxMs !== defaultPolicy.redeliveryDelayMaxMs;
   const askedMs = redeliveryDelayMs && Math.min(redeliveryDelayMs, hasOwnMax ? policy.redeliveryDelayMaxMs : Infinity);
   return {
     policy,
     maxDeliveries: deliveriesMax,
-    delayMs: askedMs ?? policy.redeliveryDelayMs,
+    delayMs: Math.max(askedMs ?? policy.redeliveryDelayMs, rejected ? rejectedDelayMs : 0),
     backoff: redeliveryBackoff ?? policy.redeliveryBackoff,
     delayMaxMs: policy.redeliveryDelayMaxMs,
   };

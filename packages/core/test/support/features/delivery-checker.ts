@@ -41,7 +41,7 @@ export class DeliveryChecker {
         require(next?.body === body, `${what}: ${next?.body} comes first`);
         require(delivery.deliveryCount === next.count + 1, `${what}: the delivery count is ${delivery.deliveryCount}`);
         require(delivery.redelivered === next.count > 0, `${what}: the redelivered mark is wrong`);
-        one.held.push({ tag: delivery.tag, body, copy, waited: next });
+        one.held.push({ tag: delivery.tag, position: delivery.message.position, body, copy, waited: next });
         continue;
       }
       require(copy.holder === null, `${what}: ${copy.holder?.session} has it`);
@@ -54,8 +54,8 @@ export class DeliveryChecker {
       require((delivery.message.deadLetter !== null) === copy.isDead, `${what}: the dead letter properties are wrong`);
       this.#checkGroup(one, copy, what);
       copy.holder = one;
-      one.held.push({ tag: delivery.tag, body, copy, waited: null });
-      this.#model.timeoutOf(one, copy.queue);
+      one.held.push({ tag: delivery.tag, position: delivery.message.position, body, copy, waited: null });
+      this.#model.timeoutOf(one);
       taken.push({ one, copy });
     }
     // The deliveries of one turn are in no order. Only messages that are still in their queues were skipped.
@@ -93,7 +93,7 @@ export class DeliveryChecker {
       const { owner } = ownership;
       const mayLose =
         ownership.canMove ||
-        this.#model.timeoutOf(owner, copy.queue).isLast ||
+        this.#model.timeoutOf(owner).lastIn.has(copy.queue) ||
         !subscriptions.includes(owner) ||
         !this.#model.mayGet(owner, copy);
       require(mayLose || this.#alone.has(copy.queue), `${what}: its group is with ${owner.session}/${owner.number}`);
@@ -131,7 +131,7 @@ export class DeliveryChecker {
       const better = others.find(
         (each) =>
           each.rank > one.rank &&
-          !this.#model.timeoutOf(each, copy.queue).isLast &&
+          !this.#model.timeoutOf(each).lastIn.has(copy.queue) &&
           this.#model.hasRoom(each, false) &&
           this.#model.reads(each, copy.queue),
       );
@@ -169,6 +169,7 @@ export class DeliveryChecker {
       require(late === undefined || !this.#model.hasRoom(one, true), `${late?.body} waits, and ${name} has room`);
       for (const copy of this.#model.hasRoom(one, false) ? copies : []) {
         if (!this.#model.mayGet(one, copy) || this.#model.isRationed(one, copy.queue)) continue;
+        if (this.#model.isHeldBack(one, copy.queue)) continue;
         const rivals = subscriptions.filter((each) => each !== one && this.#model.reads(each, copy.queue));
         if (rivals.some(({ isExclusive }) => isExclusive)) continue;
         const ownership = ownerships.get(`${copy.queue} ${copy.group}`);

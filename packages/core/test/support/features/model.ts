@@ -41,6 +41,9 @@ export interface GroupOwnership {
 /** An unacknowledged message of a queue, or of a topic (`copy` null), which is not stored. */
 export interface Held {
   readonly tag: number;
+  readonly position: number;
+  /** It was delivered by an earlier master. */
+  isReported?: boolean;
   readonly body: string;
   readonly copy: Copy | null;
   /** Only for a topic message. */
@@ -75,20 +78,20 @@ export interface Subscription extends SubscribeOptions {
   held: Held[];
   /** Topic messages that wait for it, in order. */
   waiting: Waiting[];
-  /** Its acknowledgement timeouts by queue. */
-  readonly timeouts: Map<string, Timeout>;
+  timeout?: Timeout;
 }
 
-/** The acknowledgement timeout of a subscription in one queue. */
+/** The acknowledgement timeout of a subscription. */
 export interface Timeout {
   /** The oldest open delivery, and when it became that. */
   oldest: Held | undefined;
   since: number;
   hasSettledOthers: boolean;
-  /** It has exceeded the timeout, and is served last. */
-  isLast: boolean;
+  /** The queues that serve it last since a timeout, and those among them in which it has lost all its messages. */
+  readonly lastIn: Set<string>;
+  readonly stalledIn: Set<string>;
   /** It has settled nothing since it got this message, which was in that queue. */
-  hangsOn: Copy | null;
+  hangsOn: { readonly copy: Copy; readonly queue: string } | null;
 }
 
 /** A queue that gets the messages of a topic. */
@@ -254,7 +257,9 @@ export class Model {
     if ((outcome === 'dead-letter' || isTooMuch) && !copy.isDead && copy.queue !== dead)
       return this.#moveToDeadLetters(copy);
     const delay = policy.redeliveryDelayMs * policy.redeliveryBackoff ** (copy.count - 1);
-    copy.notBefore = this.now + (outcome === 'delay' ? delayMs : Math.min(delay, policy.redeliveryDelayMaxMs));
+    const leastMs = outcome === 'dead-letter' ? 1000 : 0;
+    const usualMs = Math.max(leastMs, Math.min(delay, policy.redeliveryDelayMaxMs));
+    copy.notBefore = this.now + (outcome === 'delay' ? delayMs : usualMs);
   }
 
   #remove(copy: Copy): void {
@@ -298,21 +303,38 @@ export class Model {
     return taken.length < prefetch;
   }
 
-  heldIn({ held }: Subscription, queue: string): Held[] {
-    return held.filter(({ copy }) => copy?.queue === queue && this.copies.includes(copy));
+  /** Without `queue`: in all queues. */
+  heldIn({ held }: Subscription, queue?: string): Held[] {
+    return held.filter(
+      ({ copy }) => copy !== null && copy.queue === (queue ?? copy.queue) && this.copies.includes(copy),
+    );
   }
 
-  /** Call it whenever the subscription's oldest message of the queue may have changed. */
-  timeoutOf(one: Subscription, queue: string): Timeout {
-    const [oldest] = this.heldIn(one, queue);
+  /** Call it whenever the subscription's oldest message may have changed. */
+  timeoutOf(one: Subscription): Timeout {
+    const [oldest] = this.heldIn(one);
     const start = { oldest, since: this.now, hasSettledOthers: false };
-    const timeout = one.timeouts.get(queue) ?? { ...start, isLast: false, hangsOn: null };
-    one.timeouts.set(queue, timeout);
-    return timeout.oldest === oldest ? timeout : Object.assign(timeout, start);
+    one.timeout ??= { ...start, lastIn: new Set(), stalledIn: new Set(), hangsOn: null };
+    return one.timeout.oldest === oldest ? one.timeout : Object.assign(one.timeout, start);
   }
 
   isStalled(one: Subscription, queue: string): boolean {
-    return this.timeoutOf(one, queue).hangsOn !== null;
+    return this.timeoutOf(one).stalledIn.has(queue);
+  }
+
+  /** The other consumers of the queue that do not hang, and do not stand by for an exclusive one. */
+  healthyRivals(one: Subscription, queue: string): Subscription[] {
+    const all = this.subscriptions.filter((each) => this.reads(each, queue));
+    const candidates = all.filter((each) => each.isExclusive && !this.isStalled(each, queue));
+    const served = candidates.length > 0 ? candidates : all;
+    if (candidates.includes(one)) return [];
+    return served.filter((each) => each !== one && this.timeoutOf(each).hangsOn === null);
+  }
+
+  /** True if the subscription hangs, and a returned message of the queue waits for a healthy consumer. */
+  isHeldBack(one: Subscription, queue: string): boolean {
+    const rivals = this.timeoutOf(one).hangsOn === null ? [] : this.healthyRivals(one, queue);
+    return this.in(queue).some((copy) => copy.had && rivals.some((each) => this.mayGet(each, copy)));
   }
 
   /** True if the subscription has stalled in the queue, and has the one message that it gets beside other consumers. */
@@ -335,9 +357,9 @@ export class Model {
   /** Groups keep their owners only while these have messages of them. */
   masterChanged(): void {
     for (const one of this.subscriptions) {
-      const queues = [...one.timeouts.keys()];
-      one.timeouts.clear();
-      for (const queue of queues) this.timeoutOf(one, queue);
+      delete one.timeout;
+      for (const held of one.held) held.isReported = true;
+      this.timeoutOf(one);
     }
     for (const [key, ownership] of this.ownerships) {
       const isHeld = this.copies.some((copy) => copy.holder !== null && copy.ownership === ownership);

@@ -105,6 +105,7 @@ export class Scenario {
       this.#deliveryChecker.masterChanged();
     }
     this.#cluster.rest();
+    this.#adoptOrder();
     require(this.#asked.size === 0, `no answer to ${[...this.#asked.keys()].join()}`);
   }
 
@@ -191,7 +192,7 @@ export class Scenario {
       attributes: { ...noConsumerAttributes, selector, priority, exclusive, ackTimeoutMs },
       options: { browser: false, noLocal, retroactive: false, durableName },
     });
-    subscriptions.push({ ...own, session, number, held: [], waiting: [], timeouts: new Map() });
+    subscriptions.push({ ...own, session, number, held: [], waiting: [] });
     for (const ownership of this.#model.ownerships.values()) ownership.canMove = true;
   }
 
@@ -234,13 +235,16 @@ export class Scenario {
   }
 
   #settled(one: Subscription, held: readonly Held[], outcome: SettleStep['outcome']): void {
-    const queues = [...one.timeouts.keys()].filter((queue) =>
-      this.#model.heldIn(one, queue).some((each) => held.includes(each)),
-    );
-    for (const queue of queues)
-      Object.assign(this.#model.timeoutOf(one, queue), { hasSettledOthers: true, isLast: false, hangsOn: null });
+    const timeout = this.#model.timeoutOf(one);
+    const stored = this.#model.heldIn(one).filter((each) => held.includes(each));
+    for (const { copy, isReported } of stored) {
+      if (isReported && copy!.queue !== timeout.oldest!.copy!.queue) timeout.since = this.#model.now;
+      Object.assign(timeout, { hasSettledOthers: true, hangsOn: null });
+      timeout.lastIn.delete(copy!.queue);
+      timeout.stalledIn.delete(copy!.queue);
+    }
     this.#endDeliveries(one, held, outcome);
-    for (const queue of queues) this.#model.timeoutOf(one, queue);
+    this.#model.timeoutOf(one);
   }
 
   #endDeliveries(one: Subscription, held: readonly Held[], outcome: SettleStep['outcome'] | 'return'): void {
@@ -341,21 +345,48 @@ export class Scenario {
     for (const copy of this.#model.copies) if (!before.has(copy)) this.#deliveryChecker.moved.add(copy);
     // The timeouts of one moment are decided before any of them takes effect.
     const places = new Map(this.#model.copies.map((copy) => [copy, copy.queue]));
-    for (const one of subscriptions.filter(({ ackTimeoutMs }) => ackTimeoutMs > 0))
-      for (const queue of one.timeouts.keys()) this.#applyTimeout(one, queue, places);
+    for (const one of subscriptions) if (one.ackTimeoutMs > 0) this.#applyTimeout(one, places);
   }
 
-  #applyTimeout(one: Subscription, queue: string, places: ReadonlyMap<Copy, string>): void {
+  #applyTimeout(one: Subscription, places: ReadonlyMap<Copy, string>): void {
     const model = this.#model;
-    const timeout = model.timeoutOf(one, queue);
+    const timeout = model.timeoutOf(one);
     const { oldest, since, hasSettledOthers, hangsOn } = timeout;
     if (oldest === undefined || since + one.ackTimeoutMs > model.now) return;
-    const lost = hasSettledOthers ? [oldest] : model.heldIn(one, queue);
-    const stillHangs = hangsOn !== null && places.get(hangsOn) === queue && hangsOn.expiresAt > model.now;
-    const culprit = stillHangs ? hangsOn : oldest.copy;
-    for (const held of lost) this.#endDeliveries(one, [held], held.copy === culprit ? 'requeue' : 'return');
-    Object.assign(model.timeoutOf(one, queue), { isLast: true, hangsOn: hasSettledOthers ? null : culprit });
-    if (!hasSettledOthers) this.#deliveryChecker.stalled(one, queue);
+    const first = { copy: oldest.copy!, queue: oldest.copy!.queue };
+    const stillHangs =
+      hangsOn !== null && places.get(hangsOn.copy) === hangsOn.queue && hangsOn.copy.expiresAt > model.now;
+    const culprit = stillHangs ? hangsOn : first;
+    const isTest = hangsOn !== null && !first.copy.had && model.healthyRivals(one, first.queue).length > 0;
+    for (const held of hasSettledOthers ? [oldest] : model.heldIn(one)) {
+      const { queue } = held.copy!;
+      this.#endDeliveries(one, [held], held.copy === culprit.copy && !isTest ? 'requeue' : 'return');
+      timeout.lastIn.add(queue);
+      if (hasSettledOthers) continue;
+      timeout.stalledIn.add(queue);
+      this.#deliveryChecker.stalled(one, queue);
+    }
+    model.timeoutOf(one).hangsOn = hasSettledOthers ? null : culprit;
+  }
+
+  /** The order of deliveries from different queues is the master's choice, which decides what times out first. */
+  #adoptOrder(): void {
+    const { queues } = this.#cluster.master.replica.state;
+    const numberOf = ({ copy, position }: Held): number => {
+      const list = queues.get(copy?.queue ?? '')?.list;
+      return list?.find(position) === true ? list.deliveryNumber : 0;
+    };
+    for (const one of this.#model.subscriptions.filter(({ ackTimeoutMs }) => ackTimeoutMs > 0)) {
+      const stored = this.#model.heldIn(one);
+      const places = stored.toSorted((a, b) => numberOf(a) - numberOf(b)).map(({ copy }) => copy!.queue);
+      const next = (queue?: string): Held =>
+        stored.splice(
+          stored.findIndex(({ copy }) => copy!.queue === queue),
+          1,
+        )[0]!;
+      one.held = one.held.map((held) => (this.#model.heldIn(one).includes(held) ? next(places.shift()) : held));
+      this.#model.timeoutOf(one);
+    }
   }
 
   #take(effects: readonly Effect[]): void {
@@ -392,7 +423,7 @@ export class Scenario {
       require(left.every(
         ({ holder, order }) => holder !== null || order > copy.order,
       ), `${copy.body} is not the oldest`);
-      const held = { tag: 0, body: '', copy: Object.assign(copy, { holder: {} }), waited: null };
+      const held = { tag: 0, position: 0, body: '', copy: Object.assign(copy, { holder: {} }), waited: null };
       this.#model.settle(held, 'discard', 0);
     }
     const found = stored.map(({ queue, body, count }) => `${queue} ${body} #${queue === dead ? 0 : count}`).sort();
