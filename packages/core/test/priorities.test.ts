@@ -76,8 +76,9 @@ t.test('an exclusive consumer gets all messages of its queue until it leaves', a
 t.test('the exclusive consumer with the highest priority is served', async (t) => {
   const bench = new Bench();
   bench.do(subscribe('one', 1, queue, 10, 1e6, { exclusive: true }));
-  t.same(deliveries(bench.do(send('p', queue, 'a'))), ['one/1 a']);
-  bench.do(subscribe('two', 1, queue, 10, 1e6, { exclusive: true, priority: 3 }));
+  const first = bench.do(send('p', queue, 'a'));
+  t.same(deliveries(first), ['one/1 a']);
+  bench.do(subscribe('two', 1, queue, 10, 1e6, { exclusive: true, priority: 3 }), settle('one', 1, 'ack', tags(first)));
   t.same(deliveries(bench.do(send('p', queue, 'b'))), ['two/1 b']);
   bench.do(subscribe('three', 1, queue, 10, 1e6, { exclusive: true, priority: 3 }));
   t.same(deliveries(bench.do(send('p', queue, 'c'))), ['two/1 c']);

@@ -15,6 +15,8 @@ export interface ModelMessage {
   count: number;
   /** A consumer has returned it. */
   returned: boolean;
+  /** It was rejected and stays. This model has no time, so it may be due or not. */
+  isDelayed?: boolean;
   /** `reason origin`. */
   dead: string | null;
 }
@@ -128,7 +130,7 @@ export class Model {
     const { session, subscription, tag, message, redelivered, deliveryCount } = effect;
     const consumer = this.consumer(session, subscription);
     if (consumer === undefined) return `a message was delivered to ${session}/${subscription}, which does not exist`;
-    const first = this.ready(consumer.queue)[0];
+    const first = this.ready(consumer.queue).find(({ isDelayed, position }) => !isDelayed || position === tag);
     if (first === undefined) return `${tag} was delivered, but nothing is ready in ${consumer.queue}`;
     if (first.position !== tag) return `${tag} was delivered, but ${first.position} comes first in ${consumer.queue}`;
     if (bodyOf(message) !== first.body || message.position !== tag || message.destination !== consumer.queue) {
@@ -145,6 +147,7 @@ export class Model {
     if (deliveryCount !== first.count + 1) return `${tag} counts ${deliveryCount}, not ${first.count + 1}`;
     const again = first.returned || first.count > 0 || tag < (consumer.newest.get(first.priority) ?? 0);
     if (redelivered !== again) return `${tag} is${again ? ' not' : ''} marked as redelivered`;
+    first.isDelayed = false;
     consumer.held.push(first);
     consumer.newest.set(first.priority, Math.max(consumer.newest.get(first.priority) ?? 0, tag));
     return null;
@@ -157,7 +160,9 @@ export class Model {
 
   /** Describes a queue with ready messages and a consumer with room, or null. There must be none after a dispatch. */
   idleQueue(): string | null {
-    const idle = this.consumers.find((consumer) => hasRoom(consumer) && this.ready(consumer.queue).length > 0);
+    const idle = this.consumers.find(
+      (consumer) => hasRoom(consumer) && this.ready(consumer.queue).some(({ isDelayed }) => !isDelayed),
+    );
     return idle === undefined ? null : `${idle.queue} has messages, and ${idle.session}/${idle.subscription} has room`;
   }
 
@@ -197,7 +202,8 @@ export class Model {
     if (counts) message.count++;
     const tooMany = outcome === 'requeue' && message.count >= this.maxDeliveries;
     const dies = message.dead === null && queue !== deadLetterQueue && (outcome === 'dead-letter' || tooMany);
-    const expected = dies ? 'dead-letter' : counts ? 'requeue' : outcome;
+    message.isDelayed = outcome === 'dead-letter' && !dies;
+    const expected = dies ? 'dead-letter' : message.isDelayed ? 'delay' : counts ? 'requeue' : outcome;
     if (settled !== expected) return `${position} is settled as ${settled}, but ${outcome} was asked for`;
     if (dies && deadAs?.to !== deadLetterQueue) return `${position} goes to ${deadAs?.to}`;
     if (counts && !dies) return null;

@@ -160,6 +160,8 @@ export class World {
     for (const [session, asked] of this.#asked)
       this.#check(asked.size === 0, `${session} has had no reply to ${[...asked.keys()].join()}`);
     this.#restore(7);
+    // Rejected dead letters become due.
+    now += 1000;
     this.#changeMaster(0, 1);
     for (const session of [0, 1, 2]) this.#end({ type: 'end', session, lost: false });
     for (const queue of [0, 1, 2]) {

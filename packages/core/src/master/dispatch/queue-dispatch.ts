@@ -33,7 +33,7 @@ export class QueueDispatch implements QueueListener {
   #inFlight = 0;
   #inFlightBytes = 0;
   #setAside = 0;
-  /** The exclusive or only consumer returns messages, which no later ones may overtake. */
+  /** No message may overtake those that the exclusive consumer returns, or that the only one has lost by stalling. */
   #awaitsReturns = false;
   #unreadable: UnreadableMessages | null = null;
   /** Created with the first delayed message that is found. */
@@ -152,6 +152,7 @@ export class QueueDispatch implements QueueListener {
   /** Takes the groups and the exclusive place from a consumer that has settled nothing within its timeout. */
   stall(consumer: Consumer): void {
     consumer.stalledAt = this.#context.lastDelivery;
+    this.#awaitsReturns ||= this.consumers.size === 1;
     this.exclusive.vacate(consumer);
     this.picker.releaseInactive();
     for (const other of consumer.attributes.exclusive ? this.consumers : [consumer]) this.#listIfReady(other);
@@ -323,9 +324,7 @@ export class QueueDispatch implements QueueListener {
     if (consumer?.startSettlement(list, position) === true) {
       if (comesBack) {
         this.picker.noteReturning();
-        // A dead letter can return indefinitely, and would keep the only consumer from all others.
-        this.#awaitsReturns ||=
-          consumer.attributes.exclusive || (this.consumers.size === 1 && list.deadLetter === null);
+        this.#awaitsReturns ||= consumer.attributes.exclusive;
       }
       if (!consumer.isGone) this.#listIfReady(consumer);
       return true;

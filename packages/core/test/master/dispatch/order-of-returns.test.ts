@@ -4,14 +4,11 @@ import { Bench, deliveries, end, send, settle, subscribe, tags } from '../../sup
 const q = '/queue/q';
 const messages = ['1', '2', '3'].map((body) => send('p', q, body));
 
-t.test('no message overtakes one that the exclusive or only consumer returns', async (t) => {
-  for (const exclusive of [true, false]) {
-    for (const outcome of ['requeue', 'return'] as const) {
-      const bench = new Bench();
-      const held = tags(bench.do(subscribe('c', 1, q, 1, 1e6, { exclusive }), ...messages));
-      if (exclusive) bench.do(subscribe('standby', 1, q));
-      t.match(deliveries(bench.do(settle('c', 1, outcome, held))).join(), /^c\/1 1 again/);
-    }
+t.test('no message overtakes one that the exclusive consumer returns', async (t) => {
+  for (const outcome of ['requeue', 'return'] as const) {
+    const bench = new Bench();
+    const held = tags(bench.do(subscribe('c', 1, q, 1, 1e6, { exclusive: true }), ...messages));
+    t.match(deliveries(bench.do(settle('c', 1, outcome, held))).join(), /^c\/1 1 again/);
   }
 });
 
@@ -45,11 +42,4 @@ t.test('a rejected message that stays in the dead letter queue returns after a s
   const held = tags(bench.do(subscribe('c', 1, dead), send('p', dead, '1')));
   t.same(deliveries([...bench.do(settle('c', 1, 'dead-letter', held)), ...bench.pass(999)]), []);
   t.same(deliveries(bench.pass(1)), ['c/1 1 again #2']);
-});
-
-t.test('a dead letter that always returns does not keep the only consumer from the others', async (t) => {
-  const bench = new Bench();
-  const held = tags(bench.do(subscribe('c', 1, q), ...messages));
-  const first = tags(bench.do(settle('c', 1, 'dead-letter', held), subscribe('d', 1, '/queue/ActiveMQ.DLQ', 1)));
-  t.match(deliveries(bench.do(settle('d', 1, 'requeue', first))).join(), /^d\/1 2/);
 });
