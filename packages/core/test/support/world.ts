@@ -57,6 +57,8 @@ const outcomes = ['ack', 'requeue', 'dead-letter', 'discard'] as const;
 const maxDeliveries = 2;
 /** The wall clock of all nodes. It advances each time that it is read. */
 let now = 1;
+/** Their monotonic clock, which advances only at the end. */
+let waitedMs = 0;
 const nodes = ['n0', 'n1', 'n2'];
 
 function newBroker(node: string): Broker {
@@ -67,6 +69,7 @@ function newBroker(node: string): Broker {
     ...duplicates,
     policyOf: () => policy,
     wallMs: () => ++now,
+    monotonicMs: () => waitedMs,
     node,
     run: 'r',
   });
@@ -114,6 +117,7 @@ export class World {
   constructor(firstPosition: number) {
     this.#log = new TestLog(firstPosition);
     now = 1;
+    waitedMs = 0;
     this.#lead(0);
     this.#settleDown();
   }
@@ -161,7 +165,8 @@ export class World {
       this.#check(asked.size === 0, `${session} has had no reply to ${[...asked.keys()].join()}`);
     this.#restore(7);
     // Rejected dead letters become due.
-    now += 1000;
+    now += 2000;
+    waitedMs += 2000;
     this.#changeMaster(0, 1);
     for (const session of [0, 1, 2]) this.#end({ type: 'end', session, lost: false });
     for (const queue of [0, 1, 2]) {
