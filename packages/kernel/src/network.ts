@@ -57,7 +57,10 @@ export interface ConnectionHandlers {
   receiving?(): void;
   /** After `write` returned false: the buffer is empty, and more may be written. */
   drain(): void;
-  /** `sentBytes` has grown. Growth during a call of the connection need not be reported. */
+  /**
+   * `sentBytes` has grown, or the operating system has accepted a part of a large write, which does not count yet.
+   * Growth during a call of the connection need not be reported.
+   */
   sent?(): void;
   /**
    * The peer takes no more output, although input may remain: `sentBytes` is final. Called at most once, also while

@@ -8,6 +8,7 @@ import type { Address, Connection, ConnectionHandlers, NetworkError } from '@loc
 import type { KeepAlive } from './keep-alive.ts';
 import { toNetworkError } from './network-errors.ts';
 import { certifiedNames, toTlsError } from './node-tls.ts';
+import { watchLargeWrite } from './write-progress.ts';
 
 /** Adapts a TCP or TLS socket to the `Connection` port: a stream that counts its sent bytes, and watches its peer. */
 export class NodeConnection extends SocketStream<NetworkError> implements Connection {
@@ -50,6 +51,7 @@ export class NodeConnection extends SocketStream<NetworkError> implements Connec
     const callback = onFlushed === undefined ? this.#onWritten : () => (onFlushed(), this.#onWritten());
     const hasCapacity = this.socket.write(chunk, callback);
     this.#countSent();
+    if (!hasCapacity) watchLargeWrite(this.socket, () => this.#handlers?.sent?.());
     return hasCapacity;
   }
 

@@ -11,6 +11,7 @@ import type { InputBudget } from '@lockstep/stomp-server';
 
 import type { KeepAlive } from '../keep-alive.ts';
 import { toNetworkError } from '../network-errors.ts';
+import { watchLargeWrite } from '../write-progress.ts';
 import { toServerFrame } from './web-socket-frames.ts';
 import { WebSocketPings } from './web-socket-pings.ts';
 
@@ -184,6 +185,7 @@ export class WebSocketConnection implements Connection {
     }
     this.#unsentSizes.push(bytes);
     this.#unsentBytes += bytes;
+    watchLargeWrite(socket, this.#reportSent);
     return !socket.writableNeedDrain;
   }
 

@@ -5,10 +5,7 @@ import type { FrameWriter } from '../codec/index.ts';
 import type { Session } from '../session/session.ts';
 import type { Subscription, WrittenMessages } from '../session/subscribe/subscription.ts';
 
-/**
- * The connection gets more output only while it has less than this. What it has can't be taken back, and it reports
- * progress only for all of it together.
- */
+/** The connection gets more output only while it has less than this. What it has can't be taken back. */
 const WINDOW_BYTES = 512 * 1024;
 /** Messages that wait for the window are grouped up to this size. */
 const SEGMENT_BYTES = 128 * 1024;

@@ -46,7 +46,7 @@ export class SocketRelay {
       },
       receiving: () => channel.add(ToMain.receiving, id),
       drain() {},
-      sent: () => this.reportOutput(),
+      sent: () => this.#reportSent(),
       outputClosed: () => {
         this.reportOutput();
         channel.add(ToMain.outputClosed, id);
@@ -94,9 +94,12 @@ export class SocketRelay {
 
   /** Tells the main thread what the operating system has accepted. */
   reportOutput(): void {
-    const { sentBytes } = this.#connection;
-    if (sentBytes > this.#reportedBytes) this.#tell(ToMain.sent, sentBytes);
-    this.#reportedBytes = sentBytes;
+    if (this.#connection.sentBytes > this.#reportedBytes) this.#reportSent();
+  }
+
+  #reportSent(): void {
+    this.#reportedBytes = this.#connection.sentBytes;
+    this.#tell(ToMain.sent, this.#reportedBytes);
   }
 
   #countInput(bytes: number): void {

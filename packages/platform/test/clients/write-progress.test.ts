@@ -1,0 +1,61 @@
+import { once } from 'node:events';
+import type { IncomingMessage } from 'node:http';
+import { connect } from 'node:net';
+import type { Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
+
+import type { Connection } from '@lockstep/kernel';
+import { InputBudget } from '@lockstep/stomp-server';
+import t from 'tap';
+import { WebSocket } from 'ws';
+
+import { makeAuthority, makeCertificate } from '../certificates.ts';
+import { anyOrigin, createTransport } from './support.ts';
+
+const authority = await makeAuthority('ours');
+const tls = await makeCertificate(authority, { name: 'broker', dns: ['localhost'] });
+const trust = { ca: authority.cert, servername: 'localhost' };
+/** More than the operating system buffers. */
+const stepBytes = 12 * 2 ** 20;
+const message = new Uint8Array(6 * stepBytes);
+
+async function dial(transport: string, port: number): Promise<Socket> {
+  if (transport === 'tcp') return connect(port, '127.0.0.1');
+  if (transport === 'ssl') return connectTls(port, '127.0.0.1', trust);
+  const webSocket = new WebSocket(`${transport}://127.0.0.1:${port}/`, trust).on('error', () => {});
+  const [{ socket }] = (await once(webSocket, 'upgrade')) as [IncomingMessage];
+  return socket;
+}
+
+for (const transport of ['tcp', 'ssl', 'ws', 'wss']) {
+  for (const threads of [0, 1]) {
+    t.test(`${transport} with ${threads} client threads reports that its peer reads a large write`, async (t) => {
+      const listeners = createTransport(t, {
+        threads,
+        webSocket: transport.startsWith('ws') ? anyOrigin() : null,
+        ...(transport === 'ssl' || transport === 'wss' ? { tls } : {}),
+      });
+      let accept: (connection: Connection) => void;
+      const accepted = new Promise<Connection>((resolve) => (accept = resolve));
+      const address = { host: '127.0.0.1', port: 0 };
+      const listener = await listeners.listen(address, (one) => accept(one), new InputBudget(Infinity));
+      const client = (await dial(transport, listener.address.port)).on('error', () => {});
+      const server = await accepted;
+      let leftBytes = 0;
+      let onSent: () => void;
+      client.on('data', ({ length }: Buffer) => (leftBytes -= length) <= 0 && client.pause());
+      server.start({ data() {}, drain() {}, end() {}, close() {}, sent: () => onSent() });
+      if (server.writeMessage === undefined) server.write(message);
+      else server.writeMessage([message]);
+      for (let step = 0; step < 3; step++) {
+        leftBytes = stepBytes;
+        client.resume();
+        await new Promise<void>((resolve) => (onSent = resolve));
+        t.equal(server.sentBytes, 0);
+      }
+      client.destroy();
+      server.destroy();
+      await listener.close();
+    });
+  }
+}
