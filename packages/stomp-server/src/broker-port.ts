@@ -38,7 +38,10 @@ export interface SessionEndpoint {
   readonly outputBytes?: number;
   /** The memory for its open transactions and waiting frames; absent: none. */
   readonly inputBytes?: number;
-  /** Closes the connection at once and discards its output, because the client does not read. */
+  /**
+   * Closes the connection at once and discards its output, because the node needs the memory. No delivery counts as
+   * failed: the client may only be busy.
+   */
   dropUnread?(): void;
   /** False once the client has said that it leaves, or its connection is closing: it gets no more messages. */
   readonly isReceiving: boolean;

@@ -61,6 +61,7 @@ export class StompConnection implements SessionEndpoint {
   #isLeaving = false;
   #hasInputEnded = false;
   #isStopping = false;
+  #isDroppedForMemory = false;
   #isFlushScheduled = false;
   #refusals = 0;
   /** Not null after the connection has become a link. */
@@ -230,7 +231,12 @@ export class StompConnection implements SessionEndpoint {
   }
 
   dropUnread(): void {
-    this.#log('warn', 'client does not read: connection closed', { unreadBytes: this.#output.unsentBytes });
+    this.#isDroppedForMemory = true;
+    this.#closeUnread('the node needs the memory of its output: lower prefetch-count, or raise limits.processBytes');
+  }
+
+  #closeUnread(reason?: string): void {
+    this.#log('warn', 'client does not read: connection closed', { unreadBytes: this.#output.unsentBytes, reason });
     this.destroy();
   }
 
@@ -392,7 +398,7 @@ export class StompConnection implements SessionEndpoint {
     if (this.#state === 'closed') return;
     if (this.#writer.pendingBytes > 0) this.#heartBeats?.noteSent();
     this.#output.flush();
-    if (this.#output.unsentBytes > this.#options.flow.outputBytesMax) this.dropUnread();
+    if (this.#output.unsentBytes > this.#options.flow.outputBytesMax) this.#closeUnread();
   }
 
   #handleSent(): void {
@@ -457,7 +463,8 @@ export class StompConnection implements SessionEndpoint {
     this.#frameQueue.processRemaining();
     this.#stopServing();
     this.#parser.close();
-    this.#session.lost();
+    if (this.#isDroppedForMemory) this.#session.leave();
+    else this.#session.lost();
     if (error?.code === 'timeout') this.#log('warn', 'client silent: connection closed', { reason: error.message });
     this.#log('debug', 'client connection closed', { error: error?.code, reason: error?.message });
     this.#options.onClosed();

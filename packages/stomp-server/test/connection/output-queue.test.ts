@@ -266,3 +266,11 @@ for (const [name, leave] of Object.entries(departures)) {
     }
   });
 }
+
+t.test('no delivery counts as failed when the node closes a connection for its memory', async (t) => {
+  const consumer = await Consumer.start('destination:/queue/a\nack:client-individual');
+  consumer.endpoint.dropUnread();
+  await consumer.bench.pass(100);
+  t.match(consumer.bench.broker.requests.at(-1), { type: 'endSession', how: 'clean' });
+  t.match(consumer.warnings, [{ message: /does not read/, reason: /prefetch-count.*limits.processBytes/ }]);
+});
