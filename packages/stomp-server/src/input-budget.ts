@@ -11,7 +11,7 @@ export class InputBudget extends Quota {
   /** The error text for a client whose reservation was refused, without the leading `COMMAND: `. */
   get refusal(): string {
     const held = `this node holds ${this.used} bytes of half-sent frames and open transactions`;
-    return `${held}, limits.halfSentBytes allows ${this.max}; try again`;
+    return `${held}, limits.halfSentBytes allows ${this.max}, and the rest is too little for this frame; try again`;
   }
 }
 

@@ -40,6 +40,6 @@ t.test('the refusal of an input budget names the used bytes and the setting for 
   budget.reserve(90);
   t.equal(
     budget.refusal,
-    'this node holds 90 bytes of half-sent frames and open transactions, limits.halfSentBytes allows 100; try again',
+    'this node holds 90 bytes of half-sent frames and open transactions, limits.halfSentBytes allows 100, and the rest is too little for this frame; try again',
   );
 });

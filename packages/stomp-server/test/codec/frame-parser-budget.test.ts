@@ -10,7 +10,7 @@ const KIB = 1024;
 const longHead: CodecLimits = { ...roomy, headerBytesMax: 64 * KIB };
 
 function parserRefusal(used: number): string {
-  return `SEND: this node holds ${used} bytes of half-sent frames and open transactions, limits.halfSentBytes allows 20480; try again`;
+  return `SEND: this node holds ${used} bytes of half-sent frames and open transactions, limits.halfSentBytes allows 20480, and the rest is too little for this frame; try again`;
 }
 
 function feedAll(parser: FrameParser, ...chunks: readonly Uint8Array[]): number {
@@ -73,7 +73,8 @@ for (const [name, begin, rest] of unfinished) {
     const parser = new FrameParser(longHead, budget);
     t.throws(() => feedAll(parser, ...split(octets(begin), [1, 20_000, 50_000])), {
       code: 'input-budget',
-      message: /^SEND: this node holds \d+ bytes of half-sent frames .*limits.halfSentBytes allows 153600; try again$/,
+      message:
+        /^SEND: this node holds \d+ bytes of half-sent frames .*limits.halfSentBytes allows 153600, and the rest is too little for this frame; try again$/,
     });
     t.equal(budget.used, others);
     t.equal(parser.bufferedBytes, 0);

@@ -101,7 +101,7 @@ t.test('a transaction that exceeds the input budget gets one ERROR, and its sess
   t.same(bench.written(), ['RECEIPT\nreceipt-id:r']);
   bench.client('SEND', send, BODY);
   const frames = bench.written();
-  const told = `SEND: this node holds \\d+ bytes of half-sent frames and open transactions, limits.halfSentBytes allows 44000; try again`;
+  const told = `SEND: this node holds \\d+ bytes of half-sent frames and open transactions, limits.halfSentBytes allows 44000, and the rest is too little for this frame; try again`;
   t.match(errorOf(frames), new RegExp(`^${told}$`));
   t.match(frames[0], /\nreceipt-id:r\n/);
   t.same(bench.asked(), ['endSession clean']);
