@@ -172,7 +172,8 @@ export class RaftNode {
     log.tail.pack(done);
     if (log.tail.bytes <= options.tailBytesMax) return;
     this.forget(done, options.tailBytesMax);
-    log.tail.shrink(done, options.tailBytesMax * SLOW_PEER_FACTOR);
+    // A member that receives faster than it applies reads the entries from its disk again.
+    log.tail.shrink(Math.min(member.commitIndex, log.persistedIndex), options.tailBytesMax * SLOW_PEER_FACTOR);
   }
 
   /** The entries in memory, and the size of their records. */

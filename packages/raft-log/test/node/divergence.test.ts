@@ -94,3 +94,14 @@ t.test('a member whose hard state is older than its log continues in the term of
   t.equal(follower(0, 0).term, 1);
   t.end();
 });
+
+t.test('a member that applies slowly keeps only uncommitted entries beyond its limit in memory', (t) => {
+  const node = follower();
+  const entries = Array.from({ length: 200 }, (_, i) => entryOf(11 + i, 2));
+  const append = { type: 'append', from: b!, to: a!, term: 2, previousIndex: 10, previousTerm: 1, entries } as const;
+  node.step({ type: 'receive', message: { ...append, commitIndex: 110 } });
+  node.step({ type: 'persisted', batch: node.takeBatch()!.id });
+  node.applied(11);
+  t.equal(node.inMemory.firstIndex, 111);
+  t.end();
+});
