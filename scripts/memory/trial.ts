@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { Authority, patientSettings, ProcessCluster, until } from '@lockstep/test/harness';
+import { Authority, patientSettings, ProcessCluster, until, untilLevelRaised } from '@lockstep/test/harness';
 import type { ProcessNode } from '@lockstep/test/harness';
 
 import { drain } from './loads.ts';
@@ -77,6 +77,7 @@ export async function runTrial(trial: Trial): Promise<TrialResult> {
   const faults: string[] = [];
   try {
     if (!(await start())) throw new Error(`a node has not started: ${cluster.log(cluster.nodes[0]!)}`);
+    await untilLevelRaised(cluster);
     const outcomes: readonly Outcome[] = await Promise.all(loads.map((load, i) => load.run(stages[i]!)));
     if (last.hasEnded) faults.push('a node has ended');
     if (loads.length === 1 && outcomes[0]!.isFault === true) faults.push('healthy clients were not served');
