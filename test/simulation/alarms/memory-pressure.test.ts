@@ -66,6 +66,7 @@ t.test('the producers of a node wait for its memory, while workers, transactions
     await alarms(),
     /memory-low.*so producers wait; the largest users are messages and queues .*3 connections of user/,
   );
+  t.match(JSON.stringify(await site.ask(master, 'GET /api/v1/explain?subject=/queue/q')), /producers-held/);
   fill(0.5);
   await site.pass(1000);
   t.match(producer.frames.at(-1), { command: 'RECEIPT', headers: { throttled: /short of memory/ } });

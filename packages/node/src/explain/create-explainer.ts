@@ -30,6 +30,7 @@ export function createExplainer(parts: NodeParts, links: AskableLinks): Explaine
     clients: () => parts.clientLimits.connections.open,
     waiting: () => status().waiting ?? null,
     isStalled: () => runner.isStalled,
+    memoryWait: () => runner.memory.waitReason,
     client: (session) => runner.sessions.client(session),
     leaseLeftMs: (member) => runner.masterService.leaseLeftMs(member),
     intake: () => ({

@@ -73,6 +73,8 @@ export interface ExplainerPorts {
   readonly clients: () => number;
   readonly waiting: () => MasterWait | null;
   readonly isStalled: () => boolean;
+  /** See `MemoryPressure.waitReason`. */
+  readonly memoryWait: () => string | null;
   readonly client: (session: SessionId) => ClientFacts | null;
   readonly leaseLeftMs: (node: string) => number | null;
   readonly intake: () => IntakeUsage;
@@ -337,8 +339,8 @@ export class Explainer {
 
   /** This node's view without subscriptions. */
   #nodeView(): NodeClientsView {
-    const { node, broker, waiting, isStalled, clients } = this.#ports;
-    const heldUpBy = broker.edge.isAccepting ? null : broker.edge.blockedReason;
+    const { node, broker, waiting, isStalled, clients, memoryWait } = this.#ports;
+    const heldUpBy = broker.edge.isAccepting ? memoryWait() : broker.edge.blockedReason;
     const { waitsForApply } = broker.edge;
     const progress = { applied: broker.replica.applied, waitsForApply, standsStill: isStalled() };
     return { node, ...progress, waiting: waiting(), heldUpBy, clients: clients(), total: 0, subscriptions: [] };

@@ -49,6 +49,7 @@ async function start(more: Partial<ExplainerPorts> = {}): Promise<Set> {
     clients: () => 1,
     waiting: () => null,
     isStalled: () => false,
+    memoryWait: () => null,
     client: (session) => bench.runner.sessions.client(session),
     leaseLeftMs: () => null,
     links: { details: [], remoteDemand: () => [], lostDemand: () => [], locate: async () => null },
