@@ -3,7 +3,10 @@
  * ones.
  */
 export const memorySteps = {
-  /** Virtual hosts with `maxBytes` get no new subscriptions, so that they cannot stop the producers of other hosts. */
+  /**
+   * Virtual hosts with `maxBytes` get no new subscriptions, so that they cannot stop the producers of other hosts. Nor
+   * does anybody else but workers, if connections and subscriptions take much of the memory.
+   */
   limitingHosts: 0.65,
   /** Producers wait, and prefetch windows stop growing. */
   slowing: 0.7,

@@ -109,7 +109,12 @@ export class EffectDelivery {
 
   #recount(outbox: SessionOutbox, hasRead: boolean): void {
     this.pool.update(outbox, hasRead);
-    if (this.#blockedOutboxes.has(outbox) && this.pool.isBelowShare(outbox)) this.#starvedOutboxes.add(outbox);
+    if (this.#blockedOutboxes.has(outbox) && this.pool.isBelowShare(outbox)) {
+      const next = outbox.nextToRequest?.effect;
+      const isSmall = this.pool.isEmpty && next && isMessage(next) && this.pool.hasRoomFor(outbox, bytesOf(next));
+      if (isSmall === true) this.#activate(outbox);
+      else this.#starvedOutboxes.add(outbox);
+    }
     this.activateBlocked();
   }
 
@@ -141,7 +146,7 @@ export class EffectDelivery {
   #passOrQueue(outbox: SessionOutbox, effect: SessionEffect): void {
     if (effect.type === 'deliverStored' && !this.#isWanted(outbox, effect)) return;
     if (!outbox.isWaiting && !isMessage(effect)) return this.#pass(outbox, effect);
-    if (!outbox.isWaiting && isMessage(effect) && this.pool.hasRoomFor(outbox)) {
+    if (!outbox.isWaiting && isMessage(effect) && this.pool.hasRoomFor(outbox, bytesOf(effect))) {
       if (effect.type === 'deliver') {
         this.pool.add(outbox, bytesOf(effect));
         return this.#pass(outbox, effect);
@@ -236,7 +241,7 @@ export class EffectDelivery {
     let isReading = false;
     for (let next = outbox.nextToRequest; next !== undefined; next = outbox.nextToRequest) {
       const { effect } = next;
-      if (isMessage(effect) && !this.pool.hasRoomFor(outbox)) {
+      if (isMessage(effect) && !this.pool.hasRoomFor(outbox, bytesOf(effect))) {
         this.#blockedOutboxes.add(outbox);
         // The flush counts its output anew.
         this.#outboxesToFlush.add(outbox);
@@ -305,6 +310,7 @@ function isMessage(effect: SessionEffect): effect is MessageEffect {
   return effect.type === 'deliver' || effect.type === 'deliverStored';
 }
 
-function bytesOf({ message }: Extract<Effect, { type: 'deliver' }>): number {
-  return frameBytes + message.headerBlock.length + message.body.length;
+function bytesOf(effect: MessageEffect): number {
+  if (effect.type === 'deliverStored') return effect.size;
+  return frameBytes + effect.message.headerBlock.length + effect.message.body.length;
 }

@@ -85,12 +85,22 @@ t.test('an empty pool closes the connection that has not read for the longest, a
     endpoints.push(await stalledSubscriber(bench, name, 140 * kib, 1));
     if (name === 'ended') bench.runner.sessions.close(name as SessionId);
   }
-  const waiting = await stalledSubscriber(bench, 'waiting', kib, 1);
+  const waiting = await stalledSubscriber(bench, 'waiting', 20 * kib, 1);
   await bench.pass(1500);
   await read(bench, 'reader', endpoints[0]!, 139 * kib);
   t.equal(deliveriesOf(waiting), 0);
   await bench.pass(1000);
   t.same([endpoints.map(({ isDropped }) => isDropped), deliveriesOf(waiting)], [[false, true, false], 1]);
+  t.equal(bench.runner.memory.poolClosings, 1);
+});
+
+t.test('small messages pass while large ones fill the pool, within a reserve', async (t) => {
+  const bench = await RunnerBench.start(1e9, smallPool);
+  await stalledSubscriber(bench, 'large', 500 * kib, 1);
+  const small = await stalledSubscriber(bench, 'small', 10 * kib, 5);
+  t.equal(deliveriesOf(small), 2);
+  await read(bench, 'small', small);
+  t.equal(deliveriesOf(small), 4);
 });
 
 t.test('the last step closes the largest client, and one more for each measurement', async (t) => {
@@ -144,4 +154,21 @@ t.test('windows freeze only if the node has many unsettled messages', async (t) 
   t.equal(await afterSends(51), 50);
   bench.gauge.set({});
   t.equal(await afterSends(101), 150);
+});
+
+t.test('a node that idle clients fill refuses subscribers before its producers wait', async (t) => {
+  const bench = await RunnerBench.start();
+  const isTaken = async (name: string, share: number): Promise<boolean> => {
+    bench.gauge.set({ heapBytes: share * percent });
+    t.equal(bench.runner.checkMemory(), null);
+    await bench.pass(1000);
+    const { effects } = bench.attach(name);
+    bench.subscribe(name, 1, 1, '/topic/t');
+    await bench.commitAll();
+    return !JSON.stringify(effects).includes('short of memory');
+  };
+  t.ok(await isTaken('a', 66), 'something else takes the memory');
+  Object.assign(bench.attach('idle'), { subscriptionCount: 12_000 });
+  t.notOk(await isTaken('b', 66));
+  t.ok(await isTaken('c', 64));
 });

@@ -143,7 +143,7 @@ export function notUnacknowledged(): Refusal {
   };
 }
 
-/** A subscription is refused at the step `refusing` of `memorySteps`. */
+/** A subscription is refused at a step of `memorySteps`. */
 export function shortOfMemory(destination: string, where: 'this node' | 'the master'): Refusal {
   return storeFull(destination, `${where} is short of memory, and takes only workers that drain a queue`);
 }

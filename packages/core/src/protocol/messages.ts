@@ -310,6 +310,6 @@ export type EdgeMessage = Exclude<MasterMessage, { type: 'time' }>;
 export interface NodePressure {
   /** See `WindowFreeze`. */
   readonly freezesWindows: boolean;
-  /** The node has reached the step `refusing` of `memorySteps`. */
+  /** Only workers get new subscriptions at the node: see `memorySteps`. */
   readonly refusesConsumers: boolean;
 }

@@ -2,32 +2,45 @@ import { memorySteps } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
 
 import { createRefusalCheck } from '../alarms/limit-alarms.ts';
-import type { AlarmCheck } from '../alarms/types.ts';
+import type { AlarmCheck, AlarmCondition } from '../alarms/types.ts';
 import { formatByteCount } from '../explain/wording.ts';
 import type { MemoryPressure } from './memory-pressure.ts';
 
 const namedUsersMax = 3;
 
-/** Raises `memory-low` while producers wait for memory, and for a minute afterwards. */
+/** Raises `memory-low` while clients wait for memory, are refused or are closed for it, and for a minute afterwards. */
 export function createMemoryCheck(clock: Clock, memory: MemoryPressure, stateBytes: () => number): AlarmCheck {
-  return createRefusalCheck(
+  const condition = (effect: string, remedy: string): AlarmCondition => {
+    const users = [`messages and queues ${formatByteCount(stateBytes())}`, ...describeUsers(memory)];
+    return {
+      code: 'memory-low',
+      severity: memory.share >= memorySteps.refusing ? 'critical' : 'warning',
+      about: null,
+      reason: `this node is short of memory, so ${effect}; the largest users are ${users.join(', ')}`,
+      remedy: `${remedy}, or give the node more memory (limits.processBytes)`,
+    };
+  };
+  const checkSteps = createRefusalCheck(
     clock,
-    () => memory.slowedChecks,
-    () => {
-      const isRefusing = memory.share >= memorySteps.refusing;
-      const effect = isRefusing
-        ? 'producers wait, and new connections and subscriptions are refused'
-        : `producers ${memory.waitReason === null ? 'had to wait in the last minute' : 'wait'}`;
-      const users = [`messages and queues ${formatByteCount(stateBytes())}`, ...describeUsers(memory)];
-      return {
-        code: 'memory-low',
-        severity: isRefusing ? 'critical' : 'warning',
-        about: null,
-        reason: `this node is short of memory, so ${effect}; the largest users are ${users.join(', ')}`,
-        remedy: 'let consumers catch up, close or move the largest clients, or give the node more memory',
-      };
-    },
+    () => memory.shortChecks,
+    () =>
+      condition(
+        describeStep(memory),
+        'let consumers catch up, close or move the largest clients, let a running backup end (it needs a second index)',
+      ),
   );
+  const checkPool = createRefusalCheck(
+    clock,
+    () => memory.poolClosings,
+    () => condition('it has closed clients whose unread output filled its pool', 'lower the prefetch-count of workers'),
+  );
+  return () => [...checkSteps(), ...checkPool()].slice(0, 1);
+}
+
+function describeStep({ share, waitReason, refusesConsumers }: MemoryPressure): string {
+  if (share >= memorySteps.refusing) return 'producers wait, and new connections and subscriptions are refused';
+  if (refusesConsumers) return `${waitReason === null ? '' : 'producers wait, and '}new subscriptions are refused`;
+  return waitReason === null ? 'clients had to wait or were refused in the last minute' : 'producers wait';
 }
 
 /** The connections of a login count together, and so do the anonymous ones of a machine. */

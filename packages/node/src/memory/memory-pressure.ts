@@ -47,6 +47,8 @@ const unfrozenMessagesMax = 10_000;
 const harmlessShare = 1 / 16;
 /** The part of the clients' memory that is freed at a time. The next measurement shows whether that was enough. */
 const closedShare = 1 / 8;
+/** Connections and subscriptions that take this share of the memory are about half of its use at the first step. */
+const crowdedShare = 1 / 3;
 
 const waitReason = 'this node is short of memory';
 const closeReason =
@@ -56,8 +58,10 @@ const closeReason =
 export class MemoryPressure {
   /** How full the memory is: 1 at its limit. */
   share = 0;
-  /** How often a check has found that producers must wait. */
-  slowedChecks = 0;
+  /** Whether only workers get new subscriptions. */
+  refusesConsumers = false;
+  /** How often a check has found that producers must wait, or that subscriptions are refused. */
+  shortChecks = 0;
   readonly #parts: MemoryPressureParts;
   readonly #gauge: MemoryGauge;
   readonly #unseen = { heapBytes: 0, totalBytes: 0 };
@@ -80,6 +84,11 @@ export class MemoryPressure {
     return this.share >= memorySteps.slowing ? waitReason : null;
   }
 
+  /** See `OutputPool.closings`. */
+  get poolClosings(): number {
+    return this.#parts.pool.closings;
+  }
+
   /** Adds (negative: subtracts) memory of a connection that no gauge sees, such as that of OpenSSL. */
   addTransportBytes(bytes: number): void {
     this.#transportBytes += bytes;
@@ -99,8 +108,8 @@ export class MemoryPressure {
     this.share = memoryShareOf(reading, unseen, limit);
     const isSlowing = this.share >= memorySteps.slowing;
     if (isSlowing && !wasSlowing) this.#slowingSinceMs = clock.monotonicMs();
-    const isNews =
-      reading.number !== before?.number && (isSlowing || reading.isResidentHigh || this.#parts.pool.isTight);
+    const needsCheck = this.share >= memorySteps.limitingHosts || reading.isResidentHigh || this.#parts.pool.isTight;
+    const isNews = reading.number !== before?.number && needsCheck;
     if ((isNews || isSlowing !== wasSlowing) && !this.#isClosed) {
       this.#timer?.cancel();
       this.#timer = clock.setTimer(0, () => this.#check());
@@ -125,16 +134,25 @@ export class MemoryPressure {
     const share = this.update();
     const isSlowing = share >= memorySteps.slowing;
     this.#timer?.cancel();
-    this.#timer = isSlowing ? clock.setTimer(checkMs, () => this.#check()) : null;
+    this.#timer = share >= memorySteps.limitingHosts ? clock.setTimer(checkMs, () => this.#check()) : null;
     let unsettled = 0;
     if (isSlowing) for (const outbox of outboxes.values()) unsettled += outbox.unsettled;
-    const refusesConsumers = share >= memorySteps.refusing;
+    const refusesConsumers = share >= memorySteps.refusing || (share >= memorySteps.limitingHosts && this.#isCrowded());
+    this.refusesConsumers = refusesConsumers;
     broker.edge.setPressure({ freezesWindows: unsettled > unfrozenMessagesMax, refusesConsumers });
     // A TLS socket keeps buffers for its largest write, which no gauge sees.
     pool.isTight = isSlowing || this.#reading!.isResidentHigh;
     if (pool.isTight) releaseCaches();
-    if (isSlowing) this.slowedChecks++;
+    if (isSlowing || refusesConsumers) this.shortChecks++;
     wake(isSlowing ? this.#relieve() : []);
+  }
+
+  /** Waiting producers free nothing that idle clients take, so further subscribers would stop them for good. */
+  #isCrowded(): boolean {
+    const { outboxes, limit } = this.#parts;
+    let bytes = this.#transportBytes + outboxes.size * prices.connection;
+    for (const { endpoint } of outboxes.values()) bytes += (endpoint.subscriptionCount ?? 0) * prices.subscription;
+    return bytes >= crowdedShare * Math.min(limit.heapBytes, limit.totalBytes);
   }
 
   /** Waiting producers would never free what subscribers hold that do not read, nor stop the producers of other nodes. */

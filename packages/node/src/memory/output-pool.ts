@@ -3,7 +3,7 @@ import type { Clock, SessionId } from '@lockstep/kernel';
 import type { SessionOutbox } from '../session-outbox.ts';
 
 export interface OutputPoolOptions {
-  /** When the output of all sessions takes this much, none gets another message. */
+  /** When the output of all sessions takes this much, they get only small messages. */
   readonly bytesMax: number;
   /** The part that any session may take. Beyond it, a session gets messages only below its own share. */
   readonly sharedBytesMax: number;
@@ -25,6 +25,8 @@ export function outputPoolOptions(bytesMax: number): OutputPoolOptions {
 const stallMs = 2000;
 /** An empty pool is relieved until it is this full. */
 const relievedShare = 0.75;
+/** What all sessions together may take beyond an empty pool, so that small messages need not wait for large ones. */
+const reserveShare = 1 / 8;
 
 /**
  * Counts the memory for the output of all sessions: records that are being read, and frames that the operating system
@@ -34,6 +36,8 @@ export class OutputPool {
   bytes = 0;
   /** While the node is short of memory, a session gets no more than its share. */
   isTight = false;
+  /** How many connections were closed to make room. */
+  closings = 0;
   readonly #options: OutputPoolOptions;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #outboxes: ReadonlyMap<SessionId, SessionOutbox>;
@@ -66,8 +70,10 @@ export class OutputPool {
     return heldBytes < sessionShareBytes && 2 * heldBytes * this.#outboxes.size < bytesMax - sharedBytesMax;
   }
 
-  hasRoomFor(outbox: SessionOutbox): boolean {
-    return this.hasSharedRoom || (!this.isEmpty && this.isBelowShare(outbox));
+  /** `bytes`: the size of the session's next message. */
+  hasRoomFor(outbox: SessionOutbox, bytes: number): boolean {
+    if (!this.isEmpty) return this.hasSharedRoom || this.isBelowShare(outbox);
+    return (outbox.heldBytes + bytes) * this.#outboxes.size <= reserveShare * this.#options.bytesMax;
   }
 
   /** Also finds an ended session that has output. */
@@ -111,6 +117,7 @@ export class OutputPool {
     for (const outbox of stalled.sort((one, other) => one.unreadSinceMs - other.unreadSinceMs)) {
       if (excess <= 0) return;
       excess -= outbox.heldBytes;
+      this.closings++;
       outbox.endpoint.dropUnread?.();
       this.update(outbox, false);
     }

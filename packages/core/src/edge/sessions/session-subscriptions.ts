@@ -109,6 +109,7 @@ export class SessionSubscriptions {
   #isShortOfMemory(destination: string): boolean {
     const { memoryShare, hostBytesMax } = this.#parts.options;
     if (memoryShare() < memorySteps.limitingHosts) return false;
+    if (this.#parts.refusesConsumers) return true;
     return memoryShare() >= memorySteps.refusing || hostBytesMax(hostOf(destination)) !== Infinity;
   }
 
