@@ -191,7 +191,7 @@ export const duplicatesKey = sectionKey(
   {
     ids: wholeNumberKey(
       'no detection',
-      'How many ids the broker remembers, for all queues of a virtual host together. The oldest are forgotten first. Each uses about 200 bytes of memory.',
+      'How many ids the broker remembers, for all queues of a virtual host together. The oldest are forgotten first. Each uses about 120 bytes of memory.',
     ).prefault(defaultBrokerOptions.duplicateIdsMax),
     age: durationKey('1s', 'How long the broker remembers an id. The time of an outage does not count.').prefault(
       defaultBrokerOptions.duplicateAgeMs,
