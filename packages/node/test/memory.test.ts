@@ -172,3 +172,14 @@ t.test('a node that idle clients fill refuses subscribers before its producers w
   t.notOk(await isTaken('b', 66));
   t.ok(await isTaken('c', 64));
 });
+
+t.test('TLS connections can reach that step between two measurements', async (t) => {
+  const bench = await RunnerBench.start();
+  const { memory } = bench.runner;
+  bench.gauge.set({ totalBytes: 10 * percent });
+  memory.update();
+  memory.addTransportBytes(56 * percent);
+  memory.update();
+  await bench.pass(1);
+  t.ok(memory.refusesConsumers);
+});

@@ -110,7 +110,9 @@ export class MemoryPressure {
     if (isSlowing && !wasSlowing) this.#slowingSinceMs = clock.monotonicMs();
     const needsCheck = this.share >= memorySteps.limitingHosts || reading.isResidentHigh || this.#parts.pool.isTight;
     const isNews = reading.number !== before?.number && needsCheck;
-    if ((isNews || isSlowing !== wasSlowing) && !this.#isClosed) {
+    // What no gauge sees can pass a step without a new reading.
+    const isUnwatched = this.#timer === null && this.share >= memorySteps.limitingHosts;
+    if ((isNews || isUnwatched || isSlowing !== wasSlowing) && !this.#isClosed) {
       this.#timer?.cancel();
       this.#timer = clock.setTimer(0, () => this.#check());
     }
