@@ -179,6 +179,7 @@ export class Client {
       case 'abandonSession':
         return this.disconnected(true);
       case 'browsed':
+      case 'revoked':
       case 'slowSubscriber':
         return;
       case 'closeSession':
