@@ -418,6 +418,28 @@ t.test('messages wait for the linked broker that lacked them, in order, and go t
   t.same(near, ['in transfer', 'waiting']);
 });
 
+t.test('a message for a linked broker comes back although a witness alone did not know the interest', async (t) => {
+  const drill = await Drill.open({ sizes: [3, 1], hasWitnesses: true, acceptsLinks: true });
+  const { sites, master } = drill;
+  const witness = sites.active.find((one) => one.witness)!;
+  await startLinked(drill, 'far');
+  const far = await subscribeAt(drill, 'far');
+  await drill.say(...sends('/queue/filler', numbered('x'.repeat(2000), 20)));
+  await sites.pass(1000);
+  sites.cutLine();
+  sites.kill(sites.active.find((one) => one !== master && one !== witness)!);
+  sites.world.wires.cut('far', master.id);
+  sites.world.wires.breakConnections('far', master.id);
+  await drill.say(...sends('/topic/news', ['waiting'], { persistent: 'true' }));
+  const [ofWitness, ofMaster] = await drill.takeOver([witness, master]);
+  t.notMatch((await drill.reconcile([ofWitness!])).text, /for linked brokers/);
+  t.match((await drill.reconcile([ofMaster!])).text, /for linked brokers: 1 message/);
+  t.match((await drill.reconcile([ofWitness!, ofMaster!])).text, /^0 messages imported/);
+  await drill.say(...sends('/topic/news', ['last'], { persistent: 'true' }));
+  await sites.until('the messages', () => far.includes('last'));
+  t.same(far, ['waiting*', 'last']);
+});
+
 t.test('the run of a job comes back for a linked broker that has subscribed at the lost site', async (t) => {
   const drill = await Drill.open({ acceptsLinks: true, logSizes: { snapshotBytes: 1 << 20 } });
   const { sites } = drill;

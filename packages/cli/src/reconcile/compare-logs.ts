@@ -115,6 +115,10 @@ export class KnownLog {
     return this.#extent !== null && isInRanges(this.#extent.holes, position);
   }
 
+  hasHoleBefore(position: number): boolean {
+    return this.#extent?.holes.some(([first]) => first < position) === true;
+  }
+
   /** An entry that may be of a later term counts as one. Only its record can tell, if it still has one. */
   #reaches({ position, termMax }: EntryId): boolean {
     if (position > this.#shared.position || termMax > this.#shared.term) return false;

@@ -190,8 +190,11 @@ export class MissingMessages {
         const origins = lineage.filter((one) => one.position !== job);
         const has = (known: KnownLog): boolean => known.hasMessage(origins) && (job === 0 || !known.isHole(job));
         if (mayBeOwn && doubt === false && has(own)) continue;
+        // Any earlier entry may have stored the interest of a linked broker.
         const isBoundIn = (known: KnownLog): boolean =>
-          isBoundHere || isRetainedQueue(destination) || !known.isHole(bound);
+          all === forLinks
+            ? !known.hasHoleBefore(position)
+            : isBoundHere || isRetainedQueue(destination) || !known.isHole(bound);
         if (others.some((known) => has(known) && isBoundIn(known))) continue;
         if (await isImportedAt(log, lineage, imported)) continue;
         if (record === null) unreadable.push(position);
