@@ -88,7 +88,8 @@ export class RequestGate {
   }
 
   flush(effects: BrokerEffect[]): void {
-    for (const [session, refusal] of this.#opened.splice(0)) {
+    // A request that is answered at once opens its gate again, and nothing would ask for another turn.
+    for (const [session, refusal] of this.#opened) {
       const gate = this.#gateOf(session);
       const { first, held } = gate;
       [session.isGated, gate.first, gate.expiry] = [false, null, null];
@@ -99,6 +100,7 @@ export class RequestGate {
       while (held.size > 0 && !session.hasEnded && (!session.isGated || this.#mayJoin(gate, held.peek()!)))
         this.#run(session, held.shift()!, effects);
     }
+    this.#opened = [];
   }
 
   #run(session: EdgeSession, request: Request, effects: BrokerEffect[]): void {
