@@ -1,4 +1,4 @@
-import { hostOf, isJobQueue, isTemporary } from '@lockstep/kernel';
+import { aliasTargetOf, hostOf, isJobQueue, isTemporary } from '@lockstep/kernel';
 import type { BrokerNode } from '@lockstep/node';
 
 import { askAdminPort } from '../admin-port.ts';
@@ -73,14 +73,15 @@ export class Observer {
     for (const { destination, position } of replica.messages())
       positions.set(destination, (positions.get(destination) ?? new Set<number>()).add(position));
     const queues = status.queueStatuses([...positions.keys()]).map(({ name, account, consumers, topic }) => {
-      const { acknowledged = 0, autoAcknowledged = 0, forwarded = 0, purged = 0 } = account?.left ?? {};
+      const { acknowledged = 0, autoAcknowledged = 0, forwarded = 0, moved = 0, purged = 0 } = account?.left ?? {};
       const kind = replica.state.declarations.get(name)?.kind ?? '';
       const endsWithClient = isTemporary(name) || /exclusive|auto-delete/.test(kind);
       const contents = {
         host: hostOf(name),
         positions: positions.get(name)!,
         entered: account?.entered ?? 0,
-        taken: acknowledged + autoAcknowledged + forwarded,
+        // The broker moves the messages of `A::A` to `A` for the readers of a stream.
+        taken: acknowledged + autoAcknowledged + forwarded + (aliasTargetOf(name) === null ? 0 : moved),
         purged,
         consumers,
         followsClients: endsWithClient || isJobQueue(name) || (topic ?? '').includes('ActiveMQ.'),
