@@ -54,4 +54,5 @@ export const knownSeeds: readonly { readonly seed: number; readonly found: strin
     found: 'a retroactive subscriber missed a message that its node had sent and the log had not stored',
   },
   { seed: 820391, found: 'a transaction sent its reply although its ACK was for a second delivery, and had no effect' },
+  { seed: 169368323, found: 'a node forgot the deliveries of a stalled consumer, whose return was never committed' },
 ];

@@ -236,8 +236,11 @@ export type MasterMessage =
    * connected.
    */
   | { readonly type: 'contested'; readonly consumer: ConsumerKey }
-  /** The consumer has stalled, and has lost all messages of earlier `deliver` messages. Needs feature level 7. */
-  | { readonly type: 'revoked'; readonly consumer: ConsumerKey }
+  /**
+   * The consumer has stalled, and has lost all messages of earlier `deliver` messages. `applied`: the entry that returns
+   * them. Until it is committed, only the node knows that they were delivered. Needs feature level 7.
+   */
+  | { readonly type: 'revoked'; readonly consumer: ConsumerKey; readonly applied: number }
   /** Answers each `interest`, also those with 0 consumers. */
   | { readonly type: 'interested'; readonly topic: string }
   /** From earlier versions: a queue that matches one of the node's patterns has messages in the master's memory. */

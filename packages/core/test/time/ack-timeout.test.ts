@@ -335,6 +335,15 @@ t.test('the next master does not give a stalled consumer the messages that it ha
   t.equal(bench.broker.status.describeQueue(q).depth, 0);
 });
 
+t.test('messages are marked as redelivered although the master that took them back has failed at once', async (t) => {
+  const bench = new Bench();
+  bench.do(subscribeWithTimeout('slow'), ...sends('a', 'b'));
+  bench.now += 1000;
+  bench.ask();
+  t.same(deliveries([...bench.changeMaster(), ...bench.rest()]), []);
+  t.same(deliveries(bench.pass(1000)), ['slow/1 a again #2', 'slow/1 b again']);
+});
+
 t.test('below feature level 7, all messages of a stalled consumer count a delivery', async (t) => {
   const bench = new Bench({ featureLevel: () => 6 });
   bench.do(subscribeWithTimeout('slow'), ...sends('a', 'b'));

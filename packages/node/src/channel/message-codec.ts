@@ -235,7 +235,7 @@ const fromMaster = codecOf<MasterMessage>({
   confirm: [60, { number, applied: number }],
   confirmRefusals: [63, { number }],
   accepted: [76, { number }],
-  revoked: [111, { consumer: number }],
+  revoked: [111, { consumer: number, applied: number }],
 });
 
 export function writeHello(out: ChannelFrameWriter, { node, run }: Omit<ChannelHello, 'type'>): void {

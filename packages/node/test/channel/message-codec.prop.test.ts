@@ -194,7 +194,7 @@ const masterMessage: fc.Arbitrary<MasterMessage> = fc.oneof(
   objectOf({ type: typed('subscribed'), consumer: natural, refusal: fc.option(refusal) }),
   objectOf({ type: typed('unsubscribed'), consumer: natural }),
   objectOf({ type: typed('contested'), consumer: natural }),
-  objectOf({ type: typed('revoked'), consumer: natural }),
+  objectOf({ type: typed('revoked'), consumer: natural, applied: natural }),
   objectOf({ type: typed('interested'), topic: text }),
   objectOf({ type: typed('queueHasVolatileMessages'), queue: text }),
   objectOf({ type: typed('accepted'), number: natural }),

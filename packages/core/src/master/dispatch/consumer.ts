@@ -17,7 +17,7 @@ export interface ConsumerNode {
   /** `counts`: see `packDelivery`. */
   deliver(consumer: ConsumerKey, position: number, size: number, counts: number): void;
   /** Voids all deliveries to the consumer so far. Absent: the consumers have no acknowledgement timeout. */
-  revoke?(consumer: ConsumerKey): void;
+  revoke?(consumer: ConsumerKey, applied: number): void;
 }
 
 /** A `QueueDispatch`, of which its own parts need to know no more. */

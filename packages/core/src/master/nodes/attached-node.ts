@@ -50,7 +50,7 @@ export class AttachedNode implements ConsumerNode {
   #positions: number[] = [];
   #sizes: number[] = [];
   #counts: number[] = [];
-  #revoked: ConsumerKey[] = [];
+  #revoked: MasterMessage[] = [];
 
   /** `sequence`: all proposed commands of the sequence must be applied. */
   constructor({ node, epoch, number, refused }: ProposalSequenceView) {
@@ -95,20 +95,19 @@ export class AttachedNode implements ConsumerNode {
     this.#counts.push(counts);
   }
 
-  revoke(consumer: ConsumerKey): void {
+  revoke(consumer: ConsumerKey, applied: number): void {
     const consumers = this.#consumers;
     const isKept = (_: number, index: number): boolean => consumers[index] !== consumer;
     this.#consumers = consumers.filter(isKept);
     this.#positions = this.#positions.filter(isKept);
     this.#sizes = this.#sizes.filter(isKept);
     this.#counts = this.#counts.filter(isKept);
-    this.#revoked.push(consumer);
+    this.#revoked.push({ type: 'revoked', consumer, applied });
   }
 
   /** Ends the turn: appends the collected deliveries to `messages`. */
   collectMessages(applied: number, messages: MasterMessage[]): void {
-    if (this.#revoked.length > 0)
-      for (const consumer of this.#revoked.splice(0)) messages.push({ type: 'revoked', consumer });
+    if (this.#revoked.length > 0) for (const message of this.#revoked.splice(0)) messages.push(message);
     if (this.#positions.length > 0) {
       const consumers = this.#consumers;
       const positions = this.#positions;

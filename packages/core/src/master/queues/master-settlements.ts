@@ -77,7 +77,7 @@ export class MasterSettlements {
     const revokes = receiver.isAttached && hasFeature(this.#ports.options, 'workers');
     const counts = (position: number): boolean => position === counted || !revokes;
     if (positions.length === 0 || !this.#takeBack(consumer, positions, counts)) return false;
-    if (revokes) receiver.revoke?.(consumer.key);
+    if (revokes) receiver.revoke?.(consumer.key, this.#ports.proposer.position);
     queue.stall(consumer);
     return true;
   }
