@@ -7,7 +7,7 @@ import { headerTable, keysOf, routeTable } from './draw/tables.ts';
 import { drawGapRun } from './gaps/draw-gaps.ts';
 import { judge } from './judge.ts';
 import { explainFinding, runLawSeed } from './run-law-seed.ts';
-import { linkUser, nodeNames, sections, userEntry } from './run.ts';
+import { groupOf, linkUser, nodeNames, sections, userEntry } from './run.ts';
 import type { Client, FrameStep, Headers, Step } from './run.ts';
 import { shrink } from './shrink.ts';
 
@@ -41,6 +41,22 @@ const users = ['ann', 'bob'].map(userEntry);
 function frame(client: string, command: FrameStep['command'], destination: string, headers: Headers = {}): Step {
   return { kind: 'frame', client, command, headers: { destination, ...headers } };
 }
+
+t.test('no node moves unreadable messages to an empty queue that the user may read, but not create', async (t) => {
+  const permissions = [
+    { match: '/queue/secret', admin: ['*'] },
+    { host: '/', match: '>', read: ['*'], write: ['*'], create: [groupOf('ann')] },
+  ];
+  const paris = { users, permissions };
+  const move = { kind: 'request', user: 'bob', broker: 'paris', route: 'POST /api/v1/queues/:name/move' } as const;
+  const details = { parameters: { name: 'secret' }, query: {}, body: { to: '/queue/open' } };
+  const steps = [
+    frame('ann', 'SUBSCRIBE', '/queue/open', { id: '1' }),
+    ...[0, 1, 2].map((node) => ({ ...move, ...details, node })),
+  ];
+  const { findings } = await judge({ ...plainRun, nodes: 3, settings: { paris }, steps });
+  t.same(findings, []);
+});
 
 t.test('a SEND to A::A reaches the readers of each of the two streams once', async (t) => {
   const steps = [

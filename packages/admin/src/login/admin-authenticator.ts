@@ -233,8 +233,10 @@ export class AdminAuthenticator {
   explainMissingMoveRight(access: Access, from: string, to: string): string | null {
     // Otherwise the user could read messages in the target queue that they may not read in the source queue.
     // It is the user's clients that count, because one of them can own an exclusive queue, or consume `A::A` as `A`.
-    const isRead = (queue: string | null): boolean =>
-      queue !== null && access.denies('read', queue, anyConnection) === null;
+    // The move makes the queue exist, so its readers need no `create`.
+    const isRead = (destination: string | null): boolean =>
+      destination !== null &&
+      findDenied(access, [{ action: 'read', destination, createsNothing: true }], anyConnection) === null;
     const reads = access.denies('manage', null) !== null && [to, aliasTargetOf(to)].some(isRead);
     const plan: Plan = [
       { action: 'moveTo', destination: to, createsNothing: true },
