@@ -126,6 +126,18 @@ t.test('a message keeps its own headers, names its sender, and has a private dup
   t.notOk(bench.broker.requests.some(({ type }) => type === 'claim'));
 });
 
+t.test('a client without a login can repeat its message, but cannot suppress that of another', async (t) => {
+  const { bench } = await start();
+  const [one, other] = [await bench.connected(), await bench.connected()];
+  const frame = 'SEND\ndestination:/queue/a\nduplicate-id:1';
+  await answerTo(bench, one, frame, 'tea');
+  await answerTo(bench, other, frame, 'tea');
+  await answerTo(bench, other, frame, 'coffee');
+  const [first, repeated, different] = sendsOf(bench).map(({ message }) => message.attributes!.duplicateId);
+  t.equal(repeated, first);
+  t.not(different, first);
+});
+
 t.test('the limits count for all connections of a user', async (t) => {
   const { bench } = await start();
   const ann = (): Promise<RawClient> => bench.connected('login:ann\n');

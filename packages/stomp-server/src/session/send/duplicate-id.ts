@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer';
+import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { isTopic, plainName } from '@lockstep/kernel';
 
@@ -70,9 +71,13 @@ function isBeyondAscii(octet: number): boolean {
   return octet > 0x7f;
 }
 
-/** A key that no other user's SEND has. */
-export function privateDuplicateKey(key: string, user: string): string {
-  return `${key}${SEPARATOR}${SEPARATOR}${user}`;
+/**
+ * A key that no other user's SEND has. Nothing identifies a client without a login after it has reconnected, so its key
+ * includes the body. Unlike a checksum, the hash lets nobody make up another body with the same key.
+ */
+export function privateDuplicateKey(key: string, user: string | null, body: Uint8Array): string {
+  const owner = user ?? SEPARATOR + createHash('sha256').update(body).digest().toString('base64', 0, 18);
+  return `${key}${SEPARATOR}${SEPARATOR}${owner}`;
 }
 
 /** The `duplicate-id` that a MESSAGE shows; empty: none. `version`: that of the message's header block. */

@@ -308,7 +308,7 @@ function withSender(message: NewMessage, frame: Frame, user: string | null): New
     ...message,
     headerBlock: line === null ? headerBlock : Buffer.concat([line, headerBlock]),
     attributes: attributes?.duplicateId
-      ? withDuplicateId(attributes, privateDuplicateKey(attributes.duplicateId, user ?? ''))
+      ? withDuplicateId(attributes, privateDuplicateKey(attributes.duplicateId, user, message.body))
       : attributes,
   };
 }
