@@ -34,7 +34,9 @@ export async function judge(run: Run, options: PlayOptions = {}, rule?: string, 
       const replay = replays.get(steps) ?? (await new Stage(shorter, { without }).play());
       replays.set(steps, replay);
       stage.seen[`replay: ${finding.rule}`] = 1;
-      if (replay.findings.some((one) => one.step === step && one.cause?.subject === cause.subject)) continue;
+      // A replay does not wait for the consumer at the end, and watches its last step for that time instead.
+      const replayed = Math.min(step, run.steps.length - 1);
+      if (replay.findings.some((one) => one.step === replayed && one.cause?.subject === cause.subject)) continue;
     }
     findings.set(key, finding);
   }
