@@ -1,5 +1,5 @@
 import { isComposite } from '@lockstep/core';
-import { assert, plainName, TransitMap } from '@lockstep/kernel';
+import { assert, isTopic, plainName, TransitMap } from '@lockstep/kernel';
 import { HeaderSearch } from '../../codec/index.ts';
 import { EndedSubscriptionIds, DeliveredIds, VoidDeliveries } from './delivered-ids.ts';
 import { toExchangeAddress } from '../names/exchange-destinations.ts';
@@ -203,9 +203,10 @@ export class Deliveries {
     );
   }
 
-  /** Whether the message does not come again if this delivery fails. A dead letter always does. */
-  #isLast({ message, deliveryCount }: Delivery, ownMax: number | null): boolean {
-    if (message.deadLetter !== null) return false;
+  /** Whether the message leaves its queue if this delivery fails. A dead letter and a stream's message never do. */
+  #isLast({ message, deliveryCount, offset }: Delivery, ownMax: number | null): boolean {
+    const isInQueue = message.queue !== undefined || !isTopic(message.destination);
+    if (!isInQueue || message.deadLetter !== null || offset !== undefined) return false;
     return deliveryCount >= (ownMax ?? this.#broker.policyOf(plainName(message.destination)).maxDeliveries);
   }
 
