@@ -61,7 +61,7 @@ t.test('no page states anything while its requests wait or fail', async (t) => {
   const refuse = (route: Route): Promise<void> => route.fulfill({ status: 503, json: { reason: 'run `this`' } });
   for (const [answer, sign] of [
     [() => {}, /^Loading /],
-    [refuse, /^Could not load .*\. Run this\.$/],
+    [refuse, /^Could not load .*\. Run `this`\.$/],
   ] as const) {
     // Each answer has its own page, so that no route begins while held requests are released.
     const opened = await OpenConsole.at(browser, node);
