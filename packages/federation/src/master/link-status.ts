@@ -30,10 +30,20 @@ export function linkOfReceived(port: LinkPort, id: SeriesId, isKnown: (link: str
   return isKnown(hosted) || port.bound(hosted) !== null ? hosted : incomingLinkName(seriesWithoutHost(id));
 }
 
-/** Whether the link counts as a way for topics in a network that has filters. */
-export function affectsFilters({ forwards: { routes } }: LinkPort, link: string): boolean {
+/** Whether the broker is another product. Only its own link leads to it. */
+function isOtherProduct(broker: string): boolean {
+  return broker.includes(':');
+}
+
+/** Whether the link can be a way around a filter. The only link of a broker cannot, nor one to another product. */
+export function affectsFilters(port: LinkPort, link: string): boolean {
+  const { routes } = port.forwards;
   const route = routes.ofLink(link);
-  return route !== undefined && routes.hasFilters(route.host);
+  if (route === undefined || !routes.hasFilters(route.host)) return false;
+  const { peer } = route.exits[0]!;
+  if (isOtherProduct(peer)) return false;
+  const hasOtherExit = [...routes.all.values()].some(({ kind, name }) => kind === 'own' && name !== link);
+  return hasOtherExit || [...port.receivedSeries()].some(({ id, ended }) => !ended && id.broker !== peer);
 }
 
 /**
@@ -51,7 +61,7 @@ export function absentLinks(
     if (kind === 'own' && affectsFilters(port, name)) names.add(name);
   for (const { id, ended } of port.receivedSeries())
     // The other series came over this broker's own links, or over those to other products.
-    if (!ended && !isIncomingLink(id.link) && !id.broker.includes(':')) names.add(linkOfReceived(port, id, isKnown));
+    if (!ended && !isIncomingLink(id.link) && !isOtherProduct(id.broker)) names.add(linkOfReceived(port, id, isKnown));
   return [...names]
     .filter((name) => !isKnown(name))
     .map((name) => {
