@@ -118,20 +118,23 @@ t.test('a foreign node at the address of a member is refused, and both nodes log
   rmSync(foreignNode.data, { recursive: true });
 
   cluster.revive(foreignNode, ['--members', own]);
+  await waitForLog(foreignNode, /founds no broker, because node \w has the data of one/);
+  await cluster.kill(foreignNode);
+
+  const others = cluster.nodes.filter((node) => node !== foreignNode);
+  await Promise.all(others.map(async (node) => cluster.kill(node)));
+  cluster.revive(foreignNode, ['--members', own]);
   await until(
     'the foreign node to found a cluster of its own',
     async () => (await cluster.status(foreignNode))?.role === 'master',
   );
   await cluster.kill(foreignNode);
-  cluster.revive(foreignNode);
+  for (const node of cluster.nodes) cluster.revive(node);
   await waitForLog(
     foreignNode,
     /the configuration lists the members a, b, c, but the cluster has \w: the configured list is ignored/,
   );
-  await waitForLog(
-    master,
-    refusal('it belongs to the cluster \\w+, this node to \\w+: to join, a node must have an empty data'),
-  );
+  await waitForLog(master, refusal('it belongs to the cluster \\w+, this node to \\w+: keep the data of both'));
   await cluster.kill(foreignNode);
   rmSync(foreignNode.data, { recursive: true });
   await send(t, '/queue/beside', 'x');
