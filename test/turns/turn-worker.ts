@@ -86,7 +86,8 @@ async function manyMessages(): Promise<void> {
   const stage = await TurnStage.start(1);
   const { master } = stage;
   const client = await stage.connect(master);
-  await stage.fill(count, () => 'destination:/queue/later\nAMQ_SCHEDULED_DELAY:20000');
+  const dueMs = Math.round(stage.world.host('n1').clock.wallMs()) + 20_000;
+  await stage.fill(count, () => `destination:/queue/later\nAMQ_SCHEDULED_TIME:${dueMs}`);
   events['a backup is made'] = await stage.measure(async () => {
     const copied = await stage.ask(async () => {
       let messages = 0;

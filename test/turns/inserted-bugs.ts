@@ -1,0 +1,128 @@
+import type { SourceEdit } from '../mutants/mutant.ts';
+
+/** A deliberate bug, and the events that must exceed their budgets because of it. */
+interface Fault extends SourceEdit {
+  readonly name: string;
+  readonly shownBy: readonly string[];
+}
+
+const edge = 'core/build/src/edge';
+const dispatch = 'core/build/src/master/dispatch';
+const connection = 'stomp-server/build/src/connection';
+
+/** Each of these is shown by events of its own, so they share a run. */
+export const faults: readonly Fault[] = [
+  {
+    name: 'all consumers of a pattern are added and ended in one turn',
+    file: `${edge}/queues/multi-queue-subscriptions.js`,
+    from: 'turnBudget.spend(step.value);',
+    to: '',
+    shownBy: [
+      'a pattern matches no queue',
+      'a pattern matches all queues',
+      'the node of that subscription attaches to a new master',
+      'a subscription to all queues ends',
+    ],
+  },
+  {
+    name: 'a browser searches all queues in one turn',
+    file: `${edge}/queues/local-copy-subscription.js`,
+    from: 'share.spend(message / deliveryCost);',
+    to: '',
+    shownBy: ['a browser matches all queues'],
+  },
+  {
+    name: 'a list is read in one turn',
+    file: 'kernel/build/src/turn-budget.js',
+    from: 'budget.spend(step.value);',
+    to: '',
+    shownBy: ['all subscriptions are listed'],
+  },
+  {
+    name: 'each page reads the whole list',
+    file: 'node/build/src/admin/paging.js',
+    from: 'if (query.readsAll !== true)',
+    to: 'if (true)',
+    shownBy: ['all queues are listed'],
+  },
+  {
+    name: 'the first frame of every client is processed at once',
+    file: `${connection}/frame-queue.js`,
+    from: 'if (clients.isSpent)',
+    to: 'if (false)',
+    shownBy: ['all clients send CONNECT', 'all clients subscribe'],
+  },
+  {
+    name: 'frames wait behind connections that end',
+    file: `${connection}/input-scheduler.js`,
+    from: 'new TurnQueue(clock, 64)',
+    to: 'this.frames',
+    shownBy: ['a client sends while all others leave'],
+  },
+  {
+    name: 'a backup reads all records in one turn',
+    file: 'node/build/src/admin/backup-service.js',
+    from: 'await sleep(clock, 0);\n        const found',
+    to: 'const found',
+    shownBy: ['a backup is made'],
+  },
+  {
+    name: 'a transaction copies all unacknowledged messages',
+    file: `${edge}/queues/settlement-batch.js`,
+    from: 'takeForTransaction(consumer, requested, positions) {',
+    to: 'takeForTransaction(consumer, requested, positions) { [...consumer.ledger.keys()].slice();',
+    shownBy: ['a transaction acknowledges one of all messages'],
+  },
+];
+
+/** The queue of the test is too short for the other bugs to show without the first. */
+export const delayFaults: readonly Fault[] = [
+  {
+    name: 'every delayed message has an entry',
+    file: `${dispatch}/delayed-messages.js`,
+    from: 'share: 1 / 32',
+    to: 'share: 1',
+    shownBy: [],
+  },
+  {
+    name: 'all delayed messages are passed in one turn',
+    file: `${dispatch}/message-picker.js`,
+    from: 'this.#ports.inspection.mayStep(this.#queue) ? cursorDecision.pass',
+    to: 'true ? cursorDecision.pass',
+    shownBy: ['a consumer finds only delayed messages'],
+  },
+  {
+    name: 'all delayed messages become due in one turn',
+    file: `${dispatch}/delayed-messages.js`,
+    from: 'entriesPerTurn = 2500',
+    to: 'entriesPerTurn = Infinity',
+    shownBy: ['all delayed messages become due'],
+  },
+];
+
+const idle = ['subscriptions, rooms and queues lie idle'];
+
+/** Each of these needs a run of its own. */
+export const scans: readonly Fault[] = [
+  {
+    name: 'each pass of the master examines all queues',
+    file: 'core/build/src/master/queues/queue-passes.js',
+    from: 'const all = this.#follower === null ?',
+    to: 'const all = true ?',
+    shownBy: idle,
+  },
+  {
+    name: 'history and alarms read all queues',
+    file: 'core/build/src/status-reader.js',
+    from: 'isFirst = false;',
+    to: '',
+    shownBy: idle,
+  },
+  {
+    name: 'a pattern is compared with all names',
+    file: 'core/build/src/model/destinations/name-map.js',
+    from: 'if (keys.length === 0)',
+    to: 'if (true)',
+    shownBy: ['a reader subscribes to one of all rooms', 'a pattern matches one of all queues'],
+  },
+];
