@@ -39,8 +39,6 @@ async function command(
   const { sites } = run;
   const disarm = killSoon(run, planned ? sites.all : site);
   const request = { planned, confirmed: true, without: without.map(({ id }) => id) };
-  // A planned switch waits until the standby members have caught up, which takes minutes on the slowest line.
-  const triesMax = planned ? 1200 : 40;
   let plan: TakeoverPlan | null = null;
   for (let tries = 0; !site.some((one) => roleOf(one) === 'master'); tries++) {
     const asked = run.random.pick([...site]);
@@ -51,7 +49,7 @@ async function command(
     // The line may be slower than the load.
     run.clients.isSending = tries < 1;
     if (result?.done === true) plan = result;
-    else if (tries > triesMax) throw new InvariantViolation('liveness', `the takeover fails: ${result?.reason}`);
+    else if (tries > 40) throw new InvariantViolation('liveness', `the takeover fails: ${result?.reason}`);
     else await sites.pass(500);
   }
   disarm();
