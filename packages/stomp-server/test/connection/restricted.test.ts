@@ -126,7 +126,7 @@ t.test('a message keeps its own headers, names its sender, and has a private dup
   t.notOk(bench.broker.requests.some(({ type }) => type === 'claim'));
 });
 
-t.test('a client without a login can repeat its message, but cannot suppress that of another', async (t) => {
+t.test('a client without a login can repeat its message, and suppresses none with another body', async (t) => {
   const { bench } = await start();
   const [one, other] = [await bench.connected(), await bench.connected()];
   const frame = 'SEND\ndestination:/queue/a\nduplicate-id:1';
