@@ -156,6 +156,85 @@ t.test('a member that was removed while it was down learns of its removal from t
   );
 });
 
+/** Each entry takes a round trip of its own. */
+const slowAppends = { settings: { appendBytesMax: 300, inflightAppendsMax: 1 } };
+
+/** Commits entries for which a node behind `slowDown` needs ten seconds. */
+async function fillLog(cluster: Cluster): Promise<void> {
+  for (let i = 0; i < 100; i += 1) await cluster.commit('x'.repeat(300));
+}
+
+function slowDown(cluster: Cluster, name: string): void {
+  for (const other of cluster.names)
+    Object.assign(cluster.world.wires.link(other, name), { latencyMinMs: 100, latencyMaxMs: 100 });
+}
+
+function restartEmpty(cluster: Cluster, name: string): void {
+  cluster.world.host(name).crash();
+  cluster.world.host(name).replaceDisk();
+  cluster.start(name);
+}
+
+for (const whose of ['its own', "the leader's"])
+  t.test(`a node that catches up passes ${whose} earlier removal`, async (t) => {
+    const cluster = foundedByThree('added again', [], slowAppends);
+    const first = await cluster.untilLed();
+    t.ok(await untilLevel(cluster, supportedLevels.max, cluster.names));
+    const [again, other] = cluster.names.filter((name) => name !== first) as [string, string];
+    await fillLog(cluster);
+    t.same(await change(cluster, first, { remove: [nodeId(again)] }), { done: true });
+    t.ok(await waitForMembers(cluster, [first, other]));
+    await fillLog(cluster);
+    if (whose === 'its own') slowDown(cluster, again);
+    restartEmpty(cluster, again);
+    t.same(await change(cluster, first, add(again)), { done: true });
+    t.ok(await cluster.until(() => partOf(cluster, again, first) === 'voter', 60_000), 'it votes');
+    if (whose === "the leader's") {
+      t.ok(await waitForMembers(cluster, cluster.names));
+      void cluster.member(first).log!.transferLeadership(nodeId(again));
+      t.ok(await cluster.until(() => cluster.leader === again));
+      slowDown(cluster, other);
+      restartEmpty(cluster, other);
+    }
+    await cluster.commit('after');
+    t.ok(await allHave(cluster, cluster.names));
+  });
+
+t.test('a learner that was down keeps its connection to a leader that was removed and added meanwhile', async (t) => {
+  const cluster = foundedByThree('was down', ['d'], slowAppends);
+  const first = await cluster.untilLed();
+  t.ok(await untilLevel(cluster, supportedLevels.max, ['a', 'b', 'c']));
+  const again = cluster.names.find((name) => name !== first)!;
+  await change(cluster, first, { add: [{ ...add('d').add![0]!, role: 'learner' }] });
+  cluster.start('d', { members: membersAt('d', first) });
+  t.ok(await cluster.until(() => cluster.member('d').log?.raft?.status.standing === 'voter'));
+  await cluster.pass(1000);
+  cluster.kill('d');
+  t.same(await change(cluster, first, { remove: [nodeId(again)] }), { done: true });
+  await fillLog(cluster);
+  restartEmpty(cluster, again);
+  t.same(await change(cluster, first, add(again)), { done: true });
+  await cluster.pass(10_000);
+  void cluster.member(first).log!.transferLeadership(nodeId(again));
+  t.ok(await cluster.until(() => cluster.leader === again));
+  slowDown(cluster, 'd');
+  cluster.start('d', { members: membersAt('d', first) });
+  t.ok(await allHave(cluster, cluster.names));
+});
+
+t.test('a node that is removed while it catches up learns of its removal', async (t) => {
+  const cluster = foundedByThree('removed early', [], slowAppends);
+  const leader = await cluster.untilLed();
+  t.ok(await untilLevel(cluster, supportedLevels.max, cluster.names));
+  await fillLog(cluster);
+  const name = cluster.names.find((one) => one !== leader)!;
+  slowDown(cluster, name);
+  restartEmpty(cluster, name);
+  t.ok(await cluster.until(() => partOf(cluster, name, leader) === 'abstaining'));
+  t.same(await change(cluster, leader, { remove: [nodeId(name)] }), { done: true });
+  t.ok(await cluster.until(() => cluster.member(name).log?.status.removed === true, 30_000));
+});
+
 t.test('a membership change replaces a dead node', async (t) => {
   const cluster = foundedByThree('replace', ['d']);
   await cluster.untilLed();

@@ -77,8 +77,6 @@ export class MemberDirectory {
   #triedOthersAtMs = Number.NEGATIVE_INFINITY;
   #removed = false;
   #isAnnouncedStandby = false;
-  /** Whether any configuration in use since the start contained this node. */
-  #wasMember = false;
   /** Whether the configuration in use contains this node. */
   #isMember = true;
   /** Whether the configuration in use is known to be committed. */
@@ -198,9 +196,7 @@ export class MemberDirectory {
     }
     for (const id of membersOf(configuration)) this.#parting.delete(id);
     this.#configuration = configuration.voters.length === 0 ? null : configuration;
-    const isMember = membersOf(configuration).includes(this.#options.node);
-    this.#isMember = isMember || this.#configuration === null;
-    if (isMember) this.#wasMember = true;
+    this.#isMember = this.#configuration === null || membersOf(configuration).includes(this.#options.node);
     this.#update();
   }
 
@@ -225,9 +221,13 @@ export class MemberDirectory {
     this.#update();
   }
 
+  /**
+   * Acts on removals. A node that has not caught up does not: it passes old configurations, and a member that these
+   * remove may have been added again. The other members tell it of its own removal.
+   */
   tick(raft: RaftStatus | null): void {
-    if (this.#parting.size > 0) this.#part();
-    if (raft === null) return;
+    if (raft?.standing !== 'voter') return;
+    if (this.#parting.size > 0) this.#part(raft.leader);
     this.#isCommitted = raft.configurationCommitted;
     this.#judgeRemoval(raft);
   }
@@ -273,20 +273,17 @@ export class MemberDirectory {
     return peers;
   }
 
-  #part(): void {
+  /** A removed member that still leads has been added again, or is about to hand over. */
+  #part(leader: NodeId | null): void {
     const now = this.#ports.clock.monotonicMs();
-    const gone = [...this.#parting].filter(([, { sinceMs }]) => now - sinceMs >= partingMs);
+    const gone = [...this.#parting].filter(([id, { sinceMs }]) => id !== leader && now - sinceMs >= partingMs);
     for (const [id] of gone) this.#parting.delete(id);
     if (gone.length > 0) this.#update();
   }
 
-  /**
-   * Detects the removal of this node. A joining node may start from a snapshot that is older than its addition, so only
-   * a node that was a member before can be removed. Its vote proves this after a restart.
-   */
-  #judgeRemoval({ configurationCommitted, role, standing }: RaftStatus): void {
+  /** Detects the removal of this node. */
+  #judgeRemoval({ configurationCommitted, role }: RaftStatus): void {
     const { node } = this.#options;
-    if (!this.#wasMember && standing !== 'voter') return;
     const removed = !this.#isMember && configurationCommitted && role === 'follower' && !this.#parting.has(node);
     if (removed === this.#removed) return;
     this.#removed = removed;
