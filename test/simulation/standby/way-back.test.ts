@@ -309,6 +309,24 @@ t.test('so do those that the broker could keep, because the returning consumer w
   }
 });
 
+t.test('so does a delayed message, if its topic reaches the changed subscription', async (t) => {
+  for (const topic of ['/topic/news', '/topic/other']) {
+    const drill = await Drill.open();
+    const changed = { 'activemq.subscriptionName': 's', selector: 'kind IS NULL' };
+    await drill.say(durable('s'));
+    drill.sites.cutLine();
+    await drill.take('/topic/news', changed);
+    await drill.say(...sends(topic, ['n'], { AMQ_SCHEDULED_DELAY: '2000' }));
+    const files = await drill.takeOver();
+    const { error } = await drill.reconcile(files);
+    t.equal(error?.includes('let its consumer subscribe') ?? null, topic === '/topic/news' ? true : null);
+    await drill.take('/topic/news', changed);
+    await drill.reconcile(files);
+    await drill.sites.pass(2000);
+    t.same(await drill.take('/topic/news', changed), topic === '/topic/news' ? ['n'] : []);
+  }
+});
+
 t.test('a retained message comes once from a witness alone, and then from all nodes', async (t) => {
   const drill = await Drill.open({ sizes: [3, 1], hasWitnesses: true });
   drill.sites.cutLine();

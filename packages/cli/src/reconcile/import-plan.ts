@@ -1,10 +1,11 @@
-import { readMessage, toRanges } from '@lockstep/core';
+import { inspectCommand, readMessage, toRanges } from '@lockstep/core';
 import type { FurtherSend, ReconciliationOrder } from '@lockstep/core';
 import {
   defaultHost,
   endsWithConsumers,
   hostOf,
   isDurableQueue,
+  isJobQueue,
   isRetainedQueue,
   isTopicBacklog,
   plainName,
@@ -51,6 +52,18 @@ function isSameBinding(one: Omit<ExportedBinding, 'owner'>, other: Omit<Exported
   return one.topic === other.topic && one.selector === other.selector && one.notFrom === other.notFrom;
 }
 
+/** Whether one of the messages is in the queue, or is a job for the topics that the queue collects. */
+async function reachesQueue(messages: readonly PlannedMessage[], queue: string, topics: string): Promise<boolean> {
+  const collects = topicMatcher(topics);
+  for (const { log, live } of messages) {
+    if (live.destination === queue) return true;
+    if (!isJobQueue(live.destination)) continue;
+    const record = (await log.read(live.position))!.command!;
+    if (collects(inspectCommand(record)!.queue!)) return true;
+  }
+  return false;
+}
+
 /** Selects the missing messages that nothing at the broker has outdated since, and the declarations that they need. */
 export class ImportPlan {
   /** In the order of the import. */
@@ -95,7 +108,7 @@ export class ImportPlan {
         this.#requirePolicy(difference, queue);
       if (reason !== null) this.leaveOut(queue, reason, all.length);
       const matching = reason === null ? await this.#matchBinding(queue, all) : [];
-      if (reason === null && all.length > 0) this.#requireChange(difference, queue, facts[i]!);
+      if (reason === null) await this.#requireChange(difference, queue, facts[i]!, messages);
       for (const message of this.#fit(queue, matching, facts[i]!, shared)) chosen.set(message.live, message);
     }
     this.messages = [...messages.flatMap(({ live }) => chosen.get(live) ?? []), ...this.messages];
@@ -237,10 +250,16 @@ export class ImportPlan {
    * A consumer that has changed its subscription at the lost site repeats the change here, which deletes the messages.
    * No later run would bring them again. @throws CommandError
    */
-  #requireChange({ log, shared }: LogDifference, queue: string, { binding }: BrokerQueueFacts): void {
+  async #requireChange(
+    { log, shared }: LogDifference,
+    queue: string,
+    { binding }: BrokerQueueFacts,
+    messages: readonly PlannedMessage[],
+  ): Promise<void> {
     const old = log.replica.state.declarations.bindingOf(queue);
     if (this.#isPartial || old === undefined || !isDurableQueue(queue)) return;
     if (binding === null || binding.position > shared || isSameBinding(binding, old)) return;
+    if (!(await reachesQueue(messages, queue, old.topic))) return;
     const change = old.topic === binding.topic ? '' : ` to ${plainName(old.topic)}`;
     const text = `the lost site has changed ${plainName(queue)}${change}, and the broker lacks that change`;
     const remedy = 'let its consumer subscribe and run the command again, or give these messages up with `--partial`';
