@@ -40,6 +40,7 @@ async function command(
   const disarm = killSoon(run, planned ? sites.all : site);
   const request = { planned, confirmed: true, without: without.map(({ id }) => id) };
   let plan: TakeoverPlan | null = null;
+  let [stalledTries, lastBacklog] = [0, 0];
   for (let tries = 0; !site.some((one) => roleOf(one) === 'master'); tries++) {
     const asked = run.random.pick([...site]);
     const { node } = asked;
@@ -48,8 +49,13 @@ async function command(
     const result = node && (await sites.settle('the takeover', node.takeOver(request), isOver));
     // The line may be slower than the load.
     run.clients.isSending = tries < 1;
+    // A planned switch needs the whole log at both sites, so it may take as long as the difference shrinks.
+    const ends = sites.all.map((one) => one.node?.log.raft?.persistedIndex ?? 0);
+    const backlog = Math.max(...ends) - Math.min(...ends);
+    if (!planned || backlog === 0 || backlog >= lastBacklog) stalledTries++;
+    lastBacklog = backlog;
     if (result?.done === true) plan = result;
-    else if (tries > 40) throw new InvariantViolation('liveness', `the takeover fails: ${result?.reason}`);
+    else if (stalledTries > 40) throw new InvariantViolation('liveness', `the takeover fails: ${result?.reason}`);
     else await sites.pass(500);
   }
   disarm();
