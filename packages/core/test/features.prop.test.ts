@@ -20,6 +20,14 @@ const exchangeInFullQueue: Step[] = [
   send,
   { do: 'commit', sends: [send], settled: ack, stale: false, disturbed: null },
 ];
+const nackOfTopicInRefusedCommit: Step[] = [
+  { do: 'subscribe', to: '/topic/t.x', ...base, disturbed: null },
+  { ...send, to: '/topic/t.x' },
+  send,
+  send,
+  send,
+  { do: 'commit', sends: [send], settled: { ...ack, outcome: 'requeue' }, stale: false, disturbed: null },
+];
 
 t.test('random requests and changes of master have the results that a simple model predicts', async (t) => {
   const property = fc.property(firstPositions, steps, (firstPosition, all) => {
@@ -27,7 +35,13 @@ t.test('random requests and changes of master have the results that a simple mod
     for (const step of all) scenario.run(step);
     scenario.finish();
   });
-  const result = fc.check(property, { numRuns, examples: [[1, exchangeInFullQueue]] });
+  const result = fc.check(property, {
+    numRuns,
+    examples: [
+      [1, exchangeInFullQueue],
+      [1, nackOfTopicInRefusedCommit],
+    ],
+  });
   const why = result.errorInstance instanceof Error ? result.errorInstance.message : '';
   t.notOk(result.failed, `${why} ${fc.defaultReportMessage(result) ?? 'no counterexample'}`);
 });

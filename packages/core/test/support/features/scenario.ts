@@ -280,7 +280,8 @@ export class Scenario {
     this.#ask(by, { type: 'commit', session: sessionId(session), sends: bodies, settlements }, refusal);
     if (refusal !== null) {
       // Topic messages are settled even if the transaction is refused.
-      if (one !== undefined) one.held = one.held.filter((each) => each.copy !== null || !held.includes(each));
+      const ofTopics = held.filter(({ copy }) => copy === null);
+      if (one !== undefined) this.#endDeliveries(one, ofTopics, outcome);
       return this.#end(by, 'clean');
     }
     if (one !== undefined) this.#settled(one, held, outcome);
