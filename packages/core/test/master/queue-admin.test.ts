@@ -204,7 +204,7 @@ t.test('a search continues where it stopped, and browse returns the states of me
   t.equal(got.flatMap((effect) => (effect.type === 'deliver' ? [bodyOf(effect.message)] : []))[0], '1');
   const page = bench.broker.master!.queueAdmin!.browse('/queue/q', 0, 2);
   t.match(page, [
-    { position: first.positions[0], state: 'held', priority: 4, count: 0, redelivered: false },
+    { position: first.positions[0], state: 'held', count: 0, redelivered: false },
     { position: first.positions[1], state: 'ready' },
   ]);
   t.same(bench.broker.master!.queueAdmin!.browse('/queue/none', 0, 2), []);

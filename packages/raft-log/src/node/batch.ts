@@ -58,11 +58,10 @@ export interface ReadRequest {
   readonly to: number;
 }
 
+/** On a witness there is no received file: index, term and configuration are all there is to write. */
 export interface Installation {
   readonly index: number;
   readonly term: number;
-  /** On a witness: there is no received file; index, term and configuration are all there is to write. */
-  readonly shape: boolean;
   /** Must be stored in the snapshot; `configurationAt(index)` returns it from now on. */
   readonly configuration: ConfigurationAt;
 }

@@ -112,14 +112,14 @@ export class FollowerState {
   }
 
   /** Installs a snapshot from the leader of this term. A snapshot contains only committed entries. */
-  onSnapshot(index: number, term: number, configuration: ConfigurationAt | null, shape = false): void {
+  onSnapshot(index: number, term: number, configuration: ConfigurationAt | null): void {
     const { log, commitIndex } = this.#member;
     this.#checkCommitted(index, term, false);
     if (index > commitIndex) {
       if (log.termAt(index) !== term) {
         log.reset(index, term, configuration, commitIndex);
         this.#validatedIndex = index;
-        this.#install = { index, term, shape, configuration: log.configurations.current };
+        this.#install = { index, term, configuration: log.configurations.current };
       }
       this.#member.commitTo(index);
     }
@@ -133,7 +133,7 @@ export class FollowerState {
    */
   onShape({ index, shapeTerm, configuration }: SnapshotShape): void {
     const isInstallable = this.#member.hasNoState && configuration.index <= index;
-    if (isInstallable) this.onSnapshot(index, shapeTerm, configuration, true);
+    if (isInstallable) this.onSnapshot(index, shapeTerm, configuration);
   }
 
   /** Ends the abstention of a member that holds everything it needs. */

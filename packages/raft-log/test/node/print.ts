@@ -48,8 +48,8 @@ export function batchLines(id: string, batch: RaftBatch, commitBefore: number): 
   const print = (text: string): void => void lines.push(`${id}: ${text}`);
   for (const message of batch.sendNow) print(`send ${messageText(message)}`);
   if (batch.install !== null) {
-    const { index, term, shape, configuration } = batch.install;
-    print(`install ${place(index, term)} {${configurationText(configuration.configuration)}}${shape ? ' shape' : ''}`);
+    const { index, term, configuration } = batch.install;
+    print(`install ${place(index, term)} {${configurationText(configuration.configuration)}}`);
   }
   const hardState = batch.persist?.hardState;
   if (hardState) print(`write term ${hardState.term} vote ${hardState.votedFor ?? '-'} ${hardState.standing}`);

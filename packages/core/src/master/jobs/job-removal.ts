@@ -13,18 +13,12 @@ export class JobRemoval {
   readonly #context: MasterContext;
   readonly #queue: string;
   readonly #remaining: Set<number>;
-  #removed = 0;
 
   /** `jobs`: their positions; `all`: all jobs of the virtual host. Those of other hosts stay. */
   constructor(host: string, jobs: readonly number[] | 'all', context: MasterContext) {
     this.#context = context;
     this.#queue = inHost(host, jobQueue);
     this.#remaining = new Set(jobs === 'all' ? positionsOf(context.state, this.#queue) : jobs);
-  }
-
-  /** The number of jobs removed so far. */
-  get removed(): number {
-    return this.#removed;
   }
 
   /** Removes the next jobs. Returns true once none of them is left; otherwise call it again in a later turn. */
@@ -46,8 +40,8 @@ export class JobRemoval {
     const out = new ByteWriter(0);
     writeSettleHead(out);
     writeSettlementGroup(out, names.bytesOf(this.#queue), outcomeCode.discard, settling, 0, settling.length);
-    if (proposer.propose([out.view(0, out.length)]) !== null) this.#removed += settling.length;
-    else for (const job of settling) dispatcher.cancelSettlement(this.#queue, job);
+    if (proposer.propose([out.view(0, out.length)]) === null)
+      for (const job of settling) dispatcher.cancelSettlement(this.#queue, job);
     return false;
   }
 }

@@ -45,7 +45,6 @@ export interface ProposedAdminWork {
 /** A message in its queue, for display. */
 export interface BrowsedMessage extends MessageReference {
   readonly size: number;
-  readonly priority: number;
   /** Number of counted deliveries. */
   readonly count: number;
   readonly redelivered: boolean;
@@ -101,11 +100,11 @@ export class QueueAdmin {
     const found = this.#context.state.queues.get(queue);
     const messages: BrowsedMessage[] = [];
     for (let next = from; messages.length < max && found?.list.findFrom(next) === true;) {
-      const { position, deadLetter: stored, size, priority, count } = found.list;
+      const { position, deadLetter: stored, size, count } = found.list;
       const deadLetter = stored && { ...stored, originalDestination: withoutBroker(stored.originalDestination) };
       const redelivered = found.foundWasDelivered;
       const { state } = this.#context.dispatcher.findHolder(found.list);
-      messages.push({ position, destination: queue, deadLetter, size, priority, count, redelivered, state });
+      messages.push({ position, destination: queue, deadLetter, size, count, redelivered, state });
       next = position + 1;
     }
     return messages;

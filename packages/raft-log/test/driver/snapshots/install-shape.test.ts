@@ -24,7 +24,7 @@ t.test('a witness reports the installation of a shape until the shape is on disk
   });
   const snapshots = new Snapshots(context, {} as RaftNode);
   const configuration = { index: 0, configuration: configurationOf([]) };
-  const installed = snapshots.install({ index: 7, term: 1, configuration, shape: true }, null);
+  const installed = snapshots.install({ index: 7, term: 1, configuration }, null);
   await runCallbacks();
   t.same([snapshots.isInstallingShape, context.appliedIndex], [true, 0], 'the disk is still writing the shape');
   done();
