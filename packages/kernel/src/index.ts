@@ -39,6 +39,7 @@ export * from './names/reserved-names.ts';
 export * from './names/virtual-hosts.ts';
 export * from './names/written-names.ts';
 export * from './network.ts';
+export * from './partition-point.ts';
 export * from './quota.ts';
 export * from './random.ts';
 export * from './resumed-connection.ts';

@@ -1,17 +1,12 @@
-import { arrayOf, isCount, isFlag, isText, withFields } from '@lockstep/kernel';
+import { arrayOf, isCount, isFlag, isText, partitionPoint, withFields } from '@lockstep/kernel';
 import type { JsonCheck } from '@lockstep/kernel';
 
 /** Ascending ranges of whole numbers that do not overlap, as first and last number of each. */
 export type Ranges = readonly (readonly [first: number, last: number])[];
 
 export function isInRanges(ranges: Ranges, number: number): boolean {
-  let [low, high] = [0, ranges.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (ranges[middle]![1] < number) low = middle + 1;
-    else high = middle;
-  }
-  return (ranges[low]?.[0] ?? Infinity) <= number;
+  const index = partitionPoint(ranges, (range) => range[1] < number);
+  return (ranges[index]?.[0] ?? Infinity) <= number;
 }
 
 /**

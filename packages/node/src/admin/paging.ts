@@ -1,4 +1,4 @@
-import { hostOf, plainName, runInTurns, sortInSteps, withoutTemporarySecrets } from '@lockstep/kernel';
+import { hostOf, partitionPoint, plainName, runInTurns, sortInSteps, withoutTemporarySecrets } from '@lockstep/kernel';
 import type { Clock, Steps, Timer } from '@lockstep/kernel';
 
 /** Selects a part of a long list. */
@@ -109,12 +109,7 @@ export class PageMaker<Row extends object> {
   /** Cuts a page from the rows of `sortAll`. Its cursor carries `reading`. */
   pageAfter(after: SortPosition | null, limit: number, reading: string): Page<Row> {
     const rows = this.#sorted;
-    let from = 0;
-    for (let high = after === null ? 0 : rows.length; from < high;) {
-      const middle = (from + high) >>> 1;
-      if (this.#compare(rows[middle]!, after!) <= 0) from = middle + 1;
-      else high = middle;
-    }
+    const from = after === null ? 0 : partitionPoint(rows, (row) => this.#compare(row, after) <= 0);
     const next = from + limit < rows.length ? writeCursor(rows[from + limit - 1]!, reading) : null;
     return { items: rows.slice(from, from + limit).map(({ row }) => row), matched: this.#matched, next };
   }

@@ -1,3 +1,4 @@
+import { partitionPoint } from '@lockstep/kernel';
 import type { Steps } from '@lockstep/kernel';
 
 import type { Queue } from '../../state/queues/queue.ts';
@@ -51,20 +52,11 @@ function* countFromEach(streams: Iterable<Queue | null | undefined>, positions: 
       counts[i]! += count - before;
       before = count;
       if (!stream.list.findFrom(positions[i]!)) break;
-      i = indexAbove(positions, stream.list.position);
+      const found = stream.list.position;
+      i = partitionPoint(positions, (position) => position <= found);
     }
     yield cost;
   }
   for (let i = 1; i < counts.length; i++) counts[i]! += counts[i - 1]!;
   return counts;
-}
-
-function indexAbove(positions: readonly number[], position: number): number {
-  let [low, high] = [0, positions.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (positions[middle]! <= position) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

@@ -1,4 +1,4 @@
-import { isRetainedQueue, isTopic, retainedQueueName, topicOfRetained } from '@lockstep/kernel';
+import { isRetainedQueue, isTopic, partitionPoint, retainedQueueName, topicOfRetained } from '@lockstep/kernel';
 import type { Steps } from '@lockstep/kernel';
 
 import type { Declaration } from '../../model/declarations.ts';
@@ -206,13 +206,7 @@ export class StreamRecords {
   }
 
   #indexFrom(position: number): number {
-    let low = 0;
-    for (let high = this.#holes.length; low < high;) {
-      const middle = (low + high) >>> 1;
-      if (this.#holes[middle]!.position < position) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return partitionPoint(this.#holes, (hole) => hole.position < position);
   }
 }
 

@@ -1,3 +1,5 @@
+import { partitionPoint } from '@lockstep/kernel';
+
 /** A message that is older than its predecessors by more than this begins a range: it is imported, or a clock was set. */
 const lagSecondsMax = 60;
 
@@ -75,13 +77,7 @@ export class StreamTimes {
   }
 
   #rangeOf(position: number): number {
-    let [low, high] = [0, this.#positions.length - 1];
-    while (low < high) {
-      const middle = (low + high + 1) >>> 1;
-      if (this.#positions[middle]! <= position) low = middle;
-      else high = middle - 1;
-    }
-    return low;
+    return Math.max(0, partitionPoint(this.#positions, (first) => first <= position) - 1);
   }
 
   /** Joins ranges. If times go back and forth, it takes less precision to make room. */

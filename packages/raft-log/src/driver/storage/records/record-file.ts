@@ -1,3 +1,5 @@
+import { partitionPoint } from '@lockstep/kernel';
+
 import type { RecordDamage } from '../../storage-types.ts';
 import { unlessUnreadable } from '../files.ts';
 import type { RecordFault } from '../record.ts';
@@ -125,13 +127,6 @@ export class RecordFileIndex {
 
   /** Index of the last file that starts at or before this position; -1 when there is none. */
   #lastStartingAt(position: number): number {
-    let low = 0;
-    let high = this.#files.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.#files[middle]!.firstPosition <= position) low = middle + 1;
-      else high = middle;
-    }
-    return low - 1;
+    return partitionPoint(this.#files, (file) => file.firstPosition <= position) - 1;
   }
 }
