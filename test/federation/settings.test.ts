@@ -100,6 +100,26 @@ t.test('changed settings of links apply while the broker runs', async (t) => {
   t.same(atHub, ['1', '6']);
 });
 
+t.test('a removed only link with a filter stays forgotten when another link is added', async (t) => {
+  const exclude = ['/topic/private.>'];
+  const network = await Network.start([
+    { name: 'old' },
+    { name: 'new' },
+    { name: 'branch', links: [{ to: 'old', exclude }] },
+  ]);
+  t.teardown(async () => network.stop(!t.passing()));
+  for (const [i, to] of ['old', 'new', 'old'].entries()) {
+    if (i > 0) await network.relink('branch', [{ to, exclude }]);
+    const received = await consume(network.port(to), `/queue/q${i}`);
+    await send(network.port('branch'), `/queue/q${i}`, to);
+    await until(`the message to reach ${to}`, () => received.length === 1);
+    await until('its receipt', async () => (await network.links('branch'))[0]?.bound === 0);
+    t.match(await network.links('branch'), { length: 1, 0: { name: to } });
+    await network.relink('branch', []);
+    await until('the link to be gone', async () => (await network.links('branch')).length === 0);
+  }
+});
+
 t.test('messages of a static queue pass after SIGKILL, a transfer of mastership and a restart', async (t) => {
   const network = await Network.start([
     { name: 'hub' },

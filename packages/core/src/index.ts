@@ -160,7 +160,7 @@ export type { InterestChange, LinkCommand, TopicBinding } from './links/link-com
 export { LinkFilter, passAll } from './links/link-filter.ts';
 export type { LinkFilterOptions } from './links/link-filter.ts';
 export { LinkRoutes } from './links/link-routes.ts';
-export type { LinkExit } from './links/link-routes.ts';
+export type { LinkExit, LinkRoute } from './links/link-routes.ts';
 export { BoundSeries } from './links/bound-series.ts';
 export type { ReleasedMessages } from './links/bound-series.ts';
 export type { Transfer } from './links/transfer-history.ts';

@@ -185,6 +185,8 @@ export interface LinkPort {
   readonly separatesHosts: boolean;
 
   bound(link: string): BoundSeries<BoundCopy> | null;
+  /** Whether an entry that opens the link's series, or binds messages to it, is proposed and not applied yet. */
+  isSeriesChanging(link: string): boolean;
   /** Returns the number up to which messages bound to the link were also sent by other links. */
   reroutedUpTo(link: string): number;
   /** Links with bound messages. */

@@ -58,6 +58,10 @@ export class LinkRoutes {
     return this.#routes;
   }
 
+  get own(): readonly LinkRoute[] {
+    return [...this.#routes.values()].filter(({ kind }) => kind === 'own');
+  }
+
   ofLink(name: string): LinkRoute | undefined {
     return this.#routes.get(routeKeyOf({ kind: 'own', name, host: '' }));
   }
@@ -74,7 +78,7 @@ export class LinkRoutes {
     this.#graphs.clear();
     this.#routes.set(routeKeyOf(route), route);
     if (!isGone) return true;
-    const reached = new Set([...this.#routes.values()].filter(({ kind, exits }) => kind === 'own' && exits.length > 0));
+    const reached = new Set(this.own.filter(({ exits }) => exits.length > 0));
     for (const { host, exits } of reached)
       for (const next of exits.map(({ peer }) => this.ofBroker(peer, host))) if (next !== undefined) reached.add(next);
     for (const [key, one] of this.#routes) if (!reached.has(one)) this.#routes.delete(key);

@@ -108,3 +108,8 @@ export type LinkAction<M> =
   | { readonly type: 'renewIncarnation'; readonly known: number }
   /** An entry for the log. It can be lost when the mastership ends, and then the connection ends too. */
   | { readonly type: 'propose'; readonly command: LinkCommand<M> };
+
+/** Whether the id in a hello is that of a bridge to another product. Only its own link leads to such a broker. */
+export function isOtherProduct(broker: string): boolean {
+  return broker.includes(':');
+}

@@ -2,6 +2,7 @@ import { compareSeries } from '@lockstep/core';
 import type { BoundSeries, LinkedBroker, RefusedNumber, SeriesId, SeriesProgress } from '@lockstep/core';
 import { assert } from '@lockstep/kernel';
 
+import { isOtherProduct } from './messages.ts';
 import type { LinkAction } from './messages.ts';
 import { LinkCredit } from './link-credit.ts';
 import type { LinkFault } from './link-fault.ts';
@@ -171,8 +172,8 @@ export class OutgoingMessages<M> {
   handleEnded(progress: SeriesProgress, out: LinkAction<M>[]): LinkFault | null {
     const series = this.#store.bound();
     if (series === null || this.#phase !== 'ending') return null;
-    // A bridge keeps no record of a series. Only its id has a colon.
-    const hasRecord = !this.#peer!.broker.includes(':');
+    // A bridge keeps no record of a series.
+    const hasRecord = !isOtherProduct(this.#peer!.broker);
     if (hasRecord && this.#hasSameEnds(series, this.#peer!) && progress.id.incarnation === series.id.incarnation) {
       const fault = findOldCopy(series, progress);
       if (fault !== null) return fault;

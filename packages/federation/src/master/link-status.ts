@@ -1,11 +1,12 @@
-import { idInHost, isHostedId, seriesWithoutHost } from '@lockstep/core';
-import type { ForwardedMessage, LinkedBroker, LinkPort, SeriesId } from '@lockstep/core';
+import { idInHost, isHostedId, seriesInHost, seriesWithoutHost } from '@lockstep/core';
+import type { ForwardedMessage, LinkedBroker, LinkPort, LinkRoute, SeriesId } from '@lockstep/core';
 import { bareName, defaultHost, hostMarkOf, hostOf, isForwardQueue } from '@lockstep/kernel';
 
 import { isTaking } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
 import type { LinkDetails, LinkStore } from '../link/link-types.ts';
 import type { Link } from '../link/link.ts';
+import { isOtherProduct } from '../link/messages.ts';
 import type { LinkRefusal, RemoteCapacity } from './broker-links.ts';
 
 /** Part of the names of links that other brokers open: `<broker id>/<its name for the link>`. */
@@ -30,25 +31,47 @@ export function linkOfReceived(port: LinkPort, id: SeriesId, isKnown: (link: str
   return isKnown(hosted) || port.bound(hosted) !== null ? hosted : incomingLinkName(seriesWithoutHost(id));
 }
 
-/** Whether the broker is another product. Only its own link leads to it. */
-function isOtherProduct(broker: string): boolean {
-  return broker.includes(':');
+/** The series that arrive over links that other brokers open. */
+function incomingSeries(port: LinkPort): readonly SeriesId[] {
+  return [...port.receivedSeries()]
+    .filter(({ id, ended }) => !ended && !isIncomingLink(id.link) && !isOtherProduct(id.broker))
+    .map(({ id }) => id);
 }
 
-/** Whether the link can be a way around a filter. The only link of a broker cannot, nor one to another product. */
-export function affectsFilters(port: LinkPort, link: string): boolean {
-  const { routes } = port.forwards;
-  const route = routes.ofLink(link);
-  if (route === undefined || !routes.hasFilters(route.host)) return false;
-  const { peer } = route.exits[0]!;
+/** Whether the link can be a way around a filter. The only link of a virtual host cannot, nor one to another product. */
+function canBeDetour(port: LinkPort, { name, host, exits }: LinkRoute): boolean {
+  const { peer } = exits[0]!;
   if (isOtherProduct(peer)) return false;
-  const hasOtherExit = [...routes.all.values()].some(({ kind, name }) => kind === 'own' && name !== link);
-  return hasOtherExit || [...port.receivedSeries()].some(({ id, ended }) => !ended && id.broker !== peer);
+  return (
+    port.forwards.routes.own.some((other) => other.host === host && other.name !== name) ||
+    incomingSeries(port).some((id) => id.broker !== peer && seriesInHost(seriesWithoutHost(id), host).link === id.link)
+  );
+}
+
+/** Whether the link can be a way around a filter that this broker knows. */
+export function affectsFilters(port: LinkPort, link: string): boolean {
+  const route = port.forwards.routes.ofLink(link);
+  return route !== undefined && port.forwards.routes.hasFilters(route.host) && canBeDetour(port, route);
+}
+
+/**
+ * Whether the release of a removed link could cost or repeat a message if the link returns. Without its route, the
+ * filter of a later link would drop what waits for it, and what its own filter stops would fill the forward queues.
+ */
+export function isStillNeeded(port: LinkPort, route: LinkRoute): boolean {
+  if (canBeDetour(port, route) || (port.bound(route.name)?.size ?? 0) > 0 || port.isSeriesChanging(route.name))
+    return true;
+  const isBehind = (broker: string, host: string): boolean =>
+    port.forwards.routes.allLinksTo(broker, host).includes(route.name);
+  return (
+    port.forwards.queues().some(({ broker, host }) => isBehind(broker, host)) ||
+    [...port.interests()].some(({ broker, destination, durable }) => durable && isBehind(broker, hostOf(destination)))
+  );
 }
 
 /**
  * Links that have not been opened in this mastership: those of other brokers that have not connected, and removed ones
- * that have messages or affect filters. `sinceMs`: when the mastership began.
+ * that have messages, or a route among filters. `sinceMs`: when the mastership began.
  */
 export function absentLinks(
   port: LinkPort,
@@ -57,11 +80,8 @@ export function absentLinks(
 ): readonly LinkDetails[] {
   const names = new Set<string>();
   for (const name of port.boundLinks()) if (isIncomingLink(name) || (port.bound(name)?.size ?? 0) > 0) names.add(name);
-  for (const { kind, name } of port.forwards.routes.all.values())
-    if (kind === 'own' && affectsFilters(port, name)) names.add(name);
-  for (const { id, ended } of port.receivedSeries())
-    // The other series came over this broker's own links, or over those to other products.
-    if (!ended && !isIncomingLink(id.link) && !isOtherProduct(id.broker)) names.add(linkOfReceived(port, id, isKnown));
+  for (const { name, host } of port.forwards.routes.own) if (port.forwards.routes.hasFilters(host)) names.add(name);
+  for (const id of incomingSeries(port)) names.add(linkOfReceived(port, id, isKnown));
   return [...names]
     .filter((name) => !isKnown(name))
     .map((name) => {

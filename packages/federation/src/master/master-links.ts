@@ -6,17 +6,8 @@ import type {
   RemoteBacklog,
   UnstoredMessage,
 } from '@lockstep/core';
-import {
-  allQueues,
-  assert,
-  defaultHost,
-  inHost,
-  isTemporary,
-  temporaryDestinationDemand,
-  unqualifiedQueueOf,
-} from '@lockstep/kernel';
+import { allQueues, assert, defaultHost, inHost, temporaryDestinationDemand } from '@lockstep/kernel';
 import type { Random } from '@lockstep/kernel';
-import { markWithheld } from '@lockstep/stomp-server/codec';
 
 import { isTopicDemand, NetworkDemand } from '../demand/network-demand.ts';
 import { fitsDemand } from '../demand/demand-room.ts';
@@ -31,6 +22,7 @@ import {
   absentLinks,
   affectsFilters,
   isIncomingLink,
+  isStillNeeded,
   linkOfReceived,
   linkRefusals,
   peerStore,
@@ -52,8 +44,11 @@ import { ForwardReader, retryMs } from './forward-reader.ts';
 import { sizeOf } from './unstored-buffer.ts';
 import { awayBacklogs, canReroute, purgeBacklog } from './backlogs.ts';
 import { WaitingProposals } from './waiting-proposals.ts';
+import { isAddressed, withinFilter } from './forwarded-messages.ts';
 
 const temporaryDemand = { credit: null, durable: false, selectors: null };
+/** Interval between the checks whether removed links are still needed. */
+const removedCheckMs = 1000;
 
 export interface MasterLinksOptions extends BrokerLinksOptions {
   /** This logical broker's id. */
@@ -82,11 +77,14 @@ export class MasterLinks {
   readonly #interests: InterestSynchronizer;
   readonly #forwards: ForwardReader;
   readonly #proposals: WaitingProposals;
+  /** Their end may not be applied yet. A link must not continue one: what it bound after that entry would be stuck. */
+  readonly #releasedSeries = new WeakSet<object>();
   readonly #startedMs: number;
   readonly #options: MasterLinksOptions;
   /** The dispatcher may have messages for links. */
   #isFlushDue = false;
   #isOutdated = false;
+  #nextRemovedCheckMs = 0;
 
   /**
    * Returns null until this broker's identity is committed and its own demand is complete: other brokers would take a
@@ -149,6 +147,7 @@ export class MasterLinks {
     this.#linkOptions.delete(name);
     this.#links.delete(name);
     this.#outboxes.delete(name);
+    this.#nextRemovedCheckMs = 0;
     this.#creditWatch.close(name);
     this.#announceStatics(options);
   }
@@ -177,7 +176,7 @@ export class MasterLinks {
       this.#port.handleDemandChange(message.formerClaims?.queues.map(([queue]) => queue) ?? []);
   }
 
-  /** Does all work that is due. */
+  /** Does all work that is due. A link of this broker that has not been added by then counts as removed. */
   processTurn(): void {
     this.#isFlushDue = false;
     this.#proposals.retry();
@@ -185,6 +184,7 @@ export class MasterLinks {
     for (const queue of this.#port.takeChangedCapacity()) this.#creditWatch.markRoom(queue);
     for (const name of [...this.#links.keys()]) this.#step(name, { type: 'tick' });
     this.#applyRemoteDemand();
+    if (this.#proposals.isEmpty) this.#releaseRemoved();
     this.#forwardTopics();
     if (this.#resumeQueues() || this.#creditWatch.isBehind) this.#isFlushDue = true;
     for (const [name, outbox] of [...this.#outboxes]) {
@@ -198,7 +198,7 @@ export class MasterLinks {
   get nextTurnInMs(): number {
     if (this.#isFlushDue || this.#demand.hasMoreChanges) return 0;
     if (!this.#proposals.isEmpty) return retryMs;
-    let nextMs = Math.min(this.#interests.nextMs, this.#forwards.nextMs);
+    let nextMs = Math.min(this.#interests.nextMs, this.#forwards.nextMs, this.#nextRemovedCheckMs);
     for (const link of this.#links.values()) nextMs = Math.min(nextMs, link.nextMs);
     return Math.max(0, nextMs - this.#port.now());
   }
@@ -273,6 +273,7 @@ export class MasterLinks {
     if (series !== null) {
       const { id, settled: received } = series;
       if (!this.#port.propose({ type: 'endSeries', series: id, received, refused: [], isDoubtful: true })) return false;
+      this.#releasedSeries.add(series);
     }
     // The link may return, and be the only way around a filter. So it counts until it is released again.
     if (isIncomingLink(link) ? series === null || !affectsFilters(this.#port, link) : !this.#links.has(link))
@@ -336,6 +337,14 @@ export class MasterLinks {
     this.#isFlushDue = true;
   }
 
+  #releaseRemoved(): void {
+    const port = this.#port;
+    if (port.now() < this.#nextRemovedCheckMs) return;
+    const removed = port.forwards.routes.own.filter(({ name }) => !isIncomingLink(name) && !this.#links.has(name));
+    for (const route of removed) if (!isStillNeeded(port, route)) this.release(route.name);
+    this.#nextRemovedCheckMs = removed.length === 0 ? Infinity : port.now() + removedCheckMs;
+  }
+
   #announceLinks(): void {
     for (const host of new Set([...this.#linkOptions.values()].map(({ filter }) => filter.host)))
       this.#demand.setLinks(host, this.#port.forwards.exitsIn(host));
@@ -366,7 +375,10 @@ export class MasterLinks {
   #storeFor(name: string): LinkStore<ForwardedMessage> {
     const port = this.#port;
     return {
-      bound: () => port.bound(name),
+      bound: () => {
+        const series = port.bound(name);
+        return series === null || this.#releasedSeries.has(series) ? null : series;
+      },
       received: (lane) => port.received(lane),
       isWanted: ({ destination }) => isAddressed(destination) || this.#router.isWanted(destination, name),
       ...peerStore(port, this.#links, name, (link) => this.#hostOf(link)),
@@ -411,7 +423,7 @@ export class MasterLinks {
       case 'propose': {
         const { command } = action;
         if (command.type === 'takeOver') {
-          const received = { ...command, message: this.#withinFilter(name, command.message) };
+          const received = { ...command, message: withinFilter(this.#linkOptions.get(name)!.filter, command.message) };
           this.#proposals.add(() => this.#port.receiveMessage(received));
         } else this.#proposals.add(() => this.#port.propose(command));
         break;
@@ -424,18 +436,11 @@ export class MasterLinks {
         break;
       case 'passOn': {
         // It must not overtake stored messages that the log has not accepted yet.
-        const message = this.#withinFilter(name, action.message);
+        const message = withinFilter(this.#linkOptions.get(name)!.filter, action.message);
         this.#proposals.add(() => this.#forwardTransient(message), message);
         break;
       }
     }
-  }
-
-  /** A message for `A::Q` reaches the subscribers of `Q` only if the link's filter passes `Q`. */
-  #withinFilter(link: string, message: ForwardedMessage): ForwardedMessage {
-    const queue = message.destination.includes('::') ? unqualifiedQueueOf(message.destination) : null;
-    if (queue === null || this.#linkOptions.get(link)!.filter.passes(queue)) return message;
-    return { ...message, headerBlock: markWithheld(message.headerBlock) };
   }
 
   /** False: the log accepts nothing now, and nothing has happened. */
@@ -479,12 +484,4 @@ export class MasterLinks {
     this.#connections.close(name, reason);
     this.#step(name, { type: 'disconnected', reason, refused: unreadable });
   }
-}
-
-/**
- * Whether each message names the brokers that it is for: those with demand for the topic, or the one where the owner of
- * a temporary destination is connected.
- */
-function isAddressed(destination: string): boolean {
-  return isTopicDemand(destination) || isTemporary(destination);
 }

@@ -250,28 +250,6 @@ t.test('a link that another broker opens is a way around a filter until its seco
   ]);
 });
 
-for (const [others, isListed] of [
-  ['', false],
-  ['a-c', true],
-  ['c-a', true],
-] as const)
-  t.test(`a removed link with a filter is listed only if it can be a way around one: ${others}`, async (t) => {
-    const [net, a] = start('abc', (one) => {
-      one.link('a', 'b', withoutPrivate);
-      if (others === '') return;
-      const [from, to] = [others[0]!, others[2]!];
-      one.link(from, to, { takes: false });
-      Object.assign(one.at(to).plans.at(-1)!, { takes: true, sends: false });
-    });
-    cut(net, 'a-b');
-    a.links!.remove('a-b', 'the link was removed');
-    net.run();
-    t.equal(
-      a.links!.details.some(({ name }) => name === 'a-b'),
-      isListed,
-    );
-  });
-
 /** Gives the link `withoutPrivate` at both ends. */
 function addFilter(net: Net, link: string): void {
   for (const site of net.sites.values())

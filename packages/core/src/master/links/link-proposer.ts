@@ -29,6 +29,8 @@ function withoutPath(change: InterestChange): InterestChange {
 export class LinkProposer {
   readonly #ports: MasterPorts;
   readonly #proposed = new WeakMap<BoundSeries<BoundCopy>, SeriesProposals>();
+  /** The position of the last entry that opens a series or binds messages, by link. */
+  readonly #lastChanges = new Map<string, number>();
 
   constructor(ports: MasterPorts) {
     this.#ports = ports;
@@ -36,6 +38,16 @@ export class LinkProposer {
 
   /** False: the log accepts nothing now. */
   propose(entry: LinkEntry): boolean {
+    if (!this.#propose(entry)) return false;
+    if ('link' in entry) this.#lastChanges.set(entry.link, this.#ports.proposer.position);
+    return true;
+  }
+
+  isSeriesChanging(link: string): boolean {
+    return (this.#lastChanges.get(link) ?? 0) > this.#ports.state.applied;
+  }
+
+  #propose(entry: LinkEntry): boolean {
     if ('messages' in entry) return this.#proposeNoted(entry, entry.link);
     if (entry.type === 'endSeries' && !hasFeature(this.#ports.options, 'doubtfulTransfers'))
       return this.#proposeNoted({ ...entry, isDoubtful: false }, entry.series.link);

@@ -85,7 +85,7 @@ export class MasterForwardPort implements ForwardPort {
 
   exitsIn(host: string): readonly LinkExit[] | null {
     if (!this.#context.state.links.hasAllLinks(this.routes)) return null;
-    return [...this.routes.all.values()].flatMap((one) => (one.kind === 'own' && one.host === host ? one.exits : []));
+    return this.routes.own.flatMap((one) => (one.host === host ? one.exits : []));
   }
 
   bind(link: string, messages: readonly TopicBinding[]): boolean {

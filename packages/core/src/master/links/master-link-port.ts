@@ -145,6 +145,10 @@ export class MasterLinkPort implements LinkPort {
     return this.#state.links.bound.get(link)?.series ?? null;
   }
 
+  isSeriesChanging(link: string): boolean {
+    return this.#proposer.isSeriesChanging(link);
+  }
+
   reroutedUpTo(link: string): number {
     return this.#state.links.bound.get(link)?.reroutedUpTo ?? 0;
   }
