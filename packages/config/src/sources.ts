@@ -1,3 +1,5 @@
+import { isObject } from '@lockstep/kernel';
+
 import { parseUserList } from './user-list.ts';
 import { ConfigError } from './config-error.ts';
 import type { ConfigPath, ConfigProblem } from './config-error.ts';
@@ -130,7 +132,7 @@ function setIn(values: Record<string, unknown>, path: ConfigPath, value: unknown
   for (const step of path.slice(0, -1)) {
     const below = at[step];
     // A value that should be a map is replaced, so that the flag can be set.
-    if (typeof below !== 'object' || below === null || Array.isArray(below)) at[step] = {};
+    if (!isObject(below)) at[step] = {};
     at = at[step] as Record<string, unknown>;
   }
   at[path[path.length - 1] as string] = value;

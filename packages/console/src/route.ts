@@ -1,6 +1,6 @@
 import { signal } from '@preact/signals';
 import type { ReadonlySignal } from '@preact/signals';
-import { bareName, prefixOf } from '@lockstep/kernel';
+import { bareName, decodeEscapes, prefixOf } from '@lockstep/kernel';
 
 /**
  * The current page. It is in the URL after `#`, so that the console works under any path and the node serves a single
@@ -19,15 +19,7 @@ export interface Route {
 export function parseRoute(text: string): Route {
   const [path = '', query = ''] = text.replace(/^#/, '').split('?', 2);
   const [, page = '', ...rest] = path.split('/');
-  return { page, name: decoded(rest.join('/')), query: Object.fromEntries(new URLSearchParams(query)) };
-}
-
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
+  return { page, name: decodeEscapes(rest.join('/')), query: Object.fromEntries(new URLSearchParams(query)) };
 }
 
 const current = signal<Route>(parseRoute(''));

@@ -21,6 +21,7 @@ export * from './names/exchange-names.ts';
 export {
   activeMqDeadLetterPrefix,
   declaredQueueAddress,
+  decodeEscapes,
   escapeSubscriptionName,
   fromActiveMqName,
   fromRabbitAddress,

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 
-import { escapeControls } from '@lockstep/kernel';
+import { escapeControls, isObject } from '@lockstep/kernel';
 
 import { documentKeys } from '../settings-document.ts';
 import type { SettingsDocument } from '../settings-document.ts';
@@ -81,17 +81,13 @@ function indexEntries(
   return index;
 }
 
-function isMap(value: unknown): value is SettingsEntry {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
 function describe(old: unknown, fresh: unknown): string {
-  if (fresh === undefined) return old === undefined || isMap(old) ? '' : `${formatValue(old)} → none`;
-  if (!isMap(fresh)) return old === undefined ? formatValue(fresh) : `${formatValue(old)} → ${formatValue(fresh)}`;
-  const earlier = isMap(old) ? old : {};
+  if (fresh === undefined) return old === undefined || isObject(old) ? '' : `${formatValue(old)} → none`;
+  if (!isObject(fresh)) return old === undefined ? formatValue(fresh) : `${formatValue(old)} → ${formatValue(fresh)}`;
+  const earlier = isObject(old) ? old : {};
   const keys = Object.keys({ ...earlier, ...fresh }).filter((key) => !isDeepStrictEqual(earlier[key], fresh[key]));
   const describeKey = (key: string): string => {
-    if (key === 'password' && !isMap(fresh[key])) return fresh[key] === undefined ? 'no password' : 'new password';
+    if (key === 'password' && !isObject(fresh[key])) return fresh[key] === undefined ? 'no password' : 'new password';
     if (fresh[key] === undefined) return `${key} ${formatValue(earlier[key])} → none`;
     return `${key} ${earlier[key] === undefined ? '' : `${formatValue(earlier[key])} → `}${formatValue(fresh[key])}`;
   };
@@ -101,7 +97,7 @@ function describe(old: unknown, fresh: unknown): string {
 /** Formats a value of a document like YAML in one line, without quotes. */
 export function formatValue(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(formatValue).join(', ')}]`;
-  if (!isMap(value)) return String(value);
+  if (!isObject(value)) return String(value);
   const pairs = Object.entries(value).map(([key, inner]) => `${key}: ${formatValue(inner)}`);
   return `{ ${pairs.join(', ')} }`;
 }

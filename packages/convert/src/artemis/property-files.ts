@@ -1,4 +1,6 @@
 // The places besides `broker.xml` from which Artemis takes its configuration ("broker properties" in its manual).
+import { isObject } from '@lockstep/kernel';
+
 import { readProperties, splitList } from '../activemq/logins.ts';
 import type { Property, Sources } from '../activemq/logins.ts';
 import { lastPartOf, refuse } from '../input-files.ts';
@@ -19,7 +21,7 @@ export interface BrokerProperties {
 
 /** Artemis joins the keys of nested objects with dots, and quotes those that have one. */
 function flatten(value: unknown, key: string, file: InputFile, depth: number): readonly Property[] {
-  if (typeof value !== 'object' || value === null || Array.isArray(value) || depth === DEPTH_MAX)
+  if (!isObject(value) || depth === DEPTH_MAX)
     return [
       {
         place: file.name,

@@ -1,5 +1,5 @@
 import { hasWildcard } from '@lockstep/core';
-import { queueNamed } from '@lockstep/kernel';
+import { isObject, queueNamed } from '@lockstep/kernel';
 
 import { refuse } from '../input-files.ts';
 import type { InputFile } from '../input-files.ts';
@@ -25,7 +25,7 @@ export type DefinitionFields = Readonly<Record<string, unknown>>;
 
 /** Returns no fields for other values than maps. RabbitMQ writes an empty map as `[]`. */
 export function fieldsOf(value: unknown): DefinitionFields {
-  return typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as DefinitionFields) : {};
+  return isObject(value) ? value : {};
 }
 
 export function textOf(value: unknown): string {

@@ -49,7 +49,7 @@ export function routingKeyOf(destination: string): string {
 }
 
 /** Returns the text unchanged if its escaped bytes are not UTF-8. */
-function decodeEscapes(text: string): string {
+export function decodeEscapes(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {

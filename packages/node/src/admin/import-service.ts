@@ -1,5 +1,5 @@
 import { featureLevels, isReconciliationOrder, readMessage } from '@lockstep/core';
-import { hasHostMark, hostOf } from '@lockstep/kernel';
+import { hasHostMark, hostOf, parseJsonOrNull } from '@lockstep/kernel';
 import type { ImportedMessage, MessageImport, ReconciliationOrder, Replica } from '@lockstep/core';
 import type { Clock, Timer } from '@lockstep/kernel';
 import type { ReplicatedLog } from '@lockstep/raft-log';
@@ -181,12 +181,7 @@ export class ImportService {
     const { level, clusterId } = this.#ports;
     if (level() < featureLevels.reconciliations)
       return `a reconciliation needs feature level ${featureLevels.reconciliations}: upgrade and start all members first`;
-    let order: unknown = null;
-    try {
-      order = JSON.parse(text);
-    } catch {
-      // Reported below.
-    }
+    const order = parseJsonOrNull(text);
     if (!isReconciliationOrder(order)) return '`reconciliation` is not as `lockstep reconcile` writes it';
     return order.clusterId === clusterId() ? order : 'the logs were compared with another cluster';
   }

@@ -18,9 +18,11 @@ import {
   hasBareName,
   isNamedDestination,
   isNamedQueue,
-  isReadableLength,
   isNamedTopic,
+  isReadableLength,
+  isText,
   isTopicBacklog,
+  parseJsonOrNull,
   readableNameBytesMax,
 } from '@lockstep/kernel';
 
@@ -372,12 +374,7 @@ export class ExportFileReader {
   }
 
   #parse(text: string): Fields {
-    let value: unknown;
-    try {
-      value = JSON.parse(text);
-    } catch {
-      // Reported below.
-    }
+    const value = parseJsonOrNull(text);
     if (typeof value === 'object' && value !== null) return value as Fields;
     return this.#fail('it is not a JSON object');
   }
@@ -412,10 +409,6 @@ function exportAttributes(attributes: MessageAttributes): Partial<MessageAttribu
   const names = Object.keys(noAttributes) as (keyof MessageAttributes)[];
   const changedNames = names.filter((name) => attributes[name] !== noAttributes[name]);
   return Object.fromEntries(changedNames.map((name) => [name, attributes[name]]));
-}
-
-function isText(value: unknown): boolean {
-  return typeof value === 'string';
 }
 
 const validators: Readonly<Record<keyof MessageAttributes, (value: unknown) => boolean>> = {

@@ -1,6 +1,6 @@
 import { isComposite } from '@lockstep/core';
 import type { Declaration } from '@lockstep/core';
-import { hasBareName, isDurableQueue, isNamedQueue } from '@lockstep/kernel';
+import { hasBareName, isCount, isDurableQueue, isNamedQueue } from '@lockstep/kernel';
 import { toPlainFields } from './export-hosts.ts';
 
 export type ExportedStream = Declaration<'stream'>;
@@ -17,9 +17,8 @@ export function parseStream({
   isByPolicy,
   hasTopicLimits,
 }: Readonly<Record<string, unknown>>): ExportedStream | null {
-  const isLimit = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
   if (typeof queue !== 'string' || !(isNamedQueue(queue) || isDurableQueue(queue)) || !hasBareName(queue)) return null;
-  if (isComposite(queue) || !isLimit(ageMs) || !isLimit(bytesMax) || typeof isByPolicy !== 'boolean') return null;
+  if (isComposite(queue) || !isCount(ageMs) || !isCount(bytesMax) || typeof isByPolicy !== 'boolean') return null;
   return {
     kind: 'stream',
     queue,

@@ -1,5 +1,6 @@
 import { Buffer } from 'node:buffer';
 import { Packr } from 'msgpackr';
+import { isCount } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import type { AppendReply, AppendRequest, RaftMessage } from '../../node/messages.ts';
 import type { ConfigurationAt, Entry } from '../../node/index.ts';
@@ -57,7 +58,6 @@ function optional<Value>({ write, read }: Field<Value>, absent: Value): Field<Va
   };
 }
 
-const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && (value as number) >= 0;
 const isText = (value: unknown): boolean => typeof value === 'string' && value.length <= 255;
 const oneOf = <Value>(...values: Value[]): Field<Value> => checked((value) => values.includes(value as Value));
 const noBytes: Uint8Array = new Uint8Array(0);
