@@ -129,13 +129,27 @@ t.test('a message keeps its own headers, names its sender, and has a private dup
 t.test('a client without a login can repeat its message, and suppresses none with another body', async (t) => {
   const { bench } = await start();
   const [one, other] = [await bench.connected(), await bench.connected()];
-  const frame = 'SEND\ndestination:/queue/a\nduplicate-id:1';
+  const frame = 'SEND\ndestination:/queue/a\nduplicate-id:5f0c9a17e3b2d846';
   await answerTo(bench, one, frame, 'tea');
   await answerTo(bench, other, frame, 'tea');
   await answerTo(bench, other, frame, 'coffee');
   const [first, repeated, different] = sendsOf(bench).map(({ message }) => message.attributes!.duplicateId);
   t.equal(repeated, first);
   t.not(different, first);
+});
+
+t.test('without a login, a duplicate id that others may choose too is refused', async (t) => {
+  const send = 'SEND\ndestination:/queue/a\n';
+  for (const header of ['duplicate-id:1', '_AMQ_DUPL_ID:1', `duplicate-id:${'1'.repeat(15)}`]) {
+    const { bench } = await start();
+    const answer = await answerTo(bench, await bench.connected(), `${send}reply-to:/temp-queue/r\n${header}`);
+    t.match(answer, /^ERROR[^]*at least 16 characters[^]*randomUUID/, header);
+    t.notOk(bench.broker.requests.some(({ type }) => type !== 'endSession'));
+  }
+  const { bench, state } = await start();
+  t.match(await answerTo(bench, await bench.connected(), `${send}priority:5`), /^RECEIPT/, 'no id');
+  state.restriction = null;
+  t.match(await answerTo(bench, await bench.connected(), `${send}duplicate-id:1`), /^RECEIPT/, 'not restricted');
 });
 
 t.test('the limits count for all connections of a user', async (t) => {

@@ -7,6 +7,7 @@ import { HeaderSearch } from '../../codec/index.ts';
 import type { Effect, Message } from '@lockstep/core';
 import type { Frame, FrameWriter, StompVersion } from '../../codec/index.ts';
 import type { SendHeaders } from '../../headers/send-headers.ts';
+import type { FrameError } from '../frame-error.ts';
 
 /*
  * A client that sends a received message on with all its headers copies the sender's `duplicate-id`. That SEND is a new
@@ -19,6 +20,8 @@ import type { SendHeaders } from '../../headers/send-headers.ts';
 const SEPARATOR = '\0';
 /** The end of a session id has its random stamp and its number. The node's name before them may be long. */
 const SESSION_CHARACTERS_MAX = 32;
+/** 64 random bits in hexadecimal, as in the shortest ids of Lockstep's client. A counter or `Date.now()` is shorter. */
+const ANONYMOUS_KEY_CHARACTERS_MIN = 16;
 const ID_NAMES = ['duplicate-id', '_AMQ_DUPL_ID'];
 const ID_HEADERS = ID_NAMES.map((name) => new HeaderSearch(name));
 
@@ -71,9 +74,18 @@ function isBeyondAscii(octet: number): boolean {
   return octet > 0x7f;
 }
 
+/** Nothing but the id tells the repetition of a restricted client without a login from the same message of another. */
+export function refuseAnonymousDuplicateKey(key: string): FrameError | null {
+  if (key === '' || key.length >= ANONYMOUS_KEY_CHARACTERS_MIN) return null;
+  return {
+    message: `SEND: without a login, a duplicate-id needs at least ${ANONYMOUS_KEY_CHARACTERS_MIN} characters`,
+    hint: 'Another client could choose the same id. Use a random one, such as crypto.randomUUID(), or leave the header out.',
+  };
+}
+
 /**
- * A key that no other user's SEND has. Nothing identifies a client without a login after it has reconnected, so its key
- * includes the body. Unlike a checksum, the hash lets nobody make up another body with the same key.
+ * A key that no other user's SEND has. Without a login it includes the body, because a reader of one id can often guess
+ * the sender's next one. Unlike a checksum, the hash lets nobody make up another body with the same key.
  */
 export function privateDuplicateKey(key: string, user: string | null, body: Uint8Array): string {
   const owner = user ?? SEPARATOR + createHash('sha256').update(body).digest().toString('base64', 0, 18);

@@ -24,7 +24,7 @@ import { jobsDeletedBy, refuseJobCommand } from '../jobs/job-command.ts';
 import { completeNamedSchedule } from '../jobs/named-schedule.ts';
 import { envelopeOfSend } from '../deliveries/message-frame.ts';
 import { toQualifiedTargets } from '../names/qualified-names.ts';
-import { privateDuplicateKey } from './duplicate-id.ts';
+import { privateDuplicateKey, refuseAnonymousDuplicateKey } from './duplicate-id.ts';
 import { planDeclarations, planSend } from './send-plan.ts';
 import { unresolvedTemporaryNames } from '../names/temporary-destinations.ts';
 import { Transaction } from '../transactions/transaction.ts';
@@ -217,6 +217,10 @@ export class SendHandler {
     if (attributes !== null && 'message' in attributes) return attributes;
     let headerBlock = stripHeaders(frame, attributes === null ? NOT_STORED : NOT_STORED_WITH_ATTRIBUTES);
     const { access } = this.#context;
+    if (this.#context.restricted !== null && access.user === null) {
+      const fault = refuseAnonymousDuplicateKey(attributes?.duplicateId ?? '');
+      if (fault !== null) return fault;
+    }
     const sender = frame.findOtherValue('user-id', (name) => access.maySendAs(name));
     if (sender !== undefined) {
       const renamed = this.#context.restricted === null ? withOriginalSender(headerBlock, frame, sender) : null;
