@@ -67,13 +67,14 @@ const applied = await lockstep(
 if (applied.code !== 0 || applied.stderr !== '')
   throw new Error(`the settings must apply without a warning: ${applied.stderr}`);
 
-for (const service of ['orders', 'notifier']) {
+const [orders] = ['orders', 'notifier'].map((service) => {
   writeFileSync(join(folder, `${service}.mjs`), guide.next(`login: '${service}'`));
   const env = { ...freshEnvironment(), BROKER: tcpUri, PASSCODE: 'secret' };
   const args = ['-u', 'NODE_OPTIONS', 'node', `${service}.mjs`];
   const child = spawn('env', args, { cwd: folder, env, stdio: ['ignore', 'ignore', 'inherit'] });
   t.teardown(() => void child.kill('SIGKILL'));
-}
+  return child;
+});
 
 const user = 'user_2abc';
 const script = guide.next("from '/client.js'");
@@ -145,4 +146,32 @@ t.test('the page goes on after its node is killed', async (t) => {
   );
   await shows("['Ordered tea.', 'tea is on its way.'].every((text) => document.body.textContent.includes(text))");
   t.notMatch(await page.evaluate('document.body.textContent'), /milk|x is/);
+});
+
+t.test('a page gets many replies at once, and one of the largest size, also if they must wait', async (t) => {
+  orders!.kill('SIGKILL');
+  await once(orders!, 'exit');
+  await using service = await connect(tcpUri, { login: 'orders', passcode: 'secret' });
+  await service.respond('/queue/commands', (command) => 'x'.repeat(Number(command.text())));
+  const sizes = [...Array<number>(30).fill(100_000), ...Array<number>(150).fill(10), 16 * 1024 * 1024];
+  const seen = await page.evaluate(`import('/client.js').then(async ({ connect }) => {
+    const client = await connect('ws://127.0.0.1:${slave.wsPort}', { passcode: '${await tokenOf(user)}' });
+    const ask = async (size) => (await client.request('/queue/commands', String(size), { timeoutMs: 300000 })).text().length;
+    return Promise.all(${JSON.stringify(sizes)}.map(ask)).finally(() => client.close());
+  })`);
+  t.same(seen, sizes);
+
+  // Loopback takes the replies at once. An unacknowledged one keeps the others in the queue, as a slow network does.
+  await using slow = await connect(cluster.uriOf(slave), { passcode: await tokenOf('slow') });
+  const replies = await slow.subscribe('/temp-queue/r', { prefetch: 1 });
+  const headers = { 'reply-to': '/temp-queue/r' };
+  await Promise.all([...sizes, 0].map((size) => slow.send('/queue/commands', String(size), { headers })));
+  await slow.request('/queue/commands', '0', { timeoutMs: 300_000 });
+  const received = [];
+  for await (const reply of replies) {
+    await reply.ack();
+    if (reply.text() === '') break;
+    received.push(reply.text().length);
+  }
+  t.same(received, sizes);
 });
