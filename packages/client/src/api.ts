@@ -325,7 +325,7 @@ export interface JobHandle<Result = unknown> {
   watch(options?: { readonly signal?: AbortSignal }): AsyncGenerator<JobStatus<Result>, void>;
   /**
    * Waits until the job is done. Rejects with a `HandlerError` if it has failed for good, or with one whose `code` is
-   * `unknown`. `signal` ends only the wait.
+   * `unknown`. `signal` ends only the wait. Give one: a job that the broker removes, as at its expiry, records no end.
    */
   result(options?: { readonly signal?: AbortSignal }): Promise<Result>;
   /**
