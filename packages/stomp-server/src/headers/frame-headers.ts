@@ -132,7 +132,10 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
       ['content-length', 'Length of the body. For clients of 1.0 and 1.1 only if the SEND had it.'],
       ['redelivered', '`true` if a client may have received the message before.'],
       ['delivery-count', 'Number of deliveries, including this one.'],
-      ['lockstep-last-delivery', 'With `lockstep-worker`: `true` if `delivery-count` has reached its limit.'],
+      [
+        'lockstep-last-delivery',
+        'With `lockstep-worker`: `true` if `delivery-count` has reached its limit. Never for dead letters, streams and plain topic subscriptions.',
+      ],
       ['timestamp', "When the broker received the message, in milliseconds since 1970, or the sender's own timestamp."],
       ['persistent', '`true` if the message is on disk and was not sent with `persistent:false`.'],
       ['priority', '0 to 9.'],
