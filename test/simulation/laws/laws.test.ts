@@ -19,7 +19,16 @@ t.test('every law holds for every seed', async (t) => {
   // In run 1, a list of topics has a pattern that passes the entry for advisories.
   // In run 169368132, a SEND waits behind a browser of `A::A` and its UNSUBSCRIBE, which is answered at once.
   // In run 271425216, the consumer is still awaited after the last step, which no replay does.
-  for (const seed of [559, 4, 259, 169_368_132, 271_425_216, ...Array.from({ length: count }, (_, i) => i + 1)]) {
+  for (const seed of [
+    559,
+    4,
+    259,
+    169_368_132,
+    271_425_216,
+    786_162_047,
+    786_162_204,
+    ...Array.from({ length: count }, (_, i) => i + 1),
+  ]) {
     const [finding] = (await runLawSeed({ seed })).findings;
     t.equal(finding && (await explainFinding(seed, finding)), undefined, `pnpm simulate --laws --seed ${seed}`);
     // Shrinking takes time.

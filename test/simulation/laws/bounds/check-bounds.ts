@@ -94,7 +94,8 @@ class BoundsTrial {
     for (let rounds = 4; this.#round < last && this.#scene.nowMs < habitsMs; rounds = Math.min(400, 3 * rounds)) {
       // A disk that fills within a second is the subject of other tests.
       const bytes = habit.frames.reduce(
-        (sum, { headers, padding = 0 }) => sum + padding + JSON.stringify(headers).length,
+        (sum, { headers, padding = 0 }) =>
+          sum + (padding + JSON.stringify(headers).length) * (1 + (Number(headers['AMQ_SCHEDULED_REPEAT']) || 0)),
         0,
       );
       const paced = Math.ceil(this.#plan.machine.diskBytes / 12 / bytes);

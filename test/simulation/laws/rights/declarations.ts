@@ -7,6 +7,9 @@ import { policyOf } from './reference.ts';
 import type { Permission } from './reference.ts';
 import { isSameSite } from './routes.ts';
 
+/** `sentIn`: the step of a frame that has waited. It keeps the permissions with which the broker has accepted it. */
+type Sender = Actor & { readonly sentIn?: number };
+
 /** Whose frame has created a queue, or changed its kind, limits or lifetime. */
 export function checkDeclarations(scene: Scene): LawCheck {
   /** For each queue that has existed, the user in whose step it appeared last; null: there was none. */
@@ -14,14 +17,16 @@ export function checkDeclarations(scene: Scene): LawCheck {
 
   /** The step in which each frame got its answer; Infinity: it still waits. It can take effect until then. */
   const answeredIn = new Map<number, { readonly peer: Peer; readonly step: number }>();
+  /** The steps of the frames that declare a stream in a transaction. Their RECEIPT does not wait for the declaration. */
+  const answeredEarly = new Set<number>();
 
   /** The queue of a subscription has the permissions of its topics. */
-  const may = (actor: Actor, permission: Permission, { host, name, topic }: QueueState): boolean => {
+  const may = (actor: Sender, permission: Permission, { host, name, topic }: QueueState): boolean => {
     const names = name.startsWith('/queue/') ? [name] : (topic?.split(',') ?? [name]);
-    return isGranted(scene, actor, (rights) => names.every((one) => rights.may(permission, host, one)));
+    return isGranted(scene, actor, (rights) => names.every((one) => rights.may(permission, host, one)), actor.sentIn);
   };
 
-  const findBrokenRule = (actor: Actor, key: string, old?: QueueState, now?: QueueState): string | null => {
+  const findBrokenRule = (actor: Sender, key: string, old?: QueueState, now?: QueueState): string | null => {
     const queue = now ?? old!;
     const { host, name } = queue;
     if (may(actor, 'admin', queue) || isGranted(scene, actor, (rights) => rights.may('admin', host, name))) return null;
@@ -51,13 +56,26 @@ export function checkDeclarations(scene: Scene): LawCheck {
   return {
     sent(peer, { step, headers }) {
       if (headers['receipt'] !== undefined) answeredIn.set(step, { peer, step: Infinity });
+      if (headers['transaction'] !== undefined && headers['x-queue-type'] === 'stream') answeredEarly.add(step);
     },
-    received(peer, { headers }) {
-      if (headers['receipt-id'] !== undefined)
-        answeredIn.set(Number(headers['receipt-id']), { peer, step: scene.step });
+    received(peer, { command, headers }) {
+      const answered = Number(headers['receipt-id']);
+      if (Number.isNaN(answered) || (command === 'RECEIPT' && answeredEarly.has(answered))) return;
+      for (const [sentIn, one] of answeredIn)
+        if (one.peer === peer && one.step === Infinity && (sentIn === answered || answeredEarly.has(sentIn)))
+          answeredIn.set(sentIn, { peer, step: scene.step });
     },
     stepEnded(step, actor) {
-      const waiting = [...answeredIn.values()].filter((one) => one.step >= scene.step).map(({ peer }) => peer);
+      const waiting = [...answeredIn]
+        .filter(([, one]) => one.step >= scene.step)
+        .map(
+          ([
+            sentIn,
+            {
+              peer: { user, broker, host },
+            },
+          ]) => ({ user, broker, host, sentIn }),
+        );
       for (const broker of scene.brokers) {
         const { before, after } = scene.queues(broker);
         for (const name of new Set([...(before?.keys() ?? []), ...(after?.keys() ?? [])])) {
@@ -70,7 +88,7 @@ export function checkDeclarations(scene: Scene): LawCheck {
           const isMessage = step.kind === 'frame' || (step.kind === 'request' && step.route.endsWith('/messages'));
           const isFetched = old === undefined && kinds.length === 0 && fetchesOverLink(scene, step, broker, queue);
           const rule = isJudged && isMessage && !isFetched ? findBrokenRule(actor, key, old, now) : null;
-          const isPermitted = (peer: Peer): boolean => isSameSite(peer, actor!) && !findBrokenRule(peer, key, old, now);
+          const isPermitted = (one: Sender): boolean => isSameSite(one, actor!) && !findBrokenRule(one, key, old, now);
           const isExcused = rule === null || waiting.some(isPermitted);
           if (old === undefined || old.topic !== (now ?? old).topic) creators.set(key, isActors ? actor.user : null);
           if (isExcused) continue;
