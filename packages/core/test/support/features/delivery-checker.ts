@@ -16,6 +16,8 @@ export class DeliveryChecker {
   readonly moved: Set<Copy> = new Set();
   /** The exclusive consumer that is served, by queue. */
   readonly #alone = new Map<string, Subscription>();
+  /** The messages of groups, in the order of their first deliveries. */
+  readonly #delivered: Copy[] = [];
 
   constructor(model: Model) {
     this.#model = model;
@@ -85,9 +87,13 @@ export class DeliveryChecker {
     const { ownerships, copies, subscriptions } = this.#model;
     const key = `${copy.queue} ${copy.group}`;
     const ownership = ownerships.get(key);
+    if (!this.#delivered.includes(copy)) this.#delivered.push(copy);
     // The message closed its group, and a later group has the same name.
     if (copy.closes && ownership !== undefined && ownership.latest > copy.order) return;
-    if (ownership !== undefined && ownership.owner !== one) {
+    // A later group can also begin with a delayed message that this one has overtaken. It then closes that group too.
+    const later = this.#delivered.slice(this.#delivered.indexOf(copy) + 1);
+    const isOfEarlierGroup = copy.closes && later.some((each) => each.ownership === ownership);
+    if (ownership !== undefined && ownership.owner !== one && !isOfEarlierGroup) {
       const other = copies.find(({ holder, ownership: of }) => holder !== null && holder !== one && of === ownership);
       require(other === undefined, `${what}: ${other?.holder?.session} has ${other?.body} of its group`);
       const { owner } = ownership;
