@@ -28,6 +28,19 @@ const nackOfTopicInRefusedCommit: Step[] = [
   send,
   { do: 'commit', sends: [send], settled: { ...ack, outcome: 'requeue' }, stale: false, disturbed: null },
 ];
+const timed = { do: 'subscribe', to: '/queue/a', ...base, ackTimeoutMs: 200, disturbed: null } as const;
+const toA = { ...send, to: '/queue/a' } as const;
+const ackForNextMaster: Step[] = [
+  { ...timed, prefetch: 2 },
+  toA,
+  toA,
+  toA,
+  { ...ack, disturbed: { applied: 0, reached: 0, kept: 0, to: 0 } },
+];
+const examples = [exchangeInFullQueue, nackOfTopicInRefusedCommit, ackForNextMaster].map((one): [number, Step[]] => [
+  1,
+  one,
+]);
 
 t.test('random requests and changes of master have the results that a simple model predicts', async (t) => {
   const property = fc.property(firstPositions, steps, (firstPosition, all) => {
@@ -35,13 +48,7 @@ t.test('random requests and changes of master have the results that a simple mod
     for (const step of all) scenario.run(step);
     scenario.finish();
   });
-  const result = fc.check(property, {
-    numRuns,
-    examples: [
-      [1, exchangeInFullQueue],
-      [1, nackOfTopicInRefusedCommit],
-    ],
-  });
+  const result = fc.check(property, { numRuns, examples });
   const why = result.errorInstance instanceof Error ? result.errorInstance.message : '';
   t.notOk(result.failed, `${why} ${fc.defaultReportMessage(result) ?? 'no counterexample'}`);
 });

@@ -170,12 +170,15 @@ export class QueueSubscription {
     return [...this.ledger.keys()].filter((position) => this.holds(list, position));
   }
 
-  /** Like `listHeld`, with the messages whose settlements are outstanding: see `AttachedConsumer`. */
+  /**
+   * Like `listHeld`, with the messages whose settlements are outstanding: see `AttachedConsumer`. These come first, or a
+   * new master's `AckTimeout` would conclude from their settlements that the client skips the others.
+   */
   listForMaster(list: QueueMessages | undefined): number[] {
-    const held = this.listHeld(list);
+    const held: number[] = [];
     for (const { positions, counts } of this.outstanding)
       for (const [i, position] of positions.entries()) if (this.holds(list, position, counts[i])) held.push(position);
-    return held;
+    return held.concat(this.listHeld(list));
   }
 
   /** Starts a group of settlements, which is outstanding until `complete`. */
