@@ -37,10 +37,19 @@ const ackForNextMaster: Step[] = [
   toA,
   { ...ack, disturbed: { applied: 0, reached: 0, kept: 0, to: 0 } },
 ];
-const examples = [exchangeInFullQueue, nackOfTopicInRefusedCommit, ackForNextMaster].map((one): [number, Step[]] => [
-  1,
-  one,
-]);
+const returnBeforeGroupOfStalled: Step[] = [
+  { ...timed, prefetch: 2, selector: 'x' },
+  { ...toA, group: 'g', closes: true },
+  { ...timed, by: 1, ackTimeoutMs: 0 },
+  { do: 'pass', ms: 250, disturbed: null },
+  { ...toA, group: 'h' },
+  { ...toA, group: 'g' },
+  { ...toA, group: 'g' },
+  { ...ack, first: 1, disturbed: { applied: 0, reached: 0, kept: 0, to: 0 } },
+];
+const examples = [exchangeInFullQueue, nackOfTopicInRefusedCommit, ackForNextMaster, returnBeforeGroupOfStalled].map(
+  (one): [number, Step[]] => [1, one],
+);
 
 t.test('random requests and changes of master have the results that a simple model predicts', async (t) => {
   const property = fc.property(firstPositions, steps, (firstPosition, all) => {

@@ -78,6 +78,9 @@ export class MessagePicker<T extends InspectionClient> {
     this.#firstPosition = isReserved ? this.#list.position : -1;
     const found = this.views.find(view, this.#examine);
     if (found === cursorDecision.take) return found;
+    // Behind a message that is left to a healthy consumer, an earlier one of this consumer's groups may have returned.
+    if (found === cursorDecision.stop && !this.#isBehindFirst(this.#list.priority, this.#list.position))
+      return cursorDecision.none;
     // The view may have stopped, for another consumer, behind the message that waits for this one.
     const isBefore = isReserved && this.#isBehindFirst(view.stoppedAtPriority, view.stoppedAtPosition);
     return found === cursorDecision.wait && !isBefore ? found : this.#findWaiting(groups, consumer);
