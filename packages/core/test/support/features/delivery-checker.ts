@@ -90,10 +90,7 @@ export class DeliveryChecker {
     if (!this.#delivered.includes(copy)) this.#delivered.push(copy);
     // The message closed its group, and a later group has the same name.
     if (copy.closes && ownership !== undefined && ownership.latest > copy.order) return;
-    // A later group can also begin with a delayed message that this one has overtaken. It then closes that group too.
-    const later = this.#delivered.slice(this.#delivered.indexOf(copy) + 1);
-    const isOfEarlierGroup = copy.closes && later.some((each) => each.ownership === ownership);
-    if (ownership !== undefined && ownership.owner !== one && !isOfEarlierGroup) {
+    if (ownership !== undefined && ownership.owner !== one && !this.#isOvertaken(copy, ownership)) {
       const other = copies.find(({ holder, ownership: of }) => holder !== null && holder !== one && of === ownership);
       require(other === undefined, `${what}: ${other?.holder?.session} has ${other?.body} of its group`);
       const { owner } = ownership;
@@ -108,6 +105,14 @@ export class DeliveryChecker {
     copy.ownership = ownerships.get(key)!;
     copy.ownership.latest = Math.max(copy.ownership.latest, copy.order);
     if (copy.closes) ownerships.delete(key);
+  }
+
+  /** True if the owner has only messages that the end of their group has overtaken. These bind no other message. */
+  #isOvertaken({ queue, group }: Copy, ownership: GroupOwnership): boolean {
+    const last = this.#delivered.findLastIndex((each) => each.ownership === ownership);
+    return this.#delivered.some(
+      (end, i) => i < last && end.closes && end.queue === queue && end.group === group && end.order > ownership.latest,
+    );
   }
 
   #checkChoice(one: Subscription, copy: Copy): void {

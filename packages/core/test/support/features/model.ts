@@ -366,5 +366,17 @@ export class Model {
       if (isHeld) ownership.canMove = true;
       else this.ownerships.delete(key);
     }
+    // The new master does not know that a message which has returned had closed their group.
+    for (const { queue, group, holder, ownership } of this.copies) {
+      const ends = this.in(queue).filter((copy) => copy.group === group && copy.closes && copy.had);
+      const key = `${queue} ${group}`;
+      if (
+        holder !== null &&
+        ownership !== null &&
+        !this.ownerships.has(key) &&
+        ends.some((copy) => copy.holder === null)
+      )
+        this.ownerships.set(key, Object.assign(ownership, { canMove: true }));
+    }
   }
 }
