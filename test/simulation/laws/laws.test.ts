@@ -19,6 +19,8 @@ t.test('every law holds for every seed', async (t) => {
   // In run 1, a list of topics has a pattern that passes the entry for advisories.
   // In run 169368132, a SEND waits behind a browser of `A::A` and its UNSUBSCRIBE, which is answered at once.
   // In run 271425216, the consumer is still awaited after the last step, which no replay does.
+  // In run 786162047, schedules fill the disk. In run 786162204, a declaration outlasts its permission.
+  // In run 786162663, a repair drops a message from the middle of an import.
   for (const seed of [
     559,
     4,
@@ -27,6 +29,7 @@ t.test('every law holds for every seed', async (t) => {
     271_425_216,
     786_162_047,
     786_162_204,
+    786_162_663,
     ...Array.from({ length: count }, (_, i) => i + 1),
   ]) {
     const [finding] = (await runLawSeed({ seed })).findings;

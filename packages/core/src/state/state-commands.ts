@@ -16,6 +16,7 @@ import type { ReplicatedState } from './replicated-state.ts';
 import { SequenceCommands } from './nodes/sequence-commands.ts';
 import { applyBind, applyStreamChange, applyUnbind } from './declarations/declaration-commands.ts';
 import { applyRecordChange } from './streams/stream-record-commands.ts';
+import { anyStream } from './streams/stream-records.ts';
 import type { TransactionPart } from './nodes/proposal-sequence-state.ts';
 
 const noParts: readonly TransactionPart[] = [];
@@ -86,6 +87,8 @@ export class StateCommands {
         this.#messages.enqueue(position, input);
         return true;
       case commandType.settle:
+        // An empty one stands for a lost message of an import: see `DamagedImports`.
+        if (input.at === input.end) state.messages.streams.noteHole(anyStream, position);
         this.#messages.settle(input);
         return true;
       case commandType.transactionPart:

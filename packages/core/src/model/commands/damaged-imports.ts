@@ -5,7 +5,7 @@ import { writeImportEnd, writeSettleHead } from './encoder.ts';
 import type { ImportedHistory } from './encoder.ts';
 import { commandType } from './format.ts';
 
-/** Replaces a lost message of an import. It settles nothing, so it has no effect. */
+/** Replaces a lost message of an import. It settles nothing, and only leaves a hole in the streams. */
 const lostPartCommand = written(writeSettleHead);
 
 interface LostEntry {
