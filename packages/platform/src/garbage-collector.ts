@@ -25,6 +25,8 @@ export class GarbageCollector {
     if (cores <= 2) setFlagsFromString('--no-parallel-scavenge --no-concurrent-array-buffer-sweeping');
     // If many messages are in flight at one collection, V8 would create all later ones in the old generation.
     setFlagsFromString('--no-allocation-site-pretenuring');
+    // From 80 % of the heap on, V8 would end the process after a few collections that free little. `memorySteps` go further.
+    setFlagsFromString('--no-detect-ineffective-gcs-near-heap-limit');
   }
 
   /** Sets when V8 starts its next full collection, which runs in short steps: see `growthPercent`. */

@@ -1,3 +1,5 @@
+import { spawnSync } from 'node:child_process';
+
 import t from 'tap';
 
 import { GarbageCollector, growthPercent } from '../src/garbage-collector.ts';
@@ -34,4 +36,20 @@ t.test('both kinds of collection free buffers', async (t) => {
     await collect();
     t.ok(before - process.memoryUsage().arrayBuffers > 190 * mebibyte);
   }
+});
+
+t.test('a process survives collections that free nothing just below the last step of pressure', async (t) => {
+  const program = `
+    import { GarbageCollector } from '${new URL('../src/garbage-collector.js', import.meta.url).href}';
+    const collector = new GarbageCollector(8);
+    const kept = [];
+    do {
+      for (let i = 0; i < 500; i++) kept.push(Array(500).fill(i));
+      collector.collect();
+    } while (process.memoryUsage().heapUsed < 0.86 * 128 * ${mebibyte});
+    for (let i = 0; i < 20; i++) collector.collect();
+    console.log(kept.length > 0);`;
+  const args = ['--max-old-space-size=128', '--input-type=module', '--eval', program];
+  const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+  t.same([stdout, stderr], ['true\n', '']);
 });
