@@ -24,6 +24,8 @@ const drawn: readonly NetworkOptions[] = [
   { seed: 100_612 },
   // Two restores of one backup took the same incarnation, because the clock was behind.
   { seed: 8_123_016 },
+  // A broker passed a restored topic message on without its mark, to one that was restored too.
+  { seed: 917_138_002 },
 ];
 
 /** The states that the chosen and the drawn runs must reach together. */

@@ -11,7 +11,7 @@ import {
 import { isRenumbered } from '../links/forwarded-message.ts';
 import type { MessageAttributes } from './attributes.ts';
 import { readAttributes } from './commands/attributes.ts';
-import { readReceivedMessageHead } from './commands/link-heads.ts';
+import { readDeliveryHistory, readReceivedMessageHead } from './commands/link-heads.ts';
 import type { ReceivedMessageHead } from './commands/link-heads.ts';
 import { ByteReader } from './commands/byte-reader.ts';
 import { commandType, commandVersion, isTakeOver } from './commands/format.ts';
@@ -129,6 +129,13 @@ const localOrigin: MessageOrigin = { path: [], arrivedMs: 0 };
 
 export function readMessageOrigin(message: Message): MessageOrigin {
   return (message instanceof StoredMessage ? message.linkHead : null) ?? localOrigin;
+}
+
+/** Whether a link has brought the message marked as redelivered. */
+export function readArrivedRedelivered(message: Message): boolean {
+  if (!(message instanceof StoredMessage) || !message.hasLinkHistory) return false;
+  // The history follows the head.
+  return message.linkHead !== null && readDeliveryHistory(input).redelivered;
 }
 
 /** See `Message.isRepeated`. */

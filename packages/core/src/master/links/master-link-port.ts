@@ -24,7 +24,7 @@ import type { TransferRefusal, SeriesProgress } from '../../links/received-serie
 import type { RemoteInterest } from '../../links/remote-interests.ts';
 import { nextIncarnation } from '../../links/series-id.ts';
 import type { LinkedBroker } from '../../links/series-id.ts';
-import { readMessage, readMessageOrigin, readOriginInQueue } from '../../model/read-message.ts';
+import { readArrivedRedelivered, readMessage, readMessageOrigin, readOriginInQueue } from '../../model/read-message.ts';
 import { toTopicDelivery } from '../../protocol/to-topic-delivery.ts';
 import type { BoundCopy, LinkChanges } from '../../state/links/replicated-link-state.ts';
 import { findHome, originOf } from '../../state/queues/dead-letter-origins.ts';
@@ -315,8 +315,8 @@ export class MasterLinkPort implements LinkPort {
       place === null ? message.attributes : withExpiry(message.attributes, place.traits?.expiresAtMs ?? 0);
     const counts = place?.counts ?? 0;
     const deliveries = deliveriesIn(counts);
-    const isDoubtful = forward !== null && position <= this.#state.links.doubtfulThrough;
-    const redelivered = (counts & returnedFlag) !== 0 || isDoubtful || isRenumbered(to);
+    const isDoubtful = position <= this.#state.links.doubtfulThrough || readArrivedRedelivered(message);
+    const redelivered = (counts & returnedFlag) !== 0 || (forward !== null && isDoubtful) || isRenumbered(to);
     return {
       destination,
       timestampMs,
