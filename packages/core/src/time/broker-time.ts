@@ -38,7 +38,7 @@ export interface MastershipGap {
  * messages. So a new master whose clock is a day ahead expires no messages. Only after a cold start, when the length of
  * the outage is unknown, the wall clock is used directly. The time decreases only through `setToWallClock`, and at a
  * cold start if it was more than ten minutes ahead, which corrects an earlier wrong clock. The other nodes follow that
- * at once.
+ * at once. A node that is known to be ahead of its master drops that lead when it takes over.
  */
 export class BrokerTime {
   readonly #clocks: BrokerClocks;
@@ -49,6 +49,8 @@ export class BrokerTime {
   #readAtMs: number;
   /** Milliseconds by which this node's time is ahead of the master's. */
   #aheadOfMasterMs = 0;
+  /** The part of it that no late report explains. */
+  #sureLeadMs = 0;
   /** What the master's next report has at least, however late it arrives, if both nodes have one time. */
   #expectedMs = -Infinity;
   /** The last time at which a master is known to have existed, by the monotonic clock. */
@@ -75,6 +77,7 @@ export class BrokerTime {
     } else {
       const waitMs = Math.min(this.#aheadOfMasterMs, followingSlew * passedMs);
       this.#aheadOfMasterMs -= waitMs;
+      this.#sureLeadMs = Math.max(0, this.#sureLeadMs - waitMs);
       this.#nowMs += passedMs - waitMs;
     }
     return Math.floor(this.#nowMs);
@@ -89,8 +92,9 @@ export class BrokerTime {
   setFromMaster(timeMs: number): void {
     const ownMs = this.now();
     this.#ledAtMs = this.#readAtMs;
+    const leadMs = this.#expectedMs - timeMs;
     // A node that stayed ahead would take new messages for expired.
-    const wentBack = this.#expectedMs - timeMs > lagMaxMs || ownMs - timeMs > aheadMaxMs;
+    const wentBack = leadMs > lagMaxMs || ownMs - timeMs > aheadMaxMs;
     this.#expectedMs = timeMs;
     if (this.#isKnown && !wentBack) {
       this.#aheadOfMasterMs = Math.max(0, ownMs - timeMs);
@@ -100,11 +104,14 @@ export class BrokerTime {
       this.#aheadOfMasterMs = 0;
       this.#nowMs = timeMs;
     }
+    this.#sureLeadMs = Math.min(this.#aheadOfMasterMs, Math.max(this.#sureLeadMs, leadMs));
   }
 
   /** Starts a mastership. `openedMs`: start of the previous mastership; `loggedMs`: the latest time in the log. */
   startMastership(openedMs: number, loggedMs: number = openedMs): MastershipGap {
-    const nowMs = this.now();
+    // With this node's lead, delays and times to live would end early.
+    const nowMs = this.now() - Math.floor(this.#sureLeadMs);
+    this.#sureLeadMs = 0;
     const wasKnown = this.#isKnown;
     this.#isKnown = true;
     this.#leads = true;

@@ -47,6 +47,26 @@ t.test('a new master whose clock is a day off continues from the time of the las
   }
 });
 
+t.test('a node that is ahead of a restarted master continues from the time of that master', async (t) => {
+  for (const [behindMs, transitMs] of [
+    [1500, 0],
+    [0, 1500],
+  ] as const) {
+    const clocks = new Clocks(10 * day);
+    clocks.time.setFromMaster(10 * day);
+    clocks.time.expectReport();
+    clocks.pass(transitMs);
+    const masterMs = 10 * day - behindMs;
+    clocks.time.setFromMaster(masterMs);
+    clocks.pass(1000);
+    clocks.time.setFromMaster(masterMs + 1000);
+    const ownMs = clocks.pass(500);
+    clocks.time.startMastership(masterMs);
+    if (behindMs > 0) t.equal(clocks.time.now(), masterMs + 1500);
+    else t.equal(clocks.time.now(), ownMs, 'late reports do not set the time back');
+  }
+});
+
 t.test('a master follows a jump of its wall clock slowly, and other nodes ignore theirs', async (t) => {
   const clocks = new Clocks(10 * day);
   clocks.time.startMastership(0);
@@ -72,7 +92,7 @@ t.test("a node's time stays within 200 ms of the master's at any rate of its own
   }
 });
 
-t.test('the time never goes back, and is at most 10 % too fast', async () => {
+t.test('the time goes back only as far as a master’s did, and is at most 10 % too fast', async () => {
   const step = fc.oneof(
     fc.nat({ max: 10_000 }).map((ms) => ['pass', ms] as const),
     fc.integer({ min: -day, max: day }).map((ms) => ['jump', ms] as const),
@@ -85,13 +105,16 @@ t.test('the time never goes back, and is at most 10 % too fast', async () => {
       clocks.time.setFromMaster(10 * day);
       let last = clocks.time.now();
       let latest = last;
+      let [told, wentBackMs] = [last, 0];
       for (const [what, ms] of steps) {
         if (what === 'pass') latest += ms * 1.1;
         if (what === 'told') latest = Math.max(latest, last + ms);
+        if (what === 'told') [told, wentBackMs] = [last + ms, Math.max(wentBackMs, told - (last + ms))];
+        if (what === 'lead') [last, wentBackMs] = [Math.max(told, last - wentBackMs), 0];
         if (what === 'pass') clocks.pass(ms);
         else if (what === 'jump') clocks.wall += ms;
         else if (what === 'told') clocks.time.setFromMaster(last + ms);
-        else if (what === 'lead') clocks.time.startMastership(last);
+        else if (what === 'lead') clocks.time.startMastership(0);
         else clocks.time.endMastership();
         const now = clocks.time.now();
         if (now < last || now > latest + 1) return false;
