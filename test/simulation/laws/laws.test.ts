@@ -21,6 +21,7 @@ t.test('every law holds for every seed', async (t) => {
   // In run 271425216, the consumer is still awaited after the last step, which no replay does.
   // In run 786162047, schedules fill the disk. In run 786162204, a declaration outlasts its permission.
   // In run 786162663, a repair drops a message from the middle of an import.
+  // In run 309053127, messages are due in 2096. In run 309053139, a user asks for the policy of a queue.
   for (const seed of [
     559,
     4,
@@ -30,6 +31,8 @@ t.test('every law holds for every seed', async (t) => {
     786_162_047,
     786_162_204,
     786_162_663,
+    309_053_127,
+    309_053_139,
     ...Array.from({ length: count }, (_, i) => i + 1),
   ]) {
     const [finding] = (await runLawSeed({ seed })).findings;

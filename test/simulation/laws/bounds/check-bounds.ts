@@ -24,6 +24,8 @@ const wildPatienceMs = 200;
 const workCount = 4;
 /** The drawn delays are shorter. */
 const dueMs = 1600;
+/** `AMQ_SCHEDULED_TIME` is also drawn with a later time, which no run reaches. */
+const neverDueMs = Date.UTC(2090, 0);
 
 /** The law of bounds. It acts after the steps of a run that has a `repetition`. */
 export function checkBounds(scene: Scene, stage: Backstage): LawCheck {
@@ -217,7 +219,11 @@ class BoundsTrial {
     // Jobs and links can bring further messages.
     const last = filled.map(({ list }) => list.lastPosition);
     const findLeft = (): string | undefined =>
-      filled.find(({ list }, i) => list.findFrom(0) && list.position <= last[i]!)?.name;
+      filled.find(({ list }, i) => {
+        let isFound = list.findFrom(0);
+        while (isFound && list.notBeforeMs >= neverDueMs) isFound = list.findFrom(list.position + 1);
+        return isFound && list.position <= last[i]!;
+      })?.name;
     const peer = await this.#connect(host);
     const error = await this.#callers.ask(peer, 'SUBSCRIBE', { id: '1', destination: '/queue/>' });
     if (!(await this.#callers.until(peer, () => findLeft() === undefined, 5000)))

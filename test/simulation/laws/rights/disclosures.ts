@@ -1,6 +1,6 @@
 import { isDone, shapeOf, textOf } from '../law-check.ts';
 import type { Actor, Exchange, LawCheck, Message, Scene, SentFrame } from '../law-check.ts';
-import { describeActor, isGranted, mayUseAdminPort, meaningsNow } from './grants.ts';
+import { describeActor, isGranted, mayUseAdminPort, meaningsNow, nameInRoute } from './grants.ts';
 import { entriesOf, listOf, policyOf } from './reference.ts';
 
 /** The names of queues and topics in a text, as far as they are drawn ones and no examples. */
@@ -9,15 +9,21 @@ function namesIn(text: string): readonly string[] {
   return [...new Set(names)].filter((name) => /orders|payments|user\./.test(name));
 }
 
+/** The destination whose policy a request asks for. The answer does not repeat it. */
+function askedPolicy({ route, query }: Exchange): readonly string[] {
+  const destination = String(query['destination']);
+  return route.endsWith('/policy') ? [...namesIn(destination), nameInRoute(route, destination)] : [];
+}
+
 /** Which names the ERRORs, the broker's own messages and the admin port show to a user. */
 export function checkDisclosures(scene: Scene): LawCheck {
   /** What a frame names, also in its canonical form. */
   const words = new Map<SentFrame, string>();
 
-  /** The names in the policies of the destinations that the answer names, and that the user may see; and their virtual topics. */
+  /** The names in the policies of the destinations that the exchange names, and that the user may see; and their virtual topics. */
   const namesInPolicies = (exchange: Exchange, hosts: readonly string[]): readonly unknown[] =>
     hosts.flatMap((host) =>
-      namesIn(exchange.answer).flatMap((name) => {
+      [...namesIn(exchange.answer), ...askedPolicy(exchange)].flatMap((name) => {
         if (!isGranted(scene, exchange, (rights) => rights.maySee(host, name))) return [];
         return scene.settingsSince(exchange.broker, scene.step - 1).flatMap((settings) => {
           const { match, deadLetterQueue } = policyOf(settings, host, name) ?? {};
