@@ -25,7 +25,7 @@ const workCount = 4;
 /** The drawn delays are shorter. */
 const dueMs = 1600;
 /** `AMQ_SCHEDULED_TIME` is also drawn with a later time, which no run reaches. */
-const neverDueMs = Date.UTC(2090, 0);
+const neverDueMs = 3_900_000_000_000;
 
 /** The law of bounds. It acts after the steps of a run that has a `repetition`. */
 export function checkBounds(scene: Scene, stage: Backstage): LawCheck {

@@ -1,7 +1,10 @@
 import type { Machine } from '../run.ts';
 
-/** Its index holds 1,000 messages, and its disk 250 large ones. */
-export const smallMachine: Machine = { memoryBytes: 64 * 1024, heapBytes: 128 * 1024, diskBytes: 2048 * 1024 };
+/**
+ * Its index holds 1,000 messages, and its disk 250 large ones. Declarations and streams together leave a virtual host a
+ * twentieth of the state's heap, which must hold one queue.
+ */
+export const smallMachine: Machine = { memoryBytes: 64 * 1024, heapBytes: 176 * 1024, diskBytes: 2048 * 1024 };
 
 /** The virtual host that only ordinary clients use. */
 export const quietHost = 'blog';
