@@ -50,6 +50,7 @@ interface Policies {
   policyOf(destination: string): DestinationPolicy;
 }
 
+type NewPolicies = Policies & { collectsTopics(queue: string): boolean };
 type Counts = Pick<QueueLoss, 'destroyed' | 'deadLettered'>;
 type Fate = keyof Counts | null;
 
@@ -67,7 +68,7 @@ const queueCost = 20;
 export function* forecastLosses(
   broker: Broker,
   before: Policies,
-  after: Policies,
+  after: NewPolicies,
   removedHosts: readonly string[] = [],
 ): Steps<LossForecast> {
   const forecaster = new Forecaster(broker, before, after);
@@ -138,14 +139,16 @@ class Forecaster {
   readonly #broker: Broker;
   readonly #before: (queue: string) => DestinationPolicy;
   readonly #after: (queue: string) => DestinationPolicy;
+  readonly #willCollect: (queue: string) => boolean;
   #examined = 0;
 
-  constructor(broker: Broker, before: Policies, after: Policies) {
+  constructor(broker: Broker, before: Policies, after: NewPolicies) {
     const under = (policies: Policies) => (queue: string) =>
       broker.policyUnder({ policyOf: (destination) => policies.policyOf(destination) }, queue);
     this.#broker = broker;
     this.#before = under(before);
     this.#after = under(after);
+    this.#willCollect = (queue) => after.collectsTopics(queue);
   }
 
   *examine(queue: Queue): Steps<readonly KeyLoss[]> {
@@ -237,8 +240,10 @@ class Forecaster {
     const { declarations } = replica.state;
     const binding = declarations.bindingOf(queue.name);
     if (binding === undefined) {
-      const limitMs = idleLimitMs(declarations, queue, fresh);
-      if (limitMs >= (old.isStream ? Infinity : idleLimitMs(declarations, queue, old))) return Infinity;
+      const limitMs = idleLimitMs(queue, fresh);
+      if (limitMs >= (declarations.keeps(queue.name) ? Infinity : idleLimitMs(queue, old))) return Infinity;
+      // The declarations of the old policies end with them. That of a consumer stays.
+      if (declarations.get(queue.name) !== undefined || this.#willCollect(queue.name)) return Infinity;
       return limitMs - (master?.idleQueues.idleMs(queue) ?? 0);
     }
     const { deleteIdleMs } = fresh;

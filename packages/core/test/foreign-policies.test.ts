@@ -201,7 +201,8 @@ t.test('the idle time begins anew with a master, and `deleteIdle` alone spares p
 });
 
 function forecast(bench: Bench, before: Partial<DestinationPolicy>, after: Partial<DestinationPolicy>): unknown {
-  const steps = forecastLosses(bench.broker, { rules: [], ...everywhere(before) }, { rules: [], ...everywhere(after) });
+  const none = { rules: [], collectsTopics: () => false };
+  const steps = forecastLosses(bench.broker, { ...none, ...everywhere(before) }, { ...none, ...everywhere(after) });
   for (let step = steps.next(); ; step = steps.next()) if (step.done === true) return step.value.losses;
 }
 

@@ -16,7 +16,11 @@ class ChangingBench {
   }
 
   forecast(change: Partial<DestinationPolicy>): LossForecast {
-    const everywhere = (policy: DestinationPolicy) => ({ rules: [], policyOf: () => policy });
+    const everywhere = (policy: DestinationPolicy) => ({
+      rules: [],
+      policyOf: () => policy,
+      collectsTopics: () => false,
+    });
     const steps = forecastLosses(
       this.bench.broker,
       everywhere(this.#policy),

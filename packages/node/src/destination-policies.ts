@@ -107,6 +107,10 @@ export class DestinationPolicies {
     return [defaultHost, ...this.#virtualHosts].flatMap((host) => this.#collectorsOf(host));
   }
 
+  collectsTopics(queue: string): boolean {
+    return this.#collectorsOf(hostOf(queue)).some((collector) => collector.queue === queue);
+  }
+
   #collectorsOf(host: string): readonly Collector[] {
     return this.#byHost.of(host).flatMap(({ rule: { match, glob, topics = [], selector = '' } }) => {
       const queue = inHost(host, match);

@@ -365,3 +365,24 @@ t.test('a purge that outlasts its master leaves the messages that arrive after i
   }
   t.equal(latecomers.size, 2);
 });
+
+t.test('a change announces that it exposes a queue to deleteIdle', async (t) => {
+  const idle = { match: '/queue/q', deleteIdleQueues: true, deleteIdle: '100ms' };
+  for (const [kept, values, isExposed] of [
+    [{ stream: true }, { stream: null }, true],
+    [{ topics: ['/topic/t'] }, { topics: null }, true],
+    [{ topics: ['/topic/t'] }, { deleteIdle: '50ms' }, false],
+  ] as const) {
+    const { said, stage } = await play(t, {
+      destinations: [{ ...idle, ...kept }],
+      clients: { ann: clientOf('ann', '/') },
+      steps: [
+        ...send('ann', '/queue/q'),
+        edit('change', 'destinations', '/queue/q', values),
+        { kind: 'wait', ms: 3000 },
+      ],
+    });
+    t.equal(said.includes('unless a consumer comes within deleteIdle'), isExposed, JSON.stringify(values));
+    t.same(depthsOf(stage), isExposed ? {} : { '/queue/q': 1 });
+  }
+});

@@ -1,7 +1,6 @@
 import { isNamedQueue } from '@lockstep/kernel';
 import type { Steps } from '@lockstep/kernel';
 import type { DestinationPolicy } from '../../model/destination-policy.ts';
-import type { Declarations } from '../../state/declarations/declarations.ts';
 import type { Queue } from '../../state/queues/queue.ts';
 import type { MasterContext } from '../master-context.ts';
 import type { QueueAdmin } from '../queues/queue-admin.ts';
@@ -10,10 +9,9 @@ import { costPerRun, nextPass, QueuePasses } from '../queues/queue-passes.ts';
 /** Examining a queue and deleting a message cost 1 each. */
 const proposalCost = 50;
 
-/** Returns the time after which a queue without a binding is deleted if it is unused; Infinity: never. */
-export function idleLimitMs(declarations: Declarations, { name, paused }: Queue, policy: DestinationPolicy): number {
-  const applies =
-    policy.deletesIdleQueue && !policy.isStream && isNamedQueue(name) && !paused && !declarations.keeps(name);
+/** Returns the time after which a queue that no declaration keeps is deleted if it is unused; Infinity: never. */
+export function idleLimitMs({ name, paused }: Queue, policy: DestinationPolicy): number {
+  const applies = policy.deletesIdleQueue && !policy.isStream && isNamedQueue(name) && !paused;
   return applies ? policy.deleteIdleMs : Infinity;
 }
 
@@ -75,7 +73,7 @@ export class IdleQueues {
   /** Returns the time until the queue is deleted, or must be examined again. Infinity: only a change can bring that. */
   #leftMs(queue: Queue): number {
     const { state, options, changes, dispatcher } = this.#context;
-    const limitMs = idleLimitMs(state.declarations, queue, options.policyOf(queue.name));
+    const limitMs = state.declarations.keeps(queue.name) ? Infinity : idleLimitMs(queue, options.policyOf(queue.name));
     const idleMs = limitMs === Infinity || changes.isInFlight(queue.name) ? -Infinity : this.idleMs(queue);
     if (idleMs !== -Infinity) {
       if (!this.#unusedSinceMs.has(queue)) this.#unusedSinceMs.set(queue, options.monotonicMs());
