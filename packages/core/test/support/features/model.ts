@@ -374,7 +374,8 @@ export class Model {
         holder !== null &&
         ownership !== null &&
         !this.ownerships.has(key) &&
-        ends.some((copy) => copy.holder === null)
+        ends.some((copy) => copy.holder === null) &&
+        !ends.some((copy) => copy.holder !== null && copy.ownership === ownership)
       )
         this.ownerships.set(key, Object.assign(ownership, { canMove: true }));
     }
