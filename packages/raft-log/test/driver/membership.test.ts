@@ -620,3 +620,40 @@ t.test('the identity on the disk lists the current members after removals and ad
     cluster.logText(),
   );
 });
+
+t.test('a node that was down forms a majority with a listed member that was added meanwhile', async (t) => {
+  const cluster = foundedByThree('missed addition', ['d']);
+  const leader = await cluster.untilLed();
+  t.ok(await untilLevel(cluster, supportedLevels.max, ['a', 'b', 'c']));
+  const [away, replaced] = ['a', 'b', 'c'].filter((name) => name !== leader) as [string, string];
+  await cluster.commit('before');
+  cluster.kill(away);
+  cluster.start('d', { members: membersAt('d', leader) });
+  await change(cluster, leader, add('d'));
+  t.ok(await cluster.until(() => partOf(cluster, 'd', leader) === 'voter', 60_000));
+  t.same(await change(cluster, leader, { remove: [nodeId(replaced)] }), { done: true });
+  await cluster.pass(1000);
+  cluster.kill(replaced);
+  await cluster.commit('meanwhile');
+  cluster.kill(leader);
+  cluster.start(away, { members: membersAt(away, leader, 'd') });
+  t.ok(await cluster.until(() => cluster.leader === 'd', 60_000));
+  t.ok(await allHave(cluster, [away, 'd']));
+});
+
+t.test('a node without a leader still refuses a listed member that was removed', async (t) => {
+  const cluster = foundedByThree('stale list', []);
+  const leader = await cluster.untilLed();
+  t.ok(await untilLevel(cluster, supportedLevels.max, cluster.names));
+  const [left, removed] = cluster.names.filter((name) => name !== leader) as [string, string];
+  cluster.kill(removed);
+  t.same(await change(cluster, leader, { remove: [nodeId(removed)] }), { done: true });
+  await cluster.pass(10_000);
+  cluster.kill(leader);
+  cluster.start(removed);
+  await cluster.pass(60_000);
+  t.same(
+    [removed, left].map((name) => cluster.member(name).log!.status.removed),
+    [true, false],
+  );
+});

@@ -2,7 +2,7 @@ import type { Connection, NodeId } from '@lockstep/kernel';
 import { entryKind } from '../../node/index.ts';
 import type { Configuration, Entry, RaftMessage, RaftStatus, Standing } from '../../node/index.ts';
 import type { DriverContext } from '../context.ts';
-import { decodeHistory, encodeHistory } from '../history.ts';
+import { decodeHistory, encodeHistory, findDivergence } from '../history.ts';
 import { decodeConfiguration } from '../membership/configuration-codec.ts';
 import { recoveredConfiguration } from '../membership/founding-configuration.ts';
 import { MembershipDriver } from '../membership/membership-driver.ts';
@@ -245,6 +245,8 @@ export class Cluster {
       identified: (hello) => membership.identified(hello),
       isAwaited: (hello) => this.restoredMembers.isAwaited(hello),
       greeted: (hello) => {
+        if (hello.state === 'founded' && hello.clusterId === context.storage.identity?.clusterId)
+          context.members.beginTrial(hello.node);
         bootstrap.greeted(hello);
         this.site.greeted(hello);
         this.restoredMembers.greeted(hello);
@@ -262,6 +264,7 @@ export class Cluster {
 
   #receive(message: MeaningfulMessage, from: NodeId): void {
     if (this.site.isReplaced) return;
+    if (this.#context.members.isOnTrial(from) && !this.#passesTrial(message, from)) return;
     if (this.dead.size > 0) this.#markAlive(from);
     // Each connection begins with an announcement.
     if (message.type === 'announce') this.#divergent.receive(from, message.history);
@@ -276,6 +279,16 @@ export class Cluster {
       this.bootstrap.receive(message, from);
     } else if (isRequestMessage(message)) this.requests.receive(message, from);
     else this.#loop?.receive(message, from);
+  }
+
+  /** A member that was removed has not committed the entry of its removal, or is not in its own configuration. */
+  #passesTrial(message: MeaningfulMessage, from: NodeId): boolean {
+    if (message.type !== 'announce') return false;
+    const { history, members, raft } = this.#context;
+    const other = decodeHistory(message.history.slice(1));
+    const isAhead =
+      findDivergence(history, other) === null && other.last.index >= (raft?.status.configuration.index ?? Infinity);
+    return members.endTrial(from, isAhead && message.configuration ? decodeConfiguration(message.configuration) : null);
   }
 
   #markAlive(peer: NodeId): void {

@@ -54,6 +54,8 @@ const partingMs = 5000;
 
 /** How long to try one address of a member before its other one. */
 const tryOthersMs = 500;
+/** How long a node waits for a leader, or for a member's hint, before it puts a listed node on trial. */
+const trialAfterMs = 5000;
 
 /**
  * The members of the cluster, and thereby the peers of this node. They come from the configuration in use. Without one,
@@ -72,6 +74,9 @@ export class MemberDirectory {
   /** Members that did not accept connections at their logged address, so that the operator's address is being tried. */
   readonly #asConfigured: Set<NodeId> = new Set();
   readonly #refused: Set<NodeId> = new Set();
+  /** See `beginTrial`. False: the trial has ended. */
+  readonly #trials: Map<NodeId, boolean> = new Map();
+  #leaderlessSinceMs = Number.POSITIVE_INFINITY;
   /** Changes only in `#update`, because every write to the log needs it. */
   #known: KnownMembers;
   #triedOthersAtMs = Number.NEGATIVE_INFINITY;
@@ -213,6 +218,30 @@ export class MemberDirectory {
     this.#addHints(configuration.addresses);
   }
 
+  /**
+   * Handles a connection from a node of this cluster. If the operator lists it and the configuration lacks it, it was
+   * removed, or added while this node was down. No other member may be left to say which, so its announcement is heard.
+   */
+  beginTrial(id: NodeId): void {
+    const isUnknown = this.#configured.has(id) && !this.#known.peers.has(id) && !this.#trials.has(id);
+    const isLost = this.#ports.clock.monotonicMs() - this.#leaderlessSinceMs >= trialAfterMs;
+    if (!isUnknown || !isLost) return;
+    this.#trials.set(id, true);
+    this.#update();
+  }
+
+  isOnTrial(id: NodeId): boolean {
+    return this.#trials.get(id) === true;
+  }
+
+  /** `later`: the node's configuration, if it has committed this node's. Returns whether it stays a peer. */
+  endTrial(id: NodeId, later: Configuration | null): boolean {
+    this.#trials.set(id, false);
+    if (later !== null && membersOf(later).includes(id)) this.hint(later, id);
+    this.#update();
+    return this.#known.peers.has(id);
+  }
+
   #addHints(addresses: Readonly<Record<string, string>>): void {
     for (const [id, text] of Object.entries(addresses)) {
       const address = parsePeerAddress(text);
@@ -228,8 +257,17 @@ export class MemberDirectory {
   tick(raft: RaftStatus | null): void {
     if (raft?.standing !== 'voter') return;
     if (this.#parting.size > 0) this.#part(raft.leader);
+    if (raft.leader !== null) this.#endTrials();
+    else this.#leaderlessSinceMs = Math.min(this.#leaderlessSinceMs, this.#ports.clock.monotonicMs());
     this.#isCommitted = raft.configurationCommitted;
     this.#judgeRemoval(raft);
+  }
+
+  #endTrials(): void {
+    this.#leaderlessSinceMs = Number.POSITIVE_INFINITY;
+    if (this.#trials.size === 0) return;
+    this.#trials.clear();
+    this.#update();
   }
 
   /** Call it after each change. */
@@ -266,6 +304,7 @@ export class MemberDirectory {
   #findPeers(members: readonly KnownMember[]): ReadonlyMap<NodeId, Address> {
     const peers = new Map<NodeId, Address>();
     if (this.#removed) return peers;
+    for (const [id, address] of this.#configured) if (this.isOnTrial(id)) peers.set(id, address);
     for (const [id, address] of this.#hinted) peers.set(id, address);
     for (const [id, { address }] of this.#parting) peers.set(id, address);
     for (const { id, address } of members) if (address !== null) peers.set(id, address);
