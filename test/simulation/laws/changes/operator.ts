@@ -103,11 +103,11 @@ class Operator {
     count(`change: ${isDone ? 'done' : 'not done'}${step.death ? ', with a death' : ''}`);
     if (isDone && countConfirmed() > 0)
       this.#report({ rule: rules.force, shape, detail: `${countConfirmed()} late messages are confirmed` });
-    // A cron job can send a message at any time, which may also expire during the action.
-    const hasCron = this.#controls.peers.some(({ sent }) =>
-      sent.some(({ headers }) => 'AMQ_SCHEDULED_CRON' in headers),
+    // A cron job or a long series can send a message at any time, which may also expire during the action.
+    const hasSchedule = this.#controls.peers.some(({ sent }) =>
+      sent.some(({ headers }) => 'AMQ_SCHEDULED_CRON' in headers || Number(headers['AMQ_SCHEDULED_REPEAT']) >= 300),
     );
-    const isQuiet = !isBlocked && !hasCron && countConfirmed() === 0 && isSame(earlier, contents);
+    const isQuiet = !isBlocked && !hasSchedule && countConfirmed() === 0 && isSame(earlier, contents);
     if (hasLatecomer) {
       count('change: with a latecomer');
       if (isQuiet) comparePurged([contents, after.contents], action.queue!, shape, this.#report);
