@@ -193,15 +193,27 @@ export class DestinationPolicies {
     const policy =
       rule === undefined
         ? defaultPolicyOf(destination)
-        : createPolicy(rule, destination, topics, this.#makesStream(rule, destination));
+        : createPolicy(this.#adaptToAlias(rule, destination), destination, topics);
     this.#cache.set(destination, policy, policyBytes + 2 * destination.length);
     return policy;
   }
 
-  /** A pattern can match `A::A` by accident. As a stream, it would keep its messages from the consumers of a queue `A`. */
-  #makesStream({ stream = false, match }: DestinationRule, destination: string): boolean {
-    const target = stream && !match.includes('::') ? aliasTargetOf(destination) : null;
-    return target === null ? stream : this.ruleOf(target)?.stream === true;
+  /**
+   * A pattern can match `A::A` by accident. It must not keep messages from the consumers of a queue `A` as a stream, nor
+   * remove messages that the rule of `A` keeps.
+   */
+  #adaptToAlias(rule: DestinationRule, destination: string): DestinationRule {
+    const target = rule.match.includes('::') ? null : aliasTargetOf(destination);
+    const own = target === null ? rule : this.ruleOf(target);
+    if (own === rule) return rule;
+    const { timeToLive = 0, whenFull = 'wait', deleteIdleQueues = false, stream = false } = own ?? {};
+    return {
+      ...rule,
+      stream: rule.stream === true && stream,
+      timeToLive: rule.timeToLive && timeToLive && Math.max(rule.timeToLive, timeToLive),
+      deleteIdleQueues: rule.deleteIdleQueues === true && deleteIdleQueues,
+      whenFull: rule.whenFull === 'drop-oldest' ? whenFull : rule.whenFull,
+    };
   }
 }
 
@@ -215,7 +227,6 @@ function createPolicy(
   rule: DestinationRule,
   destination: string,
   subscribedTopics: readonly string[] | null,
-  isStream: boolean,
 ): DestinationPolicy {
   const deadLetterQueues = {
     shared: inHostOf(destination, rule.deadLetterQueue),
@@ -242,7 +253,7 @@ function createPolicy(
     deletesIdleQueue: rule.deleteIdleQueues ?? false,
     collectsVirtualTopic: rule.collectVirtualTopic ?? false,
     subscribedTopics,
-    isStream,
+    isStream: rule.stream ?? false,
     retained: rule.retain,
     retainedMs: rule.retainFor ?? 0,
     retainedBytes: rule.retainBytes ?? 0,

@@ -86,3 +86,16 @@ t.test('each of 25,000 destinations gets the policy of its rule', async (t) => {
   }
   t.match(policies.policyOf('/queue/even.0'), { maxDeliveries: 2 });
 });
+
+t.test('a pattern without :: removes no messages from A::A that the rule of A keeps', async (t) => {
+  const removing = { timeToLive: 100, whenFull: 'drop-oldest', maxMessages: 5, deleteIdleQueues: true } as const;
+  const policies = new DestinationPolicies([rule('/queue/a.kept'), rule('/queue/a.>', removing)]);
+  t.has(policies.policyOf('/queue/a.kept::a.kept'), {
+    timeToLiveMs: Infinity,
+    whenFull: 'wait',
+    messagesMax: 5,
+    deletesIdleQueue: false,
+  });
+  for (const name of ['a.other::a.other', 'a.kept::other'])
+    t.has(policies.policyOf(`/queue/${name}`), { timeToLiveMs: 100, whenFull: 'drop-oldest', deletesIdleQueue: true });
+});

@@ -23,6 +23,7 @@ t.test('every law holds for every seed', async (t) => {
   // In run 786162663, a repair drops a message from the middle of an import.
   // In run 309053127, messages are due in 2096. In run 309053139, a user asks for the policy of a queue.
   // In run 661810287, declarations and streams both take their share of the heap.
+  // In run 273601505, a pattern with a time to live matches `A::A`, and `A` has an entry of its own.
   for (const seed of [
     559,
     4,
@@ -34,6 +35,7 @@ t.test('every law holds for every seed', async (t) => {
     786_162_663,
     309_053_127,
     309_053_139,
+    273_601_505,
     661_810_287,
     ...Array.from({ length: count }, (_, i) => i + 1),
   ]) {
