@@ -327,6 +327,10 @@ const links: readonly Scene[] = [
         'the messages',
         () => consumer.frames.filter(({ command }) => command === 'MESSAGE').length === 2,
       );
+      await site.until('their confirmation', async () => {
+        const links = (await site.ask(0, 'GET /api/v1/links')) as readonly { bound: number }[];
+        return links.every(({ bound }) => bound === 0);
+      });
       other.freeze(0);
       await complete(site, producer, sendFrames('/queue/bound'));
       await site.until(
