@@ -103,9 +103,14 @@ class Operator {
     count(`change: ${isDone ? 'done' : 'not done'}${step.death ? ', with a death' : ''}`);
     if (isDone && countConfirmed() > 0)
       this.#report({ rule: rules.force, shape, detail: `${countConfirmed()} late messages are confirmed` });
-    // A cron job or a long series can send a message at any time, which may also expire during the action.
+    // A cron job can send a message at any time, which may also expire during the action.
+    // So can a long series, if the action gives its messages a time to live.
+    const setsLifetime = JSON.stringify(step).includes('timeToLive');
     const hasSchedule = this.#controls.peers.some(({ sent }) =>
-      sent.some(({ headers }) => 'AMQ_SCHEDULED_CRON' in headers || Number(headers['AMQ_SCHEDULED_REPEAT']) >= 300),
+      sent.some(
+        ({ headers }) =>
+          'AMQ_SCHEDULED_CRON' in headers || (setsLifetime && Number(headers['AMQ_SCHEDULED_REPEAT']) >= 300),
+      ),
     );
     const isQuiet = !isBlocked && !hasSchedule && countConfirmed() === 0 && isSame(earlier, contents);
     if (hasLatecomer) {
