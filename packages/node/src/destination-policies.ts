@@ -206,13 +206,18 @@ export class DestinationPolicies {
     const target = rule.match.includes('::') ? null : aliasTargetOf(destination);
     const own = target === null ? rule : this.ruleOf(target);
     if (own === rule) return rule;
-    const { timeToLive = 0, whenFull = 'wait', deleteIdleQueues = false, stream = false } = own ?? {};
+    const larger = (key: 'timeToLive' | 'deleteIdle' | 'maxMessages' | 'maxBytes'): number =>
+      rule[key] && own?.[key] ? Math.max(rule[key], own[key]) : 0;
+    const { whenFull = 'wait', deleteIdleQueues = false, stream = false } = own ?? {};
     return {
       ...rule,
       stream: rule.stream === true && stream,
-      timeToLive: rule.timeToLive && timeToLive && Math.max(rule.timeToLive, timeToLive),
+      timeToLive: larger('timeToLive'),
+      deleteIdle: larger('deleteIdle'),
       deleteIdleQueues: rule.deleteIdleQueues === true && deleteIdleQueues,
       whenFull: rule.whenFull === 'drop-oldest' ? whenFull : rule.whenFull,
+      ...(rule.whenFull === 'drop-oldest' &&
+        whenFull === 'drop-oldest' && { maxMessages: larger('maxMessages'), maxBytes: larger('maxBytes') }),
     };
   }
 }

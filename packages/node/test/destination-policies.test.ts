@@ -99,3 +99,29 @@ t.test('a pattern without :: removes no messages from A::A that the rule of A ke
   for (const name of ['a.other::a.other', 'a.kept::other'])
     t.has(policies.policyOf(`/queue/${name}`), { timeToLiveMs: 100, whenFull: 'drop-oldest', deletesIdleQueue: true });
 });
+
+t.test('if both rules remove messages, A::A has the larger of their limits', async (t) => {
+  const removing = (limit: number): Partial<DestinationRule> => ({
+    whenFull: 'drop-oldest',
+    deleteIdleQueues: true,
+    timeToLive: limit,
+    deleteIdle: limit,
+    maxMessages: limit,
+    maxBytes: limit,
+  });
+  for (const [own, ofPattern] of [
+    [900, 5],
+    [5, 900],
+  ] as const) {
+    const policies = new DestinationPolicies([
+      rule('/queue/a.b', removing(own)),
+      rule('/queue/a.>', removing(ofPattern)),
+    ]);
+    t.has(policies.policyOf('/queue/a.b::a.b'), {
+      timeToLiveMs: 900,
+      deleteIdleMs: 900,
+      messagesMax: 900,
+      bytesMax: 900,
+    });
+  }
+});
