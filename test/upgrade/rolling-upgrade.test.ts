@@ -25,6 +25,7 @@ const levels: Readonly<Record<ReleasedVersion, number>> = {
   '0.3.0': 4,
   '0.4.0': 5,
   '0.5.0': 6,
+  '0.6.0': 7,
 };
 const newestLevel = supportedLevels.max;
 /** A modest flow is enough, because each restart also meets a burst of messages and open transactions. */

@@ -3,7 +3,7 @@
  * because the log contains entries of its kind.
  *
  * Level 1: the first version. Level 2: the configuration is in the log (members can be added and removed; learners and
- * witnesses), and live records are transferred separately from snapshots. Levels 3 to 7 belong to the state machine,
+ * witnesses), and live records are transferred separately from snapshots. Levels 3 to 8 belong to the state machine,
  * except `removalHistoryLevel` and `standbyLevel`. The configuration entry holds the level in use; without such an entry it is 1.
  */
 export interface FeatureLevelRange {
@@ -24,7 +24,7 @@ export const removalHistoryLevel = 5;
 export const standbyLevel = 5;
 
 /** The levels that this program supports. */
-export const supportedLevels: FeatureLevelRange = { min: 1, max: 7 };
+export const supportedLevels: FeatureLevelRange = { min: 1, max: 8 };
 
 /** This program's levels up to `cap`, as an older program would announce them; null: all. */
 export function capLevels(cap: number | null): FeatureLevelRange {
