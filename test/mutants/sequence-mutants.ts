@@ -78,7 +78,7 @@ export const sequenceMutants: readonly Mutant[] = [
   },
   {
     name: 'a lease is ignored',
-    edits: [{ file: 'node/build/src/node-leases.js', from: 'silentMs >= leaseMs', to: 'true' }],
+    edits: [{ file: 'node/build/src/master/node-leases.js', from: 'silentMs >= leaseMs', to: 'true' }],
   },
   {
     name: 'an acknowledgement of the previous consumer is dropped',

@@ -24,14 +24,14 @@ export type {
 } from './admin/types.ts';
 export { createRefusalCheck } from './alarms/limit-alarms.ts';
 export type { Alarm, AlarmCheck, AlarmCode, AlarmCondition } from './alarms/types.ts';
-export { parseSettingsFile, settingsFileName, writeSettingsFile } from './applied-settings.ts';
-export type { SettingsCheck, SettingsFollower } from './applied-settings.ts';
-export { unknownSettings } from './node-status.ts';
-export { BrokerNode } from './broker-node.ts';
-export { noDirectory } from './destination-directory.ts';
-export type { DestinationDirectory } from './destination-directory.ts';
-export { DestinationPolicies } from './destination-policies.ts';
-export type { DestinationRule } from './destination-policies.ts';
+export { parseSettingsFile, settingsFileName, writeSettingsFile } from './settings/applied-settings.ts';
+export type { SettingsCheck, SettingsFollower } from './settings/applied-settings.ts';
+export { unknownSettings } from './status/node-status.ts';
+export { BrokerNode } from './assembly/broker-node.ts';
+export { noDirectory } from './clients/destination-directory.ts';
+export type { DestinationDirectory } from './clients/destination-directory.ts';
+export { DestinationPolicies } from './settings/destination-policies.ts';
+export type { DestinationRule } from './settings/destination-policies.ts';
 export { parseDestination, parseSubject, subjectForms } from './explain/subject.ts';
 export { formatAccount, leaveTexts } from './explain/account-reasons.ts';
 export { withoutLinkError } from './explain/link-reasons.ts';
@@ -61,13 +61,13 @@ export {
   programHeapBytes,
   openFilesWanted,
   segmentBytesMax,
-} from './node-limits.ts';
+} from './limits/node-limits.ts';
 export { frameHeaders } from './publish/operator-publisher.ts';
 export type { PublishOutcome } from './publish/operator-publisher.ts';
 export { createRecoveryMachine, lossesOfCopy } from './standby/recovery-machine.ts';
 export type { RecoveryLosses } from './standby/recovery-machine.ts';
-export { BrokerRunner } from './broker-runner.ts';
-export type { MembersChange } from './member-request.ts';
+export { BrokerRunner } from './runner/broker-runner.ts';
+export type { MembersChange } from './members/member-request.ts';
 export type {
   BrokerNodeOptions,
   ClientTransport,
@@ -79,8 +79,8 @@ export type {
   ListenerOptions,
   NodeAccess,
   OtherMembers,
-} from './node-options.ts';
-export type { BoundListener, OperatorServices, RunningNode } from './running-node.ts';
+} from './assembly/node-options.ts';
+export type { BoundListener, OperatorServices, RunningNode } from './assembly/running-node.ts';
 export type {
   ClusterMemberStatus,
   MemberWithRole,
@@ -89,7 +89,7 @@ export type {
   NodeStatus,
   ProcessDetails,
   Readiness,
-} from './status-types.ts';
+} from './status/status-types.ts';
 export { DurationCounts } from './watch/duration-counts.ts';
 export type { FeedListener } from './watch/event-feed.ts';
 export type { FiguresEvent } from './watch/events.ts';
@@ -98,7 +98,7 @@ export type { WatchedSend } from './watch/traffic.ts';
 export { Traffic } from './watch/traffic.ts';
 export type { TrafficCounts, TrafficTimes } from './watch/traffic.ts';
 export type { TopicDropView } from './watch/topic-drops.ts';
-export type { HostView } from './host-limits.ts';
+export type { HostView } from './limits/host-limits.ts';
 export { reasonAlarms } from './alarms/reason-alarms.ts';
 export { hostOfAlarm, withoutLargestQueues } from './alarms/types.ts';
 export { faultAlarmMs } from './alarms/alarm-policy.ts';

@@ -7,7 +7,7 @@ import { InputScheduler } from '@lockstep/stomp-server';
 import type { SessionEndpoint } from '@lockstep/stomp-server';
 import { SimMemory, SimWorld } from '@lockstep/testkit';
 
-import { BrokerRunner } from '../src/broker-runner.ts';
+import { BrokerRunner } from '../src/runner/broker-runner.ts';
 import { outputPoolOptions } from '../src/memory/output-pool.ts';
 import type { OutputPoolOptions } from '../src/memory/output-pool.ts';
 

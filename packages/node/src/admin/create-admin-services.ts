@@ -1,9 +1,9 @@
 import { messageFilter } from '@lockstep/stomp-server';
 
 import type { NodeLinking } from '../links/links-of.ts';
-import { nodeLimits } from '../node-limits.ts';
-import type { NodeParts } from '../node-parts.ts';
-import type { OperatorServices } from '../running-node.ts';
+import { nodeLimits } from '../limits/node-limits.ts';
+import type { NodeParts } from '../assembly/node-parts.ts';
+import type { OperatorServices } from '../assembly/running-node.ts';
 import { mergeTopicDrops } from '../watch/topic-drops.ts';
 import { BackupService } from './backup-service.ts';
 import { ClockService } from './clock-service.ts';

@@ -4,12 +4,12 @@ import { runInTurns } from '@lockstep/kernel';
 import type { NodeId, SessionId, Steps } from '@lockstep/kernel';
 import type { Access } from '@lockstep/stomp-server';
 
-import { createDestinationDirectory } from '../destination-directory.ts';
-import { DestinationPolicies } from '../destination-policies.ts';
+import { createDestinationDirectory } from '../clients/destination-directory.ts';
+import { DestinationPolicies } from '../settings/destination-policies.ts';
 import { formatByteCount, formatQuantity } from '../explain/wording.ts';
 import { findLinkObjection } from '../links/link-listener.ts';
 import type { NodeLinking } from '../links/links-of.ts';
-import type { NodeParts } from '../node-parts.ts';
+import type { NodeParts } from '../assembly/node-parts.ts';
 import type { AccessEffect, AccessPreview, NodeEffects, ProposedSettings } from './effect-types.ts';
 import type { RulesChange } from './types.ts';
 

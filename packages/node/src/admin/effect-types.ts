@@ -2,8 +2,8 @@ import type { LossForecast } from '@lockstep/core';
 import type { Steps } from '@lockstep/kernel';
 import type { Access } from '@lockstep/stomp-server';
 
-import type { DestinationDirectory } from '../destination-directory.ts';
-import type { DestinationRule } from '../destination-policies.ts';
+import type { DestinationDirectory } from '../clients/destination-directory.ts';
+import type { DestinationRule } from '../settings/destination-policies.ts';
 import type { LinkSettings } from '../links/link-settings.ts';
 
 /** What a change of the settings does to some clients, links or monitoring tools. */

@@ -3,7 +3,7 @@ import type { Mastership, Replica, ScheduledJob } from '@lockstep/core';
 import { defaultHost, hostOption, jobQueue } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
 
-import type { DeliveryRecordSource } from '../effect-delivery.ts';
+import type { DeliveryRecordSource } from '../runner/effect-delivery.ts';
 import type { NodeRequests } from '../requests/node-requests.ts';
 import type { JobOutcome } from './types.ts';
 

@@ -25,7 +25,7 @@ import type { Clock, Steps } from '@lockstep/kernel';
 
 import { findSimilarName } from '../explain/queue-reasons.ts';
 import { formatQuantity } from '../explain/wording.ts';
-import type { DeliveryRecordSource } from '../effect-delivery.ts';
+import type { DeliveryRecordSource } from '../runner/effect-delivery.ts';
 import { changeMessage } from './change-message.ts';
 import type { QueueAdminCursor, QueueAdminRequest, QueueAdminRefusal, QueueAdminStep, UnknownQueue } from './types.ts';
 import { forwardsNeedUpgrade } from '../links/backlog-service.ts';

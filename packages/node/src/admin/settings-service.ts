@@ -3,7 +3,7 @@ import type { Mastership, Replica, SettingsRevision } from '@lockstep/core';
 import { sleep } from '@lockstep/kernel';
 import type { Clock, NodeId } from '@lockstep/kernel';
 
-import type { AppliedSettings, SettingsCheck } from '../applied-settings.ts';
+import type { AppliedSettings, SettingsCheck } from '../settings/applied-settings.ts';
 import { settingsMs } from '../requests/node-requests.ts';
 import type { AskingNode } from '../requests/node-requests.ts';
 import { declined } from '../requests/request-router.ts';

@@ -2,7 +2,7 @@ import type { DeadLetter, HolderDetails, QueueStatus, SettingsRevision } from '@
 import type { NodeId } from '@lockstep/kernel';
 import type { ClientProtocol } from '@lockstep/stomp-server';
 
-import type { DestinationRule } from '../destination-policies.ts';
+import type { DestinationRule } from '../settings/destination-policies.ts';
 import type { ExportBlock } from '../export/export-blocks.ts';
 import type { ConnectionRates } from '../watch/session-traffic.ts';
 

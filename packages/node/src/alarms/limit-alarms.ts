@@ -6,7 +6,7 @@ import type { ConnectionCount, InputBudget } from '@lockstep/stomp-server';
 
 import { boundCodeOf } from '../explain/intake-reasons.ts';
 import { formatByteCount } from '../explain/wording.ts';
-import type { LimitOptions } from '../node-options.ts';
+import type { LimitOptions } from '../assembly/node-options.ts';
 import type { AlarmCheck, AlarmCondition } from './types.ts';
 
 /** Share of `limits.indexBytes` above which a warning is raised. */

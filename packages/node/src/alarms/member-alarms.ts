@@ -3,7 +3,7 @@ import type { LogMemberStatus, RemovedEntries } from '@lockstep/raft-log';
 
 import type { MasterWait } from '../explain/types.ts';
 import { formatQuantity, formatList, formatDuration } from '../explain/wording.ts';
-import { reachableVoters } from '../node-status.ts';
+import { reachableVoters } from '../status/node-status.ts';
 import type { AlarmCondition } from './types.ts';
 
 /** An election takes less time. */

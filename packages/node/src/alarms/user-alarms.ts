@@ -4,7 +4,7 @@ import type { NodeId } from '@lockstep/kernel';
 
 import type { AskingNode } from '../requests/node-requests.ts';
 import { formatList } from '../explain/wording.ts';
-import type { NodeAccess } from '../node-options.ts';
+import type { NodeAccess } from '../assembly/node-options.ts';
 import type { AlarmCondition } from './types.ts';
 
 /** Operators change the configuration on one node after the other. */

@@ -2,8 +2,8 @@ import { defaultPolicyOf } from '@lockstep/core';
 import type { Broker, ReachedBound } from '@lockstep/core';
 import { hostOf, isTopic, retainedQueueName } from '@lockstep/kernel';
 
-import type { NodeParts } from '../node-parts.ts';
-import { reachableVoters } from '../node-status.ts';
+import type { NodeParts } from '../assembly/node-parts.ts';
+import { reachableVoters } from '../status/node-status.ts';
 import { Explainer } from './explainer.ts';
 import type { AskableLinks } from './explain-input.ts';
 

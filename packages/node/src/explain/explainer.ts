@@ -11,7 +11,7 @@ import type {
 import { isJobQueue, isNamedTopic, retainedQueueName } from '@lockstep/kernel';
 import type { Clock, NodeId, SessionId } from '@lockstep/kernel';
 
-import type { ClientFacts } from '../client-sessions.ts';
+import type { ClientFacts } from '../clients/client-sessions.ts';
 import type { NodeRequests } from '../requests/node-requests.ts';
 import { declined } from '../requests/request-router.ts';
 import type { TopicDropView } from '../watch/topic-drops.ts';

@@ -26,7 +26,7 @@ import {
   readableNameBytesMax,
 } from '@lockstep/kernel';
 
-import { messageBytesMax } from '../node-limits.ts';
+import { messageBytesMax } from '../limits/node-limits.ts';
 import { toCanonicalFields, toPlainFields } from './export-hosts.ts';
 import { parseStream } from './export-streams.ts';
 import type { ExportedStream } from './export-streams.ts';

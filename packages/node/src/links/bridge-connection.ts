@@ -5,7 +5,7 @@ import type { ClientConnection } from '@lockstep/client/connection';
 import { allConsumerAdvisories } from '@lockstep/kernel';
 import type { Frame } from '@lockstep/stomp-server/codec';
 
-import { WakeTimer } from '../wake-timer.ts';
+import { WakeTimer } from '../runner/wake-timer.ts';
 import type { LinkTransport, LinkTransportEvents } from './link-transport.ts';
 import { disconnect, RemoteConnection } from './remote-connection.ts';
 import type { RemoteConnectionPorts } from './remote-connection.ts';

@@ -7,7 +7,7 @@ import type { DrainedQueue, LocalStore } from '@lockstep/federation';
 import { ResumedConnection, formatAddress, NetworkError } from '@lockstep/kernel';
 import type { Connection, Random } from '@lockstep/kernel';
 
-import type { BrokerNodeOptions } from '../node-options.ts';
+import type { BrokerNodeOptions } from '../assembly/node-options.ts';
 import { BridgeConnection } from './bridge-connection.ts';
 import type { LinkObstacle } from './link-obstacle.ts';
 import { bridgeOptions } from './link-options.ts';

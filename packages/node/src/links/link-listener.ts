@@ -4,9 +4,9 @@ import type { Connection, NodeId, ConnectionHandlers } from '@lockstep/kernel';
 import type { ReplicatedLog } from '@lockstep/raft-log';
 import type { Access, IncomingLink } from '@lockstep/stomp-server';
 
-import type { BrokerNodeOptions } from '../node-options.ts';
+import type { BrokerNodeOptions } from '../assembly/node-options.ts';
 import type { NodeRequests } from '../requests/node-requests.ts';
-import type { BrokerRunner } from '../broker-runner.ts';
+import type { BrokerRunner } from '../runner/broker-runner.ts';
 import type { NodeLinks } from './node-links.ts';
 
 const heartBeat = encodeText('\n');

@@ -4,7 +4,7 @@ import type { Broker } from '@lockstep/core';
 import { absentLinks, MasterLinks } from '@lockstep/federation';
 import type { LocalStore } from '@lockstep/federation';
 
-import { nodeLimits } from '../node-limits.ts';
+import { nodeLimits } from '../limits/node-limits.ts';
 import { BacklogService } from './backlog-service.ts';
 import { dialLink, LinkConnector } from './link-connector.ts';
 import { LinkService } from './link-service.ts';

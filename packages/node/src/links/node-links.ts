@@ -23,7 +23,7 @@ import type { LinkObstacle } from './link-obstacle.ts';
 import type { LinkSettings } from './link-settings.ts';
 import type { LinkTransport, LinkTransportEvents, LinkWirePorts, EstablishedTransport } from './link-transport.ts';
 import { incomingLinkOptions, networkOptions, outgoingLinkOptions, withRestrictions } from './link-options.ts';
-import { WakeTimer } from '../wake-timer.ts';
+import { WakeTimer } from '../runner/wake-timer.ts';
 import { LinkLogger } from './link-logger.ts';
 import { MessageLocator } from './message-locator.ts';
 import type { MessageLocatorPorts } from './message-locator.ts';

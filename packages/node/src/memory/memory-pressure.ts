@@ -2,7 +2,7 @@ import type { Broker, BrokerEffect } from '@lockstep/core';
 import { memoryShareOf, memorySteps } from '@lockstep/kernel';
 import type { Clock, Logger, MemoryAmount, MemoryGauge, MemoryReading, SessionId, Timer } from '@lockstep/kernel';
 
-import type { SessionOutbox } from '../session-outbox.ts';
+import type { SessionOutbox } from '../runner/session-outbox.ts';
 import type { OutputPool } from './output-pool.ts';
 
 export interface MemoryOptions {

@@ -1,6 +1,6 @@
 import type { Clock, SessionId } from '@lockstep/kernel';
 
-import type { SessionOutbox } from '../session-outbox.ts';
+import type { SessionOutbox } from '../runner/session-outbox.ts';
 
 export interface OutputPoolOptions {
   /** When the output of all sessions takes this much, they get only small messages. */

@@ -8,7 +8,7 @@ import type { ListQuery, Page } from '../admin/paging.ts';
 import type { ComparisonOutcome } from '../admin/comparison-types.ts';
 import type * as admin from '../admin/types.ts';
 import type { Alarm } from '../alarms/types.ts';
-import type { SettingsCheck } from '../applied-settings.ts';
+import type { SettingsCheck } from '../settings/applied-settings.ts';
 import type { Departures, Explanation, NodeClientsView } from '../explain/types.ts';
 import type {
   DiscardOutcome,

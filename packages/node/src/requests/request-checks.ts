@@ -34,8 +34,8 @@ import type { AccessEffect, NodeEffects } from '../admin/effect-types.ts';
 import type { ListQuery, Page } from '../admin/paging.ts';
 import type * as admin from '../admin/types.ts';
 import type { Alarm } from '../alarms/types.ts';
-import type { SettingsCheck } from '../applied-settings.ts';
-import type { DestinationRule } from '../destination-policies.ts';
+import type { SettingsCheck } from '../settings/applied-settings.ts';
+import type { DestinationRule } from '../settings/destination-policies.ts';
 import { parseDestination } from '../explain/subject.ts';
 import type {
   Departures,
@@ -53,7 +53,7 @@ import type {
   LinkView,
   RemoteBacklogView,
 } from '../links/link-views.ts';
-import type { MasterTerm } from '../status-types.ts';
+import type { MasterTerm } from '../status/status-types.ts';
 import type { DestinationRate } from '../watch/destination-meters.ts';
 import type { NodeFiguresReply } from '../watch/events.ts';
 import type { NodeDetails } from '../watch/node-details.ts';

@@ -18,7 +18,7 @@ import type { AlarmCheck } from '../alarms/types.ts';
 import type { Explainer } from '../explain/explainer.ts';
 import { BrokerHistory } from '../history/broker-history.ts';
 import type { NodeLinking } from '../links/links-of.ts';
-import type { NodeParts } from '../node-parts.ts';
+import type { NodeParts } from '../assembly/node-parts.ts';
 import { lostEndAlarms, standbyAlarms } from '../standby/standby-alarms.ts';
 import { EventFeed } from './event-feed.ts';
 import { BrokerOverview } from './broker-overview.ts';

@@ -1,6 +1,6 @@
 import type { NodeId } from '@lockstep/kernel';
 
-import type { MasterTerm, MembersAnswer, ProcessDetails } from '../status-types.ts';
+import type { MasterTerm, MembersAnswer, ProcessDetails } from '../status/status-types.ts';
 
 /** A node's reply to the request `nodeDetails`. */
 export interface NodeDetails extends ProcessDetails {

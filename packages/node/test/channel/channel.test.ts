@@ -9,7 +9,7 @@ import type { SimHost } from '@lockstep/testkit';
 import t from 'tap';
 
 import { NodeChannels } from '../../src/channel/node-channels.ts';
-import { MasterConnection } from '../../src/master-connection.ts';
+import { MasterConnection } from '../../src/master/master-connection.ts';
 
 const port = 1;
 const limits = { frameBytesMax: 1024 * 1024, unsentBytesMax: 1024 * 1024 };

@@ -2,7 +2,7 @@ import type { ImportedMessage } from '@lockstep/core';
 import t from 'tap';
 
 import { ExportFileReader, headLine, messageLine } from '../../src/export/export-file.ts';
-import { messageBytesMax } from '../../src/node-limits.ts';
+import { messageBytesMax } from '../../src/limits/node-limits.ts';
 
 function messageOf(body: Uint8Array): ImportedMessage {
   const message = { queue: '/queue/a', topic: null, timestampMs: 1, count: 0, deadLetter: null, envelope: 6 };

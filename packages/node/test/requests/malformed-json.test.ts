@@ -4,7 +4,7 @@ import type { BrokerId, NodeId } from '@lockstep/kernel';
 import { SimWorld } from '@lockstep/testkit';
 import t from 'tap';
 
-import { BrokerNode } from '../../src/broker-node.ts';
+import { BrokerNode } from '../../src/assembly/broker-node.ts';
 import { encodeRows, encodeSample, noFigures } from '../../src/history/sample.ts';
 import { wireSamples } from './wire-samples.ts';
 

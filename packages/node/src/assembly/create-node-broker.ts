@@ -1,0 +1,117 @@
+import { Broker, defaultBrokerOptions, defaultPolicyOf, retainsMessages } from '@lockstep/core';
+import type { SettingsRevision, TopicDropListener } from '@lockstep/core';
+import type { ReplicatedLog } from '@lockstep/raft-log';
+import { advisoryMessage, isSentToDeclaredQueue, jobsDeletedBy, messageFilter } from '@lockstep/stomp-server';
+
+import type { AppliedSettings } from '../settings/applied-settings.ts';
+import { DestinationPolicies } from '../settings/destination-policies.ts';
+import type { NodeLimits } from '../limits/node-limits.ts';
+import type { BrokerRunner, BrokerRunnerOptions } from '../runner/broker-runner.ts';
+import type { BrokerNodeOptions, NodeAccess } from './node-options.ts';
+import { createDestructionLog } from '../watch/destruction-log.ts';
+
+export interface NodeBrokerPorts {
+  /** Identifies this process. */
+  readonly run: string;
+  readonly limits: NodeLimits;
+  /** Null until the log is open. */
+  readonly openedLog: () => ReplicatedLog | null;
+  /** Asserts that the log is open. */
+  readonly log: () => ReplicatedLog;
+  readonly runner: () => BrokerRunner;
+  readonly onTopicDrop: TopicDropListener;
+  readonly settings: () => AppliedSettings;
+}
+
+/** By the map of hosts, which each change of the settings replaces. */
+const limitedCounts = new WeakMap<object, number>();
+
+function countLimited(hosts: NodeAccess['virtualHosts']): number {
+  if (hosts === undefined) return 0;
+  if (!limitedCounts.has(hosts))
+    limitedCounts.set(hosts, [...hosts.values()].filter(({ maxBytes }) => maxBytes > 0).length);
+  return limitedCounts.get(hosts)!;
+}
+
+/** By revision of the settings. */
+const earlierPolicies = new WeakMap<SettingsRevision, DestinationPolicies>();
+
+/** See `BrokerOptions.retainedUntilMs`. */
+function findEndOfRetention(settings: AppliedSettings, topic: string): number | null {
+  const before = settings.revisions.at(-2);
+  if (before === undefined) return null;
+  if (!earlierPolicies.has(before))
+    earlierPolicies.set(before, new DestinationPolicies(settings.propose(before.document)?.destinations ?? []));
+  return retainsMessages(earlierPolicies.get(before)!.policyOf(topic)) ? settings.current.atMs : null;
+}
+
+/** Creates the node's `Broker`, and connects it with the log and the sessions, which are created later. */
+export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPorts): Broker {
+  const { clock, destinations, duplicates } = options;
+  const { run, limits, openedLog, log, runner } = ports;
+  const broker = new Broker({
+    ...defaultBrokerOptions,
+    node: options.node,
+    run,
+    wallMs: () => clock.wallMs(),
+    duplicateIdsMax: duplicates?.idsMax ?? defaultBrokerOptions.duplicateIdsMax,
+    duplicateAgeMs: duplicates?.ageMs ?? defaultBrokerOptions.duplicateAgeMs,
+    monotonicMs: () => clock.monotonicMs(),
+    featureLevel: () => openedLog()?.level ?? 1,
+    checksInvariants: options.checksInvariants ?? false,
+    filterOf: messageFilter,
+    jobsEndedBy: jobsDeletedBy,
+    onFirstDestroyed: createDestructionLog(clock, options.log),
+    advisoryOf: (advisory) => advisoryMessage(advisory, options.broker),
+    records: {
+      payload: (position) => log().payload(position),
+      read: (positions) =>
+        void log()
+          .readPayloads(positions)
+          .then((read) => runner().recordsRead(positions, read)),
+    },
+    grantedPrefixes: (session) => runner().sessions.grantedPrefixes(session),
+    mayRead: (session, queue) => runner().sessions.mayRead(session, queue),
+    mayJoin: (queue, topics) => options.access?.mayJoin?.(queue, topics) ?? true,
+    isSentToDeclaredQueue,
+    hasQueueLimits: () => destinations?.limitsQueues ?? false,
+    hasStreamPolicies: () => destinations?.hasStreams ?? false,
+    retainedTopics: () => destinations?.retainedTopics ?? [],
+    retentionRules: () => destinations?.retentionRules ?? [],
+    retainedUntilMs: (topic) => findEndOfRetention(ports.settings(), topic),
+    arePoliciesInForce: () => ports.settings().isInForce,
+    deletesIdleQueues: () => destinations?.deletesIdleQueues ?? false,
+    policyOf: (destination) => destinations?.policyOf(destination) ?? defaultPolicyOf(destination),
+    hostBytesMax: (name) => options.access?.virtualHosts?.get(name)?.maxBytes || Infinity,
+    limitedHostCount: () => countLimited(options.access?.virtualHosts),
+    collectors: () => destinations?.collectors ?? [],
+    storeBytesMax: options.journal.hardLimitBytes ?? Infinity,
+    ...limits.broker,
+    memoryShare: () => runner().memory.share,
+    diskRoom: () => openedLog()?.disk.room ?? defaultBrokerOptions.diskRoom(),
+    sendsRefused: () => {
+      const state = openedLog()?.disk.state;
+      return state?.pressure === 'hard' ? state.reason : null;
+    },
+    servingNodes: () => [options.node, ...(openedLog()?.otherStateHolders ?? [])],
+    topicBacklogBytesMax: options.limits.topicBacklogBytes,
+    onTopicDrop: ports.onTopicDrop,
+  });
+  if (destinations === undefined) return broker;
+  destinations.onReload = () => {
+    broker.edge.handlePolicyChange();
+    broker.master?.updateCollectors();
+    if (openedLog() !== null) runner().wake();
+  };
+  return broker;
+}
+
+/** Connects the runner's control of memory with the gauge and the log. */
+export function memoryOptionsOf(
+  { memoryGauge: gauge }: BrokerNodeOptions,
+  { limits, openedLog }: Pick<NodeBrokerPorts, 'limits' | 'openedLog'>,
+): Pick<BrokerRunnerOptions, 'output' | 'memory'> {
+  const countNodes = (): number => 1 + (openedLog()?.otherStateHolders.length ?? 0);
+  const releaseCaches = (): void => openedLog()?.releaseCaches();
+  return { output: limits.output, memory: { limit: limits.memory, gauge, countNodes, releaseCaches } };
+}

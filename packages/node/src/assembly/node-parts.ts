@@ -1,0 +1,35 @@
+import type { Broker } from '@lockstep/core';
+import type { Connection, NodeId } from '@lockstep/kernel';
+import type { ReplicatedLog } from '@lockstep/raft-log';
+import type { AccessControl } from '@lockstep/stomp-server';
+
+import type { ClientLimitCounters } from '../alarms/limit-alarms.ts';
+import type { AppliedSettings } from '../settings/applied-settings.ts';
+import type { BrokerNodeOptions } from './node-options.ts';
+import type { NodeRequests } from '../requests/node-requests.ts';
+import type { BrokerRunner } from '../runner/broker-runner.ts';
+import type { NodeStatus, Readiness } from '../status/status-types.ts';
+import type { TopicDrops } from '../watch/topic-drops.ts';
+import type { HostLimits } from '../limits/host-limits.ts';
+
+/** The parts of a node from which its services are made. */
+export interface NodeParts {
+  readonly options: BrokerNodeOptions;
+  readonly log: ReplicatedLog;
+  readonly broker: Broker;
+  readonly requests: NodeRequests;
+  readonly runner: BrokerRunner;
+  readonly appliedSettings: AppliedSettings;
+  /** See `readMemberUsers`. */
+  readonly knownUsers: readonly NodeId[] | null;
+  readonly hostLimits: HostLimits;
+  readonly topicDrops: TopicDrops;
+  readonly clientLimits: ClientLimitCounters;
+  readonly status: () => NodeStatus;
+  readonly readiness: () => Readiness;
+  /** The node that this node considers to be the master; null if there is none. */
+  readonly master: () => NodeId | null;
+  /** Serves the connection like that of a client. */
+  readonly serve: (connection: Connection, access: AccessControl) => void;
+  readonly transferMastership: (to: NodeId) => Promise<void>;
+}

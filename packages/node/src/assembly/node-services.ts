@@ -1,0 +1,98 @@
+import type { LogMemberStatus } from '@lockstep/raft-log';
+
+import { createAdminServices } from '../admin/create-admin-services.ts';
+import type { AdminServices } from '../admin/create-admin-services.ts';
+import { DiskHandover } from '../master/disk-handover.ts';
+import { createExplainer } from '../explain/create-explainer.ts';
+import type { Explainer } from '../explain/explainer.ts';
+import { LoginProbe } from '../members/login-probe.ts';
+import { MemberUsers } from '../members/member-users.ts';
+import { createNodeLinking } from '../links/links-of.ts';
+import type { NodeLinking } from '../links/links-of.ts';
+import type { NodeParts } from './node-parts.ts';
+import { siteRoleOf } from '../status/node-status.ts';
+import { OperatorPublisher } from '../publish/operator-publisher.ts';
+import { NodeRequests } from '../requests/node-requests.ts';
+import { createMonitoring } from '../watch/create-monitoring.ts';
+import type { Monitoring } from '../watch/create-monitoring.ts';
+
+/** The node's services for operators, and its links, which belong to the master. */
+export interface NodeServices extends AdminServices, NodeLinking, Monitoring {
+  readonly hosts: NodeParts['hostLimits'];
+  readonly explainer: Explainer;
+  readonly publisher: OperatorPublisher;
+  readonly handover: DiskHandover;
+  /** Null: the node has no access control. */
+  readonly memberUsers: MemberUsers | null;
+  /** Nothing is asked of other members any more. */
+  stop(): void;
+}
+
+/** Creates the services of a node whose log is open. */
+export function createNodeServices(node: Omit<NodeParts, 'requests'>): NodeServices {
+  const { options, log, serve } = node;
+  const members = (): readonly LogMemberStatus[] => log.status.members;
+  const requests = new NodeRequests({
+    node: options.node,
+    log: options.log,
+    questions: log.members.questions,
+    members,
+  });
+  const parts = { ...node, requests };
+  const linking = createNodeLinking(parts);
+  const explainer = createExplainer(parts, linking.nodeLinks);
+  const watch = createMonitoring(parts, linking, explainer);
+  const users = memberUsersOf(parts);
+  const handover = new DiskHandover({
+    node: options.node,
+    clock: options.clock,
+    log: options.log,
+    requests,
+    members,
+    isMaster: () => node.broker.isMaster,
+    pressure: () => log.disk.state.pressure,
+    transfer: node.transferMastership,
+  });
+  const admin = createAdminServices(parts, linking);
+  return {
+    ...linking,
+    ...watch,
+    ...admin,
+    hosts: node.hostLimits,
+    handover,
+    memberUsers: users,
+    explainer,
+    stop() {
+      watch.alarms.stop();
+      watch.history.stop();
+      users?.stop();
+      handover.stop();
+      admin.hostRemovals.close();
+    },
+    publisher: new OperatorPublisher({ clock: options.clock, serve, siteRole: () => siteRoleOf(log.status) }),
+  };
+}
+
+/** Returns null if the node has no access control. */
+function memberUsersOf({ options, log, requests, master, appliedSettings, knownUsers }: NodeParts): MemberUsers | null {
+  const { node, clock, disk, network, access } = options;
+  if (access === undefined) return null;
+  const probe = new LoginProbe({ clock, network, listenersOf: (member) => log.aboutMember(member) });
+  const users = new MemberUsers({
+    node,
+    clock,
+    disk,
+    log: options.log,
+    known: knownUsers,
+    requests,
+    members: () => log.status.members,
+    hasUsers: () => access.hasUsers,
+    knowsSettings: () => appliedSettings.isKnown,
+    hasMaster: () => master() !== null,
+    asksForLogin: (member) => probe.asksForLogin(member),
+    changed: () => access.membersChanged(),
+  });
+  access.compareWith(users);
+  users.start();
+  return users;
+}

@@ -1,0 +1,313 @@
+import { memorySteps } from '@lockstep/kernel';
+import type { Connection, Random, Timer } from '@lockstep/kernel';
+import type { ReplicatedLogStatus } from '@lockstep/raft-log';
+import {
+  BlockedProducers,
+  ConnectionCount,
+  defaultFlowOptions,
+  GroupedTimers,
+  InputBudget,
+  RestrictedUsers,
+  StompConnection,
+} from '@lockstep/stomp-server';
+import type { AccessControl, IncomingLink, InputScheduler, SessionIds, StatisticsSource } from '@lockstep/stomp-server';
+
+import { ClientListeners, formatAddresses } from './client-listeners.ts';
+import { advertisedAddress, failoverUri, listenerUris } from './failover-uri.ts';
+import { unfitFor } from '../status/node-status.ts';
+import type { OpenListeners } from './client-listeners.ts';
+import type { BrokerRunner } from '../runner/broker-runner.ts';
+import type { BrokerNodeOptions, ListenerKind, ListenerOptions } from '../assembly/node-options.ts';
+import type { BoundListener } from '../assembly/running-node.ts';
+import type { HostLimits } from '../limits/host-limits.ts';
+
+/** How long a stop waits for a consumer that sends nothing. The operating system delivers the rest after the exit. */
+const quietReadersWaitMs = 5000;
+/** The same for a consumer that sends heart-beats or frames. After the exit, these would reset its connection. */
+const sendingReadersWaitMs = 25_000;
+const readersCheckMs = 1000;
+
+/** How long a connection above the limit stays open before it is closed. */
+const excessWaitMs = 1500;
+
+/** A client that connects while memory is short must subscribe within this time, or leave its place to a worker. */
+const spareIdleMs = 5000;
+
+/** What a connection takes outside the heap and its buffers: in libuv, in OpenSSL, or in a client thread. */
+const transportBytes: Readonly<Record<ListenerKind, number>> = { stomp: 2048, ws: 8192, stomps: 65_536, wss: 73_728 };
+
+export interface ClientServerParts {
+  readonly runner: BrokerRunner;
+  readonly turns: InputScheduler;
+  readonly hostLimits: HostLimits;
+  readonly sessionIds: SessionIds;
+  /** The `listenerUris` of the other members; null for those that have not been heard. */
+  readonly otherListeners: () => readonly (string | null)[];
+  readonly services: () => {
+    readonly statistics: StatisticsSource;
+    readonly queueAdmin: { existsAtMaster(queue: string): Promise<boolean | null> };
+  };
+  /** Another broker has connected as a link. */
+  readonly onLink: (link: IncomingLink) => void;
+}
+
+/** Serves this node's clients: the listeners, and a `StompConnection` for each client. */
+export class ClientServer {
+  readonly connections: ConnectionCount;
+  readonly budget: InputBudget;
+  /** Clients whose frames are held back. */
+  readonly producers: BlockedProducers;
+  readonly #options: BrokerNodeOptions;
+  readonly #parts: ClientServerParts;
+  readonly #listeners: ClientListeners;
+  readonly #heartBeatTimers: GroupedTimers;
+  readonly #secrets: Random;
+  readonly #restrictedUsers: RestrictedUsers;
+  readonly #accessControls = new Map<ListenerOptions, AccessControl>();
+  /** The failover URIs of this turn, in which many clients may connect. */
+  readonly #failovers = new Map<ListenerKind, string>();
+  readonly #open = new Set<StompConnection>();
+  /** Set while `finishConnections` waits. */
+  #onClosed: ((connection: StompConnection) => void) | null = null;
+  #reportedUnfitReason: string | null = null;
+  /** Whether the node's role lets it serve clients. */
+  #takesClients = true;
+  /** Whether the node has been able to serve clients recently. Some libraries die if a CONNECT gets no answer. */
+  #hasMaster: boolean;
+  #outageTimer: Timer | null = null;
+  #isClosed = false;
+  /** Until its listeners open for the first time, the node is starting. Null afterwards. */
+  #failStart: ((error: Error) => void) | null = null;
+  /** Resolves if a port has been taken since the node has checked it. */
+  readonly startFailure: Promise<Error> = new Promise((resolve) => (this.#failStart = resolve));
+
+  constructor(options: BrokerNodeOptions, parts: ClientServerParts) {
+    this.#options = options;
+    this.#parts = parts;
+    this.#hasMaster = !this.#closesPorts;
+    const { network, clock, log, listeners, limits, access } = options;
+    const { memory } = parts.runner;
+    this.connections = new ConnectionCount(limits.connections, () => memory.update() >= memorySteps.refusing);
+    this.budget = new InputBudget(limits.halfSentBytes);
+    this.producers = new BlockedProducers(clock, log);
+    this.#heartBeatTimers = new GroupedTimers(clock);
+    this.#restrictedUsers = new RestrictedUsers(clock);
+    this.#secrets = options.random.fork('temporary destinations');
+    this.#listeners = new ClientListeners({
+      network,
+      clock,
+      listeners,
+      excessWaitMs,
+      count: this.connections,
+      budget: this.budget,
+      onBindFailed: (error) =>
+        this.#failStart === null
+          ? log.error(`clients can't connect to this node: ${error.message}`)
+          : this.#failStart(error),
+      accept: (connection, release, by) => {
+        const control = this.#accessControls.get(by);
+        const guarded = control && parts.hostLimits.guard(control);
+        memory.addTransportBytes(transportBytes[by.kind]);
+        const onClosed = (): void => {
+          memory.addTransportBytes(-transportBytes[by.kind]);
+          guarded?.release();
+          release();
+        };
+        this.#serve(connection, onClosed, by.kind, guarded);
+      },
+    });
+    if (access === undefined) return;
+    for (const listener of listeners) {
+      const { anonymous = false, kind } = listener;
+      this.#accessControls.set(listener, access.forListener({ anonymous, listener: kind }));
+    }
+    access.onChange(() => parts.runner.accessChanged());
+  }
+
+  /** @throws NetworkError (as rejection) if an address can't be bound. */
+  open(): Promise<void> {
+    return this.#listeners.open(this.#wantedListeners);
+  }
+
+  /** Opens the listeners of a node that is about to elect itself, so that they are open when it has started. */
+  async openAsOnlyMember(): Promise<Error | null> {
+    if (!this.#closesPorts) return null;
+    this.#hasMaster = true;
+    return Promise.race([this.startFailure, this.#updateListeners().then(() => null)]);
+  }
+
+  /** Why a client cannot connect although the node has a master; null: all listeners are open. */
+  get whyClosed(): string | null {
+    const { areAllOpen, obstacle } = this.#listeners;
+    if (areAllOpen) return null;
+    return `the ports for clients are closed: ${obstacle ?? 'this node has not caught up with the master yet'}`;
+  }
+
+  /** The node has begun or ceased to be able to serve clients. */
+  handleServing(isServing: boolean): void {
+    if (!this.#closesPorts || this.#isClosed) return;
+    const { clock, cluster, log } = this.#options;
+    const setHasMaster = (hasMaster: boolean): void => {
+      if (!hasMaster && this.#hasMaster && this.#takesClients)
+        log.warn('this node refuses new clients until it follows a master again');
+      this.#hasMaster = hasMaster;
+      void this.#updateListeners();
+    };
+    this.#outageTimer?.cancel();
+    if (isServing || this.#parts.runner.isStalled) return setHasMaster(isServing);
+    // Well before the node closes the connections, whose clients come back at once.
+    this.#outageTimer = clock.setTimer(cluster.masterWaitMs / 2, () => setHasMaster(false));
+  }
+
+  get #closesPorts(): boolean {
+    return this.#options.cluster.portsWithoutMaster === 'closed';
+  }
+
+  get #wantedListeners(): OpenListeners {
+    if (!this.#takesClients) return 'none';
+    return this.#hasMaster ? 'all' : 'unnamed';
+  }
+
+  async #updateListeners(): Promise<void> {
+    await this.#listeners.allow(this.#wantedListeners);
+    if (!this.#takesClients || this.#listeners.areAllOpen) this.#failStart = null;
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true;
+    this.#outageTimer?.cancel();
+    return this.#listeners.close();
+  }
+
+  /**
+   * Ends all sessions in order, and resolves when the clients that could lose messages have closed their connections.
+   * Closes those that take too long since `stopStartMs`.
+   */
+  async finishConnections(stopStartMs: number): Promise<void> {
+    const { turns } = this.#parts;
+    const { clock, log } = this.#options;
+    for (const connection of this.#open) turns.runClose(() => connection.finish());
+    await new Promise<void>((resolve) => turns.runClose(resolve));
+    const reading = new Set([...this.#open].filter((connection) => connection.hasUnrepeatableOutput));
+    for (let afterMs = quietReadersWaitMs; reading.size > 0; afterMs += readersCheckMs) {
+      await this.#untilClosed(reading, Math.max(0, stopStartMs + afterMs - clock.monotonicMs()));
+      const sending = [...reading].filter((connection) => connection.keepsSending);
+      const awaited = new Set(afterMs < sendingReadersWaitMs ? sending : []);
+      if (sending.length > awaited.size) {
+        const messages = sending.reduce((sum, { messagesAtStake }) => sum + messagesAtStake, 0);
+        const fields = { connections: sending.length, firstClient: sending[0]!.client, messages };
+        log.warn(
+          'the stop cannot wait longer for slow consumers, which may lose messages: let them use ack:client',
+          fields,
+        );
+      }
+      for (const connection of reading) {
+        if (awaited.has(connection)) continue;
+        reading.delete(connection);
+        turns.runClose(() => connection.destroy());
+      }
+    }
+  }
+
+  /** Removes connections from the set as they close. Resolves when it is empty, or after `boundMs`. */
+  #untilClosed(connections: Set<StompConnection>, boundMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = this.#options.clock.setTimer(boundMs, resolve);
+      this.#onClosed = (connection) => {
+        if (!connections.delete(connection) || connections.size > 0) return;
+        timer.cancel();
+        resolve();
+      };
+    });
+  }
+
+  get listeners(): readonly BoundListener[] {
+    const { listeners, hostName } = this.#options;
+    return listeners.map(({ kind, listen, advertise }, i) => {
+      const bound = this.#listeners.addresses[i] ?? listen;
+      return { kind, bound, advertised: advertisedAddress(bound, advertise, hostName) };
+    });
+  }
+
+  /** The failover URI for clients of that kind of listener; by default of the first one. */
+  failover(kind: ListenerKind = this.#options.listeners[0]?.kind ?? 'stomp'): string {
+    return failoverUri(kind, listenerUris(this.listeners), this.#parts.otherListeners());
+  }
+
+  #failoverOfTurn(kind: ListenerKind): string {
+    if (this.#failovers.size === 0) this.#options.clock.atTurnEnd(() => this.#failovers.clear());
+    const uri = this.#failovers.get(kind) ?? this.failover(kind);
+    this.#failovers.set(kind, uri);
+    return uri;
+  }
+
+  /**
+   * Opens or closes the listeners. A witness has no state from which to serve clients, and a removed node has no
+   * master. A slave serves clients unless the configuration forbids it. `isLeaving`: the caller ends the sessions.
+   */
+  update(status: ReplicatedLogStatus | null, isLeading: boolean, isLeaving = false): void {
+    const { slaveClients, log } = this.#options;
+    const unfit = unfitFor(status);
+    if (unfit !== null && unfit !== this.#reportedUnfitReason)
+      log.info(`this node is ${unfit} and serves no clients on ${formatAddresses(this.#listeners.addresses)}`);
+    const isPromoted = unfit === null && this.#reportedUnfitReason !== null;
+    this.#reportedUnfitReason = unfit;
+    // As in a fail-over, a CONNECT can wait for the moment in which this node attaches.
+    if (!this.#hasMaster && (isLeading || isPromoted)) {
+      this.#hasMaster = true;
+      this.handleServing(false);
+    }
+    this.#takesClients = unfit === null && (slaveClients === 'serve' || isLeading);
+    void this.#updateListeners();
+    if (!this.#takesClients && !isLeaving) this.#parts.runner.sessions.closeAll();
+  }
+
+  /** Serves a connection within the process, on which the admin API sends an operator's message. */
+  serveOperator(connection: Connection, access: AccessControl): void {
+    this.#serve(connection, () => {}, null, access);
+  }
+
+  /** `listener`: the one whose failover URI the client gets; null for an operator. `access`: absent if it may do everything. */
+  #serve(connection: Connection, onClosed: () => void, listener: ListenerKind | null, access?: AccessControl): void {
+    const kind = listener ?? 'stomp';
+    const { broker, limits, clock, log, version } = this.#options;
+    const { runner, turns, sessionIds, services, onLink } = this.#parts;
+    const session = sessionIds.next();
+    const served: StompConnection = new StompConnection(connection, runner, {
+      session,
+      secrets: this.#secrets,
+      isOperator: listener === null,
+      usesTls: kind === 'stomps' || kind === 'wss',
+      self: { broker, server: `lockstep/${version}`, failover: () => this.#failoverOfTurn(kind) },
+      limits,
+      budget: this.budget,
+      exchanges: this.#options.exchangeNames,
+      statistics: () => services().statistics,
+      masterHasQueue: (queue) => services().queueAdmin.existsAtMaster(queue),
+      restrictedUsers: this.#restrictedUsers,
+      heartBeatTimers: this.#heartBeatTimers,
+      flow: defaultFlowOptions,
+      producers: this.producers,
+      turns,
+      clock,
+      log,
+      ...(access === undefined ? {} : { access }),
+      onLink,
+      onClosed: () => {
+        this.#open.delete(served);
+        this.#onClosed?.(served);
+        onClosed();
+      },
+    });
+    this.#open.add(served);
+    if (listener === null || runner.memory.share < memorySteps.refusing) return;
+    clock.setTimer(spareIdleMs, () => {
+      if (
+        runner.memory.share >= memorySteps.refusing &&
+        served.subscriptionCount === 0 &&
+        runner.sessions.close(session)
+      )
+        log.warn('short of memory: closed a new connection that is no worker', { session, client: served.client });
+    });
+  }
+}

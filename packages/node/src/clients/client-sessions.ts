@@ -1,0 +1,125 @@
+import { defaultHost } from '@lockstep/kernel';
+import type { AdvisoryEvent } from '@lockstep/core';
+import type { Clock, SessionId } from '@lockstep/kernel';
+import type { InputScheduler, SessionEndpoint } from '@lockstep/stomp-server';
+
+import { SessionOutbox } from '../runner/session-outbox.ts';
+import type { LocalConnection } from '../admin/client-service.ts';
+import type { Traffic } from '../watch/traffic.ts';
+
+/** The client of a session. */
+export interface ClientFacts {
+  readonly address: string;
+  /** Bytes that it has not received yet. */
+  readonly unsentBytes: number;
+  readonly user?: string;
+  readonly clientId?: string;
+}
+
+export interface ClientSessionsOptions {
+  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly traffic: Pick<Traffic, 'readRateTime'>;
+  /** Spreads work that concerns all sessions over several turns. */
+  readonly turns: Pick<InputScheduler, 'runClose'>;
+  /** Ends the session in the broker. Its unacknowledged messages return to the queues. */
+  readonly endSession: (session: SessionId) => void;
+  /** The session has been removed and gets no more effects. */
+  readonly onRemoved: (outbox: SessionOutbox) => void;
+  readonly publishAdvisory: (event: AdvisoryEvent) => void;
+}
+
+/** The sessions of this node's clients. */
+export class ClientSessions {
+  readonly #options: ClientSessionsOptions;
+  readonly #outboxes = new Map<SessionId, SessionOutbox>();
+  /** Sessions that `closeAll` has not closed yet. */
+  readonly #closing = new Set<SessionId>();
+
+  constructor(options: ClientSessionsOptions) {
+    this.#options = options;
+  }
+
+  /** The sessions with their undelivered effects. */
+  get outboxes(): ReadonlyMap<SessionId, SessionOutbox> {
+    return this.#outboxes;
+  }
+
+  add(session: SessionId, endpoint: SessionEndpoint): void {
+    this.#outboxes.set(session, new SessionOutbox(session, endpoint, this.#options.clock.monotonicMs()));
+    this.#adviseConnection(session, endpoint, 'started');
+  }
+
+  /** Removes a session that has ended. */
+  remove(session: SessionId): void {
+    const outbox = this.#outboxes.get(session);
+    if (outbox === undefined) return;
+    this.#outboxes.delete(session);
+    this.#options.onRemoved(outbox);
+    this.#adviseConnection(session, outbox.endpoint, 'stopped');
+  }
+
+  /** Closes one session without an ERROR. Returns false if there is no such session. */
+  close(session: SessionId): boolean {
+    const outbox = this.#outboxes.get(session);
+    if (outbox === undefined) return false;
+    this.#options.endSession(session);
+    this.remove(session);
+    outbox.endpoint.abandon();
+    return true;
+  }
+
+  /** Closes all sessions in the same way, spread over this turn and the next ones. */
+  closeAll(): void {
+    for (const session of [...this.#outboxes.keys()]) {
+      if (this.#closing.has(session)) continue;
+      this.#closing.add(session);
+      this.#options.turns.runClose(() => {
+        this.#closing.delete(session);
+        this.close(session);
+      });
+    }
+  }
+
+  /** Connections of this node's clients, in no particular order. */
+  *connections(): Generator<LocalConnection, void> {
+    const time = this.#options.traffic.readRateTime();
+    for (const { session, endpoint, traffic, sinceMs } of this.#outboxes.values()) {
+      const { client, user, groups = [], unsentBytes, protocol, clientId, host = defaultHost } = endpoint;
+      const ageMs = Math.round(this.#options.clock.monotonicMs() - sinceMs);
+      const activity = { ...protocol, ...(clientId ? { clientId } : {}), ageMs, ...traffic.rates(time) };
+      yield { session, host, client, user, groups, unsentBytes, activity };
+    }
+  }
+
+  /** Null if there is no such session. */
+  client(session: SessionId): ClientFacts | null {
+    const endpoint = this.#outboxes.get(session)?.endpoint;
+    if (endpoint === undefined) return null;
+    const { client: address, unsentBytes, user, clientId } = endpoint;
+    return { address, unsentBytes, ...(user ? { user } : {}), ...(clientId ? { clientId } : {}) };
+  }
+
+  /** Whether the session's client may read the queue. */
+  mayRead(session: SessionId, queue: string): boolean {
+    return this.#outboxes.get(session)?.endpoint.mayRead(queue) ?? false;
+  }
+
+  /** See `Access.grantedPrefixes`. */
+  grantedPrefixes(session: SessionId): readonly string[] {
+    return this.#outboxes.get(session)?.endpoint.access?.grantedPrefixes?.() ?? [];
+  }
+
+  #adviseConnection(
+    session: SessionId,
+    { client, user, host = defaultHost }: SessionEndpoint,
+    event: 'started' | 'stopped',
+  ): void {
+    const details = { event, session, client, user };
+    this.#options.publishAdvisory({
+      kind: 'Connection',
+      destination: null,
+      ...(host !== defaultHost && { host }),
+      details,
+    });
+  }
+}

@@ -1,0 +1,85 @@
+import { Fifo } from '@lockstep/core';
+import type { Effect, StoredDelivery } from '@lockstep/core';
+import type { SessionId } from '@lockstep/kernel';
+import type { PayloadRead } from '@lockstep/raft-log';
+import type { SessionEndpoint } from '@lockstep/stomp-server';
+
+import { SessionTraffic } from '../watch/session-traffic.ts';
+import type { WatchedSend, WatchedSession } from '../watch/traffic.ts';
+
+/** An effect for a session, in the order in which the session gets it. */
+export type SessionEffect = Effect | StoredDelivery;
+
+/** An effect that could not be delivered at once. */
+export interface WaitingEffect {
+  readonly effect: SessionEffect;
+  /** The record of a stored delivery, once it has been read. */
+  record: PayloadRead | null;
+}
+
+/**
+ * The remaining effects of one session, in order. A message waits for its record, or until the `OutputPool` has room
+ * for it; all later effects wait behind it.
+ */
+export class SessionOutbox implements WatchedSession {
+  readonly session: SessionId;
+  readonly endpoint: SessionEndpoint;
+  readonly watched: WatchedSend[] = [];
+  readonly traffic: SessionTraffic = new SessionTraffic();
+  /** When the session began, by the monotonic clock. */
+  readonly sinceMs: number;
+  /** Its part of the `OutputPool`. */
+  heldBytes = 0;
+  /** The part of `heldBytes` that is requested but not delivered. */
+  requestedBytes = 0;
+  /** Since when its socket has accepted none of its output; Infinity: it has none. */
+  unreadSinceMs: number = Infinity;
+  /** The session has ended and gets no more effects. */
+  hasEnded = false;
+  #queue = new Fifo<WaitingEffect>();
+  /** The records of this many effects at the front have been requested. */
+  #requested = 0;
+
+  constructor(session: SessionId, endpoint: SessionEndpoint, sinceMs: number) {
+    this.sinceMs = sinceMs;
+    this.session = session;
+    this.endpoint = endpoint;
+  }
+
+  get isWaiting(): boolean {
+    return this.#queue.size > 0;
+  }
+
+  /** The effects that wait here, and the messages that the client has not settled. */
+  get unsettled(): number {
+    return this.#queue.size + (this.endpoint.unacknowledged ?? 0);
+  }
+
+  push(effect: SessionEffect): void {
+    this.#queue.push({ effect, record: null });
+  }
+
+  /** The first waiting effect. */
+  get first(): WaitingEffect | undefined {
+    return this.#queue.peek();
+  }
+
+  shift(): void {
+    this.#queue.shift();
+    if (this.#requested > 0) this.#requested--;
+  }
+
+  /** The first effect whose record has not been requested. */
+  get nextToRequest(): WaitingEffect | undefined {
+    return this.#queue.at(this.#requested);
+  }
+
+  markRequested(): void {
+    this.#requested++;
+  }
+
+  clear(): void {
+    this.#queue = new Fifo();
+    this.#requested = 0;
+  }
+}
