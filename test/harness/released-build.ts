@@ -55,7 +55,8 @@ export async function buildCommit(commit: string): Promise<string> {
     throw new Error(`the repository lacks the commit ${commit}: ${remedy}`, { cause: error });
   }
   // The folder gets its name when the build is complete, so that an interrupted build is not used.
-  const unfinished = `${directory}.${process.pid}`;
+  // It is built outside `node_modules`, where the compiler refuses to name inferred types of libraries.
+  const unfinished = join(root, '.tap', `released-${commit}.${process.pid}`);
   await mkdir(unfinished, { recursive: true });
   try {
     const archive = join(unfinished, 'source.tar');
