@@ -92,8 +92,8 @@ export const sequenceMutants: readonly Mutant[] = [
       { file: queueDispatch, from: 'if (mayBeHeld)', to: 'if (false)' },
       {
         file: queueDispatch,
-        from: 'this.#noteInFlight(null);',
-        to: 'if (list.holder === 0) this.#noteInFlight(null);',
+        from: 'this.#noteInFlight(list.found, null);',
+        to: 'if (list.holder === 0) this.#noteInFlight(list.found, null);',
       },
     ],
   },

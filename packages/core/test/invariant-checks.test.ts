@@ -55,7 +55,7 @@ t.test('a message never gets a second holder, and is never removed twice', async
   bench.do(subscribe('d', 1, queue.name));
   const [, second] = bench.broker.master!.dispatcher.consumersOf(queue.name);
   queue.list.findFrom(0);
-  t.throws(() => second!.noteDelivery(queue.list, 2), /another one's message/);
+  t.throws(() => second!.noteDelivery(queue.list.found, 2), /another one's message/);
   queue.list.removeFound();
   t.throws(() => queue.list.removeFound(), /removed twice/);
 });

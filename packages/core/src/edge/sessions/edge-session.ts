@@ -53,6 +53,15 @@ interface EarlySend {
   readonly canWait: boolean;
 }
 
+/**
+ * The topic messages of a session that wait outside the log, because the log had no reason to store them. The state says
+ * who could have asked for them since:
+ *
+ * - `local`: only this broker, and `storedTopicsVersion` has then changed.
+ * - `linked`: also a linked broker. The node assumes that one has, whatever the version.
+ */
+type UnloggedTopics = 'local' | 'linked';
+
 /** A number is the token of a request that is answered when this node applies its command. */
 type PendingRequest = number | EarlySend | UnloggedStep;
 
@@ -82,8 +91,8 @@ export class EdgeSession {
   owner = '';
   /** See `ownerEntry`. */
   ownerEntry = '';
-  /** Token of the request that registered the owner. */
-  #ownerToken = -1;
+  /** Token of the request that registered the owner; null: there was none. */
+  #ownerToken: number | null = null;
   /** The client's queue declarations, by queue; null: there are none. */
   declared: Map<string, Declaration<'exclusive' | 'auto-delete'>> | null = null;
   /** True if this turn's `SettlementBatch` includes requests of this session. */
@@ -94,11 +103,10 @@ export class EdgeSession {
   lastReceipted = 0;
   /** The refusal of messages behind its first refused one, with the cause; null: the node knows none yet. */
   #behindRefusal: Refusal | null = null;
-  /**
-   * The `storedTopicsVersion` by which the oldest topic message that waits for earlier requests was kept out of the
-   * log; 0: none waits. -1: one of them is for other brokers.
-   */
-  unloggedSince = 0;
+  /** Set when a topic message starts to wait outside the log. Null again once all requests are complete. */
+  unloggedTopics: UnloggedTopics | null = null;
+  /** While `unloggedTopics` is `local`: the `storedTopicsVersion` when the first of these messages started to wait. */
+  unloggedAtVersion = 0;
   /** Requests that are handled only when all earlier ones are complete, in order. Usually null: there are none. */
   held: Request[] | null = null;
   /** True while the `RequestGate` holds its requests. */

@@ -31,7 +31,43 @@ type CloseSession = Extract<BrokerEffect, { type: 'closeSession' }>;
 /** Enough closed sessions to cover requests that were already in flight. */
 const closedMax = 1000;
 
-/** The sessions of this node: handles their requests and answers them once the log or the master has decided. */
+/**
+ * The sessions of this node: handles their requests, and answers them once the log or the master has decided.
+ *
+ * ## The order
+ *
+ * A client sends requests without waiting for answers. Its messages must reach each destination in that order, and none
+ * may take effect behind a refused one, unless the session `isIndependent`. A request takes one of two ways:
+ *
+ * - A *logged* request, such as a SEND to a queue, an ACK or a COMMIT, is proposed at once. The log keeps the order of
+ *   these, and `completeNumbers` reports their outcomes in that order.
+ * - A *step*, such as a SUBSCRIBE or a topic message that nobody stores, bypasses the log. It waits in the session until
+ *   the logged requests before it are complete (`#runInTurn`).
+ *
+ * A logged request does not wait for earlier steps. That is harmless, unless both are topic messages that the same
+ * subscriber gets from the log. Such a request is *held*, together with all later ones (`#mustHold`).
+ *
+ * For example, a client sends four requests, and the topic has no durable subscription at first:
+ *
+ * ```text
+ *   event                      what this class does                     pending    held
+ *   1: SEND to /queue/a        proposes 1                               1
+ *   2: SEND to /topic/t        keeps 2 as a step: 1 may be refused      1 2
+ *   3: SEND to /queue/b        proposes 3                               1 2 3
+ *   another client makes a durable subscription to /topic/t
+ *   4: SEND to /topic/t        holds 4                                  1 2 3      4
+ *   the log applies 1          answers 1, and publishes 2               3          4
+ *   the log applies 3          answers 3, and handles 4
+ * ```
+ *
+ * The master stores 2 for the new subscription only when this node publishes it. If 4 had gone into the log at once, the
+ * subscription would get 4 before 2. If the subscription had existed from the start, both would have been logged
+ * requests (`#mustFollowThroughLog`), and nothing would have waited. If the master had refused 1, then 2, 3 and 4 would
+ * be refused as well.
+ *
+ * Before all this, `RequestGate` keeps a session's requests back while the master needs several steps for one of them,
+ * such as the declaration of a stream.
+ */
 export class EdgeSessions {
   readonly #parts: EdgeParts;
   readonly #sequence: ProposalSequence;
@@ -56,6 +92,7 @@ export class EdgeSessions {
     parts.readers.onBroken = (id, message, effects) => this.#close(id, 'missed-messages', message, effects);
   }
 
+  /** Takes the next request of a session. Its first request creates the session. */
   handle(request: Request, effects: BrokerEffect[]): void {
     let session = this.#sessions.get(request.session);
     if (session === undefined) {
@@ -64,19 +101,22 @@ export class EdgeSessions {
       this.#sessions.set(session.id, session);
     }
     if (request.type === 'drain') return this.#subscriptions.drain(session, request);
+    // The frequent requests never close the gate, so they skip it while it is open.
     const isPlainSend = request.type === 'send' && !request.stream && !request.message.attributes?.schedule;
     if (!session.isGated && (isPlainSend || request.type === 'settle')) this.#handle(session, request, effects);
     else this.gate.pass(session, request, effects);
   }
 
+  /** Handles a request that has passed the gate, or that is no longer held. */
   #handle(session: EdgeSession, request: Request, effects: BrokerEffect[]): void {
-    if (session.unloggedSince !== 0 && this.#mustHold(session, request)) {
+    if (session.unloggedTopics !== null && this.#mustHold(session, request)) {
       session.hold(request);
       this.#expedite(session);
     } else if (request.type === 'send') this.#send(session, request, effects);
     else if (request.type === 'settle') this.#settle(session, request, effects);
     else this.#handleOther(session, request, effects);
     if (session.lastPublished === 0) return;
+    // A client that waits for this answer also waits for those to its earlier topic messages.
     const canWait = (request.type === 'send' || request.type === 'settle') && request.canWait === true;
     if (!canWait) this.#sequence.publications.markAwaited(session);
   }
@@ -88,7 +128,8 @@ export class EdgeSessions {
   #mustHold(session: EdgeSession, request: Request): boolean {
     if (session.held !== null) return request.type !== 'endSession' && request.type !== 'confirmClient';
     const { state } = this.#parts;
-    if (session.unloggedSince === storedTopicsVersion(state)) return false;
+    // Nobody has asked for the waiting messages since, so the log will not store them.
+    if (session.unloggedTopics === 'local' && session.unloggedAtVersion === storedTopicsVersion(state)) return false;
     if (request.type === 'send' && !isComposite(request.destination))
       return this.#mustFollowThroughLog(session, request);
     const sends = request.type === 'commit' ? request.sends : request.type === 'send' ? [request] : [];
@@ -282,7 +323,7 @@ export class EdgeSessions {
     const { state } = this.#parts;
     if (session.hasNoPendingRequests || !isStoredTopic(this.#parts, destination, message)) return false;
     // Among messages that wait for other brokers anyway, it waits too, unless a queue here needs it in order.
-    return session.unloggedSince !== -1 || state.declarations.matching(destination).size > 0;
+    return session.unloggedTopics !== 'linked' || state.declarations.matching(destination).size > 0;
   }
 
   /** Records topic messages that wait outside the log for earlier requests of their session. */
@@ -290,9 +331,13 @@ export class EdgeSessions {
     const { state } = this.#parts;
     for (const { part } of messages) {
       if (part !== null) continue;
-      // Another broker may ask for the topic while the message waits.
-      if (state.links.hasLinked) session.unloggedSince = -1;
-      else session.unloggedSince ||= storedTopicsVersion(state);
+      if (state.links.hasLinked) {
+        // Another broker may ask for the topic while the message waits.
+        session.unloggedTopics = 'linked';
+      } else if (session.unloggedTopics === null) {
+        session.unloggedTopics = 'local';
+        session.unloggedAtVersion = storedTopicsVersion(state);
+      }
     }
   }
 
@@ -462,9 +507,14 @@ export class EdgeSessions {
     for (let step = session.takeDueStep(); step !== null; step = session.takeDueStep())
       this.#runStep(session, step, effects);
     if (session.lastPublished !== 0) this.#sequence.publications.markAwaited(session);
-    if (session.unloggedSince === 0 || !session.hasNoPendingRequests) return;
+    if (session.unloggedTopics !== null && session.hasNoPendingRequests) this.#handleHeld(session, effects);
+  }
+
+  /** No topic message waits outside the log any more. A request that is handled here can hold the later ones again. */
+  #handleHeld(session: EdgeSession, effects: BrokerEffect[]): void {
     const { held } = session;
-    [session.unloggedSince, session.held] = [0, null];
+    session.unloggedTopics = null;
+    session.held = null;
     for (const request of held ?? []) this.#handle(session, request, effects);
   }
 

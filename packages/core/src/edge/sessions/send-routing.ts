@@ -35,9 +35,9 @@ export function isStoredTopic({ state, options }: RoutingContext, topic: string,
   return isStored && !isJobCommandTopic(topic);
 }
 
-/** Changes whenever `isStoredTopic` may have become true for a message. Never 0. */
+/** Changes whenever `isStoredTopic` may have become true for a message. */
 export function storedTopicsVersion({ declarations, links }: ReplicatedState): number {
-  return 1 + declarations.setCount + links.interestSetCount;
+  return declarations.setCount + links.interestSetCount;
 }
 
 /**

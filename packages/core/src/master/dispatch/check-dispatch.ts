@@ -1,7 +1,7 @@
 import { assert } from '@lockstep/kernel';
 import { PrefetchWindow } from '../../model/prefetch-window.ts';
 import type { Queue } from '../../state/queues/queue.ts';
-import { isSettling, setAside } from './message-holder.ts';
+import { isSettling, noHolder, setAside } from './message-holder.ts';
 import type { DispatchConsumer, QueueDispatch } from './queue-dispatch.ts';
 
 /**
@@ -18,7 +18,7 @@ export function checkDispatch(queue: Queue, dispatch: QueueDispatch | undefined)
   let [inFlight, inFlightBytes, unreadable] = [0, 0, 0];
   for (let from = 0; list.findFrom(from); from = list.position + 1) {
     const { holder, size, group } = list;
-    if (holder === 0) continue;
+    if (holder === noHolder) continue;
     inFlight++;
     inFlightBytes += size;
     if (holder === setAside) unreadable++;

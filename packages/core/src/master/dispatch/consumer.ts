@@ -1,12 +1,19 @@
 import { assert } from '@lockstep/kernel';
+import type { MessageListView } from '../../state/messages/message-list.ts';
 import type { QueueMessages } from '../../state/queues/queue-messages.ts';
 import { noConsumerAttributes } from '../../model/consumer-attributes.ts';
 import type { ConsumerAttributes } from '../../model/consumer-attributes.ts';
 import type { ConsumerKey, ConsumerRequest } from '../../protocol/messages.ts';
 import type { AckTimeout } from './ack-timeout.ts';
+import { noHolder } from './message-holder.ts';
 import type { SelectorView } from './selector-views.ts';
 import type { PrefetchWindow, WindowFreeze } from '../../model/prefetch-window.ts';
 import type { InspectionClient } from './selector-scan.ts';
+
+/** `Consumer.stalledAt` of a consumer that has not stalled. It is below all delivery numbers. */
+export const notStalled = 0;
+/** `Consumer.currentPriority` after a timeout. It is below the priority of any other consumer. */
+export const servedLastPriority: number = -Infinity;
 
 /** The node of a consumer. It collects the deliveries for its clients. */
 export interface ConsumerNode {
@@ -53,8 +60,11 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   currentPriority: number;
   /** Shared with its subscription's consumers of other queues. Null: unacknowledged messages never time out. */
   ackTimeout: AckTimeout<Consumer> | null = null;
-  /** The dispatcher's last delivery when it lost all its messages by a timeout; 0 once it settles a message in time. */
-  stalledAt = 0;
+  /**
+   * The number of the dispatcher's last delivery when the consumer lost all its messages by a timeout. It is `notStalled`
+   * again once the consumer settles a message in time.
+   */
+  stalledAt: number = notStalled;
   /** The last delivery number when its node reported the messages that it holds; 0: it has reported none. */
   lastReported = 0;
   /** The broker's time of its last settlement in this mastership; 0: there was none. */
@@ -83,7 +93,7 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
 
   /** A message of it timed out: other consumers are served first. */
   get isServedLast(): boolean {
-    return this.currentPriority === -Infinity;
+    return this.currentPriority === servedLastPriority;
   }
 
   /** Its subscription has stalled, and has settled nothing since, not even late. */
@@ -101,17 +111,16 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
     return this.lastReported !== 0 && ((this.lastReported - delivery) | 0) >= 0;
   }
 
-  /** Notes that this consumer holds the message found by `list`, by the delivery of that number. */
-  noteDelivery(list: QueueMessages, delivery: number): void {
-    const { found } = list;
-    assert(found.holder === 0 || found.holder === this.holderId + 1, "a consumer takes another one's message");
+  /** Notes that this consumer holds the message, by the delivery of that number. It may search the queue's list. */
+  noteDelivery(found: MessageListView, delivery: number): void {
+    assert(found.holder === noHolder || found.holder === this.holderId + 1, "a consumer takes another one's message");
     found.noteDelivery(this.holderId, delivery);
     this.window.add(found.size);
     this.#positions.push(found.position);
     this.#deliveries.push(delivery);
     this.ackTimeout?.deliveries.set(delivery, this);
     if (this.ackTimeout !== null && this.window.messages === 1) this.ackTimeout.watch();
-    if (this.#positions.length > 2 * this.window.messages + 64) this.#compact(list);
+    if (this.#positions.length > 2 * this.window.messages + 64) this.#compact(this.queue.queue.list);
   }
 
   /** Marks the message as being settled if this consumer holds it; `list` has then found it. */

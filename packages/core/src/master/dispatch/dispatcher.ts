@@ -22,7 +22,7 @@ import { GroupRoom } from './group-room.ts';
 import { SelectorScan } from './selector-scan.ts';
 import { Consumer } from './consumer.ts';
 import type { ConsumerNode } from './consumer.ts';
-import { consumerIdOf, isSettling, nextHolderId, setAside } from './message-holder.ts';
+import { consumerIdOf, isSettling, nextHolderId, noHolder, setAside } from './message-holder.ts';
 import { QueueDispatch } from './queue-dispatch.ts';
 import type { DispatchConsumer } from './queue-dispatch.ts';
 import type { DispatchContext } from './dispatch-context.ts';
@@ -308,7 +308,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
 
   /** Returns the holder of the message that the queue's list has just found. */
   findHolder({ holder }: QueueMessages): MessageHolder {
-    if (holder === 0) return { state: 'ready', consumer: null };
+    if (holder === noHolder) return { state: 'ready', consumer: null };
     if (holder === setAside) return { state: 'set-aside', consumer: null };
     const consumer = this.findConsumer(holder) ?? null;
     return { state: isSettling(holder) ? 'settling' : 'held', consumer };
@@ -316,7 +316,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
 
   /** Describes the holder of the message that the list of that queue has just found. */
   describeHolder(destination: string, list: QueueMessages): HolderDetails {
-    const groupOwner = this.#queues.get(destination)?.groupOwner() ?? null;
+    const groupOwner = this.#queues.get(destination)?.groupOwner(list.found) ?? null;
     return describeHolder(list, this.findHolder(list), groupOwner, (delivery) => this.#deliveryTimes.timeOf(delivery));
   }
 

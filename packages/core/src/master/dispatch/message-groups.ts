@@ -1,17 +1,24 @@
 import { assert } from '@lockstep/kernel';
+import type { MessageListView } from '../../state/messages/message-list.ts';
 import type { QueueMessages } from '../../state/queues/queue-messages.ts';
 import { GroupAssignments, isReassigned } from './group-assignments.ts';
 import type { MessageGroup } from './group-assignments.ts';
 import type { GroupRoom } from './group-room.ts';
 import type { QueuePlaces } from './queue-places.ts';
+import { notStalled } from './consumer.ts';
 import type { Consumer } from './consumer.ts';
+import { noHolder } from './message-holder.ts';
 import { cursorDecision } from './queue-cursors.ts';
+import type { CursorDecision } from './queue-cursors.ts';
 import type { SelectorView, SelectorViews } from './selector-views.ts';
 
 /** Groups examined in one search for a group to evict. */
 const evictionTriesMax = 32;
 /** Stale positions tolerated for one group and view, beyond twice the queue's length. */
 const stalePositionsMax = 64;
+
+/** The place of a message, and its group with the flag of the closing message. */
+type GroupedMessage = Pick<MessageListView, 'position' | 'group'>;
 
 export interface MessageGroupsPorts {
   readonly list: QueueMessages;
@@ -23,7 +30,7 @@ export interface MessageGroupsPorts {
   /** The consumer receives messages whenever it has capacity. */
   readonly isActive: (consumer: Consumer) => boolean;
   /** Returns whether the view selects the message that the list has found; the list still points to it afterwards. */
-  readonly selects: (view: SelectorView) => 1 | 2 | 3;
+  readonly selects: (view: SelectorView) => CursorDecision<'take' | 'pass' | 'wait'>;
   /** False: the view has examined enough messages for this round. */
   readonly mayExamine: (view: SelectorView) => boolean;
 }
@@ -70,7 +77,7 @@ export class MessageGroups {
    * Decides about a group's message that the consumer's view has found. `pass`: it waits for the owner, or for messages
    * in flight.
    */
-  admit(consumer: Consumer): 1 | 2 | 3 {
+  admit(consumer: Consumer): CursorDecision<'take' | 'pass' | 'wait'> {
     const { list, isActive, selects } = this.#ports;
     const key = keyWithoutFlag(list.group);
     const group = this.#groups.get(key);
@@ -94,13 +101,8 @@ export class MessageGroups {
     return this.#keepForOwner(consumer.view, group);
   }
 
-  /**
-   * Notes that the message found by the list went to the consumer (null: to one that is gone), or that its settlement
-   * is in flight.
-   */
-  noteInFlight(consumer: Consumer | null): void {
-    const { list } = this.#ports;
-    const { position, group: value } = list;
+  /** Notes that the message went to the consumer. `consumer` null: its settlement is in flight, and nobody held it. */
+  noteInFlight({ position, group: value }: GroupedMessage, consumer: Consumer | null): void {
     const key = keyWithoutFlag(value);
     const group = this.#groups.get(key) ?? this.#add(key);
     group.inFlight++;
@@ -114,15 +116,13 @@ export class MessageGroups {
     this.#returnToAll(group, null);
   }
 
-  /** Notes that the message found by the list is being returned. */
-  noteReturning(): void {
-    const { group, position } = this.#ports.list;
+  /** Notes that the message is being returned. */
+  noteReturning({ position, group }: GroupedMessage): void {
     if (!this.#excluded.has(position)) this.#groups.get(keyWithoutFlag(group))?.returning.add(position);
   }
 
   /** Notes that the return has ended: the message is ready again or stays with its consumer. Returns its group. */
-  endReturning(): MessageGroup | undefined {
-    const { group: value, position } = this.#ports.list;
+  endReturning({ position, group: value }: GroupedMessage): MessageGroup | undefined {
     const group = this.#groups.get(keyWithoutFlag(value));
     if (group?.returning.delete(position) === true && group.returning.size === 0) {
       // During the return, no check was made whether the owner selects the messages that other views have found.
@@ -132,10 +132,10 @@ export class MessageGroups {
     return group;
   }
 
-  /** Notes that the message found by the list is no longer in flight. The list's position does not change. */
-  endInFlight(): void {
-    if (this.#excluded.size > 0 && this.#excluded.delete(this.#ports.list.position)) return;
-    const group = this.endReturning();
+  /** Notes that the message is no longer in flight. It does not search the queue's list. */
+  endInFlight(message: GroupedMessage): void {
+    if (this.#excluded.size > 0 && this.#excluded.delete(message.position)) return;
+    const group = this.endReturning(message);
     if (group === undefined || --group.inFlight > 0) return;
     const { owner, nextOwner } = group;
     const stays = owner !== null && !owner.isServedLast && this.#ports.isActive(owner);
@@ -143,11 +143,10 @@ export class MessageGroups {
     else if (!stays || group.isClosed || group.isWanted) this.#forget(group);
   }
 
-  /** The message found by the list stays in flight, but its group does not wait for it. */
-  exclude(): void {
-    const { position } = this.#ports.list;
-    this.endInFlight();
-    this.#excluded.add(position);
+  /** The message stays in flight, but its group does not wait for it. */
+  exclude(message: GroupedMessage): void {
+    this.endInFlight(message);
+    this.#excluded.add(message.position);
   }
 
   /** Gives a newly served consumer its fair share of the groups; it owns those without in-flight messages at once. */
@@ -179,7 +178,7 @@ export class MessageGroups {
         this.#shares.assign(group, owner);
         this.#updateFirstWaiting(group);
       }
-      if (owner === null || (isActive(owner) && owner.stalledAt === 0)) continue;
+      if (owner === null || (isActive(owner) && owner.stalledAt === notStalled)) continue;
       if (inFlight === 0) this.#forget(group);
       else if (owner.isGone) this.#shares.assign(group, null);
     }
@@ -190,9 +189,8 @@ export class MessageGroups {
     this.#shares.removeConsumer(consumer);
   }
 
-  /** The owner of the group of the message that the list has found, if the group is reserved for it. */
-  findOwner(): Consumer | null {
-    const { group } = this.#ports.list;
+  /** The owner of the message's group, if the group is reserved for it. */
+  findOwner({ group }: GroupedMessage): Consumer | null {
     const found = group === 0 ? undefined : this.#groups.get(keyWithoutFlag(group));
     return found === undefined || found.isClosed ? null : found.owner;
   }
@@ -229,7 +227,7 @@ export class MessageGroups {
   /** Returns whether the message exists and has no holder. The list has then found it. */
   #isFree(position: number): boolean {
     const { list } = this.#ports;
-    return list.find(position) && list.holder === 0;
+    return list.find(position) && list.holder === noHolder;
   }
 
   #findFirstIn(consumer: Consumer, leaving: boolean): boolean {
@@ -260,7 +258,7 @@ export class MessageGroups {
   }
 
   /** Keeps the position of the message found by the list for the group's owner, in that view. */
-  #keepForOwner(view: SelectorView, group: MessageGroup): 2 | 3 {
+  #keepForOwner(view: SelectorView, group: MessageGroup): CursorDecision<'pass' | 'wait'> {
     const { list, mayExamine } = this.#ports;
     if (!mayExamine(view)) return cursorDecision.wait;
     const { priority, position } = list;
@@ -272,7 +270,7 @@ export class MessageGroups {
     return cursorDecision.pass;
   }
 
-  #assign(group: MessageGroup, consumer: Consumer): 1 {
+  #assign(group: MessageGroup, consumer: Consumer): CursorDecision<'take'> {
     this.#shares.assign(group, consumer);
     group.isClosed = false;
     group.isWanted = false;

@@ -1,9 +1,11 @@
 /**
- * Values of `QueueMessages.holder`, which identifies the holder of a message in this mastership: 0 for a ready message,
- * the consumer's holder id for an unacknowledged one, and that id plus one while the settlement is in flight in the
- * log.
+ * Values of `QueueMessages.holder`, which is the state of a message in this mastership. Besides the constants below, it
+ * is the consumer's holder id for an unacknowledged message, and that id plus one while the settlement is in flight in
+ * the log. `QueueDispatch` has the transitions.
  */
 
+/** The message is ready: any consumer may get it. A new mastership begins with this value for all messages. */
+export const noHolder = 0;
 /** The message can't be read: no consumer gets it before the next attempt (`UnreadableMessages`). */
 export const setAside = 1;
 /** The settlement of a message that its consumer did not hold is in flight in the log. */

@@ -7,7 +7,7 @@ import type { GroupRoom } from './group-room.ts';
 import { MessageGroups } from './message-groups.ts';
 import type { Consumer } from './consumer.ts';
 import { cursorDecision } from './queue-cursors.ts';
-import type { ExamineMessage } from './queue-cursors.ts';
+import type { CursorDecision, ExamineMessage } from './queue-cursors.ts';
 import { SelectorViews } from './selector-views.ts';
 import type { SelectorView } from './selector-views.ts';
 
@@ -20,7 +20,7 @@ export interface MessagePickerPorts<T extends InspectionClient> {
   /** The consumer receives messages whenever it has capacity. */
   readonly isActive: (consumer: Consumer) => boolean;
   /**
-   * Checks a message that has a delivery time or an expiry. False: `views.ready` is called if it becomes available
+   * Checks a message that has a delivery time or an expiry. False: `views.makeReady` is called if it becomes available
    * later.
    */
   readonly isDeliverable: (found: MessageListView) => boolean;
@@ -51,7 +51,7 @@ export class MessagePicker<T extends InspectionClient> {
     this.views = new SelectorViews(this.#list, ports.filterOf);
   }
 
-  /** No consumer receives anything before `views.ready` reports a message. */
+  /** No consumer receives anything before `views.makeReady` reports a message. */
   get isDry(): boolean {
     return this.#groups === null && this.views.areDry;
   }
@@ -65,7 +65,7 @@ export class MessagePicker<T extends InspectionClient> {
    * `take`: the list has found the consumer's next message, which must be delivered to it. `none`: no message is
    * available. `wait`: not known in this round.
    */
-  find(consumer: Consumer): 0 | 1 | 3 {
+  find(consumer: Consumer): CursorDecision<'none' | 'take' | 'wait'> {
     this.#consumer = consumer;
     const { view } = consumer;
     const groups = this.#groups;
@@ -89,7 +89,7 @@ export class MessagePicker<T extends InspectionClient> {
   /**
    * Searches the messages reserved for the consumer by their groups. They may have changed since they were examined.
    */
-  #findWaiting(groups: MessageGroups, consumer: Consumer): 0 | 1 | 3 {
+  #findWaiting(groups: MessageGroups, consumer: Consumer): CursorDecision<'none' | 'take' | 'wait'> {
     while (groups.findFirst(consumer) || groups.findReassigned(consumer)) {
       const selected = this.#select(consumer.view);
       if (selected !== cursorDecision.pass) return selected;
@@ -98,32 +98,29 @@ export class MessagePicker<T extends InspectionClient> {
     return cursorDecision.none;
   }
 
-  /**
-   * Notes that the message found by the list went to the consumer (null: to one that is gone), or that its settlement
-   * is in flight.
-   */
-  noteInFlight(consumer: Consumer | null): void {
-    if (this.#list.group !== 0) this.#getOrCreateGroups.noteInFlight(consumer);
+  /** See `MessageGroups.noteInFlight`. */
+  noteInFlight(found: MessageListView, consumer: Consumer | null): void {
+    if (found.group !== 0) this.#getOrCreateGroups.noteInFlight(found, consumer);
   }
 
-  /** Notes that the message found by the list is being returned. */
-  noteReturning(): void {
-    if (this.#list.group !== 0) this.#groups?.noteReturning();
+  /** Notes that the message is being returned. */
+  noteReturning(found: MessageListView): void {
+    if (found.group !== 0) this.#groups?.noteReturning(found);
   }
 
-  /** Notes that the message found by the list stays with its consumer after all. */
-  endReturning(): void {
-    if (this.#list.group !== 0) this.#groups?.endReturning();
+  /** Notes that the message stays with its consumer after all. */
+  endReturning(found: MessageListView): void {
+    if (found.group !== 0) this.#groups?.endReturning(found);
   }
 
-  /** Notes that the message found by the list is no longer in flight. The list's position does not change. */
-  endInFlight(): void {
-    if (this.#list.group !== 0) this.#groups?.endInFlight();
+  /** Notes that the message is no longer in flight. It does not search the queue's list. */
+  endInFlight(found: MessageListView): void {
+    if (found.group !== 0) this.#groups?.endInFlight(found);
   }
 
   /** See `MessageGroups.exclude`. */
-  excludeFromGroup(): void {
-    if (this.#list.group !== 0) this.#groups?.exclude();
+  excludeFromGroup(found: MessageListView): void {
+    if (found.group !== 0) this.#groups?.exclude(found);
   }
 
   /** Notes that the consumer is served from now on. */
@@ -147,9 +144,9 @@ export class MessagePicker<T extends InspectionClient> {
     this.views.leave(consumer.view);
   }
 
-  /** The owner of the group of the message that the list has found; null: none. */
-  groupOwner(): Consumer | null {
-    return this.#groups?.findOwner() ?? null;
+  /** The owner of the message's group; null: none. */
+  groupOwner(found: MessageListView): Consumer | null {
+    return this.#groups?.findOwner(found) ?? null;
   }
 
   /** Counts the messages reserved for the consumer by their groups. */
@@ -200,10 +197,10 @@ export class MessagePicker<T extends InspectionClient> {
    * `stop`: the consumer hangs, and the message that the list has found has returned, so it waits for a healthy consumer
    * that selects it. New messages show whether the consumer has recovered.
    */
-  #leaveToHealthy(consumer: Consumer): 1 | 3 | 4 {
+  #leaveToHealthy(consumer: Consumer): CursorDecision<'take' | 'wait' | 'stop'> {
     if (!consumer.hangs || !this.#list.wasDelivered) return cursorDecision.take;
     // No other consumer would take it.
-    if (this.groupOwner() === consumer) return cursorDecision.take;
+    if (this.groupOwner(this.#list.found) === consumer) return cursorDecision.take;
     for (const other of this.#ports.consumers) {
       const selected = this.isHealthy(other) ? this.#select(other.view) : cursorDecision.pass;
       if (selected !== cursorDecision.pass) return selected === cursorDecision.take ? cursorDecision.stop : selected;
@@ -215,7 +212,7 @@ export class MessagePicker<T extends InspectionClient> {
     return priority < this.#firstPriority || (priority === this.#firstPriority && this.#firstPosition < position);
   }
 
-  #select(view: SelectorView): 1 | 2 | 3 {
+  #select(view: SelectorView): CursorDecision<'take' | 'pass' | 'wait'> {
     const { found } = this.#list;
     if (found.mayHaveTimes && !this.#ports.isDeliverable(found))
       return this.#ports.inspection.mayStep(this.#queue) ? cursorDecision.pass : cursorDecision.wait;

@@ -1,5 +1,6 @@
 import { defaultPriority, priorityMax } from '../../model/attributes.ts';
 import type { QueueMessages } from '../../state/queues/queue-messages.ts';
+import { noHolder } from './message-holder.ts';
 import { PositionHeap } from './position-heap.ts';
 
 /**
@@ -8,7 +9,8 @@ import { PositionHeap } from './position-heap.ts';
  * message. `none`: no other message was found.
  */
 export const cursorDecision = { none: 0, take: 1, pass: 2, wait: 3, stop: 4 } as const;
-export type CursorDecision = (typeof cursorDecision)[keyof typeof cursorDecision];
+/** One of the decisions with these names. */
+export type CursorDecision<Name extends keyof typeof cursorDecision> = (typeof cursorDecision)[Name];
 
 /** Beyond this many returned messages, the cursor goes back to the first of them, which bounds the heap's memory. */
 const returnedMax = 65_536;
@@ -17,7 +19,7 @@ const returnedMax = 65_536;
  * Decides about the free message that the list has just found. When it returns `take`, the list must still point to
  * that message.
  */
-export type ExamineMessage = (list: QueueMessages) => Exclude<CursorDecision, 0>;
+export type ExamineMessage = (list: QueueMessages) => CursorDecision<'take' | 'pass' | 'wait' | 'stop'>;
 
 /**
  * Finds the next message of a queue to deliver: highest priority first, then the lowest position that has no holder and
@@ -35,7 +37,7 @@ export class QueueCursors {
   }
 
   /** `take`: the list has found the message, and the cursor has moved past it. */
-  find(examine: ExamineMessage): 0 | 1 | 3 | 4 {
+  find(examine: ExamineMessage): CursorDecision<'none' | 'take' | 'wait' | 'stop'> {
     const list = this.#list;
     if (!list.hasPriorities) return this.#defaultCursor.find(list, defaultPriority, examine);
     for (let priority = priorityMax; priority >= 0; priority--) {
@@ -75,7 +77,11 @@ class Cursor {
     this.#returned.clear();
   }
 
-  find(list: QueueMessages, priority: number, examine: ExamineMessage): 0 | 1 | 3 | 4 {
+  find(
+    list: QueueMessages,
+    priority: number,
+    examine: ExamineMessage,
+  ): CursorDecision<'none' | 'take' | 'wait' | 'stop'> {
     if (this.#returned.size > 0) {
       const found = this.#findReturned(list, examine);
       if (found !== cursorDecision.none) return found;
@@ -83,7 +89,7 @@ class Cursor {
     while (list.findFromOf(priority, this.#next)) {
       const { position } = list;
       this.#next = position + 1;
-      if (list.holder !== 0) continue;
+      if (list.holder !== noHolder) continue;
       const found = examine(list);
       const isUndecided = found === cursorDecision.wait || found === cursorDecision.stop;
       if (isUndecided && position < this.#next) this.#next = position;
@@ -92,12 +98,12 @@ class Cursor {
     return cursorDecision.none;
   }
 
-  #findReturned(list: QueueMessages, examine: ExamineMessage): 0 | 1 | 3 | 4 {
+  #findReturned(list: QueueMessages, examine: ExamineMessage): CursorDecision<'none' | 'take' | 'wait' | 'stop'> {
     const returned = this.#returned;
     while (returned.size > 0) {
       const position = returned.first;
       returned.pop();
-      if (!list.find(position) || list.holder !== 0) continue;
+      if (!list.find(position) || list.holder !== noHolder) continue;
       const found = examine(list);
       if (found === cursorDecision.wait || found === cursorDecision.stop) this.ready(position);
       if (found !== cursorDecision.pass) return found;

@@ -9,19 +9,67 @@ import type { DispatchContext } from './dispatch-context.ts';
 import { ReadyConsumers } from './ready-consumers.ts';
 import { DelayedMessages } from './delayed-messages.ts';
 import type { DelayedMessagesPorts } from './delayed-messages.ts';
-import { isSettling, setAside, settledByOther } from './message-holder.ts';
+import { isSettling, noHolder, setAside, settledByOther } from './message-holder.ts';
 import { UnreadableMessages } from './unreadable-messages.ts';
 import { ExclusiveConsumer } from './exclusive-consumer.ts';
 import { MessagePicker } from './message-picker.ts';
 import { cursorDecision } from './queue-cursors.ts';
+import { notStalled, servedLastPriority } from './consumer.ts';
 import type { Consumer } from './consumer.ts';
 import type { SelectorView } from './selector-views.ts';
 
 export type DispatchConsumer = Consumer<QueueDispatch>;
 
 /**
- * Delivers one queue's messages, always the first one without a holder (`QueueCursors`). A returned message keeps its
- * place. It exists while the queue has consumers or in-flight messages.
+ * Delivers the messages of one queue to its consumers. It exists on the master, while the queue has consumers or
+ * messages in flight.
+ *
+ * ## The states of a message
+ *
+ * A message stays at its place in `queue.list` until the log removes it. A delivery only changes its `holder`, which is
+ * not replicated (`message-holder.ts`). A message in any state but ready is *in flight*.
+ *
+ * ```text
+ *           #deliver          startSettlement              onRemoving
+ *   ready ------------> held -----------------> settling --------------> removed
+ *     ^                 |  ^                     |    |
+ *     |     release,    |  +---- onUnchanged ----+    |
+ *     +---- remove -----+                             |
+ *     +------------------- onRequeued ----------------+
+ * ```
+ *
+ * An ACK or NACK takes two steps. `startSettlement` runs when the master proposes it, and frees the consumer's prefetch
+ * window at once. When the log has applied it, the queue calls one of the `on…` methods with the outcome. There are two
+ * side paths: a late ACK takes a ready message straight to settling, and a held message that its node cannot read is
+ * set aside for a while (`handleUndeliverable`).
+ *
+ * ## The order
+ *
+ * A consumer gets the first ready message that it may have, by priority and then by position (`MessagePicker`). A
+ * returned message has kept its position, so it comes before later ones as soon as it is ready. Consumers with room in
+ * their windows take turns (`ReadyConsumers`).
+ *
+ * For example, the queue has the messages 1 to 5, and the consumers A and B have a prefetch of one:
+ *
+ * ```text
+ *   event                     ready       A holds   B holds   settling
+ *   dispatch                  3 4 5       1         2
+ *   A sends NACK for 1        3 4 5                 2         1
+ *   dispatch                  4 5         3         2         1          3 overtakes 1, which is not ready yet
+ *   the log applies the NACK  1 4 5       3         2
+ *   B sends ACK for 2         1 4 5       3                   2
+ *   dispatch                  4 5         3         1         2          1 comes before 4
+ * ```
+ *
+ * The queue does not wait for the log in the third row, so a message that always fails cannot hold up the others. If A
+ * were the exclusive consumer, the queue would wait there (`#awaitsReturns`), and A would get 1 again before any other
+ * message. If 1 had a message group, only the messages of that group would wait (`MessageGroups`).
+ *
+ * ## Arguments that name a message
+ *
+ * The list has no object for each message. `list.find(position)` moves the list's one cursor, and `list.found` reads the
+ * message under it. A method with a `position` searches for itself. A method with `found` saves that search on the path
+ * of every message: its argument is valid only until the next search, which most methods of `Consumer` can start.
  */
 export class QueueDispatch implements QueueListener {
   readonly queue: Queue;
@@ -33,12 +81,15 @@ export class QueueDispatch implements QueueListener {
   #inFlight = 0;
   #inFlightBytes = 0;
   #setAside = 0;
-  /** No message may overtake those that the exclusive consumer returns, or that the only one has lost by stalling. */
+  /**
+   * Nothing is delivered until all settlements in flight are applied. No message may overtake those that the exclusive
+   * consumer returns, or those that the only consumer has lost by stalling.
+   */
   #awaitsReturns = false;
   #unreadable: UnreadableMessages | null = null;
   /** Created with the first delayed message that is found. */
   #delayed: DelayedMessages | null = null;
-  /** The same for `examineAt`. */
+  /** Created with the first call of `examineAt`. */
   #examinedLater: DelayedMessages | null = null;
   /** The number of consumers that represent linked brokers (`LinkConsumers`). */
   linkConsumers = 0;
@@ -103,18 +154,18 @@ export class QueueDispatch implements QueueListener {
     return this.consumers.size - this.linkConsumers;
   }
 
-  /** The consumer for which the message found by the list is reserved by its group. */
-  groupOwner(): DispatchConsumer | null {
-    return this.picker.groupOwner() as DispatchConsumer | null;
+  /** The consumer for which the message is reserved by its group. */
+  groupOwner(found: MessageListView): DispatchConsumer | null {
+    return this.picker.groupOwner(found) as DispatchConsumer | null;
   }
 
   /**
    * The approximate number of delayed messages found so far, and when the next of them is due; Infinity: there is none.
    */
   get delayed(): { readonly count: number; readonly nextMs: number } {
-    const [one, other] = [this.#delayed, this.#examinedLater];
-    const nextMs = Math.min(one?.nextDueMs ?? Infinity, other?.nextDueMs ?? Infinity);
-    return { count: (one?.size ?? 0) + (other?.size ?? 0), nextMs };
+    const count = (this.#delayed?.size ?? 0) + (this.#examinedLater?.size ?? 0);
+    const nextMs = Math.min(this.#delayed?.nextDueMs ?? Infinity, this.#examinedLater?.nextDueMs ?? Infinity);
+    return { count, nextMs };
   }
 
   /** Adds a consumer, which receives nothing before `setServed`. */
@@ -131,7 +182,8 @@ export class QueueDispatch implements QueueListener {
     this.exclusive.add(consumer);
     this.#readyConsumers.setPriority(consumer, attributes.priority);
     this.picker.views.restart(consumer.view);
-    for (const other of wasExclusive ? this.consumers : [consumer]) this.#listIfReady(other);
+    if (wasExclusive) this.#listAllIfReady();
+    else this.#listIfReady(consumer);
   }
 
   /** Starts delivery to the consumer, or (`served` false) stops it. The consumer keeps its unacknowledged messages. */
@@ -146,7 +198,7 @@ export class QueueDispatch implements QueueListener {
 
   /** Serves the consumer only when no other has capacity, until it settles a message. */
   serveLast(consumer: Consumer): void {
-    this.#readyConsumers.setPriority(consumer, -Infinity);
+    this.#readyConsumers.setPriority(consumer, servedLastPriority);
   }
 
   /** Takes the groups and the exclusive place from a consumer that has settled nothing within its timeout. */
@@ -155,20 +207,22 @@ export class QueueDispatch implements QueueListener {
     this.#awaitsReturns ||= this.consumers.size === 1;
     this.exclusive.vacate(consumer);
     this.picker.releaseInactive();
-    for (const other of consumer.attributes.exclusive ? this.consumers : [consumer]) this.#listIfReady(other);
+    if (consumer.attributes.exclusive) this.#listAllIfReady();
+    else this.#listIfReady(consumer);
   }
 
   /** True if the consumer has stalled, and has the one message that it gets while others can take the rest. */
   isRationed({ stalledAt, window }: Consumer): boolean {
-    return stalledAt !== 0 && window.messages > 0 && this.consumers.size > 1;
+    return stalledAt !== notStalled && window.messages > 0 && this.consumers.size > 1;
   }
 
   /** The client has settled deliveries: `isTimely` if it still held any of them, `isLate` if it had lost any. */
   noteSettlement(consumer: Consumer, isTimely: boolean, isLate: boolean): void {
+    // Returned messages may have waited for a consumer that does not hang.
     if (consumer.hangs && this.hasWork) this.#context.wake(this);
     consumer.ackTimeout?.noteSettlement(isLate);
     if (!isTimely || !consumer.isServedLast) return;
-    consumer.stalledAt = 0;
+    consumer.stalledAt = notStalled;
     this.#readyConsumers.setPriority(consumer, consumer.attributes.priority);
     if (consumer.attributes.exclusive) this.picker.releaseInactive();
   }
@@ -182,9 +236,10 @@ export class QueueDispatch implements QueueListener {
     const reported = new Set(positions);
     this.releaseOthers(consumer, reported);
     for (const position of reported) {
-      if (!list.find(position) || list.holder !== 0) continue;
-      this.#noteInFlight(consumer);
-      consumer.noteDelivery(list, this.#context.nextDelivery());
+      if (!list.find(position) || list.holder !== noHolder) continue;
+      const { found } = list;
+      this.#noteInFlight(found, consumer);
+      consumer.noteDelivery(found, this.#context.nextDelivery());
     }
     consumer.lastReported = this.#context.lastDelivery;
     this.#listIfReady(consumer);
@@ -196,7 +251,7 @@ export class QueueDispatch implements QueueListener {
     for (const position of consumer.unacknowledged(list)) {
       if (kept.has(position) || !list.find(position)) continue;
       consumer.window.remove(list.size);
-      this.#makeReady();
+      this.#makeReady(position);
     }
   }
 
@@ -204,7 +259,9 @@ export class QueueDispatch implements QueueListener {
   handOver(consumer: Consumer): void {
     if (consumer.isGone) return;
     const { list } = this.queue;
-    for (const position of consumer.unacknowledged(list)) if (list.find(position)) this.picker.excludeFromGroup();
+    for (const position of consumer.unacknowledged(list)) {
+      if (list.find(position)) this.picker.excludeFromGroup(list.found);
+    }
     if (consumer.attributes.exclusive) this.update(consumer, { ...consumer.attributes, exclusive: false });
     if (this.hasWork) this.#context.wake(this);
   }
@@ -217,18 +274,20 @@ export class QueueDispatch implements QueueListener {
     const { list } = this.queue;
     consumer.isGone = true;
     this.consumers.delete(consumer);
-    for (const position of consumer.unacknowledged(list)) if (list.find(position)) this.#makeReady();
+    for (const position of consumer.unacknowledged(list)) this.#makeReady(position);
     this.exclusive.remove(consumer);
     this.picker.removeConsumer(consumer);
     // Consumers on standby are not listed as ready, and neither is one that was rationed.
-    if (consumer.attributes.exclusive || this.consumers.size === 1)
-      for (const other of this.consumers) this.#listIfReady(other);
+    if (consumer.attributes.exclusive || this.consumers.size === 1) this.#listAllIfReady();
     // Messages of its groups may have waited for it.
     if (this.hasWork) this.#context.wake(this);
     this.#releaseIfIdle();
   }
 
-  /** Delivers messages as far as the consumers have capacity. */
+  /**
+   * Delivers messages as far as the consumers have capacity. It takes another round while a selector has more messages
+   * to examine, or a group has released some.
+   */
   dispatch(): void {
     if (this.queue.paused || !this.#context.canDispatch(this.queue.name)) return;
     if (this.#context.awaitedLinks.holds(this.queue.name) || this.#context.isStream(this.queue)) return;
@@ -257,7 +316,7 @@ export class QueueDispatch implements QueueListener {
     const { turnBudget } = this.#context;
     for (let consumer = this.#nextReadyConsumer(); consumer !== undefined; consumer = this.#nextReadyConsumer()) {
       if (turnBudget.isSpent) return;
-      if (this.picker.find(consumer) === cursorDecision.take) this.#deliver(consumer);
+      if (this.picker.find(consumer) === cursorDecision.take) this.#deliver(consumer, this.queue.list.found);
       else if (this.picker.isDry) return;
       else this.#readyConsumers.skip(consumer);
       if (this.picker.views.hasNewMessages) return;
@@ -275,16 +334,14 @@ export class QueueDispatch implements QueueListener {
   readonly #mayReceive = (consumer: Consumer): boolean =>
     this.#isActive(consumer) && !this.isRationed(consumer) && consumer.window.admits();
 
-  /** Delivers the message that the list has found. */
-  #deliver(consumer: Consumer): void {
-    const { queue } = this;
-    const { found } = queue.list;
+  /** Gives the ready message to the consumer, which then goes to the end of the line. */
+  #deliver(consumer: Consumer, found: MessageListView): void {
     const { messages, messagesMax } = consumer.window;
     assert(messages === 0 || messages < messagesMax, 'a delivery exceeds the prefetch window');
-    const counts = packDelivery(found.count + 1, queue.foundWasDelivered);
+    const counts = packDelivery(found.count + 1, this.queue.foundWasDelivered);
     consumer.receiver.deliver(consumer.key, found.position, found.size, counts);
-    this.#noteInFlight(consumer);
-    consumer.noteDelivery(queue.list, this.#context.nextDelivery());
+    this.#noteInFlight(found, consumer);
+    consumer.noteDelivery(found, this.#context.nextDelivery());
     this.#readyConsumers.remove(consumer);
     this.#listIfReady(consumer);
   }
@@ -323,27 +380,29 @@ export class QueueDispatch implements QueueListener {
     const { list } = this.queue;
     if (consumer?.startSettlement(list, position) === true) {
       if (comesBack) {
-        this.picker.noteReturning();
+        this.picker.noteReturning(list.found);
         this.#awaitsReturns ||= consumer.attributes.exclusive;
       }
       if (!consumer.isGone) this.#listIfReady(consumer);
       return true;
     }
     if (!list.find(position)) return false;
+    // The settlement is late, or the master's own. It needs a message that no consumer holds.
     // A node that has not attached yet may report that one of its clients holds the message.
-    const mayBeHeld = list.holder !== 0 || !this.#context.canDispatch(this.queue.name);
+    const mayBeHeld = list.holder !== noHolder || !this.#context.canDispatch(this.queue.name);
     if (mayBeHeld) {
       this.#releaseIfIdle();
       return false;
     }
-    this.#noteInFlight(null);
+    this.#noteInFlight(list.found, null);
     list.noteDelivery(settledByOther, list.deliveryNumber);
     return true;
   }
 
   /** Reverts `startSettlement` for a settlement that was not proposed. */
   cancelSettlement(position: number): void {
-    if (this.queue.list.find(position)) this.onUnchanged();
+    const { list } = this.queue;
+    if (list.find(position)) this.#revertSettlement(list.found);
   }
 
   /**
@@ -358,7 +417,7 @@ export class QueueDispatch implements QueueListener {
       const isWithdrawn = onlyReported || list.expiresAtMs === 0;
       if (isWithdrawn && !consumer.wasReported(list.deliveryNumber)) continue;
       consumer.window.remove(list.size);
-      this.#makeReady();
+      this.#makeReady(position);
     }
     this.#listIfReady(consumer);
   }
@@ -370,51 +429,52 @@ export class QueueDispatch implements QueueListener {
   handleUndeliverable(consumer: Consumer, position: number): void {
     const { list } = this.queue;
     if (consumer.isGone || !list.find(position) || list.holder !== consumer.holderId) return;
-    list.noteDelivery(setAside, list.deliveryNumber);
+    const { found } = list;
+    found.noteDelivery(setAside, found.deliveryNumber);
     this.#setAside++;
-    this.#unreadable ??= new UnreadableMessages(this.#context.timers, (one) => {
-      if (this.queue.list.find(one) && this.queue.list.holder === setAside) this.onRequeued();
-    });
+    this.#unreadable ??= new UnreadableMessages(this.#context.timers, (due) => this.#retryUnreadable(due));
     this.#unreadable.add(position);
-    this.picker.endInFlight();
-    consumer.window.remove(list.size);
+    // Its group does not wait for it.
+    this.picker.endInFlight(found);
+    consumer.window.remove(found.size);
     this.#listIfReady(consumer);
   }
+
+  #retryUnreadable(position: number): void {
+    const { list } = this.queue;
+    if (!list.find(position) || list.holder !== setAside) return;
+    this.#makeReady(position);
+    this.#releaseIfIdle();
+  }
+
+  // The queue calls the following methods while it applies the log. See `QueueListener`: it has just found the message.
 
   onAdded(priority: number, position: number): void {
     this.#offer(priority, position);
   }
 
   onRequeued(): void {
-    this.#makeReady();
+    this.#makeReady(this.queue.list.position);
     this.#releaseIfIdle();
   }
 
   onUnchanged(): void {
-    const { list } = this.queue;
-    if (!isSettling(list.holder)) return;
-    const consumer = this.#context.findConsumer(list.holder);
-    if (consumer === undefined) {
-      this.#makeReady();
-      this.#releaseIfIdle();
-    } else {
-      this.picker.endReturning();
-      if (this.#awaitsReturns) this.#context.wake(this);
-      consumer.noteDelivery(list, this.#context.nextDelivery());
-    }
+    this.#revertSettlement(this.queue.list.found);
   }
 
   onRemoving(): void {
-    const { holder, size } = this.queue.list;
+    const { found } = this.queue.list;
+    const { holder, size } = found;
     this.#context.changedCapacity?.add(this.queue.name);
-    if (holder === 0) return;
-    this.#endInFlight();
+    if (holder === noHolder) return;
+    this.#endInFlight(found);
     // The start of a settlement frees the consumer's window. A message that is deleted with its queue has none.
     const consumer = isSettling(holder) ? undefined : this.#context.findConsumer(holder);
     if (consumer !== undefined) {
       consumer.window.remove(size);
       this.#listIfReady(consumer);
     }
+    // The next exclusive consumer, the rest of a group or the whole queue may have waited for this message.
     if (this.exclusive.hasCandidates || this.picker.hasGroups || this.#awaitsReturns) this.#context.wake(this);
     this.#releaseIfIdle();
   }
@@ -428,29 +488,45 @@ export class QueueDispatch implements QueueListener {
     this.#context.wake(this);
   }
 
-  /** Notes that the message found by the list went to the consumer, or (null) that its settlement is in flight. */
-  #noteInFlight(consumer: Consumer | null): void {
-    assert(this.queue.list.holder === 0, 'a message gets a second holder');
+  /** A settling message is held by its consumer again, as its newest delivery. Without that consumer, it is ready. */
+  #revertSettlement(found: MessageListView): void {
+    if (!isSettling(found.holder)) return;
+    const consumer = this.#context.findConsumer(found.holder);
+    if (consumer === undefined) {
+      this.#makeReady(found.position);
+      this.#releaseIfIdle();
+    } else {
+      this.picker.endReturning(found);
+      if (this.#awaitsReturns) this.#context.wake(this);
+      consumer.noteDelivery(found, this.#context.nextDelivery());
+    }
+  }
+
+  /** Counts a ready message that goes to the consumer, or (null) straight to settling. The caller sets its holder. */
+  #noteInFlight(found: MessageListView, consumer: Consumer | null): void {
+    assert(found.holder === noHolder, 'a message gets a second holder');
     this.#inFlight++;
-    this.#inFlightBytes += this.queue.list.size;
-    this.picker.noteInFlight(consumer);
+    this.#inFlightBytes += found.size;
+    this.picker.noteInFlight(found, consumer);
   }
 
-  /** Notes that the message found by the list is no longer in flight. */
-  #endInFlight(): void {
+  /** Reverts `#noteInFlight` for a message that becomes ready or is removed. It must still have its holder. */
+  #endInFlight(found: MessageListView): void {
     this.#inFlight--;
-    this.#inFlightBytes -= this.queue.list.size;
-    if (this.queue.list.holder === setAside) this.#setAside--;
-    else this.picker.endInFlight();
+    this.#inFlightBytes -= found.size;
+    if (found.holder === setAside) this.#setAside--;
+    else this.picker.endInFlight(found);
   }
 
-  /** Makes the message found by the list ready again. */
-  #makeReady(): void {
+  /** Makes the message ready again, if it exists and is in flight. The caller frees the window of its consumer. */
+  #makeReady(position: number): void {
     const { list } = this.queue;
-    if (list.holder === 0) return;
-    this.#endInFlight();
-    list.noteDelivery(0, list.deliveryNumber);
-    this.#offer(list.priority, list.position);
+    if (!list.find(position)) return;
+    const { found, priority } = list;
+    if (found.holder === noHolder) return;
+    this.#endInFlight(found);
+    found.noteDelivery(noHolder, found.deliveryNumber);
+    this.#offer(priority, position);
   }
 
   /** Lets the consumers examine the message, which has no holder. */
@@ -464,6 +540,10 @@ export class QueueDispatch implements QueueListener {
     this.#context.changedCapacity?.add(this.queue.name);
     if (consumer.isServed && consumer.window.admits()) this.#readyConsumers.add(consumer);
     if (this.hasWork) this.#context.wake(this);
+  }
+
+  #listAllIfReady(): void {
+    for (const consumer of this.consumers) this.#listIfReady(consumer);
   }
 
   #releaseIfIdle(): void {

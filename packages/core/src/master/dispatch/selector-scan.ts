@@ -6,6 +6,7 @@ import { RecordCache } from '../messages/record-cache.ts';
 import type { RecordPort } from '../../model/record-port.ts';
 import type { Queue } from '../../state/queues/queue.ts';
 import { cursorDecision } from './queue-cursors.ts';
+import type { CursorDecision } from './queue-cursors.ts';
 import type { DispatchBudget } from './dispatch-budget.ts';
 
 /** Entries of the cache; a power of two. */
@@ -82,7 +83,7 @@ export class SelectorScan<T extends InspectionClient> {
    * points to it afterwards. `wait`: not known yet, and `requester` is woken later. Unreadable messages are not
    * selected.
    */
-  examine(requester: T, filter: MessageFilter): 1 | 2 | 3 {
+  examine(requester: T, filter: MessageFilter): CursorDecision<'take' | 'pass' | 'wait'> {
     const { queue } = requester;
     const { list, name: destination } = queue;
     const { position, deadLetter, count } = list;

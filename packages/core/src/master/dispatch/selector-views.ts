@@ -2,7 +2,7 @@ import type { MessageFilter } from '../../model/message-filter.ts';
 import type { QueueMessages } from '../../state/queues/queue-messages.ts';
 import { QueuePlaces } from './queue-places.ts';
 import { QueueCursors, cursorDecision } from './queue-cursors.ts';
-import type { ExamineMessage } from './queue-cursors.ts';
+import type { CursorDecision, ExamineMessage } from './queue-cursors.ts';
 
 /** Messages examined for one view in a round, before the next view's turn. */
 const examinedMax = 256;
@@ -118,7 +118,7 @@ export class SelectorViews {
    * `take`: the list has found the next message for the view's consumers. `none`: no message is available. `wait`: not
    * known in this round.
    */
-  find(view: SelectorView, examine: ExamineMessage): 0 | 1 | 3 | 4 {
+  find(view: SelectorView, examine: ExamineMessage): CursorDecision<'none' | 'take' | 'wait' | 'stop'> {
     if (view.isDry) return cursorDecision.none;
     this.#continueInRound(view);
     if (view.mustWait) return cursorDecision.wait;
