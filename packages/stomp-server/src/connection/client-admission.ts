@@ -1,4 +1,5 @@
 import { openAccess } from '../access.ts';
+import { FrameError } from '../session/frame-error.ts';
 import type { Timer } from '@lockstep/kernel';
 import type { ConnectCredentials, ConnectionOrigin } from '../access.ts';
 import type { BrokerPort } from '../broker-port.ts';
@@ -28,9 +29,10 @@ export class ClientAdmission {
     this.#log = log;
     const { connectMs } = options.limits;
     this.#connectTimer = options.clock.setTimer(connectMs, () => {
-      if (!session.isAdmitting) return session.fail({ message: `No CONNECT frame within ${connectMs} ms` });
+      if (!session.isAdmitting)
+        return session.finish(new FrameError({ message: `No CONNECT frame within ${connectMs} ms` }));
       log('warn', 'client rejected: node overloaded', { reason: `login not checked within ${connectMs} ms` });
-      session.leave();
+      session.drop('turned-away');
     });
   }
 
@@ -70,7 +72,7 @@ export class ClientAdmission {
     const { clock, flow } = this.#options;
     const leave = (reason: string): void => {
       this.#log('info', 'CONNECT not accepted in time: connection closed', { reason });
-      this.#session.leave();
+      this.#session.drop('turned-away');
     };
     // A node can open its listeners first, so its own start would use up the usual time.
     const waitMs = this.#port.isStarting === true ? flow.connectWaitMsMax : flow.connectWaitMs;

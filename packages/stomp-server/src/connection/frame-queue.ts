@@ -1,5 +1,5 @@
 import { StompError } from '../codec/index.ts';
-import { blockedTooLong } from '../session/frame-error.ts';
+import { FrameError, blockedTooLong } from '../session/frame-error.ts';
 import { namesSchedule } from '../session/jobs/named-schedule.ts';
 import { BlockedTimer } from './blocked-timer.ts';
 import { BufferedFrames } from './buffered-frames.ts';
@@ -182,7 +182,7 @@ export class FrameQueue {
       return this.#parts.parser.next();
     } catch (error) {
       if (!(error instanceof StompError)) throw error;
-      this.#parts.session.failParsing(error);
+      this.#parts.session.handleInvalidInput(error);
       return null;
     }
   }
@@ -249,7 +249,10 @@ export class FrameQueue {
   #addWaiting(frame: Frame): typeof PROCESSED {
     const { session } = this.#parts;
     if (!this.#waitingFrames.add(frame)) {
-      session.fail({ message: `${frame.command}: ${this.#waitingFrames.refusal}` }, frame.header('receipt'));
+      session.finish(
+        new FrameError({ message: `${frame.command}: ${this.#waitingFrames.refusal}` }),
+        frame.header('receipt'),
+      );
     }
     return PROCESSED;
   }
@@ -312,6 +315,6 @@ export class FrameQueue {
     // The client always learns which of its frames was not processed.
     const { oldest } = this.#unanswered;
     const receipt = first === null ? oldest?.receipts?.[0] : first.header('receipt');
-    session.fail(blockedTooLong(first, oldest, limits.sendWaitMs, end === 'held-up' ? reason : parked), receipt);
+    session.finish(blockedTooLong(first, oldest, limits.sendWaitMs, end === 'held-up' ? reason : parked), receipt);
   }
 }

@@ -38,7 +38,7 @@ export class SessionDeadlines {
       this.#transactionTimer = null;
       const idle = isReading() ? transactions.findIdle(CHECKS_PER_AGE) : null;
       if (idle === null) this.watchTransactions(isReading);
-      else this.#session.fail(idleTransaction(idle.id, ageMs));
+      else this.#session.finish(idleTransaction(idle.id, ageMs));
     });
   }
 

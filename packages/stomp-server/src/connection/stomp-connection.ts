@@ -176,7 +176,7 @@ export class StompConnection implements SessionEndpoint {
   finish(): void {
     this.#isStopping = true;
     if (!this.hasUnrepeatableOutput) this.#lingering.shorten();
-    this.#session.finish();
+    if (this.#session.isConnected) this.#session.finish(null);
   }
 
   /** Closes the connection at once. Messages that the operating system has not accepted return to their queues. */
@@ -259,7 +259,7 @@ export class StompConnection implements SessionEndpoint {
   }
 
   abandon(): void {
-    this.#session.abandon();
+    this.#session.drop('abandoned');
     this.#advanceClose();
   }
 
@@ -330,7 +330,7 @@ export class StompConnection implements SessionEndpoint {
   #endSilent(fault: FrameError, silentMs: number): void {
     this.#log('warn', 'client silent: connection closed', { silentMs: Math.round(silentMs) });
     this.#frameQueue.processRemaining();
-    this.#session.failSilent(fault);
+    this.#session.finishNow(fault);
     this.#advanceClose(fault.message);
   }
 
@@ -339,7 +339,7 @@ export class StompConnection implements SessionEndpoint {
     if (!this.hasUnrepeatableOutput) return this.destroy();
     // The client may only be too busy with its messages, and read the rest later.
     this.#frameQueue.processRemaining();
-    this.#session.lost();
+    this.#session.drop('lost');
   }
 
   /** Hands the connection over to the links. Only the connection count stays with this object. */
@@ -379,7 +379,7 @@ export class StompConnection implements SessionEndpoint {
 
   /** Called after all earlier input has been read. */
   #handleTooLong(unit: 'bytes' | 'fragments'): void {
-    this.#session.fail(messageTooLong(unit, this.#options.limits.bodyBytes));
+    this.#session.finish(messageTooLong(unit, this.#options.limits.bodyBytes));
     // The transport may close before the end of the turn.
     this.#advanceClose();
   }
@@ -463,8 +463,7 @@ export class StompConnection implements SessionEndpoint {
     this.#frameQueue.processRemaining();
     this.#stopServing();
     this.#parser.close();
-    if (this.#isDroppedForMemory) this.#session.leave();
-    else this.#session.lost();
+    this.#session.drop(this.#isDroppedForMemory ? 'turned-away' : 'lost');
     if (error?.code === 'timeout') this.#log('warn', 'client silent: connection closed', { reason: error.message });
     this.#log('debug', 'client connection closed', { error: error?.code, reason: error?.message });
     this.#options.onClosed();

@@ -1,5 +1,4 @@
-import { quoteForError } from '../session/frame-error.ts';
-import type { FrameError } from '../session/frame-error.ts';
+import { FrameError, quoteForError } from '../session/frame-error.ts';
 import { sendArgumentRows, subscribeArgumentRows } from './argument-uses.ts';
 import { sendKinds, subscriptionKinds } from './destination-kinds.ts';
 import type { KindDescription, SendKind, SubscriptionKind, Target } from './destination-kinds.ts';
@@ -34,7 +33,7 @@ export class HeaderMatrix<Kind extends string> {
       const found = this.findRefused(frame, kind);
       if (found === null) continue;
       const cause = `${quoteForError(destination)} ${this.kinds[kind].predicate}`;
-      return { message: `${frame.command}: ${found.header}, but ${cause}`, hint: found.remedy };
+      return new FrameError({ message: `${frame.command}: ${found.header}, but ${cause}`, hint: found.remedy });
     }
     return null;
   }

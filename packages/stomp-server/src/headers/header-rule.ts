@@ -1,5 +1,4 @@
-import { quoteForError } from '../session/frame-error.ts';
-import type { FrameError } from '../session/frame-error.ts';
+import { FrameError, quoteForError } from '../session/frame-error.ts';
 import type { HeaderType } from './header-type.ts';
 
 /** One header of a client's frame: its syntax and meaning. The reference is generated from these rules. */
@@ -65,5 +64,8 @@ export function readHeaders<Values extends object>(
 }
 
 function badValue(command: string, name: string, value: string, allowed: string): FrameError {
-  return { message: `${command}: bad ${name}: ${quoteForError(value)}`, hint: `${name} must be ${allowed}.` };
+  return new FrameError({
+    message: `${command}: bad ${name}: ${quoteForError(value)}`,
+    hint: `${name} must be ${allowed}.`,
+  });
 }

@@ -2,8 +2,7 @@ import { defaultPolicy } from '@lockstep/core';
 import type { DestinationPolicy } from '@lockstep/core';
 import { isNamedDestination, queueNamed, quoteForShell } from '@lockstep/kernel';
 
-import { quoteForError, unsupportedFeature } from '../session/frame-error.ts';
-import type { FrameError } from '../session/frame-error.ts';
+import { FrameError, quoteForError, unsupportedFeature } from '../session/frame-error.ts';
 import type { Target } from './destination-kinds.ts';
 import { headerRule, readHeaders } from './header-rule.ts';
 import type { HeaderSource } from './header-rule.ts';
@@ -180,9 +179,13 @@ export function refuseQueueArguments(
     if (unmet.length === 0) continue;
     const { argument, owner } = unmet[0]!;
     const message = `${command}: queue argument ${argument} differs from the policy of ${quoteForError(destination)}`;
-    if (!isNamedDestination(owner)) return { message, hint: 'Leave the argument out for this destination.' };
+    if (!isNamedDestination(owner))
+      return new FrameError({ message, hint: 'Leave the argument out for this destination.' });
     const words = [destination, ...new Set(unmet.flatMap(({ settings }) => settings))].map(quoteForShell);
-    return { message, hint: `An administrator can set it with: lockstep policies set ${words.join(' ')}` };
+    return new FrameError({
+      message,
+      hint: `An administrator can set it with: lockstep policies set ${words.join(' ')}`,
+    });
   }
   return null;
 }
@@ -197,5 +200,5 @@ const expiryHeaders = { unusedMs: headerRule('x-expires', millisecondsType, 0, e
 /** For SUBSCRIBE only: on a SEND, another value makes it a header of the application. */
 export function refuseBadExpiry(source: HeaderSource): FrameError | null {
   const asked = readHeaders<{ unusedMs: number }>(source, expiryHeaders);
-  return 'message' in asked ? asked : null;
+  return asked instanceof FrameError ? asked : null;
 }

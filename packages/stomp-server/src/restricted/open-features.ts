@@ -16,8 +16,7 @@ import type { Frame } from '../codec/index.ts';
 import { brokerFrames } from '../headers/frame-headers.ts';
 import { findAsking, headerMatrices } from '../headers/header-matrix.ts';
 import type { HeaderRow } from '../headers/header-use.ts';
-import { quoteForError } from '../session/frame-error.ts';
-import type { FrameError } from '../session/frame-error.ts';
+import { FrameError, quoteForError } from '../session/frame-error.ts';
 import { withConsumerOptions } from '../session/names/destination.ts';
 import { NOT_STORED_NAMES } from '../session/send/attributes.ts';
 
@@ -73,10 +72,11 @@ export const restrictedHint =
 /** Returns the error for a header that the broker would obey, and that is closed to restricted users; otherwise null. */
 export function refuseClosedHeaders(frame: Frame): FrameError | null {
   const { command } = frame;
-  const refuse = (header: string): FrameError => ({
-    message: `${command}: ${header} is closed to restricted users`,
-    hint: restrictedHint,
-  });
+  const refuse = (header: string): FrameError =>
+    new FrameError({
+      message: `${command}: ${header} is closed to restricted users`,
+      hint: restrictedHint,
+    });
   const source = command === 'SUBSCRIBE' ? withConsumerOptions(frame, frame.header('destination') ?? '') : frame;
   for (const row of closedRows.get(command) ?? []) {
     const header = findAsking(source, row);

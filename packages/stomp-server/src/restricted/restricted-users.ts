@@ -2,8 +2,7 @@ import type { Clock, Timer } from '@lockstep/kernel';
 
 import type { Access, RestrictedLimits } from '../access.ts';
 import type { Frame } from '../codec/index.ts';
-import { describeUser } from '../session/frame-error.ts';
-import type { FrameError } from '../session/frame-error.ts';
+import { FrameError, describeUser } from '../session/frame-error.ts';
 import type { OpenTransactions } from '../session/transactions/transaction.ts';
 import { refuseClosedHeaders } from './open-features.ts';
 
@@ -95,7 +94,7 @@ export class RestrictedSession {
     const { access, transactions } = this.#context;
     const own = transactions.find(command, frame.header('transaction')!);
     const fault = exceeded(command, access, this.#limits, 'maxBytesPerSecond', 'bytes in open transactions');
-    return { ...fault, isTemporary: 'message' in own || own.chargedBytes < maxBytesPerSecond };
+    return fault.with({ isTemporary: own instanceof FrameError || own.chargedBytes < maxBytesPerSecond });
   }
 
   refuseSubscription(command: string): FrameError | null {
@@ -142,9 +141,9 @@ function exceeded(
   key: keyof RestrictedLimits,
   what: string,
 ): FrameError {
-  return {
+  return new FrameError({
     message: `${command}: ${describeUser(user)} has reached its limit of ${limits[key]} ${what} at this node`,
     hint: `The limit is restricted.${key} in the settings. It counts for all connections of the user together.`,
     isTemporary: true,
-  };
+  });
 }

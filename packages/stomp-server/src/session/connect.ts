@@ -1,8 +1,7 @@
-import { quoteForError, describeUser } from './frame-error.ts';
+import { FrameError, quoteForError, describeUser } from './frame-error.ts';
 import type { ConnectCredentials, Access } from '../access.ts';
 import type { Frame, StompVersion, FrameWriter } from '../codec/index.ts';
 import type { HeartBeat } from '../connection/heart-beats.ts';
-import type { FrameError } from './frame-error.ts';
 import type { StompLimits } from './limits.ts';
 
 const CLIENT_ID_BYTES_MAX = 255;
@@ -27,15 +26,17 @@ export interface ConnectRequest {
 export function readConnect(frame: Frame): ConnectRequest | FrameError {
   const { command } = frame;
   if (command !== 'CONNECT' && command !== 'STOMP') {
-    return { message: `${command}: not connected`, hint: 'The first frame must be CONNECT or STOMP.' };
+    return new FrameError({ message: `${command}: not connected`, hint: 'The first frame must be CONNECT or STOMP.' });
   }
   const version = negotiateVersion(frame.header('accept-version'));
-  if (typeof version !== 'string') return version;
+  if (version instanceof FrameError) return version;
   const heartBeat = negotiateHeartBeat(frame.header('heart-beat'), version);
-  if ('message' in heartBeat) return heartBeat;
+  if (heartBeat instanceof FrameError) return heartBeat;
   const clientId = frame.header('client-id') ?? '';
   if (Buffer.byteLength(clientId) > CLIENT_ID_BYTES_MAX) {
-    return { message: `${command}: client-id longer than ${CLIENT_ID_BYTES_MAX} bytes: ${quoteForError(clientId)}` };
+    return new FrameError({
+      message: `${command}: client-id longer than ${CLIENT_ID_BYTES_MAX} bytes: ${quoteForError(clientId)}`,
+    });
   }
   // Clients without a login may send both headers with empty values.
   const login = frame.header('login') || undefined;
@@ -57,13 +58,13 @@ export function readConnect(frame: Frame): ConnectRequest | FrameError {
 
 /** Why the client may not open a link; null if it may. */
 export function refuseLink({ version }: ConnectRequest, access: Access, takesLinks: boolean): FrameError | null {
-  if (!takesLinks) return { message: 'CONNECT: lockstep-link: this broker takes no links' };
-  if (version !== '1.2') return { message: 'CONNECT: lockstep-link: links speak STOMP 1.2' };
+  if (!takesLinks) return new FrameError({ message: 'CONNECT: lockstep-link: this broker takes no links' });
+  if (version !== '1.2') return new FrameError({ message: 'CONNECT: lockstep-link: links speak STOMP 1.2' });
   if (access.mayLink) return null;
-  return {
+  return new FrameError({
     message: `CONNECT: lockstep-link: ${describeUser(access.user)} may not act as a link${access.restriction ? ', because it is restricted' : ''}`,
     hint: 'Its user needs `link: true` in `users` of the configuration, and must not be restricted.',
-  };
+  });
 }
 
 const VERSIONS: readonly StompVersion[] = ['1.2', '1.1', '1.0'];
@@ -76,11 +77,11 @@ function negotiateVersion(accepted: string | undefined): StompVersion | FrameErr
   const theirs = accepted.split(',').map((version) => version.trim());
   const version = VERSIONS.find((ours) => theirs.includes(ours));
   if (version !== undefined) return version;
-  return {
+  return new FrameError({
     message: `CONNECT: no common version: the client accepts ${quoteForError(accepted)}`,
     hint: 'Supported protocol versions are 1.0, 1.1 and 1.2.',
     headers: [['version', '1.0,1.1,1.2']],
-  };
+  });
 }
 
 const NO_HEART_BEAT: HeartBeat = { sendMs: 0, receiveMs: 0 };
@@ -94,10 +95,10 @@ function negotiateHeartBeat(requested: string | undefined, version: StompVersion
   if (requested === undefined || version === '1.0') return NO_HEART_BEAT;
   const match = /^ *(\d{1,15}) *, *(\d{1,15}) *$/.exec(requested);
   if (match === null) {
-    return {
+    return new FrameError({
       message: `CONNECT: bad heart-beat: ${quoteForError(requested)}`,
       hint: 'heart-beat is two numbers of milliseconds, 0 for none: 10000,10000.',
-    };
+    });
   }
   const [clientSends, clientWants] = [Number(match[1]), Number(match[2])];
   return {

@@ -2,17 +2,62 @@ import { escapeControls, hostOption, messageFragmentsMax } from '@lockstep/kerne
 import type { Frame, StompError, StompErrorCode } from '../codec/index.ts';
 import type { PendingBrokerRequest } from './pending-broker-request.ts';
 
-/** Why a client's frame is refused: the content of its ERROR frame. */
-export interface FrameError {
-  /** The client may not create this queue, and the frame is valid if the master has it. */
-  readonly unknownQueue?: string;
+interface FrameErrorFields {
   /** One line that names the frame, the error and its location. Truncated to 200 bytes on the wire. */
   readonly message: string;
   /** Plain text for the body: how to correct the error. */
-  readonly hint?: string;
+  readonly hint?: string | undefined;
+  /** Further headers of the ERROR. */
   readonly headers?: readonly (readonly [name: string, value: string])[];
   /** The same frame may pass later. */
   readonly isTemporary?: boolean;
+  /** The client may not create this queue, and the frame is valid if the master has it. */
+  readonly unknownQueue?: string | undefined;
+}
+
+/**
+ * Why a client's frame is refused: the content of its ERROR frame.
+ *
+ * A refusal is returned, never thrown. A function that can refuse returns `Result | FrameError`, and its caller passes
+ * the refusal on until it reaches the `Session`:
+ *
+ *     const request = readConnect(frame);
+ *     if (request instanceof FrameError) return request;
+ *
+ * The private field makes the type nominal, so the compiler accepts no other object with a `message` as a refusal. The
+ * class does not extend `Error`, because a client can cause refusals as fast as it sends, and nobody needs their stacks.
+ */
+export class FrameError {
+  readonly #fields: FrameErrorFields;
+
+  constructor(fields: FrameErrorFields) {
+    this.#fields = fields;
+  }
+
+  get message(): string {
+    return this.#fields.message;
+  }
+
+  get hint(): string | undefined {
+    return this.#fields.hint;
+  }
+
+  get headers(): NonNullable<FrameErrorFields['headers']> {
+    return this.#fields.headers ?? [];
+  }
+
+  get isTemporary(): boolean {
+    return this.#fields.isTemporary ?? false;
+  }
+
+  get unknownQueue(): string | undefined {
+    return this.#fields.unknownQueue;
+  }
+
+  /** Returns a copy in which these fields are replaced. */
+  with(changes: Partial<FrameErrorFields>): FrameError {
+    return new FrameError({ ...this.#fields, ...changes });
+  }
 }
 
 const QUOTED_LENGTH_MAX = 60;
@@ -36,7 +81,7 @@ export function describeUser(user: string | null): string {
 }
 
 export function missingHeader(command: string, name: string, version: string): FrameError {
-  return { message: `${command}: missing header ${name}`, hint: `STOMP ${version} requires it.` };
+  return new FrameError({ message: `${command}: missing header ${name}`, hint: `STOMP ${version} requires it.` });
 }
 
 /**
@@ -45,7 +90,7 @@ export function missingHeader(command: string, name: string, version: string): F
  */
 export function unsupportedFeature(command: string, what: string, hint?: string): FrameError {
   const message = `${command}: ${what} is not supported in this version`;
-  return hint === undefined ? { message } : { message, hint };
+  return new FrameError({ message, hint });
 }
 
 /**
@@ -62,28 +107,28 @@ export function blockedTooLong(
   const destination = frame === null ? (oldest?.destination ?? '') : (frame.header('destination') ?? '');
   const where = destination === '' ? '' : ` ${quoteForError(destination)}`;
   const what = frame === null && oldest !== undefined ? 'no answer' : 'not taken';
-  return { message: `${command}${where}: ${what} within ${waitMs} ms: ${reason}`, isTemporary: true };
+  return new FrameError({ message: `${command}${where}: ${what} within ${waitMs} ms: ${reason}`, isTemporary: true });
 }
 
 /** The ERROR for a request that the broker has refused. `message`: the broker's reason. */
 export function refusedByBroker({ command, destination }: PendingBrokerRequest, message: string): FrameError {
   const where = quoteForError(destination);
-  if (where === '') return { message: `${command}: ${message}` };
+  if (where === '') return new FrameError({ message: `${command}: ${message}` });
   // Some messages already begin with the destination.
-  return { message: `${command} ${message.startsWith(`${where}: `) ? '' : `${where}: `}${message}` };
+  return new FrameError({ message: `${command} ${message.startsWith(`${where}: `) ? '' : `${where}: `}${message}` });
 }
 
 /** Like `refusedByBroker`, for a limit of the client's virtual host. */
 export function hostIsFull({ command }: PendingBrokerRequest, message: string): FrameError {
   const hint = 'Its consumers must take messages first, or an administrator raises `maxBytes` in `virtualHosts`.';
-  return { message: `${command}: ${message}`, hint };
+  return new FrameError({ message: `${command}: ${message}`, hint });
 }
 
 /** Like `refusedByBroker`, for a limit of the whole broker. */
 export function storeIsFull(request: PendingBrokerRequest, message: string): FrameError {
   const hint =
     'The broker accepts it when consumers or an operator have made room. `lockstep alarms` names what takes the room.';
-  return { ...refusedByBroker(request, message), hint };
+  return refusedByBroker(request, message).with({ hint });
 }
 
 /** The configuration key of each limit that a frame can exceed. */
@@ -97,8 +142,8 @@ const limitConfigKeys: Readonly<Partial<Record<StompErrorCode, string>>> = {
 export function invalidFrame({ code, message }: Pick<StompError, 'code' | 'message'>): FrameError {
   const limit = limitConfigKeys[code];
   return limit === undefined
-    ? { message }
-    : { message, hint: `The limit is ${limit} in the configuration of this node.` };
+    ? new FrameError({ message })
+    : new FrameError({ message, hint: `The limit is ${limit} in the configuration of this node.` });
 }
 
 /** The ERROR for a WebSocket message with too many bytes or fragments. */
@@ -108,26 +153,26 @@ export function messageTooLong(unit: 'bytes' | 'fragments', bodyBytes: number): 
       code: 'body-too-large',
       message: `The message is too long: a body may have ${bodyBytes} bytes`,
     });
-  return {
+  return new FrameError({
     message: `The WebSocket message has more than ${messageFragmentsMax} fragments`,
     hint: 'Send larger fragments, or split the frame into several WebSocket messages.',
-  };
+  });
 }
 
 /** The ERROR for a client whose heart-beats have stopped. Its message also fits into a WebSocket's Close frame. */
 export function missedHeartBeats(promisedMs: number): FrameError {
-  return {
+  return new FrameError({
     message: `No heart-beat for ${promisedMs * 2} ms: the client has promised one every ${promisedMs} ms`,
     hint: "Send heart-beats also while the program is busy, or promise a longer interval in CONNECT. Browsers slow down the timers of hidden tabs: with stompjs, set heartbeatStrategy to 'worker'.",
     // With exactly `text/plain`, stompit 1.0 throws an exception that ends the program, which should only reconnect.
     headers: [['content-type', 'text/plain;charset=utf-8']],
-  };
+  });
 }
 
 /** The ERROR for a client that has left a transaction open. */
 export function idleTransaction(id: string, ageMs: number): FrameError {
-  return {
+  return new FrameError({
     message: `Transaction ${quoteForError(id)}: open for ${ageMs} ms without a further frame (limits.transactionAge)`,
     hint: 'The transaction had no effect. Messages acknowledged in it return to their queues.',
-  };
+  });
 }

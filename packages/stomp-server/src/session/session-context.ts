@@ -16,10 +16,10 @@ import { restrictedHint } from '../restricted/open-features.ts';
 import type { RestrictedSession, RestrictedUsers } from '../restricted/restricted-users.ts';
 import type { StatisticsSource } from '../statistics-source.ts';
 import type { BrokerIdentity } from './connect.ts';
-import type { FrameError } from './frame-error.ts';
 import type { StompLimits } from './limits.ts';
 import type { Subscription } from './subscribe/subscription.ts';
 import { HostBroker } from './names/host-broker.ts';
+import { FrameError } from './frame-error.ts';
 import type { SessionBroker } from './names/host-broker.ts';
 
 export interface SessionOptions {
@@ -146,7 +146,7 @@ export class SessionContext {
   restrict(users: RestrictedUsers | undefined, address: string): FrameError | null {
     const { restriction } = this.access;
     const entered = restriction ? users?.enter(this, restriction, address) : undefined;
-    if (entered !== undefined && 'message' in entered) return entered;
+    if (entered instanceof FrameError) return entered;
     this.restricted = entered ?? null;
     return null;
   }
@@ -160,13 +160,13 @@ export class SessionContext {
       denial,
     } = denied;
     const needsQueue = denial.permission === 'create' && (action === 'read' || action === 'write');
-    return {
+    return new FrameError({
       message: `${command}${role === undefined ? '' : `: ${role}`} ${denied.reason}`,
       hint: denial.isRestricted
         ? restrictedHint
         : 'An administrator grants permissions with `lockstep permissions set`, or with `permissions` in the configuration.',
       ...(needsQueue && { unknownQueue: denial.destination! }),
-    };
+    });
   }
 
   /** For the part of a frame that is left out, and not refused, if the client lacks the permission. */

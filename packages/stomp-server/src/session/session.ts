@@ -4,10 +4,11 @@ import { assert, defaultHost, withPlainNames } from '@lockstep/kernel';
 import { writeError } from '../codec/index.ts';
 import { readConnect, refuseLink, writeConnected } from './connect.ts';
 import { findFailedDelivery, toSettlementError } from './deliveries/failed-delivery.ts';
-import { hintInHost, hostIsFull, invalidFrame, refusedByBroker, storeIsFull } from './frame-error.ts';
+import { FrameError, hintInHost, hostIsFull, invalidFrame, refusedByBroker, storeIsFull } from './frame-error.ts';
 import { writeStartReceipt } from './deliveries/message-frame.ts';
 import { retryWithMaster } from './names/queue-lookup.ts';
 import { SendHandler } from './send/send-handler.ts';
+import { dependsOnRouting } from './send/send-target.ts';
 import { SessionContext } from './session-context.ts';
 import { SettleHandler } from './deliveries/settle-handler.ts';
 import { StatisticsHandler } from './monitoring/statistics-handler.ts';
@@ -21,38 +22,88 @@ import type { Access, Admission } from '../access.ts';
 import type { Frame, FrameWriter, StompError } from '../codec/index.ts';
 import type { ConnectRequest } from './connect.ts';
 import type { FailedDelivery } from './deliveries/failed-delivery.ts';
-import type { FrameError } from './frame-error.ts';
 import type { PendingBrokerRequest } from './pending-broker-request.ts';
 import type { SessionEvents, SessionOptions } from './session-context.ts';
 import type { WrittenMessages } from './subscribe/subscription.ts';
 import type { SessionBroker } from './names/host-broker.ts';
 
+/*
+ * The life of a session:
+ *
+ *                CONNECT              login and client-id accepted
+ *   CONNECTING ----------> ADMITTING ------------------------------> OPEN
+ *       |                      |                                      |
+ *       +----------------------+-------------------+------------------+
+ *       | finish()                                 | finishNow()      | drop()
+ *       v                                          |                  |
+ *   FINISHING -- nothing is pending, --------------+                  |
+ *       |        or finishNow()                    | writes the       | writes
+ *       |                                          | last frame       | nothing
+ *       |                                          v                  |
+ *       +------- drop() ------------------------> OVER <--------------+
+ *
+ * Each of the three upper phases can end in each of three ways. They differ in what the client still gets:
+ *
+ *   way        earlier requests    last frame              used for
+ *   finish     are answered first  ERROR, RECEIPT or none  DISCONNECT, a refusal, the end of the input, the node's stop
+ *   finishNow  get no answer       ERROR, RECEIPT or none  a silent client, `closeSession`, a `finish` that takes too long
+ *   drop       get no answer       none                    a closed connection, a client that should try another node
+ *
+ * An example of `finish`. A client sends SEND 1, an invalid SEND 2 and SEND 3, each with a receipt. SEND 1 is on its way
+ * to the disks when the session refuses SEND 2. The session is now FINISHING: it ignores SEND 3, and holds the ERROR
+ * back. When the broker has answered SEND 1, the session writes RECEIPT 1, then the ERROR, and is OVER. The client thus
+ * knows that message 1 is stored. With the ERROR first, it could not know, and would send the message again.
+ *
+ * On reaching OVER, the session submits `endSession` if the broker knows it. The broker then returns the client's
+ * unacknowledged messages to their queues.
+ *
+ * A link from another broker never becomes OPEN. It goes from ADMITTING to OVER with CONNECTED as its last frame, and
+ * the links take over the connection.
+ */
+
+/** The first frame has not arrived yet. */
 const CONNECTING = 0;
 /** The login or the client-id check has not finished yet. */
 const ADMITTING = 1;
 const OPEN = 2;
 /** No more frames are accepted; the replies to earlier requests, or messages with `ack:auto`, are pending. */
 const FINISHING = 3;
+/** The session writes and requests nothing more. Its connection sends what is written, and closes. */
 const OVER = 4;
 
-/** How a session ends once all earlier requests have been answered. */
+/**
+ * What `endSession` tells the broker. `lost`: the client may have died of a message, so the oldest message of each
+ * subscription counts as a failed delivery. `clean`: the end is no sign of that.
+ */
+type Departure = 'clean' | 'lost';
+
+/** What a finishing session does when it is over. */
 interface Ending {
+  /** The last frame is this ERROR. Null: it is the RECEIPT, if there is a `receipt`. */
   readonly fault: FrameError | null;
+  /** The receipt of the frame that has ended the session. */
   readonly receipt: string | undefined;
-  readonly how: 'clean' | 'lost';
+  readonly how: Departure;
   /** The delivery that counts, because it would cause the same ERROR again. */
   readonly failed?: FailedDelivery;
 }
+
+/** Why a session ends without a last frame. */
+type DropCause =
+  /** The connection has closed, or its client does not answer. */
+  | 'lost'
+  /** The node cannot serve the client now. Some clients never return to a server that has sent them an ERROR. */
+  | 'turned-away'
+  /** The broker no longer serves the session, so it needs no `endSession`. */
+  | 'abandoned';
 
 /**
  * The protocol state of one client connection. It consumes frames and effects, and produces frames (in the writer) and
  * requests (to the broker). It has no socket, timer or clock, never throws because of a client's input, and uses bounded
  * memory: open transactions are charged to the node's budget.
  *
- * Every frame that requests a receipt is answered by that RECEIPT or by an ERROR. After an ERROR, a DISCONNECT or the
- * end of the input the session accepts no more frames. It is over (`isOver`) when the earlier requests have been
- * answered and its messages with `ack:auto` have been sent or withdrawn; the connection must then be closed after the
- * writer's bytes have been sent. With `on-refusal:continue`, the ERROR for a frame with a receipt ends nothing.
+ * Every frame that requests a receipt is answered by that RECEIPT or by an ERROR. An ERROR ends the session, except that
+ * for a frame with a receipt if CONNECT had `on-refusal:continue`.
  */
 export class Session {
   readonly context: SessionContext;
@@ -125,9 +176,9 @@ export class Session {
     return handler?.destinationsOf(frame).map(this.context.broker.toCanonical) ?? [];
   }
 
-  /** Whether the frame must wait for the answers to earlier requests. */
+  /** Whether the frame's destinations depend on an earlier request, whose result this node does not know yet. */
   mustWait(frame: Frame): boolean {
-    return this.#sending.mustWait(frame);
+    return this.context.unanswered.isRerouting && dependsOnRouting(frame);
   }
 
   /**
@@ -165,7 +216,7 @@ export class Session {
     }
     const destination = frame.header('destination');
     const failed = fault.isTemporary ? null : findFailedDelivery(context, frame.command, destination, frame);
-    this.#finish({ fault, receipt, how: 'clean', failed });
+    this.#beginFinishing({ fault, receipt, how: 'clean', failed });
   }
 
   /** Receives the result of `SessionEvents.checkLogin`. The client is accepted now, or when it has its client-id. */
@@ -173,14 +224,14 @@ export class Session {
     if (this.#phase !== ADMITTING) return;
     const request = this.#connecting;
     assert(request !== null, 'a session keeps its CONNECT until the client is accepted');
-    if (admission.outcome === 'overloaded') return this.leave();
-    if (admission.outcome === 'refused') return this.fail(admission, request.receipt);
+    if (admission.outcome === 'overloaded') return this.drop('turned-away');
+    if (admission.outcome === 'refused') return this.finish(new FrameError(admission), request.receipt);
     const { context } = this;
     context.access = admission.access;
     context.broker.host = admission.access.host ?? defaultHost;
     if (request.link !== null) return this.#acceptLink(request, request.link);
     const excess = context.restrict(this.#options.restrictedUsers, address);
-    if (excess !== null) return this.fail(excess, request.receipt);
+    if (excess !== null) return this.finish(excess, request.receipt);
     this.#isAttached = true;
     context.events.onAttached?.();
     if (request.continuesAfterRefusals && !this.lacksFeature) {
@@ -202,7 +253,7 @@ export class Session {
     const fault = refusedByBroker(request, refusal);
     this.#statistics?.startNext();
     if (this.#continuesAfter(request, fault)) return;
-    this.#finish(this.#ending?.fault ? this.#ending : { fault, receipt: request.receipts?.[0], how: 'clean' });
+    this.#beginFinishing(this.#ending?.fault ? this.#ending : { fault, receipt: request.receipts?.[0], how: 'clean' });
   }
 
   /**
@@ -212,7 +263,7 @@ export class Session {
   recheckAccess(): void {
     this.#checkedGeneration = this.context.access.generation;
     const fault = this.findObjection(this.context.access);
-    if (fault !== null) this.fail(fault);
+    if (fault !== null) this.finish(fault);
   }
 
   /** Call it before a delivery. The node tells its sessions of new permissions over several turns, which a message can overtake. */
@@ -226,33 +277,17 @@ export class Session {
   }
 
   /** The stream can't be parsed any further. */
-  failParsing(error: StompError): void {
+  handleInvalidInput(error: StompError): void {
     if (this.isFinishing) return;
     const failed = error.code !== 'input-budget' && this.context.deliveries.hasUnacknowledged ? 'oldest' : null;
-    this.#finish({ fault: invalidFrame(error), receipt: error.receipt, how: 'clean', failed });
-  }
-
-  /** Ends the session with an ERROR. */
-  fail(fault: FrameError, receipt?: string): void {
-    if (!this.isFinishing) this.#finish({ fault, receipt, how: 'clean' });
-  }
-
-  /** Ends the session of a client that may be dead: at once, as after a lost connection, but with an ERROR. */
-  failSilent(fault: FrameError): void {
-    this.#ending ??= { fault, receipt: undefined, how: 'lost' };
-    this.finishNow();
+    this.#beginFinishing({ fault: invalidFrame(error), receipt: error.receipt, how: 'clean', failed });
   }
 
   /** The client has closed its side of the connection. */
   handleInputEnd(insideFrame: boolean): void {
     if (this.isFinishing) return;
-    const fault = insideFrame ? { message: 'The stream ended inside a frame: no NUL' } : null;
-    this.#finish({ fault, receipt: undefined, how: 'lost' });
-  }
-
-  /** Ends the session in order and without an ERROR, as a DISCONNECT does. */
-  finish(): void {
-    if (this.#phase === OPEN) this.#finish({ fault: null, receipt: undefined, how: 'clean' });
+    const fault = insideFrame ? new FrameError({ message: 'The stream ended inside a frame: no NUL' }) : null;
+    this.#beginFinishing({ fault, receipt: undefined, how: 'lost' });
   }
 
   /** The operating system has accepted these messages. */
@@ -291,37 +326,66 @@ export class Session {
         return;
       case 'closeSession':
         this.#isAttached = false;
-        this.#ending = { fault: { message: effect.message }, receipt: undefined, how: 'clean' };
+        this.#ending = { fault: new FrameError({ message: effect.message }), receipt: undefined, how: 'clean' };
         return this.finishNow();
     }
   }
 
-  /** Ends a finishing session without waiting for the remaining replies. */
-  finishNow(): void {
+  /**
+   * Ends the session in order: after the answers to its earlier requests, and with an ERROR if there is a `fault`. A
+   * session that is already finishing keeps its first ending.
+   */
+  finish(fault: FrameError | null, receipt?: string): void {
+    if (!this.isFinishing) this.#beginFinishing({ fault, receipt, how: 'clean' });
+  }
+
+  /**
+   * Writes the last frame without waiting any longer. A session that is not finishing yet ends only with `silence`: the
+   * ERROR for a client that may be dead, and whose connection counts as lost.
+   */
+  finishNow(silence?: FrameError): void {
+    if (silence !== undefined) this.#ending ??= { fault: silence, receipt: undefined, how: 'lost' };
     const ending = this.#ending;
     if (ending === null || this.#phase === OVER) return;
     this.#close(OVER);
     if (ending.fault !== null) this.#writeError(ending.fault, ending.receipt, false);
+    // The RECEIPT of a DISCONNECT confirms all earlier frames, so an unanswered request rules it out.
     else if (ending.receipt !== undefined && this.context.unanswered.count === 0)
       this.context.writer.receipt(ending.receipt);
     this.#submitEnd(ending.how);
   }
 
-  /** The connection has closed. */
-  lost(): void {
-    this.leave(this.#ending?.how ?? 'lost');
-  }
-
-  /** Ends the session without an ERROR, because the obstacle is temporary. */
-  leave(how: Ending['how'] = 'clean'): void {
+  /** Ends the session at once, and writes nothing more. */
+  drop(cause: DropCause): void {
     if (this.#phase === OVER) return;
     this.#close(OVER);
-    this.#submitEnd(how);
+    switch (cause) {
+      case 'lost':
+        // A client that closes its socket right after its DISCONNECT has still left cleanly.
+        return this.#submitEnd(this.#ending?.how ?? 'lost');
+      case 'turned-away':
+        return this.#submitEnd('clean');
+      case 'abandoned':
+        return;
+    }
   }
 
-  /** Ends the session without `endSession`, because the broker no longer serves it. */
-  abandon(): void {
-    this.#close(OVER);
+  /** Enters FINISHING. A finishing session calls it again when the broker refuses an earlier request. */
+  #beginFinishing(ending: Ending): void {
+    const { isAdmitting } = this;
+    this.settlements.submitAcks();
+    this.#close(FINISHING);
+    this.subscribing.drainAll();
+    this.#ending = ending;
+    // A client that is being admitted can only have requested its client-id, which it no longer needs.
+    if (isAdmitting) this.finishNow();
+    else this.#finishWhenDone();
+  }
+
+  /** Goes from FINISHING to OVER if no reply and no message with `ack:auto` is pending. */
+  #finishWhenDone(): void {
+    if (this.context.unanswered.count > 0) this.context.expedite();
+    else if (!this.subscribing.awaitsOutput) this.finishNow();
   }
 
   /** Stops accepting frames. Open transactions never take effect. */
@@ -333,7 +397,8 @@ export class Session {
     this.context.events.onEnding?.();
   }
 
-  #submitEnd(how: 'clean' | 'lost'): void {
+  /** Tells the broker of the end. A message that has caused the ERROR goes back first, as with a NACK. */
+  #submitEnd(how: Departure): void {
     if (!this.#isAttached) return;
     const { broker, id: session, unanswered } = this.context;
     const { failed = null, fault } = this.#ending ?? {};
@@ -348,7 +413,7 @@ export class Session {
 
   /** `continues`: the connection stays open, which the header `refused` tells the client. */
   #writeError(fault: FrameError, receiptId: string | undefined, continues: boolean): void {
-    const { hint, headers: own = [], isTemporary } = fault;
+    const { hint, headers: own, isTemporary } = fault;
     const message = this.#toClientText(fault.message);
     const body = hint === undefined ? message : `${message}\n${hintInHost(this.context.broker.host, hint)}`;
     const headers = continues ? [...own, ['refused', isTemporary ? 'temporary' : 'permanent'] as const] : own;
@@ -360,22 +425,6 @@ export class Session {
     const { temporary, exchanges, deliveries, broker } = this.context;
     const subscribed = [...deliveries.all()].flatMap((subscription) => subscription.exchanges ?? []);
     return exchanges.toClientText(temporary.toClientText(withPlainNames(broker.host, text)), subscribed);
-  }
-
-  #finish(ending: Ending): void {
-    const { isAdmitting } = this;
-    this.settlements.submitAcks();
-    this.#close(FINISHING);
-    this.subscribing.drainAll();
-    this.#ending = ending;
-    // A client that is being admitted can only have requested its client-id, which it no longer needs.
-    if (isAdmitting) this.finishNow();
-    else this.#finishWhenDone();
-  }
-
-  #finishWhenDone(): void {
-    if (this.context.unanswered.count > 0) this.context.expedite();
-    else if (!this.subscribing.awaitsOutput) this.finishNow();
   }
 
   #handleReply(reply: Extract<Effect, { type: 'reply' }>): void {
@@ -397,17 +446,17 @@ export class Session {
     const message = context.withoutHiddenNames(refusal.message, request);
     const { code } = refusal;
     const toFault = code === 'host-full' ? hostIsFull : code === 'store-full' ? storeIsFull : refusedByBroker;
-    const fault = { ...toFault(request, message), isTemporary: isTemporaryRefusal(refusal) };
+    const fault = toFault(request, message).with({ isTemporary: isTemporaryRefusal(refusal) });
     if (this.#continuesAfter(request, fault, token)) return;
     // Later settlements may have succeeded and get their receipts before this ERROR. Later messages are refused as
     // well, and their replies can arrive first; the ERROR reports the earliest request.
     if (token > this.#refusedToken) {
       assert(this.#ending !== null, 'the first refusal ends the session');
-      return this.#finish(this.#ending);
+      return this.#beginFinishing(this.#ending);
     }
     this.#refusedToken = token;
     const failed = fault.isTemporary ? null : findFailedDelivery(context, request.command, request.destination);
-    this.#finish({ fault, receipt: request.receipts?.[0], how: 'clean', failed });
+    this.#beginFinishing({ fault, receipt: request.receipts?.[0], how: 'clean', failed });
   }
 
   /** Answers a refused request if the session can go on. The frames that have added their receipts to it succeed. */
@@ -440,7 +489,7 @@ export class Session {
 
   #connect(frame: Frame): FrameError | null {
     const request = readConnect(frame);
-    if ('message' in request) return request;
+    if (request instanceof FrameError) return request;
     this.#phase = ADMITTING;
     this.#connecting = request;
     this.context.events.checkLogin(request.claim);
@@ -450,8 +499,8 @@ export class Session {
   #completeClaim(request: ConnectRequest, refusal: Refusal | null): void {
     if (refusal === null) this.#accept(request);
     else if (refusal.code === 'client-id-in-use')
-      this.fail({ message: `CONNECT: ${refusal.message}` }, request.receipt);
-    else this.leave();
+      this.finish(new FrameError({ message: `CONNECT: ${refusal.message}` }), request.receipt);
+    else this.drop('turned-away');
   }
 
   #accept(request: ConnectRequest): void {
@@ -459,7 +508,7 @@ export class Session {
     const { context } = this;
     // `recheckAccess` skips a session that waits for its client-id.
     const objection = findSessionObjection(context, context.access);
-    if (objection !== null) return this.fail(objection, request.receipt);
+    if (objection !== null) return this.finish(objection, request.receipt);
     this.#phase = OPEN;
     this.#checkedGeneration = context.access.generation;
     this.#connecting = null;
@@ -473,7 +522,7 @@ export class Session {
   #acceptLink(request: ConnectRequest, link: string): void {
     const { id, access, events, writer } = this.context;
     const fault = refuseLink(request, access, events.onLink !== undefined);
-    if (fault !== null) return this.fail(fault, request.receipt);
+    if (fault !== null) return this.finish(fault, request.receipt);
     writeConnected(writer, request, id, this.#options.self);
     this.#close(OVER);
     events.onLink?.(link);
@@ -498,16 +547,16 @@ export class Session {
       case 'ABORT':
         return this.#transacting.abort(frame);
       case 'DISCONNECT':
-        this.#finish({ fault: null, receipt: frame.header('receipt'), how: 'clean' });
+        this.#beginFinishing({ fault: null, receipt: frame.header('receipt'), how: 'clean' });
         return null;
       case 'CONNECT':
       case 'STOMP':
-        return { message: `${frame.command}: already connected` };
+        return new FrameError({ message: `${frame.command}: already connected` });
       case 'CONNECTED':
       case 'MESSAGE':
       case 'RECEIPT':
       case 'ERROR':
-        return { message: `${frame.command}: only the broker sends such a frame` };
+        return new FrameError({ message: `${frame.command}: only the broker sends such a frame` });
     }
   }
 }

@@ -81,7 +81,7 @@ t.test('a client that sends a server frame gets an ERROR', async () => {
 t.test('a client that breaks a limit while its client-id is checked gets the ERROR and is not connected', async () => {
   const bench = new SessionBench().client('CONNECT', { 'accept-version': '1.2', 'client-id': 'ann' });
   const [claim] = bench.requests();
-  bench.session.failParsing(new StompError('body-too-large', 'too long'));
+  bench.session.handleInvalidInput(new StompError('body-too-large', 'too long'));
   t.equal(errorOf(bench.written()), 'too long');
   t.same(bench.asked(), ['endSession clean']);
   bench.session.handleEffect({

@@ -26,7 +26,7 @@ t.test('a DISCONNECT without pending requests ends the session at once', async (
   const bench = SessionBench.connected('1.2').client('DISCONNECT');
   t.same(bench.written(), []);
   t.same(bench.asked(), ['endSession clean']);
-  bench.session.lost();
+  bench.session.drop('lost');
   t.same(bench.asked(), [], 'the session ends only once');
 });
 
@@ -72,14 +72,14 @@ t.test('finishNow ends a session whose replies are missing, without their receip
 
 t.test('a lost connection ends a session as lost, or as clean after DISCONNECT', async () => {
   const open = SessionBench.connected('1.2');
-  open.session.lost();
+  open.session.drop('lost');
   t.same(open.asked(), ['endSession lost']);
   const leaving = SessionBench.connected('1.2').client('SEND', { destination: '/queue/a' }).client('DISCONNECT');
   leaving.requests();
-  leaving.session.lost();
+  leaving.session.drop('lost');
   t.same(leaving.asked(), ['endSession clean'], 'a session after DISCONNECT ends as clean');
   const stranger = new SessionBench();
-  stranger.session.lost();
+  stranger.session.drop('lost');
   t.same(stranger.asked(), [], 'a client that never connected has no session to end');
 });
 

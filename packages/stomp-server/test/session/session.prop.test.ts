@@ -50,7 +50,7 @@ function run(pieces: readonly Uint8Array[]): { asked: string[]; frames: string[]
       }
     } catch (error) {
       if (!(error instanceof StompError)) throw error;
-      session.failParsing(error);
+      session.handleInvalidInput(error);
     }
   }
   const frames = readFrames(Buffer.concat(writer.take()), writer.version);

@@ -53,7 +53,7 @@ t.test('a SEND without reply-to is an ordinary message, and does not hide a late
 
 t.test('a session that has ended sends no replies', async (t) => {
   const bench = benchWith(['/queue/a']).client('SEND', request);
-  bench.session.lost();
+  bench.session.drop('lost');
   await settle();
   t.same(bench.asked(), ['endSession lost']);
 });

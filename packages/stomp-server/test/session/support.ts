@@ -157,7 +157,7 @@ export class SessionBench {
       }
     } catch (error) {
       if (!(error instanceof StompError)) throw error;
-      this.session.failParsing(error);
+      this.session.handleInvalidInput(error);
     }
     return this;
   }

@@ -45,13 +45,13 @@ const STEPS: readonly (readonly [name: string, go: (bench: SessionBench) => unkn
     NONE,
   ],
   ['DISCONNECT', (bench) => bench.client('DISCONNECT'), NONE],
-  ['DISCONNECT and the loss of the connection', (bench) => bench.client('DISCONNECT').session.lost(), NONE],
+  ['DISCONNECT and the loss of the connection', (bench) => bench.client('DISCONNECT').session.drop('lost'), NONE],
   ['the end of the input', (bench) => bench.session.handleInputEnd(false), NONE],
-  ['the loss of the connection', (bench) => bench.session.lost(), NONE],
-  ['the end of service by the broker', (bench) => bench.session.abandon(), NONE],
+  ['the loss of the connection', (bench) => bench.session.drop('lost'), NONE],
+  ['the end of service by the broker', (bench) => bench.session.drop('abandoned'), NONE],
   [
     'the end of service by the broker and the loss of the connection',
-    (bench) => (bench.session.abandon(), bench.session.lost()),
+    (bench) => (bench.session.drop('abandoned'), bench.session.drop('lost')),
     NONE,
   ],
   [

@@ -3,13 +3,12 @@ import { assert, isTopic, plainName, TransitMap } from '@lockstep/kernel';
 import { HeaderSearch } from '../../codec/index.ts';
 import { EndedSubscriptionIds, DeliveredIds, VoidDeliveries } from './delivered-ids.ts';
 import { toExchangeAddress } from '../names/exchange-destinations.ts';
-import { missingHeader, quoteForError } from '../frame-error.ts';
+import { FrameError, missingHeader, quoteForError } from '../frame-error.ts';
 import { versionOf, writeBrowseEnd, writeMessageFrame, writeRevocation } from './message-frame.ts';
 import { writeSharedFrame } from './shared-frame.ts';
 import type { Effect } from '@lockstep/core';
 import type { BrokerPort } from '../../broker-port.ts';
 import type { Frame, FrameWriter } from '../../codec/index.ts';
-import type { FrameError } from '../frame-error.ts';
 import type { UnacknowledgedMessage, Subscription, WrittenMessages } from '../subscribe/subscription.ts';
 import type { TemporaryDestinations } from '../names/temporary-destinations.ts';
 
@@ -251,7 +250,7 @@ export class Deliveries {
       const named = frame.header('subscription');
       const subscription = named === undefined ? undefined : this.#byId.get(named);
       if (named !== undefined && subscription === undefined && !this.#endedIds.has(named)) {
-        return { message: `${command}: no subscription ${quoteForError(named)} on this connection` };
+        return new FrameError({ message: `${command}: no subscription ${quoteForError(named)} on this connection` });
       }
       held = named === undefined ? this.#findInAny(id) : subscription?.find(id);
     } else if (version === '1.0') held ??= this.#findInAny(id);
@@ -265,10 +264,10 @@ export class Deliveries {
       return this.#voidDeliveries.find(messageId) === undefined ? 'settled' : 'void';
     // An id with `v` belongs to a topic message, which no queue delivers again.
     if (this.#isFromEarlierConnection(messageId)) return messageId.startsWith('v') ? 'settled' : 'void';
-    return {
+    return new FrameError({
       message: `${command}: unknown message: this session was never given ${name} ${quoteForError(id)}`,
       hint: 'No message of this broker has that id.',
-    };
+    });
   }
 
   /** For a frame that `find` calls `void`: the subscription that has got the message more than once. */

@@ -1,6 +1,7 @@
 import { deadLetterErrorBytesMax } from '@lockstep/core';
 import type { Settlement } from '@lockstep/core';
 import { escapeControls } from '@lockstep/kernel';
+import { FrameError } from '../frame-error.ts';
 import type { Frame } from '../../codec/index.ts';
 import type { SessionContext } from '../session-context.ts';
 import type { UnacknowledgedMessage } from '../subscribe/subscription.ts';
@@ -22,7 +23,7 @@ export function findFailedDelivery(
 ): FailedDelivery {
   if (command === 'ACK' || command === 'NACK') {
     const named = frame && deliveries.find(frame);
-    return typeof named === 'object' && !('message' in named) ? named : null;
+    return typeof named === 'object' && !(named instanceof FrameError) ? named : null;
   }
   // After a submitted COMMIT, only the broker knows the messages that it has acknowledged.
   if (command === 'COMMIT') return frame === undefined || deliveries.hasUnacknowledged ? 'oldest' : null;

@@ -1,10 +1,10 @@
 import { readHeaders } from '../../headers/header-rule.ts';
 import { nackHeaders } from '../../headers/settle-headers.ts';
 import { toSettlementError } from './failed-delivery.ts';
-import { quoteForError } from '../frame-error.ts';
-import { committing, Transaction } from '../transactions/transaction.ts';
+import { FrameError, quoteForError } from '../frame-error.ts';
+import { committing } from '../transactions/transaction.ts';
+import type { Transaction } from '../transactions/transaction.ts';
 import type { Frame } from '../../codec/index.ts';
-import type { FrameError } from '../frame-error.ts';
 import type { SessionContext } from '../session-context.ts';
 import type { Subscription, WrittenMessages } from '../subscribe/subscription.ts';
 import type { SettlementAction } from '../transactions/transaction.ts';
@@ -35,7 +35,7 @@ export class SettleHandler {
 
   nack(frame: Frame): FrameError | null {
     const action = readNackAction(frame);
-    if ('message' in action) return action;
+    if (action instanceof FrameError) return action;
     const text = frame.header('error');
     return this.#settle(frame, text === undefined ? action : { ...action, ...toSettlementError(this.#context, text) });
   }
@@ -50,7 +50,7 @@ export class SettleHandler {
       return false;
     const { deliveries } = this.#context;
     const held = deliveries.find(frame);
-    return typeof held !== 'string' && !('message' in held) && !deliveries.hasUnacknowledgedInTransaction;
+    return typeof held !== 'string' && !(held instanceof FrameError) && !deliveries.hasUnacknowledgedInTransaction;
   }
 
   #settle(frame: Frame, action: SettlementAction): FrameError | null {
@@ -59,7 +59,7 @@ export class SettleHandler {
     let transaction: Transaction | null = null;
     if (transactionId !== undefined) {
       const found = this.#context.transactions.addFrame(command, transactionId, 0);
-      if (!(found instanceof Transaction)) return found;
+      if (found instanceof FrameError) return found;
       transaction = found;
     }
     const held = this.#context.deliveries.find(frame);
@@ -72,16 +72,21 @@ export class SettleHandler {
       if (subscription !== undefined) this.#submit(command, ACK, { subscription, tags: [], receipts: [] });
       return this.#context.writeReceiptInOrder(frame);
     }
-    if ('message' in held) return held;
+    if (held instanceof FrameError) return held;
     if (held.transaction === committing)
-      return { message: `${command}: message ${held.messageId} waits for the answer to a COMMIT`, isTemporary: true };
+      return new FrameError({
+        message: `${command}: message ${held.messageId} waits for the answer to a COMMIT`,
+        isTemporary: true,
+      });
     if (held.transaction !== null) {
       // A client that has got the message more than once may settle each of its deliveries.
       const isRepeated = held.repeated || this.#context.deliveries.findRepeating(frame) !== undefined;
       if (isRepeated && held.transaction !== transactionId) transaction?.addVoidSettlement();
       if (held.transaction === transactionId || isRepeated) return this.#context.writeReceipt(frame);
       const where = `transaction ${quoteForError(held.transaction)}`;
-      return { message: `${command}: message ${held.messageId} is already settled in ${where}, which is open` };
+      return new FrameError({
+        message: `${command}: message ${held.messageId} is already settled in ${where}, which is open`,
+      });
     }
     const { subscription } = held;
     const isAlone = this.#context.deliveries.namesEarlierDelivery(frame, held);
@@ -140,7 +145,7 @@ export class SettleHandler {
 /** The action that a NACK requests: `action`, otherwise RabbitMQ's `requeue:false`, otherwise a return to the queue. */
 function readNackAction(frame: Frame): SettlementAction | FrameError {
   const asked = readHeaders(frame, nackHeaders);
-  if ('message' in asked) return asked;
+  if (asked instanceof FrameError) return asked;
   const { action, delayMs, isRequeued } = asked;
   const outcome = action ?? (isRequeued ? 'requeue' : 'dead-letter');
   if (outcome === 'release') return { outcome: 'return' };
@@ -148,5 +153,5 @@ function readNackAction(frame: Frame): SettlementAction | FrameError {
   if (delayMs !== null) return { outcome: 'delay', delayMs };
   if (outcome === 'requeue') return { outcome };
   const hint = 'delay is the time in milliseconds before the message can be delivered again.';
-  return { message: 'NACK: action delay without a header delay', hint };
+  return new FrameError({ message: 'NACK: action delay without a header delay', hint });
 }

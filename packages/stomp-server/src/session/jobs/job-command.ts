@@ -3,11 +3,10 @@ import { HeaderSearch } from '../../codec/index.ts';
 import { refuseRequestHeaders } from '../../headers/check-headers.ts';
 import { readHeaders } from '../../headers/header-rule.ts';
 import { jobHeaders } from '../../headers/job-headers.ts';
-import { missingHeader, unsupportedFeature } from '../frame-error.ts';
+import { FrameError, missingHeader, unsupportedFeature } from '../frame-error.ts';
 import { versionOf } from '../deliveries/message-frame.ts';
 import type { NewMessage } from '@lockstep/core';
 import type { Frame } from '../../codec/index.ts';
-import type { FrameError } from '../frame-error.ts';
 
 const ACTION = 'AMQ_SCHEDULER_ACTION';
 const action = new HeaderSearch(ACTION);
@@ -30,7 +29,7 @@ export function jobsDeletedBy({ headerBlock, envelope }: NewMessage): readonly n
 export function refuseJobCommand(frame: Frame, destination: string): FrameError | null {
   if (frame.header(ACTION) === undefined) return null;
   const asked = readHeaders(frame, jobHeaders);
-  if ('message' in asked) return asked;
+  if (asked instanceof FrameError) return asked;
   if (asked.action === 'REMOVE' && asked.job === null) return missingHeader('SEND', 'scheduledJobId', frame.version);
   const alone = 'Send it only to this topic.';
   if (destination !== jobCommandTopic) return unsupportedFeature('SEND', `${ACTION} to several destinations`, alone);

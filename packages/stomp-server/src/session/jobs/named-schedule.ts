@@ -7,7 +7,7 @@ import { HeaderSearch } from '../../codec/index.ts';
 import type { HeaderSource } from '../../headers/header-rule.ts';
 import type { SendHeaders } from '../../headers/send-headers.ts';
 import { versionOf } from '../deliveries/message-frame.ts';
-import type { FrameError } from '../frame-error.ts';
+import { FrameError } from '../frame-error.ts';
 
 const NAME = 'lockstep-schedule';
 const REMOVAL = 'lockstep-unschedule';
@@ -15,7 +15,7 @@ const REMOVAL = 'lockstep-unschedule';
 /** Clients give each SEND other values of these, so they are no part of a definition. */
 const UNCOMPARED = ['duplicate-id', '_AMQ_DUPL_ID', 'timestamp'].map((name) => new HeaderSearch(name));
 
-const refuse = (problem: string, hint: string): FrameError => ({ message: `SEND: ${problem}`, hint });
+const refuse = (problem: string, hint: string): FrameError => new FrameError({ message: `SEND: ${problem}`, hint });
 
 /** Such a SEND does not wait for a full queue, because its sender may be the worker that would drain it next. */
 export function namesSchedule(frame: HeaderSource): boolean {

@@ -17,6 +17,7 @@ import {
 import { escapeText, HeaderSearch, markWithheld, stripHeaders, transcodeHeaderBlock } from '../../codec/index.ts';
 import { readSendAttributes, NOT_RELAYED } from '../send/attributes.ts';
 import { envelopeOf, hasCountedBody, versionOf } from '../deliveries/message-frame.ts';
+import { FrameError } from '../frame-error.ts';
 import type { ForwardedMessage, MessageAttributes } from '@lockstep/core';
 import type { Frame, StompVersion } from '../../codec/index.ts';
 
@@ -144,7 +145,7 @@ function readRelayedAttributes(frame: Frame, isRabbit: boolean, nowMs: number): 
     headerBytes: (name) => frame.headerBytes(name),
     header: (name) => (isIgnored(name) ? undefined : frame.header(name)),
   });
-  const attributes = read === null || 'message' in read ? null : read;
+  const attributes = read === null || read instanceof FrameError ? null : read;
   const expiresAtMs = isRabbit ? rabbitExpiryOf(frame, nowMs) : numberIn(frame, 'expires');
   // No broker delivers a message that expired decades ago, so a smaller number is a JMS property of that name.
   if (expiresAtMs > unixSecondsMax) return { ...(attributes ?? noAttributes), expiresAtMs };

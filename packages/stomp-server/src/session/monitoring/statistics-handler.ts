@@ -1,13 +1,12 @@
 import { Fifo, hasWildcard } from '@lockstep/core';
 import { bareName, bareNameBytesMax, hasBareName, hostOf, plainName, statisticsEndMarker } from '@lockstep/kernel';
 import { planUnqualified } from '../../plan.ts';
-import { quoteForError, unsupportedFeature } from '../frame-error.ts';
+import { FrameError, quoteForError, unsupportedFeature } from '../frame-error.ts';
 import { brokerEntries, destinationEntries, mapMessage } from './statistics-message.ts';
 import type { StatisticsName } from '@lockstep/kernel';
 import type { Frame } from '../../codec/index.ts';
 import type { Plan } from '../../plan.ts';
 import type { StatisticsSource } from '../../statistics-source.ts';
-import type { FrameError } from '../frame-error.ts';
 import type { SessionContext, SessionOptions } from '../session-context.ts';
 import type { MapEntry, MapFormat } from './statistics-message.ts';
 
@@ -116,8 +115,8 @@ function refuseRequest(frame: Frame, { subject, destination }: StatisticsName): 
   }
   const isTooLong = Buffer.byteLength(bareName(destination)) > bareNameBytesMax;
   if (hasBareName(destination) && !destination.includes(',') && !isTooLong) return null;
-  return {
+  return new FrameError({
     message: `SEND: statistics of ${quoteForError(destination)}: not one name or pattern`,
     hint: 'Send a request for each destination, or use a pattern such as orders.>.',
-  };
+  });
 }

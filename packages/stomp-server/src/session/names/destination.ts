@@ -21,10 +21,9 @@ import {
 } from '@lockstep/kernel';
 import type { DestinationKind } from '@lockstep/kernel';
 import { unknownExchange } from './exchange-destinations.ts';
-import { quoteForError, unsupportedFeature } from '../frame-error.ts';
+import { FrameError, quoteForError, unsupportedFeature } from '../frame-error.ts';
 import type { HeaderSource } from '../../headers/header-rule.ts';
 import type { ExchangeDestination, ExchangeDestinations } from './exchange-destinations.ts';
-import type { FrameError } from '../frame-error.ts';
 import type { TemporaryNames } from './temporary-destinations.ts';
 
 /** The names that depend on the session. */
@@ -64,12 +63,12 @@ export function resolveDestination(
     return unsupportedFeature(command, `a composite destination (${quoteForError(written)})`, FORMS);
   const address = withoutOptions(written);
   const ofExchange = exchanges.resolve(command, address);
-  if (ofExchange !== null && 'message' in ofExchange) return ofExchange;
+  if (ofExchange instanceof FrameError) return ofExchange;
   const canonical = ofExchange?.topic ?? readName(written, { unprefixed, isPattern: command === 'SUBSCRIBE' });
   const kind = kindOf(canonical);
   if (kind === null || !CLIENT_KINDS.has(kind) || hasHostMark(canonical)) {
     const message = `${command}: no such kind of destination: ${quoteForError(written)}`;
-    return unknownExchange(command, address) ?? { message, hint: FORMS };
+    return unknownExchange(command, address) ?? new FrameError({ message, hint: FORMS });
   }
   const fault =
     checkName(command, written, bareName(canonical)) ??
@@ -86,10 +85,17 @@ export function namesForwardQueue(written: string): boolean {
 }
 
 function checkName(command: string, written: string, name: string): FrameError | null {
-  if (name === '') return { message: `${command}: destination without a name: ${quoteForError(written)}`, hint: FORMS };
+  if (name === '')
+    return new FrameError({
+      message: `${command}: destination without a name: ${quoteForError(written)}`,
+      hint: FORMS,
+    });
   // oxlint-disable-next-line no-control-regex -- the expression must match control characters
   if (/[\u0000-\u001f\u007f]/.test(name)) {
-    return { message: `${command}: control character in destination ${quoteForError(written)}`, hint: FORMS };
+    return new FrameError({
+      message: `${command}: control character in destination ${quoteForError(written)}`,
+      hint: FORMS,
+    });
   }
   return null;
 }
@@ -98,36 +104,46 @@ function checkLength(command: string, written: string, canonical: string): Frame
   const isSend = command === 'SEND';
   if (isSend ? Buffer.byteLength(bareName(canonical)) <= bareNameBytesMax : isReadableLength(canonical)) return null;
   const bytesMax = isSend ? bareNameBytesMax : readableNameBytesMax;
-  return { message: `${command}: destination longer than ${bytesMax} bytes: ${quoteForError(written)}` };
+  return new FrameError({
+    message: `${command}: destination longer than ${bytesMax} bytes: ${quoteForError(written)}`,
+  });
 }
 
 function checkWildcards(command: string, written: string, canonical: string): FrameError | null {
   if (command === 'SEND') {
     if (!/(?:^|\.)[*>#](?:\.|$)/.test(bareName(canonical))) return null;
-    return {
+    return new FrameError({
       message: `SEND: a wildcard in a destination: ${quoteForError(written)}`,
       hint: 'SEND needs an exact name.',
-    };
+    });
   }
   if (hasInnerMultiLevelWildcard(canonical) && !isNamedTopic(canonical)) {
-    return { message: `${command}: more levels behind the rest: ${quoteForError(written)}`, hint: WILDCARDS };
+    return new FrameError({
+      message: `${command}: more levels behind the rest: ${quoteForError(written)}`,
+      hint: WILDCARDS,
+    });
   }
   if (hasWildcard(canonical) && (isOwnTemporary(canonical) || isTemporary(canonical))) {
-    return { message: `SUBSCRIBE: a wildcard in a temporary destination: ${quoteForError(written)}` };
+    return new FrameError({ message: `SUBSCRIBE: a wildcard in a temporary destination: ${quoteForError(written)}` });
   }
   if (!hasWildcard(canonical) || !isDurableQueue(canonical)) return null;
-  return { message: `SUBSCRIBE: a wildcard in the queue of a durable subscription: ${quoteForError(written)}` };
+  return new FrameError({
+    message: `SUBSCRIBE: a wildcard in the queue of a durable subscription: ${quoteForError(written)}`,
+  });
 }
 
 /** Refuses names with a special meaning to which clients can't send. */
 function checkMeaning(command: string, canonical: string): FrameError | null {
   if (command === 'SEND' && isDurableQueue(canonical)) {
     const hint = 'It receives messages only through its topic: send to the topic.';
-    return { message: `SEND: to the queue of a durable subscription: ${quoteForError(canonical)}`, hint };
+    return new FrameError({
+      message: `SEND: to the queue of a durable subscription: ${quoteForError(canonical)}`,
+      hint,
+    });
   }
   if (command === 'SEND' && isAdvisoryTopic(canonical)) {
     const hint = 'Only the broker sends advisories. Clients can subscribe to them.';
-    return { message: `SEND: to an advisory topic: ${quoteForError(canonical)}`, hint };
+    return new FrameError({ message: `SEND: to an advisory topic: ${quoteForError(canonical)}`, hint });
   }
   return null;
 }
@@ -150,21 +166,26 @@ export function resolveDestinations(
 ): readonly string[] | FrameError {
   if (!written.includes(',')) {
     const resolved = resolveDestination(command, written, names, unprefixed);
-    return typeof resolved === 'string' ? [resolved] : resolved;
+    return resolved instanceof FrameError ? resolved : [resolved];
   }
   const texts = written.split(',');
   if (texts.length > PARTS_MAX) {
-    return { message: `${command}: more than ${PARTS_MAX} destinations in one: ${quoteForError(written)}` };
+    return new FrameError({
+      message: `${command}: more than ${PARTS_MAX} destinations in one: ${quoteForError(written)}`,
+    });
   }
   if (texts.some((text) => !hasPrefix(text.trim())) && findExchanges(command, written, names).length > 0) {
     // The rest of a key would become a topic outside the exchange.
     const hint = 'A comma separates destinations. In a list with an exchange, each of them needs its prefix.';
-    return { message: `${command}: a comma in the key of an exchange: ${quoteForError(written)}`, hint };
+    return new FrameError({
+      message: `${command}: a comma in the key of an exchange: ${quoteForError(written)}`,
+      hint,
+    });
   }
   const parts = new Set<string>();
   for (const part of splitNames(written, { exchanges: names.exchanges.declared, unprefixed })) {
     const resolved = resolveDestination(command, part, names);
-    if (typeof resolved !== 'string') return resolved;
+    if (resolved instanceof FrameError) return resolved;
     parts.add(resolved);
   }
   return [...parts];
@@ -179,7 +200,7 @@ export function findExchanges(
   if (!mentionsExchange(written)) return NO_EXCHANGES;
   return written.split(',').flatMap((part) => {
     const found = exchanges.resolve(command, withoutOptions(part));
-    return found === null || 'message' in found ? [] : [found];
+    return found === null || found instanceof FrameError ? [] : [found];
   });
 }
 

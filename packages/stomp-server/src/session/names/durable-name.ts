@@ -1,10 +1,9 @@
 import { bareName, escapeSubscriptionName } from '@lockstep/kernel';
 
 import { declaresStream } from '../../headers/stream-headers.ts';
-import { missingHeader, quoteForError } from '../frame-error.ts';
+import { FrameError, missingHeader, quoteForError } from '../frame-error.ts';
 import type { HeaderSource } from '../../headers/header-rule.ts';
 import type { DurableHeaders } from '../../headers/subscribe-headers.ts';
-import type { FrameError } from '../frame-error.ts';
 
 /** Replaces the client-id if there is none. No escaped client-id equals it. */
 const NO_CLIENT = '_';
@@ -34,10 +33,10 @@ export function toDurableName(
   const { subscriptionName, queueName, isDurable, isPersistent, isDeletedWhenUnused } = asked;
   if (subscriptionName !== null) {
     if (clientId !== null) return durableName(clientId, subscriptionName);
-    return {
+    return new FrameError({
       message: `${command}: durable subscription ${quoteForError(subscriptionName)}, but CONNECT had no client-id`,
       hint: 'Send a client-id in CONNECT: it is part of the name of a durable subscription.',
-    };
+    });
   }
   // RabbitMQ's UNSUBSCRIBE ends the subscription with `durable` alone.
   const isDurableRequested =
@@ -74,5 +73,7 @@ function durableName(clientId: string | null, name: string): string | FrameError
 function joinName(owner: string, name: string): string | FrameError {
   const whole = `${owner}.${escapeSubscriptionName(name, false)}`;
   if (whole.length <= NAME_LENGTH_MAX) return whole;
-  return { message: `The name of a durable subscription is too long, with its client-id: ${quoteForError(name)}` };
+  return new FrameError({
+    message: `The name of a durable subscription is too long, with its client-id: ${quoteForError(name)}`,
+  });
 }

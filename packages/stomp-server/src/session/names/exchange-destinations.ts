@@ -8,8 +8,7 @@ import {
 } from '@lockstep/kernel';
 import type { Exchange } from '@lockstep/kernel';
 import type { Message } from '@lockstep/core';
-import { quoteForError } from '../frame-error.ts';
-import type { FrameError } from '../frame-error.ts';
+import { FrameError, quoteForError } from '../frame-error.ts';
 
 /** A destination that a client has written under the name of a declared exchange. */
 export interface ExchangeDestination {
@@ -44,7 +43,7 @@ export class ExchangeDestinations {
     if (parsed === null || exchange === undefined) return null;
     if (parsed.key === null) {
       const message = `${command}: a slash in the key of an exchange: ${quoteForError(address)}`;
-      return { message, hint: 'Write a slash as %2F. Dots separate the levels of a key.' };
+      return new FrameError({ message, hint: 'Write a slash as %2F. Dots separate the levels of a key.' });
     }
     const topic = readName(address, { exchanges: this.declared, isPattern: command === 'SUBSCRIBE' });
     const destination = { address, exchange, topic };
@@ -71,14 +70,14 @@ export function unknownExchange(command: string, address: string): FrameError | 
   const name = parseExchangeAddress(address)?.name;
   if (name === undefined) return null;
   const message = `${command}: no such exchange: ${quoteForError(address)}`;
-  if (name === '') return { message, hint: 'In place of the default exchange, use /queue/NAME.' };
+  if (name === '') return new FrameError({ message, hint: 'In place of the default exchange, use /queue/NAME.' });
   // The command must not declare a pattern, or be taken for an option.
   const word = /^-|\*$/.test(name) || name.length > 255 ? 'NAME' : quoteForShell(name);
   const type = name === 'amq.headers' || name === 'amq.match' ? 'headers' : 'topic';
-  return {
+  return new FrameError({
     message,
     hint: `An administrator can add it with: lockstep exchanges set ${word} type=${type}\nThe types are topic, direct, fanout and headers.`,
-  };
+  });
 }
 
 /**

@@ -1,9 +1,8 @@
 import { DestinationPattern } from '@lockstep/core';
 import { isNamedTopic, queueNamed } from '@lockstep/kernel';
-import { quoteForError } from '../frame-error.ts';
+import { FrameError, quoteForError } from '../frame-error.ts';
 import type { DurableHeaders } from '../../headers/subscribe-headers.ts';
 import type { Plan } from '../../plan.ts';
-import type { FrameError } from '../frame-error.ts';
 import type { SessionContext } from '../session-context.ts';
 
 /** What `x-queue-name` means, which depends on `subscribeByName` in the policy of the queue with that name. */
@@ -31,9 +30,10 @@ export function findNamedQueue(
   if (missing === undefined) return { queue, lines };
   // Only the queue's readers may learn what it collects.
   return (
-    context.check('SUBSCRIBE', lines) ?? {
+    context.check('SUBSCRIBE', lines) ??
+    new FrameError({
       message: `SUBSCRIBE: x-queue-name names ${quoteForError(queue)}, which does not collect ${quoteForError(missing)}`,
       hint: 'Use another name, or ask an administrator to add the topic to `topics` in the policy of the queue.',
-    }
+    })
   );
 }

@@ -1,7 +1,7 @@
 import { aliasTargetOf } from '@lockstep/kernel';
+import { FrameError } from '../frame-error.ts';
 
 import type { Frame } from '../../codec/index.ts';
-import type { FrameError } from '../frame-error.ts';
 import type { SessionContext, SessionOptions } from '../session-context.ts';
 
 interface LookupParts {
@@ -26,7 +26,10 @@ export async function retryWithMaster(frame: Frame, first: FrameError, parts: Lo
     const names = [queue, aliasTargetOf(queue)].filter((name) => name !== null);
     const answers = await Promise.all(names.map((name) => masterHasQueue(context.broker.toCanonical(name))));
     if (answers.includes(null))
-      fault = { message: `${fault.message}, and no master says whether the queue exists`, isTemporary: true };
+      fault = new FrameError({
+        message: `${fault.message}, and no master says whether the queue exists`,
+        isTemporary: true,
+      });
     if (!answers.includes(true) || answers.includes(null)) break;
     found.push(queue);
     context.queuesAtMaster = found;

@@ -1,8 +1,7 @@
 import { splitComposite } from '@lockstep/core';
 import { isOfKind, isTemporary, replaceTemporaryNames, temporaryName, temporarySecretDigits } from '@lockstep/kernel';
 import type { Random } from '@lockstep/kernel';
-import { quoteForError } from '../frame-error.ts';
-import type { FrameError } from '../frame-error.ts';
+import { FrameError, quoteForError } from '../frame-error.ts';
 
 type Command = 'SEND' | 'SUBSCRIBE';
 type Secrets = Pick<Random, 'below'>;
@@ -76,10 +75,10 @@ export class TemporaryDestinations {
     const refusal = this.#refuseMore(command);
     if (refusal !== null) return refusal;
     if (this.#canonical.size >= this.#max && !this.#dropUnused()) {
-      return {
+      return new FrameError({
         message: `${command} ${quoteForError(written)}: more than ${this.#max} temporary destinations on one connection`,
         hint: 'Use one for all requests, and identify replies by correlation-id. Temporary destinations are deleted with their connection.',
-      };
+      });
     }
     const kind = isOfKind('temp-queue', written) ? 'queue' : 'topic';
     if (kind === 'queue') this.ensureRegistered(command, written);
@@ -102,10 +101,10 @@ export class TemporaryDestinations {
   refuseSubscribe(canonical: string): FrameError | null {
     if (!isTemporary(canonical)) return null;
     if (this.#written.has(canonical)) return null;
-    return {
+    return new FrameError({
       message: `SUBSCRIBE: ${quoteForError(canonical)} is not a temporary destination of this connection`,
       hint: 'Only the connection that created it, as /temp-queue/NAME or /temp-topic/NAME, can subscribe to it.',
-    };
+    });
   }
 
   /**

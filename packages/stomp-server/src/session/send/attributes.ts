@@ -14,12 +14,11 @@ import { effectiveArguments } from '../../headers/queue-arguments.ts';
 import { duplicateIdBytesMax, sendHeaders, groupHeaders } from '../../headers/send-headers.ts';
 import { duplicateKeyOf } from './duplicate-id.ts';
 import { toNamedSchedule } from '../jobs/named-schedule.ts';
-import { quoteForError } from '../frame-error.ts';
+import { FrameError, quoteForError } from '../frame-error.ts';
 import type { MessageAttributes, MessageSchedule } from '@lockstep/core';
 import type { Frame } from '../../codec/index.ts';
 import type { HeaderSource } from '../../headers/header-rule.ts';
 import type { SendHeaders } from '../../headers/send-headers.ts';
-import type { FrameError } from '../frame-error.ts';
 
 /**
  * Headers of a SEND that concern only the frame, or that the broker sets in MESSAGE. They are not stored with the
@@ -109,15 +108,15 @@ export function readSendAttributes(
   frame: HeaderSource & Pick<Frame, 'body' | 'headerBytes'>,
 ): MessageAttributes | null | FrameError {
   const headers = readHeaders(frame, sendHeaders);
-  if ('message' in headers) return headers;
+  if (headers instanceof FrameError) return headers;
   const unnamed = toSchedule(headers);
-  const schedule = unnamed !== null && 'message' in unnamed ? unnamed : (toNamedSchedule(frame, headers) ?? unnamed);
-  if (schedule !== null && 'message' in schedule) return schedule;
+  const schedule = unnamed instanceof FrameError ? unnamed : (toNamedSchedule(frame, headers) ?? unnamed);
+  if (schedule instanceof FrameError) return schedule;
   const { isPersistent, priority, expiresAtMs, group } = headers;
   const duplicateId = duplicateKeyOf(headers, frame);
   // Without a group, the sequence number is an ordinary header.
   const groupValues = group === '' ? { groupSequence: 0 } : readHeaders(frame, groupHeaders);
-  if ('message' in groupValues) return groupValues;
+  if (groupValues instanceof FrameError) return groupValues;
   const persistence = isPersistent === null ? 'unsaid' : isPersistent ? 'yes' : 'no';
   const ttlMs = shortest(headers.ttlMs, headers.expirationMs);
   if (priority === null && duplicateId === '' && group === '' && expiresAtMs + ttlMs === 0 && schedule === null) {
@@ -146,19 +145,19 @@ function toSchedule({
   if (cron !== '' && !isCron(cron)) {
     const hint =
       'Write five fields: minute, hour, day of the month, month, day of the week. `0 * * * *` is every hour.';
-    return { message: `SEND: bad AMQ_SCHEDULED_CRON: ${quoteForError(cron)}`, hint };
+    return new FrameError({ message: `SEND: bad AMQ_SCHEDULED_CRON: ${quoteForError(cron)}`, hint });
   }
   if (repeat > 0 && periodMs === 0) {
-    return {
+    return new FrameError({
       message: 'SEND: AMQ_SCHEDULED_REPEAT without AMQ_SCHEDULED_PERIOD',
       hint: 'AMQ_SCHEDULED_PERIOD is the time between two repetitions, in milliseconds.',
-    };
+    });
   }
   if (dueAtMs > 0 && cron !== '') {
-    return {
+    return new FrameError({
       message: 'SEND: AMQ_SCHEDULED_CRON together with a time of delivery',
       hint: 'Leave out either AMQ_SCHEDULED_CRON, or AMQ_SCHEDULED_TIME and _AMQ_SCHED_DELIVERY.',
-    };
+    });
   }
   const series = { periodMs, repeat: repeat === Infinity ? endlessRepeat : repeat, cron };
   if (dueAtMs > 0) return { ...series, delayMs: 0, dueAtMs };

@@ -4,10 +4,10 @@ import { crc32 } from 'node:zlib';
 import { isTopic, plainName } from '@lockstep/kernel';
 
 import { HeaderSearch } from '../../codec/index.ts';
+import { FrameError } from '../frame-error.ts';
 import type { Effect, Message } from '@lockstep/core';
 import type { Frame, FrameWriter, StompVersion } from '../../codec/index.ts';
 import type { SendHeaders } from '../../headers/send-headers.ts';
-import type { FrameError } from '../frame-error.ts';
 
 /*
  * A client that sends a received message on with all its headers copies the sender's `duplicate-id`. That SEND is a new
@@ -77,10 +77,10 @@ function isBeyondAscii(octet: number): boolean {
 /** Nothing but the id tells the repetition of a restricted client without a login from the same message of another. */
 export function refuseAnonymousDuplicateKey(key: string): FrameError | null {
   if (key === '' || key.length >= ANONYMOUS_KEY_CHARACTERS_MIN) return null;
-  return {
+  return new FrameError({
     message: `SEND: without a login, a duplicate-id needs at least ${ANONYMOUS_KEY_CHARACTERS_MIN} characters`,
     hint: 'Another client could choose the same id. Use a random one, such as crypto.randomUUID(), or leave the header out.',
-  };
+  });
 }
 
 /**

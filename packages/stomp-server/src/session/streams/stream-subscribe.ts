@@ -5,7 +5,7 @@ import type { SubscribeRequest } from '../../broker-port.ts';
 import { readHeaders } from '../../headers/header-rule.ts';
 import type { HeaderSource } from '../../headers/header-rule.ts';
 import { readerHeaders, readStreamDeclaration, withStreamFilter } from '../../headers/stream-headers.ts';
-import type { FrameError } from '../frame-error.ts';
+import { FrameError } from '../frame-error.ts';
 
 type ReaderRequest = Pick<SubscribeRequest, 'destination' | 'attributes' | 'options'>;
 
@@ -15,13 +15,13 @@ export function withStreamHeaders<Parsed extends ReaderRequest>(
   source: HeaderSource,
 ): Parsed | FrameError {
   const asked = readHeaders(source, readerHeaders);
-  if ('message' in asked) return asked;
+  if (asked instanceof FrameError) return asked;
   const declared = readStreamDeclaration(source);
-  if (declared !== null && 'message' in declared) return declared;
+  if (declared instanceof FrameError) return declared;
   const { destination, attributes, options } = parsed;
   const selector = withStreamFilter(attributes?.selector ?? '', asked);
   if (asked.filter !== '' && !(parseSelector(selector) instanceof Selector))
-    return { message: 'SUBSCRIBE: x-stream-filter is too long', hint: 'Use fewer or shorter values.' };
+    return new FrameError({ message: 'SUBSCRIBE: x-stream-filter is too long', hint: 'Use fewer or shorter values.' });
   const filtered =
     asked.filter === '' ? parsed : { ...parsed, attributes: { ...(attributes ?? noConsumerAttributes), selector } };
   if (asked.start === null && declared === null) return filtered;

@@ -14,7 +14,7 @@ import { drainHeaders } from '../../headers/settle-headers.ts';
 import { durableHeaders } from '../../headers/subscribe-headers.ts';
 import { resolveDestination, withConsumerOptions } from '../names/destination.ts';
 import { toDurableName } from '../names/durable-name.ts';
-import { missingHeader, quoteForError } from '../frame-error.ts';
+import { FrameError, missingHeader, quoteForError } from '../frame-error.ts';
 import { toQualifiedOptions, withQualifiedSources } from '../names/qualified-names.ts';
 import { planExpiries } from '../send/send-plan.ts';
 import { findDurableName, planSubscribe, withDurableOwner } from './subscribe-plan.ts';
@@ -25,7 +25,6 @@ import type { SubscriptionOptions } from '@lockstep/core';
 import type { SubscribeRequest } from '../../broker-port.ts';
 import type { Frame } from '../../codec/index.ts';
 import type { Plan } from '../../plan.ts';
-import type { FrameError } from '../frame-error.ts';
 import type { ParsedSubscribe } from './subscribe.ts';
 import type { SessionContext } from '../session-context.ts';
 import type { MessageSource } from './subscription.ts';
@@ -81,14 +80,14 @@ export class SubscribeHandler {
   subscribe(frame: Frame): FrameError | null {
     const context = this.#context;
     const parsed = readSubscribe(frame, context);
-    if ('message' in parsed) return parsed;
+    if (parsed instanceof FrameError) return parsed;
     const written = frame.header('destination')!;
     const request = withDurableOwner(withQualifiedSources(parsed, written, context), context);
     const { destination, options } = request;
     const checked =
       context.check('SUBSCRIBE', planSubscribe(request, context)) ??
       checkSubscribeHeaders(withConsumerOptions(frame, written), { ...parsed, options }, context.broker);
-    if ('message' in checked) return checked;
+    if (checked instanceof FrameError) return checked;
     const durable = options?.durableName ? durableQueueName(options.durableName) : null;
     const namesDurable = splitComposite(destination).some(isDurableQueue);
     // A browser, and a consumer of another client's durable subscription, have no say in how long a queue is kept.
@@ -141,10 +140,12 @@ export class SubscribeHandler {
   #refuseSubscription(command: string, id: string, replaced?: Subscription): FrameError | null {
     const { deliveries, limits, restricted } = this.#context;
     if ((deliveries.findById(id) ?? replaced) !== replaced)
-      return { message: `${command}: subscription id ${quoteForError(id)} is already in use` };
+      return new FrameError({ message: `${command}: subscription id ${quoteForError(id)} is already in use` });
     if (replaced !== undefined) return null;
     if (deliveries.count >= limits.subscriptions)
-      return { message: `${command}: more than ${limits.subscriptions} subscriptions on one connection` };
+      return new FrameError({
+        message: `${command}: more than ${limits.subscriptions} subscriptions on one connection`,
+      });
     return restricted?.refuseSubscription(command) ?? null;
   }
 
@@ -207,7 +208,7 @@ export class SubscribeHandler {
     // A queue must not stand for the topic of the same name, whose durable subscription may have the same id.
     const topic = ending !== undefined && isNamedTopic(ending) ? ending : undefined;
     const asked = readHeaders(frame, unsubscribeHeaders);
-    if ('message' in asked) return asked;
+    if (asked instanceof FrameError) return asked;
     if (asked.drains && subscription !== undefined && subscription.mode !== 'auto') {
       for (const one of [subscription, ...others]) this.#drainWorker(one);
       return this.#context.writeReceiptInOrder(frame);
@@ -278,7 +279,7 @@ export class SubscribeHandler {
   #topicOf(written: string | undefined): string | undefined {
     if (written === undefined) return undefined;
     const resolved = resolveDestination('SUBSCRIBE', written, this.#context);
-    return typeof resolved === 'string' && isNamedTopic(resolved) ? resolved : undefined;
+    return resolved instanceof FrameError || !isNamedTopic(resolved) ? undefined : resolved;
   }
 
   /** Ends the durable subscription and its consumers on this connection. The broker deletes its messages. */

@@ -1,10 +1,10 @@
 import { allTopics, durableQueueName } from '@lockstep/kernel';
 
 import { privateDurableName } from '../names/durable-name.ts';
+import { FrameError } from '../frame-error.ts';
 import type { Access } from '../../access.ts';
 import type { DurableChange, DurableRequest } from '../../broker-port.ts';
 import type { Plan } from '../../plan.ts';
-import type { FrameError } from '../frame-error.ts';
 import type { SessionContext } from '../session-context.ts';
 import type { ParsedSubscribe } from './subscribe.ts';
 
@@ -25,9 +25,11 @@ export function planSubscribe(request: ParsedSubscribe, context: SessionContext)
 /** Returns why a client with these permissions may not be connected, or have its subscriptions; null: it may. */
 export function findSessionObjection(context: SessionContext, access: Access): FrameError | null {
   const { revoked } = access;
-  if (revoked !== null) return { message: revoked };
+  if (revoked !== null) return new FrameError({ message: revoked });
   if (Boolean(access.restriction) !== (context.restricted !== null))
-    return { message: `This user is ${access.restriction ? 'restricted now' : 'no longer restricted'}: connect again` };
+    return new FrameError({
+      message: `This user is ${access.restriction ? 'restricted now' : 'no longer restricted'}: connect again`,
+    });
   return context.check('SUBSCRIBE', [...context.deliveries.all()].flatMap(planContinuation), access);
 }
 

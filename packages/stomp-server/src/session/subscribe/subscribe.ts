@@ -19,7 +19,7 @@ import {
   withConsumerOptions,
 } from '../names/destination.ts';
 import { toDurableName } from '../names/durable-name.ts';
-import { missingHeader, quoteForError } from '../frame-error.ts';
+import { FrameError, missingHeader, quoteForError } from '../frame-error.ts';
 import { findNamedQueue } from '../names/named-queue.ts';
 
 import type { AckMode, ConsumerAttributes, QueueDeclaration, StreamLimits, SubscriptionOptions } from '@lockstep/core';
@@ -28,7 +28,6 @@ import type { Frame } from '../../codec/index.ts';
 import type { DurableHeaders, SubscribeHeaders } from '../../headers/subscribe-headers.ts';
 import type { Plan } from '../../plan.ts';
 import type { ExchangeDestination } from '../names/exchange-destinations.ts';
-import type { FrameError } from '../frame-error.ts';
 import type { SessionContext } from '../session-context.ts';
 import { withStreamHeaders } from '../streams/stream-subscribe.ts';
 
@@ -79,25 +78,25 @@ export function readSubscribe(frame: Frame, context: SessionContext): ParsedSubs
   if (id === undefined) return missingHeader('SUBSCRIBE', 'id', frame.version);
   const source = withConsumerOptions(frame, written);
   const asked = readHeaders(source, headers);
-  if ('message' in asked) return asked;
+  if (asked instanceof FrameError) return asked;
   const parts =
     asked.isBrowser && namesForwardQueue(written)
       ? [written]
       : resolveDestinations('SUBSCRIBE', written, context, asked.routing === 'MULTICAST' ? 'topic' : 'queue');
-  if ('message' in parts) return parts;
+  if (parts instanceof FrameError) return parts;
   const named = findNamedQueue(asked, parts, context);
-  if (named !== null && 'message' in named) return named;
+  if (named instanceof FrameError) return named;
   const namedQueue = named?.queue ?? null;
   const destination = namedQueue ?? toSendDestination(parts);
   const topic = splitComposite(destination).find(isTopic) && destination;
   const durableName = toDurableName(source, asked, clientId, topic);
-  if (durableName !== null && typeof durableName !== 'string') return durableName;
+  if (durableName instanceof FrameError) return durableName;
   const fault = durableName === null ? null : refuseDurable(destination);
   if (fault !== null) return fault;
   // These queues outlive their connections, so `exclusive` can only keep other consumers from their messages.
   const isShared = durableName !== null || namedQueue !== null || splitComposite(destination).some(isDurableQueue);
   const attributes = toConsumerAttributes(asked, asked.isExclusiveConsumer || (isShared && asked.isExclusiveQueue));
-  if (attributes !== null && 'message' in attributes) return attributes;
+  if (attributes instanceof FrameError) return attributes;
   const options = toSubscriptionOptions(asked, durableName, toQueueDeclaration(asked, parts), destination);
   const exchanges = findExchanges('SUBSCRIBE', written, context);
   const showsTopics = namedQueue !== null;
@@ -136,7 +135,7 @@ const UNLIMITED_DELIVERIES = 2 ** 31;
 function toConsumerAttributes(asked: SubscribeHeaders, exclusive: boolean): ConsumerAttributes | null | FrameError {
   const { priority, maxDeliveries, redeliveryDelayMs, redeliveryBackoff, ackTimeoutMs } = asked;
   const selector = checkSelector(asked.selector);
-  if (typeof selector !== 'string') return selector;
+  if (selector instanceof FrameError) return selector;
   const attributes: ConsumerAttributes = {
     priority,
     exclusive,
@@ -155,7 +154,7 @@ function checkSelector(text: string): string | FrameError {
   const selector = parseSelector(text);
   if (selector instanceof Selector) return selector.selectsAll ? '' : selector.text;
   const [place = '', ...lines] = explainSelectorError(text, selector).split('\n');
-  return { message: `SUBSCRIBE: ${place}`, hint: lines.join('\n') };
+  return new FrameError({ message: `SUBSCRIBE: ${place}`, hint: lines.join('\n') });
 }
 
 /** The queue declaration in a SUBSCRIBE, as RabbitMQ's clients send it; null if there is none. */
@@ -187,5 +186,8 @@ function toSubscriptionOptions(
 function refuseDurable(destination: string): FrameError | null {
   if (!splitComposite(destination).some(hasInnerMultiLevelWildcard)) return null;
   const message = `SUBSCRIBE: a durable subscription to ${quoteForError(destination)}: more levels behind the rest`;
-  return { message, hint: 'Put the wildcard for several levels at the end, and select messages with a selector.' };
+  return new FrameError({
+    message,
+    hint: 'Put the wildcard for several levels at the end, and select messages with a selector.',
+  });
 }

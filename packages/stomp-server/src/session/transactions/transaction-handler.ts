@@ -1,8 +1,7 @@
 import { notUnacknowledged } from '@lockstep/core';
-import { missingHeader, quoteForError } from '../frame-error.ts';
+import { FrameError, missingHeader, quoteForError } from '../frame-error.ts';
 import { Transaction } from './transaction.ts';
 import type { Frame } from '../../codec/index.ts';
-import type { FrameError } from '../frame-error.ts';
 import type { SessionContext } from '../session-context.ts';
 
 /** Handles BEGIN, COMMIT and ABORT (STOMP 1.2, BEGIN, COMMIT, ABORT). */
@@ -25,7 +24,7 @@ export class TransactionHandler {
   /** The destinations that a COMMIT makes grow. A worker that writes back to its own full queue must not wait for room. */
   destinationsOf(frame: Frame): readonly string[] {
     const transaction = this.#context.transactions.find('COMMIT', frame.header('transaction') ?? '');
-    if (!(transaction instanceof Transaction)) return [];
+    if (transaction instanceof FrameError) return [];
     const { broker } = this.#context;
     return Array.from(transaction.growthByDestination()).flatMap(([destination, { messages, bytes }]) =>
       messages > 0 || (bytes > 0 && broker.policyOf(destination).bytesMax !== Infinity) ? [destination] : [],
@@ -34,15 +33,16 @@ export class TransactionHandler {
 
   commit(frame: Frame): FrameError | null {
     const transaction = this.#findNamed(frame);
-    if (!(transaction instanceof Transaction)) return transaction;
+    if (transaction instanceof FrameError) return transaction;
     const { refusal } = transaction;
-    if (refusal !== null) return { ...refusal, message: `COMMIT: ${refusal.message}` };
+    if (refusal !== null) return refusal.with({ message: `COMMIT: ${refusal.message}` });
     if (transaction.invalidatedBy !== null) {
       const where = `subscription ${quoteForError(transaction.invalidatedBy)}`;
       const message = `COMMIT: messages acknowledged in ${quoteForError(transaction.id)} went back when ${where} ended`;
-      return { message, hint: 'The transaction had no effect.', isTemporary: true };
+      return new FrameError({ message, hint: 'The transaction had no effect.', isTemporary: true });
     }
-    if (transaction.wouldRepeatSends) return { message: `COMMIT: ${notUnacknowledged().message}`, isTemporary: true };
+    if (transaction.wouldRepeatSends)
+      return new FrameError({ message: `COMMIT: ${notUnacknowledged().message}`, isTemporary: true });
     const denied = this.#findForbidden(transaction);
     if (denied !== null) return denied;
     if (transaction.isEmpty) {
@@ -65,7 +65,7 @@ export class TransactionHandler {
 
   abort(frame: Frame): FrameError | null {
     const transaction = this.#findNamed(frame);
-    if (!(transaction instanceof Transaction)) return transaction;
+    if (transaction instanceof FrameError) return transaction;
     this.#context.transactions.end(transaction);
     transaction.endSettlements(false);
     return this.#context.writeReceipt(frame);
@@ -82,7 +82,7 @@ export class TransactionHandler {
       return transaction instanceof Transaction && transaction.settlesCumulatively;
     }
     const held = frame.command === 'ACK' || frame.command === 'NACK' ? deliveries.find(frame) : null;
-    return held !== null && typeof held === 'object' && !('message' in held) && held.subscription.isCumulative;
+    return held !== null && typeof held === 'object' && !(held instanceof FrameError) && held.subscription.isCumulative;
   }
 
   /**
@@ -93,7 +93,7 @@ export class TransactionHandler {
     const { transactions } = this.#context;
     const id = frame.header('transaction');
     const transaction = id === undefined ? null : transactions.find(frame.command, id);
-    if (!(transaction instanceof Transaction) || frame.command.endsWith('SUBSCRIBE')) return false;
+    if (transaction === null || transaction instanceof FrameError || frame.command.endsWith('SUBSCRIBE')) return false;
     transaction.refusal ??= fault;
     if (frame.command !== 'COMMIT') return true;
     transactions.end(transaction);
@@ -108,7 +108,7 @@ export class TransactionHandler {
       'COMMIT: SEND',
       plans.flatMap(({ lines, dependsOnBinding }) => (isCurrent && !dependsOnBinding ? [] : lines)),
     );
-    return fault && { ...fault, hint: 'The transaction had no effect.' };
+    return fault && fault.with({ hint: 'The transaction had no effect.' });
   }
 
   /** The transaction named by a COMMIT or ABORT. */

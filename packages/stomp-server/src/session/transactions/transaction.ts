@@ -1,10 +1,9 @@
 import { splitComposite } from '@lockstep/core';
 import { isKeepable, plainName } from '@lockstep/kernel';
 import { BudgetShare, frameObjectBytes } from '../../input-budget.ts';
-import { quoteForError } from '../frame-error.ts';
+import { FrameError, quoteForError } from '../frame-error.ts';
 import type { DeclarationsOutcome, MessageTotals, NewMessage, Settlement } from '@lockstep/core';
 import type { InputBudget } from '../../input-budget.ts';
-import type { FrameError } from '../frame-error.ts';
 import type { SendPlan } from '../../plan.ts';
 import type { StompLimits } from '../limits.ts';
 import type { UnacknowledgedMessage, Subscription } from '../subscribe/subscription.ts';
@@ -140,10 +139,11 @@ export class OpenTransactions {
 
   /** `generation`: of the client's permissions. */
   begin(id: string, generation: number): FrameError | null {
-    if (this.#byId.has(id)) return { message: `BEGIN: transaction ${quoteForError(id)} is already open` };
+    if (this.#byId.has(id))
+      return new FrameError({ message: `BEGIN: transaction ${quoteForError(id)} is already open` });
     if (this.#byId.size >= this.#limits.transactions) {
       const message = `BEGIN: more than ${this.#limits.transactions} open transactions on one connection`;
-      return { message, hint: hintOf('transactions') };
+      return new FrameError({ message, hint: hintOf('transactions') });
     }
     const transaction = new Transaction(id, generation);
     this.#byId.set(id, transaction);
@@ -176,15 +176,15 @@ export class OpenTransactions {
   /** Finds the open transaction and adds a frame of `bytes` bytes to its count. `plan`: that of a SEND. */
   addFrame(command: string, id: string, bytes: number, plan?: SendPlan): Transaction | FrameError {
     const transaction = this.find(command, id);
-    if (!(transaction instanceof Transaction)) return transaction;
+    if (transaction instanceof FrameError) return transaction;
     const { transactionFrames, transactionBytes } = this.#limits;
     if (transaction.frameCount >= transactionFrames) {
       const message = `${command}: more than ${transactionFrames} frames in transaction ${quoteForError(id)}`;
-      return { message, hint: hintOf('transactionFrames') };
+      return new FrameError({ message, hint: hintOf('transactionFrames') });
     }
     if (this.#bytes + bytes > transactionBytes) {
       const message = `${command}: more than ${transactionBytes} bytes in open transactions, with ${quoteForError(id)}`;
-      return { message, hint: hintOf('transactionBytes') };
+      return new FrameError({ message, hint: hintOf('transactionBytes') });
     }
     const isNewPlan = plan !== undefined && plan !== transaction.plans.at(-1);
     const nameBytes = isNewPlan ? 2 * Math.max(0, plan.destination.length - USUAL_NAME_LENGTH) : 0;
@@ -213,7 +213,7 @@ export class OpenTransactions {
 
   #reserve(command: string, transaction: Transaction, bytes: number): FrameError | null {
     if (!this.#share.resize(this.#share.bytes + bytes))
-      return { message: `${command}: ${this.#share.refusal}`, isTemporary: true };
+      return new FrameError({ message: `${command}: ${this.#share.refusal}`, isTemporary: true });
     transaction.chargedBytes += bytes;
     return null;
   }
@@ -231,7 +231,10 @@ export class OpenTransactions {
 }
 
 function unknownTransaction(command: string, id: string): FrameError {
-  return { message: `${command}: unknown transaction ${quoteForError(id)}`, hint: 'A transaction is opened by BEGIN.' };
+  return new FrameError({
+    message: `${command}: unknown transaction ${quoteForError(id)}`,
+    hint: 'A transaction is opened by BEGIN.',
+  });
 }
 
 function hintOf(limit: keyof StompLimits): string {

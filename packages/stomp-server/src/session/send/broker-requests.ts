@@ -1,0 +1,114 @@
+// SENDs that are no messages, but ask the broker itself for something. A command for the scheduler is not among them: it
+// is a message to a topic, with the permissions and transactions of any other.
+import { artemisManagementQueue, isOwnTemporary, parseStatisticsName } from '@lockstep/kernel';
+
+import { TOKEN_DESTINATION } from '../../access.ts';
+import { refuseRequestHeaders } from '../../headers/check-headers.ts';
+import { FrameError, unsupportedFeature } from '../frame-error.ts';
+import { toSendDestination } from '../names/destination.ts';
+import { resolveOwnReplyTo } from './reply-to.ts';
+import { resolveSendDestinations } from './send-target.ts';
+
+import type { Frame } from '../../codec/index.ts';
+import type { StatisticsHandler } from '../monitoring/statistics-handler.ts';
+import type { SessionContext } from '../session-context.ts';
+import type { SubscribeHandler } from '../subscribe/subscribe-handler.ts';
+
+/** The parts of a session that requests use. */
+export interface RequestParts {
+  readonly context: SessionContext;
+  readonly subscribing: SubscribeHandler;
+  /** Null: the node answers no requests for statistics. */
+  readonly statistics: StatisticsHandler | null;
+}
+
+export interface BrokerRequest {
+  /**
+   * The form of the destination that `isAddress` gets. `written`: as in the frame, because the address need not be a
+   * valid name. `canonical`: resolved, because the address is a queue with several spellings.
+   */
+  readonly form: 'written' | 'canonical';
+  isAddress(destination: string, parts: RequestParts): boolean;
+  /** Without this header, a frame for the address is an ordinary message. Null: every frame is a request. */
+  readonly header: string | null;
+  carryOut(frame: Frame, written: string, parts: RequestParts): FrameError | null;
+}
+
+const brokerRequests: readonly BrokerRequest[] = [
+  {
+    form: 'written',
+    isAddress: (destination) => destination === TOKEN_DESTINATION,
+    header: null,
+    carryOut: renewToken,
+  },
+  {
+    form: 'written',
+    isAddress: (destination, { context, statistics }) =>
+      statistics !== null && context.restricted === null && parseStatisticsName(destination) !== null,
+    header: 'reply-to',
+    carryOut: requestStatistics,
+  },
+  {
+    form: 'canonical',
+    isAddress: (destination) => destination === artemisManagementQueue,
+    header: '_AMQ_ResourceName',
+    carryOut: refuseManagement,
+  },
+];
+
+/** The request whose address the destination is; null: it is an ordinary destination. */
+export function findBrokerRequest(
+  form: BrokerRequest['form'],
+  destination: string,
+  parts: RequestParts,
+): BrokerRequest | null {
+  for (const request of brokerRequests)
+    if (request.form === form && request.isAddress(destination, parts)) return request;
+  return null;
+}
+
+/** Whether a frame for the request's address makes that request. */
+export function isRequested({ header }: BrokerRequest, frame: Frame): boolean {
+  return header === null || Boolean(frame.header(header));
+}
+
+/** The body is the connection's new token. The RECEIPT follows when the token has been checked. */
+function renewToken(frame: Frame, written: string, { context }: RequestParts): FrameError | null {
+  const fault = refuseRequestHeaders(frame, written);
+  if (fault !== null) return fault;
+  const { access, unanswered, events, limits } = context;
+  const refuse = (why: string): FrameError => new FrameError({ message: `SEND ${TOKEN_DESTINATION}: ${why}` });
+  if (access.token === undefined) return refuse('this connection has not logged in with a token');
+  if (frame.bodyLength > limits.headerBytes) return refuse('the body is too long for a token');
+  context.expedite();
+  const request = unanswered.add('SEND', TOKEN_DESTINATION, frame.header('receipt'), frame.bodyLength);
+  const token = Buffer.from(frame.body).toString().trim();
+  void access.token.renew(token).then((refusal) => events.onCompleted?.(request, refusal));
+  return null;
+}
+
+/** As with ActiveMQ's statistics plugin, the destination names the subject, and the answers go to `reply-to`. */
+function requestStatistics(frame: Frame, written: string, parts: RequestParts): FrameError | null {
+  const fault = refuseRequestHeaders(frame, written);
+  if (fault !== null) return fault;
+  const replyTo = resolveReplyDestination(frame, parts);
+  if (replyTo instanceof FrameError) return replyTo;
+  const format = parts.subscribing.wantsJson(replyTo) ? 'json' : 'xml';
+  return parts.statistics!.request(frame, parseStatisticsName(written)!, replyTo, format);
+}
+
+function resolveReplyDestination(frame: Frame, parts: RequestParts): string | FrameError {
+  const written = frame.header('reply-to')!.trim();
+  if (isOwnTemporary(written)) return resolveOwnReplyTo(written, parts);
+  const destinations = resolveSendDestinations(frame, written, parts.context);
+  return destinations instanceof FrameError ? destinations : toSendDestination(destinations);
+}
+
+/** Stored as a message, the request would leave its client waiting for an answer. */
+function refuseManagement(): FrameError {
+  return unsupportedFeature(
+    'SEND',
+    "a request to Artemis' management address",
+    'Use the admin API or the command line.',
+  );
+}

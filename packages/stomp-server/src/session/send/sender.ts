@@ -1,0 +1,45 @@
+// The header `user-id`, with which the broker vouches for the sender of a message.
+import { withDuplicateId } from '@lockstep/core';
+
+import { escapeText } from '../../codec/index.ts';
+import { FrameError, describeUser, quoteForError } from '../frame-error.ts';
+import { privateDuplicateKey } from './duplicate-id.ts';
+
+import type { NewMessage } from '@lockstep/core';
+
+import type { Frame } from '../../codec/index.ts';
+
+/** Names a restricted user in its message, and keeps its duplicate ids apart from those of all others. */
+export function withSender(message: NewMessage, frame: Frame, user: string | null): NewMessage {
+  const { headerBlock, attributes } = message;
+  const isNamed = user === null || frame.header('user-id') !== undefined;
+  const line = isNamed ? null : Buffer.from(`user-id:${escapeText(user, frame.version, false)}\n`);
+  return {
+    ...message,
+    headerBlock: line === null ? headerBlock : Buffer.concat([line, headerBlock]),
+    attributes: attributes?.duplicateId
+      ? withDuplicateId(attributes, privateDuplicateKey(attributes.duplicateId, user, message.body))
+      : attributes,
+  };
+}
+
+/**
+ * Renames the `user-id` of a received message that is sent on, because the broker cannot vouch for the copy. Null: the
+ * frame is no such copy, or has other lines that a receiver could take for that header.
+ */
+export function withOriginalSender(block: Uint8Array, frame: Frame, sender: string): Uint8Array | null {
+  let count = 0;
+  if (!frame.header('message-id') || frame.findOtherValue('user-id', () => ++count === 1) !== undefined) return null;
+  const line = `\nuser-id:${escapeText(sender, frame.version, false)}\n`;
+  const start = Buffer.concat([Buffer.from('\n'), block]).indexOf(line);
+  return start === -1
+    ? null
+    : Buffer.concat([block.subarray(0, start), Buffer.from('original-'), block.subarray(start)]);
+}
+
+export function forgedSender(sender: string, user: string | null): FrameError {
+  return new FrameError({
+    message: `SEND: user-id ${quoteForError(sender)}, but the sender is ${describeUser(user)}`,
+    hint: 'user-id identifies the sender, so it must be the login of CONNECT. Leave it out, or use another header.',
+  });
+}
