@@ -14,12 +14,15 @@ const position = fc.oneof(
 );
 
 type Step =
-  | { readonly type: 'retain' | 'release'; readonly first: number; readonly count: number }
+  | { readonly type: 'retain' | 'release'; readonly first: number; readonly count: number; readonly distance: number }
   | { readonly type: 'freeze' };
 
+/** Side by side, in one word, in neighbouring words, and far apart. Long runs fill and split pages. */
+const run = { first: position, count: fc.nat(300), distance: fc.constantFrom(1, 1, 5, 32, 64, 300_000) };
+
 const step: fc.Arbitrary<Step> = fc.oneof(
-  { weight: 10, arbitrary: fc.record({ type: fc.constant('retain' as const), first: position, count: fc.nat(70) }) },
-  { weight: 8, arbitrary: fc.record({ type: fc.constant('release' as const), first: position, count: fc.nat(70) }) },
+  { weight: 10, arbitrary: fc.record({ type: fc.constant('retain' as const), ...run }) },
+  { weight: 8, arbitrary: fc.record({ type: fc.constant('release' as const), ...run }) },
   { weight: 1, arbitrary: fc.record({ type: fc.constant('freeze' as const) }) },
 );
 
@@ -39,7 +42,7 @@ function same(live: LivePositions, naive: ReadonlySet<number>, probes: readonly 
   );
 }
 
-t.test('a live set behaves like a Set, and a frozen copy does not change', (t) => {
+t.test('a live set behaves like a Set, and neither a frozen copy nor a union changes another', (t) => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), fc.array(position, { maxLength: 8 }), (steps, probes) => {
       const live = new LiveSet();
@@ -50,17 +53,19 @@ t.test('a live set behaves like a Set, and a frozen copy does not change', (t) =
           frozen.push({ live: live.freeze(), naive: new Set(naive) });
           continue;
         }
-        for (let at = one.first; at < one.first + one.count; at++) {
+        for (let at = one.first; at < one.first + one.count * one.distance; at += one.distance) {
           if (one.type === 'retain') live.retain(at);
           else live.release(at);
           if (one.type === 'retain') naive.add(at);
           else naive.delete(at);
         }
       }
-      frozen.push({ live, naive });
+      const [first, ...others] = [live.freeze(), ...frozen.map((pair) => pair.live)];
+      const all = new Set([...naive, ...frozen.flatMap((pair) => [...pair.naive])]);
+      frozen.push({ live: LiveSet.union([first, ...others]), naive: all }, { live, naive });
       return frozen.every((pair) => same(pair.live, pair.naive, probes));
     }),
-    { numRuns: 300 },
+    { numRuns: 200 },
   );
   t.pass('the same results as a Set');
   t.end();
