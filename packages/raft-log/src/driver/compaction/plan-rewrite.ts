@@ -1,3 +1,5 @@
+import { storeDistanceMax } from '../storage/records/store-format.ts';
+
 /** A file of the record store and the part of it that is live. */
 export interface RecordFileUsage {
   readonly id: number;
@@ -121,13 +123,16 @@ function isSmall({ bytes }: RecordFileUsage, segmentBytes: number): boolean {
 
 /**
  * Selects a run of small files to merge into one. Waits until there are many, because otherwise each new file would
- * cause the others to be rewritten.
+ * cause the others to be rewritten. A run must fit into one file, or the rewrite would make the same files again, for ever.
  */
 function planSmall(uses: readonly RecordFileUsage[], segmentBytes: number): RewritePlan | null {
   let run: RecordFileUsage[] = [];
   let bytes = 0;
   for (const use of uses) {
-    if (!isSmall(use, segmentBytes) || bytes + use.liveBytes > segmentBytes) {
+    const isTooFar = run.length > 0 && use.lastPosition - run[0]!.firstPosition >= storeDistanceMax;
+    // No later file will join this run.
+    if (isTooFar && run.length > 1) return { why: 'small', ids: run.map(({ id }) => id) };
+    if (isTooFar || !isSmall(use, segmentBytes) || bytes + use.liveBytes > segmentBytes) {
       run = [];
       bytes = 0;
     }

@@ -102,3 +102,13 @@ t.test('files with mostly live records are not rewritten', (t) => {
   t.equal(planRewrite(uses, segmentBytes), null);
   t.end();
 });
+
+t.test('small files are merged only as far as one file can hold their positions', async (t) => {
+  const smallFiles = (distance: number): readonly RecordFileUsage[] =>
+    Array.from({ length: 100 }, (_, id) => {
+      const position = 1 + id * distance;
+      return { id, firstPosition: position, lastPosition: position, bytes: 100, liveBytes: 100, damaged: false };
+    });
+  t.equal(planRewrite(smallFiles(2 ** 32), segmentBytes), null, 'a rewrite would make the same files again');
+  t.same(planRewrite(smallFiles(2 ** 30), segmentBytes), { why: 'small', ids: [0, 1, 2, 3] });
+});

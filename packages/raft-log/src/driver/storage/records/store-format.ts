@@ -21,6 +21,8 @@ export const storeTrailerBytes = 32;
 const storeMagic = Buffer.from('LSTPSTOR', 'latin1');
 const tableMagic = Buffer.from('LSTPTABL', 'latin1');
 export const storeVersion = 1;
+/** The positions in a store file are less than this apart, because its table has 32 bits for their distance. */
+export const storeDistanceMax = 0x1_0000_0000;
 
 export interface StoreName {
   readonly first: number;

@@ -6,11 +6,8 @@ import { nextSourceId } from './byte-source.ts';
 import type { FilePool } from './file-pool.ts';
 import { recordsDirectory } from './open-records.ts';
 import { RecordFile } from './record-file.ts';
-import { storeName } from './store-format.ts';
+import { storeDistanceMax, storeName } from './store-format.ts';
 import { StoreWriter } from './store-writer.ts';
-
-/** Maximum distance between the first and last position of a store file, whose table has 32 bits for it. */
-const distanceMax = 0x1_0000_0000;
 
 /** Writes records in the order of their positions to store files of bounded length. */
 export class StoreOutput {
@@ -35,7 +32,7 @@ export class StoreOutput {
   add(position: number, record: Uint8Array): Promise<void> | null {
     const writer = this.#writer;
     const mustWait = writer === null || writer.needsFlush || writer.bytes + record.length > this.#fileBytes;
-    if (mustWait || position - this.#first >= distanceMax) return this.#addAfterFlush(position, record);
+    if (mustWait || position - this.#first >= storeDistanceMax) return this.#addAfterFlush(position, record);
     writer.add(position, record);
     return null;
   }
@@ -49,13 +46,13 @@ export class StoreOutput {
   async addBatch(records: Buffer): Promise<void> {
     for (let offset = 0; offset < records.length;) {
       const writer = await this.#prepareWriter(recordIndexAt(records, offset), recordLengthAt(records, offset));
-      offset = writer.addBatch(records, offset, this.#fileBytes, this.#first + distanceMax);
+      offset = writer.addBatch(records, offset, this.#fileBytes, this.#first + storeDistanceMax);
     }
   }
 
   async #prepareWriter(position: number, bytes: number): Promise<StoreWriter> {
     let writer = this.#writer;
-    const isTooFar = position - this.#first >= distanceMax;
+    const isTooFar = position - this.#first >= storeDistanceMax;
     if (writer !== null && (isTooFar || writer.bytes + bytes > this.#fileBytes)) {
       await this.#endFile(writer);
       writer = null;
