@@ -182,6 +182,18 @@ t.test('a list does not keep a chunk for each message that is left among removed
   for (const lag of [0, 1000]) leaveSome(t, lag);
 });
 
+t.test('messages that stay while others pass fill more than half of their chunks', async (t) => {
+  for (const distance of [3, 4, 7, 50]) {
+    const list = new MessageList({ snapshot: 0, mastership: 1 });
+    for (let position = 1; position <= 2000 * distance * 5; position++) {
+      list.insert(position, 1, 0, null);
+      if (position % distance !== 0 && list.find(position)) list.removeFound();
+    }
+    // The first chunks are small.
+    t.ok(list.chunkCount < 8 + list.length / 256, `${list.chunkCount} chunks for ${list.length}, ${distance} apart`);
+  }
+});
+
 /** Leaves every 500th message. The others are removed after `lag` later messages. */
 function leaveSome(t: Test, lag: number): void {
   const list = new MessageList({ snapshot: 0, mastership: 1 });

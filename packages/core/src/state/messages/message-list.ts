@@ -36,6 +36,10 @@ export type MessageListView = Omit<
 
 const firstCapacity = 8;
 const capacityMax = 512;
+/** A merged chunk keeps some room, or one message that returns would split it again. */
+const mergedMax = 448;
+/** A chunk with no more messages than this looks for a neighbour to merge with. */
+const sparseMax = mergedMax / 2;
 
 /**
  * A queue's live messages, ordered by position. Appending takes O(1) and searching O(log n); a removal moves no other
@@ -277,9 +281,10 @@ export class MessageList {
     const chunk = this.#writableFound();
     chunk.remove(this.#slot);
     this.#length--;
-    const { live, capacity } = chunk;
+    const { live } = chunk;
     if (live === 0) this.#dropEmpty(chunk);
-    else if (live <= capacity >>> 2 && live % 16 === 0 && this.#chunks.length > 1) this.#mergeSparse(chunk);
+    else if (live <= sparseMax && live % 16 === 0 && this.#chunks.length > 2)
+      this.#mergeSparse(this.#chunkIndex(chunk.positions[0]!));
   }
 
   #dropEmpty(chunk: MessageChunk): void {
@@ -292,13 +297,12 @@ export class MessageList {
   }
 
   /**
-   * Merges two neighbouring chunks with few messages, so that scattered messages do not keep whole chunks in memory.
+   * Merges a chunk with few messages into a neighbour that has room for them. Messages that stay while others pass then
+   * fill their chunks nearly as well as messages side by side.
    */
-  #mergeSparse(chunk: MessageChunk): void {
-    const index = this.#chunkIndex(chunk.positions[0]!);
-    if (!this.#isSparse(index)) return;
-    const left = this.#isSparse(index + 1) ? index : index - 1;
-    if (!this.#isSparse(left)) return;
+  #mergeSparse(index: number): void {
+    const left = this.#fitsWithNext(index - 1) ? index - 1 : index;
+    if (!this.#fitsWithNext(left)) return;
     const merged = new MessageChunk(capacityMax, this.#epochs.snapshot);
     merged.appendLive(this.#chunks[left]!, 0);
     merged.appendLive(this.#chunks[left + 1]!, 0);
@@ -306,11 +310,12 @@ export class MessageList {
     this.#chunk = merged;
   }
 
-  /** The last chunk is still being filled and never counts as sparse. */
-  #isSparse(index: number): boolean {
-    const chunk = this.#chunks[index];
-    if (chunk === undefined || index === this.#chunks.length - 1) return false;
-    return chunk.capacity === capacityMax && chunk.live <= capacityMax >>> 2;
+  /** The last chunk is still being filled, and is never merged. */
+  #fitsWithNext(index: number): boolean {
+    if (index < 0 || index + 2 >= this.#chunks.length) return false;
+    const left = this.#chunks[index]!;
+    const right = this.#chunks[index + 1]!;
+    return left.capacity === capacityMax && right.capacity === capacityMax && left.live + right.live <= mergedMax;
   }
 
   #grow(last: MessageChunk): MessageChunk {
@@ -318,7 +323,7 @@ export class MessageList {
     this.#spare = null;
     chunk.epoch = this.#epochs.snapshot;
     this.#chunks.push(chunk);
-    if (this.#chunks.length > 2) this.#mergeSparse(last);
+    if (last.live <= sparseMax) this.#mergeSparse(this.#chunks.length - 2);
     return chunk;
   }
 
