@@ -146,3 +146,13 @@ t.test('trimming keeps up with a producer, however many messages it adds in a ro
   bench.apply();
   t.equal(depthOf(bench, '/queue/s'), 10);
 });
+
+t.test('a time leaves out the older messages that a queue had when it became a stream', async (t) => {
+  const [bench] = withPolicy({ isStream: true });
+  bench.now = 1_000_000;
+  bench.do(send('p', '/queue/s', 'old'));
+  bench.pass(5000);
+  bench.do(send('p', '/queue/s', 'new'));
+  t.equal(got(bench.do(read('/queue/s', { timestamp: 1004 }))), 'new');
+  t.equal(got(bench.do(read('/queue/s', { timestamp: 1000 }))), 'old new');
+});

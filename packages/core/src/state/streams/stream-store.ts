@@ -116,7 +116,9 @@ export class StreamStore {
   offsetAt(queue: string | null, second: number): number {
     const adopted = queue === null ? undefined : this.adopted.get(queue);
     if (adopted !== undefined && second * 1000 <= adopted.timeMs) return 0;
-    return Math.min(this.times.positionAt(second), this.end + 1);
+    // `times` does not know the messages that the stream has adopted, so they may lie in the range of a later second.
+    const position = Math.max(this.times.positionAt(second), adopted === undefined ? 0 : adopted.through + 1);
+    return Math.min(position, this.end + 1);
   }
 
   /** Any stream may have lost messages between `end` and that position. */
