@@ -240,6 +240,8 @@ export class RaftLoop {
     context.isLeadershipReported = leading;
     if (!isFenced) this.#cluster.electionLogger.logChange(this.#leadership);
     if (before.role === 'leader' && !isSameLeadership) this.snapshots.stopLeading();
+    // A new cluster begins at level 1. With the rise before the machine's first entry, no client meets that level.
+    if (leading && this.#cluster.membership.raiseLevel(raft.status)) this.#executeBatches();
     context.machine.leadershipChanged(this.#leadership);
   }
 

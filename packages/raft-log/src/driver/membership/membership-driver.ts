@@ -12,7 +12,7 @@ import { orderSetAside } from '../standby/set-aside.ts';
 import type { KnownMember } from './member-directory.ts';
 
 /** Interval of the leader's checks of the configuration, once the highest feature level is in use. */
-const upgradeEveryMs = 500;
+const checkEveryMs = 500;
 /** A refused process connects again within this time, unless it has been stopped. */
 const duplicateMs = 5000;
 
@@ -40,7 +40,7 @@ export class MembershipDriver {
   #reportedRemoved = false;
   /** The entry of the newest configuration known to be committed. */
   #committedAt = 0;
-  #upgradeAtMs = Number.NEGATIVE_INFINITY;
+  #checkAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(context: DriverContext, standbyLagMs: (member: NodeId) => number | null = () => null) {
     this.#context = context;
@@ -150,7 +150,7 @@ export class MembershipDriver {
     }
     this.#reportRemoval();
     members.tryOtherAddresses();
-    if (status?.role === 'leader') this.#considerUpgrade(status);
+    if (status?.role === 'leader') this.#checkConfiguration(status);
   }
 
   #reportRemoval(): void {
@@ -160,24 +160,28 @@ export class MembershipDriver {
     for (const listener of this.#removalListeners) listener(removed);
   }
 
-  #considerUpgrade(status: RaftStatus): void {
+  #checkConfiguration(status: RaftStatus): void {
     const context = this.#context;
     const { members, levels } = context;
     const now = context.clock.monotonicMs();
-    if (now < this.#upgradeAtMs || !context.leading) return;
-    // A new cluster begins at level 1, and its first clients should find all features.
-    if (members.level >= levels.max) this.#upgradeAtMs = now + upgradeEveryMs;
+    if (now < this.#checkAtMs || !context.leading) return;
+    if (members.level >= levels.max) this.#checkAtMs = now + checkEveryMs;
+    if (this.raiseLevel(status)) return;
+    const correction = members.correctOwnAddress(status);
+    if (correction !== null) context.changeMembership(correction);
+  }
+
+  /** On the leader: takes the highest feature level into use that all members support. Returns whether it has risen. */
+  raiseLevel(status: RaftStatus): boolean {
+    const context = this.#context;
     const levelsOf = (id: NodeId): FeatureLevelRange | null =>
       context.isReachable(id) ? (context.announcedLevels.get(id) ?? null) : null;
-    const change = members.upgrade(status, levels, levelsOf);
-    if (change === null) {
-      const correction = members.correctOwnAddress(status);
-      if (correction !== null) context.changeMembership(correction);
-      return;
-    }
+    const change = context.members.upgrade(status, context.levels, levelsOf);
+    if (change === null) return false;
     const index = context.changeMembership(change);
-    if (typeof index !== 'number') return;
+    if (typeof index !== 'number') return false;
     context.log.info(`all members support feature level ${change.level ?? 1}: it is in use from entry ${index} on`);
+    return true;
   }
 }
 
