@@ -38,6 +38,7 @@ export const rareStates: readonly string[] = [
   'messages matched by selectors',
   'messages returned with a delay',
   'misdirected reads',
+  'months passed',
   'nodes stopped by a disk failure',
   'non-persistent messages',
   'non-persistent messages lost',

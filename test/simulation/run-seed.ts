@@ -5,6 +5,7 @@ import { SimWorld } from '@lockstep/testkit';
 import type { History } from '../history/history.ts';
 import { judge } from '../history/verdict.ts';
 import type { Verdict } from '../history/verdict.ts';
+import { drawAge, letAgePass } from './age.ts';
 import type { FeatureName } from './features/names.ts';
 import { Nemesis } from './faults/nemesis.ts';
 import { Invariants, InvariantViolation } from './invariants.ts';
@@ -84,6 +85,8 @@ export async function runSeed({
     await step(() => (history.receipts > 5 ? null : 'no receipts'), convergeMs);
     nemesis = new Nemesis(cluster, random.fork('faults'), mutation.faults);
     const end = simulation.nowMs + scenario.faultsMs;
+    const age = isMutated ? null : drawAge(random.fork('age'), seed, scenario.load.features);
+    if (age !== null) simulation.schedule(age * scenario.faultsMs, 'age', null, () => letAgePass(cluster));
     await step(() => (simulation.nowMs >= end ? null : 'the faults continue'), Infinity);
     nemesis.stop();
     // An older program may be unable to catch up, because it lacks newer formats.

@@ -8,7 +8,7 @@ const WALL_START_MS = 1_767_225_600_000;
 /** The time between two consecutive turns of a process that has more work. */
 const TURN_MS = 0.05;
 
-/** The clocks of one machine. The wall clock can be wrong, drift and jump; the monotonic clock can only drift. */
+/** The clocks of one machine. The wall clock can be wrong, drift and jump; the monotonic clock never goes back. */
 export class HostClock {
   readonly #simulation: Simulation;
   #sinceMs = 0;
@@ -40,6 +40,12 @@ export class HostClock {
   /** Moves the wall clock forwards, or backwards if negative. */
   jump(byMs: number): void {
     this.#wallMs += byMs;
+  }
+
+  /** Moves both clocks forwards, as if that time had passed. Timers keep the time that they have left. */
+  skip(byMs: number): void {
+    this.#wallMs += byMs;
+    this.#monotonicMs += byMs;
   }
 
   /** Changes the rate of this machine's clocks (1.0001: 100 ppm fast). */

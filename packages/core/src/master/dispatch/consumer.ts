@@ -106,9 +106,9 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
     return this.receiver.node !== '';
   }
 
-  /** Whether the delivery came before its node's last report. The numbers wrap after 2^32. */
+  /** Whether the delivery came before its node's last report. */
   wasReported(delivery: number): boolean {
-    return this.lastReported !== 0 && ((this.lastReported - delivery) | 0) >= 0;
+    return this.lastReported !== 0 && delivery <= this.lastReported;
   }
 
   /** Notes that this consumer holds the message, by the delivery of that number. It may search the queue's list. */

@@ -16,8 +16,8 @@ export class DeliveryTimes {
   note(number: number, nowMs: number): void {
     const last = this.#numbers.length - 1;
     if (last >= 0) {
-      // The numbers wrapped around, or the clock was set back.
-      if (number < this.#numbers[last]! || nowMs < this.#times[last]!) this.#clear();
+      // The clock was set back.
+      if (nowMs < this.#times[last]!) this.#clear();
       else if (nowMs < this.#times[last]! + sampleIntervalMs) return;
       else if (number === this.#numbers[last]) {
         // No delivery happened since the last sample.

@@ -337,9 +337,8 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
 
   nextDelivery(): number {
     this.turnBudget.spend();
-    // 0 means never. The counter wraps after 2^32 deliveries; by then no message refers to an equal number.
-    this.lastDelivery = this.lastDelivery === 0xffff_ffff ? 1 : this.lastDelivery + 1;
-    return this.lastDelivery;
+    // 0 means never. The numbers do not wrap, because a message can be held while billions of others are delivered.
+    return ++this.lastDelivery;
   }
 
   findConsumer(holder: number): DispatchConsumer | undefined {

@@ -34,12 +34,12 @@ const slotBytes = 16;
 /** The dispatcher's notes on the messages of a chunk, valid for one mastership. */
 class DeliveryNotes {
   readonly holders: Uint32Array;
-  readonly deliveryNumbers: Uint32Array;
+  readonly deliveryNumbers: Float64Array;
   mastership: number;
 
   constructor(capacity: number, mastership: number) {
     this.holders = new Uint32Array(capacity);
-    this.deliveryNumbers = new Uint32Array(capacity);
+    this.deliveryNumbers = new Float64Array(capacity);
     this.mastership = mastership;
   }
 }

@@ -7,9 +7,10 @@ import { Timers } from '../../../src/time/timers.ts';
 
 const queue = '/queue/q';
 
-t.test('a cancelled settlement leaves the message with its consumer', async (t) => {
+/** A queue with these messages, and a consumer whose window holds two. */
+function startDispatcher(positions: readonly number[] = []) {
   const state = new ReplicatedState();
-  for (const position of [1, 2, 3]) state.messages.add(state.messages.queue(queue), 4, position, 100, 0, null);
+  for (const position of positions) state.messages.add(state.messages.queue(queue), 4, position, 100, 0, null);
   const advisories = { hasSubscribers: false, publishEvent: () => {}, publishConsumerEvent: () => {} };
   const ports = {
     timers: new Timers(() => 0),
@@ -37,6 +38,11 @@ t.test('a cancelled settlement leaves the message with its consumer', async (t) 
   };
   const consumer = dispatcher.subscribe(receiver, request);
   consumer.queue.setServed(consumer, true);
+  return { state, dispatcher, consumer, delivered };
+}
+
+t.test('a cancelled settlement leaves the message with its consumer', async (t) => {
+  const { state, dispatcher, consumer, delivered } = startDispatcher([1, 2, 3]);
   dispatcher.dispatch();
   t.same(delivered, [1, 2]);
   for (let i = 0; i < 1000; i++) {
@@ -48,6 +54,26 @@ t.test('a cancelled settlement leaves the message with its consumer', async (t) 
   t.notOk(consumer.window.hasCapacity);
   dispatcher.unsubscribe(consumer);
   t.equal(dispatcher.countConsumers(queue).inFlight, 0);
+});
+
+t.test('deliveries keep their order when billions of others lie between them', async (t) => {
+  const { state, dispatcher, consumer } = startDispatcher();
+  const { list } = state.messages.queue(queue);
+  dispatcher.lastDelivery = 7;
+  consumer.lastReported = 7;
+  for (const [position, others] of [
+    [1, 2 ** 31],
+    [2, 2 ** 32],
+  ] as const) {
+    dispatcher.lastDelivery += others;
+    const expected = dispatcher.lastDelivery + 1;
+    state.messages.add(state.messages.queue(queue), 4, position, 100, 0, null);
+    dispatcher.dispatch();
+    t.ok(list.find(position));
+    t.equal(list.deliveryNumber, expected);
+    t.notOk(consumer.wasReported(list.deliveryNumber), 'it is later than the report');
+  }
+  t.same(consumer.unacknowledged(list).toSorted(), [1, 2]);
 });
 
 t.test('holder ids are unique, and start over after the highest number of 32 bits', async (t) => {

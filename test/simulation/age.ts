@@ -1,0 +1,35 @@
+import type { SimRandom } from '@lockstep/testkit';
+
+import type { FeatureName } from './features/names.ts';
+import { knownSeeds } from './known-seeds.ts';
+import type { SimCluster } from './sim-cluster.ts';
+
+const ageChance = 0.25;
+/** More than the 2^31 ms that fit into a signed 32-bit number, or into a timer of Node.js. */
+const ageMs = 30 * 86_400_000;
+/** Half the range of a 32-bit counter. */
+const deliveries = 2 ** 31;
+/** These seeds would not repeat their runs with age. */
+const fixedSeeds = new Set(knownSeeds.map(({ seed }) => seed));
+
+/** The checks of these features compare the broker's times with the simulated time, in which no month passes. */
+const timedFeatures: ReadonlySet<FeatureName> = new Set(['expiry', 'schedules', 'ack-timeout', 'full queues']);
+
+/** Selects the part of the time with faults after which age passes, from 0 to 1. Null: it does not pass in this run. */
+export function drawAge(random: SimRandom, seed: number, features: readonly FeatureName[]): number | null {
+  if (fixedSeeds.has(seed) || features.some((feature) => timedFeatures.has(feature))) return null;
+  return random.chance(ageChance) ? random.between(0, 1) : null;
+}
+
+/**
+ * Lets a month pass in an instant, while all processes run and all clients stay connected. Both clocks of each machine
+ * move on, and so does the master's count of deliveries.
+ */
+export function letAgePass(cluster: SimCluster): void {
+  cluster.events.count('months passed');
+  for (const { host, node } of cluster.nodes) {
+    host.clock.skip(ageMs);
+    const dispatcher = node?.broker.master?.dispatcher;
+    if (dispatcher !== undefined) dispatcher.lastDelivery += deliveries;
+  }
+}
