@@ -36,6 +36,16 @@ const smallMemory: readonly SourceEdit[] = [
   { file: 'driver/replication-times.js', from: 'marksMax = 1024', to: 'marksMax = 16' },
 ];
 
+/** Caches that a churn of names would take days to fill, or that empty themselves when they are full. `fillingChurn` fills them. */
+const smallCaches: readonly SourceEdit[] = [
+  { file: 'limits/node-limits.js', from: 'programCacheBytes = 12 * mebibyte', to: 'programCacheBytes = 65536' },
+  { file: 'limits/node-limits.js', from: 'caches: 0.01', to: 'caches: 0.0001' },
+  { file: 'history/broker-history.js', from: 'bytesMax = 32 * 1024 * 1024', to: 'bytesMax = 256 * 1024' },
+  { file: 'queues/queue-accounts.js', from: 'idleAccountsMax = 20_000', to: 'idleAccountsMax = 2000' },
+  { file: 'src/login-cache.js', from: 'REMEMBERED_MAX = 20_000', to: 'REMEMBERED_MAX = 20' },
+  { file: 'logging/program-log.js', from: 'linesMax = 2000', to: 'linesMax = 50' },
+];
+
 export interface BrokerOptions {
   /** Files and caches reach their final size within seconds, so that what grows further is a leak. */
   readonly isSmall?: boolean;
@@ -73,14 +83,14 @@ export class Brokers {
 
   static async start({ isSmall = false, edits = [] }: BrokerOptions = {}): Promise<Brokers> {
     const settings = settingsFor(isSmall);
-    const all = isSmall ? [...edits, ...smallMemory] : edits;
-    const nodeOptions = all.length === 0 ? [] : nodeOptionsFor(all);
+    const nodeOptions = nodeOptionsFor([...edits, ...smallCaches, ...(isSmall ? smallMemory : [])]);
     const answers = await mkdtemp(join(tmpdir(), 'lockstep-endurance-'));
     const launchOf =
       (broker: string) =>
       (id: string): Launch => ({
         nodeOptions: [`--max-old-space-size=${heapMegabytes}`, '--expose-gc', '--import', memoryWorker, ...nodeOptions],
-        variables: { ENDURANCE_MEMORY: join(answers, `${broker}-${id}`) },
+        // Users come and go, and the other clients have no login.
+        variables: { ENDURANCE_MEMORY: join(answers, `${broker}-${id}`), LOCKSTEP_ANONYMOUS: 'true' },
       });
     const network = await Network.start([
       { name: 'far', settings, launch: launchOf('far') },
@@ -112,6 +122,15 @@ export class Brokers {
     const near: ProcessCluster = this.#network.broker('near');
     await transferMastership(near);
     await near.settled();
+  }
+
+  /** Changes a user in the settings of the three nodes. */
+  async changeUser(action: 'add' | 'remove', name: string, values: object): Promise<void> {
+    const near = this.#network.broker('near');
+    const body = { section: 'users', action, name, values };
+    const response = await near.ask(near.nodes[0]!, '/api/v1/settings/entries', { method: 'POST', body });
+    if (!response.ok) throw new Error(`the user ${name} was not changed: ${await response.text()}`);
+    await response.arrayBuffer();
   }
 
   async interruptLink(): Promise<void> {

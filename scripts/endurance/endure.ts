@@ -3,6 +3,8 @@ import type { ClientContext, Verdict } from '@lockstep/test/chaos';
 import { until } from '@lockstep/test/harness';
 
 import type { Brokers } from './brokers.ts';
+import { NameChurn } from './name-churn.ts';
+import type { ChurnPlan } from './name-churn.ts';
 import { NodeProbe } from './node-sample.ts';
 import type { NodeSample } from './node-sample.ts';
 import { permanentQueue, PermanentClients } from './permanent-clients.ts';
@@ -31,6 +33,9 @@ export interface EndurancePlan {
   /** The number of messages that always wait in a queue. */
   readonly permanentMessages: number;
   readonly messagesPerRound: number;
+  /** The names that are used once before the first round, and in each round. */
+  readonly firstChurn: ChurnPlan;
+  readonly churnPerRound: ChurnPlan;
   /** From one burst of a producer to the next. */
   readonly paceMs: number;
   /** Does mastership move in that round, and is the link interrupted? */
@@ -54,6 +59,8 @@ export async function endure(brokers: Brokers, plan: EndurancePlan): Promise<rea
     await until('the permanent clients', () => permanentClients.isReady);
     permanentClients.refill();
     await until('the permanent clients', () => permanentClients.isReady);
+    const churn = new NameChurn(brokers);
+    await churn.play(plan.firstChurn);
     const probes = brokers.nodes.map((node) => new NodeProbe(brokers, node));
     const probesOf = (round: number): readonly NodeProbe[] => (plan.isMeasured?.(round) === false ? [] : probes);
     await Promise.all(probesOf(0).map(async (probe) => probe.sample()));
@@ -61,6 +68,7 @@ export async function endure(brokers: Brokers, plan: EndurancePlan): Promise<rea
       await Promise.all(probesOf(round).map(async (probe) => probe.begin()));
       const beganMs = monotonicMs();
       const isDisturbed = plan.isDisturbed(round);
+      await churn.play(plan.churnPerRound);
       const { messages, verdict } = await playRound(brokers, plan, round, isDisturbed);
       const seconds = (monotonicMs() - beganMs) / 1000;
       permanentClients.refill();

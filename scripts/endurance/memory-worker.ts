@@ -3,9 +3,10 @@
  * still in use to the file `ENDURANCE_MEMORY`.
  */
 import { renameSync, writeFileSync } from 'node:fs';
-import { queryObjects } from 'node:v8';
+import { getHeapCodeStatistics, queryObjects } from 'node:v8';
 
 export interface MemoryInUse {
+  /** Without compiled code, of which V8 adds more for hours. */
   readonly heapBytes: number;
   readonly bufferBytes: number;
   /** JavaScript objects. Unlike the size of the heap, their number does not depend on what V8 has compiled. */
@@ -20,8 +21,10 @@ process.setSourceMapsEnabled = () => undefined;
 process.on('SIGUSR2', () => {
   globalThis.gc!();
   const { heapUsed, external } = process.memoryUsage();
+  const code = getHeapCodeStatistics();
+  const heapBytes = heapUsed - code.code_and_metadata_size - code.bytecode_and_metadata_size;
   const objects = queryObjects(Object, { format: 'count' });
-  const memory: MemoryInUse = { heapBytes: heapUsed, bufferBytes: external, objects };
+  const memory: MemoryInUse = { heapBytes, bufferBytes: external, objects };
   writeFileSync(`${file}.new`, JSON.stringify(memory));
   renameSync(`${file}.new`, file);
 });

@@ -26,6 +26,9 @@ t.test('rounds of mixed load leak no memory, file descriptors or disk space', as
   const broken = await endure(brokers, {
     permanentMessages,
     messagesPerRound,
+    // The caches do not fill in so short a run, so more names would look like a leak.
+    firstChurn: { names: 50, users: 1 },
+    churnPerRound: { names: 0, users: 1 },
     paceMs: 500,
     isDisturbed: (round) => round === warmUp - 1,
     isMeasured: (round) => round === warmUp || round === warmUp + compared,

@@ -5,6 +5,7 @@ import { Brokers, memoryBytesMax } from '../endurance/brokers.ts';
 import { endure } from '../endurance/endure.ts';
 import type { Round } from '../endurance/endure.ts';
 import { judgeRounds } from '../endurance/judge-rounds.ts';
+import { fillingChurn } from '../endurance/name-churn.ts';
 import { measurement } from '../measurements.ts';
 import { print, wholeNumber } from '../shared/command-line.ts';
 import { Table } from '../shared/table.ts';
@@ -36,6 +37,8 @@ async function run(): Promise<void> {
     const brokenToStaying = await endure(brokers, {
       permanentMessages: 2000,
       messagesPerRound: messages,
+      firstChurn: fillingChurn,
+      churnPerRound: { names: 300, users: 3 },
       paceMs: 2000,
       isDisturbed: (round) => round % 3 === 2,
       isOver: onRound,

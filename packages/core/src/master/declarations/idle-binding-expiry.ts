@@ -60,7 +60,8 @@ export class IdleBindingExpiry {
     if (state.declarations.size === 0) return;
     for (const stored of [state.declarations.get(name), state.declarations.expiryOf(name)])
       if (stored !== undefined) {
-        this.#seen.set(stored.key, now());
+        // Other kinds have no idle time, and no pass would forget their keys.
+        if (stored.kind === 'binding' || stored.kind === 'expiry') this.#seen.set(stored.key, now());
         state.messages.changes.noteName(stored.queue);
       }
   }
