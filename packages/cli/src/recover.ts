@@ -85,7 +85,7 @@ export async function recoverDisk(directory: string, flags: RecoveryOptions, por
   if (obstacle !== null) refuse(obstacle);
   const data = await examineSurvey(directory, found, false);
   const { state } = data;
-  const damage = survey.damages.find(({ kind }) => kind !== 'torn');
+  const damage = data.survey.damages.find(({ kind }) => kind !== 'torn');
   if (survey.isUncut) print(uncutText);
   if (damage !== undefined) {
     const place = `${damage.file} is damaged at byte ${damage.offset}: ${damage.detail}`;

@@ -76,6 +76,7 @@ export { isTemporaryRefusal } from './model/refusals.ts';
 export type { SettingsRevision } from './state/settings-history.ts';
 export { storedFormats } from './model/stored-formats.ts';
 export type { DamagedImports } from './model/commands/damaged-imports.ts';
+export { ApplyError } from './model/commands/apply-error.ts';
 export { inspectCommand } from './model/commands/inspect.ts';
 export type { CommandSummary } from './model/commands/inspect.ts';
 export type { BrokerRestore } from './broker.ts';

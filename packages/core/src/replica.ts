@@ -1,6 +1,7 @@
 import { hasHostMark, hostOf, isDurableQueue, isNamedQueue } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
+import { ApplyError } from './model/commands/apply-error.ts';
 import { DamagedImports } from './model/commands/damaged-imports.ts';
 import { DestinationNames } from './model/commands/destination-names.ts';
 import { unusedOffsetAt } from './model/commands/streams.ts';
@@ -61,7 +62,7 @@ export class Replica {
   /**
    * Applies a committed command, in log order (positions may have gaps). The bytes are not kept: `records` learns which
    * records the state refers to. For the result see `StateCommands.apply`.
-   * @throws AssertionError for a command that this version does not know, after which the replica can't continue.
+   * @throws ApplyError for a bug, or for a command that this version does not know, after which the replica can't continue.
    */
   apply(
     position: LogPosition,
@@ -69,7 +70,11 @@ export class Replica {
     records: LiveRecords,
     listener: SequenceListener | null = null,
   ): boolean {
-    return this.#commands.apply(position, command, records, listener);
+    try {
+      return this.#commands.apply(position, command, records, listener);
+    } catch (error) {
+      throw new ApplyError(position, command, error);
+    }
   }
 
   /**

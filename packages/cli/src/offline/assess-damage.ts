@@ -3,6 +3,7 @@ import type { LiveMessage } from '@lockstep/core';
 import { readSuspectPayload } from '@lockstep/raft-log/offline';
 import type { Damage, ReadableDisk, Survey } from '@lockstep/raft-log/offline';
 
+import { damageOfEntry } from './failed-entries.ts';
 import { isAtEnd } from './offline-state.ts';
 import type { OfflineState } from './offline-state.ts';
 
@@ -57,12 +58,9 @@ export async function assessDamage(
  * An interrupted repair has replaced lost parts of a transaction or an import, but not its end, which still counts them.
  * Versions up to 0.4.0 leave no other trace of it.
  */
-function interruptedRepair(index: number, { log, paths, records }: Survey): AssessedDamage {
-  const row = log.row(index)!;
-  const place = { file: paths[records.file(row)]!, offset: records.offset(row), bytes: records.length(row) };
+function interruptedRepair(index: number, survey: Survey): AssessedDamage {
   const detail = `entry ${index} ends a transaction that lacks messages, because a repair was interrupted`;
-  const entries = { from: index, to: index };
-  return { ...place, kind: 'record', entries, detail, ...consequences('harmless', 'repeat the repair') };
+  return { ...damageOfEntry(survey, index, detail), ...consequences('harmless', 'repeat the repair') };
 }
 
 /** The state refers to a record that no file contains, and no damage names its location. */

@@ -14,6 +14,7 @@ import type { DataOwner } from '@lockstep/server';
 
 import { assessDamage } from './assess-damage.ts';
 import type { AssessedDamage } from './assess-damage.ts';
+import { withFailedEntries } from './failed-entries.ts';
 import { loadOfflineState } from './offline-state.ts';
 import type { OfflineState } from './offline-state.ts';
 import { ProgressBar } from './progress-bar.ts';
@@ -121,13 +122,15 @@ export async function surveyFiles(files: Disk, quiet: boolean): Promise<Pick<Off
 /** Loads the state, and finds what the damage costs. @throws DiskError */
 export async function examineSurvey(
   directory: string,
-  { disk, survey }: Pick<OfflineData, 'disk' | 'survey'>,
+  found: Pick<OfflineData, 'disk' | 'survey'>,
   quiet: boolean,
   fromEntry = 0,
 ): Promise<OfflineData> {
   const bar = new ProgressBar('applying', quiet);
-  const state = await loadOfflineState(disk, survey, bar.update, fromEntry);
+  const { disk } = found;
+  const state = await loadOfflineState(disk, found.survey, bar.update, fromEntry);
   bar.end();
+  const survey = withFailedEntries(found.survey, state.failed);
   return { directory, disk, survey, state, damages: await assessDamage(disk, survey, state) };
 }
 

@@ -1,4 +1,4 @@
-import { Broker, defaultBrokerOptions, inspectCommand, lostCommand } from '@lockstep/core';
+import { ApplyError, Broker, defaultBrokerOptions, inspectCommand, lostCommand } from '@lockstep/core';
 import type { LiveMessage, LiveRecords } from '@lockstep/core';
 import { isNamedTopic } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
@@ -12,6 +12,8 @@ import {
 } from '@lockstep/raft-log/offline';
 import type { Damage, OnProgress, ReadableDisk, Survey } from '@lockstep/raft-log/offline';
 
+import type { FailedEntries } from './failed-entries.ts';
+
 /** The replicated state restored from a data directory, and the data that could not be restored. */
 export interface OfflineState {
   readonly broker: Broker;
@@ -19,6 +21,8 @@ export interface OfflineState {
   readonly isSnapshotDamaged: boolean;
   /** Log entries after the snapshot whose records are lost. */
   readonly lost: readonly number[];
+  /** Those of `lost` that are intact, but cannot be applied. */
+  readonly failed: FailedEntries;
   /** Lost entries whose messages a later entry removes: they would be gone anyway. */
   readonly settled: ReadonlySet<number>;
   /** Live messages whose records are missing or damaged. */
@@ -54,29 +58,15 @@ export async function loadOfflineState(
   fromEntry = 0,
 ): Promise<OfflineState> {
   const { snapshot, log } = survey;
-  const broker = new Broker(defaultBrokerOptions);
-  if (snapshot?.intact === true) {
-    const restore = broker.restore(() => {});
-    await readSnapshotChunks(disk, snapshot, (chunk) => restore.write(chunk));
-    restore.finish([]);
-  }
-  broker.replica.linkRecovery.broker = survey.identity?.broker ?? '';
   const reader = new SurveyedRecordReader(disk, survey);
-  const lacksBeginning = log.firstIndex > 1 && snapshot?.intact !== true;
-  if (lacksBeginning) broker.replica.loseBeginning(log.firstIndex as LogPosition);
-  const replacements = await repairImports(broker, survey, reader, lacksBeginning);
-  const replay = new Replay(broker, replacements, lacksBeginning);
-  let earlier: ReadonlySet<number> | null = null;
-  for (let index = log.firstIndex; index <= log.lastIndex; index++) {
-    if (index === fromEntry) earlier = new Set(Array.from(broker.replica.messages(), ({ position }) => position));
-    const row = log.row(index);
-    if (row === null) replay.lose(index);
-    else {
-      const entry = await reader.read(row);
-      if (entry.kind === entryKind.command) replay.apply(index, entryPayload(entry));
-    }
-    if (index % 4096 === 0) onProgress(index - log.firstIndex, log.lastIndex - log.firstIndex + 1);
-  }
+  const failed = new Map<number, ApplyError>();
+  let replayed: ReplayedLog;
+  // A command that throws may have changed a part of the state, so the replay begins again without it.
+  do {
+    replayed = await replayLog(disk, survey, reader, { failed, fromEntry, onProgress });
+    for (const failure of replayed.replay.failures) failed.set(failure.position, failure);
+  } while (replayed.replay.failures.length > 0);
+  const { broker, replay, replacements, earlier } = replayed;
   if (survey.damages.some((damage) => isLostEnd(damage, survey))) replay.loseEnd();
   const { lost, unsubscribed } = replay;
   const settled = new Set(lost.filter((index) => isSettled(broker, index as LogPosition)));
@@ -96,6 +86,7 @@ export async function loadOfflineState(
     broker,
     isSnapshotDamaged: snapshot?.intact === false,
     lost,
+    failed,
     settled,
     replacements,
     abandoned,
@@ -103,6 +94,49 @@ export async function loadOfflineState(
     bodiless,
     earlier,
   };
+}
+
+interface ReplayOptions {
+  /** These count as lost. */
+  readonly failed: FailedEntries;
+  readonly fromEntry: number;
+  readonly onProgress: OnProgress;
+}
+
+type ReplayedLog = Pick<OfflineState, 'broker' | 'replacements' | 'earlier'> & { readonly replay: Replay };
+
+/** The state is void if the result's `replay` has failures. */
+async function replayLog(
+  disk: ReadableDisk,
+  survey: Survey,
+  reader: SurveyedRecordReader,
+  { failed, fromEntry, onProgress }: ReplayOptions,
+): Promise<ReplayedLog> {
+  const { snapshot, log } = survey;
+  const broker = new Broker(defaultBrokerOptions);
+  if (snapshot?.intact === true) {
+    const restore = broker.restore(() => {});
+    await readSnapshotChunks(disk, snapshot, (chunk) => restore.write(chunk));
+    restore.finish([]);
+  }
+  broker.replica.linkRecovery.broker = survey.identity?.broker ?? '';
+  const lacksBeginning = log.firstIndex > 1 && snapshot?.intact !== true;
+  if (lacksBeginning) broker.replica.loseBeginning(log.firstIndex as LogPosition);
+  const rowOf = (index: number): number | null => (failed.has(index) ? null : log.row(index));
+  const replacements = await repairImports(broker, survey, rowOf, reader, lacksBeginning);
+  const replay = new Replay(broker, replacements, lacksBeginning);
+  let earlier: ReadonlySet<number> | null = null;
+  for (let index = log.firstIndex; index <= log.lastIndex; index++) {
+    if (index === fromEntry) earlier = new Set(Array.from(broker.replica.messages(), ({ position }) => position));
+    const row = rowOf(index);
+    if (row === null) replay.lose(index);
+    else {
+      const entry = await reader.read(row);
+      if (entry.kind === entryKind.command) replay.apply(index, entryPayload(entry));
+    }
+    if (index % 4096 === 0) onProgress(index - log.firstIndex, log.lastIndex - log.firstIndex + 1);
+  }
+  return { broker, replay, replacements, earlier };
 }
 
 /** Returns whether later entries have removed the message of a lost entry from all queues that may have had it. */
@@ -134,17 +168,18 @@ function isLostEnd(damage: Damage, survey: Survey): boolean {
 async function repairImports(
   broker: Broker,
   { log, records }: Survey,
+  rowOf: (index: number) => number | null,
   reader: SurveyedRecordReader,
   lacksBeginning: boolean,
 ): Promise<ReadonlyMap<number, Uint8Array>> {
   const imports = broker.replica.damagedImports();
   let isDamaged = lacksBeginning;
   for (let index = log.firstIndex; index <= log.lastIndex && !isDamaged; index++) {
-    const row = log.row(index);
+    const row = rowOf(index);
     isDamaged = row === null || records.length(row) === recordHeaderBytes + lostCommand.length;
   }
   for (let index = log.firstIndex; index <= log.lastIndex && isDamaged; index++) {
-    const row = log.row(index);
+    const row = rowOf(index);
     const entry = row === null ? null : await reader.read(row);
     if (entry === null) imports.addLost(index);
     else if (entry.kind === entryKind.command) imports.add(index, entryPayload(entry));
@@ -169,6 +204,8 @@ class Replay {
   readonly lost: number[] = [];
   readonly abandoned: number[] = [];
   readonly unsubscribed: UnsubscribedMessage[] = [];
+  /** The first command that has thrown, and the later ones that meet the same bug. */
+  readonly failures: ApplyError[] = [];
   /** Topics of messages that are parts of a transaction, by position. */
   readonly #topicParts = new Map<number, string>();
   /** Positions that the current command has retained and released. The record files do not change. */
@@ -210,8 +247,23 @@ class Replay {
     }
     this.#retained.clear();
     this.#released.clear();
-    this.#broker.apply(index as LogPosition, command, this.#records, []);
+    try {
+      this.#broker.apply(index as LogPosition, command, this.#records, []);
+    } catch (error) {
+      if (!(error instanceof ApplyError)) throw error;
+      return this.#noteFailure(error);
+    }
     if (hasLostEntries) this.#findUnsubscribed(index, command);
+  }
+
+  /**
+   * The replay goes on after a failure, so that a thousand such messages do not take a thousand replays. A failure at
+   * another place in the code may only follow from the first one, and counts when the next replay meets it again.
+   */
+  #noteFailure(error: ApplyError): void {
+    const [first = error] = this.failures;
+    if (error.origin === first.origin) this.failures.push(error);
+    this.lose(error.position);
   }
 
   /** The master writes a message to a topic only if a subscription stores it. */

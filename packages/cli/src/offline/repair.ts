@@ -152,6 +152,7 @@ async function rewriteFiles(
     state = await loadOfflineState(disk, survey, () => {});
   }
   const replacements = new Map([
+    ...Array.from(state.failed.keys(), (index) => [index, lostCommand] as const),
     ...state.replacements,
     ...state.abandoned.map(({ index }) => [index, lostCommand] as const),
   ]);

@@ -47,6 +47,8 @@ export function findObstacle(data: OfflineData): string | null {
 function adviceForMember(data: OfflineData): string {
   const recover = '`lockstep restore DATA --partial`';
   if (data.damages.some(({ kind }) => kind === 'repair')) return `${recover} was interrupted: repeat it with \`--yes\``;
+  if (data.state.failed.size > 0 && findFatalDamage(data) === null)
+    return `the other members have the same entry: report this bug, stop all nodes, and run ${recover} for one of them`;
   const save =
     findFatalDamage(data) === null
       ? `${recover} makes a broker of what is left, and \`lockstep export --partial\` saves its messages`

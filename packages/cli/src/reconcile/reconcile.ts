@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 
-import { featureLevels, toRanges } from '@lockstep/core';
+import { ApplyError, featureLevels, toRanges } from '@lockstep/core';
 import type { LogExtent, ReconciliationOrder } from '@lockstep/core';
 import { DiskError } from '@lockstep/kernel';
 import { exportMessage, ExportRewriter } from '@lockstep/node';
@@ -69,12 +69,33 @@ export async function withSources<Result>(
   try {
     for (const path of new Set(sources.map((one) => resolve(one))))
       logs.push({ ...(await openSource(path, json, ports)), path });
-    return await work(logs.toSorted(byLatestEnd));
+    return await withoutFailedEntries(logs.toSorted(byLatestEnd), work);
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
     throw new CommandError(exitCodes.failed, `nothing was imported: ${fileErrorText(error) ?? error.message}`, error);
   } finally {
     for (const log of logs) await log.close();
+  }
+}
+
+/** An entry at which a bug throws counts as damaged in all sources, and `work` begins again. It replays them before it writes. */
+async function withoutFailedEntries<Result>(
+  logs: readonly Source[],
+  work: (logs: readonly Source[]) => Promise<Result>,
+): Promise<Result> {
+  const failed = new Set<number>();
+  const reduced = logs.map((log) => ({
+    ...log,
+    has: (position: number) => !failed.has(position) && log.has(position),
+    read: async (position: number) => (failed.has(position) ? null : log.read(position)),
+  }));
+  for (;;) {
+    try {
+      return await work(reduced);
+    } catch (error) {
+      if (!(error instanceof ApplyError) || failed.has(error.position)) throw error;
+      failed.add(error.position);
+    }
   }
 }
 

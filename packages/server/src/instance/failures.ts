@@ -1,4 +1,5 @@
 import type { NodeSettings } from '@lockstep/config';
+import { ApplyError } from '@lockstep/core';
 import { AssertionError, DiskError, formatAddress, isOutOfSpace, NetworkError } from '@lockstep/kernel';
 import { DataLockLostError } from '@lockstep/platform';
 import { CommandError, exitCodes, fileErrorText } from '@lockstep/platform/program';
@@ -26,9 +27,19 @@ export function adviceFor(error: unknown, data: string): string {
   if (error instanceof OutdatedDataError)
     return `start the node again: it moves its data into a folder of its data directory, and catches up; \`lockstep restore ${data} --admin URL\` brings back what the broker lacks`;
   if (error instanceof NewerFormatError) return 'start the newer version of Lockstep with this data directory';
+  if (error instanceof ApplyError) return adviceForFailedEntry(data);
   if (error instanceof AssertionError)
     return 'this is a bug in Lockstep: report it with this log, then restart the node';
   return 'restart the node; if this happens again, report it with this log';
+}
+
+/** All nodes apply the same entry, and again at each start. */
+function adviceForFailedEntry(data: string): string {
+  return (
+    'this is a bug in Lockstep: report it with this log, and keep a copy of the data directory; ' +
+    `if all nodes stop at this entry, run \`lockstep restore ${data} --partial\` for one of them: ` +
+    'it discards the entry as damaged, and keeps the other messages'
+  );
 }
 
 const FLAGS = { stomp: '--stomp', ws: '--ws', stomps: 'listeners: stomps', wss: 'listeners: wss' } as const;
@@ -52,6 +63,10 @@ function findPortSetting(message: string, settings: NodeSettings, names: Setting
 export function startFailure(error: unknown, settings: NodeSettings, names: SettingNames = 'flags'): CommandError {
   if (error instanceof CommandError) return error;
   const message = fileErrorText(error, settings.data) ?? (error as Error).message;
+  if (error instanceof ApplyError) {
+    const text = `the node did not start: ${message}; ${adviceForFailedEntry(settings.data)}`;
+    return new CommandError(exitCodes.failed, text, error);
+  }
   const setting = error instanceof NetworkError ? findPortSetting(message, settings, names) : null;
   const cause = setting === null ? null : explainPortError(error as NetworkError, setting, names);
   const address = /listen (\S+):/.exec(message)?.[1] ?? message;

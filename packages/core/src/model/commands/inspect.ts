@@ -78,3 +78,19 @@ export function inspectCommand(command: Uint8Array): CommandSummary | null {
     throw error;
   }
 }
+
+/** Names a command for a report, such as `enqueue for /queue/orders`. The bytes may be anything. */
+export function describeCommand(command: Uint8Array): string {
+  const input = new ByteReader();
+  input.start(command);
+  let type: number;
+  try {
+    input.skip(1);
+    type = innerType(input.byte(), input);
+  } catch {
+    return 'an incomplete command';
+  }
+  const name = Object.entries(commandType).find(([, number]) => number === type)?.[0] ?? `type ${type}`;
+  const queue = inspectCommand(command)?.queue ?? null;
+  return queue === null ? name : `${name} for ${queue}`;
+}
