@@ -6,9 +6,10 @@ const masterLinks = 'federation/build/src/master/master-links.js';
 const commands = 'core/build/src/state/links/link-commands.js';
 const recovery = 'core/build/src/state/links/link-recovery.js';
 const port = 'core/build/src/master/links/master-link-port.js';
+const incoming = 'core/build/src/master/links/master-incoming-port.js';
 
 /** The last statement before a new master's links begin. */
-const opening = 'port.connect(this.#remoteDemand, (unstored) => this.#sendUnstored(unstored));';
+const opening = 'port.connect(context.remoteDemand, (message) => unstored.send(message));';
 
 const quiet: NetworkChoices = { shape: 'line', faults: [], intervention: null };
 const failOvers: NetworkChoices = { shape: 'pair', faults: ['slowLink', 'kill'], intervention: null };
@@ -47,7 +48,7 @@ export const networkMutants: readonly NetworkMutant[] = [
   broken(
     'the record of received topic messages is lost with the master',
     { ...failOvers, intervention: 'release' },
-    after(port, 'state.links.changes = this.#changes;', 'state.links.seen.clear();'),
+    after(port, 'state.links.changes = changes;', 'state.links.seen.clear();'),
   ),
   broken('a bound message is given to a local consumer', quiet, {
     file: commands,
@@ -62,12 +63,12 @@ export const networkMutants: readonly NetworkMutant[] = [
     'the receiver accepts transfers out of order',
     quiet,
     { file: 'core/build/src/links/received-series.js', from: 'number === received + 1', to: 'number > received' },
-    after(port, 'receiveMessage(received) {', 'if (received.number === 7) return true;'),
+    after(incoming, 'receiveMessage(received) {', 'if (received.number === 7) return true;'),
   ),
   broken(
     'a new master releases bound messages before their series has ended',
     failOvers,
-    after(masterLinks, opening, 'for (const link of [...port.boundLinks()]) this.release(link);'),
+    after(masterLinks, opening, 'for (const link of [...port.state.boundLinks()]) this.release(link);'),
   ),
   broken(
     'interests are lost with the master',
@@ -75,8 +76,8 @@ export const networkMutants: readonly NetworkMutant[] = [
     after(
       masterLinks,
       opening,
-      `for (const { broker } of [...port.interests()])
-        this.#interests.endAll(broker, (changes) => port.propose({ type: 'interests', changes }), () => true);`,
+      `for (const { broker } of [...port.state.interests()])
+        context.interests.endAll(broker, (changes) => port.propose({ type: 'interests', changes }), () => true);`,
     ),
   ),
   broken('a link that is down ends the interests behind it', outages, {
@@ -100,14 +101,14 @@ export const networkMutants: readonly NetworkMutant[] = [
     to: 'if (visits > 0) return Infinity; else',
   }),
   broken('new credit of a link resumes no queue', quiet, {
-    file: masterLinks,
-    from: 'this.#remoteDemand.resume(creditKey, name);',
+    file: 'federation/build/src/master/demand-exchange.js',
+    from: 'remoteDemand.resume(creditKey, name);',
     to: '',
   }),
   broken('non-persistent messages overtake those that are being bound', quiet, {
     file: masterLinks,
-    from: '!this.#port.forwards.isBinding(name)',
-    to: 'true',
+    from: 'port.forwards.isBinding(name)',
+    to: 'false',
   }),
   broken(
     'a link does not return to the topic messages that it has passed over',
@@ -143,14 +144,14 @@ export const networkMutants: readonly NetworkMutant[] = [
     to: "item.destination, 'acknowledged'",
   }),
   broken('a link drops the mark of a redelivery', quiet, {
-    file: port,
-    from: '(counts & returnedFlag) !== 0 ||',
+    file: 'core/build/src/master/links/master-outgoing-port.js',
+    from: 'wasReturned ||',
     to: '',
   }),
   broken('a received non-persistent message does not wait for the stored ones', quiet, {
-    file: port,
-    from: 'Math.max(this.#lastStored, this.#lastInterest)',
-    to: 'this.#lastInterest',
+    file: incoming,
+    from: 'Math.max(this.#lastStoredPosition, this.#lastInterestPosition)',
+    to: 'this.#lastInterestPosition',
   }),
   broken('a repair does not mark the messages that a lost entry may have sent', repairs, {
     file: recovery,

@@ -151,6 +151,7 @@ export type {
   UnstoredMessage,
   WaitingForward,
   LinkPort,
+  OutgoingPort,
   OfferedMessage,
   LocalDemand,
   ChosenLinkCredit,

@@ -76,7 +76,7 @@ export interface RemoteDemandSource {
   consumersFor(queue: string): readonly RemoteConsumer[];
   /** True if the links of that virtual host lead to the broker. */
   isReachable(broker: string, host: string): boolean;
-  /** True if the link can take a message of the queue. Otherwise `LinkPort.handleNewCredit` follows when it can. */
+  /** True if the link can take a message of the queue. Otherwise `DispatchPort.handleNewCredit` follows when it can. */
   hasCredit(queue: string, link: string): boolean;
   /** Returns the link's credit for a message, or the time at which to ask again; null: the link does not take it. */
   choose(message: OfferedMessage, link: string): ChosenLinkCredit | number | null;
@@ -162,67 +162,72 @@ export interface RemoteBacklog {
   readonly bytes: number;
 }
 
-/**
- * A mastership as links see it: committed state, demand of local clients, and access to the log. `RemoteDemandSource`
- * is the other direction. Proposals may be lost with the mastership, and take effect by the rules of
- * docs/internals/federation.md.
- */
-export interface LinkPort {
-  /** Log position of the entry with which the mastership began, or which followed the end of its previous port. */
-  readonly startPosition: number;
-  readonly forwards: ForwardPort;
-  /** See `BrokerOptions.checksInvariants`. */
-  readonly checksInvariants: boolean;
-  /** The logical broker's time, in milliseconds since the epoch. */
-  now(): number;
-  /** Returns this broker's identity for others; null: it was proposed and is not in the log yet. `broker`: its id. */
-  identify(broker: string): LinkedBroker | null;
-  /** Proposes an incarnation above `known`, which the next port has. False: the log accepts nothing now. */
-  renewIncarnation(known: number): boolean;
-  /** True if every node has reported its clients' demand or was given up. */
-  readonly isComplete: boolean;
+/** What the log has committed about links. Proposals in flight are not part of it. */
+export interface LinkStatePort {
   /** True if the state keeps the series and numbers of other brokers by virtual host, as it does from feature level 6. */
   readonly separatesHosts: boolean;
-
+  /** Returns the series in which the link sends; null: it has none. */
   bound(link: string): BoundSeries<BoundCopy> | null;
-  /** Whether an entry that opens the link's series, or binds messages to it, is proposed and not applied yet. */
-  isSeriesChanging(link: string): boolean;
   /** Returns the number up to which messages bound to the link were also sent by other links. */
   reroutedUpTo(link: string): number;
-  /** Links with bound messages. */
+  /** Links that have a series. */
   boundLinks(): Iterable<string>;
-  /** `lane`: see `seriesLane`. */
+  /** Returns how far this broker has stored another broker's series. `lane`: see `seriesLane`. */
   received(lane: string): SeriesProgress | undefined;
   receivedSeries(): Iterable<SeriesProgress>;
+  /** The topics that other brokers want. */
   interests(): Iterable<RemoteInterest>;
   /** Topics that had durable subscriptions before. */
   endedTopics(): Iterable<string>;
+}
 
+/** What this broker's own clients want, and how much they can take. Links announce the first, and grant the second. */
+export interface LocalDemandPort {
+  /** True if every node has reported its clients' demand or was given up. */
+  readonly isComplete: boolean;
   /** Returns destinations whose demand may have changed since the last call; the first call returns all with demand. */
-  takeChangedDemand(): readonly string[];
+  takeChanged(): readonly string[];
   /** Returns the queues whose capacity may have grown since the last call. */
   takeChangedCapacity(): Iterable<string>;
+  /** Null: no client of this broker wants the destination. */
   demandFor(destination: string): LocalDemand | null;
   capacityFor(destination: string): LocalCapacity;
+}
 
-  /** Connects the dispatcher to the links. `send` gets each non-stored topic message for other brokers, in order. */
-  connect(far: RemoteDemandSource, send: (unstored: UnstoredMessage) => void): void;
+/** Tells the dispatcher when to ask the `RemoteDemandSource` again. */
+export interface DispatchPort {
   /** The demand of other brokers has changed for these destinations or patterns. */
   handleDemandChange(destinations: Iterable<string>): void;
   /** The link has connected, and the demand behind it is complete. */
   handleLinkUp(link: string): void;
   /** These links may have new credit for these queues. True: the dispatcher has work for the next turn. */
   handleNewCredit(resumed: readonly QueueOnLink[]): boolean;
+}
 
-  /** Counts a non-stored message as missed by each broker that it is addressed to. */
-  countDropped(message: Pick<ForwardedMessage, 'destination' | 'to'>, cause: LinkDropCause): void;
-  /** This method and the next return false if the log accepts nothing at the moment. */
-  propose(entry: LinkEntry): boolean;
-  receiveMessage(command: Extract<LinkCommand, { type: 'takeOver' }>): boolean;
-  /** Returns the reason for refusing a received message; null: it is accepted. */
-  refusalOf(message: ForwardedMessage): TransferRefusal | null;
+/** A numbered message from another broker, with the link's decision whether to refuse it. */
+export type ReceivedTransfer = Extract<LinkCommand, { type: 'takeOver' }>;
+
+/** Takes the messages that arrive over links. */
+export interface IncomingPort {
   /** Returns the limit that a received message would exceed now; null: none. */
-  readonly limits: { refusalOfReceived(message: { destination: string; size: number }): Refusal | null };
+  findLimit(message: { destination: string; size: number }): Refusal | null;
+  /** Returns the reason for refusing a received message; null: it is accepted, unless `receiveMessage` refuses it. */
+  refusalOf(message: ForwardedMessage): TransferRefusal | null;
+  /** Proposes the entry that stores or refuses the message. False: nothing has happened, so try again later. */
+  receiveMessage(transfer: ReceivedTransfer): boolean;
+  /** Delivers a non-stored message to a topic's subscribers. */
+  deliverUnstored(message: ForwardedMessage): void;
+  /** Passes a non-stored message for other brokers to the `send` of `LinkPort.connect`. */
+  relayUnstored(message: ForwardedMessage): void;
+  /**
+   * Stores a queue message that came outside a series, as brokers up to version 0.2.0 send non-persistent ones. It is
+   * dropped if the store is full. False: the log accepts nothing at the moment.
+   */
+  enqueueUnnumbered(message: ForwardedMessage): boolean;
+}
+
+/** Provides the messages that leave over links. */
+export interface OutgoingPort {
   /**
    * Returns a bound message in the form for the link; null: its record must first be read with `read`. Undefined: the
    * record can't be read.
@@ -230,15 +235,41 @@ export interface LinkPort {
   toForwarded(copy: BoundCopy): ForwardedMessage | null | undefined;
   /** Reads the records of all these messages together. Another turn follows. */
   read(copies: readonly BoundCopy[]): void;
-  /** Passes a received non-stored message for other brokers to the receiver of `connect`. */
-  relayUnstored(message: ForwardedMessage): void;
-  /** Delivers a received non-stored message to a topic's subscribers. */
-  deliverUnstored(message: ForwardedMessage): void;
-  /**
-   * Stores a queue message that came outside a series, as brokers up to version 0.2.0 send non-persistent ones. It is
-   * dropped if the store is full. False: the log accepts nothing at the moment.
-   */
-  enqueueUnnumbered(message: ForwardedMessage): boolean;
+  /** Counts a non-stored message as missed by each broker that it is addressed to. */
+  countDropped(message: Pick<ForwardedMessage, 'destination' | 'to'>, cause: LinkDropCause): void;
+}
+
+/**
+ * A mastership as links see it: the broker's identity, access to the log, and one part for each job.
+ * `RemoteDemandSource` is the other direction. Proposals may be lost with the mastership, and take effect by the rules
+ * of docs/internals/federation.md.
+ */
+export interface LinkPort {
+  readonly state: LinkStatePort;
+  readonly localDemand: LocalDemandPort;
+  readonly dispatch: DispatchPort;
+  readonly forwards: ForwardPort;
+  readonly incoming: IncomingPort;
+  readonly outgoing: OutgoingPort;
+
+  /** Log position of the entry with which the mastership began, or which followed the end of its previous port. */
+  readonly startPosition: number;
+  /** See `BrokerOptions.checksInvariants`. */
+  readonly checksInvariants: boolean;
+  /** The logical broker's time, in milliseconds since the epoch. */
+  now(): number;
+
+  /** Returns this broker's identity for others; null: it was proposed and is not in the log yet. `broker`: its id. */
+  identify(broker: string): LinkedBroker | null;
+  /** Proposes an incarnation above `known`, which the next port has. False: the log accepts nothing now. */
+  renewIncarnation(known: number): boolean;
+  /** False: the log accepts nothing now. */
+  propose(entry: LinkEntry): boolean;
+  /** Whether an entry that opens the link's series, or binds messages to it, is proposed and not applied yet. */
+  isSeriesChanging(link: string): boolean;
+
+  /** Connects the dispatcher to the links. `send` gets each non-stored topic message for other brokers, in order. */
+  connect(remoteDemand: RemoteDemandSource, send: (unstored: UnstoredMessage) => void): void;
   /** Disconnects the links from the dispatcher. */
   close(): void;
 }

@@ -90,7 +90,11 @@ export class Mastership {
     this.#context = context;
     this.#handler = new NodeMessageHandler(context, timekeeping);
     this.#queueAdmin = new QueueAdmin(context);
-    this.#aliases = new AliasForwarder(context, this.#queueAdmin, (queue) => this.#links?.isWanted(queue) === true);
+    this.#aliases = new AliasForwarder(
+      context,
+      this.#queueAdmin,
+      (queue) => this.#links?.dispatch.isWanted(queue) === true,
+    );
     this.#copier = context.copier;
     this.#overflow = new QueueOverflow(context);
     this.#trimmer = new StreamTrimmer(context);

@@ -15,16 +15,16 @@ export function awayBacklogs(port: LinkPort, demand: NetworkDemand): readonly Re
     found.set(broker, { broker, durableSubscriptions, messages: sum.messages + messages, bytes: sum.bytes + bytes });
   };
   for (const { broker, host, messages, bytes } of port.forwards.queues()) add(broker, host, 0, messages, bytes);
-  for (const { broker, destination, durable } of port.interests())
+  for (const { broker, destination, durable } of port.state.interests())
     if (durable) add(broker, hostOf(destination), 1, 0, 0);
   return [...found.values()];
 }
 
 /** Returns the topic copies that are bound to the link, and have not taken another route. */
 function* reroutableCopies(port: LinkPort, link: string): Iterable<NonNullable<BoundCopy['forward']>> {
-  const series = port.bound(link);
+  const series = port.state.bound(link);
   if (series === null) return;
-  for (let number = Math.max(series.settled, port.reroutedUpTo(link)) + 1; number <= series.last; number++) {
+  for (let number = Math.max(series.settled, port.state.reroutedUpTo(link)) + 1; number <= series.last; number++) {
     const { forward } = series.at(number)!;
     if (forward !== null) yield forward;
   }
@@ -51,12 +51,13 @@ export function purgeBacklog(
   isOpen: (link: string) => boolean,
 ): void {
   const queues = new Set<string>();
-  for (const one of port.interests()) if (one.broker === broker) queues.add(forwardQueueName(one.destination, broker));
+  for (const one of port.state.interests())
+    if (one.broker === broker) queues.add(forwardQueueName(one.destination, broker));
   for (const one of port.forwards.queues()) if (one.broker === broker) queues.add(one.name);
   // The copies on links that are down return to the queues. They stay bound too, until `release` deletes them.
-  for (const link of [...port.boundLinks()].filter((one) => !isOpen(one))) {
+  for (const link of [...port.state.boundLinks()].filter((one) => !isOpen(one))) {
     const copy = [...reroutableCopies(port, link)].find(({ to }) => to.some(([one]) => one === broker));
-    if (copy !== undefined && port.propose({ type: 'reroute', series: port.bound(link)!.id }))
+    if (copy !== undefined && port.propose({ type: 'reroute', series: port.state.bound(link)!.id }))
       queues.add(forwardQueueName(copy.topic, broker));
   }
   for (const queue of queues) if (hasHost(hostOf(queue))) port.forwards.purge(queue);

@@ -1,4 +1,5 @@
 import type { ForwardedMessage } from '@lockstep/core';
+import type { Random } from '@lockstep/kernel';
 
 import type { LinkOptions } from '../link/link-types.ts';
 import type { RefusedDestination } from '../link/refused-destinations.ts';
@@ -54,6 +55,16 @@ export interface BrokerLinksOptions {
    * limit.
    */
   readonly holdMs: number;
+}
+
+export interface MasterLinksOptions extends BrokerLinksOptions {
+  /** This logical broker's id. */
+  readonly broker: string;
+  readonly random: Random;
+  /** Maximum memory for the demand of other brokers. */
+  readonly demandBytesMax: number;
+  /** Decides whether a link of that virtual host may `renew` the incarnation now, and returns the result. */
+  readonly renewals: { pace(host: string, renew: () => boolean): boolean };
 }
 
 export interface BrokerLink extends Omit<LinkOptions, 'self' | 'checksInvariants'> {

@@ -9,7 +9,7 @@ import type { AvailableCredit } from '../link/link-credit.ts';
 import type { MessageRouter } from '../routing/message-router.ts';
 import type { RemoteDemandPort } from './remote-demand-port.ts';
 
-type Port = Pick<LinkPort, 'capacityFor' | 'now'>;
+type Port = Pick<LinkPort, 'localDemand' | 'now'>;
 
 /** Credit keys that are examined for a link in one turn. */
 const examinedPerTurnMax = 500;
@@ -88,7 +88,7 @@ export class CreditWatch {
     const watched = this.#watched.get(link)!;
     const { polled, busy } = watched;
     for (const creditKey of takeDue(watched)) {
-      const { waiting, ...capacity } = this.#port.capacityFor(creditKey);
+      const { waiting, ...capacity } = this.#port.localDemand.capacityFor(creditKey);
       const { freeCapacity, totalCapacity, arriving, queueSpace } = capacity;
       let hasBacklog = false;
       const forwardable = this.#router.forwardableFor(creditKey, peer, this.#port.now(), (next) => {

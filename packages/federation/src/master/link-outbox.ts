@@ -34,7 +34,7 @@ export class LinkOutbox {
 
   constructor(link: BrokerLink, port: LinkPort, demand: NetworkDemand, connections: ConnectionPort) {
     this.#link = link.name;
-    this.#unstored = new UnstoredBuffer(port, link.bytesPerSecondMax);
+    this.#unstored = new UnstoredBuffer(port.outgoing, link.bytesPerSecondMax);
     this.#port = port;
     this.#demand = demand;
     this.#connections = connections;
@@ -86,12 +86,12 @@ export class LinkOutbox {
       else if (action.type === 'sendUnstored') this.#unstored.take(action.through, Infinity, this.#pass);
       else {
         // The receiver already has messages that were settled since.
-        const bound = this.#port.bound(this.#link);
+        const bound = this.#port.state.bound(this.#link);
         const copy = bound?.at(action.number);
         if (this.#port.checksInvariants && copy !== undefined)
           assert(compareSeries(bound!.id, action.series) === 0, 'a transfer carries the message of its own series');
         if (copy?.place === null && !this.#unstored.take(Infinity, copy.position, this.#pass)) return null;
-        const message = copy === undefined ? null : this.#port.toForwarded(copy);
+        const message = copy === undefined ? null : this.#port.outgoing.toForwarded(copy);
         if (message === undefined) return action.number;
         if (message === null && copy !== undefined) {
           this.#readAhead();
@@ -115,13 +115,13 @@ export class LinkOutbox {
   }
 
   #readAhead(): void {
-    const series = this.#port.bound(this.#link);
+    const series = this.#port.state.bound(this.#link);
     const copies: BoundCopy[] = [];
     for (let at = this.#head; at < this.#waiting.length && copies.length < recordsPerReadMax; at++) {
       const action = this.#waiting[at]!;
       const copy = action.type === 'sendBound' ? series?.at(action.number) : undefined;
       if (copy !== undefined) copies.push(copy);
     }
-    this.#port.read(copies);
+    this.#port.outgoing.read(copies);
   }
 }

@@ -28,12 +28,12 @@ export function isIncomingLink(name: string): boolean {
 /** Returns the name of the link that has brought a series, if the other broker opens it. */
 export function linkOfReceived(port: LinkPort, id: SeriesId, isKnown: (link: string) => boolean): string {
   const hosted = isHostedId(id.link) ? incomingLinkName(id) : idInHost(incomingLinkName(id), defaultHost);
-  return isKnown(hosted) || port.bound(hosted) !== null ? hosted : incomingLinkName(seriesWithoutHost(id));
+  return isKnown(hosted) || port.state.bound(hosted) !== null ? hosted : incomingLinkName(seriesWithoutHost(id));
 }
 
 /** The series that arrive over links that other brokers open. */
 function incomingSeries(port: LinkPort): readonly SeriesId[] {
-  return [...port.receivedSeries()]
+  return [...port.state.receivedSeries()]
     .filter(({ id, ended }) => !ended && !isIncomingLink(id.link) && !isOtherProduct(id.broker))
     .map(({ id }) => id);
 }
@@ -59,13 +59,15 @@ export function affectsFilters(port: LinkPort, link: string): boolean {
  * filter of a later link would drop what waits for it, and what its own filter stops would fill the forward queues.
  */
 export function isStillNeeded(port: LinkPort, route: LinkRoute): boolean {
-  if (canBeDetour(port, route) || (port.bound(route.name)?.size ?? 0) > 0 || port.isSeriesChanging(route.name))
+  if (canBeDetour(port, route) || (port.state.bound(route.name)?.size ?? 0) > 0 || port.isSeriesChanging(route.name))
     return true;
   const isBehind = (broker: string, host: string): boolean =>
     port.forwards.routes.allLinksTo(broker, host).includes(route.name);
   return (
     port.forwards.queues().some(({ broker, host }) => isBehind(broker, host)) ||
-    [...port.interests()].some(({ broker, destination, durable }) => durable && isBehind(broker, hostOf(destination)))
+    [...port.state.interests()].some(
+      ({ broker, destination, durable }) => durable && isBehind(broker, hostOf(destination)),
+    )
   );
 }
 
@@ -79,13 +81,14 @@ export function absentLinks(
   sinceMs: number,
 ): readonly LinkDetails[] {
   const names = new Set<string>();
-  for (const name of port.boundLinks()) if (isIncomingLink(name) || (port.bound(name)?.size ?? 0) > 0) names.add(name);
+  for (const name of port.state.boundLinks())
+    if (isIncomingLink(name) || (port.state.bound(name)?.size ?? 0) > 0) names.add(name);
   for (const { name, host } of port.forwards.routes.own) if (port.forwards.routes.hasFilters(host)) names.add(name);
   for (const id of incomingSeries(port)) names.add(linkOfReceived(port, id, isKnown));
   return [...names]
     .filter((name) => !isKnown(name))
     .map((name) => {
-      const [series, route] = [port.bound(name), port.forwards.routes.ofLink(name)];
+      const [series, route] = [port.state.bound(name), port.forwards.routes.ofLink(name)];
       const peer = series?.peer.broker ?? route?.exits[0]!.peer ?? name.slice(0, name.indexOf(separator));
       return {
         name,
@@ -152,16 +155,16 @@ export function peerStore(
 ): Pick<LinkStore<ForwardedMessage>, 'receiverOf' | 'latestIncarnation' | 'isTwin'> {
   const host = hostOfLink(link);
   const isRival = ({ name }: { name: string }): boolean =>
-    name !== link && (!port.separatesHosts || hostOfLink(name) === host);
+    name !== link && (!port.state.separatesHosts || hostOfLink(name) === host);
   return {
     receiverOf: ({ broker, incarnation }) =>
-      port.separatesHosts && host !== defaultHost
+      port.state.separatesHosts && host !== defaultHost
         ? { broker, incarnation, hostMark: hostMarkOf(host) }
         : { broker, incarnation },
     latestIncarnation: ({ broker, hostMark }: LinkedBroker) => {
-      const peer = port.bound(link)?.peer;
+      const peer = port.state.bound(link)?.peer;
       let latest = peer?.broker === broker && peer.hostMark === hostMark ? peer.incarnation : 0;
-      for (const { broker: owner, destination, since } of port.interests())
+      for (const { broker: owner, destination, since } of port.state.interests())
         if (owner === broker && hostOf(destination) === host) latest = Math.max(latest, since[0]);
       return latest;
     },

@@ -1,5 +1,5 @@
 import { Fifo } from '@lockstep/core';
-import type { ForwardedMessage, LinkPort, UnstoredMessage } from '@lockstep/core';
+import type { ForwardedMessage, OutgoingPort, UnstoredMessage } from '@lockstep/core';
 
 /** Memory for the waiting messages, together with the bytes that wait in the link's connection. */
 export const memoryBytesMax: number = 32 << 20;
@@ -15,7 +15,7 @@ export function sizeOf({ headerBlock, body }: ForwardedMessage): number {
  * messages and for announcements. No window limits them, so the buffer drops and counts those that exceed it.
  */
 export class UnstoredBuffer {
-  readonly #port: Pick<LinkPort, 'countDropped'>;
+  readonly #port: Pick<OutgoingPort, 'countDropped'>;
   readonly #bytesMax: number;
   readonly #messages = new Fifo<UnstoredMessage>();
   #bytes = 0;
@@ -24,7 +24,7 @@ export class UnstoredBuffer {
   #taken = 0;
 
   /** The messages may all leave at once, so no more wait than the link may send in a second. */
-  constructor(port: Pick<LinkPort, 'countDropped'>, bytesPerSecondMax: number) {
+  constructor(port: Pick<OutgoingPort, 'countDropped'>, bytesPerSecondMax: number) {
     this.#port = port;
     this.#bytesMax = bytesPerSecondMax;
   }

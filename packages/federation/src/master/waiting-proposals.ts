@@ -1,4 +1,4 @@
-import type { ForwardedMessage, LinkPort } from '@lockstep/core';
+import type { ForwardedMessage, OutgoingPort } from '@lockstep/core';
 
 import { memoryBytesMax, overheadBytes, sizeOf } from './unstored-buffer.ts';
 
@@ -7,11 +7,11 @@ type Proposal = () => boolean;
 
 /** Makes proposals in the order of the calls. They wait while the log accepts nothing. */
 export class WaitingProposals {
-  readonly #port: Pick<LinkPort, 'countDropped'>;
+  readonly #port: Pick<OutgoingPort, 'countDropped'>;
   readonly #waiting: { readonly proposal: Proposal; readonly unstored: ForwardedMessage | null }[] = [];
   #unstoredBytes = 0;
 
-  constructor(port: Pick<LinkPort, 'countDropped'>) {
+  constructor(port: Pick<OutgoingPort, 'countDropped'>) {
     this.#port = port;
   }
 

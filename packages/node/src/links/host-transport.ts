@@ -17,7 +17,7 @@ const foreignName = 'the link was about to announce a destination of another vir
 
 export interface HostTransportPorts {
   readonly clock: Clock;
-  /** See `LinkPort.separatesHosts`. */
+  /** See `LinkStatePort.separatesHosts`. */
   readonly separatesHosts: () => boolean;
 }
 

@@ -5,7 +5,7 @@ import type { LinkHello } from '@lockstep/federation';
 import { otherHost } from './host-transport.ts';
 
 export interface IncomingNamesPorts {
-  /** See `LinkPort.separatesHosts`. */
+  /** See `LinkStatePort.separatesHosts`. */
   readonly separatesHosts: () => boolean;
   /** Whether the link has a series, with or without messages. */
   readonly hasSeries: (link: string) => boolean;

@@ -62,7 +62,7 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
     hasSeries: (link) => broker.replica.state.links.bound.has(link),
     hostOfBound: (link) => {
       // A message that a repair has lost has no destination.
-      for (const { destination } of broker.master?.links?.bound(link)?.items() ?? [])
+      for (const { destination } of broker.master?.links?.state.bound(link)?.items() ?? [])
         if (destination !== '') return hostOf(destination);
       return null;
     },
@@ -93,13 +93,13 @@ function localStore(broker: Broker, link: string, host: string): LocalStore {
   const port = broker.master?.links;
   return {
     countDropped: ({ destination, to }, cause) =>
-      port?.countDropped({ destination: inHost(host, destination), to }, cause),
-    bound: () => broker.master?.links?.bound(link) ?? null,
+      port?.outgoing.countDropped({ destination: inHost(host, destination), to }, cause),
+    bound: () => broker.master?.links?.state.bound(link) ?? null,
     countFree: (queue) => {
-      const capacity = broker.master?.links?.capacityFor(inHost(host, queue));
+      const capacity = broker.master?.links?.localDemand.capacityFor(inHost(host, queue));
       return capacity === undefined ? 0 : capacity.queueSpace - capacity.arriving;
     },
     refusalOf: (destination, size) =>
-      broker.master?.links?.limits.refusalOfReceived({ destination: inHost(host, destination), size }) ?? null,
+      broker.master?.links?.incoming.findLimit({ destination: inHost(host, destination), size }) ?? null,
   };
 }

@@ -3,13 +3,13 @@ import { isTopicSource } from '../../model/declarations.ts';
 import { splitComposite } from '../../model/destinations/composite.ts';
 import { DestinationPattern, hasWildcard } from '../../model/destinations/destination-pattern.ts';
 import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
-import type { LocalDemand, LocalCapacity } from '../../links/link-port.ts';
+import type { LocalCapacity, LocalDemand, LocalDemandPort } from '../../links/link-port.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
 import type { MasterContext } from '../master-context.ts';
 import { PatternDemand } from './pattern-demand.ts';
 
 /** Summarizes the demand of all clients of this broker, for linked brokers. */
-export class LocalDemandTracker {
+export class LocalDemandTracker implements LocalDemandPort {
   readonly #context: MasterContext;
   readonly #incoming: IncomingLinkMessages;
   #changed = new Set<string>();
@@ -39,11 +39,15 @@ export class LocalDemandTracker {
   }
 
   close(): void {
+    this.#context.dispatcher.changedCapacity = null;
     this.#context.dispatcher.changedDestinations = null;
     this.#context.topicDispatcher.changedDestinations = null;
   }
 
-  /** Returns the destinations whose demand may have changed since the last call. */
+  get isComplete(): boolean {
+    return this.#context.attachments.awaited.length === 0;
+  }
+
   takeChanged(): readonly string[] {
     const topics = this.#context.state.links.changes?.topics;
     for (const name of topics ?? []) this.patterns.noteQueueChange(name);
@@ -56,7 +60,15 @@ export class LocalDemandTracker {
     return changed;
   }
 
-  /** Null: no client of this broker wants the destination. */
+  takeChangedCapacity(): Iterable<string> {
+    const { dispatcher } = this.#context;
+    const changed = dispatcher.changedCapacity;
+    if (changed?.size === 0) return [];
+    // The dispatcher notes nothing until the first call gives it a set.
+    dispatcher.changedCapacity = new Set();
+    return changed ?? [];
+  }
+
   demandFor(destination: string): LocalDemand | null {
     if (isNamedTopic(destination)) {
       const bound =
@@ -92,7 +104,14 @@ export class LocalDemandTracker {
     this.patterns.noteArrival(queue);
   }
 
-  capacityFor(destination: string): Omit<LocalCapacity, 'queueSpace'> {
+  capacityFor(destination: string): LocalCapacity {
+    const { limits, state } = this.#context;
+    const queueSpace = hasWildcard(destination) ? Infinity : limits.queues.countFree(destination);
+    const isPaused = state.queues.get(destination)?.paused === true;
+    return { ...this.#capacityOfConsumers(destination), queueSpace: isPaused ? 0 : queueSpace };
+  }
+
+  #capacityOfConsumers(destination: string): Omit<LocalCapacity, 'queueSpace'> {
     const arriving = this.#incoming.countFor(destination);
     if (!hasWildcard(destination)) {
       const found = this.#context.state.queues.get(destination);

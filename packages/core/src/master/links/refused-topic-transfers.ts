@@ -1,12 +1,11 @@
 import { forwardQueueName } from '@lockstep/kernel';
 
-import type { LinkCommand } from '../../links/link-command.ts';
+import type { ReceivedTransfer } from '../../links/link-port.ts';
 import { compareSeries, seriesLane } from '../../links/series-id.ts';
 import type { SeriesId } from '../../links/series-id.ts';
 import { RecentSet } from '../../model/recent-set.ts';
 import type { MasterContext } from '../master-context.ts';
 
-type Transfer = Extract<LinkCommand, { type: 'takeOver' }>;
 type Ports = Pick<MasterContext, 'limits' | 'state' | 'streams'>;
 
 /** A message that is forgotten causes another gap when it comes again. */
@@ -31,7 +30,7 @@ export class RefusedTopicTransfers {
   }
 
   /** The message is refused for its size. Its sender repeats it, but does not hold back the later ones. */
-  noteOvertaken({ message: { destination, origin, to } }: Transfer): void {
+  noteOvertaken({ message: { destination, origin, to } }: ReceivedTransfer): void {
     const { state, streams } = this.#ports;
     const mine = to.find(([broker]) => broker === state.links.self.broker);
     if (mine !== undefined && this.#overtaken.add(`${destination} ${origin} ${mine[1]}`))
@@ -39,7 +38,7 @@ export class RefusedTopicTransfers {
   }
 
   /** `route`: the queues that select the message. */
-  refuses(transfer: Transfer, route: string): boolean {
+  refuses(transfer: ReceivedTransfer, route: string): boolean {
     const { limits, state } = this.#ports;
     const { series, number, message } = transfer;
     const { destination, headerBlock, body, origin, to } = message;
@@ -67,7 +66,7 @@ export class RefusedTopicTransfers {
  * Whether the sender did not know of an earlier message's refusal yet. If it knew, that message is gone or has taken
  * another route, and is removed from `refused`.
  */
-function wouldOvertake(id: string, { number, settled }: Transfer, refused: Map<string, number>): boolean {
+function wouldOvertake(id: string, { number, settled }: ReceivedTransfer, refused: Map<string, number>): boolean {
   for (const [earlier, refusedAs] of refused) {
     if (earlier === id) return false;
     if (settled < refusedAs) return refusedAs < number;

@@ -140,7 +140,7 @@ export class ReplicatedLinkState {
     return this.queuesSince > 0;
   }
 
-  /** See `LinkPort.separatesHosts`. */
+  /** See `LinkStatePort.separatesHosts`. */
   get separatesHosts(): boolean {
     return this.#separatesHosts();
   }

@@ -1,0 +1,179 @@
+import { isNamedQueue } from '@lockstep/kernel';
+
+import type { DispatchPort, QueueOnLink, RemoteDemandSource } from '../../links/link-port.ts';
+import { DestinationPattern, hasWildcard } from '../../model/destinations/destination-pattern.ts';
+import { hasFeature } from '../../model/features.ts';
+import type { LinkChanges } from '../../state/links/replicated-link-state.ts';
+import type { MasterContext } from '../master-context.ts';
+import { LinkConsumers } from './link-consumers.ts';
+import type { ForwardedQueueMessage } from './link-consumers.ts';
+import type { LinkProposer } from './link-proposer.ts';
+import type { PatternDemand } from './pattern-demand.ts';
+
+/** Queues whose remote demand is looked up in one turn. */
+const demandUpdatesPerTurn = 500;
+
+type BindType = 'bind' | 'bindExclusive';
+
+/**
+ * Moves the messages of queues to links. The dispatcher sees the demand behind a link as one more consumer of the queue
+ * (`LinkConsumers`). A turn of the master has three steps:
+ *
+ * 1. `applyChanges` adds and removes such consumers.
+ * 2. The dispatcher gives them messages, each of which uses credit of the link.
+ * 3. `bindDispatched` proposes to bind these messages to their links. They leave their queues when that is committed.
+ */
+export class MasterDispatchPort implements DispatchPort {
+  readonly #context: MasterContext;
+  readonly #proposer: LinkProposer;
+  readonly #changes: LinkChanges;
+  readonly #localPatterns: PatternDemand;
+  /** Both are null before `connect` and after `close`. */
+  #remoteDemand: RemoteDemandSource | null = null;
+  #linkConsumers: LinkConsumers | null = null;
+  /** Queues whose remote demand may have changed. */
+  readonly #outdated = new Set<string>();
+  /** Searches through all queues for more outdated ones. Each step looks at one queue, so a search can span turns. */
+  readonly #searches: Iterator<void>[] = [];
+
+  constructor(context: MasterContext, proposer: LinkProposer, changes: LinkChanges, localPatterns: PatternDemand) {
+    this.#context = context;
+    this.#proposer = proposer;
+    this.#changes = changes;
+    this.#localPatterns = localPatterns;
+  }
+
+  connect(remoteDemand: RemoteDemandSource): void {
+    const { dispatcher, options, state } = this.#context;
+    const { queues, declarations } = state;
+    this.#remoteDemand = remoteDemand;
+    this.#linkConsumers = new LinkConsumers(remoteDemand, {
+      dispatcher,
+      queues,
+      filterOf: options.filterOf,
+      timers: dispatcher.timers,
+      isExclusive: (queue) => declarations.exclusive.size > 0 && declarations.isLockedFor('', queue),
+    });
+    dispatcher.changedQueues = this.#outdated;
+    this.#searches.push(this.#search(() => true));
+  }
+
+  close(): void {
+    this.#context.dispatcher.changedQueues = null;
+    this.#linkConsumers?.close();
+    this.#linkConsumers = null;
+    this.#remoteDemand = null;
+  }
+
+  /** Whether a link would take messages of the queue. */
+  isWanted(queue: string): boolean {
+    return this.#remoteDemand !== null && this.#remoteDemand.consumersFor(queue).length > 0;
+  }
+
+  handleDemandChange(destinations: Iterable<string>): void {
+    for (const destination of destinations) {
+      const pattern = hasWildcard(destination) ? DestinationPattern.parse(destination) : undefined;
+      if (pattern === undefined) this.#outdated.add(destination);
+      else this.#searches.push(this.#search((queue) => pattern.covers(queue)));
+    }
+  }
+
+  handleLinkUp(link: string): void {
+    this.#context.dispatcher.awaitedLinks.release(link, (queue, groups) =>
+      this.#linkConsumers?.restoreGroups(queue, link, groups),
+    );
+  }
+
+  handleNewCredit(resumed: readonly QueueOnLink[]): boolean {
+    // A master that has no answer from a majority does not dispatch, so `applyChanges` alone would not do this work.
+    const wasOutdated = this.#outdated.size > 0 || this.#searches.length > 0;
+    if (wasOutdated) this.#updateConsumers();
+    const hasResumed = this.#linkConsumers?.resume(resumed) === true;
+    return hasResumed || wasOutdated || this.#localPatterns.isSearching;
+  }
+
+  /** Applies the changes since the last dispatch to the links' consumers. */
+  applyChanges(): void {
+    if (this.#remoteDemand === null) return;
+    this.#updateConsumers();
+    // These entries have bound nothing, because the message or the series was gone.
+    for (const credit of this.#changes.missed.splice(0)) this.#remoteDemand.returnCredit(credit);
+    for (const { queue, position, count } of this.#changes.refused.splice(0))
+      this.#handleRefused(queue, position, count);
+  }
+
+  /** Binds the messages that were dispatched to links, with one command for each link and type. */
+  bindDispatched(): void {
+    const dispatched = this.#linkConsumers?.takeForwarded() ?? [];
+    if (dispatched.length === 0) return;
+    const marksExclusive = hasFeature(this.#context.options, 'exclusiveLinks');
+    const byLink = new Map<string, Record<BindType, ForwardedQueueMessage[]>>();
+    for (const message of dispatched) {
+      if (!byLink.has(message.link)) byLink.set(message.link, { bind: [], bindExclusive: [] });
+      const type = marksExclusive && message.consumer.attributes.exclusive ? 'bindExclusive' : 'bind';
+      byLink.get(message.link)![type].push(message);
+    }
+    for (const [link, { bind, bindExclusive }] of byLink) {
+      this.#bind('bind', link, bind);
+      this.#bind('bindExclusive', link, bindExclusive);
+    }
+  }
+
+  #bind(type: BindType, link: string, messages: readonly ForwardedQueueMessage[]): void {
+    const { dispatcher } = this.#context;
+    const settling: ForwardedQueueMessage[] = [];
+    for (const message of messages) {
+      const { consumer, queue, position } = message;
+      // If the link's consumer is gone by now, another consumer may hold the message.
+      const isSettling = !consumer.isGone && dispatcher.startSettlement(consumer, queue, position);
+      if (isSettling) settling.push(message);
+      else this.#remoteDemand?.returnCredit(message);
+    }
+    if (settling.length === 0) return;
+    const isProposed = this.#proposer.propose({ type, link, messages: settling });
+    if (isProposed) return;
+
+    // The log accepts nothing now. The link's consumers keep the messages, and a later turn tries again.
+    for (const { queue, position } of settling) dispatcher.cancelSettlement(queue, position);
+    this.#linkConsumers?.restoreForwarded(settling);
+  }
+
+  /** Advances the searches, and updates the links' consumers for some of the outdated queues. */
+  #updateConsumers(): void {
+    for (let steps = 0; steps < demandUpdatesPerTurn && this.#searches.length > 0; steps++) {
+      const { done } = this.#searches[0]!.next();
+      if (done === true) this.#searches.shift();
+    }
+    let updated = 0;
+    for (const queue of this.#outdated) {
+      if (updated === demandUpdatesPerTurn) break;
+      updated++;
+      this.#outdated.delete(queue);
+      if (isNamedQueue(queue)) this.#linkConsumers?.updateDemand(queue);
+    }
+  }
+
+  *#search(isOutdated: (queue: string) => boolean): Iterator<void> {
+    for (const queue of this.#context.state.queues.keys()) {
+      if (isOutdated(queue)) this.#outdated.add(queue);
+      yield;
+    }
+  }
+
+  /** Handles a message that no other broker could accept, like one that clients returned `count` times. */
+  #handleRefused(queue: string, position: number, count: number): void {
+    const { options, state, settlements } = this.#context;
+    const { maxDeliveries, deadLetterQueue } = options.policyOf(queue);
+    if (count < maxDeliveries) return;
+    const list = state.queues.get(queue)?.list;
+    if (list?.find(position) !== true) return;
+
+    const { isNonPersistent, lostConnections } = list.found;
+    if (deadLetterQueue !== null && !isNonPersistent) {
+      settlements.propose(queue, [position], { to: deadLetterQueue, reason: 'max-deliveries' });
+      return;
+    }
+    // Deliveries that ended with a lost connection are no reason to destroy a message.
+    if (count - lostConnections >= maxDeliveries) settlements.propose(queue, [position], 'dropped');
+  }
+}

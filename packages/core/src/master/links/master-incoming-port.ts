@@ -1,0 +1,205 @@
+import { isNamedQueue, isTemporaryQueue, isTopic } from '@lockstep/kernel';
+
+import { withoutOldExpiry } from '../../links/forwarded-message.ts';
+import type { ForwardedMessage } from '../../links/forwarded-message.ts';
+import type { IncomingPort, ReceivedTransfer } from '../../links/link-port.ts';
+import type { TransferRefusal } from '../../links/received-series.ts';
+import { enqueueCommand } from '../../model/commands/encoder.ts';
+import { receiveMessageCommand } from '../../model/commands/links.ts';
+import { copyMessage } from '../../model/copy-bytes.ts';
+import { encodeNotedRoute } from '../../model/destinations/topic-route.ts';
+import { hasFeature } from '../../model/features.ts';
+import type { Refusal } from '../../model/requests.ts';
+import { toTopicDelivery } from '../../protocol/to-topic-delivery.ts';
+import { originOf } from '../../state/queues/dead-letter-origins.ts';
+import type { MasterContext } from '../master-context.ts';
+import { retainUnstored } from '../streams/retain-unstored.ts';
+import type { LocalDemandTracker } from './local-demand-tracker.ts';
+import type { MasterOutgoingPort } from './master-outgoing-port.ts';
+import { RefusedTopicTransfers } from './refused-topic-transfers.ts';
+
+/**
+ * Takes the messages that arrive over links. A stored message becomes an entry of the log, even if it is refused: the
+ * entry then uses up its number, and the sender keeps the message.
+ *
+ * Topic messages reach subscribers in two ways, and must keep their order across both. Suppose that a link brings the
+ * stored message S1, the non-stored message N, and the stored message S2:
+ *
+ * - S1 is proposed at position 40. Each node delivers it when it applies that entry.
+ * - N goes to the nodes at once, and would overtake S1. So it names position 40 (`#lastStoredPosition`) as the entry
+ *   that must come before it.
+ * - S2 could overtake N at a node that has not confirmed N (`#lastUnstoredNumber`). So the master first writes the
+ *   unconfirmed messages to the log, and proposes S2 after them.
+ */
+export class MasterIncomingPort implements IncomingPort {
+  readonly #context: MasterContext;
+  readonly #localDemand: LocalDemandTracker;
+  readonly #outgoing: MasterOutgoingPort;
+  readonly #now: () => number;
+  readonly #refusedTopics: RefusedTopicTransfers;
+  /** The log position of the last received topic message that is stored. */
+  #lastStoredPosition = 0;
+  /** The number in the `TopicDistribution` of the last received topic message that is not stored. */
+  #lastUnstoredNumber = 0;
+  /** The log position of the last new interest. */
+  #lastInterestPosition = 0;
+
+  constructor(
+    context: MasterContext,
+    localDemand: LocalDemandTracker,
+    outgoing: MasterOutgoingPort,
+    now: () => number,
+  ) {
+    this.#context = context;
+    this.#localDemand = localDemand;
+    this.#outgoing = outgoing;
+    this.#now = now;
+    this.#refusedTopics = new RefusedTopicTransfers(context);
+  }
+
+  /** Later messages wait for the interest at that position, because the reply of a client here may depend on it. */
+  noteInterest(position: number): void {
+    this.#lastInterestPosition = position;
+  }
+
+  findLimit(message: { destination: string; size: number }): Refusal | null {
+    return this.#context.limits.refusalOfReceived(message);
+  }
+
+  refusalOf({ destination, headerBlock, body, to }: ForwardedMessage): TransferRefusal | null {
+    const { limits, state } = this.#context;
+    const limit = limits.refusalOfReceived({ destination, size: headerBlock.length + body.length });
+    if (limit?.code === 'too-large') return 'message';
+    if (this.#isAbandoned(destination)) return 'gone';
+    if (limit === null) return null;
+    if (!isTopic(destination)) return 'destination';
+    // In these two cases, `receiveMessage` decides, because it knows which queues select the message.
+    if (limit.code === 'queue-full') return null;
+    const isForThisBroker = to.some(([broker]) => broker === state.links.self.broker);
+    return isForThisBroker ? null : 'destination';
+  }
+
+  receiveMessage(received: ReceivedTransfer): boolean {
+    const { options, copier } = this.#context;
+    const message = this.#withOrigin(withoutOldExpiry(received.message, options.policyOf));
+    let transfer = message === received.message ? received : { ...received, message };
+    const { destination, home } = message;
+
+    // The route is the destination as the entry names it. For a topic, it lists the queues that select the message.
+    let route = home?.topic ? encodeNotedRoute(destination, home.topic) : destination;
+    if (isTopic(destination) && transfer.refusal === null) {
+      const topicRoute = this.#routeTopic(message);
+      if (topicRoute === null) return false;
+      route = topicRoute;
+      if (this.#refusedTopics.refuses(transfer, route)) transfer = { ...transfer, refusal: 'destination' };
+    }
+
+    // See `RecordCopier.holdsBackMessages`.
+    if (copier.holdsBackMessages) return false;
+    return this.#propose(transfer, route);
+  }
+
+  /** Returns the route of a topic's message; null: the message must wait. */
+  #routeTopic(message: ForwardedMessage): string | null {
+    const { router, distribution } = this.#context;
+    const { destination, timestampMs } = message;
+    if (router.isRouteUncertain(destination)) return null;
+    const couldOvertake = this.#lastUnstoredNumber > distribution.completed;
+    if (couldOvertake) {
+      const areEarlierLogged = distribution.logIncomplete();
+      if (!areEarlierLogged) return null;
+    }
+    const delivery = toTopicDelivery(0, 0, { stored: 0, destination, timestampMs, message });
+    const brokers = message.to.map(([broker]) => broker);
+    return router.routeReceived(destination, delivery, brokers);
+  }
+
+  /** Proposes the entry that stores or refuses the message. False: the log accepts nothing now. */
+  #propose(transfer: ReceivedTransfer, route: string): boolean {
+    const { options, limits, proposer, router } = this.#context;
+    const { destination, headerBlock, body } = transfer.message;
+    let { refusal } = transfer;
+    let command = receiveMessageCommand(transfer, route, this.#now(), hasFeature(options, 'linkHistory'));
+    // A message within its own limit can still be too large, because the command adds its path and its route.
+    if (command.length > options.commandBytesMax) {
+      refusal = 'message';
+      command = receiveMessageCommand({ ...transfer, refusal }, route, this.#now(), false);
+    }
+
+    if (refusal === null) limits.reserve({ destination: route, size: headerBlock.length + body.length });
+    const position = proposer.propose([command]);
+    if (position === null) return false;
+
+    if (refusal === 'message') this.#refusedTopics.noteOvertaken(transfer);
+    if (refusal !== null) return true;
+    if (isTopic(destination)) {
+      this.#lastStoredPosition = position;
+      router.reportMissed();
+    } else {
+      this.#localDemand.noteArrival(destination, position);
+    }
+    return true;
+  }
+
+  deliverUnstored({ destination, timestampMs, ...message }: ForwardedMessage): void {
+    const { advisories, topicDispatcher, distribution, streams } = this.#context;
+    const received = { ...advisories.nextId(), stored: 0, destination, timestampMs, message: copyMessage(message) };
+    const publication = { type: 'publish', ...received } as const;
+    if (distribution.isConfirmed) {
+      const after = Math.max(this.#lastStoredPosition, this.#lastInterestPosition);
+      distribution.add(publication, after);
+    } else {
+      // A node of an earlier version drops a message that an advisory has overtaken.
+      topicDispatcher.publish(publication, false);
+    }
+    this.#lastUnstoredNumber = distribution.last;
+
+    const isRetained = retainUnstored(this.#context, destination, timestampMs, message);
+    streams.noteMissed(destination, isRetained);
+  }
+
+  relayUnstored(message: ForwardedMessage): void {
+    const { state } = this.#context;
+    const { destination, path } = message;
+    const to = message.to.filter(([broker]) => !state.links.isExcluded(destination, broker, path));
+    if (to.length === 0) return;
+    const after = this.#lastStoredPosition;
+    this.#outgoing.sendUnstored({
+      message: { ...message, ...copyMessage(message), to },
+      after,
+      // The earlier stored messages are in the forward queues only when their entries are applied.
+      state: () => (after > state.applied ? 'pending' : 'ready'),
+    });
+  }
+
+  enqueueUnnumbered(message: ForwardedMessage): boolean {
+    const { limits, proposer } = this.#context;
+    const { destination, timestampMs, headerBlock, body } = message;
+    const received = { destination, size: headerBlock.length + body.length };
+    const limit = limits.refusalOfReceived(received);
+    // The sender has no copy to which a refusal could return the message. Its credit limits what a full queue gets.
+    const isDropped = limit !== null && limit.code !== 'queue-full' && limit.code !== 'host-full';
+    if (isDropped) return true;
+    limits.reserve(received);
+    const position = proposer.propose([enqueueCommand(destination, timestampMs, message)]);
+    if (position === null) return false;
+    this.#localDemand.noteArrival(destination, position);
+    return true;
+  }
+
+  /** Makes a dead letter's home its original destination, or drops the home if this broker can't keep it. */
+  #withOrigin(message: ForwardedMessage): ForwardedMessage {
+    const { destination, deadLetter, home } = message;
+    if (!home) return message;
+    const isKept = isNamedQueue(destination) && hasFeature(this.#context.options, 'deadLetterHomes');
+    const originalDestination = isKept ? originOf(this.#context.state, home) : null;
+    if (!deadLetter || originalDestination === null) return { ...message, home: null };
+    return { ...message, deadLetter: { reason: deadLetter.reason, originalDestination } };
+  }
+
+  /** The queue is a temporary one of this broker, and its owner is gone. */
+  #isAbandoned(queue: string): boolean {
+    const { links, temporaryQueues } = this.#context.state;
+    return isTemporaryQueue(queue) && !links.hasRemoteDemand(queue) && !temporaryQueues.accepts(queue);
+  }
+}

@@ -1,0 +1,106 @@
+import type { LogPosition } from '@lockstep/kernel';
+
+import { isRenumbered, withExpiry } from '../../links/forwarded-message.ts';
+import type { ForwardedMessage } from '../../links/forwarded-message.ts';
+import type { OutgoingPort, UnstoredMessage } from '../../links/link-port.ts';
+import { readArrivedRedelivered, readMessage, readMessageOrigin, readOriginInQueue } from '../../model/read-message.ts';
+import type { LinkDropCause } from '../../model/topic-drops.ts';
+import type { PublishedMessage } from '../../protocol/messages.ts';
+import type { BoundCopy } from '../../state/links/replicated-link-state.ts';
+import { deliveriesIn, returnedFlag } from '../../state/messages/message-chunk.ts';
+import { findHome } from '../../state/queues/dead-letter-origins.ts';
+import type { MasterContext } from '../master-context.ts';
+import { MasterRecordReader } from '../messages/master-record-reader.ts';
+
+/** Longer paths are cut to their last brokers. */
+const pathBrokersMax = 32;
+
+/** Gives the links the messages that they send: stored ones from the log, and the others as they are published. */
+export class MasterOutgoingPort implements OutgoingPort {
+  /** Takes each non-stored message for other brokers. `LinkPort.connect` replaces it: until then, no link is up. */
+  sendUnstored = ({ message }: UnstoredMessage): void => this.countDropped(message, 'link-down');
+  readonly #context: MasterContext;
+  readonly #records: MasterRecordReader;
+
+  constructor(context: MasterContext) {
+    this.#context = context;
+    this.#records = new MasterRecordReader(context.options.records);
+  }
+
+  /**
+   * The record has the message as it arrived. The copy adds what has happened since: `place` for a message from an
+   * ordinary queue, or `forward` for one from forward queues. The other of the two is null.
+   */
+  toForwarded(copy: BoundCopy): ForwardedMessage | null | undefined {
+    const { state } = this.#context;
+    const { destination, position, forward, place } = copy;
+    const record = this.#records.take(position);
+    if (record === null || record === undefined) return record;
+    const storedDeadLetter = place?.traits?.deadLetter ?? null;
+    const message = readMessage(record, { position, destination, deadLetter: storedDeadLetter });
+
+    const arrival = place === null ? readMessageOrigin(message) : readOriginInQueue(message);
+    const path = [...arrival.path, state.links.self.broker].slice(-pathBrokersMax);
+    const to = forward?.to ?? [];
+
+    // The record of a present or former dead letter has an expiry time that does not apply any more.
+    const attributes =
+      place === null ? message.attributes : withExpiry(message.attributes, place.traits?.expiresAtMs ?? 0);
+
+    const counts = place?.counts ?? 0;
+    const wasReturned = (counts & returnedFlag) !== 0;
+    // A subscriber may have had it already: see `ReplicatedLinkState.doubtfulThrough`.
+    const isDoubtful = forward !== null && (position <= state.links.doubtfulThrough || readArrivedRedelivered(message));
+
+    return {
+      destination,
+      timestampMs: message.timestampMs,
+      envelope: message.envelope,
+      headerBlock: message.headerBlock,
+      body: message.body,
+      attributes,
+      path,
+      origin: forward?.origin ?? '',
+      to,
+      deliveries: deliveriesIn(counts),
+      redelivered: wasReturned || isDoubtful || isRenumbered(to),
+      deadLetter: message.deadLetter,
+      home: storedDeadLetter === null ? null : findHome(state, storedDeadLetter.originalDestination, message),
+    };
+  }
+
+  read(copies: readonly BoundCopy[]): void {
+    this.#records.request(copies.map(({ position }) => position));
+  }
+
+  recordsRead(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
+    this.#records.read(positions, records);
+  }
+
+  /**
+   * Sends the last message of the `TopicDistribution`, which is not stored, to other brokers. It leaves once the caller
+   * has marked the result as complete. Null: no other broker wants it.
+   */
+  sendPublished({ destination, timestampMs, message }: PublishedMessage): { isComplete: boolean } | null {
+    const { state, proposer, distribution } = this.#context;
+    const { links } = state;
+    // Only stored messages have numbers.
+    const to = links.brokersFor(destination).map((broker) => [broker, 0] as const);
+    if (to.length === 0) return null;
+    const number = distribution.last;
+    const result = { isComplete: false };
+    this.sendUnstored({
+      message: { destination, timestampMs, ...message, path: [links.self.broker], origin: links.origin, to },
+      after: proposer.position,
+      state: () => {
+        if (result.isComplete) return 'ready';
+        return number > distribution.completed ? 'pending' : 'void';
+      },
+    });
+    return result;
+  }
+
+  countDropped({ destination, to }: Pick<ForwardedMessage, 'destination' | 'to'>, cause: LinkDropCause): void {
+    for (const [broker] of to) this.#context.options.onTopicDrop(destination, cause, broker);
+  }
+}

@@ -1,0 +1,49 @@
+import { isTopic } from '@lockstep/kernel';
+
+import type { BoundSeries } from '../../links/bound-series.ts';
+import type { LinkStatePort } from '../../links/link-port.ts';
+import type { SeriesProgress } from '../../links/received-series.ts';
+import type { RemoteInterest } from '../../links/remote-interests.ts';
+import type { BoundCopy } from '../../state/links/replicated-link-state.ts';
+import type { ReplicatedState } from '../../state/replicated-state.ts';
+
+/** Lets the links read their part of the replicated state. They change it only by proposals. */
+export class MasterStatePort implements LinkStatePort {
+  readonly #state: ReplicatedState;
+
+  constructor(state: ReplicatedState) {
+    this.#state = state;
+  }
+
+  get separatesHosts(): boolean {
+    return this.#state.links.separatesHosts;
+  }
+
+  bound(link: string): BoundSeries<BoundCopy> | null {
+    return this.#state.links.bound.get(link)?.series ?? null;
+  }
+
+  reroutedUpTo(link: string): number {
+    return this.#state.links.bound.get(link)?.reroutedUpTo ?? 0;
+  }
+
+  boundLinks(): Iterable<string> {
+    return this.#state.links.bound.keys();
+  }
+
+  received(lane: string): SeriesProgress | undefined {
+    return this.#state.links.received.get(lane)?.progress;
+  }
+
+  receivedSeries(): Iterable<SeriesProgress> {
+    return [...this.#state.links.received.values()].map(({ progress }) => progress);
+  }
+
+  interests(): Iterable<RemoteInterest> {
+    return this.#state.links.interests.all();
+  }
+
+  endedTopics(): Iterable<string> {
+    return [...this.#state.links.endedTopics].filter(isTopic);
+  }
+}

@@ -1,0 +1,140 @@
+import type { ForwardedMessage } from '@lockstep/core';
+import { allQueues, defaultHost, inHost, temporaryDestinationDemand } from '@lockstep/kernel';
+
+import { completesDemand, isPresence } from '../demand/demand-route.ts';
+import type { DemandAnnouncement } from '../demand/demand-route.ts';
+import { isTopicDemand } from '../demand/network-demand.ts';
+import type { LinkMessage } from '../link/messages.ts';
+import { noteRoutes } from '../routing/route-notes.ts';
+import type { BrokerLink } from './broker-links.ts';
+import type { LinkContext } from './link-context.ts';
+
+/** Each broker always wants the replies to its temporary destinations. */
+const temporaryDemand = { credit: null, durable: false, selectors: null };
+
+/**
+ * Carries demand and credit between this broker and `NetworkDemand`, which the links announce from and to:
+ *
+ *   local clients    ->  `updateLocalDemand`  ->  `NetworkDemand`  ->  announcements to neighbours
+ *   announcements    ->  `NetworkDemand`  ->  `applyRemoteDemand`  ->  topics: interests in the log
+ *                                                                      queues: the dispatcher
+ */
+export class DemandExchange {
+  /** The dispatcher may have messages for links, so another turn is due. Each turn begins by clearing it. */
+  isFlushDue = false;
+  readonly #context: LinkContext;
+
+  constructor(context: LinkContext) {
+    this.#context = context;
+  }
+
+  /** Sets all local demand, before the first link announces any. */
+  start(): void {
+    const { port, demand } = this.#context;
+    this.updateLocalDemand();
+    demand.setDemand(temporaryDestinationDemand, temporaryDemand);
+    // A broker that was away may not have heard of these ends from the previous master.
+    for (const topic of port.state.endedTopics()) {
+      if (port.localDemand.demandFor(topic) === null) demand.endDemand(topic);
+    }
+  }
+
+  handleLinkAdded(link: BrokerLink): void {
+    const { port, demand } = this.#context;
+    const { host } = link.filter;
+    if (host !== defaultHost) demand.setDemand(inHost(host, temporaryDestinationDemand), temporaryDemand);
+    demand.setLinks(host, port.forwards.exitsIn(host));
+    this.updateStaticQueues(link);
+  }
+
+  /** A link's static queues have no announced demand, so the dispatcher learns here that the link has come or gone. */
+  updateStaticQueues({ statics, filter }: BrokerLink): void {
+    if (statics.length === 0) return;
+    const { host } = filter;
+    const destinations = statics.map((name) => {
+      // A bare `>` has no kind that could carry the mark of a virtual host.
+      const markable = name === '>' && host !== defaultHost ? allQueues : name;
+      return inHost(host, markable);
+    });
+    this.#context.port.dispatch.handleDemandChange(destinations);
+    this.isFlushDue = true;
+  }
+
+  /** Names this broker's links in its general routes, so that other brokers know the ways around a filter. */
+  announceLinks(): void {
+    const { port, demand, linkOptions } = this.#context;
+    const hosts = new Set([...linkOptions.values()].map(({ filter }) => filter.host));
+    for (const host of hosts) demand.setLinks(host, port.forwards.exitsIn(host));
+  }
+
+  /** Call it after the link itself has handled the message. */
+  handleReceived(link: string, message: LinkMessage<ForwardedMessage>): void {
+    const { port, creditWatch } = this.#context;
+    if (message.type === 'handOver' || message.type === 'pass') {
+      if (message.creditKey !== null) creditWatch.markReceived(link, message.creditKey);
+    } else if (message.type === 'demand') {
+      this.#handleAnnouncement(link, message.announcement);
+    } else if (message.type === 'hello') {
+      // The neighbour may have given this broker's exclusive consumers their former rank.
+      const claimed = message.formerClaims?.queues.map(([queue]) => queue) ?? [];
+      port.dispatch.handleDemandChange(claimed);
+    }
+  }
+
+  #handleAnnouncement(link: string, announcement: DemandAnnouncement): void {
+    const { port, demand, links } = this.#context;
+    const hasGeneralRoutes = noteRoutes(port.forwards, demand, links.get(link)!, announcement);
+    if (hasGeneralRoutes) this.announceLinks();
+    // This can't wait for the end of the turn. The interests enter the log after the routes, and before the link's next
+    // message. The next announcement may also remove the ended routes of this one, and is measured against its interests.
+    this.applyRemoteDemand();
+    if (completesDemand(announcement)) port.dispatch.handleLinkUp(link);
+  }
+
+  /** Takes over the changes in the demand of this broker's clients. */
+  updateLocalDemand(): void {
+    const { port, demand, creditWatch } = this.#context;
+    for (const destination of port.localDemand.takeChanged()) {
+      const before = demand.localDemand(destination);
+      const local = port.localDemand.demandFor(destination);
+      const want = demand.withClaim(local, destination, port.now());
+      demand.setDemand(destination, want);
+      creditWatch.markChanged(destination, null);
+      // The queue's exclusive consumer may have moved between a local client and a link.
+      if (want?.exclusive !== before?.exclusive) port.dispatch.handleDemandChange([destination]);
+    }
+  }
+
+  /** Applies the changes in the demand of other brokers, and ends the interests whose time is up. */
+  applyRemoteDemand(): void {
+    const { port, demand, interests, proposals, creditWatch } = this.#context;
+    const demanded = demand.takeChanges();
+    if (port.checksInvariants) for (const change of demanded) demand.checkRoute(change);
+
+    const changes = interests.applyChanges(port.now(), demanded);
+    if (changes.length > 0) proposals.add(() => port.propose({ type: 'interests', changes }));
+
+    const queues = new Set<string>();
+    for (const { destination } of demanded) {
+      if (!isPresence(destination) && !isTopicDemand(destination)) queues.add(destination);
+    }
+    if (queues.size === 0) return;
+    for (const queue of queues) creditWatch.markChanged(queue, null);
+    port.dispatch.handleDemandChange(queues);
+    this.isFlushDue = true;
+  }
+
+  /** Lets the dispatcher use the credit that links have received, and the other links pass it on. */
+  useNewCredit(): void {
+    const { port, links, remoteDemand, creditWatch } = this.#context;
+    for (const [name, link] of links) {
+      for (const creditKey of link.takeResumed()) {
+        remoteDemand.resume(creditKey, name);
+        creditWatch.markChanged(creditKey, name);
+      }
+    }
+    const resumed = remoteDemand.takeResumed();
+    const dispatcherHasWork = port.dispatch.handleNewCredit(resumed);
+    if (dispatcherHasWork || resumed.length > 0 || creditWatch.isBehind) this.isFlushDue = true;
+  }
+}

@@ -1,0 +1,75 @@
+import type { ForwardedMessage, LinkedBroker, LinkPort } from '@lockstep/core';
+
+import { NetworkDemand } from '../demand/network-demand.ts';
+import type { Link } from '../link/link.ts';
+import { InterestSynchronizer } from '../routing/interest-synchronizer.ts';
+import { MessageRouter } from '../routing/message-router.ts';
+import { isCutOff } from '../routing/route-notes.ts';
+import type { BrokerLink, MasterLinksOptions } from './broker-links.ts';
+import { CreditWatch } from './credit-watch.ts';
+import type { LinkOutbox } from './link-outbox.ts';
+import { RemoteDemandPort } from './remote-demand-port.ts';
+import { WaitingProposals } from './waiting-proposals.ts';
+
+/** What the parts of `MasterLinks` share. It is in the master's memory only, and the next master builds it anew. */
+export interface LinkContext {
+  readonly port: LinkPort;
+  readonly self: LinkedBroker;
+  readonly options: MasterLinksOptions;
+
+  /** The links that were added, by name, whether they are up or not. Only `LinkRunner` changes these three maps. */
+  readonly links: Map<string, Link<ForwardedMessage>>;
+  readonly linkOptions: Map<string, BrokerLink>;
+  readonly outboxes: Map<string, LinkOutbox>;
+
+  /** Which broker wants which destination, and the best route to it. */
+  readonly demand: NetworkDemand;
+  /** Turns the demand for topics into interests in the log, which outlast the routes. */
+  readonly interests: InterestSynchronizer;
+  /** Chooses the link for a message. */
+  readonly router: MessageRouter;
+  /** Answers the dispatcher's questions about demand and credit. */
+  readonly remoteDemand: RemoteDemandPort;
+  /** Knows for which queues a link may have to grant credit. */
+  readonly creditWatch: CreditWatch;
+  /** Keeps what the links propose in order while the log accepts nothing. */
+  readonly proposals: WaitingProposals;
+  /**
+   * The series whose end `LinkReleases` has proposed, which may not be applied yet. A link must not continue one: what
+   * it bound after that entry would be stuck.
+   */
+  readonly releasedSeries: WeakSet<object>;
+}
+
+export function createLinkContext(port: LinkPort, self: LinkedBroker, options: MasterLinksOptions): LinkContext {
+  const { networkTtl, replayDelay, holdMs } = options;
+  const links = new Map<string, Link<ForwardedMessage>>();
+  const linkOptions = new Map<string, BrokerLink>();
+  const demand = new NetworkDemand({ ...self, mastership: port.startPosition, networkTtl });
+  const router = new MessageRouter(demand, links, replayDelay, port.forwards.routes);
+  const remoteDemand = new RemoteDemandPort({
+    demand,
+    router,
+    links,
+    prefersLocal: (link) => linkOptions.get(link)!.preferLocal,
+    now: () => port.now(),
+  });
+  const interests = new InterestSynchronizer(demand, port.state.interests(), holdMs, port.now(), (interest) =>
+    isCutOff(port.forwards, demand, interest),
+  );
+  return {
+    port,
+    self,
+    options,
+    links,
+    linkOptions,
+    outboxes: new Map(),
+    demand,
+    interests,
+    router,
+    remoteDemand,
+    creditWatch: new CreditWatch(port, demand, router, remoteDemand),
+    proposals: new WaitingProposals(port.outgoing),
+    releasedSeries: new WeakSet(),
+  };
+}
