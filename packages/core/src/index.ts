@@ -152,6 +152,7 @@ export type {
   UnstoredMessage,
   WaitingForward,
   LinkPort,
+  OutgoingPort,
   OfferedMessage,
   LocalDemand,
   ChosenLinkCredit,
