@@ -20,6 +20,7 @@
  * @property {SyntaxNode} [consequent]
  * @property {SyntaxNode} [alternate]
  * @property {SyntaxNode} [expression]
+ * @property {SyntaxNode | null} [source]
  *
  * @typedef {{ report(problem: { node: SyntaxNode, message: string }): void }} RuleContext
  */
@@ -106,7 +107,84 @@ const noEmptyPatterns = {
   },
 };
 
-const rules = { 'no-destination-literals': noDestinationLiterals, 'no-empty-patterns': noEmptyPatterns };
+/**
+ * Returns a rule that reports imports and re-exports of certain modules.
+ * @param {(name: string) => boolean} isForbidden
+ * @param {string} message
+ */
+function forbidImports(isForbidden, message) {
+  return {
+    /** @param {RuleContext} context */
+    create(context) {
+      /** @param {SyntaxNode} node */
+      const check = (node) => {
+        const name = node.source?.value;
+        if (typeof name === 'string' && isForbidden(name)) context.report({ node, message });
+      };
+      return {
+        ImportDeclaration: check,
+        ImportExpression: check,
+        ExportNamedDeclaration: check,
+        ExportAllDeclaration: check,
+      };
+    },
+  };
+}
+
+/** The entry points that packages have besides their index. */
+const shippedEntries = [
+  'admin/server',
+  'admin/types',
+  'client/connection',
+  'client/sockets',
+  'config/yaml',
+  'platform/program',
+  'raft-log/offline',
+  'stomp-server/codec',
+].map((entry) => `@lockstep/${entry}`);
+
+/** The same, for tests and scripts alone. */
+const testEntries = [
+  'admin/testing',
+  'cli/offline',
+  'core/trials',
+  'platform/testing',
+  'raft-log/trials',
+  'test/chaos',
+  'test/compatibility',
+  'test/federation',
+  'test/fuzz',
+  'test/harness',
+  'test/laws',
+  'test/simulation',
+].map((entry) => `@lockstep/${entry}`);
+
+const testPackages = ['@lockstep/test', '@lockstep/testkit', 'tap'];
+
+const packages =
+  'kernel|testkit|core|client|stomp-server|raft-log|federation|node|platform|security|config|admin|server|convert|cli|broker|console';
+const pathIntoPackage = new RegExp(String.raw`^(\.\./)+([a-z-]+/)*(${packages})/(src|test|build)/`);
+
+const rules = {
+  'no-destination-literals': noDestinationLiterals,
+  'no-empty-patterns': noEmptyPatterns,
+  'no-deep-imports': forbidImports(
+    (name) => /^@lockstep\/[^/]+\//.test(name) && !shippedEntries.includes(name) && !testEntries.includes(name),
+    'Packages meet at their index, or at a subpath that their package.json exports and scripts/lint/plugin.js lists.',
+  ),
+  'no-package-files': forbidImports(
+    (name) => pathIntoPackage.test(name),
+    'Import the package by its name, not its files.',
+  ),
+  'no-test-imports': forbidImports(
+    (name) => testPackages.includes(name) || testEntries.includes(name),
+    'Shipped code must not import test packages.',
+  ),
+  'no-fast-check': forbidImports(
+    (name) => name === 'fast-check',
+    'Import { fc } from @lockstep/testkit, which gives every property the seed of the run.',
+  ),
+};
 
 // oxlint-disable-next-line import/no-default-export -- oxlint loads a plugin's default export
 export default { meta: { name: 'lockstep' }, rules };

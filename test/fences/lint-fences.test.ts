@@ -14,7 +14,7 @@ const root = join(import.meta.dirname, '../../..');
 interface Case {
   readonly file: string;
   readonly code: string;
-  /** The only rule that reports the file; null if the code is allowed. */
+  /** The rules that report the file, sorted and with commas between them; null if the code is allowed. */
   readonly rule: string | null;
 }
 
@@ -22,6 +22,10 @@ const globals = 'eslint(no-restricted-globals)';
 const properties = 'eslint(no-restricted-properties)';
 const modules = 'import(no-nodejs-modules)';
 const imports = 'eslint(no-restricted-imports)';
+const deepImports = 'lockstep(no-deep-imports)';
+const packageFiles = 'lockstep(no-package-files)';
+const testImports = 'lockstep(no-test-imports)';
+const fastCheck = 'lockstep(no-fast-check)';
 
 /** Code that depends on the clock, chance, the network or the system, with the rule that forbids it. */
 const outside: readonly (readonly [string, string, string])[] = [
@@ -112,54 +116,79 @@ function listOutsideCases(): readonly Case[] {
 
 const graphCases: readonly Case[] = [
   { file: 'packages/core/src/index-of.ts', code: named('@lockstep/kernel'), rule: null },
-  { file: 'packages/core/src/deep.ts', code: named('@lockstep/kernel/build/src/ids.js'), rule: imports },
-  { file: 'packages/core/src/deep-type.ts', code: "export type { x } from '@lockstep/kernel/clock';", rule: imports },
-  { file: 'packages/core/src/relative.ts', code: named('../../kernel/src/ids.ts'), rule: imports },
-  { file: 'packages/server/src/instance/relative.ts', code: named('../../../core/src/ids.ts'), rule: imports },
-  { file: 'packages/platform/src/relative.ts', code: named('../../core/src/ids.ts'), rule: imports },
+  { file: 'packages/core/src/deep.ts', code: named('@lockstep/kernel/build/src/ids.js'), rule: deepImports },
+  {
+    file: 'packages/core/src/deep-type.ts',
+    code: "export type { x } from '@lockstep/kernel/clock';",
+    rule: deepImports,
+  },
+  { file: 'packages/core/src/relative.ts', code: named('../../kernel/src/ids.ts'), rule: packageFiles },
+  { file: 'packages/server/src/instance/relative.ts', code: named('../../../core/src/ids.ts'), rule: packageFiles },
+  { file: 'packages/platform/src/relative.ts', code: named('../../core/src/ids.ts'), rule: packageFiles },
   { file: 'packages/core/src/own.ts', code: named('../queue/ids.ts'), rule: null },
-  { file: 'packages/core/src/testkit.ts', code: named('@lockstep/testkit'), rule: imports },
-  { file: 'packages/federation/src/testkit.ts', code: named('@lockstep/testkit'), rule: imports },
-  { file: 'packages/cli/src/testkit.ts', code: named('@lockstep/testkit'), rule: imports },
-  { file: 'packages/core/src/tap.ts', code: named('tap'), rule: imports },
-  { file: 'packages/core/src/fast-check.ts', code: named('fast-check'), rule: imports },
-  { file: 'packages/core/test/fast-check.ts', code: named('fast-check'), rule: imports },
-  { file: 'packages/cli/test/fast-check.ts', code: named('fast-check'), rule: imports },
-  { file: 'test/fuzz/fast-check.ts', code: named('fast-check'), rule: imports },
+  { file: 'packages/core/src/testkit.ts', code: named('@lockstep/testkit'), rule: testImports },
+  { file: 'packages/federation/src/testkit.ts', code: named('@lockstep/testkit'), rule: testImports },
+  { file: 'packages/cli/src/testkit.ts', code: named('@lockstep/testkit'), rule: testImports },
+  { file: 'packages/core/src/tap.ts', code: named('tap'), rule: testImports },
+  { file: 'packages/core/src/fast-check.ts', code: named('fast-check'), rule: fastCheck },
+  { file: 'packages/core/test/fast-check.ts', code: named('fast-check'), rule: fastCheck },
+  { file: 'packages/cli/test/fast-check.ts', code: named('fast-check'), rule: fastCheck },
+  { file: 'test/fuzz/fast-check.ts', code: named('fast-check'), rule: fastCheck },
   { file: 'packages/testkit/src/properties.ts', code: named('fast-check'), rule: null },
   { file: 'packages/core/test/testkit.ts', code: named('@lockstep/testkit'), rule: null },
   { file: 'packages/core/test/own.ts', code: named('../src/ids.ts'), rule: null },
   { file: 'packages/core/test/deep/own.ts', code: named('../../src/ids.ts'), rule: null },
-  { file: 'packages/core/test/relative.ts', code: named('../../kernel/src/ids.ts'), rule: imports },
-  { file: 'packages/core/test/deep.ts', code: named('@lockstep/kernel/ids'), rule: imports },
-  { file: 'packages/testkit/src/deep.ts', code: named('@lockstep/kernel/ids'), rule: imports },
+  { file: 'packages/core/test/relative.ts', code: named('../../kernel/src/ids.ts'), rule: packageFiles },
+  { file: 'packages/core/test/deep.ts', code: named('@lockstep/kernel/ids'), rule: deepImports },
+  { file: 'packages/testkit/src/deep.ts', code: named('@lockstep/kernel/ids'), rule: deepImports },
   { file: 'packages/server/src/codec.ts', code: named('@lockstep/stomp-server/codec'), rule: null },
-  { file: 'packages/server/src/codec-deep.ts', code: named('@lockstep/stomp-server/codec/frame'), rule: imports },
+  { file: 'packages/server/src/codec-deep.ts', code: named('@lockstep/stomp-server/codec/frame'), rule: deepImports },
   { file: 'packages/server/src/server.ts', code: named('@lockstep/stomp-server'), rule: null },
-  { file: 'packages/server/src/commands.ts', code: named('../../cli/src/main.ts'), rule: imports },
-  { file: 'packages/server/src/fake.ts', code: named('@lockstep/admin/testing'), rule: imports },
+  { file: 'packages/server/src/commands.ts', code: named('../../cli/src/main.ts'), rule: packageFiles },
+  { file: 'packages/server/src/fake.ts', code: named('@lockstep/admin/testing'), rule: testImports },
+  { file: 'packages/server/src/trials.ts', code: named('@lockstep/core/trials'), rule: testImports },
+  { file: 'packages/server/src/late.ts', code: "await import('tap');\nexport {};", rule: testImports },
+  { file: 'packages/core/src/edge/other-side.ts', code: named('../master/mastership.ts'), rule: imports },
+  { file: 'packages/core/src/master/other-side.ts', code: named('../edge/edge.ts'), rule: imports },
   { file: 'packages/server/test/fake.ts', code: named('@lockstep/admin/testing'), rule: null },
   { file: 'packages/node/src/client.ts', code: named('@lockstep/client/connection'), rule: null },
-  { file: 'packages/node/src/client-deep.ts', code: named('@lockstep/client/connection/streams'), rule: imports },
+  { file: 'packages/node/src/client-deep.ts', code: named('@lockstep/client/connection/streams'), rule: deepImports },
   { file: 'packages/client/src/codec.ts', code: named('@lockstep/stomp-server/codec'), rule: null },
   { file: 'packages/client/src/server.ts', code: named('@lockstep/stomp-server'), rule: imports },
   { file: 'packages/client/src/kernel.ts', code: named('@lockstep/kernel'), rule: imports },
   { file: 'packages/federation/src/codec.ts', code: named('@lockstep/stomp-server/codec'), rule: null },
   { file: 'packages/federation/src/server.ts', code: named('@lockstep/stomp-server'), rule: imports },
-  { file: 'packages/federation/src/deep.ts', code: named('@lockstep/core/queue'), rule: imports },
-  { file: 'packages/federation/src/relative.ts', code: named('../../core/src/ids.ts'), rule: imports },
+  { file: 'packages/federation/src/deep.ts', code: named('@lockstep/core/queue'), rule: deepImports },
+  { file: 'packages/federation/src/relative.ts', code: named('../../core/src/ids.ts'), rule: packageFiles },
   { file: 'packages/console/src/admin-type.ts', code: "export type { x } from '@lockstep/admin/types';", rule: null },
   { file: 'packages/console/src/admin-value.ts', code: named('@lockstep/admin'), rule: imports },
   { file: 'packages/console/src/kernel.ts', code: named('@lockstep/kernel'), rule: null },
-  { file: 'packages/console/src/relative.ts', code: named('../../admin/src/ids.ts'), rule: imports },
+  { file: 'packages/console/src/relative.ts', code: named('../../admin/src/ids.ts'), rule: packageFiles },
   { file: 'scripts/simulation.ts', code: named('@lockstep/test/simulation'), rule: null },
   { file: 'scripts/bench.ts', code: named('@lockstep/test/harness'), rule: null },
   { file: 'scripts/codec.ts', code: named('@lockstep/stomp-server/codec'), rule: null },
-  { file: 'scripts/deep.ts', code: named('@lockstep/test/cluster'), rule: imports },
-  { file: 'test/cluster/deep.ts', code: named('@lockstep/core/queue'), rule: imports },
-  { file: 'test/cluster/relative.ts', code: named('../../packages/core/src/ids.ts'), rule: imports },
+  { file: 'scripts/deep.ts', code: named('@lockstep/test/cluster'), rule: deepImports },
+  { file: 'test/cluster/deep.ts', code: named('@lockstep/core/queue'), rule: deepImports },
+  { file: 'test/cluster/relative.ts', code: named('../../packages/core/src/ids.ts'), rule: packageFiles },
   { file: 'test/cluster/testkit.ts', code: named('@lockstep/testkit'), rule: null },
 ];
+
+/** Places that have further restrictions of their own, which must not replace those of all shipped code. */
+const restrictedFiles = [
+  'packages/core/src/edge/fenced.ts',
+  'packages/core/src/master/fenced.ts',
+  'packages/federation/src/fenced.ts',
+  'packages/stomp-server/src/session/send/duplicate-id.ts',
+  'packages/raft-log/src/driver/peers/handshake.ts',
+];
+
+const forbiddenEverywhere = ['@lockstep/kernel/ids', '../../kernel/src/ids.ts', 'tap', 'fast-check'];
+
+const restrictedCases: readonly Case[] = restrictedFiles.map((file) => ({
+  file,
+  code: forbiddenEverywhere.map((name) => `export * from '${name}';`).join('\n'),
+  rule: [deepImports, fastCheck, packageFiles, testImports].join(', '),
+}));
 
 const promise = 'declare function work(): Promise<void>;\n';
 const longFunction = `export function long(): void {\n${'  void 0;\n'.repeat(71)}}\n`;
@@ -322,7 +351,7 @@ function lint(cases: readonly Case[]): ReadonlyMap<string, readonly string[]> {
   }
 }
 
-const cases = [...listOutsideCases(), ...graphCases, ...styleCases, ...nameCases, ...patternCases];
+const cases = [...listOutsideCases(), ...graphCases, ...restrictedCases, ...styleCases, ...nameCases, ...patternCases];
 const found = lint(cases);
 
 // One assertion per file name covers the same code in all folders.
@@ -330,7 +359,7 @@ const names = new Set(cases.map(({ file }) => basename(file)));
 for (const name of names) {
   const here = cases.filter(({ file }) => basename(file) === name);
   const expected = here.map(({ file, rule }) => `${file}: ${rule ?? 'allowed'}`);
-  const actual = here.map(({ file }) => `${file}: ${found.get(file)?.join(', ') ?? 'allowed'}`);
+  const actual = here.map(({ file }) => `${file}: ${found.get(file)?.toSorted().join(', ') ?? 'allowed'}`);
   t.same(
     actual,
     expected,
