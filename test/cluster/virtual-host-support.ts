@@ -1,7 +1,7 @@
 import { adminServer } from '@lockstep/admin/server';
 
-import { ProcessCluster, RawClient, until } from '../harness/index.ts';
-import type { ProcessNode, RawFrame } from '../harness/index.ts';
+import { frameBytes, ProcessCluster, RawClient, ReceiptClient, until } from '../harness/index.ts';
+import type { FrameHeaders, ProcessNode } from '../harness/index.ts';
 
 /** The hash of `guest`, which is the passcode of every user. */
 const password = 'scrypt$ln=14,r=8,p=1$XY6Agtp5XC0LQsvdHliqmA$lDtxAcWqyePz6ecEWGny+dqdFIt+jsnRefV+wZvYRUk';
@@ -103,56 +103,14 @@ export async function startWithHosts(
   return cluster;
 }
 
-type Headers = Readonly<Record<string, string>>;
-
-export class HostClient {
-  readonly raw: RawClient;
-  /** CONNECTED or ERROR. */
-  readonly answer: RawFrame;
-  #requests = 0;
-
-  private constructor(raw: RawClient, answer: RawFrame) {
-    this.raw = raw;
-    this.answer = answer;
-  }
-
-  static async open(node: ProcessNode, login: string, host: string, headers: Headers = {}): Promise<HostClient> {
+/** A user of `hostSettings` in a virtual host. */
+export class HostClient extends ReceiptClient {
+  /** Resolves also if the node refuses the client; `answer` tells. */
+  static async open(node: ProcessNode, login: string, host: string, headers: FrameHeaders = {}): Promise<HostClient> {
     const raw = await RawClient.open(node.stompPort);
     raw.socket.unref();
-    raw.say(frameText('CONNECT', { 'accept-version': '1.2', host, login, passcode: 'guest', ...headers }));
-    return new HostClient(raw, await raw.frameWhere('an answer to CONNECT', () => true));
+    raw.say(frameBytes('CONNECT', { 'accept-version': '1.2', host, login, passcode: 'guest', ...headers }));
+    await raw.frameWhere('an answer to CONNECT', () => true);
+    return new HostClient(raw);
   }
-
-  /** Resolves with `RECEIPT`, or with the message of the ERROR. */
-  async ask(command: string, headers: Headers, body = ''): Promise<string> {
-    const receipt = String(++this.#requests);
-    this.raw.say(frameText(command, { ...headers, receipt }, body));
-    const answer = await this.raw.frameWhere(
-      'an answer',
-      (one) => one.command === 'ERROR' || one.headers['receipt-id'] === receipt,
-    );
-    return answer.headers['message'] ?? answer.command;
-  }
-
-  send(destination: string, body: string, headers: Headers = {}): Promise<string> {
-    return this.ask('SEND', { destination, ...headers }, body);
-  }
-
-  subscribe(destination: string, headers: Headers = {}): Promise<string> {
-    return this.ask('SUBSCRIBE', { id: destination, destination, ...headers });
-  }
-
-  message(body: string): Promise<RawFrame> {
-    return this.raw.frameWhere(body, (one) => one.command === 'MESSAGE' && one.body.toString() === body);
-  }
-
-  get bodies(): readonly string[] {
-    return this.raw.frames.filter(({ command }) => command === 'MESSAGE').map(({ body }) => body.toString());
-  }
-}
-
-function frameText(command: string, headers: Headers, body = ''): string {
-  return `${command}\n${Object.entries(headers)
-    .map(([name, value]) => `${name}:${value}\n`)
-    .join('')}\n${body}\0`;
 }

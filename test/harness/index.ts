@@ -22,6 +22,8 @@ export type { SourceEdit } from '../mutants/mutant.ts';
 export { NumberedClient } from './numbered-client.ts';
 export { RawClient } from './raw-client.ts';
 export type { RawFrame } from './raw-client.ts';
+export { frameBytes, ReceiptClient } from './receipt-client.ts';
+export type { FrameHeaders } from './receipt-client.ts';
 export { runSeeds, workerFailed } from './seed-pool.ts';
 export type { SeedJob } from './seed-pool.ts';
 export { lead } from './lead.ts';

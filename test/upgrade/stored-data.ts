@@ -2,51 +2,24 @@ import type { QueueStatus } from '@lockstep/core';
 import type { Test } from 'tap';
 
 import type { ProcessNode } from '../harness/process-cluster.ts';
-import { RawClient } from '../harness/raw-client.ts';
 import type { RawFrame } from '../harness/raw-client.ts';
+import { frameBytes, ReceiptClient } from '../harness/receipt-client.ts';
+import type { FrameHeaders } from '../harness/receipt-client.ts';
 import { until } from '../harness/until.ts';
 import { accountOf } from './counts.ts';
 
-type Headers = Readonly<Record<string, string | number>>;
+function connect({ stompPort }: ProcessNode, clientId?: string): Promise<ReceiptClient> {
+  return ReceiptClient.accepted(stompPort, clientId === undefined ? {} : { 'client-id': clientId });
+}
 
-const lines = (headers: Headers): string =>
-  Object.entries(headers)
-    .map(([name, value]) => `${name}:${value}\n`)
-    .join('');
-
-/** A client that waits for the receipt of each frame. */
-class Client {
-  readonly raw: RawClient;
-  #receipts = 0;
-
-  constructor(raw: RawClient) {
-    this.raw = raw;
-  }
-
-  static async of({ stompPort }: ProcessNode, clientId?: string): Promise<Client> {
-    const id = clientId === undefined ? {} : { 'client-id': clientId };
-    const raw = await RawClient.accepted(
-      stompPort,
-      `CONNECT\n${lines({ 'accept-version': '1.2', host: 'h', ...id })}\n\0`,
-    );
-    return new Client(raw);
-  }
-
-  async do(command: string, headers: Headers, body: string | Buffer = ''): Promise<void> {
-    const receipt = String(++this.#receipts);
-    const head = `${command}\n${lines({ ...headers, receipt, 'content-length': Buffer.byteLength(body) })}\n`;
-    this.raw.say(Buffer.concat([Buffer.from(head), Buffer.from(body), Buffer.of(0)]));
-    await this.raw.receipt(receipt);
-  }
-
-  async send(destination: string, body: string | Buffer, headers: Headers = {}): Promise<void> {
-    await this.do('SEND', { destination, ...headers }, body);
-  }
-
-  async leave(): Promise<void> {
-    await this.do('DISCONNECT', {});
-    this.raw.drop();
-  }
+/** Sends a message with `content-length`, and rejects if the broker refuses it. */
+function send(
+  client: ReceiptClient,
+  destination: string,
+  body: string | Buffer,
+  headers: FrameHeaders = {},
+): Promise<void> {
+  return client.confirm('SEND', { destination, ...headers }, Buffer.from(body));
 }
 
 const ascending = (prefix: string, count: number): readonly string[] =>
@@ -59,49 +32,50 @@ const name = { 'activemq.subscriptionName': 'all' };
 
 /** Stores data of every kind. Leaves a transaction open, and a client with unacknowledged messages. */
 export async function fill(node: ProcessNode): Promise<void> {
-  const client = await Client.of(node);
-  for (const body of ascending('plain ', 50)) await client.send('/queue/plain', body, { kind: 'book', umlaut: 'ä 世' });
+  const client = await connect(node);
+  for (const body of ascending('plain ', 50))
+    await send(client, '/queue/plain', body, { kind: 'book', umlaut: 'ä 世' });
   for (let priority = 0; priority < 10; priority++)
-    await client.send('/queue/priorities', String(priority), { priority });
-  for (let i = 0; i < 3; i++) await client.send('/queue/large', large);
-  await client.send('/queue/binary', binary);
+    await send(client, '/queue/priorities', String(priority), { priority });
+  for (let i = 0; i < 3; i++) await send(client, '/queue/large', large);
+  await send(client, '/queue/binary', binary);
   for (const [i, body] of ascending('', 6).entries())
-    await client.send('/queue/groups', body, { JMSXGroupID: 'ab'[i % 2]! });
-  await client.send('/queue/later', 'later', { AMQ_SCHEDULED_DELAY: 5000 });
+    await send(client, '/queue/groups', body, { JMSXGroupID: 'ab'[i % 2]! });
+  await send(client, '/queue/later', 'later', { AMQ_SCHEDULED_DELAY: 5000 });
   const forever = { AMQ_SCHEDULED_PERIOD: 1000, AMQ_SCHEDULED_REPEAT: -1 };
-  await client.send('/topic/repeated', 'repeated', { AMQ_SCHEDULED_DELAY: 1000, ...forever });
-  await client.send('/queue/expiring', 'gone', { ttl: 1 });
-  await client.send('/queue/expiring', 'stays', { ttl: 86_400_000 });
-  await client.send('/queue/once', 'once', { 'duplicate-id': 'one' });
+  await send(client, '/topic/repeated', 'repeated', { AMQ_SCHEDULED_DELAY: 1000, ...forever });
+  await send(client, '/queue/expiring', 'gone', { ttl: 1 });
+  await send(client, '/queue/expiring', 'stays', { ttl: 86_400_000 });
+  await send(client, '/queue/once', 'once', { 'duplicate-id': 'one' });
 
-  const subscriber = await Client.of(node, 'billing');
-  await subscriber.do('SUBSCRIBE', { id: 1, ...subscription, ...name });
+  const subscriber = await connect(node, 'billing');
+  await subscriber.confirm('SUBSCRIBE', { id: 1, ...subscription, ...name });
   await subscriber.leave();
-  const behind = await Client.of(node);
-  await behind.do('SUBSCRIBE', { id: 1, destination: '/queue/Consumer.A.VirtualTopic.news', ack: 'client' });
+  const behind = await connect(node);
+  await behind.confirm('SUBSCRIBE', { id: 1, destination: '/queue/Consumer.A.VirtualTopic.news', ack: 'client' });
   await behind.leave();
   for (const [i, body] of ascending('order ', 5).entries())
-    await client.send('/topic/orders.eu', body, { kind: i === 2 ? 'record' : 'book' });
-  await client.send('/topic/VirtualTopic.news', 'news');
+    await send(client, '/topic/orders.eu', body, { kind: i === 2 ? 'record' : 'book' });
+  await send(client, '/topic/VirtualTopic.news', 'news');
 
-  await client.send('/queue/poison', 'poison');
-  await client.do('SUBSCRIBE', { id: 1, destination: '/queue/poison', ack: 'client-individual' });
+  await send(client, '/queue/poison', 'poison');
+  await client.confirm('SUBSCRIBE', { id: 1, destination: '/queue/poison', ack: 'client-individual' });
   const { headers } = await client.raw.frame('MESSAGE');
-  await client.do('NACK', { id: headers['ack']!, action: 'dead-letter' });
-  await client.do('BEGIN', { transaction: 'done' });
-  await client.send('/queue/transactions', 'committed', { transaction: 'done' });
-  await client.do('COMMIT', { transaction: 'done' });
-  await client.do('BEGIN', { transaction: 'open' });
-  await client.send('/queue/transactions', 'never committed', { transaction: 'open' });
+  await client.confirm('NACK', { id: headers['ack']!, action: 'dead-letter' });
+  await client.confirm('BEGIN', { transaction: 'done' });
+  await send(client, '/queue/transactions', 'committed', { transaction: 'done' });
+  await client.confirm('COMMIT', { transaction: 'done' });
+  await client.confirm('BEGIN', { transaction: 'open' });
+  await send(client, '/queue/transactions', 'never committed', { transaction: 'open' });
   // Holds messages until the node dies.
-  const holder = await Client.of(node);
-  await holder.do('SUBSCRIBE', { id: 1, destination: '/queue/plain', ack: 'client', 'prefetch-count': 10 });
+  const holder = await connect(node);
+  await holder.confirm('SUBSCRIBE', { id: 1, destination: '/queue/plain', ack: 'client', 'prefetch-count': 10 });
   await until('ten messages', () => holder.raw.count('MESSAGE') === 10);
 }
 
-async function take(node: ProcessNode, count: number, headers: Headers, clientId?: string): Promise<RawFrame[]> {
-  const { raw } = await Client.of(node, clientId);
-  raw.say(`SUBSCRIBE\n${lines({ id: 1, ack: 'client', ...headers })}\n\0`);
+async function take(node: ProcessNode, count: number, headers: FrameHeaders, clientId?: string): Promise<RawFrame[]> {
+  const { raw } = await connect(node, clientId);
+  raw.say(frameBytes('SUBSCRIBE', { id: 1, ack: 'client', ...headers }));
   await until(`${count} messages of ${headers['destination']}`, () => raw.count('MESSAGE') >= count);
   raw.drop();
   return raw.frames.filter(({ command }) => command === 'MESSAGE');
@@ -109,7 +83,7 @@ async function take(node: ProcessNode, count: number, headers: Headers, clientId
 
 /** Checks that the broker has exactly the data from `fill`. Settles no message, so that the check can be repeated. */
 export async function check(t: Test, node: ProcessNode): Promise<void> {
-  const client = await Client.of(node);
+  const client = await connect(node);
   const bodies = async (queue: string, count: number): Promise<readonly string[]> =>
     (await take(node, count, { destination: `/queue/${queue}` })).map(({ body }) => body.toString());
   const plain = await take(node, 50, { destination: '/queue/plain' });
@@ -127,7 +101,7 @@ export async function check(t: Test, node: ProcessNode): Promise<void> {
   t.same((await bodies('groups', 6)).toSorted(), ascending('', 6));
   t.same(await bodies('expiring', 1), ['stays']);
   t.same(await bodies('later', 1), ['later']);
-  await client.send('/queue/once', 'twice', { 'duplicate-id': 'one' });
+  await send(client, '/queue/once', 'twice', { 'duplicate-id': 'one' });
   t.same(await bodies('once', 1), ['once']);
   t.same(
     (await take(node, 4, { ...subscription, ...name }, 'billing')).map(({ body }) => body.toString()),
@@ -167,10 +141,10 @@ async function queuesOf(node: ProcessNode): Promise<readonly QueueStatus[]> {
 
 /** Sends and consumes so many messages that the node writes snapshots, and moves records out of the journal. */
 export async function churn(node: ProcessNode): Promise<void> {
-  const client = await Client.of(node);
+  const client = await connect(node);
   client.raw.say('SUBSCRIBE\nid:1\ndestination:/queue/churn\n\n\0');
   const body = 'c'.repeat(50_000);
-  for (let i = 0; i < 100; i++) await client.send('/queue/churn', body);
+  for (let i = 0; i < 100; i++) await send(client, '/queue/churn', body);
   await until('all messages', () => client.raw.count('MESSAGE') === 100);
   await client.leave();
 }

@@ -1,18 +1,16 @@
-import { RawClient } from '../../harness/raw-client.ts';
 import type { RawFrame } from '../../harness/raw-client.ts';
 import type { ProcessNode } from '../../harness/process-cluster.ts';
+import { ReceiptClient } from '../../harness/receipt-client.ts';
+import type { FrameHeaders as Headers } from '../../harness/receipt-client.ts';
 import { until } from '../../harness/until.ts';
 
-type Headers = Readonly<Record<string, string | number | boolean>>;
-
-/** A client whose every frame waits for its receipt. */
+/** A client that keeps its subscriptions and its messages from one connection to the next. */
 export class WayClient {
   /** All messages that it has received. */
   readonly messages: RawFrame[] = [];
   readonly #connect: Headers;
   readonly #subscriptions: Headers[] = [];
-  #raw!: RawClient;
-  #receipts = 0;
+  #connection!: ReceiptClient;
   #taken = 0;
 
   constructor(connect: Headers) {
@@ -25,17 +23,17 @@ export class WayClient {
 
   /** The last message of its present connection. */
   get latest(): RawFrame | undefined {
-    return this.#raw.frames.findLast(({ command }) => command === 'MESSAGE');
+    return this.#connection.raw.frames.findLast(({ command }) => command === 'MESSAGE');
   }
 
   get isOpen(): boolean {
-    return !this.#raw.socket.destroyed;
+    return !this.#connection.raw.socket.destroyed;
   }
 
   /** Connects, and subscribes to what it had before. */
   async open({ stompPort }: ProcessNode): Promise<void> {
-    const connect = frameText('CONNECT', { 'accept-version': '1.2', host: 'h', ...this.#connect }, '');
-    const raw = (this.#raw = await RawClient.accepted(stompPort, connect));
+    this.#connection = await ReceiptClient.accepted(stompPort, this.#connect);
+    const { raw } = this.#connection;
     let read = 0;
     raw.socket.on('data', () => {
       this.messages.push(...raw.frames.slice(read).filter(({ command }) => command === 'MESSAGE'));
@@ -45,9 +43,7 @@ export class WayClient {
   }
 
   async ask(command: string, headers: Headers, body: string = ''): Promise<void> {
-    const receipt = String(++this.#receipts);
-    this.#raw.say(frameText(command, { ...headers, receipt }, body));
-    await this.#raw.receipt(receipt);
+    await this.#connection.confirm(command, headers, body);
   }
 
   async send(destination: string, body: string, headers: Headers = {}): Promise<void> {
@@ -81,18 +77,12 @@ export class WayClient {
   }
 
   async leave(): Promise<void> {
-    await this.ask('DISCONNECT', {});
-    this.drop();
+    await this.#connection.leave();
   }
 
   drop(): void {
-    this.#raw.drop();
+    this.#connection.raw.drop();
   }
-}
-
-function frameText(command: string, headers: Headers, body: string): string {
-  const lines = Object.entries(headers).map(([name, value]) => `${name}:${String(value)}\n`);
-  return `${command}\n${lines.join('')}\n${body}\0`;
 }
 
 /** The nodes at the two ends of a way: messages are mostly sent at the near one and consumed at the far one. */
