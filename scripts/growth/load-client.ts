@@ -27,6 +27,16 @@ export class LoadClient {
     this.#socket.write(frame('CONNECT', 'accept-version:1.2', 'host:/', ...headers));
   }
 
+  /** The node has sent an ERROR, or the connection has ended. */
+  get hasEnded(): boolean {
+    return this.#failure !== null;
+  }
+
+  /** Sends the frames, and waits for nothing. */
+  say(frames: string): void {
+    this.#socket.write(frames);
+  }
+
   /** Sends the frames, and resolves when the last one has its receipt. Rejects after an ERROR. */
   async request(frames: string): Promise<void> {
     if (this.#failure !== null) throw this.#failure;

@@ -8,7 +8,8 @@ import { Worker } from 'node:worker_threads';
 import { Authority, RawClient, until } from '@lockstep/test/harness';
 import type { ProcessNode } from '@lockstep/test/harness';
 
-import { CountingClient, inBatches, send, subscriber } from './clients.ts';
+import type { LoadClient } from '../growth/load-client.ts';
+import { inBatches, send, subscriber } from './clients.ts';
 import { ask, drop, password, patienceMs, persistent } from './stage.ts';
 import type { Stage, TurnScenario } from './stage.ts';
 
@@ -46,7 +47,7 @@ async function fillQueues({ master, amount }: Stage): Promise<number> {
   return count;
 }
 
-async function subscribeToAll({ stompPort }: ProcessNode, count: number): Promise<CountingClient> {
+async function subscribeToAll({ stompPort }: ProcessNode, count: number): Promise<LoadClient> {
   const client = await subscriber(stompPort, '', 'destination:/queue/orders.*\nack:auto');
   await until('all messages', () => client.messages === count, patienceMs);
   return client;
@@ -59,8 +60,7 @@ const pattern: TurnScenario = {
     const count = await fillQueues(stage);
     return withBystander(stage, async () => {
       const client = await subscribeToAll(stage.slaves[0] ?? stage.master, count);
-      client.socket.write('UNSUBSCRIBE\nid:0\nreceipt:u\n\n\0');
-      await until('the receipt', () => client.messages > count, patienceMs);
+      await client.request('UNSUBSCRIBE\nid:0\n\n\0');
       drop([client]);
     });
   },
@@ -97,15 +97,11 @@ const connects: TurnScenario = {
   config: { limits: { connections: 20_000, connectMs: '300s' } },
   prepare: async (stage) => {
     const { cluster, master, amount } = stage;
-    const all = await inBatches(amount(9000), async () => {
-      const client = new CountingClient(master.stompPort);
-      await once(client.socket, 'connect');
-      return client;
-    });
+    const all = await inBatches(amount(9000), () => RawClient.open(master.stompPort));
     await until('the connections', async () => (await cluster.status(master))?.connections === all.length, patienceMs);
     return withBystander(stage, async () => {
-      for (const { socket } of all) socket.write(connect);
-      await until('CONNECTED', () => all.every(({ others }) => others === 1), patienceMs);
+      for (const client of all) client.say(connect);
+      await until('CONNECTED', () => all.every((client) => client.count('CONNECTED') === 1), patienceMs);
     });
   },
 };
@@ -184,7 +180,7 @@ const longLists: TurnScenario = {
       (_, i) => `SUBSCRIBE\nid:t${i}\ndestination:/topic/t${i}\n\n\0`,
     );
     const client = await subscriber((slaves[0] ?? master).stompPort, '', 'destination:/topic/t', login);
-    client.socket.write(`${topics.join('')}SEND\ndestination:/topic/t\n\n\0`);
+    client.say(`${topics.join('')}SEND\ndestination:/topic/t\n\n\0`);
     await until('the subscriptions', () => client.messages === 1, patienceMs);
     const list = async (user: string, path: string): Promise<string> => {
       const headers = { authorization: `Basic ${btoa(`${user}:secret`)}` };
@@ -267,7 +263,7 @@ const hungSubscriber: TurnScenario = {
       producer.say(`${`${frame}\n\0`.repeat(amount(700_000))}${frame}receipt:r\n\n\0`);
       await producer.receipt('r');
       const peak = /VmHWM:\s*(\d+)/.exec(await readFile(`/proc/${master.process!.pid!}/status`, 'latin1'))![1]!;
-      return `${client.ended ? 'disconnected' : 'still connected'}, at most ${(Number(peak) / 1024).toFixed(0)} MiB resident`;
+      return `${client.hasEnded ? 'disconnected' : 'still connected'}, at most ${(Number(peak) / 1024).toFixed(0)} MiB resident`;
     };
   },
 };

@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { ProcessCluster, RawClient, until } from '@lockstep/test/harness';
 import type { ProcessNode } from '@lockstep/test/harness';
 
+import type { LoadClient } from '../growth/load-client.ts';
 import { inBatches, send, subscriber } from './clients.ts';
-import type { CountingClient } from './clients.ts';
 import { ask, depth, password, patienceMs, persistent } from './stage.ts';
 import type { Stage, TurnScenario } from './stage.ts';
 
-async function subscribeMany({ amount }: Stage, { stompPort }: ProcessNode, login = ''): Promise<CountingClient[]> {
+async function subscribeMany({ amount }: Stage, { stompPort }: ProcessNode, login = ''): Promise<LoadClient[]> {
   return inBatches(amount(9500), async (i) =>
     subscriber(stompPort, '', `destination:/queue/q${i % 1000}\nack:client`, login),
   );
@@ -35,7 +35,7 @@ const access: TurnScenario = {
     return async () => {
       await reconfigure(stage, { permissions: [{ match: '/queue/>', ...rights }] });
       await reconfigure(stage, { permissions: [{ match: '/topic/>', ...rights }] });
-      await until('the clients to be disconnected', () => all.every(({ ended }) => ended), patienceMs);
+      await until('the clients to be disconnected', () => all.every(({ hasEnded }) => hasEnded), patienceMs);
     };
   },
 };

@@ -1,6 +1,6 @@
 import type { ProcessCluster, ProcessNode } from '@lockstep/test/harness';
 
-import type { CountingClient } from './clients.ts';
+import type { LoadClient } from '../growth/load-client.ts';
 
 export interface Stage {
   readonly cluster: ProcessCluster;
@@ -41,6 +41,6 @@ export async function depth(node: ProcessNode, queue: string): Promise<number> {
   return answer.ok ? ((await answer.json()) as { depth: number }).depth : 0;
 }
 
-export const drop = (clients: readonly CountingClient[]): void => {
-  for (const { socket } of clients) socket.destroy();
+export const drop = (clients: readonly LoadClient[]): void => {
+  for (const client of clients) client.drop();
 };
