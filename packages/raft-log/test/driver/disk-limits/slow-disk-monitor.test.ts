@@ -44,7 +44,7 @@ t.test('a leader with a constantly slow disk transfers leadership, even if no si
 t.test('a leader with a slightly slow disk stays leader', async (t) => {
   const { cluster, first } = await slowLeader(40, 5000);
   t.equal(cluster.leader, first);
-  t.notMatch(cluster.logText(), /handed over/);
+  t.notMatch(cluster.logText(), /this node's disk/);
 });
 
 t.test('a leader with a slow disk stays leader if no other member can take over, and logs one warning', async (t) => {
