@@ -625,6 +625,9 @@ importers:
       '@types/ws':
         specifier: ^8.18.2
         version: 8.18.2
+      c8:
+        specifier: ^12.0.0
+        version: 12.0.0
       json-schema-to-typescript:
         specifier: ^16.0.0
         version: 16.0.0

@@ -16,8 +16,6 @@ import { ProcessRunner } from './testing/run-files.ts';
 import { TapReport } from './testing/tap-report.ts';
 
 const root = join(import.meta.dirname, '../..');
-/** A guard against hanging. */
-const simulationSecondsMax = 3600;
 
 const program = commandOf(
   'nightly',
@@ -34,11 +32,11 @@ const { minutes, only, retry, restart } = program.opts();
 const isTimeUp = (): boolean => performance.now() >= minutes * 60_000;
 
 async function runPiece(runner: ProcessRunner, piece: Piece): Promise<PieceOutcome> {
-  if ('simulate' in piece) {
-    const args = ['scripts/build/simulate.js', ...piece.simulate];
-    const { output, failure, cpuSeconds } = await runner.runProgram(args, simulationSecondsMax);
+  if ('script' in piece) {
+    const { output, failure, cpuSeconds } = await runner.runProgram(piece.script, piece.secondsMax);
     const failed = failure === null ? 0 : 1;
-    return { passed: 1 - failed, failed, cpuSeconds, output: output + (failure ?? '') };
+    const outcome = { passed: 1 - failed, failed, cpuSeconds, output: output + (failure ?? '') };
+    return piece.part === 'coverage' ? { ...outcome, report: output.match(/^coverage of .*/gm) ?? [] } : outcome;
   }
   const { lines, cpuSeconds } = await runner.runGroup(piece.group);
   const printed: string[] = [];

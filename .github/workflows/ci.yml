@@ -65,7 +65,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [full, versions, mutants, seeds, fuzz, conversion]
+        part: [full, versions, coverage, mutants, seeds, fuzz, conversion]
     # The same as for the gate.
     container:
       image: node:20-bookworm

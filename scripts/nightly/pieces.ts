@@ -5,11 +5,11 @@ import { filesOf, groupsOf, hasProperties, nameOf } from '../testing/test-files.
 import type { Group } from '../testing/test-files.ts';
 
 /** In the order in which they run. The longest search comes last. */
-export const parts = ['full', 'versions', 'mutants', 'conversion', 'fuzz', 'seeds'] as const;
+export const parts = ['full', 'versions', 'coverage', 'mutants', 'conversion', 'fuzz', 'seeds'] as const;
 export type Part = (typeof parts)[number];
 
-/** Test files, or the arguments of `pnpm simulate`. */
-type Work = { readonly group: Group } | { readonly simulate: readonly string[] };
+/** Test files, or a compiled script with its arguments and a guard against hanging. */
+type Work = { readonly group: Group } | { readonly script: readonly string[]; readonly secondsMax: number };
 
 /** `name` identifies a piece in the record, and has all that is needed to repeat it. */
 export type Piece = Work & { readonly part: Part; readonly name: string };
@@ -76,7 +76,11 @@ function testPiece(group: Group, variables: Suite['env'] = {}): Unassigned {
 }
 
 function simulationPiece(...args: readonly (string | number)[]): Unassigned {
-  return { name: `pnpm simulate ${args.join(' ')}`, simulate: args.map(String) };
+  return {
+    name: `pnpm simulate ${args.join(' ')}`,
+    script: ['scripts/build/simulate.js', ...args.map(String)],
+    secondsMax: 3600,
+  };
 }
 
 /** Returns all pieces in the order in which they start. The same input gives the same pieces. */
@@ -99,6 +103,7 @@ export function planPieces({ root, firstSeed, mutants, fuzzTargets }: PlanInput)
       ...nodeVersions.map((node) => ({ ...suiteNamed('versions'), node })),
       { ...suiteNamed('reversed'), node: nodeVersions.at(-1)! },
     ]),
+    coverage: [{ name: 'pnpm coverage', script: ['scripts/build/coverage.js'], secondsMax: 3 * 3600 }],
     mutants: [
       ...whole([{ ...suiteNamed('mutants'), without: wholeBrokers.files }]),
       ...mutants.map((name) => testPiece(wholeBrokers, { MUTANT: name })),

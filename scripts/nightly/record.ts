@@ -9,6 +9,8 @@ export interface PieceResult {
   readonly passed: number;
   readonly failed: number;
   readonly cpuSeconds: number;
+  /** Lines for the summary. */
+  readonly report?: readonly string[];
   /** For a failure: the file with its output, relative to the root. */
   readonly log?: string;
 }

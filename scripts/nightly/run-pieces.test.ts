@@ -9,7 +9,12 @@ import type { Piece } from './pieces.ts';
 import { NightlyRecord } from './record.ts';
 import { pendingPieces, runPieces, summarise } from './run-pieces.ts';
 
-const pieces: readonly Piece[] = ['a', 'b', 'c', 'd'].map((name) => ({ part: 'seeds', name, simulate: [] }));
+const pieces: readonly Piece[] = ['a', 'b', 'c', 'd'].map((name) => ({
+  part: 'seeds',
+  name,
+  script: [],
+  secondsMax: 1,
+}));
 
 function commit(root: string): void {
   const git = (...args: readonly string[]): void => void execFileSync('git', args, { cwd: root, stdio: 'pipe' });
@@ -127,4 +132,15 @@ t.test('a line that a kill has cut off loses no other result', async (t) => {
   appendFileSync(join(root, new NightlyRecord(root, 1).folder, 'record.jsonl'), '\n{"piece":"b","pas');
   t.equal(await runSlice(root), 'bcd');
   t.equal(await runSlice(root), '');
+});
+
+t.test('the summary has the report of a piece that an earlier run has finished', async (t) => {
+  const root = createRepository(t);
+  const outcome = { passed: 1, failed: 0, cpuSeconds: 1, output: '', report: ['coverage of core'] };
+  await runPieces(pieces.slice(0, 1), new NightlyRecord(root, 1), {
+    run: async () => outcome,
+    isTimeUp: () => false,
+    print() {},
+  });
+  t.equal(summaryOf(root).lines[1], 'coverage of core');
 });

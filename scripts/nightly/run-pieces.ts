@@ -6,6 +6,8 @@ import type { NightlyRecord } from './record.ts';
 
 export interface PieceOutcome extends Counts {
   readonly cpuSeconds: number;
+  /** Lines for the summary. */
+  readonly report?: readonly string[];
   /** What explains a failure. */
   readonly output: string;
 }
@@ -64,6 +66,7 @@ export function summarise(
     const cpu = `${Math.round(sum(own, 'cpuSeconds'))} s of CPU time`;
     return `${part}: ${finished} of ${own.length} pieces, ${cpu}, ${countsOf(own)}`;
   });
+  for (const { results } of states) lines.push(...(results.at(-1)?.report ?? []));
   for (const { name, results } of states) {
     const failure = results.findLast(({ failed }) => failed > 0);
     if (failure === undefined) continue;
