@@ -1,4 +1,4 @@
-/** Logins of a node's process at Samba as a domain controller. CI does not run this: see CONTRIBUTING.md. */
+/** Logins of a node's process at Samba as a domain controller. CI does not run this: see docs/internals/testing.md. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
