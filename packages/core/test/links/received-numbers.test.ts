@@ -43,3 +43,17 @@ t.test('a topic message goes once to each broker with demand for its name or a m
   t.same(interests.brokersFor('/topic/prices.tin'), []);
   t.end();
 });
+
+t.test('beyond 16 routes, every replica forgets the same one, whatever the order of its map', async (t) => {
+  const names = Array.from({ length: 16 }, (_, i) => `route-${String(i).padStart(2, '0')}`);
+  for (const order of [names, names.toReversed()]) {
+    const received = new ReceivedNumbers();
+    // Two routes share the lowest number.
+    for (const name of order) received.noteRoute(name, name === 'route-03' || name === 'route-09' ? 1 : 5);
+    received.noteRoute('new', 6);
+    t.same(
+      [...names, 'new'].filter((name) => !received.routes.has(name)),
+      ['route-03'],
+    );
+  }
+});

@@ -133,3 +133,20 @@ t.test('small records share a buffer after they are packed', async (t) => {
   t.equal(tail.get(packedLength)!.record.buffer, buffer);
   t.equal(buffer.byteLength, 2 * packedLength);
 });
+
+t.test('a log tail can be truncated within packed entries, and releases thousands of packed pieces', async (t) => {
+  const trial = new Trial();
+  // Each new term begins a new piece.
+  for (let term = 1; term <= 1500; term++) trial.take({ type: 'push', count: 20, term, gap: 0 });
+  const steps: readonly Step[] = [
+    { type: 'pack', part: 1 },
+    { type: 'shrink', part: 0.8, bytesMax: 0 },
+    { type: 'truncate', part: 0.501 },
+    { type: 'push', count: 20, term: 1501, gap: 0 },
+  ];
+  for (const one of steps) {
+    trial.take(one);
+    t.equal(trial.check(), null, one.type);
+  }
+  t.ok(trial.tail.firstIndex > 20_000, 'the old pieces are released');
+});
