@@ -48,6 +48,7 @@ Faults: ${Object.keys(nemeses).join(', ')}. Faults for other brokers: ${Object.k
       'secured: host names, TLS, users and permissions; the fault `lookups` needs it (default: secured for odd seeds)',
     ).choices(['plain', 'secured'] as const),
   )
+  .option('--old', 'begin with a broker that is a year old; such runs have no fault `upgrade`', false)
   .option('--pace <ms>', 'time between two messages of a producer, in milliseconds', positiveNumber, 50)
   .option(
     '--peers',
@@ -77,7 +78,7 @@ const needsNames = options.nemesis?.includes('lookups') === true;
 if (needsNames && options.setup === 'plain') program.error('error: the fault `lookups` needs --setup secured');
 for (const name of missingPackages()) print(`one of the clients is missing: install \`${name}\` to include it`);
 /** The versions with which runs begin, in turn. */
-const releases = names.includes('upgrade') ? ([newestRelease, '0.2.0'] as const) : [];
+const releases = names.includes('upgrade') && !options.old ? ([newestRelease, '0.2.0'] as const) : [];
 // The first build takes some time.
 for (const version of releases) await buildReleased(version);
 
@@ -141,11 +142,12 @@ function lockstepJob(seed: number): Job {
   // A broker that has used the current feature level can't run the released version, so these runs begin with that.
   const upgrades = releases.length > 0 && (options.nemesis !== undefined || (!secured && seed % 4 === 0));
   const released = releases[Math.floor(seed / 4) % releases.length]!;
-  const setup = { hasFakeClocks: names.includes('clock'), edits: broken?.edits ?? [], secured };
+  const setup = { hasFakeClocks: names.includes('clock'), edits: broken?.edits ?? [], secured, isOld: options.old };
   const start = async (): ReturnType<typeof startLockstep> => startLockstep(upgrades ? { ...setup, released } : setup);
   const isPossible = (kind: string): boolean => (kind !== 'lookups' || secured) && (kind !== 'upgrade' || upgrades);
   const possible = Object.fromEntries(Object.entries(nemeses).filter(([kind]) => isPossible(kind)));
-  return randomJob(secured ? 'Lockstep, secured' : 'Lockstep', seed, start, possible);
+  const name = ['Lockstep', ...(secured ? ['secured'] : []), ...(options.old ? ['a year old'] : [])].join(', ');
+  return randomJob(name, seed, start, possible);
 }
 
 const firstSeed = options.seed ?? Date.now() % 1_000_000;

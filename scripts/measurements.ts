@@ -3,6 +3,7 @@ import type { Command } from './shared/command-line.ts';
 
 /** The measurements that `pnpm measure` lists. Each is a program of that name in `measure/`. */
 export const measurements = {
+  age: 'CPU time and memory of a broker that is a year old, beside a new one',
   bench: 'throughput, latency, CPU time and memory of one node and of three, optionally beside other brokers',
   'bridge-figures': 'speed of a link to ActiveMQ',
   'catch-up': 'time that a node with an empty disk needs to catch up while the others are under load',

@@ -1,5 +1,6 @@
 import type { LinkView } from '@lockstep/node';
 
+import type { Age } from '../harness/age/past.ts';
 import { LinkProxy } from '../harness/link-proxy.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { Launch } from '../harness/program-runs.ts';
@@ -24,6 +25,8 @@ export interface BrokerPlan {
   readonly wired?: boolean;
   /** Uses the secured set-up. So must the brokers that link to it. */
   readonly secured?: boolean;
+  /** See `ProcessClusterOptions.age`. */
+  readonly age?: Age | null;
   /** How its nodes are first started. */
   readonly launch?: Launch | ((id: string) => Launch);
 }
@@ -116,12 +119,12 @@ export class Network {
   }
 
   async #add(plan: BrokerPlan): Promise<void> {
-    const { name, nodes = 1, wired = false, secured = false, launch = {} } = plan;
+    const { name, nodes = 1, wired = false, secured = false, launch = {}, age } = plan;
     this.#plans.set(name, plan);
     const config = await this.#configOf(plan);
     this.#brokers.set(
       name,
-      await ProcessCluster.start({ nodes, config, flags: ['--broker', name], wired, secured, launch }),
+      await ProcessCluster.start({ nodes, config, flags: ['--broker', name], wired, secured, launch, age }),
     );
   }
 

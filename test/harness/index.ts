@@ -1,5 +1,7 @@
 /** Shared by suites and scripts: clusters and networks of real processes, and their clients. */
 export { SimRandom } from '@lockstep/testkit';
+export { asNew, survivorQueues, yearOld } from './age/past.ts';
+export type { Age } from './age/past.ts';
 export { Authority } from './certificates.ts';
 export { ClientSocket } from './client-socket.ts';
 export { readQueueCounts } from './queue-counts.ts';
@@ -12,7 +14,7 @@ export { Network } from '../federation/network.ts';
 export type { BrokerPlan } from '../federation/network.ts';
 export { patience, until, WaitTimeoutError } from './until.ts';
 export { ControlClients } from './control-clients.ts';
-export { program } from './program-runs.ts';
+export { lockstep, program } from './program-runs.ts';
 export type { Launch } from './program-runs.ts';
 export { patientSettings } from './patient-settings.ts';
 export { buildCommit, buildReleased, newestRelease, testedReleases } from './released-build.ts';

@@ -5,8 +5,13 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+import type { NodeId } from '@lockstep/kernel';
 import type { NodeStatus } from '@lockstep/node';
+import { NodeClock, NodeDisk } from '@lockstep/platform';
 
+import { writePast } from './age/aged-disk.ts';
+import { defaultAge, playPast } from './age/past.ts';
+import type { Age } from './age/past.ts';
 import { freePorts } from './free-ports.ts';
 import { withLongElection } from './patient-settings.ts';
 import { PeerWires } from './peer-wires.ts';
@@ -56,6 +61,8 @@ export interface ProcessClusterOptions {
    * the nodes.
    */
   readonly secured?: boolean | 'nodes';
+  /** The nodes begin with the data of a broker of this age. None may be a witness, or a released version. Default: `defaultAge`. */
+  readonly age?: Age | null | undefined;
 }
 
 /** Only turns a hang into a failure. */
@@ -145,7 +152,26 @@ export class ProcessCluster {
     cluster.#founders = cluster.nodes
       .map(({ id, peerPort }) => `${id}=${cluster.hostOf(id)}:${wires?.ports.get(id) ?? peerPort}`)
       .join(',');
+    const { age = defaultAge } = options;
+    if (age !== null) await cluster.#writePast(age);
     return cluster;
+  }
+
+  async #writePast(age: Age): Promise<void> {
+    const { flags = [] } = this.#options;
+    const broker = flags.includes('--broker') ? flags[flags.lastIndexOf('--broker') + 1]! : 'test';
+    const addresses = Object.fromEntries(this.#founders.split(',').map((one) => one.split('=') as [string, string]));
+    const past = playPast(broker, age, Date.now());
+    for (const { id, data } of this.nodes) {
+      await mkdir(data, { recursive: true, mode: 0o700 });
+      await writePast(past, {
+        disk: new NodeDisk(data),
+        clock: new NodeClock(),
+        broker,
+        node: id as NodeId,
+        addresses,
+      });
+    }
   }
 
   get #hasLongElection(): boolean {

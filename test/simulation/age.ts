@@ -9,11 +9,12 @@ const ageChance = 0.25;
 const ageMs = 30 * 86_400_000;
 /** Half the range of a 32-bit counter. */
 const deliveries = 2 ** 31;
+const retryMs = 50;
 /** These seeds would not repeat their runs with age. */
 const fixedSeeds = new Set(knownSeeds.map(({ seed }) => seed));
 
 /** The checks of these features compare the broker's times with the simulated time, in which no month passes. */
-const timedFeatures: ReadonlySet<FeatureName> = new Set(['expiry', 'schedules', 'ack-timeout', 'full queues']);
+const timedFeatures: ReadonlySet<FeatureName> = new Set(['expiry', 'schedules', 'ack-timeout']);
 
 /** Selects the part of the time with faults after which age passes, from 0 to 1. Null: it does not pass in this run. */
 export function drawAge(random: SimRandom, seed: number, features: readonly FeatureName[]): number | null {
@@ -23,9 +24,13 @@ export function drawAge(random: SimRandom, seed: number, features: readonly Feat
 
 /**
  * Lets a month pass in an instant, while all processes run and all clients stay connected. Both clocks of each machine
- * move on, and so does the master's count of deliveries.
+ * move on, and so does the master's count of deliveries. It waits while a frame is held back, which would rightly time out.
  */
 export function letAgePass(cluster: SimCluster): void {
+  if (cluster.nodes.some(({ node }) => node !== null && node.producers.connections > 0)) {
+    cluster.world.simulation.schedule(retryMs, 'age', null, () => letAgePass(cluster));
+    return;
+  }
   cluster.events.count('months passed');
   for (const { host, node } of cluster.nodes) {
     host.clock.skip(ageMs);

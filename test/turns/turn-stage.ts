@@ -6,7 +6,9 @@ import type { Connection, NodeId } from '@lockstep/kernel';
 import { SimWorld } from '@lockstep/testkit';
 import type { SimProcess } from '@lockstep/testkit';
 
-import { nodeOptions } from '../simulation/sim-cluster.ts';
+import { writePast } from '../harness/age/aged-disk.ts';
+import { defaultAge, playPast } from '../harness/age/past.ts';
+import { nodeOptions, peerAddressOf } from '../simulation/sim-cluster.ts';
 import { drawSteadyScenario, makeSteady } from '../simulation/steady/steady-scenario.ts';
 import { workDone } from './work-counter.ts';
 
@@ -71,8 +73,12 @@ export class TurnStage {
       tailBytesMax: 64 * mebibyte,
     };
     makeSteady(world, [...names, 'clients']);
-    const starts = names.map((name) => {
+    const past = defaultAge && playPast('sim', defaultAge, world.host('clients').clock.wallMs());
+    const addresses = Object.fromEntries(names.map((name) => [name, peerAddressOf(name)]));
+    const starts = names.map(async (name) => {
       const process = world.host(name).start();
+      const { disk, clock } = process;
+      if (past !== null) await writePast(past, { disk, clock, broker: 'sim', node: name, addresses });
       const options = nodeOptions(name, names, process, process.disk, silentLogger, nodes === 1, { ...cluster, sizes });
       const limits = { ...options.limits, connections: 20_000, subscriptions: 20_000 };
       const destinations = new DestinationPolicies(

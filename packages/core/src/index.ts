@@ -64,6 +64,7 @@ export type {
 export { notUnacknowledged, refusalCodeOf, refusalNumbers } from './model/refusals.ts';
 export { discardCommand, lostCommand } from './model/commands/encoder.ts';
 export { settingsCommand } from './state/settings-history.ts';
+export { linkCommand } from './model/commands/links.ts';
 export { countLostCommand } from './model/commands/queue-admin.ts';
 export { beginStreamsCommand, fromRepair, offsetJumpCommand, streamLossCommand } from './model/commands/streams.ts';
 export type { RetentionRule } from './model/retention-rules.ts';

@@ -30,7 +30,6 @@ async function record(network: Network, broker: string, roles: readonly QueueRol
 export async function openCounts(network: Network, isUpgraded: boolean): Promise<Counts> {
   const hasLevel = (name: string): boolean =>
     logsOf(network.broker(name)).some((log) => /all members support feature level (?:[5-9]|\d\d)/.test(log));
-  if (!isUpgraded) await until('the current feature level', () => hasLevel('near') && hasLevel('far'));
   return {
     haveBegun: async () =>
       !isUpgraded ||

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { buildReleased, Network, nodeOptionsFor, patientSettings } from '../../harness/index.ts';
+import { buildReleased, Network, nodeOptionsFor, patientSettings, yearOld } from '../../harness/index.ts';
 import type { Launch, ProcessCluster, ProcessNode, ReleasedVersion, SourceEdit } from '../../harness/index.ts';
 
 import { fullQueuePrefix } from '../clients/auto-rounds.ts';
@@ -24,14 +24,13 @@ const settings = {
   ],
 };
 
-/** Does a node hold no messages? */
-/** A stream keeps its messages, so the node must have exactly those. */
-async function hasNone(cluster: ProcessCluster, node: ProcessNode): Promise<boolean> {
+/** Whether the node has only the messages of the run's streams, and the `survivors` with which it has begun. */
+async function hasNone(cluster: ProcessCluster, node: ProcessNode, survivors: number): Promise<boolean> {
   return cluster.ask(node, '/metrics', { waitMs: 5000 }).then(
     async (answer) => {
       const metrics = await answer.text();
       const inStreams = metrics.matchAll(/^lockstep_queue_messages\{queue="[^"]*-stream"\} (\d+)$/gm);
-      const kept = [...inStreams].reduce((sum, [, messages]) => sum + Number(messages), 0);
+      const kept = [...inStreams].reduce((sum, [, messages]) => sum + Number(messages), survivors);
       return metrics.includes(`\nlockstep_messages ${kept}\n`);
     },
     () => false,
@@ -47,6 +46,8 @@ export interface LockstepOptions {
   readonly secured?: boolean;
   /** The version with which the three nodes begin. */
   readonly released?: ReleasedVersion;
+  /** The three nodes begin as a broker that is a year old. Not with `released`. */
+  readonly isOld?: boolean;
 }
 
 /** Debian's libfaketime; the system's loader replaces `$LIB`. */
@@ -56,6 +57,7 @@ const diskWorker = new URL('../nemeses/disk-worker.js', import.meta.url).href;
 /** Three nodes, and one of another broker behind a link. */
 export async function startLockstep(options: LockstepOptions = {}): Promise<LockstepSystem> {
   const { edits = [], hasFakeClocks = false, secured = false, released } = options;
+  const age = options.isOld === true ? yearOld : null;
   const build = released === undefined ? null : await buildReleased(released);
   const faults = await mkdtemp(join(tmpdir(), 'chaos-faults-'));
   const launch = (id: string): Launch => {
@@ -78,8 +80,8 @@ export async function startLockstep(options: LockstepOptions = {}): Promise<Lock
     };
   };
   const network = await Network.start([
-    { name: 'far', settings, secured },
-    { name: 'near', nodes: 3, wired: true, links: ['far'], settings, secured, launch },
+    { name: 'far', settings, secured, age: null },
+    { name: 'near', nodes: 3, wired: true, links: ['far'], settings, secured, launch, age },
   ]);
   const cluster = network.broker('near');
   const far = network.broker('far');
@@ -100,9 +102,13 @@ export async function startLockstep(options: LockstepOptions = {}): Promise<Lock
     },
     // A message in flight over the link is stored at one end or both.
     leftovers: async () => {
-      for (const broker of [cluster, far])
-        for (const node of broker.nodes)
-          if (!(await hasNone(broker, node))) return [`node ${node.id} in ${broker.directory} still has messages`];
+      for (const broker of [cluster, far]) {
+        const survivors = broker === cluster ? (age?.survivors ?? 0) : 0;
+        for (const node of broker.nodes) {
+          if (!(await hasNone(broker, node, survivors)))
+            return [`node ${node.id} in ${broker.directory} does not have exactly the messages that must stay`];
+        }
+      }
       return [];
     },
     counts: await openCounts(network, released !== undefined),
