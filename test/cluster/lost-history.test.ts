@@ -4,7 +4,6 @@ import { join } from 'node:path';
 
 import t from 'tap';
 
-import { untilLevelRaised } from '../harness/feature-level.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { lockstep } from '../harness/program-runs.ts';
@@ -56,7 +55,6 @@ t.test('a reader gets a gap after a start from a snapshot of the file system, an
   const cluster = await ProcessCluster.start({ nodes: 1 });
   t.teardown(() => cluster.stop(!t.passing()));
   const [a] = cluster.nodes as [ProcessNode];
-  await untilLevelRaised(cluster);
   const restart = async (between: () => void): Promise<void> => {
     await cluster.kill(a);
     between();
@@ -89,7 +87,6 @@ t.test('a reader gets a gap after a start from a snapshot of the file system, an
 t.test('after the loss of a majority, the printed advice keeps the messages of a node that returns', async (t) => {
   const cluster = await ProcessCluster.start();
   t.teardown(() => cluster.stop(!t.passing()));
-  await untilLevelRaised(cluster);
   const keeper = await cluster.settled();
   const [survivor, third] = cluster.nodes.filter((node) => node !== keeper) as [ProcessNode, ProcessNode];
   await cluster.kill(survivor);
@@ -119,7 +116,6 @@ t.test('after the loss of a majority, the printed advice keeps the messages of a
 t.test('a first site without its disks waits for the standby site, and loses nothing if it has served', async (t) => {
   const cluster = await ProcessCluster.start({ nodes: 2 });
   t.teardown(() => cluster.stop(!t.passing()));
-  await untilLevelRaised(cluster);
   const first = [...cluster.nodes] as [ProcessNode, ProcessNode];
   const [a] = first;
   await send(a, ['old']);

@@ -7,7 +7,6 @@ import type { MembersAnswer, NodeStatus } from '@lockstep/node';
 import { isShortRun } from '@lockstep/testkit';
 
 import { lockstep } from '../harness/commands.ts';
-import { untilLevelRaised } from '../harness/feature-level.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { until } from '../harness/until.ts';
@@ -56,7 +55,6 @@ async function waitUntilReady(cluster: ProcessCluster, node: ProcessNode): Promi
 t.test('adding two nodes and removing the master under load loses no message', async (t) => {
   await underModestLoad(t, async ({ cluster, progress, kill, run }) => {
     const [a, b, c] = cluster.nodes as [ProcessNode, ProcessNode, ProcessNode];
-    await untilLevelRaised(cluster);
     const d = await cluster.join('d');
     const e = await cluster.join('e');
     await addVoter(t, a, d);
@@ -99,7 +97,6 @@ t.test('adding two nodes and removing the master under load loses no message', a
 
 t.test('replacing a dead node under load loses no message', async (t) => {
   await underModestLoad(t, async ({ cluster, progress, kill }) => {
-    await untilLevelRaised(cluster);
     const master = await cluster.settled();
     const dead = cluster.nodes.find((node) => node !== master)!;
     await kill(dead);
@@ -155,7 +152,6 @@ t.test(
     const cluster = await ProcessCluster.start();
     t.teardown(async () => cluster.stop(!t.passing()));
     t.comment(`logs in ${cluster.directory} if this fails`);
-    await untilLevelRaised(cluster);
     t.equal((await lockstep('send', cluster.failoverUri, '/queue/q', 'one', 'two')).code, 0);
     const master = await cluster.settled();
     const [lost, last] = cluster.nodes.filter((node) => node !== master) as [ProcessNode, ProcessNode];

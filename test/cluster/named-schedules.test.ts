@@ -6,7 +6,6 @@ import type { JobView } from '@lockstep/node';
 import t from 'tap';
 
 import { lockstep } from '../harness/commands.ts';
-import { untilLevelRaised } from '../harness/feature-level.ts';
 import { ProcessCluster, until } from '../harness/index.ts';
 import type { ProcessNode } from '../harness/index.ts';
 import { get, HostClient, hostSettings, startWithHosts } from './virtual-host-support.ts';
@@ -21,7 +20,6 @@ const cluster = await startWithHosts(3, {
   permissions: [{ host: '/', match: '/queue/reports', write: ['app', 'web'] }, ...hostSettings.permissions],
 });
 t.teardown(() => cluster.stop(!t.passing()));
-await untilLevelRaised(cluster);
 const master = await cluster.settled();
 const slaves = cluster.nodes.filter((one) => one !== master);
 const slave = slaves[0]!;

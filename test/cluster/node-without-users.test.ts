@@ -1,6 +1,5 @@
 import t from 'tap';
 
-import { untilLevelRaised } from '../harness/feature-level.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import { lockstep } from '../harness/program-runs.ts';
 import { RawClient } from '../harness/raw-client.ts';
@@ -11,7 +10,6 @@ t.test('a node that joins without users gives no access to protected queues', as
   const config = `users: [{ name: ann, password: ${JSON.stringify(stdout.trim())} }]\n`;
   const cluster = await ProcessCluster.start({ config, login: 'ann:secret' });
   t.teardown(async () => cluster.stop(!t.passing()));
-  await untilLevelRaised(cluster);
   const [a] = cluster.nodes;
   t.equal((await lockstep('send', `tcp://ann:secret@127.0.0.1:${a!.stompPort}`, '/queue/orders', 'one')).code, 0);
 

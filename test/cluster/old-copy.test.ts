@@ -3,7 +3,6 @@ import { join } from 'node:path';
 
 import t from 'tap';
 
-import { untilLevelRaised } from '../harness/feature-level.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { lockstep } from '../harness/program-runs.ts';
@@ -24,7 +23,6 @@ t.test(
   async (t) => {
     const cluster = await ProcessCluster.start();
     t.teardown(() => cluster.stop(!t.passing()));
-    await untilLevelRaised(cluster);
     const keeper = await cluster.settled();
     const [restored, lagging] = cluster.nodes.filter((node) => node !== keeper) as [ProcessNode, ProcessNode];
     const shared = await send(keeper, 'shared', 3);

@@ -1,7 +1,6 @@
 import type { QueueAccount } from '@lockstep/core';
 import t from 'tap';
 
-import { untilLevelRaised } from '../harness/feature-level.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { lockstep } from '../harness/program-runs.ts';
@@ -21,7 +20,6 @@ permissions:
 `,
 });
 t.teardown(() => cluster.stop());
-await untilLevelRaised(cluster);
 const master = await cluster.settled();
 const slave = cluster.nodes.find((node) => node !== master)!;
 

@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import t from 'tap';
 
 import { lockstep } from '../harness/commands.ts';
-import { untilLevelRaised } from '../harness/feature-level.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { RawClient } from '../harness/raw-client.ts';
@@ -13,7 +12,6 @@ import { until } from '../harness/until.ts';
 t.test('queues can be administered through any node, and stay paused after a fail-over', async (t) => {
   const cluster = await ProcessCluster.start({});
   t.teardown(async () => cluster.stop());
-  await untilLevelRaised(cluster);
   const master = await cluster.settled();
   const [slave, other] = cluster.nodes.filter((node) => node !== master) as [ProcessNode, ProcessNode];
   const run = async (...args: string[]): Promise<string> => {
@@ -67,7 +65,6 @@ t.test('queues can be administered through any node, and stay paused after a fai
 t.test('dead letters of two durable subscriptions return to both, after a crash and from a backup', async (t) => {
   const cluster = await ProcessCluster.start({});
   t.teardown(async () => cluster.stop());
-  await untilLevelRaised(cluster);
   const master = await cluster.settled();
   const slave = cluster.nodes.find((node) => node !== master)!;
   const run = async (...args: string[]) => lockstep(...args, '--admin', `127.0.0.1:${slave.adminPort}`);

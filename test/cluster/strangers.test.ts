@@ -11,11 +11,7 @@ const ofApps = { read: ['shop', 'lab'], write: ['shop', 'lab'] };
 
 async function apply(node: ProcessNode, permissions: readonly object[]): Promise<void> {
   const document = { users: hostSettings.users, permissions };
-  // A new broker reaches its feature level just after its start.
-  const { status, text } = await until('the feature level', async () => {
-    const answer = await ask(node, 'root', 'POST', '/api/v1/settings', { document });
-    return answer.text.includes('feature level') ? null : answer;
-  });
+  const { status, text } = await ask(node, 'root', 'POST', '/api/v1/settings', { document });
   if (status !== 200) throw new Error(text);
 }
 

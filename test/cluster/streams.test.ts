@@ -5,7 +5,6 @@ import t from 'tap';
 
 import { connect } from '@lockstep/client';
 
-import { untilLevelRaised } from '../harness/feature-level.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import { lockstep } from '../harness/program-runs.ts';
 import { RawClient } from '../harness/raw-client.ts';
@@ -20,7 +19,6 @@ destinations:
 t.test('the client resumes through a fail-over, and a backup restores the streams', async (t) => {
   const cluster = await ProcessCluster.start({ config });
   t.teardown(async () => cluster.stop());
-  await untilLevelRaised(cluster);
   const master = await cluster.settled();
   const slave = cluster.nodes.find((node) => node !== master)!;
   const admin = `127.0.0.1:${slave.adminPort}`;
@@ -53,7 +51,6 @@ t.test('the client resumes through a fail-over, and a backup restores the stream
   const restored = await ProcessCluster.start({ nodes: 1, config });
   t.teardown(async () => restored.stop());
   const [node] = restored.nodes;
-  await untilLevelRaised(restored);
   await restored.settled();
   t.match(await lockstep('import', file, '--admin', `127.0.0.1:${node!.adminPort}`), { code: 0 });
   const rooms = await lockstep('receive', restored.uriOf(node!), '/topic/room.*', '--from', '1h', '--count', '3');
@@ -70,7 +67,6 @@ t.test('readers hear of a lapse of retention, a new broker, a restore and a seco
   const start = async (): Promise<ProcessCluster> => {
     const cluster = await ProcessCluster.start({ nodes: 1, config: '' });
     t.teardown(async () => cluster.stop());
-    await untilLevelRaised(cluster);
     await cluster.settled();
     return cluster;
   };
@@ -151,7 +147,6 @@ t.test(
   async (t) => {
     const cluster = await ProcessCluster.start({ nodes: 1, config });
     t.teardown(async () => cluster.stop());
-    await untilLevelRaised(cluster);
     const { stompPort } = await cluster.settled();
     const producer = await RawClient.connected(stompPort);
     const filler = 'x'.repeat(64 * 1024);

@@ -1,6 +1,6 @@
 import { adminServer } from '@lockstep/admin/server';
 
-import { frameBytes, ProcessCluster, RawClient, ReceiptClient, until } from '../harness/index.ts';
+import { frameBytes, ProcessCluster, RawClient, ReceiptClient } from '../harness/index.ts';
 import type { FrameHeaders, ProcessNode } from '../harness/index.ts';
 
 /** The hash of `guest`, which is the passcode of every user. */
@@ -93,13 +93,11 @@ export async function startWithHosts(
   const cluster = await ProcessCluster.start({ nodes, config, flags, login: 'root:guest' });
   const master = await cluster.settled();
   const document = { ...hostSettings, ...more };
-  // A new broker reaches its feature level just after its start.
-  await until('the settings', async () => {
-    const { status, text } = await ask(master, 'root', 'POST', '/api/v1/settings', { document });
-    if (status !== 400 || text.includes('feature level')) return status === 200;
+  const { status, text } = await ask(master, 'root', 'POST', '/api/v1/settings', { document });
+  if (status !== 200) {
     await cluster.stop();
     throw new Error(text);
-  });
+  }
   return cluster;
 }
 

@@ -47,12 +47,9 @@ t.test('a user enters only the hosts of its groups, over STOMP and HTTP', async 
     const enter = (host: string) => connect(url, { login, passcode, host, connectTimeoutMs: Infinity });
     await t.rejects(enter('lab'), /no access to virtual host lab/);
     await t.rejects(enter('/'), /no permission in the default virtual host: connect with host:shop/);
-    // A new broker reaches its feature level just after its start.
-    await until('the host', async () => {
-      await using client = await enter('shop').catch(() => null);
-      await client?.send(`/queue/${login}`, '');
-      return client !== null;
-    });
+    const client = await enter('shop');
+    await client.send(`/queue/${login}`, '');
+    await client.close();
     const headers = { authorization: basic(login, passcode) };
     const read = (host: string) => fetch(`${broker.adminUrl}/api/v1/queues/${login}?host=${host}`, { headers });
     t.match(await (await read('shop')).json(), { depth: 1 });

@@ -120,8 +120,6 @@ export interface BrokerPort {
   isStream?(queue: string): boolean;
   /** Whether all members have the feature. Absent: they have none of those that sessions ask for. */
   hasFeature?(feature: Feature): boolean;
-  /** Whether a missing feature is worth a short wait. A broker raises its level just after its start. */
-  mayGainFeatures?(): boolean;
   /** The policy in force on this node. */
   policyOf(destination: string): DestinationPolicy;
   /** Calls the endpoint's `resume` once when the destination may have capacity again. */

@@ -2,7 +2,6 @@
 import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 
-import { untilLevelRaised } from '../../harness/feature-level.ts';
 import { ProcessCluster } from '../../harness/process-cluster.ts';
 import { looks, OpenConsole, startBrowser } from './open-console.ts';
 import { longLogin, longName, createSampleData, send } from './sample-data.ts';
@@ -14,7 +13,6 @@ t.teardown(async () => {
   await cluster.stop(!t.passing());
 });
 await cluster.settled();
-await untilLevelRaised(cluster);
 const [producer] = await createSampleData(cluster.nodes[0]!.stompPort);
 const leapDay = ['AMQ_SCHEDULED_CRON:0 9 29 2 *', 'lockstep-time-zone:Europe/Berlin'];
 producer!.say(send('/topic/reports', 'x', ['lockstep-schedule:leap-day-report', ...leapDay]));

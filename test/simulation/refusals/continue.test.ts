@@ -44,7 +44,7 @@ t.test('a refused frame gets its ERROR, and the frames behind it take effect', a
   t.equal(await (await site.connect('close')).ask('SEND', { destination: full }), 'closed', 'another client');
 });
 
-t.test('the first client of a new broker waits until the feature level has risen', async (t) => {
+t.test('the first client of a new broker gets this feature', async (t) => {
   const site = new Site({ seed: 1, nodes: 1, file: {}, settings: { paris: {} }, clients: {}, steps: [] });
   await site.until(() => site.broker.nodes.length > 0);
   const client = await site.connect('continue', 0, operator);

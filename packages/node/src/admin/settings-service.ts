@@ -39,7 +39,7 @@ export interface SettingsServicePorts extends AskingNode {
 
 /** How long a request waits for a master, so that it outlasts a fail-over. */
 const masterWaitMs = 6000;
-/** The feature level of a new cluster rises just after its first election. */
+/** The feature level of a new cluster rises with its first election, which a change of the settings may precede. */
 const levelWaitMs = 3000;
 const pollMs = 20;
 /** Longer than a command waits for the answer to a dry run. */

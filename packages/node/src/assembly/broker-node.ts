@@ -105,7 +105,6 @@ export class BrokerNode implements RunningNode {
 
     access?.useDirectory(createDestinationDirectory(this.#broker.replica, (name) => this.#broker.edge.policyOf(name)));
     this.#hostLimits = new HostLimits({
-      clock: options.clock,
       access,
       usageOf: (name) => this.#broker.replica.usageOf(name),
       level: () => this.log.level,

@@ -1,7 +1,6 @@
 import { featureLevels } from '@lockstep/core';
 import type { Mastership, MessageTotals } from '@lockstep/core';
 import { defaultHost } from '@lockstep/kernel';
-import type { Clock, Timer } from '@lockstep/kernel';
 import type { AccessControl, Admission } from '@lockstep/stomp-server';
 import type { AlarmCondition } from '../alarms/types.ts';
 import { formatByteCount } from '../explain/wording.ts';
@@ -17,16 +16,12 @@ export interface HostView extends MessageTotals {
 }
 
 export interface HostLimitsPorts {
-  readonly clock: Clock;
   readonly access: Pick<NodeAccess, 'virtualHosts'> | undefined;
   readonly usageOf: (host: string) => MessageTotals;
   /** The feature level in use. */
   readonly level: () => number;
 }
 
-/** A new broker reaches its feature level just after its start. */
-const levelWaitMs = 1000;
-const levelPollMs = 20;
 /** SENDs are refused a little before the limit, by the size of their message. */
 const nearlyFull = 0.9;
 const unlimited = { maxConnections: 0, maxBytes: 0 };
@@ -54,28 +49,16 @@ export class HostLimits {
   /** Adds the limit of connections to the access control of one connection. Call `release` when that has closed. */
   guard(control: AccessControl): AccessControl & { release(): void } {
     let counted: string | null = null;
-    let timer: Timer | null = null;
-    const decide = (admission: Admission, answer: (admission: Admission) => void, waitedMs: number): void => {
+    const decide = (admission: Admission, answer: (admission: Admission) => void): void => {
       if (admission.outcome !== 'admitted') return answer(admission);
       const { host = defaultHost } = admission.access;
-      if (this.#lacksLevel(host) && waitedMs < levelWaitMs) {
-        timer = this.#ports.clock.setTimer(levelPollMs, () => decide(admission, answer, waitedMs + levelPollMs));
-        return;
-      }
       const refusal = this.#findRefusal(host);
       if (refusal === null) this.#count((counted = host), 1);
       answer(refusal === null ? admission : { outcome: 'refused', message: `CONNECT: ${refusal}` });
     };
     return {
-      admit(claim, from, answer) {
-        const cancel = control.admit(claim, from, (admission) => decide(admission, answer, 0));
-        return () => {
-          cancel();
-          timer?.cancel();
-        };
-      },
+      admit: (claim, from, answer) => control.admit(claim, from, (admission) => decide(admission, answer)),
       release: () => {
-        timer?.cancel();
         if (counted !== null) this.#count(counted, -1);
         counted = null;
       },
@@ -111,12 +94,8 @@ export class HostLimits {
     return this.#ports.access?.virtualHosts?.get(host) ?? unlimited;
   }
 
-  #lacksLevel(host: string): boolean {
-    return host !== defaultHost && this.#ports.level() < featureLevels.virtualHosts;
-  }
-
   #findRefusal(host: string): string | null {
-    if (this.#lacksLevel(host))
+    if (host !== defaultHost && this.#ports.level() < featureLevels.virtualHosts)
       return `virtual hosts need feature level ${featureLevels.virtualHosts}: upgrade and start all members first`;
     const { maxConnections } = this.#limitsOf(host);
     if (maxConnections === 0 || (this.#connections.get(host) ?? 0) < maxConnections) return null;

@@ -37,9 +37,6 @@ const changesPerTurn = 2500;
  */
 const recheckMs = 20;
 
-/** How long clients wait for the feature level to rise. */
-const featureWaitMs = 1000;
-
 export interface BrokerRunnerOptions extends RunnerOptions {
   /**
    * Distributes the turns of the event loop among the node's clients. Work that concerns all sessions takes several
@@ -76,7 +73,6 @@ export class BrokerRunner implements BrokerPort {
   #effects: BrokerEffect[] = [];
   #spareEffects: BrokerEffect[] = [];
   #isStopping = false;
-  #featureWaitEndMs: number | null = null;
   #isServing = false;
   #isTurnRequested = false;
   #isNextTurnRequested = false;
@@ -227,12 +223,6 @@ export class BrokerRunner implements BrokerPort {
   readonly isStream = (queue: string): boolean => this.#broker.edge.isStream(queue);
 
   readonly hasFeature: NonNullable<BrokerPort['hasFeature']> = (feature) => this.#broker.edge.hasFeature(feature);
-
-  /** Once for each process: otherwise every client would wait during a rolling upgrade. */
-  mayGainFeatures(): boolean {
-    const nowMs = this.#options.clock.monotonicMs();
-    return nowMs < (this.#featureWaitEndMs ??= nowMs + featureWaitMs);
-  }
 
   needsLiteralName(destination: string): boolean {
     return this.#broker.edge.needsLiteralName(destination);

@@ -6,9 +6,6 @@ import type { BrokerPort } from '../broker-port.ts';
 import type { Session } from '../session/session.ts';
 import type { ClientLog, StompConnectionOptions } from './stomp-connection-options.ts';
 
-/** Interval at which a CONNECT that waits for a feature is tried again. */
-const featureCheckMs = 5;
-
 /**
  * Checks a new client's login, and limits the time until it is connected. If the node is the obstacle, the connection
  * is closed without an ERROR, so that the client tries another node.
@@ -42,10 +39,6 @@ export class ClientAdmission {
     // The wait for the broker is over, and `limits.connectMs` limits the check.
     this.#waitTimer?.cancel();
     this.#waitTimer = null;
-    if (session.lacksFeature && this.#port.mayGainFeatures?.() === true) {
-      this.#waitTimer = this.#options.clock.setTimer(featureCheckMs, () => this.checkLogin(claim, from, onChecked));
-      return;
-    }
     let isAnswered = false;
     const cancel = (this.#options.access ?? openAccess).admit(claim, from, (admission) => {
       isAnswered = true;

@@ -150,11 +150,6 @@ export class Session {
     return this.#asksMaster || this.context.restricted?.isWaiting === true;
   }
 
-  /** Whether its CONNECT asks for something that the broker's feature level lacks. */
-  get lacksFeature(): boolean {
-    return this.#connecting?.continuesAfterRefusals === true && !this.context.broker.hasFeature('independentRequests');
-  }
-
   /** Whether the session has stopped accepting frames. */
   get isFinishing(): boolean {
     return this.#phase >= FINISHING;
@@ -234,7 +229,7 @@ export class Session {
     if (excess !== null) return this.finish(excess, request.receipt);
     this.#isAttached = true;
     context.events.onAttached?.();
-    if (request.continuesAfterRefusals && !this.lacksFeature) {
+    if (request.continuesAfterRefusals && context.broker.hasFeature('independentRequests')) {
       context.completions = new Map();
       context.broker.submit({ type: 'beginIndependent', session: context.id });
     }

@@ -19,7 +19,7 @@ export class TopicCollectors {
   readonly #ports: MasterPorts;
   readonly #changes: DeclarationChanges;
   #isOutdated = true;
-  /** Collectors wait for the feature level. A new broker reaches it just after its start. */
+  /** Collectors wait for the feature level, during an upgrade. */
   #waitsForLevel = false;
   #needed: 'collectorsAndExpiry' | 'virtualHosts' | 'collectorLifetimes' = 'collectorsAndExpiry';
   /** The key of the last change. */
