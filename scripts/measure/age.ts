@@ -1,8 +1,9 @@
-import { readFileSync } from 'node:fs';
+import { randomUUID } from 'node:crypto';
+import { readdirSync, statSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 
-import { asNew, lockstep, ReceiptClient, survivorQueues, until, yearOld } from '@lockstep/test/harness';
+import { asNew, frameBytes, lockstep, ReceiptClient, survivorQueues, until, yearOld } from '@lockstep/test/harness';
 import type { Age, ProcessCluster, ProcessNode } from '@lockstep/test/harness';
 
 import { askProbe, cpuMsOf, probeOptions } from '../growth/probe.ts';
@@ -25,12 +26,13 @@ const { survivors, distance, runs } = measurement(
 
 const ratioMax = 1.5;
 const bytesPerMessageMax = 64;
+/** With two fifths of their records live, the files shrink at least to this share. */
+const compactedShare = 0.8;
 /** Small files and a snapshot for each, so that a short load makes the nodes compact. */
 const config = JSON.stringify({
   journal: { segmentBytes: '1MiB' },
   limits: { processBytes: '300MiB' },
   cluster: { electionMs: '3s' },
-  log: { level: 'debug' },
 });
 const tasks = ['start', 'fail-over', 'catch-up', 'backup', 'restore', 'compaction'] as const;
 
@@ -50,12 +52,14 @@ async function costOf(cluster: ProcessCluster, work: () => Promise<unknown>): Pr
   return (await spentMs()) - beforeMs;
 }
 
-/** Sends that many messages that expire at once, and resolves with the receipt of one more. */
+/** Sends that many messages that pass through the log and stay nowhere. Resolves with the receipt of one more. */
 async function send({ stompPort }: ProcessNode, count: number): Promise<void> {
   const client = await ReceiptClient.accepted(stompPort);
-  const frame = `SEND\ndestination:/queue/passing\npersistent:false\nexpiration:1\n\n${'x'.repeat(4000)}\0`;
-  client.raw.say(frame.repeat(count));
-  await client.confirm('SEND', { destination: '/queue/passing' }, 'last');
+  const destination = '/topic/passing';
+  const body = 'x'.repeat(4000);
+  for (let i = 0; i < count; i++)
+    client.raw.say(frameBytes('SEND', { destination, 'duplicate-id': randomUUID() }, body));
+  await client.confirm('SEND', { destination, 'duplicate-id': randomUUID() });
   await client.leave();
 }
 
@@ -71,15 +75,25 @@ async function catchUp(cluster: ProcessCluster, node: ProcessNode): Promise<void
 
 /** Removes three fifths of the survivors, so that every node rewrites the files that hold them. */
 async function compact(cluster: ProcessCluster, master: ProcessNode): Promise<void> {
+  const bytes = storedBytesOf(master);
   const { deadLetters, forgotten, delayed } = survivorQueues;
   for (const queue of [deadLetters, forgotten, delayed]) {
     const path = `/api/v1/queues/${encodeURIComponent(queue)}/messages`;
     const response = await cluster.ask(master, path, { method: 'DELETE' });
     if (!response.ok) throw new Error(`${queue} was not purged: ${await response.text()}`);
   }
-  await send(master, 1000);
-  const hasCompacted = ({ data }: ProcessNode): boolean => /"why":"sparse"/.test(readFileSync(`${data}.log`, 'utf8'));
-  await until('all nodes to compact', () => cluster.nodes.every(hasCompacted));
+  // A node takes the snapshot that frees them when its log has grown by the size of the last one.
+  await send(master, 500 + survivors / 100);
+  await until('all nodes to compact', () =>
+    cluster.nodes.every((node) => storedBytesOf(node) < compactedShare * bytes),
+  );
+}
+
+/** The size of the files that compaction has written, or that the node has begun with. */
+function storedBytesOf({ data }: ProcessNode): number {
+  const folder = join(data, 'records');
+  const files = readdirSync(folder).filter((name) => name.endsWith('.store'));
+  return files.reduce((sum, name) => sum + (statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0), 0);
 }
 
 async function measure(cluster: ProcessCluster): Promise<Costs> {

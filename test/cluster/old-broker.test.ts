@@ -16,9 +16,9 @@ import { until } from '../harness/until.ts';
 const age = isShortRun ? { ...yearOld, survivors: 2000, distance: 5_000_000, restarts: 20, removals: 3 } : yearOld;
 const ofEachKind = age.survivors / Object.keys(survivorQueues).length;
 
-async function depthsAt(cluster: ProcessCluster, node: ProcessNode): Promise<readonly number[]> {
+async function depthsAt(cluster: ProcessCluster, node: ProcessNode): Promise<readonly (number | undefined)[]> {
   const queues = (await (await cluster.ask(node, '/api/v1/queues')).json()) as readonly QueueStatus[];
-  return queues.filter(({ name, depth }) => name.includes('aged.') && depth > 0).map(({ depth }) => depth);
+  return Object.values(survivorQueues).map((queue) => queues.find(({ name }) => name === queue)?.depth);
 }
 
 t.test('a broker that is a year old replaces a node, fails over, and is restored with all its messages', async (t) => {

@@ -37,13 +37,13 @@ export function asNew({ survivors }: Age): Age {
   return { ms: 60_000, survivors, distance: 0, restarts: 0, removals: 0 };
 }
 
-/** Only the survivors use these names. The durable subscription's queue begins with that prefix too. */
+/** The queues in which the survivors wait. */
 export const survivorQueues = {
   stream: '/queue/aged.audit',
   delayed: '/queue/aged.reminders',
   deadLetters: '/queue/aged.dead',
   forgotten: '/queue/aged.forgotten',
-  topic: '/topic/aged.news',
+  durable: '/dsub/aged.reader',
 } as const;
 
 /** The state of a broker at the end of its past, and the records that it refers to. */
@@ -56,6 +56,7 @@ export interface Past {
 }
 
 const termsPerRestart = 3;
+const topic = '/topic/aged.news';
 const failingQueue = '/queue/aged.failing';
 const session = 'aged' as SessionId;
 const policy = { ...defaultPolicy, deadLetterQueue: survivorQueues.deadLetters };
@@ -106,7 +107,7 @@ function addAndRemove(broker: PastBroker, name: string, number: number): void {
 
 /** Returns a function for each kind of survivor, which makes one with that body. */
 function prepareSurvivors(broker: PastBroker, nowMs: number): readonly ((body: string) => void)[] {
-  const { stream, delayed, forgotten, topic } = survivorQueues;
+  const { stream, delayed, forgotten } = survivorQueues;
   const consumer = { type: 'subscribe', prefetchMessages: 1, prefetchBytes: 1 << 20, attributes: null } as const;
   const durable = { browser: false, noLocal: false, retroactive: false, durableName: 'aged.reader' };
   broker.request({ type: 'declareStream', destination: stream, stream: { ageMs: 0, bytesMax: 0 } });
@@ -124,8 +125,7 @@ function prepareSurvivors(broker: PastBroker, nowMs: number): readonly ((body: s
     (body) => send(forgotten, body, { ...noAttributes, group: body, expiresAtMs: nowMs + yearMs }),
     (body) => send(topic, body, persistentAttributes),
     (body) => {
-      const effects = send(failingQueue, body, persistentAttributes);
-      const tags = effects.flatMap((effect) => (effect.type === 'deliverStored' ? [effect.tag] : []));
+      const tags = broker.receive(send(failingQueue, body, persistentAttributes));
       broker.request({ type: 'settle', settlement: { subscription: 2, outcome: 'dead-letter', tags } });
     },
   ];
@@ -203,6 +203,14 @@ class PastBroker {
     const reply = effects.find((effect) => effect.type === 'reply');
     if (reply?.refusal !== null) throw new Error(`the ${request.type} has failed: ${JSON.stringify(reply)}`);
     return effects;
+  }
+
+  /** The client gets the messages among these effects. Returns their tags. */
+  receive(effects: readonly BrokerEffect[]): readonly number[] {
+    return effects
+      .filter((effect) => effect.type === 'deliverStored')
+      .filter((delivery) => this.#broker.edge.confirmDelivery(delivery, this.#records.get(delivery.position)!.command))
+      .map(({ tag }) => tag);
   }
 
   /** Runs turns and applies their commands, until nothing is left to do. */
