@@ -61,6 +61,8 @@ export class QueueSubscription {
    * The unacknowledged messages by position, the longest held first, each with the delivery count that the client saw.
    */
   readonly ledger: TransitMap<number, number> = new TransitMap();
+  /** The messages in the ledger that the client has got more than once; null: there were none so far. */
+  #repeated: Set<number> | null = null;
   /** Oldest first. */
   readonly outstanding: PendingSettlements[] = [];
   /** By priority: the highest position written to the client, and the highest one in flight to it. */
@@ -130,10 +132,22 @@ export class QueueSubscription {
     const { ledger } = this;
     const { size } = ledger;
     // A message that was taken back and is delivered again moves to the end.
-    if (ledger.set(position, deliveryCount).size === size && ledger.delete(position))
+    if (ledger.set(position, deliveryCount).size === size) {
+      ledger.delete(position);
       ledger.set(position, deliveryCount);
+      (this.#repeated ??= new Set()).add(position);
+    }
     if (priority !== null && position > (this.#newestWritten[priority] ?? 0)) this.#newestWritten[priority] = position;
     this.parent?.noteWritten(tag, this, position);
+  }
+
+  /** The client settles these messages. True if it has got any of them more than once, so that it may mean a lost delivery. */
+  takeRepeated(positions: readonly number[]): boolean {
+    const repeated = this.#repeated;
+    if (repeated === null) return false;
+    const { size } = repeated;
+    for (const position of positions) repeated.delete(position);
+    return repeated.size < size;
   }
 
   /**

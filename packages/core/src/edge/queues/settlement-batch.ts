@@ -47,10 +47,15 @@ export class SettlementBatch {
       group.positions.push(position);
       group.counts.push(count);
     }
-    const isTimed = group === null && consumer.isOpen && (consumer.attributes?.ackTimeoutMs ?? 0) > 0;
-    if (isTimed && hasFeature(this.#context.options, 'workers'))
-      this.#context.outbox.send({ type: 'settledLate', consumer: consumer.key });
+    if (consumer.takeRepeated(positions) || group === null) this.#reportLate(consumer);
     return group !== null;
+  }
+
+  /** Tells the master that the client works through deliveries that it has lost. The open ones wait behind them. */
+  #reportLate({ key, isOpen, attributes }: QueueSubscription): void {
+    const isTimed = isOpen && (attributes?.ackTimeoutMs ?? 0) > 0;
+    if (isTimed && hasFeature(this.#context.options, 'workers'))
+      this.#context.outbox.send({ type: 'settledLate', consumer: key });
   }
 
   /** Like `add`, for a transaction, which proposes the group itself. Null: nothing goes through the log. */
@@ -68,6 +73,7 @@ export class SettlementBatch {
       group.positions.push(position);
       group.counts.push(count);
     }
+    if (consumer.takeRepeated(positions)) this.#reportLate(consumer);
     return group;
   }
 

@@ -36,6 +36,8 @@ export class AckTimeout<T extends TimedConsumer> {
   hasSettledOthers = false;
   /** The message at which the client has stalled, until it settles anything. */
   hangsOn: { readonly consumer: T; readonly position: number } | null = null;
+  /** The consumers that have lost their messages since then. */
+  readonly stalled: Set<T> = new Set();
 
   constructor(ms: number, ports: AckTimeoutPorts<T>) {
     this.#ms = ms;
@@ -59,14 +61,15 @@ export class AckTimeout<T extends TimedConsumer> {
 
   /** The client has settled something. `isLate`: it had lost that delivery, so the open ones have waited behind it. */
   noteSettlement(isLate: boolean): void {
-    this.hangsOn = null;
     if (isLate) this.#restart();
     else this.hasSettledOthers = true;
+    this.hangsOn = null;
     this.watch();
   }
 
   /** One of the consumers is gone. The timer ends unless others hold messages. */
-  noteLeaving(): void {
+  noteLeaving(consumer: T): void {
+    this.stalled.delete(consumer);
     this.watch();
     if (this.#oldest !== 0) return;
     this.#cancelTimer?.();
@@ -97,7 +100,11 @@ export class AckTimeout<T extends TimedConsumer> {
     this.#cancelTimer = timers.after(ms, () => {
       if (!wasSuspended && monotonicMs() - dueMs >= suspensionMs) return this.#startTimer(suspensionMs, true);
       const isOverdue = this.#oldest !== 0 && this.#findOldest() === this.#oldest && this.#remainingMs <= 0;
-      if (isOverdue) this.#ports.onAckTimeout(this.deliveries.get(this.#oldest)!);
+      if (isOverdue) {
+        this.#ports.onAckTimeout(this.deliveries.get(this.#oldest)!);
+        // The oldest delivery may have stayed open.
+        this.#restart();
+      }
       this.#cancelTimer = null;
       this.watch();
     });

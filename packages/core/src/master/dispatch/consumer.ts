@@ -12,7 +12,7 @@ import type { InspectionClient } from './selector-scan.ts';
 
 /** `Consumer.stalledAt` of a consumer that has not stalled. It is below all delivery numbers. */
 export const notStalled = 0;
-/** `Consumer.currentPriority` after a timeout. It is below the priority of any other consumer. */
+/** `Consumer.currentPriority` of a stalled consumer. It is below the priority of any other consumer. */
 export const servedLastPriority: number = -Infinity;
 
 /** The node of a consumer. It collects the deliveries for its clients. */
@@ -62,7 +62,7 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   ackTimeout: AckTimeout<Consumer> | null = null;
   /**
    * The number of the dispatcher's last delivery when the consumer lost all its messages by a timeout. It is `notStalled`
-   * again once the consumer settles a message in time.
+   * again once its subscription settles anything, however late.
    */
   stalledAt: number = notStalled;
   /** The last delivery number when its node reported the messages that it holds; 0: it has reported none. */
@@ -91,9 +91,8 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
     this.view = queue.joinView(this.attributes.selector);
   }
 
-  /** A message of it timed out: other consumers are served first. */
-  get isServedLast(): boolean {
-    return this.currentPriority === servedLastPriority;
+  get isStalled(): boolean {
+    return this.stalledAt !== notStalled;
   }
 
   /** Its subscription has stalled, and has settled nothing since, not even late. */

@@ -161,7 +161,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     this.#consumers.delete(consumer.holderId);
     consumer.queue.remove(consumer);
     consumer.window.close();
-    consumer.ackTimeout?.noteLeaving();
+    consumer.ackTimeout?.noteLeaving(consumer);
     this.#state.messages.changes.note(consumer.queue.queue);
     this.onUnsubscribed?.(consumer.queue.queue.name);
     if (consumer.receiver === this.#linkConsumers) consumer.queue.linkConsumers--;
@@ -208,6 +208,16 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     }
     if (this.#state.queues.get(destination)?.list.find(position) !== true) return false;
     return this.#getOrCreateQueue(destination).startSettlement(null, position, comesBack);
+  }
+
+  /** The client has settled deliveries of the consumer. `isLate`: it had lost any of them. */
+  noteSettlement(consumer: DispatchConsumer, isLate: boolean): void {
+    const { ackTimeout } = consumer;
+    if (ackTimeout === null) return;
+    ackTimeout.noteSettlement(isLate);
+    if (ackTimeout.stalled.size === 0) return;
+    for (const stalled of ackTimeout.stalled as Set<DispatchConsumer>) stalled.queue.endStall(stalled);
+    ackTimeout.stalled.clear();
   }
 
   cancelSettlement(destination: string, position: number): void {

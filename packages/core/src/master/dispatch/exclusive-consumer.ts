@@ -1,5 +1,4 @@
 import { assert } from '@lockstep/kernel';
-import { notStalled } from './consumer.ts';
 import type { Consumer } from './consumer.ts';
 
 /** Selects the consumer that receives all of a queue's messages while any consumer has asked to be exclusive. */
@@ -30,7 +29,7 @@ export class ExclusiveConsumer {
   excludes(consumer: Consumer): boolean {
     if (this.#candidates === 0 || consumer === this.#exclusive) return false;
     // If all candidates have stalled, the other consumers go on.
-    return this.#exclusive === null || this.#exclusive.stalledAt === notStalled || consumer.attributes.exclusive;
+    return this.#exclusive === null || !this.#exclusive.isStalled || consumer.attributes.exclusive;
   }
 
   /** Like `excludes`, for display: no consumer is on standby before the exclusive one is chosen. */
@@ -44,7 +43,7 @@ export class ExclusiveConsumer {
     this.#candidates++;
     const current = this.#exclusive;
     if (current === null) return;
-    if (priority > current.attributes.priority || current.stalledAt !== notStalled) this.#exclusive = null;
+    if (priority > current.attributes.priority || current.isStalled) this.#exclusive = null;
   }
 
   /** Causes a new choice if the consumer is the exclusive one. */
@@ -86,7 +85,7 @@ export class ExclusiveConsumer {
 
 /** Compares two exclusive consumers, of which `later` subscribed later. */
 function takesPrecedence(later: Consumer, earlier: Consumer): boolean {
-  if (later.stalledAt !== notStalled || earlier.stalledAt !== notStalled) return later.stalledAt < earlier.stalledAt;
+  if (later.isStalled || earlier.isStalled) return later.stalledAt < earlier.stalledAt;
   const difference = later.attributes.priority - earlier.attributes.priority;
   return difference > 0 || (difference === 0 && earlier.window.messages === 0 && later.window.messages > 0);
 }

@@ -5,7 +5,6 @@ import { GroupAssignments, isReassigned } from './group-assignments.ts';
 import type { MessageGroup } from './group-assignments.ts';
 import type { GroupRoom } from './group-room.ts';
 import type { QueuePlaces } from './queue-places.ts';
-import { notStalled } from './consumer.ts';
 import type { Consumer } from './consumer.ts';
 import { noHolder } from './message-holder.ts';
 import { cursorDecision } from './queue-cursors.ts';
@@ -138,7 +137,7 @@ export class MessageGroups {
     const group = this.endReturning(message);
     if (group === undefined || --group.inFlight > 0) return;
     const { owner, nextOwner } = group;
-    const stays = owner !== null && !owner.isServedLast && this.#ports.isActive(owner);
+    const stays = owner !== null && !owner.isStalled && this.#ports.isActive(owner);
     if (nextOwner !== null) this.#assign(group, nextOwner);
     else if (!stays || group.isClosed || group.isWanted) this.#forget(group);
   }
@@ -178,7 +177,7 @@ export class MessageGroups {
         this.#shares.assign(group, owner);
         this.#updateFirstWaiting(group);
       }
-      if (owner === null || (isActive(owner) && owner.stalledAt === notStalled)) continue;
+      if (owner === null || (isActive(owner) && !owner.isStalled)) continue;
       if (inFlight === 0) this.#forget(group);
       else if (owner.isGone) this.#shares.assign(group, null);
     }

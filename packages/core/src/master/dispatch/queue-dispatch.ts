@@ -65,6 +65,13 @@ export type DispatchConsumer = Consumer<QueueDispatch>;
  * were the exclusive consumer, the queue would wait there (`#awaitsReturns`), and A would get 1 again before any other
  * message. If 1 had a message group, only the messages of that group would wait (`MessageGroups`).
  *
+ * ## Stalled consumers
+ *
+ * When a subscription settles nothing within its `ack-timeout`, `MasterSettlements` takes its messages back, and calls
+ * `stall` for each of its consumers that had some. The subscription *hangs* until it settles anything, even *late*: after
+ * it has lost that delivery. Meanwhile its stalled consumers come last, and beside others they are *rationed* to one
+ * message.
+ *
  * ## Arguments that name a message
  *
  * The list has no object for each message. `list.find(position)` moves the list's one cursor, and `list.found` reads the
@@ -196,14 +203,18 @@ export class QueueDispatch implements QueueListener {
     this.#listIfReady(consumer);
   }
 
-  /** Serves the consumer only when no other has capacity, until it settles a message. */
-  serveLast(consumer: Consumer): void {
-    this.#readyConsumers.setPriority(consumer, servedLastPriority);
+  /** Lets the other consumers of its priority come first, once. */
+  moveToEndOfLine(consumer: Consumer): void {
+    this.#readyConsumers.setPriority(consumer, consumer.currentPriority);
   }
 
-  /** Takes the groups and the exclusive place from a consumer that has settled nothing within its timeout. */
+  /**
+   * Takes the groups and the exclusive place from a consumer that has settled nothing within its timeout. Until `endStall`,
+   * it is served only when no other has capacity.
+   */
   stall(consumer: Consumer): void {
     consumer.stalledAt = this.#context.lastDelivery;
+    this.#readyConsumers.setPriority(consumer, servedLastPriority);
     this.#awaitsReturns ||= this.consumers.size === 1;
     this.exclusive.vacate(consumer);
     this.picker.releaseInactive();
@@ -212,19 +223,16 @@ export class QueueDispatch implements QueueListener {
   }
 
   /** True if the consumer has stalled, and has the one message that it gets while others can take the rest. */
-  isRationed({ stalledAt, window }: Consumer): boolean {
-    return stalledAt !== notStalled && window.messages > 0 && this.consumers.size > 1;
+  isRationed(consumer: Consumer): boolean {
+    return consumer.isStalled && consumer.window.messages > 0 && this.consumers.size > 1;
   }
 
-  /** The client has settled deliveries: `isTimely` if it still held any of them, `isLate` if it had lost any. */
-  noteSettlement(consumer: Consumer, isTimely: boolean, isLate: boolean): void {
-    // Returned messages may have waited for a consumer that does not hang.
-    if (consumer.hangs && this.hasWork) this.#context.wake(this);
-    consumer.ackTimeout?.noteSettlement(isLate);
-    if (!isTimely || !consumer.isServedLast) return;
+  /** The subscription of a stalled consumer has settled something, so it is served like the others again. */
+  endStall(consumer: Consumer): void {
     consumer.stalledAt = notStalled;
     this.#readyConsumers.setPriority(consumer, consumer.attributes.priority);
     if (consumer.attributes.exclusive) this.picker.releaseInactive();
+    this.#listIfReady(consumer);
   }
 
   /**

@@ -116,7 +116,7 @@ export class NodeMessageHandler {
   ): ProposalAcceptance {
     const consumer = attachedNode.consumers.get(message.consumer);
     if (consumer === undefined) return 'accepted';
-    if (message.type === 'settledLate') consumer.queue.noteSettlement(consumer, false, true);
+    if (message.type === 'settledLate') this.#context.dispatcher.noteSettlement(consumer, true);
     else this.clientIds.confirmOwner(consumer);
     return 'accepted';
   }

@@ -285,7 +285,7 @@ export class SequenceProposals {
     }
     if (consumer?.ackTimeout) {
       const timely = heldBefore - consumer.window.messages;
-      consumer.queue.noteSettlement(consumer, timely > 0, timely < positions.length);
+      this.#dispatcher.noteSettlement(consumer, timely < positions.length);
     }
     return admitted ?? positions;
   }

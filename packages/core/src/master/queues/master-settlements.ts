@@ -2,6 +2,7 @@ import { ByteWriter } from '../../model/commands/byte-writer.ts';
 import { writeDeadLetters, writeSettleHead } from '../../model/commands/encoder.ts';
 import type { DeadLetters } from '../../model/commands/settlements-reader.ts';
 import type { Dispatcher } from '../dispatch/dispatcher.ts';
+import { noHolder } from '../dispatch/message-holder.ts';
 import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
 import type { SettlementWriter } from './settlement-writer.ts';
 import type { MasterPorts } from '../master-ports.ts';
@@ -47,26 +48,47 @@ export class MasterSettlements {
   }
 
   /**
-   * Returns the consumer's oldest message to its queue, and all others of its subscription too if that has settled nothing
-   * within its `ack-timeout`. Until it settles a message, it is served only when no other consumer has capacity.
+   * Handles the timeout of the consumer's oldest message. It returns to its queue, and so do all others of its subscription
+   * if that has settled nothing within its `ack-timeout`.
    */
   returnOverdue(consumer: DispatchConsumer): void {
     const ackTimeout = consumer.ackTimeout!;
     const { queue, picker, consumers } = consumer.queue;
     const position = consumer.unacknowledged(queue.list)[0]!;
-    if (ackTimeout.hasSettledOthers) return void this.#takeBack(consumer, [position], () => true);
+    if (ackTimeout.hasSettledOthers) {
+      if (this.#takeBack(consumer, [position], () => true)) consumer.queue.moveToEndOfLine(consumer);
+      return;
+    }
     // The client has not got beyond the message that it hangs on, whatever it has been sent since.
     const { hangsOn } = ackTimeout;
     const list = hangsOn?.consumer.queue.queue.list;
     const stillHangs = list?.find(hangsOn!.position) === true && (list.expiresAtMs || Infinity) > this.#ports.now();
     const culprit = stillHangs ? hangsOn! : { consumer, position };
+    const holders = [...new Set(ackTimeout.deliveries.values())] as DispatchConsumer[];
+    if (hangsOn !== null && wouldGetAllAgain(holders)) {
+      ackTimeout.hangsOn = culprit;
+      return this.#countAgain(culprit.consumer as DispatchConsumer, culprit.position);
+    }
     // A new message has only tested the client. Its attempts are left for the healthy consumers.
     const isNew = queue.list.find(position) && !queue.list.wasDelivered;
     const isTest = hangsOn !== null && isNew && [...consumers].some((other) => picker.isHealthy(other));
-    for (const holder of new Set(ackTimeout.deliveries.values())) {
+    for (const holder of holders) {
       const counted = holder === culprit.consumer && !isTest ? culprit.position : 0;
-      if (this.#takeBackAll(holder as DispatchConsumer, counted)) ackTimeout.hangsOn = culprit;
+      if (this.#takeBackAll(holder, counted)) ackTimeout.hangsOn = culprit;
     }
+  }
+
+  /**
+   * Counts a delivery of the message that the consumer hangs on. After a delay, that message may wait for room in the
+   * consumer's window. It counts all the same, or nothing would ever leave that window.
+   */
+  #countAgain(consumer: DispatchConsumer, position: number): void {
+    const { list, name, paused } = consumer.queue.queue;
+    if (!list.find(position)) return;
+    const isDue = list.holder === noHolder && list.notBeforeMs <= this.#ports.now();
+    const isOnlyConsumer = !consumer.isGone && consumer.queue.consumers.size === 1;
+    const waitsForRoom = isDue && isOnlyConsumer && !paused && this.#dispatcher.canDispatch(name);
+    if (waitsForRoom || list.holder === consumer.holderId) this.#takeBack(consumer, [position], () => true);
   }
 
   /** Only the message at `counted` counts a delivery. False: nothing was taken back. */
@@ -79,6 +101,7 @@ export class MasterSettlements {
     if (positions.length === 0 || !this.#takeBack(consumer, positions, counts)) return false;
     if (revokes) receiver.revoke?.(consumer.key, this.#ports.proposer.position);
     queue.stall(consumer);
+    consumer.ackTimeout!.stalled.add(consumer);
     return true;
   }
 
@@ -97,8 +120,17 @@ export class MasterSettlements {
       commands.push(out.view(0, out.length));
     }
     const isProposed = this.#ports.proposer.propose(commands) !== null;
-    if (isProposed) consumer.queue.serveLast(consumer);
-    else for (const position of positions) this.#dispatcher.cancelSettlement(destination, position);
+    if (!isProposed) for (const position of positions) this.#dispatcher.cancelSettlement(destination, position);
     return isProposed;
   }
+}
+
+/**
+ * True if the consumers of a subscription hold several messages, and no other consumer could take any of them. Their
+ * return would only add copies to the client's buffer.
+ */
+function wouldGetAllAgain(consumers: readonly DispatchConsumer[]): boolean {
+  const holders = consumers.filter(({ isGone, window }) => !isGone && window.messages > 0);
+  const messages = holders.reduce((sum, { window }) => sum + window.messages, 0);
+  return messages > 1 && holders.every(({ queue }) => queue.consumers.size === 1);
 }
