@@ -183,10 +183,14 @@ export class Session {
   handleFrame(frame: Frame): void {
     if (this.isFinishing || this.isAdmitting || this.#asksMaster) return;
     if (frame.command !== 'ACK') this.settlements.submitAcks();
+    if (this.#transacting.owedError !== null && (frame.command === 'DISCONNECT' || frame.header('receipt') !== undefined))
+      return this.finish(this.#transacting.owedError, frame.header('receipt'));
     const fault =
       this.#phase === CONNECTING
         ? this.#connect(frame)
         : (this.context.restricted?.admit(frame) ?? this.#handleConnected(frame));
+    const { owedError } = this.#transacting;
+    if (fault === null && owedError !== null && !this.context.deliveries.holdsQueueMessages) this.finish(owedError);
     if (fault === null) return;
     const { masterHasQueue } = this.#options;
     if (fault.unknownQueue === undefined || masterHasQueue === undefined) return this.refuse(frame, fault);

@@ -97,6 +97,7 @@ let lastVolatile = { id: '', mastership: '', number: 0 };
  */
 export class DeliveredIds {
   readonly #positions = new NumberRuns(RUNS_MAX);
+  #individual: NumberRuns | null = null;
   #copies: NumberRuns | null = null;
   /**
    * Messages without a position: the numbers in the second part of their id, by its first part (the position at which
@@ -107,6 +108,21 @@ export class DeliveredIds {
 
   addPosition(position: number): void {
     this.#positions.add(position);
+  }
+
+  /** For a message of a queue that only its own ACK or NACK settles (`ack:client-individual`). */
+  addIndividual(position: number): void {
+    (this.#individual ??= new NumberRuns(RUNS_MAX)).add(position);
+  }
+
+  /** True only if the message cannot have been delivered in another way than by `addIndividual`. */
+  isIndividual(id: string): boolean {
+    const position = Number(id);
+    return this.#individual?.has(position) === true && !this.#hasOther(position);
+  }
+
+  #hasOther(position: number): boolean {
+    return this.#positions.has(position) || this.#copies?.has(position) === true;
   }
 
   /** For a stored message of a topic, a stream or a browser. */
@@ -135,7 +151,7 @@ export class DeliveredIds {
 
   /** @param id the `message-id` of the MESSAGE */
   has(id: string): boolean {
-    if (/^\d{1,16}$/.test(id)) return this.#positions.has(Number(id)) || this.#copies?.has(Number(id)) === true;
+    if (/^\d{1,16}$/.test(id)) return this.#individual?.has(Number(id)) === true || this.#hasOther(Number(id));
     const match = /^(v\d{1,16})-(\d{1,16})$/.exec(id);
     if (match === null) return false;
     const runs = this.#volatile.get(match[1]!);
@@ -147,8 +163,8 @@ export class DeliveredIds {
 const VOID_IDS_MAX = 10_000;
 
 /**
- * Remembers the latest messages of which the client has a delivery that it can no longer settle: the message went back
- * to its queue, or was delivered again.
+ * Remembers the latest messages of which the client may have a delivery that it can no longer settle: the message went
+ * back to its queue, or was delivered again.
  */
 export class VoidDeliveries {
   /** The number of the subscription by message id. */

@@ -162,9 +162,11 @@ export class Deliveries {
     const { volatileId } = delivery.message;
     const position = delivery.offset ?? delivery.message.position;
     const messageId = volatileId ?? String(position);
-    if (volatileId === null && subscription.source !== 'copies') this.#deliveredIds.addPosition(position);
-    else if (volatileId === null) this.#deliveredIds.addCopy(position);
-    else this.#deliveredIds.addVolatile(volatileId);
+    const isIndividual = subscription.mode === 'client-individual' && subscription.source !== 'copies';
+    if (volatileId !== null) this.#deliveredIds.addVolatile(volatileId);
+    else if (isIndividual) this.#deliveredIds.addIndividual(position);
+    else if (subscription.source === 'copies') this.#deliveredIds.addCopy(position);
+    else this.#deliveredIds.addPosition(position);
     let ackId: string | null = null;
     if (subscription.mode === 'auto') {
       if (subscription.unsubmittedTags !== null) subscription.unsubmittedTags.push(delivery.tag);
@@ -179,7 +181,9 @@ export class Deliveries {
       const queue = subscription.source === 'copies' ? '' : destination;
       const held = subscription.hold(messageId, delivery.tag, ++this.#order, queue, headerBlock.length + body.length);
       if (queue !== '' && headerBlock.length > 0) held.replyTo = REPLY_TO.valueIn(headerBlock, versionOf(envelope));
-      if (held.repeated) this.#voidDeliveries.add(messageId, subscription.number);
+      // The client may have a copy from an earlier connection, with the same `ack` value.
+      const mayHaveCopy = held.repeated || (isIndividual && delivery.redelivered);
+      if (mayHaveCopy) this.#voidDeliveries.add(messageId, subscription.number);
       ackId = held.ackValue;
     }
     if (ackId === null || subscription.source !== 'queues') this.unrepeatable++;
@@ -235,8 +239,8 @@ export class Deliveries {
   /**
    * The message that an ACK or NACK names: by `id` in 1.2, by `message-id` and `subscription` in 1.1, and by
    * `message-id` in 1.0. Other headers are ignored, since stompit sends all three. Some 1.1 clients omit
-   * `subscription`. Returns `settled` if the client has settled the message, and `void` if the frame has no effect
-   * because the broker has taken the message back.
+   * `subscription`. Returns `void` if the frame has no effect because the broker has taken the message back, or because
+   * another frame has named it before. Returns `settled` for any other message that is no longer open.
    */
   find(frame: Frame): UnacknowledgedMessage | 'settled' | 'void' | FrameError {
     const { command } = frame;
@@ -260,8 +264,10 @@ export class Deliveries {
       return held;
     }
     const messageId = version === '1.2' ? id.replace(SUFFIX, '') : id;
-    if (this.#deliveredIds.has(messageId))
-      return this.#voidDeliveries.find(messageId) === undefined ? 'settled' : 'void';
+    if (this.#deliveredIds.has(messageId)) {
+      const isVoid = this.#voidDeliveries.find(messageId) !== undefined || this.#deliveredIds.isIndividual(messageId);
+      return isVoid ? 'void' : 'settled';
+    }
     // An id with `v` belongs to a topic message, which no queue delivers again.
     if (this.#isFromEarlierConnection(messageId)) return messageId.startsWith('v') ? 'settled' : 'void';
     return new FrameError({
@@ -270,10 +276,38 @@ export class Deliveries {
     });
   }
 
-  /** For a frame that `find` calls `void`: the subscription that has got the message more than once. */
-  findRepeating(frame: Frame): Subscription | undefined {
+  /** Whether the client may have got the frame's message more than once. */
+  mayBeRepeated(frame: Frame): boolean {
+    return this.#voidDeliveries.find(this.#messageIdOf(frame)) !== undefined;
+  }
+
+  /**
+   * For a frame that `find` calls `void`: the subscription whose open messages have waited behind that delivery in the
+   * client's buffer. For a delivery of an earlier connection, it is the one with the oldest of them.
+   */
+  findWaitingBehind(frame: Frame): Subscription | undefined {
+    const messageId = this.#messageIdOf(frame);
+    if (this.#deliveredIds.has(messageId)) return this.#byNumber.get(this.#voidDeliveries.find(messageId) ?? 0);
+    let first: UnacknowledgedMessage | undefined;
+    for (const { oldest, source } of this.#byId.values())
+      if (oldest !== null && source !== 'copies' && oldest.order < (first?.order ?? Infinity)) first = oldest;
+    return first?.subscription;
+  }
+
+  /**
+   * For a frame that `find` calls `void`: the last open message that came before the delivery which it names. With
+   * `ack:client` the frame covers that one, although its own message is gone.
+   */
+  findCoveredBy(frame: Frame): UnacknowledgedMessage | undefined {
+    const ackValue = this.#writer.version === '1.2' ? (frame.header('id') ?? '') : '';
+    const dot = ackValue.indexOf('.');
+    const owner = dot === -1 ? undefined : this.#findStamped(ackValue, dot);
+    return owner?.findLastFreeUpTo(Number(ackValue.slice(dot + owner.stamp.length)));
+  }
+
+  #messageIdOf(frame: Frame): string {
     const id = frame.header(this.#writer.version === '1.2' ? 'id' : 'message-id') ?? '';
-    return this.#byNumber.get(this.#voidDeliveries.find(id.replace(SUFFIX, '')) ?? 0);
+    return id.replace(SUFFIX, '');
   }
 
   /** Whether the frame, for which `find` has returned the message, names a delivery of it that has ended. */
@@ -286,11 +320,15 @@ export class Deliveries {
   #findDelivery(ackValue: string): UnacknowledgedMessage | undefined {
     const dot = ackValue.indexOf('.');
     if (dot === -1) return undefined;
+    const owner = this.#findStamped(ackValue, dot);
+    return owner?.findDelivery(ackValue.slice(0, dot), Number(ackValue.slice(dot + owner.stamp.length)));
+  }
+
+  /** The subscription whose stamp begins at `dot` in the `ack` value. */
+  #findStamped(ackValue: string, dot: number): Subscription | undefined {
     const isOwner = ({ stamp }: Subscription): boolean => stamp !== '' && ackValue.startsWith(stamp, dot);
-    const messageId = ackValue.slice(0, dot);
-    const usual = this.byAckId.get(messageId)?.subscription;
-    const owner = usual === undefined || !isOwner(usual) ? [...this.#byId.values()].find(isOwner) : usual;
-    return owner?.findDelivery(messageId, Number(ackValue.slice(dot + owner.stamp.length)));
+    const usual = this.byAckId.get(ackValue.slice(0, dot))?.subscription;
+    return usual !== undefined && isOwner(usual) ? usual : [...this.#byId.values()].find(isOwner);
   }
 
   /**

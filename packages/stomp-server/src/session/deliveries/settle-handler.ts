@@ -6,7 +6,7 @@ import { committing } from '../transactions/transaction.ts';
 import type { Transaction } from '../transactions/transaction.ts';
 import type { Frame } from '../../codec/index.ts';
 import type { SessionContext } from '../session-context.ts';
-import type { Subscription, WrittenMessages } from '../subscribe/subscription.ts';
+import type { Subscription, UnacknowledgedMessage, WrittenMessages } from '../subscribe/subscription.ts';
 import type { SettlementAction } from '../transactions/transaction.ts';
 
 const ACK: SettlementAction = { outcome: 'ack' };
@@ -63,15 +63,8 @@ export class SettleHandler {
       transaction = found;
     }
     const held = this.#context.deliveries.find(frame);
-    if (typeof held === 'string') {
-      if (held === 'void') transaction?.addVoidSettlement();
-      if (transaction !== null) return this.#context.writeReceipt(frame);
-      this.submitAcks();
-      // The acknowledgement timeout must know that the client works through the copies in its buffer.
-      const subscription = held === 'void' ? this.#context.deliveries.findRepeating(frame) : undefined;
-      if (subscription !== undefined) this.#submit(command, ACK, { subscription, tags: [], receipts: [] });
-      return this.#context.writeReceiptInOrder(frame);
-    }
+    if (held === 'void') return this.#settleVoid(frame, action, transaction);
+    if (held === 'settled') return this.#confirm(frame, transaction);
     if (held instanceof FrameError) return held;
     if (held.transaction === committing)
       return new FrameError({
@@ -80,7 +73,7 @@ export class SettleHandler {
       });
     if (held.transaction !== null) {
       // A client that has got the message more than once may settle each of its deliveries.
-      const isRepeated = held.repeated || this.#context.deliveries.findRepeating(frame) !== undefined;
+      const isRepeated = held.repeated || this.#context.deliveries.mayBeRepeated(frame);
       if (isRepeated && held.transaction !== transactionId) transaction?.addVoidSettlement();
       if (held.transaction === transactionId || isRepeated) return this.#context.writeReceipt(frame);
       const where = `transaction ${quoteForError(held.transaction)}`;
@@ -88,12 +81,43 @@ export class SettleHandler {
         message: `${command}: message ${held.messageId} is already settled in ${where}, which is open`,
       });
     }
-    const { subscription } = held;
     const isAlone = this.#context.deliveries.namesEarlierDelivery(frame, held);
-    const settled = subscription.settleUpTo(held, transactionId ?? null, isAlone);
+    // The client means the earlier messages too, and its SENDs may answer them.
+    if (isAlone && transaction !== null && held.subscription.hasOpenBefore(held)) transaction.addVoidSettlement();
+    return this.#settleUpTo(frame, action, transaction, held, isAlone);
+  }
+
+  /** Handles a frame whose own delivery has ended. */
+  #settleVoid(frame: Frame, action: SettlementAction, transaction: Transaction | null): null {
+    const { deliveries } = this.#context;
+    transaction?.addVoidSettlement();
+    const covered = deliveries.findCoveredBy(frame);
+    if (covered !== undefined) return this.#settleUpTo(frame, action, transaction, covered, false);
+    this.submitAcks();
+    // The acknowledgement timeout must know that the client works through the copies in its buffer.
+    const subscription = deliveries.findWaitingBehind(frame);
+    if (subscription !== undefined) this.#submit(frame.command, ACK, { subscription, tags: [], receipts: [] });
+    return this.#confirm(frame, transaction);
+  }
+
+  /** Answers a frame that settles nothing. */
+  #confirm(frame: Frame, transaction: Transaction | null): null {
+    if (transaction !== null) return this.#context.writeReceipt(frame);
+    this.submitAcks();
+    return this.#context.writeReceiptInOrder(frame);
+  }
+
+  /** See `Subscription.settleUpTo`. */
+  #settleUpTo(
+    frame: Frame,
+    action: SettlementAction,
+    transaction: Transaction | null,
+    held: UnacknowledgedMessage,
+    isAlone: boolean,
+  ): null {
+    const { subscription } = held;
+    const settled = subscription.settleUpTo(held, transaction?.id ?? null, isAlone);
     if (transaction !== null) {
-      // The client means the earlier messages too, and its SENDs may answer them.
-      if (isAlone && subscription.hasOpenBefore(held)) transaction.addVoidSettlement();
       transaction.addSettled(action, settled);
       return this.#context.writeReceipt(frame);
     }
@@ -103,7 +127,7 @@ export class SettleHandler {
     const receipt = frame.header('receipt');
     if (receipt !== undefined) run.receipts.push(receipt);
     if (action === ACK) this.#run = run;
-    else this.#submit(command, action, run);
+    else this.#submit(frame.command, action, run);
     return null;
   }
 

@@ -183,6 +183,14 @@ export class Subscription {
     return candidates.find((held) => held?.subscription === this && held.firstOrder <= order && order <= held.order);
   }
 
+  /** Finds the last message up to that `order` that is open outside of transactions. */
+  findLastFreeUpTo(order: number): UnacknowledgedMessage | undefined {
+    let last: UnacknowledgedMessage | undefined;
+    for (let held = this.#firstFree; held !== null && held.order <= order; held = held.next)
+      if (held.transaction === null) last = held;
+    return last;
+  }
+
   /** Whether a message that the client got before this one is open outside of transactions. */
   hasOpenBefore({ firstOrder }: UnacknowledgedMessage): boolean {
     for (const held of this.all()) if (held.transaction === null && held.firstOrder < firstOrder) return true;

@@ -6,6 +6,8 @@ import type { SessionContext } from '../session-context.ts';
 
 /** Handles BEGIN, COMMIT and ABORT (STOMP 1.2, BEGIN, COMMIT, ABORT). */
 export class TransactionHandler {
+  /** The ERROR for a refused COMMIT, which the session still owes its client: see `#refuseRepetition`. */
+  owedError: FrameError | null = null;
   readonly #context: SessionContext;
 
   constructor(context: SessionContext) {
@@ -41,8 +43,7 @@ export class TransactionHandler {
       const message = `COMMIT: messages acknowledged in ${quoteForError(transaction.id)} went back when ${where} ended`;
       return new FrameError({ message, hint: 'The transaction had no effect.', isTemporary: true });
     }
-    if (transaction.wouldRepeatSends)
-      return new FrameError({ message: `COMMIT: ${notUnacknowledged().message}`, isTemporary: true });
+    if (transaction.wouldRepeatSends) return this.#refuseRepetition(frame, transaction);
     const denied = this.#findForbidden(transaction);
     if (denied !== null) return denied;
     if (transaction.isEmpty) {
@@ -60,6 +61,20 @@ export class TransactionHandler {
     const request = { type: 'commit', session: this.#context.id, token, sends, settlements } as const;
     this.#context.broker.submit(declarations === null ? request : { ...request, declarations });
     this.#context.transactions.end(transaction);
+    return null;
+  }
+
+  /**
+   * Refuses a transaction that would send the result of a job again. The ERROR ends the connection, and a worker that
+   * waits for no receipt has begun its next job by then. It would get that job again, be refused again, and so on. Its
+   * ERROR therefore waits until it holds no message, or asks for a receipt.
+   */
+  #refuseRepetition(frame: Frame, transaction: Transaction): FrameError | null {
+    const fault = new FrameError({ message: `COMMIT: ${notUnacknowledged().message}`, isTemporary: true });
+    // Only the end of the session returns the messages that the client believes to have settled.
+    if (frame.header('receipt') !== undefined || !transaction.settlesNothing) return fault;
+    this.#context.transactions.end(transaction);
+    this.owedError = fault;
     return null;
   }
 
@@ -82,6 +97,7 @@ export class TransactionHandler {
       return transaction instanceof Transaction && transaction.settlesCumulatively;
     }
     const held = frame.command === 'ACK' || frame.command === 'NACK' ? deliveries.find(frame) : null;
+    if (held === 'void') return deliveries.findCoveredBy(frame) !== undefined;
     return held !== null && typeof held === 'object' && !(held instanceof FrameError) && held.subscription.isCumulative;
   }
 

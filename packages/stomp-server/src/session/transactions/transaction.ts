@@ -61,7 +61,7 @@ export class Transaction {
     this.#settled.push({ action, held });
   }
 
-  /** Adds an ACK or NACK of a delivery that the broker has taken back. */
+  /** Adds an ACK or NACK of a delivery that the broker has taken back, or whose message is settled already. */
   addVoidSettlement(): void {
     this.#hasVoidSettlement = true;
   }
@@ -75,8 +75,12 @@ export class Transaction {
     return this.#settled.some(({ held }) => held[0]?.subscription.isCumulative === true);
   }
 
+  get settlesNothing(): boolean {
+    return this.#settled.length === 0;
+  }
+
   get isEmpty(): boolean {
-    return this.sends.length === 0 && this.#settled.length === 0;
+    return this.sends.length === 0 && this.settlesNothing;
   }
 
   /** Tells the subscriptions the outcome for the messages that were acknowledged in the transaction. */
