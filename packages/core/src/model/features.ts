@@ -95,6 +95,9 @@ export const featureLevels = {
   restrictedUsers: 7,
   /** A schedule can have a name and a time zone. */
   namedSchedules: 7,
+
+  /** A node tells the master which consumers share a connection, and which are those of a `lockstep-worker`. */
+  consumerClients: 8,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -16,6 +16,7 @@ export class PrefetchWindow {
   bytesMax: number;
   #messages = 0;
   #bytes = 0;
+  #pauses = 0;
   readonly #freeze: Readonly<WindowFreeze>;
   /** The messages after the last delivery without a freeze. */
   #frozenMessages = 0;
@@ -35,6 +36,7 @@ export class PrefetchWindow {
   }
 
   get hasCapacity(): boolean {
+    if (this.#pauses > 0) return false;
     if (this.#freeze.isOn && this.#messages >= Math.max(frozenMessagesMin, this.#frozenMessages)) return false;
     return this.#messages === 0 || (this.#messages < this.messagesMax && this.#bytes < this.bytesMax);
   }
@@ -57,6 +59,16 @@ export class PrefetchWindow {
   remove(bytes: number, messages: number = 1): void {
     this.#messages -= messages;
     this.#bytes -= bytes;
+  }
+
+  /** It has no capacity until each call has had its `resume`. */
+  pause(): void {
+    this.#pauses++;
+  }
+
+  /** A `remove` must follow, which wakes the consumers that share the window. */
+  resume(): void {
+    this.#pauses--;
   }
 
   /** Negative numbers narrow it. */

@@ -127,6 +127,8 @@ export type Request =
       readonly options: SubscriptionOptions | null;
       /** The client settles its messages itself, so `ackTimeoutMs` of a policy applies. Absent: `ack:auto`. */
       readonly acknowledges?: boolean;
+      /** The client has asked for `lockstep-worker`: see `ConsumerRequest.client`. */
+      readonly isWorker?: boolean;
       /** If present, a subscription to the one queue `Q` also consumes `/queue/Q::Q`. */
       readonly qualifiedSelector?: QualifiedSelector;
       /** The client has named that queue without a prefix, and so consumes each `/queue/A::Q`. */

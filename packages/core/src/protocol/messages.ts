@@ -48,6 +48,11 @@ export interface ConsumerRequest {
    * case.
    */
   readonly binding: DeclarationTexts | null;
+  /**
+   * How the client works through its messages. A session: one after the other, together with those of the session's other
+   * consumers. `worker`: side by side (`lockstep-worker`). Absent: with `ack:auto`, and below feature level 8.
+   */
+  readonly client?: SessionKey | 'worker' | undefined;
 }
 
 /**

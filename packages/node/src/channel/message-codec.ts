@@ -105,9 +105,8 @@ const refusal: FrameField<Refusal | null> = {
   },
 };
 
-const consumerRequest: Fields<ConsumerRequest> = {
-  consumer: number,
-  destination: text,
+/** The fields of a request that follow `consumer`, `client` and `destination`. */
+const consumerTerms: Fields<Omit<ConsumerRequest, 'consumer' | 'client' | 'destination'>> = {
   prefetchMessages: number,
   prefetchBytes: number,
   window: number,
@@ -124,7 +123,33 @@ const consumerRequest: Fields<ConsumerRequest> = {
     }),
   ),
 };
-const attachedConsumer = struct<AttachedConsumer>({ ...consumerRequest, held: numbers, heldInMemory: list(float) });
+
+/** From feature level 8 on, an empty text and the client can precede the destination. No session has the key 0. */
+function consumerRequest<Rest>(
+  rest: FrameField<Rest>,
+): FrameField<Pick<ConsumerRequest, 'consumer' | 'client' | 'destination'> & Rest> {
+  return {
+    write(out, request) {
+      out.number(request.consumer);
+      if (request.client !== undefined) {
+        out.text('');
+        out.number(request.client === 'worker' ? 0 : request.client);
+      }
+      out.text(request.destination);
+      rest.write(out, request);
+    },
+    read(frame) {
+      const [consumer, first] = [frame.number(), frame.text()];
+      if (first !== '') return { consumer, destination: first, ...rest.read(frame) };
+      return { consumer, client: frame.number() || 'worker', destination: frame.text(), ...rest.read(frame) };
+    },
+  };
+}
+
+const attachedConsumer: FrameField<AttachedConsumer> = consumerRequest(
+  struct({ ...consumerTerms, held: numbers, heldInMemory: list(float) }),
+);
+const subscribeType: FrameField<'subscribe'> = { write() {}, read: () => 'subscribe' };
 const texts = list(text);
 /** From feature level 7 on, an empty text and the selectors can precede the topic. */
 const interest: FrameField<TopicInterest> = {
@@ -189,7 +214,7 @@ const fromNode = codecOf<Exclude<NodeMessage, Attach>>({
   propose: [4, propose],
   settle: [5, { number, canWait: flag, groups }],
   commit: [6, { number, session: number, sender: text, lastCompleted: number, commands, groups }],
-  subscribe: [7, consumerRequest],
+  subscribe: [7, consumerRequest(struct({ type: subscribeType, ...consumerTerms }))],
   unsubscribe: [8, { consumer: number }],
   interest: [9, { write: interest.write, read: (frame) => ({ type: 'interest', ...interest.read(frame) }) }],
   publish: [10, { from: number, sender: text, ...published }],

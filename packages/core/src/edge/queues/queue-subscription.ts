@@ -17,7 +17,7 @@ export interface PendingSettlements extends SettlementGroup {
   state: 'open' | 'proposed' | 'in-transaction';
 }
 
-export interface NewConsumer extends Omit<ConsumerRequest, 'consumer'>, Pick<SessionSubscribeRequest, 'acknowledges'> {
+export interface NewConsumer extends Omit<ConsumerRequest, 'consumer' | 'client'>, Pick<SessionSubscribeRequest, 'acknowledges' | 'isWorker'> {
   /** The topics of a durable subscription. */
   readonly topic?: string;
 }
@@ -43,6 +43,7 @@ export class QueueSubscription {
   readonly binding: DeclarationTexts | null;
   /** The client settles its messages itself. */
   readonly acknowledges: boolean;
+  readonly isWorker: boolean;
   /** Counts the calls of `revoke`. Each voids the deliveries that have not been written yet. */
   revocations = 0;
   /** The multi-queue subscription to which this consumer belongs; null: it is a subscription of its own. */
@@ -80,6 +81,7 @@ export class QueueSubscription {
     this.attributes = request.attributes;
     this.binding = request.binding;
     this.acknowledges = request.acknowledges === true;
+    this.isWorker = request.isWorker === true;
   }
 
   /** False once the client has unsubscribed or its session has ended. */

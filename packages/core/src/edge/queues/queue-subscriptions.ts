@@ -5,7 +5,7 @@ import { unpackDelivery } from '../../model/packed-delivery.ts';
 import type { QueueMessages } from '../../state/queues/queue-messages.ts';
 import type { SubscriptionDetails } from '../../model/status.ts';
 import { isInMemory } from '../../protocol/messages.ts';
-import type { AttachedConsumer, ConsumerKey, MasterMessage } from '../../protocol/messages.ts';
+import type { AttachedConsumer, ConsumerKey, ConsumerRequest, MasterMessage } from '../../protocol/messages.ts';
 import type { EdgeContext } from '../edge-context.ts';
 import { QueueSubscription } from './queue-subscription.ts';
 import type { NewConsumer, PendingSettlements } from './queue-subscription.ts';
@@ -48,8 +48,14 @@ export class QueueSubscriptions {
     this.#byKey.set(key, consumer);
     if (window === 0) this.#namedCount++;
     const windows = { prefetchMessages, prefetchBytes, window };
-    this.#context.outbox.send({ type: 'subscribe', consumer: key, destination, ...windows, attributes, binding });
+    const client = this.#describeClient(consumer);
+    this.#context.outbox.send({ type: 'subscribe', consumer: key, destination, ...windows, attributes, binding, ...client });
     return consumer;
+  }
+
+  #describeClient({ acknowledges, isWorker, session }: QueueSubscription): Pick<ConsumerRequest, 'client'> {
+    if (!acknowledges || !hasFeature(this.#context.options, 'consumerClients')) return {};
+    return { client: isWorker ? 'worker' : session.key };
   }
 
   /** The node applies the policy, because it must know of the timeout as well as the master: see `holds`. */
@@ -214,7 +220,7 @@ export class QueueSubscriptions {
       const heldInMemory = [...consumer.ledger.keys()].filter(isInMemory);
       const [messages, window] = hasLeft || consumer.isDraining ? [0, 0] : [prefetchMessages, consumer.window];
       const request = { destination, prefetchMessages: messages, prefetchBytes, window, attributes, binding };
-      listed.push({ consumer: key, ...request, held, heldInMemory });
+      listed.push({ consumer: key, ...request, ...this.#describeClient(consumer), held, heldInMemory });
       if (hasLeft) this.#ended.push(consumer);
     }
     return listed;

@@ -52,10 +52,12 @@ export class SettlementBatch {
   }
 
   /** Tells the master that the client works through deliveries that it has lost. The open ones wait behind them. */
-  #reportLate({ key, isOpen, attributes }: QueueSubscription): void {
-    const isTimed = isOpen && (attributes?.ackTimeoutMs ?? 0) > 0;
-    if (isTimed && hasFeature(this.#context.options, 'workers'))
-      this.#context.outbox.send({ type: 'settledLate', consumer: key });
+  #reportLate({ key, isOpen, acknowledges, attributes }: QueueSubscription): void {
+    const { options, outbox } = this.#context;
+    const isTimed = (attributes?.ackTimeoutMs ?? 0) > 0 && hasFeature(options, 'workers');
+    // Another subscription of the connection may have a timeout.
+    const concernsOthers = acknowledges && hasFeature(options, 'consumerClients');
+    if (isOpen && (isTimed || concernsOthers)) outbox.send({ type: 'settledLate', consumer: key });
   }
 
   /** Like `add`, for a transaction, which proposes the group itself. Null: nothing goes through the log. */

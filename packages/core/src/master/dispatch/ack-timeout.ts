@@ -1,4 +1,5 @@
 import type { Cancel, Timers } from '../../time/timers.ts';
+import type { ConnectionProgress } from './connection-progress.ts';
 
 /**
  * A timer that fires this much too late shows that the process was suspended. What clients sent meanwhile is read
@@ -21,11 +22,16 @@ export interface AckTimeoutPorts<T> {
 
 /**
  * Limits how long a delivery may be the oldest open one of its subscription (`ack-timeout`), which has a consumer for each
- * of its queues. The later ones may still wait in the client's buffer, so their time has not started.
+ * of its queues. The later ones may still wait in the client's buffer, so their time has not started. The same
+ * holds for a delivery behind those of the connection's other subscriptions (`ConnectionProgress`).
  */
 export class AckTimeout<T extends TimedConsumer> {
   readonly #ms: number;
   readonly #ports: AckTimeoutPorts<T>;
+  /** Null: the subscription keeps its own time. */
+  readonly #connection: ConnectionProgress | null;
+  /** The number of consumers that share it. */
+  consumers = 0;
   #cancelTimer: Cancel | null = null;
   /** The consumers of the deliveries, in order. Those that have ended without a settlement stay until they are first. */
   readonly deliveries: Map<number, T> = new Map();
@@ -39,9 +45,16 @@ export class AckTimeout<T extends TimedConsumer> {
   /** The consumers that have lost their messages since then. */
   readonly stalled: Set<T> = new Set();
 
-  constructor(ms: number, ports: AckTimeoutPorts<T>) {
+  constructor(ms: number, ports: AckTimeoutPorts<T>, connection: ConnectionProgress | null) {
     this.#ms = ms;
     this.#ports = ports;
+    this.#connection = connection;
+    connection?.timeouts.add(this);
+  }
+
+  /** A subscription that hangs keeps no other one waiting. */
+  get deliveryInProgress(): number {
+    return this.hangsOn === null ? this.#findOldest() : 0;
   }
 
   /** Finds the oldest open delivery. The time of another one than before starts now. */
@@ -70,6 +83,7 @@ export class AckTimeout<T extends TimedConsumer> {
   /** One of the consumers is gone. The timer ends unless others hold messages. */
   noteLeaving(consumer: T): void {
     this.stalled.delete(consumer);
+    if (--this.consumers === 0) this.#connection?.timeouts.delete(this);
     this.watch();
     if (this.#oldest !== 0) return;
     this.#cancelTimer?.();
@@ -94,13 +108,22 @@ export class AckTimeout<T extends TimedConsumer> {
     this.hasSettledOthers = false;
   }
 
+  #isOverdue(): boolean {
+    const oldest = this.#oldest;
+    if (oldest === 0 || this.#findOldest() !== oldest || this.#remainingMs > 0) return false;
+    const connection = this.#connection;
+    if (connection === null) return true;
+    const reachedAtMs = connection.worksOnOlder(oldest) ? this.#ports.monotonicMs() : connection.reachedAtMs(oldest);
+    this.#startMs = Math.max(this.#startMs, reachedAtMs);
+    return this.#remainingMs <= 0;
+  }
+
   #startTimer(ms: number, wasSuspended = false): void {
     const { timers, monotonicMs } = this.#ports;
     const dueMs = monotonicMs() + ms;
     this.#cancelTimer = timers.after(ms, () => {
       if (!wasSuspended && monotonicMs() - dueMs >= suspensionMs) return this.#startTimer(suspensionMs, true);
-      const isOverdue = this.#oldest !== 0 && this.#findOldest() === this.#oldest && this.#remainingMs <= 0;
-      if (isOverdue) {
+      if (this.#isOverdue()) {
         this.#ports.onAckTimeout(this.deliveries.get(this.#oldest)!);
         // The oldest delivery may have stayed open.
         this.#restart();

@@ -3,8 +3,9 @@ import type { MessageListView } from '../../state/messages/message-list.ts';
 import type { QueueMessages } from '../../state/queues/queue-messages.ts';
 import { noConsumerAttributes } from '../../model/consumer-attributes.ts';
 import type { ConsumerAttributes } from '../../model/consumer-attributes.ts';
-import type { ConsumerKey, ConsumerRequest } from '../../protocol/messages.ts';
+import type { ConsumerKey, ConsumerRequest, SessionKey } from '../../protocol/messages.ts';
 import type { AckTimeout } from './ack-timeout.ts';
+import type { ConnectionProgress } from './connection-progress.ts';
 import { noHolder } from './message-holder.ts';
 import type { SelectorView } from './selector-views.ts';
 import type { PrefetchWindow, WindowFreeze } from '../../model/prefetch-window.ts';
@@ -21,6 +22,8 @@ export interface ConsumerNode {
   readonly isAttached: boolean;
   /** Absent: its windows never freeze. */
   readonly freeze?: WindowFreeze;
+  /** Those of its connections that have a consumer with an acknowledgement timeout. */
+  readonly connections?: Map<SessionKey, ConnectionProgress>;
   /** `counts`: see `packDelivery`. */
   deliver(consumer: ConsumerKey, position: number, size: number, counts: number): void;
   /** Voids all deliveries to the consumer so far. Absent: the consumers have no acknowledgement timeout. */
@@ -43,6 +46,7 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   /** Identifies the consumer in `QueueMessages.holder`: see `nextHolderId`. */
   readonly holderId: number;
   readonly window: PrefetchWindow;
+  readonly client: ConsumerRequest['client'];
   /** Only those of a link's consumer and of a draining one change: see `QueueDispatch.update`. */
   attributes: ConsumerAttributes;
   /** Shared with all consumers of the queue that have the same selector. */
@@ -69,6 +73,10 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   lastReported = 0;
   /** The broker's time of its last settlement in this mastership; 0: there was none. */
   settledAtMs = 0;
+  /** The number of the delivery that it has settled last. */
+  lastSettled = 0;
+  /** The position of the message for which its window is paused: see `#isolate`. */
+  #isolated: number | null = null;
   /** Deliveries in order. Settled ones stay until `#compact`, which recognizes them by their holder. */
   #positions: number[] = [];
   #deliveries: number[] = [];
@@ -86,6 +94,7 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
     this.queue = queue;
     this.holderId = holderId;
     this.window = windowOf(this);
+    this.client = request.client;
     this.attributes = request.attributes ?? noConsumerAttributes;
     this.currentPriority = this.attributes.priority;
     this.view = queue.joinView(this.attributes.selector);
@@ -98,6 +107,12 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   /** Its subscription has stalled, and has settled nothing since, not even late. */
   get hangs(): boolean {
     return this.ackTimeout !== null && this.ackTimeout.hangsOn !== null;
+  }
+
+  /** Undefined: the other subscriptions of its connection do not concern it, or none of them has a timeout. */
+  get connection(): ConnectionProgress | undefined {
+    const { connections } = this.receiver;
+    return typeof this.client === 'number' && connections?.size ? connections.get(this.client) : undefined;
   }
 
   /** False: it represents a linked broker. */
@@ -115,11 +130,38 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
     assert(found.holder === noHolder || found.holder === this.holderId + 1, "a consumer takes another one's message");
     found.noteDelivery(this.holderId, delivery);
     this.window.add(found.size);
+    if (this.client === 'worker' && found.lostConnections > 0) this.#isolate(found.position);
     this.#positions.push(found.position);
     this.#deliveries.push(delivery);
     this.ackTimeout?.deliveries.set(delivery, this);
     if (this.ackTimeout !== null && this.window.messages === 1) this.ackTimeout.watch();
     if (this.#positions.length > 2 * this.window.messages + 64) this.#compact(this.queue.queue.list);
+  }
+
+  /**
+   * A lost connection counts for the oldest message of a worker, although another job may have killed it. Nothing follows
+   * such a message, so it is the oldest again only if it runs alone.
+   */
+  #isolate(position: number): void {
+    if (this.#isolated === null) this.window.pause();
+    this.#isolated = position;
+  }
+
+  #endIsolation(): void {
+    if (this.#isolated !== null) this.window.resume();
+    this.#isolated = null;
+  }
+
+  /** Removes a message that it no longer holds from its window. */
+  free(found: MessageListView): void {
+    if (this.#isolated !== null && this.#isolated === found.position) this.#endIsolation();
+    this.window.remove(found.size);
+  }
+
+  /** The consumer is gone. Those that share its window regain its part. */
+  closeWindow(): void {
+    this.#endIsolation();
+    this.window.close();
   }
 
   /** Marks the message as being settled if this consumer holds it; `list` has then found it. */
@@ -128,7 +170,8 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
     const { found } = list;
     if (found.holder !== this.holderId) return false;
     found.noteDelivery(this.holderId + 1, found.deliveryNumber);
-    this.window.remove(found.size);
+    this.free(found);
+    this.lastSettled = found.deliveryNumber;
     this.ackTimeout?.remove(this, found.deliveryNumber);
     if (this.#positions[this.#head] === position) this.#head++;
     return true;

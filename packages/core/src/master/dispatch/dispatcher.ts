@@ -8,13 +8,14 @@ import type { BrokerOptions } from '../../model/options.ts';
 import type { DeadLetters } from '../../model/commands/settlements-reader.ts';
 import type { QueueMessages } from '../../state/queues/queue-messages.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
-import type { ConsumerRequest } from '../../protocol/messages.ts';
+import type { ConsumerRequest, SessionKey } from '../../protocol/messages.ts';
 import type { DispatchDetails, HolderDetails, MessageTotals } from '../../model/status.ts';
 import type { DestinationPolicy } from '../../model/destination-policy.ts';
 import type { Timers } from '../../time/timers.ts';
 import { AckTimeout } from './ack-timeout.ts';
 import { AwaitedLinks } from '../links/awaited-links.ts';
 import { checkDispatch } from './check-dispatch.ts';
+import { beforeAllDeliveries, ConnectionProgress } from './connection-progress.ts';
 import { describeDelayed, describeDispatch, describeHolder } from './describe-dispatch.ts';
 import type { MessageHolder } from './describe-dispatch.ts';
 import { DeliveryTimes } from './delivery-times.ts';
@@ -124,14 +125,24 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   /** Adds a consumer, which receives nothing before `QueueDispatch.setServed`. */
   subscribe(receiver: ConsumerNode, request: ConsumerRequest): DispatchConsumer {
     const consumer = this.#addConsumer(receiver, request, (added) => this.#windows.windowOf(added, request));
-    const { ackTimeoutMs } = consumer.attributes;
-    if (ackTimeoutMs > 0) {
-      const shared = this.#windows.ackTimeoutsOf(consumer);
-      consumer.ackTimeout = shared?.get(ackTimeoutMs) ?? new AckTimeout<Consumer>(ackTimeoutMs, this.#options);
-      shared?.set(ackTimeoutMs, consumer.ackTimeout);
-    }
+    if (consumer.attributes.ackTimeoutMs > 0) this.#addAckTimeout(consumer);
     this.changedDestinations?.add(request.destination);
     return consumer;
+  }
+
+  #addAckTimeout(consumer: DispatchConsumer): void {
+    const { receiver, client, attributes } = consumer;
+    if (typeof client === 'number' && consumer.connection === undefined)
+      receiver.connections?.set(client, new ConnectionProgress());
+    const shared = this.#windows.ackTimeoutsOf(consumer);
+    const known = shared?.get(attributes.ackTimeoutMs);
+    // One whose consumers have all left is no longer part of its connection.
+    const ackTimeout = known?.consumers
+      ? known
+      : new AckTimeout<Consumer>(attributes.ackTimeoutMs, this.#options, consumer.connection ?? null);
+    shared?.set(attributes.ackTimeoutMs, ackTimeout);
+    ackTimeout.consumers++;
+    consumer.ackTimeout = ackTimeout;
   }
 
   /** Like `subscribe`, for the consumers that represent linked brokers. */
@@ -160,8 +171,9 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   unsubscribe(consumer: DispatchConsumer): void {
     this.#consumers.delete(consumer.holderId);
     consumer.queue.remove(consumer);
-    consumer.window.close();
+    consumer.closeWindow();
     consumer.ackTimeout?.noteLeaving(consumer);
+    if (consumer.connection?.timeouts.size === 0) consumer.receiver.connections!.delete(consumer.client as SessionKey);
     this.#state.messages.changes.note(consumer.queue.queue);
     this.onUnsubscribed?.(consumer.queue.queue.name);
     if (consumer.receiver === this.#linkConsumers) consumer.queue.linkConsumers--;
@@ -212,7 +224,12 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
 
   /** The client has settled deliveries of the consumer. `isLate`: it had lost any of them. */
   noteSettlement(consumer: DispatchConsumer, isLate: boolean): void {
-    const { ackTimeout } = consumer;
+    const { ackTimeout, connection, lastSettled } = consumer;
+    if (connection !== undefined) {
+      // A node reports its deliveries to a new master in no order.
+      const isInOrder = !isLate && !consumer.wasReported(lastSettled);
+      connection.noteSettlement(isInOrder ? lastSettled : beforeAllDeliveries, this.#options.monotonicMs());
+    }
     if (ackTimeout === null) return;
     ackTimeout.noteSettlement(isLate);
     if (ackTimeout.stalled.size === 0) return;

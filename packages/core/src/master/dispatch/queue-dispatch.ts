@@ -258,7 +258,7 @@ export class QueueDispatch implements QueueListener {
     const { list } = this.queue;
     for (const position of consumer.unacknowledged(list)) {
       if (kept.has(position) || !list.find(position)) continue;
-      consumer.window.remove(list.size);
+      consumer.free(list.found);
       this.#makeReady(position);
     }
   }
@@ -424,7 +424,7 @@ export class QueueDispatch implements QueueListener {
       // Below feature level 4, nodes withdraw messages with the request for expired ones.
       const isWithdrawn = onlyReported || list.expiresAtMs === 0;
       if (isWithdrawn && !consumer.wasReported(list.deliveryNumber)) continue;
-      consumer.window.remove(list.size);
+      consumer.free(list.found);
       this.#makeReady(position);
     }
     this.#listIfReady(consumer);
@@ -444,7 +444,7 @@ export class QueueDispatch implements QueueListener {
     this.#unreadable.add(position);
     // Its group does not wait for it.
     this.picker.endInFlight(found);
-    consumer.window.remove(found.size);
+    consumer.free(found);
     this.#listIfReady(consumer);
   }
 
@@ -472,14 +472,14 @@ export class QueueDispatch implements QueueListener {
 
   onRemoving(): void {
     const { found } = this.queue.list;
-    const { holder, size } = found;
+    const { holder } = found;
     this.#context.changedCapacity?.add(this.queue.name);
     if (holder === noHolder) return;
     this.#endInFlight(found);
     // The start of a settlement frees the consumer's window. A message that is deleted with its queue has none.
     const consumer = isSettling(holder) ? undefined : this.#context.findConsumer(holder);
     if (consumer !== undefined) {
-      consumer.window.remove(size);
+      consumer.free(found);
       this.#listIfReady(consumer);
     }
     // The next exclusive consumer, the rest of a group or the whole queue may have waited for this message.

@@ -106,6 +106,14 @@ class WindowPart extends PrefetchWindow {
     if (!this.#isClosed) this.sharedWindow.remove(bytes, messages);
   }
 
+  override pause(): void {
+    this.sharedWindow.pause();
+  }
+
+  override resume(): void {
+    this.sharedWindow.resume();
+  }
+
   override close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;

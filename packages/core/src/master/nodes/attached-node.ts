@@ -1,4 +1,5 @@
 import type { Steps } from '@lockstep/kernel';
+import type { ConnectionProgress } from '../dispatch/connection-progress.ts';
 import type { ConsumerNode } from '../dispatch/consumer.ts';
 import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
 import type { ProposalSequenceView } from '../../state/nodes/proposal-sequence-state.ts';
@@ -38,6 +39,7 @@ export class AttachedNode implements ConsumerNode {
   /** By session, the last command that has its RECEIPT from an earlier master. Emptied when the node detaches. */
   readonly receipted: Map<SessionKey, number> = new Map();
   readonly consumers: Map<ConsumerKey, DispatchConsumer> = new Map();
+  readonly connections: Map<SessionKey, ConnectionProgress> = new Map();
   readonly freeze: WindowFreeze = { isOn: false };
   /** See `NodePressure`. */
   refusesConsumers = false;

@@ -283,7 +283,7 @@ export class SequenceProposals {
       if (!isAdmitted) admitted ??= positions.slice(0, i);
       else admitted?.push(position);
     }
-    if (consumer?.ackTimeout) {
+    if (consumer !== null) {
       const timely = heldBefore - consumer.window.messages;
       this.#dispatcher.noteSettlement(consumer, timely < positions.length);
     }

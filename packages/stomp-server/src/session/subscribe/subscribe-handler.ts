@@ -173,6 +173,7 @@ export class SubscribeHandler {
       ...more,
       ...(parsed.stream && { stream: parsed.stream }),
       ...(mode !== 'auto' && { acknowledges: true }),
+      ...(parsed.isWorker && { isWorker: true }),
     };
     const subscription = ++this.#lastNumber;
     const { byAckId } = this.#context.deliveries;

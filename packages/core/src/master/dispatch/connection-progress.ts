@@ -1,0 +1,42 @@
+/** In the place of a delivery number: the settled delivery came before all open ones. */
+export const beforeAllDeliveries = 0;
+
+/** The part of an `AckTimeout` that the others of its connection need. */
+interface TimedSubscription {
+  /** The number of the oldest delivery that its client may be working on; 0: there is none. */
+  readonly deliveryInProgress: number;
+}
+
+/**
+ * Follows a connection through its deliveries. Most clients have one thread and one buffer for all subscriptions, so the
+ * time of a delivery must not run while the client works through older ones of another subscription.
+ */
+export class ConnectionProgress {
+  readonly timeouts: Set<TimedSubscription> = new Set();
+  #settledDelivery: number = beforeAllDeliveries;
+  #settledAtMs = -Infinity;
+
+  /** `nowMs`: by the monotonic clock. */
+  noteSettlement(delivery: number, nowMs: number): void {
+    this.#settledDelivery = delivery;
+    this.#settledAtMs = nowMs;
+  }
+
+  /** True if an older delivery is open, whose own timeout limits the wait. */
+  worksOnOlder(delivery: number): boolean {
+    for (const { deliveryInProgress } of this.timeouts)
+      if (deliveryInProgress !== 0 && isOlder(deliveryInProgress, delivery)) return true;
+    return false;
+  }
+
+  /** The earliest time at which the client can have reached the delivery, as far as its last settlement shows. */
+  reachedAtMs(delivery: number): number {
+    const wasBehind = this.#settledDelivery === beforeAllDeliveries || isOlder(this.#settledDelivery, delivery);
+    return wasBehind ? this.#settledAtMs : -Infinity;
+  }
+}
+
+/** The numbers wrap after 2^32. */
+function isOlder(delivery: number, other: number): boolean {
+  return ((delivery - other) | 0) < 0;
+}
