@@ -15,17 +15,18 @@ export interface MessageGroup {
   readonly returning: Set<number>;
   /** The highest position that was delivered. */
   latest: number;
-  /** The producer closed the group: any consumer may receive the next message. */
-  isClosed: boolean;
-  /** A waiting message is not selected by the owner, but by another consumer. */
-  isWanted: boolean;
+  /**
+   * It loses its owner as soon as none of its messages is in flight: the producer has closed it, or a waiting message is
+   * selected only by another consumer.
+   */
+  isLeaving: boolean;
   /** Used since the last search for groups to evict. */
   isUsed: boolean;
 }
 
 /** The group is to go to another consumer: its owner receives its messages only when nothing else is available. */
-export function isReassigned({ nextOwner, isWanted }: MessageGroup): boolean {
-  return nextOwner !== null || isWanted;
+export function isReassigned({ nextOwner, isLeaving }: MessageGroup): boolean {
+  return nextOwner !== null || isLeaving;
 }
 
 /** One consumer's part of a queue's groups. */

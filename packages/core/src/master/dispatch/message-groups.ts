@@ -86,7 +86,6 @@ export class MessageGroups {
     }
     const { owner, inFlight } = group;
     if (group.returning.size > 0) return this.#keepForOwner(consumer.view, group);
-    if (group.isClosed) return this.#assign(group, consumer);
     if (owner === consumer && !isReassigned(group)) return cursorDecision.take;
     if (owner !== null && owner !== consumer) {
       if (inFlight === 0 && !isActive(owner)) return this.#assign(group, consumer);
@@ -94,7 +93,7 @@ export class MessageGroups {
         const selected = selects(owner.view);
         if (selected === cursorDecision.wait) return selected;
         if (selected === cursorDecision.pass && inFlight === 0) return this.#assign(group, consumer);
-        group.isWanted ||= selected === cursorDecision.pass;
+        group.isLeaving ||= selected === cursorDecision.pass;
       }
     }
     return this.#keepForOwner(consumer.view, group);
@@ -108,11 +107,8 @@ export class MessageGroups {
     group.isUsed = true;
     if (consumer === null || position < group.latest) return;
     group.latest = position;
-    // A message behind the closing one starts a new group.
-    if (group.owner !== consumer || group.isClosed) this.#assign(group, consumer);
-    if (value === key) return;
-    group.isClosed = true;
-    this.#returnToAll(group, null);
+    if (group.owner !== consumer) this.#assign(group, consumer);
+    if (value !== key) group.isLeaving = true;
   }
 
   /** Notes that the message is being returned. */
@@ -125,7 +121,7 @@ export class MessageGroups {
     const group = this.#groups.get(keyWithoutFlag(value));
     if (group?.returning.delete(position) === true && group.returning.size === 0) {
       // During the return, no check was made whether the owner selects the messages that other views have found.
-      this.#returnToAll(group, group.isClosed ? null : (group.owner?.view ?? null));
+      this.#returnToAll(group, group.owner?.view ?? null);
       this.#updateFirstWaiting(group);
     }
     return group;
@@ -139,7 +135,7 @@ export class MessageGroups {
     const { owner, nextOwner } = group;
     const stays = owner !== null && !owner.isStalled && this.#ports.isActive(owner);
     if (nextOwner !== null) this.#assign(group, nextOwner);
-    else if (!stays || group.isClosed || group.isWanted) this.#forget(group);
+    else if (!stays || group.isLeaving) this.#forget(group);
   }
 
   /** The message stays in flight, but its group does not wait for it. */
@@ -191,7 +187,7 @@ export class MessageGroups {
   /** The owner of the message's group, if the group is reserved for it. */
   findOwner({ group }: GroupedMessage): Consumer | null {
     const found = group === 0 ? undefined : this.#groups.get(keyWithoutFlag(group));
-    return found === undefined || found.isClosed ? null : found.owner;
+    return found?.owner ?? null;
   }
 
   /** Counts the free messages that wait for the consumer. */
@@ -271,8 +267,7 @@ export class MessageGroups {
 
   #assign(group: MessageGroup, consumer: Consumer): CursorDecision<'take'> {
     this.#shares.assign(group, consumer);
-    group.isClosed = false;
-    group.isWanted = false;
+    group.isLeaving = false;
     this.#returnToAll(group, consumer.view);
     this.#updateFirstWaiting(group);
     return cursorDecision.take;
@@ -303,8 +298,7 @@ export class MessageGroups {
       nextOwner: null,
       inFlight: 0,
       latest: 0,
-      isClosed: false,
-      isWanted: false,
+      isLeaving: false,
       isUsed: true,
       returning: new Set<number>(),
     };

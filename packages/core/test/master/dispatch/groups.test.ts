@@ -82,15 +82,13 @@ t.test('another consumer gets the group when its owner leaves', async (t) => {
   }
 });
 
-t.test('the message that closes a group is the last one that must go to its owner', async (t) => {
+t.test('a closed group moves when none of its messages is open', async (t) => {
   const bench = benchWithTwoConsumers();
-  t.same(deliveries(bench.do(...sends('a1', 'a2', 'a3-', 'a4', 'a5'))), [
-    'x/1 a1',
-    'x/1 a2',
-    'x/1 a3-',
-    'y/1 a4',
-    'y/1 a5',
-  ]);
+  const open = bench.do(...sends('a1', 'a2-', 'a3'));
+  t.same(deliveries(open), ['x/1 a1', 'x/1 a2-', 'x/1 a3']);
+  t.same(deliveries(bench.do(settle('x', 1, 'requeue', tags(open).slice(0, 1)))), ['x/1 a1 again #2']);
+  bench.do(settle('x', 1, 'ack', tags(open)));
+  t.same(deliveries(bench.do(...sends('a4', 'a5'))), ['y/1 a4', 'y/1 a5']);
 });
 
 t.test('a new consumer gets its share of the groups, each after its messages are settled', async (t) => {

@@ -16,8 +16,6 @@ export class DeliveryChecker {
   readonly moved: Set<Copy> = new Set();
   /** The exclusive consumer that is served, by queue. */
   readonly #alone = new Map<string, Subscription>();
-  /** The messages of groups, in the order of their first deliveries. */
-  readonly #delivered: Copy[] = [];
 
   constructor(model: Model) {
     this.#model = model;
@@ -87,10 +85,7 @@ export class DeliveryChecker {
     const { ownerships, copies, subscriptions } = this.#model;
     const key = `${copy.queue} ${copy.group}`;
     const ownership = ownerships.get(key);
-    if (!this.#delivered.includes(copy)) this.#delivered.push(copy);
-    // The message closed its group, and a later group has the same name.
-    if (copy.closes && ownership !== undefined && ownership.latest > copy.order) return;
-    if (ownership !== undefined && ownership.owner !== one && !this.#isOvertaken(copy, ownership)) {
+    if (ownership !== undefined && ownership.owner !== one) {
       const other = copies.find(({ holder, ownership: of }) => holder !== null && holder !== one && of === ownership);
       require(other === undefined, `${what}: ${other?.holder?.session} has ${other?.body} of its group`);
       const { owner } = ownership;
@@ -101,18 +96,9 @@ export class DeliveryChecker {
         !this.#model.mayGet(owner, copy);
       require(mayLose || this.#alone.has(copy.queue), `${what}: its group is with ${owner.session}/${owner.number}`);
     }
-    if (ownership?.owner !== one) ownerships.set(key, { owner: one, canMove: false, latest: 0 });
+    if (ownership?.owner !== one) ownerships.set(key, { owner: one, canMove: false });
     copy.ownership = ownerships.get(key)!;
-    copy.ownership.latest = Math.max(copy.ownership.latest, copy.order);
-    if (copy.closes) ownerships.delete(key);
-  }
-
-  /** True if the owner has only messages that the end of their group has overtaken. These bind no other message. */
-  #isOvertaken({ queue, group }: Copy, ownership: GroupOwnership): boolean {
-    const last = this.#delivered.findLastIndex((each) => each.ownership === ownership);
-    return this.#delivered.some(
-      (end, i) => i < last && end.closes && end.queue === queue && end.group === group && end.order > ownership.latest,
-    );
+    if (copy.closes) copy.ownership.canMove = true;
   }
 
   #checkChoice(one: Subscription, copy: Copy): void {

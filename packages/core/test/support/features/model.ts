@@ -32,10 +32,8 @@ export interface Copy {
 /** A consumer's ownership of a group. */
 export interface GroupOwnership {
   readonly owner: Subscription;
-  /** The group may move to another consumer, after a SUBSCRIBE or a change of master. */
+  /** The group may move to another consumer, after a SUBSCRIBE, a change of master or its closing message. */
   canMove: boolean;
-  /** The latest message of the group that was delivered. */
-  latest: number;
 }
 
 /** An unacknowledged message of a queue, or of a topic (`copy` null), which is not stored. */
@@ -365,19 +363,6 @@ export class Model {
       const isHeld = this.copies.some((copy) => copy.holder !== null && copy.ownership === ownership);
       if (isHeld) ownership.canMove = true;
       else this.ownerships.delete(key);
-    }
-    // The new master does not know that a message which has returned had closed their group.
-    for (const { queue, group, holder, ownership } of this.copies) {
-      const ends = this.in(queue).filter((copy) => copy.group === group && copy.closes && copy.had);
-      const key = `${queue} ${group}`;
-      if (
-        holder !== null &&
-        ownership !== null &&
-        !this.ownerships.has(key) &&
-        ends.some((copy) => copy.holder === null) &&
-        !ends.some((copy) => copy.holder !== null && copy.ownership === ownership)
-      )
-        this.ownerships.set(key, Object.assign(ownership, { canMove: true }));
     }
   }
 }
