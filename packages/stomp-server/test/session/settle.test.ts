@@ -311,8 +311,9 @@ t.test('the ack value of a delivery that has ended settles its own message at mo
   const bench = cumulative();
   const [first, , , again] = ackValues(bench, [11, 12, 13, 11]);
   t.same(bench.client('ACK', { id: first! }).asked(), ['settle 1 ack 11']);
+  t.same(bench.client('ACK', { id: again! }).asked(), ['settle 1 ack 12,13'], 'the copy covers what came before it');
   t.same(bench.client('ACK', { id: again! }).asked(), ['settle 1 ack '], 'the broker learns of the progress');
-  const [returned] = ackValues(bench, [14]);
+  const [, , returned] = ackValues(bench, [12, 13, 14]);
   t.same(bench.client('NACK', { id: returned! }).asked(), ['settle 1 requeue 12,13,14']);
   ackValues(bench, [12, 13, 14]);
   t.same(bench.client('ACK', { id: returned! }).asked(), []);

@@ -147,6 +147,10 @@ t.test('a COMMIT sends nothing if one of its ACKs is for a delivery that the bro
       reply(bench.client('BEGIN', { transaction: 'u' }), '11', 'u');
       return '11';
     },
+    'it is settled already': (bench) => {
+      bench.client('ACK', { id: '11' });
+      return '11';
+    },
     'its subscription has ended': (bench) => {
       bench.client('UNSUBSCRIBE', { id: 's' });
       return '11';
@@ -159,7 +163,8 @@ t.test('a COMMIT sends nothing if one of its ACKs is for a delivery that the bro
     const id = prepare(bench);
     bench.answer();
     bench.written();
-    t.same(reply(bench, id).client('COMMIT', inT).asked(), ['endSession clean'], name);
+    reply(bench, id).answer();
+    t.same(bench.client('COMMIT', { receipt: 'r', ...inT }).asked(), ['endSession clean'], name);
     t.match(errorOf(bench.written()), refusal, name);
   }
   const covered = begun('client').client('ACK', { id: '13' });
@@ -169,6 +174,41 @@ t.test('a COMMIT sends nothing if one of its ACKs is for a delivery that the bro
   withoutSends.answer();
   withoutSends.client('ACK', { id: '11', ...inT }).client('COMMIT', { receipt: 'r', ...inT });
   t.same(withoutSends.written(), ['RECEIPT\nreceipt-id:r']);
+});
+
+/** Sends the result of a job together with its ACK, and asks for no receipt. True: the broker is asked to commit. */
+function commitResult(bench: SessionBench, id: string): boolean {
+  const inU = { transaction: 'u' };
+  bench.client('BEGIN', inU).client('SEND', { destination: '/queue/b', ...inU });
+  bench.client('ACK', { id, ...inU }).answer();
+  const [request] = bench.client('COMMIT', inU).requests();
+  if (request?.type !== 'commit') return false;
+  bench.session.handleEffect({ type: 'reply', session: request.session, token: request.token, refusal: null });
+  return true;
+}
+
+t.test('without a receipt, the ERROR for a repeated result waits until it interrupts no job', async () => {
+  const endings: Record<string, (bench: SessionBench) => unknown> = {
+    'the client holds no message': (bench) => commitResult(bench, '13'),
+    'it asks for a receipt': (bench) => bench.client('BEGIN', { transaction: 'v', receipt: 'r' }),
+    'it disconnects': (bench) => bench.client('DISCONNECT', {}),
+  };
+  for (const [name, cause] of Object.entries(endings)) {
+    const bench = begun();
+    t.ok(commitResult(bench, '11'));
+    t.notOk(commitResult(bench, '11'), 'the second result is not sent');
+    t.ok(commitResult(bench, '12'));
+    t.same(bench.written(), []);
+    cause(bench);
+    bench.answer();
+    t.match(errorOf(bench.written()), /^COMMIT: .*no longer holds/, name);
+  }
+});
+
+t.test('with ack:client, the ACK of an earlier connection sends no result although its message has come again', async () => {
+  const bench = begun('client');
+  bench.appliedPosition = 13;
+  t.notOk(commitResult(bench, '11.1234567891'));
 });
 
 t.test('an unknown, duplicate or missing transaction id is answered with an ERROR', async () => {

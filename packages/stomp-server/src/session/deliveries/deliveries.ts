@@ -19,6 +19,8 @@ const BROWSE_END_ID = 0;
 const REPLY_TO = new HeaderSearch('reply-to');
 /** What follows the message id in an `ack` value. */
 const SUFFIX = /\.\d{1,25}$/;
+/** The same with a `Subscription.stamp`. */
+const STAMPED_SUFFIX = /\.\d{10,25}$/;
 const NONE: readonly WrittenMessages[] = [];
 
 function takeTags(subscription: Subscription): WrittenMessages {
@@ -265,6 +267,7 @@ export class Deliveries {
     }
     const messageId = version === '1.2' ? id.replace(SUFFIX, '') : id;
     if (this.#deliveredIds.has(messageId)) {
+      if (this.#hasForeignStamp(id)) return 'void';
       const isVoid = this.#voidDeliveries.find(messageId) !== undefined || this.#deliveredIds.isIndividual(messageId);
       return isVoid ? 'void' : 'settled';
     }
@@ -287,7 +290,8 @@ export class Deliveries {
    */
   findWaitingBehind(frame: Frame): Subscription | undefined {
     const messageId = this.#messageIdOf(frame);
-    if (this.#deliveredIds.has(messageId)) return this.#byNumber.get(this.#voidDeliveries.find(messageId) ?? 0);
+    const isOwn = this.#deliveredIds.has(messageId) && !this.#hasForeignStamp(frame.header('id') ?? '');
+    if (isOwn) return this.#byNumber.get(this.#voidDeliveries.find(messageId) ?? 0);
     let first: UnacknowledgedMessage | undefined;
     for (const { oldest, source } of this.#byId.values())
       if (oldest !== null && source !== 'copies' && oldest.order < (first?.order ?? Infinity)) first = oldest;
@@ -322,6 +326,11 @@ export class Deliveries {
     if (dot === -1) return undefined;
     const owner = this.#findStamped(ackValue, dot);
     return owner?.findDelivery(ackValue.slice(0, dot), Number(ackValue.slice(dot + owner.stamp.length)));
+  }
+
+  /** Whether the `ack` value comes from an earlier connection or subscription with `ack:client`. */
+  #hasForeignStamp(ackValue: string): boolean {
+    return STAMPED_SUFFIX.test(ackValue) && this.#findStamped(ackValue, ackValue.indexOf('.')) === undefined;
   }
 
   /** The subscription whose stamp begins at `dot` in the `ack` value. */
