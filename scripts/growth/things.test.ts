@@ -53,6 +53,7 @@ const unused: Readonly<Record<string, string>> = {
     '_AMQ_ResourceName x-message-ttl x-max-length x-overflow x-dead-letter-exchange x-dead-letter-routing-key x-delivery-limit x-stream-max-segment-size-bytes x-stream-filter-size-bytes x-max-priority x-queue-mode x-queue-version x-queue-master-locator x-queue-leader-locator x-initial-cluster-size x-quorum-initial-group-size x-dead-letter-strategy',
   'it decides what happens at an event, and keeps nothing':
     'destinations.maxDeliveries destinations.countLostConnections destinations.deadLetter destinations.deadLetterQueue destinations.redeliveryDelay destinations.redeliveryBackoff destinations.redeliveryDelayMax destinations.expired destinations.countUnacknowledged destinations.whenFull destinations.subscribeByName destinations.slowSubscriber destinations.sharedSubscriptions',
+  'it keeps a bounded number of groups for each queue, and each has a stored message': 'destinations.strictGroupOrder',
   'it sets a time for each consumer or queue that has messages': 'destinations.ackTimeout destinations.alarmAfter',
   'each needs a port, or another broker with heart-beats, and a broker has a few': 'listeners links',
 };

@@ -113,6 +113,9 @@ export const destinationKey = sectionKey('', {
     'no limit',
     'The oldest unacknowledged message of a consumer goes to another one after this time. It applies to later SUBSCRIBE frames without `ack:auto`, which can set a shorter time with `ack-timeout`.',
   ).prefault(0),
+  strictGroupOrder: flagKey(
+    'Whether a message with `JMSXGroupID` waits until the one before it in its group has left the queue, also during a redelivery delay. Other groups go on: see docs/clients/queues.md#strict-order-in-groups.',
+  ).prefault(defaultPolicy.hasStrictGroups),
   alarmAfter: timeKey(
     'never',
     'How long a message can wait, or stay unacknowledged, before an alarm names the reason. Without it, only faults raise alarms: see docs/operate/monitoring.md#messages-that-do-not-move.',

@@ -39,6 +39,7 @@ const newerValues: readonly NewerValue[] = [
     (document) => entriesOf(document, 'destinations').some(({ whenFull }) => whenFull === 'reject-publish'),
   ],
   ...['ackTimeout', 'alarmAfter'].map((key) => policyKey('stallAlarms', key)),
+  policyKey('strictGroups', 'strictGroupOrder'),
   ['exchanges', '`exchanges`', ({ exchanges }) => exchanges !== undefined],
   ['virtualHosts', '`virtualHosts`', ({ virtualHosts }) => virtualHosts !== undefined],
   [

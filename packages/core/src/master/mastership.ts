@@ -215,6 +215,7 @@ export class Mastership {
     this.#context.streams.invalidate();
     this.#trimmer.examineAll();
     this.#aliases.examineAll();
+    this.dispatcher.handlePolicyChange();
     this.#links?.handlePolicyChange();
   }
 

@@ -13,6 +13,8 @@ export interface DestinationPolicy {
   readonly countsLostConnections: boolean;
   /** The longest `ack-timeout` of new consumers that acknowledge messages, in milliseconds; Infinity: no limit. */
   readonly ackTimeoutMs: number;
+  /** A message of a group is delivered only when the one before it has left the queue (`strictGroupOrder`). */
+  readonly hasStrictGroups: boolean;
   /**
    * How long messages may wait before an alarm names the reason, in milliseconds; Infinity: for ever. Null: only faults
    * raise alarms.
@@ -73,6 +75,7 @@ export const defaultPolicy: DestinationPolicy = {
   maxDeliveries: 6,
   countsLostConnections: true,
   ackTimeoutMs: Infinity,
+  hasStrictGroups: false,
   alarmAfterMs: null,
   deadLetterQueue: sharedDeadLetterQueue,
   redeliveryDelayMs: 0,

@@ -98,6 +98,8 @@ export const featureLevels = {
 
   /** A node tells the master which consumers share a connection, and which are those of a `lockstep-worker`. */
   consumerClients: 8,
+  /** Policies have `strictGroupOrder`. */
+  strictGroups: 8,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

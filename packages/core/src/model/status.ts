@@ -149,6 +149,8 @@ export interface DispatchDetails {
    */
   readonly delayed: number;
   readonly nextDueMs: number | null;
+  /** With `strictGroupOrder`: the groups in which messages wait for an earlier one. Absent: there are none. */
+  readonly blockedGroups?: number;
   /** Messages whose settlement is in flight through the log. */
   readonly settling: number;
   /** Messages that can't be read. They are tried again later. */
@@ -202,6 +204,8 @@ export interface HolderDetails {
    * null: any consumer can receive it.
    */
   readonly consumer: ConsumerDetails | null;
+  /** With `strictGroupOrder`: the position of the message of its group that must leave the queue first. */
+  readonly waitsFor?: number;
   /** Last delivery time, as approximate as `longestSinceMs`; null: this master has not delivered it. */
   readonly sinceMs: number | null;
 }

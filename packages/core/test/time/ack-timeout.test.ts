@@ -260,7 +260,7 @@ t.test('a stalled subscription loses the messages of all its queues, and only th
   const bench = new Bench();
   holdThreeQueues(bench);
   t.same(deliveries(bench.pass(1000)).sort(), ['c/1 a again #2', 'c/1 b again', 'c/1 c again']);
-  t.same(deliveries(bench.pass(1000)).sort(), ['c/1 a again #3', 'c/1 b again', 'c/1 c again']);
+  t.same(deliveries(bench.pass(1000)), ['c/1 a again #3'], 'the others would only come to the same client again');
 });
 
 t.test('a new master, which does not know the order among the queues, does not count the wait either', async (t) => {

@@ -64,6 +64,7 @@ export const reasonAlarms: Readonly<Record<ReasonCode, readonly AlarmCode[] | Ha
   'unknown-destination': 'nothing blocks the messages',
   'unknown-message': 'nothing blocks the messages',
   'not-stored': 'nothing blocks the messages',
+  'group-order': 'the sender or the policy has asked for it',
   delayed: 'the sender or the policy has asked for it',
   scheduled: 'the sender or the policy has asked for it',
   collects: 'the sender or the policy has asked for it',

@@ -364,7 +364,8 @@ function appliesToMessage({ code, node, session }: Reason, { holder }: MessageDe
   if (holder === null) return true;
   const { consumer } = holder;
   // The message's own reasons already report its group.
-  if (holder.state === 'ready') return code !== 'group-held' && (code !== 'not-selected' || consumer === null);
+  const isOfGroups = code === 'group-held' || code === 'group-order';
+  if (holder.state === 'ready') return !isOfGroups && (code !== 'not-selected' || consumer === null);
   if (holder.state !== 'held' || consumer === null || node !== consumer.node) return false;
   if (code === 'node-waits' || code === 'node-behind') return true;
   return code === 'slow-socket' && session === findSubscription(input, consumer.node, consumer.consumer)?.session;

@@ -106,7 +106,7 @@ export function boundReason({ link, broker }: Pick<BoundMessageDetails, 'link' |
 }
 
 function holderReasons(
-  { state, consumer, sinceMs }: HolderDetails,
+  { state, consumer, sinceMs, waitsFor }: HolderDetails,
   group: string | null,
   dispatch: DispatchDetails,
   input: ExplainInput,
@@ -116,8 +116,12 @@ function holderReasons(
     case 'bound':
       return [];
     case 'ready': {
-      if (holder === null || consumer?.isFull !== true) return [];
       const which = group === null ? '' : ` ${group}`;
+      if (waitsFor !== undefined) {
+        const text = `it waits until message ${waitsFor} of its group${which} (JMSXGroupID) has left the queue, because the policy has strictGroupOrder: see \`lockstep explain ${waitsFor}\``;
+        return [{ code: 'group-order', text, count: 1, waitsFor, group }];
+      }
+      if (holder === null || consumer?.isFull !== true) return [];
       if (holder.node === '') {
         const text = `its group${which} (JMSXGroupID) belongs to a consumer at another broker, and the link can take no more now: see \`lockstep links\`, and \`lockstep explain\` at that broker`;
         return [{ code: 'group-held', text, ready: 1, consumer: holder, group }];

@@ -48,6 +48,7 @@ export function queueReasons(queue: QueueDetails, input: ExplainInput, nearest: 
     ...linkReasons(queue.name, dispatch, input, queue.paused),
     ...waitingReasons(queue, dispatch, input, nearest),
     ...groupReasons(dispatch, input),
+    ...groupOrderReason(dispatch),
     ...notSelectedReason(queue, dispatch),
     ...exclusiveReason(dispatch, input),
     ...awayReasons(dispatch, input),
@@ -84,7 +85,7 @@ const demandCodes: ReadonlySet<Reason['code']> = new Set(['no-consumer', 'far-co
 const delayedCountMax = 10_000;
 
 /** Reasons that also apply for moments while consumers work as they should. */
-const workingCodes: ReadonlySet<Reason['code']> = new Set(['windows-full', 'all-held', 'group-held', 'outpaced']);
+const workingCodes: ReadonlySet<Reason['code']> = new Set(['windows-full', 'all-held', 'group-held', 'group-order', 'outpaced']);
 /** A consumer that holds a message for this time may hang. */
 const hangMs = 10_000;
 
@@ -320,8 +321,17 @@ function groupReasons(dispatch: DispatchDetails, input: ExplainInput): readonly 
     });
 }
 
+/** Consumers could take more, but each group has only one open message. */
+function groupOrderReason({ blockedGroups: count = 0, ready, consumers }: DispatchDetails): readonly Reason[] {
+  if (count === 0 || ready === 0 || !consumers.some(hasRoom)) return [];
+  const text = `messages of ${formatQuantity(count, 'group')} (JMSXGroupID) wait until an earlier one of their group has left the queue, because the policy has strictGroupOrder. More consumers do not help; more groups or shorter jobs do`;
+  return [{ code: 'group-order', text, count }];
+}
+
 /** Consumers that could take more have selectors that match none of the waiting messages. */
-function notSelectedReason({ name }: QueueDetails, { ready, consumers }: DispatchDetails): readonly Reason[] {
+function notSelectedReason({ name }: QueueDetails, { ready, consumers, blockedGroups }: DispatchDetails): readonly Reason[] {
+  // The consumers may select the messages that wait in those groups.
+  if (blockedGroups !== undefined) return [];
   let unreservedCount = ready;
   for (const { reserved } of consumers) unreservedCount -= reserved;
   const free = consumers.filter(hasRoom);

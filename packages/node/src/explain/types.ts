@@ -25,6 +25,7 @@ export const reasonCodes = [
   'outpaced',
   'exclusive',
   'group-held',
+  'group-order',
   'not-selected',
   'all-held',
   'consumer-joining',

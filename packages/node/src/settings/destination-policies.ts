@@ -29,6 +29,7 @@ export interface DestinationRule {
   readonly countLostConnections: boolean;
   /** Milliseconds. */
   readonly ackTimeout?: number;
+  readonly strictGroupOrder?: boolean;
   readonly alarmAfter?: number | undefined;
   readonly deadLetter: 'shared' | 'individual' | 'none';
   /** Used when `deadLetter` is `shared`: `/queue/…`. */
@@ -242,6 +243,7 @@ function createPolicy(
     maxDeliveries: orUnlimited(rule.maxDeliveries),
     countsLostConnections: rule.countLostConnections,
     ackTimeoutMs: orUnlimited(rule.ackTimeout ?? 0),
+    hasStrictGroups: rule.strictGroupOrder === true,
     alarmAfterMs: rule.alarmAfter === undefined ? null : orUnlimited(rule.alarmAfter),
     deadLetterQueue: deadLetterQueues[rule.deadLetter],
     redeliveryDelayMs: rule.redeliveryDelay,

@@ -59,7 +59,9 @@ export function describeDispatch(
   const { inFlight, settling, setAside } = dispatch;
   const { count: delayed, nextMs } = dispatch.delayed;
   const nextDueMs = nextMs === Infinity ? null : nextMs;
-  return { ready: depth - inFlight, delayed, nextDueMs, settling, setAside, consumers };
+  const blockedGroups = dispatch.picker.heads?.countBlocked() ?? 0;
+  const details = { ready: depth - inFlight, delayed, nextDueMs, settling, setAside, consumers };
+  return blockedGroups === 0 ? details : { ...details, blockedGroups };
 }
 
 /**

@@ -23,6 +23,8 @@ export interface DispatchContext<Queue extends ConsumerQueue> {
   canDispatch(queue: string): boolean;
   /** Neither consumers nor links get the messages of a stream. */
   isStream(queue: { readonly name: string; readonly isStream: boolean }): boolean;
+  /** Whether the queue has the policy `strictGroupOrder`. */
+  hasStrictGroups(queue: string): boolean;
   readonly awaitedLinks: AwaitedLinks;
   readonly groupRoom: GroupRoom;
   /** The message that the queue's list has found becomes a dead letter. */

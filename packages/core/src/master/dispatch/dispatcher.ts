@@ -48,7 +48,7 @@ type LinkReceiver = ConsumerNode & { filterOf(link: string): MessageFilter };
 
 export interface DispatcherOptions extends Pick<
   BrokerOptions,
-  'filterOf' | 'heapBytesMax' | 'monotonicMs' | 'records'
+  'filterOf' | 'heapBytesMax' | 'monotonicMs' | 'policyOf' | 'records'
 > {
   readonly timers: Timers;
   /** See `Attachments.canDispatch`. */
@@ -114,6 +114,14 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
 
   isStream({ name, isStream }: Queue): boolean {
     return isStream || this.#options.isStreamByPolicy?.(name) === true;
+  }
+
+  hasStrictGroups(queue: string): boolean {
+    return this.#options.policyOf(queue).hasStrictGroups;
+  }
+
+  handlePolicyChange(): void {
+    for (const { picker } of this.#queues.values()) picker.handlePolicyChange();
   }
 
   /** Stops listening to the queues. The next mastership resets the holders of messages. */
@@ -343,8 +351,11 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
 
   /** Describes the holder of the message that the list of that queue has just found. */
   describeHolder(destination: string, list: QueueMessages): HolderDetails {
-    const groupOwner = this.#queues.get(destination)?.groupOwner(list.found) ?? null;
-    return describeHolder(list, this.findHolder(list), groupOwner, (delivery) => this.#deliveryTimes.timeOf(delivery));
+    const queue = this.#queues.get(destination);
+    const groupOwner = queue?.groupOwner(list.found) ?? null;
+    const waitsFor = queue?.picker.heads?.findBlocking(list.found) ?? null;
+    const timeOf = (delivery: number): number | null => this.#deliveryTimes.timeOf(delivery);
+    return { ...describeHolder(list, this.findHolder(list), groupOwner, timeOf), ...(waitsFor !== null && { waitsFor }) };
   }
 
   reportDeadLetter({ queue }: QueueDispatch, dead: DeadLetters, deliveryCount: number): void {

@@ -1,7 +1,7 @@
 import { heapShareBytes } from '../../state/limits/costs.ts';
 
 /** Groups remembered for one queue. */
-const groupsMax = 16_384;
+export const groupsMax = 16_384;
 /** The share of the heap for the groups of all queues. */
 export const groupsHeapShare = 0.02;
 /** Approximate memory for one group. */

@@ -330,6 +330,6 @@ export class MessageGroups {
 }
 
 /** Removes the flag that marks the closing message of the group. */
-function keyWithoutFlag(value: number): number {
+export function keyWithoutFlag(value: number): number {
   return value - (value % 2);
 }

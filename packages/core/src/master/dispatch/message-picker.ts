@@ -3,6 +3,7 @@ import type { MessageFilter } from '../../model/message-filter.ts';
 import type { MessageListView } from '../../state/messages/message-list.ts';
 import type { QueueMessages } from '../../state/queues/queue-messages.ts';
 import type { SelectorScan, InspectionClient } from './selector-scan.ts';
+import { GroupHeads } from './group-heads.ts';
 import type { GroupRoom } from './group-room.ts';
 import { MessageGroups } from './message-groups.ts';
 import type { Consumer } from './consumer.ts';
@@ -17,6 +18,8 @@ export interface MessagePickerPorts<T extends InspectionClient> {
   readonly consumers: ReadonlySet<Consumer>;
   readonly groupRoom: GroupRoom;
   readonly wake: () => void;
+  /** Whether the queue has the policy `strictGroupOrder`. */
+  readonly hasStrictGroups: () => boolean;
   /** The consumer receives messages whenever it has capacity. */
   readonly isActive: (consumer: Consumer) => boolean;
   /**
@@ -37,6 +40,8 @@ export class MessagePicker<T extends InspectionClient> {
   readonly #ports: MessagePickerPorts<T>;
   /** Null: no message had a group so far. */
   #groups: MessageGroups | null = null;
+  /** Null: the queue's groups have no strict order. Undefined: no message had a group so far. */
+  #heads: GroupHeads | null | undefined = undefined;
   /**
    * The consumer for which `#examine` decides, and the first message that already waits for it; priority -1: none does.
    */
@@ -100,7 +105,32 @@ export class MessagePicker<T extends InspectionClient> {
 
   /** See `MessageGroups.noteInFlight`. */
   noteInFlight(found: MessageListView, consumer: Consumer | null): void {
-    if (found.group !== 0) this.#getOrCreateGroups.noteInFlight(found, consumer);
+    if (found.group === 0) return;
+    this.#getOrCreateGroups.noteInFlight(found, consumer);
+    if (consumer !== null) this.#getOrCreateHeads()?.noteHeld();
+  }
+
+  /** Notes that the message leaves the queue. It does not search the queue's list. */
+  noteRemoving(found: MessageListView): void {
+    if (this.#heads && found.group !== 0 && this.#heads.noteRemoving(found)) this.#ports.wake();
+  }
+
+  /** Null unless the queue has groups with `strictGroupOrder`. */
+  get heads(): GroupHeads | null {
+    return this.#heads ?? null;
+  }
+
+  /** Follows a change of `strictGroupOrder`. */
+  handlePolicyChange(): void {
+    if (this.#heads === undefined || this.#ports.hasStrictGroups() === (this.#heads !== null)) return;
+    this.#heads = undefined;
+    const heads = this.#getOrCreateHeads();
+    for (const consumer of heads === null ? [] : this.#ports.consumers) {
+      for (const position of consumer.unacknowledged(this.#list))
+        if (this.#list.find(position) && this.#list.group !== 0) heads!.noteHeld();
+    }
+    this.views.restartAll();
+    this.#ports.wake();
   }
 
   /** Notes that the message is being returned. */
@@ -163,6 +193,13 @@ export class MessagePicker<T extends InspectionClient> {
   checkGroups(inFlight: ReadonlyMap<number, number>): void {
     assert(this.#groups !== null || inFlight.size === 0, 'a message of an unknown group is in flight');
     this.#groups?.checkInFlight(inFlight);
+    this.#heads?.checkHeads();
+  }
+
+  #getOrCreateHeads(): GroupHeads | null {
+    if (this.#heads === undefined)
+      this.#heads = this.#ports.hasStrictGroups() ? new GroupHeads(this.#list, this.views) : null;
+    return this.#heads;
   }
 
   get #getOrCreateGroups(): MessageGroups {
@@ -175,7 +212,7 @@ export class MessagePicker<T extends InspectionClient> {
       consumers,
       isActive,
       selects: (view) => this.#select(view),
-      mayExamine: (view) => this.views.mayExamine(view) && this.#ports.inspection.mayStep(this.#queue),
+      mayExamine: (view) => this.#mayExamine(view),
     }));
   }
 
@@ -183,7 +220,8 @@ export class MessagePicker<T extends InspectionClient> {
   readonly #examine: ExamineMessage = (list) => {
     const { view, ackTimeout } = this.#consumer!;
     if (this.#firstPriority !== -1 && this.#isBehindFirst(list.priority, list.position)) return cursorDecision.stop;
-    let found: ReturnType<ExamineMessage> = this.#select(view);
+    const heads = list.group === 0 ? null : this.#getOrCreateHeads();
+    let found: ReturnType<ExamineMessage> = heads === null ? this.#select(view) : this.#selectHead(view, heads);
     if (found === cursorDecision.take && ackTimeout !== null) found = this.#leaveToHealthy(this.#consumer!);
     if (found === cursorDecision.take && list.group !== 0) found = this.#getOrCreateGroups.admit(this.#consumer!);
     if (found === cursorDecision.wait) {
@@ -192,6 +230,20 @@ export class MessagePicker<T extends InspectionClient> {
     }
     return found;
   };
+
+  /** Like `#select`, with `strictGroupOrder`. A returned message holds its group during its delay; a first delay does not. */
+  #selectHead(view: SelectorView, heads: GroupHeads): CursorDecision<'take' | 'pass' | 'wait'> {
+    const isBehindHead = this.#list.wasDelivered && !heads.admit();
+    if (!isBehindHead) {
+      const selected = this.#select(view);
+      if (selected !== cursorDecision.take || heads.admit()) return selected;
+    }
+    return this.#mayExamine(view) ? cursorDecision.pass : cursorDecision.wait;
+  }
+
+  #mayExamine(view: SelectorView): boolean {
+    return this.views.mayExamine(view) && this.#ports.inspection.mayStep(this.#queue);
+  }
 
   /**
    * `stop`: the consumer hangs, and the message that the list has found has returned, so it waits for a healthy consumer

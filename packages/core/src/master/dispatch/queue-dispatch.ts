@@ -63,7 +63,8 @@ export type DispatchConsumer = Consumer<QueueDispatch>;
  *
  * The queue does not wait for the log in the third row, so a message that always fails cannot hold up the others. If A
  * were the exclusive consumer, the queue would wait there (`#awaitsReturns`), and A would get 1 again before any other
- * message. If 1 had a message group, only the messages of that group would wait (`MessageGroups`).
+ * message. If 1 had a message group, only the messages of that group would wait (`MessageGroups`). With
+ * `strictGroupOrder`, they wait until 1 has left the queue (`GroupHeads`).
  *
  * ## Stalled consumers
  *
@@ -112,6 +113,7 @@ export class QueueDispatch implements QueueListener {
       consumers: this.consumers,
       groupRoom: context.groupRoom,
       wake: () => context.wake(this),
+      hasStrictGroups: () => context.hasStrictGroups(queue.name),
       isActive: this.#isActive,
       isDeliverable: (found) => this.#isDeliverable(found),
     });
@@ -297,6 +299,7 @@ export class QueueDispatch implements QueueListener {
    * to examine, or a group has released some.
    */
   dispatch(): void {
+    this.picker.heads?.advance();
     if (this.queue.paused || !this.#context.canDispatch(this.queue.name)) return;
     if (this.#context.awaitedLinks.holds(this.queue.name) || this.#context.isStream(this.queue)) return;
     this.#awaitsReturns &&= this.settling > 0;
@@ -474,6 +477,7 @@ export class QueueDispatch implements QueueListener {
     const { found } = this.queue.list;
     const { holder } = found;
     this.#context.changedCapacity?.add(this.queue.name);
+    this.picker.noteRemoving(found);
     if (holder === noHolder) return;
     this.#endInFlight(found);
     // The start of a settlement frees the consumer's window. A message that is deleted with its queue has none.

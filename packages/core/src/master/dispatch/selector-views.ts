@@ -97,6 +97,10 @@ export class SelectorViews {
     view.isDry = false;
   }
 
+  restartAll(): void {
+    for (const view of this.#views) this.restart(view);
+  }
+
   /** Starts a round through the consumers, in which waiting views may continue. */
   startRound(): void {
     this.#round++;

@@ -101,9 +101,7 @@ export class SequenceProposals {
       settling.push({ ...group, positions });
       this.#writer.write(this.#scratch, group, positions, consumerOf(attachedNode, group));
     }
-    // Returned messages are for other consumers, which may be waiting for them.
-    const isOver = settling.every(({ outcome }) => outcome === 'ack' || outcome === 'auto-ack');
-    const waitMs = canWait && isOver ? settlementWaitMs : 0;
+    const waitMs = canWait && !settling.some((group) => isAwaited(attachedNode, group)) ? settlementWaitMs : 0;
     return this.#proposeUpTo(attachedNode, [this.#scratchFrom(0)], number, settling, waitMs);
   }
 
@@ -338,6 +336,12 @@ function areNext(
     if (found !== type && found !== other) return false;
   }
   return true;
+}
+
+/** Consumers may be waiting for returned messages, and with `strictGroupOrder` for the next message of a group. */
+function isAwaited(attachedNode: AttachedNode, group: SettlementGroup): boolean {
+  if (group.outcome !== 'ack' && group.outcome !== 'auto-ack') return true;
+  return (consumerOf(attachedNode, group)?.queue.picker.heads ?? null) !== null;
 }
 
 /** Null: the consumer is gone or unknown. */

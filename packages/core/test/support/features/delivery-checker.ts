@@ -91,7 +91,7 @@ export class DeliveryChecker {
       const { owner } = ownership;
       const mayLose =
         ownership.canMove ||
-        this.#model.timeoutOf(owner).lastIn.has(copy.queue) ||
+        this.#model.isStalled(owner, copy.queue) ||
         !subscriptions.includes(owner) ||
         !this.#model.mayGet(owner, copy);
       require(mayLose || this.#alone.has(copy.queue), `${what}: its group is with ${owner.session}/${owner.number}`);
@@ -128,7 +128,7 @@ export class DeliveryChecker {
       const better = others.find(
         (each) =>
           each.rank > one.rank &&
-          !this.#model.timeoutOf(each).lastIn.has(copy.queue) &&
+          !this.#model.isStalled(each, copy.queue) &&
           this.#model.hasRoom(each, false) &&
           this.#model.reads(each, copy.queue),
       );

@@ -55,6 +55,7 @@ export interface SubscribeOptions {
   readonly prefetch: number;
   readonly rank: number;
   readonly isExclusive: boolean;
+  /** A subscription with a timeout is a `lockstep-worker`, so it keeps its own time. */
   readonly ackTimeoutMs: number;
   readonly noLocal: boolean;
   readonly durableName: string | null;
@@ -77,6 +78,8 @@ export interface Subscription extends SubscribeOptions {
   /** Topic messages that wait for it, in order. */
   waiting: Waiting[];
   timeout?: Timeout;
+  /** The messages that it has lost by a timeout and not settled since, as queue and position. */
+  readonly timedOut: Set<string>;
 }
 
 /** The acknowledgement timeout of a subscription. */
@@ -85,8 +88,7 @@ export interface Timeout {
   oldest: Held | undefined;
   since: number;
   hasSettledOthers: boolean;
-  /** The queues that serve it last since a timeout, and those among them in which it has lost all its messages. */
-  readonly lastIn: Set<string>;
+  /** The queues in which it has lost all its messages since its last settlement. */
   readonly stalledIn: Set<string>;
   /** It has settled nothing since it got this message, which was in that queue. */
   hangsOn: { readonly copy: Copy; readonly queue: string } | null;
@@ -295,10 +297,11 @@ export class Model {
   }
 
   /** A subscription's queues share one prefetch window, and its topics another. */
-  hasRoom({ held, prefetch }: Subscription, isForTopic: boolean): boolean {
+  hasRoom({ held, prefetch, ackTimeoutMs }: Subscription, isForTopic: boolean): boolean {
     // Messages of a deleted queue take no room.
     const taken = held.filter(({ copy }) => (copy === null ? isForTopic : !isForTopic && this.copies.includes(copy)));
-    return taken.length < prefetch;
+    const isPaused = ackTimeoutMs > 0 && taken.some(({ copy }) => copy !== null && copy.lost > 0);
+    return taken.length < prefetch && !isPaused;
   }
 
   /** Without `queue`: in all queues. */
@@ -312,7 +315,7 @@ export class Model {
   timeoutOf(one: Subscription): Timeout {
     const [oldest] = this.heldIn(one);
     const start = { oldest, since: this.now, hasSettledOthers: false };
-    one.timeout ??= { ...start, lastIn: new Set(), stalledIn: new Set(), hangsOn: null };
+    one.timeout ??= { ...start, stalledIn: new Set(), hangsOn: null };
     return one.timeout.oldest === oldest ? one.timeout : Object.assign(one.timeout, start);
   }
 
@@ -337,8 +340,11 @@ export class Model {
 
   /** True if the subscription has stalled in the queue, and has the one message that it gets beside other consumers. */
   isRationed(one: Subscription, queue: string): boolean {
-    const hasRival = this.subscriptions.some((other) => other !== one && this.reads(other, queue));
-    return hasRival && this.isStalled(one, queue) && this.heldIn(one, queue).length > 0;
+    return this.hasRival(one, queue) && this.isStalled(one, queue) && this.heldIn(one, queue).length > 0;
+  }
+
+  hasRival(one: Subscription, queue: string): boolean {
+    return this.subscriptions.some((other) => other !== one && this.reads(other, queue));
   }
 
   leave(one: Subscription, isLost: boolean): void {

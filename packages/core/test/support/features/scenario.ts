@@ -191,8 +191,10 @@ export class Scenario {
       prefetchBytes: 1e9,
       attributes: { ...noConsumerAttributes, selector, priority, exclusive, ackTimeoutMs },
       options: { browser: false, noLocal, retroactive: false, durableName },
+      acknowledges: true,
+      isWorker: ackTimeoutMs > 0,
     });
-    subscriptions.push({ ...own, session, number, held: [], waiting: [] });
+    subscriptions.push({ ...own, session, number, held: [], waiting: [], timedOut: new Set() });
     for (const ownership of this.#model.ownerships.values()) ownership.canMove = true;
   }
 
@@ -237,11 +239,11 @@ export class Scenario {
   #settled(one: Subscription, held: readonly Held[], outcome: SettleStep['outcome']): void {
     const timeout = this.#model.timeoutOf(one);
     const stored = this.#model.heldIn(one).filter((each) => held.includes(each));
-    for (const { copy, isReported } of stored) {
+    for (const { copy, position, isReported } of stored) {
+      if (one.timedOut.delete(`${copy!.queue} ${position}`)) timeout.since = this.#model.now;
       if (isReported && copy!.queue !== timeout.oldest!.copy!.queue) timeout.since = this.#model.now;
       Object.assign(timeout, { hasSettledOthers: true, hangsOn: null });
-      timeout.lastIn.delete(copy!.queue);
-      timeout.stalledIn.delete(copy!.queue);
+      timeout.stalledIn.clear();
     }
     this.#endDeliveries(one, held, outcome);
     this.#model.timeoutOf(one);
@@ -358,16 +360,34 @@ export class Scenario {
     const stillHangs =
       hangsOn !== null && places.get(hangsOn.copy) === hangsOn.queue && hangsOn.copy.expiresAt > model.now;
     const culprit = stillHangs ? hangsOn : first;
+    const all = model.heldIn(one);
+    if (hangsOn !== null && all.length > 1 && all.every(({ copy }) => !model.hasRival(one, copy!.queue))) {
+      this.#countAgain(one, culprit.copy, culprit.queue);
+      return void Object.assign(model.timeoutOf(one), { hangsOn: culprit, since: model.now });
+    }
     const isTest = hangsOn !== null && !first.copy.had && model.healthyRivals(one, first.queue).length > 0;
-    for (const held of hasSettledOthers ? [oldest] : model.heldIn(one)) {
+    for (const held of hasSettledOthers ? [oldest] : all) {
       const { queue } = held.copy!;
+      one.timedOut.add(`${queue} ${held.position}`);
       this.#endDeliveries(one, [held], held.copy === culprit.copy && !isTest ? 'requeue' : 'return');
-      timeout.lastIn.add(queue);
       if (hasSettledOthers) continue;
       timeout.stalledIn.add(queue);
       this.#deliveryChecker.stalled(one, queue);
     }
     model.timeoutOf(one).hangsOn = hasSettledOthers ? null : culprit;
+  }
+
+  /** A further timeout of a subscription without rivals counts for the message that it hangs on, and returns no other. */
+  #countAgain(one: Subscription, copy: Copy, queue: string): void {
+    const model = this.#model;
+    const held = one.held.find((each) => each.copy === copy);
+    if (held !== undefined) {
+      one.timedOut.add(`${queue} ${held.position}`);
+      this.#endDeliveries(one, [held], 'requeue');
+    } else if (model.mayGet(one, copy) && !model.hasRival(one, queue)) {
+      copy.holder = one;
+      this.#endDeliveries(one, [{ tag: 0, position: 0, body: copy.body, copy, waited: null }], 'requeue');
+    }
   }
 
   /** The order of deliveries from different queues is the master's choice, which decides what times out first. */

@@ -1,0 +1,130 @@
+import { assert } from '@lockstep/kernel';
+import type { MessageListView } from '../../state/messages/message-list.ts';
+import type { QueueMessages } from '../../state/queues/queue-messages.ts';
+import { groupsMax } from './group-room.ts';
+import { keyWithoutFlag } from './message-groups.ts';
+import { QueuePlaces } from './queue-places.ts';
+import type { SelectorViews } from './selector-views.ts';
+
+interface HeadedGroup {
+  readonly key: number;
+  /** The position of the head. It stays until `advance` after that message has left the queue. */
+  head: number;
+  /** The later messages that views have found; null: none. Some may be gone, or listed twice. */
+  behind: QueuePlaces | null;
+}
+
+/** Stale positions tolerated for all groups, beyond twice the queue's length. */
+const stalePositionsMax = 64;
+
+/**
+ * The policy `strictGroupOrder`: only one message of a group, its *head*, can be delivered. It stays the head until it
+ * leaves the queue, also while it is returned or delayed. `MessageGroups` still chooses its consumer.
+ *
+ * A new master finds the heads again: nodes report the open ones, and a view meets a returned one before the messages
+ * behind it.
+ */
+export class GroupHeads {
+  readonly #list: QueueMessages;
+  readonly #views: SelectorViews;
+  readonly #groups = new Map<number, HeadedGroup>();
+  /** Groups whose head has left the queue. */
+  readonly #headless = new Set<HeadedGroup>();
+  /** The total size of all `behind`. */
+  #listed = 0;
+  /**
+   * There are too many groups, and the views have passed over messages of further ones. No group may begin until they have
+   * started again, or a later message would become its head.
+   */
+  #isFull = false;
+
+  constructor(list: QueueMessages, views: SelectorViews) {
+    this.#list = list;
+    this.#views = views;
+  }
+
+  /** The number of groups in which messages wait behind the head. */
+  countBlocked(): number {
+    let blocked = 0;
+    for (const { behind } of this.#groups.values()) if (behind !== null && behind.size > 0) blocked++;
+    return blocked;
+  }
+
+  /** The position of the message for which that one waits; null: there is none. */
+  findBlocking({ position, group }: MessageListView): number | null {
+    const head = this.#groups.get(keyWithoutFlag(group))?.head ?? position;
+    return head === position ? null : head;
+  }
+
+  /** Whether the message that the list has found is a head, or becomes one. If not, it is offered again in its turn. */
+  admit(): boolean {
+    const { found, priority } = this.#list;
+    this.#isFull ||= this.#groups.size >= groupsMax;
+    if (this.#isFull && !this.#groups.has(keyWithoutFlag(found.group))) return false;
+    return this.#enter(found, priority);
+  }
+
+  /**
+   * Notes that a consumer holds the message that the list has found. It is no head if it was delivered without the
+   * policy, and the group then waits for it too.
+   */
+  noteHeld(): void {
+    this.#enter(this.#list.found, this.#list.priority);
+  }
+
+  #enter({ position, group: value }: MessageListView, priority: number): boolean {
+    const key = keyWithoutFlag(value);
+    const group = this.#groups.get(key);
+    if (group === undefined) this.#groups.set(key, { key, head: position, behind: null });
+    if (group === undefined || group.head === position) return true;
+    (group.behind ??= new QueuePlaces()).push(priority, position);
+    this.#listed++;
+    return false;
+  }
+
+  /** The message leaves the queue. True: it was a head, and `advance` must follow. It does not search the list. */
+  noteRemoving({ position, group: value }: MessageListView): boolean {
+    const group = this.#groups.get(keyWithoutFlag(value));
+    if (group?.head !== position) return false;
+    this.#headless.add(group);
+    return true;
+  }
+
+  /** Offers the successors of the heads that have left. */
+  advance(): void {
+    if (this.#listed > 2 * this.#list.length + stalePositionsMax) this.#dropStale();
+    for (const group of this.#headless) this.#replaceHead(group);
+    this.#headless.clear();
+    if (!this.#isFull || this.#groups.size > groupsMax / 2) return;
+    this.#isFull = false;
+    this.#views.restartAll();
+  }
+
+  #replaceHead(group: HeadedGroup): void {
+    const { behind } = group;
+    while (behind !== null && behind.size > 0) {
+      const { priority, position } = behind;
+      behind.pop();
+      this.#listed--;
+      if (!this.#list.find(position)) continue;
+      group.head = position;
+      return this.#views.makeReady(priority, position);
+    }
+    this.#groups.delete(group.key);
+  }
+
+  /** Each view lists the messages again, and so does a view that restarts. */
+  #dropStale(): void {
+    this.#listed = 0;
+    for (const { behind } of this.#groups.values()) {
+      behind?.retain((position) => this.#list.find(position));
+      this.#listed += behind?.size ?? 0;
+    }
+  }
+
+  /** For `checkDispatch`. */
+  checkHeads(): void {
+    for (const group of this.#groups.values())
+      assert(this.#headless.has(group) || this.#list.find(group.head), 'a group waits for a message that is gone');
+  }
+}
