@@ -89,13 +89,14 @@ export class ScriptedClient {
 export class ScriptedCluster {
   readonly world: SimWorld = new SimWorld('scripted');
   readonly cluster: SimCluster;
-  readonly #clients: SimProcess;
+  /** The process of all clients. */
+  readonly clients: SimProcess;
   readonly #step: ReturnType<typeof stepper>;
   #receipts = 0;
 
   private constructor(options: (options: BrokerNodeOptions) => BrokerNodeOptions) {
     this.cluster = new SimCluster(this.world, scenario, { options }, null);
-    this.#clients = this.world.host('clients').start();
+    this.clients = this.world.host('clients').start();
     this.#step = stepper({ cluster: this.cluster, invariants: new Invariants() });
     makeSteady(this.world, [...nodes, 'clients']);
     for (const node of this.cluster.nodes)
@@ -128,7 +129,7 @@ export class ScriptedCluster {
   }
 
   async connect(node: SimNode): Promise<ScriptedClient> {
-    const client = new ScriptedClient(this.#clients, this.cluster, node);
+    const client = new ScriptedClient(this.clients, this.cluster, node);
     await this.until('CONNECTED', () => client.connections > 0);
     return client;
   }

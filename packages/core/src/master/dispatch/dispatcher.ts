@@ -1,4 +1,4 @@
-import { assert, isTemporaryQueue, TurnBudget } from '@lockstep/kernel';
+import { assert, isJobQueue, isTemporaryQueue, TurnBudget } from '@lockstep/kernel';
 
 import { splitDeadLetterReason } from '../../model/dead-letter-reason.ts';
 import type { MessageFilter } from '../../model/message-filter.ts';
@@ -117,7 +117,8 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   }
 
   hasStrictGroups(queue: string): boolean {
-    return this.#options.policyOf(queue).hasStrictGroups;
+    // A schedule stays in its queue between its runs.
+    return !isJobQueue(queue) && this.#options.policyOf(queue).hasStrictGroups;
   }
 
   handlePolicyChange(): void {
