@@ -62,11 +62,14 @@ t.test('the only worker gets its buffer again once, and then one message for eac
   t.same(passSeconds(bench, 1), ['rival/1 a again #5', 'rival/1 b again', 'rival/1 c again']);
 });
 
-t.test('a delayed message that the only worker hangs on becomes a dead letter although the window is full', async (t) => {
-  const bench = new Bench(everywhere({ maxDeliveries: 3, redeliveryDelayMs: 500 }));
-  bench.do(consume('c', 1, q, { prefetch: 2 }), ...sends(q, 'a', 'b', 'c'), subscribe('d', 1, dead));
-  t.same(passSeconds(bench, 3), ['c/1 b again', 'c/1 c', 'd/1 a again #4']);
-});
+t.test(
+  'a delayed message that the only worker hangs on becomes a dead letter although the window is full',
+  async (t) => {
+    const bench = new Bench(everywhere({ maxDeliveries: 3, redeliveryDelayMs: 500 }));
+    bench.do(consume('c', 1, q, { prefetch: 2 }), ...sends(q, 'a', 'b', 'c'), subscribe('d', 1, dead));
+    t.same(passSeconds(bench, 3), ['c/1 b again', 'c/1 c', 'd/1 a again #4']);
+  },
+);
 
 t.test('an ACK of a message that came twice restarts the time, since it may mean the lost delivery', async (t) => {
   const bench = new Bench();
@@ -145,7 +148,11 @@ t.test('only the job that kills its worker becomes a dead letter', async (t) => 
         }
         bench.do(end(name, 'lost'));
       }
-      t.same(finished.sort(), jobs.filter((job) => job !== culprit), `${culprit} in ${destination}`);
+      t.same(
+        finished.sort(),
+        jobs.filter((job) => job !== culprit),
+        `${culprit} in ${destination}`,
+      );
       t.equal(bench.broker.status.describeQueue(dead).depth, 1);
     }
   }

@@ -85,7 +85,13 @@ const demandCodes: ReadonlySet<Reason['code']> = new Set(['no-consumer', 'far-co
 const delayedCountMax = 10_000;
 
 /** Reasons that also apply for moments while consumers work as they should. */
-const workingCodes: ReadonlySet<Reason['code']> = new Set(['windows-full', 'all-held', 'group-held', 'group-order', 'outpaced']);
+const workingCodes: ReadonlySet<Reason['code']> = new Set([
+  'windows-full',
+  'all-held',
+  'group-held',
+  'group-order',
+  'outpaced',
+]);
 /** A consumer that holds a message for this time may hang. */
 const hangMs = 10_000;
 
@@ -329,7 +335,10 @@ function groupOrderReason({ blockedGroups: count = 0, ready, consumers }: Dispat
 }
 
 /** Consumers that could take more have selectors that match none of the waiting messages. */
-function notSelectedReason({ name }: QueueDetails, { ready, consumers, blockedGroups }: DispatchDetails): readonly Reason[] {
+function notSelectedReason(
+  { name }: QueueDetails,
+  { ready, consumers, blockedGroups }: DispatchDetails,
+): readonly Reason[] {
   // The consumers may select the messages that wait in those groups.
   if (blockedGroups !== undefined) return [];
   let unreservedCount = ready;

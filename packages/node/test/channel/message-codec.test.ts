@@ -50,6 +50,8 @@ const fromNode: readonly [NodeMessage, string][] = [
     { type: 'subscribe', ...request, binding, attributes },
     '0701017102ac02040101740173016e013ff0000000000000014000000000000000bff0000000000000401000000000000001734014000000000000',
   ],
+  [{ type: 'subscribe', ...request, binding: null, attributes: null, client: 9 }, '07010009017102ac02040000'],
+  [{ type: 'subscribe', ...request, binding: null, attributes: null, client: 'worker' }, '07010000017102ac02040000'],
   [{ type: 'unsubscribe', consumer: 1 }, '0801'],
   [{ type: 'interest', topic: 't', consumers: 1 }, '09017401'],
   [{ type: 'publish', from: 1, sender: 's', ...published }, '0a01017302030174401000000000000001000106020708'],

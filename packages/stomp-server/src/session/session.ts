@@ -183,7 +183,10 @@ export class Session {
   handleFrame(frame: Frame): void {
     if (this.isFinishing || this.isAdmitting || this.#asksMaster) return;
     if (frame.command !== 'ACK') this.settlements.submitAcks();
-    if (this.#transacting.owedError !== null && (frame.command === 'DISCONNECT' || frame.header('receipt') !== undefined))
+    if (
+      this.#transacting.owedError !== null &&
+      (frame.command === 'DISCONNECT' || frame.header('receipt') !== undefined)
+    )
       return this.finish(this.#transacting.owedError, frame.header('receipt'));
     const fault =
       this.#phase === CONNECTING

@@ -205,11 +205,14 @@ t.test('without a receipt, the ERROR for a repeated result waits until it interr
   }
 });
 
-t.test('with ack:client, the ACK of an earlier connection sends no result although its message has come again', async () => {
-  const bench = begun('client');
-  bench.appliedPosition = 13;
-  t.notOk(commitResult(bench, '11.1234567891'));
-});
+t.test(
+  'with ack:client, the ACK of an earlier connection sends no result although its message has come again',
+  async () => {
+    const bench = begun('client');
+    bench.appliedPosition = 13;
+    t.notOk(commitResult(bench, '11.1234567891'));
+  },
+);
 
 t.test('an unknown, duplicate or missing transaction id is answered with an ERROR', async () => {
   for (const [command, headers] of [

@@ -17,7 +17,8 @@ export interface PendingSettlements extends SettlementGroup {
   state: 'open' | 'proposed' | 'in-transaction';
 }
 
-export interface NewConsumer extends Omit<ConsumerRequest, 'consumer' | 'client'>, Pick<SessionSubscribeRequest, 'acknowledges' | 'isWorker'> {
+export interface NewConsumer
+  extends Omit<ConsumerRequest, 'consumer' | 'client'>, Pick<SessionSubscribeRequest, 'acknowledges' | 'isWorker'> {
   /** The topics of a durable subscription. */
   readonly topic?: string;
 }

@@ -49,7 +49,15 @@ export class QueueSubscriptions {
     if (window === 0) this.#namedCount++;
     const windows = { prefetchMessages, prefetchBytes, window };
     const client = this.#describeClient(consumer);
-    this.#context.outbox.send({ type: 'subscribe', consumer: key, destination, ...windows, attributes, binding, ...client });
+    this.#context.outbox.send({
+      type: 'subscribe',
+      consumer: key,
+      destination,
+      ...windows,
+      attributes,
+      binding,
+      ...client,
+    });
     return consumer;
   }
 

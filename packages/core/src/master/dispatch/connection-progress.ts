@@ -25,18 +25,12 @@ export class ConnectionProgress {
   /** True if an older delivery is open, whose own timeout limits the wait. */
   worksOnOlder(delivery: number): boolean {
     for (const { deliveryInProgress } of this.timeouts)
-      if (deliveryInProgress !== 0 && isOlder(deliveryInProgress, delivery)) return true;
+      if (deliveryInProgress !== 0 && deliveryInProgress < delivery) return true;
     return false;
   }
 
   /** The earliest time at which the client can have reached the delivery, as far as its last settlement shows. */
   reachedAtMs(delivery: number): number {
-    const wasBehind = this.#settledDelivery === beforeAllDeliveries || isOlder(this.#settledDelivery, delivery);
-    return wasBehind ? this.#settledAtMs : -Infinity;
+    return this.#settledDelivery < delivery ? this.#settledAtMs : -Infinity;
   }
-}
-
-/** The numbers wrap after 2^32. */
-function isOlder(delivery: number, other: number): boolean {
-  return ((delivery - other) | 0) < 0;
 }

@@ -356,7 +356,10 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     const groupOwner = queue?.groupOwner(list.found) ?? null;
     const waitsFor = queue?.picker.heads?.findBlocking(list.found) ?? null;
     const timeOf = (delivery: number): number | null => this.#deliveryTimes.timeOf(delivery);
-    return { ...describeHolder(list, this.findHolder(list), groupOwner, timeOf), ...(waitsFor !== null && { waitsFor }) };
+    return {
+      ...describeHolder(list, this.findHolder(list), groupOwner, timeOf),
+      ...(waitsFor !== null && { waitsFor }),
+    };
   }
 
   reportDeadLetter({ queue }: QueueDispatch, dead: DeadLetters, deliveryCount: number): void {
