@@ -71,6 +71,14 @@ t.test(
   },
 );
 
+t.test('the only worker gets all messages that it has dropped in its stall with one more timeout', async (t) => {
+  const bench = new Bench();
+  const [a] = tags(bench.do(consume('c', 1, q), ...sends(q, 'a', 'b', 'c', 'd')));
+  passSeconds(bench, 2);
+  bench.do(settle('c', 1, 'ack', [a!]));
+  t.same(passSeconds(bench, 1), ['c/1 b again #2', 'c/1 c again', 'c/1 d again']);
+});
+
 t.test('an ACK of a message that came twice restarts the time, since it may mean the lost delivery', async (t) => {
   const bench = new Bench();
   const [, b, c] = tags(bench.do(consume('c', 1, q), ...sends(q, 'a', 'b', 'c')));

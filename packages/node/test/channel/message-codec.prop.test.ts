@@ -41,7 +41,7 @@ const consumerAttributes = objectOf<ConsumerAttributes>({
 });
 const subscription = {
   consumer: natural,
-  destination: text,
+  destination: text.map((name) => `/${name}`),
   prefetchMessages: natural,
   prefetchBytes: natural,
   window: natural,

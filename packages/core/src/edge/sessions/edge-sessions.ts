@@ -36,8 +36,8 @@ const closedMax = 1000;
  *
  * ## The order
  *
- * A client sends requests without waiting for answers. Its messages must reach each destination in that order, and none
- * may take effect behind a refused one, unless the session `isIndependent`. A request takes one of two ways:
+ * A client sends requests without waiting for answers. Its messages must reach each destination in that order, and no
+ * message may take effect behind a refused request, unless the session `isIndependent`. ACK and NACK still do. A request takes one of two ways:
  *
  * - A *logged* request, such as a SEND to a queue, an ACK or a COMMIT, is proposed at once. The log keeps the order of
  *   these, and `completeNumbers` reports their outcomes in that order.

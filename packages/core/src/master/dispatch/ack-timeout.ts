@@ -44,6 +44,8 @@ export class AckTimeout<T extends TimedConsumer> {
   hangsOn: { readonly consumer: T; readonly position: number } | null = null;
   /** The consumers that have lost their messages since then. */
   readonly stalled: Set<T> = new Set();
+  /** The deliveries up to this number have stayed open at a timeout, because no other consumer could take them. */
+  keptThrough = 0;
 
   constructor(ms: number, ports: AckTimeoutPorts<T>, connection: ConnectionProgress | null) {
     this.#ms = ms;

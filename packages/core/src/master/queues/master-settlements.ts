@@ -55,7 +55,9 @@ export class MasterSettlements {
     const ackTimeout = consumer.ackTimeout!;
     const { queue, picker, consumers } = consumer.queue;
     const position = consumer.unacknowledged(queue.list)[0]!;
-    if (ackTimeout.hasSettledOthers) {
+    // A client that has dropped its buffer during a stall would otherwise get one of those messages for each timeout.
+    const wasKept = consumer.oldestDelivery() <= ackTimeout.keptThrough;
+    if (ackTimeout.hasSettledOthers && !wasKept) {
       if (this.#takeBack(consumer, [position], () => true)) consumer.queue.moveToEndOfLine(consumer);
       return;
     }
@@ -67,6 +69,7 @@ export class MasterSettlements {
     const holders = [...new Set(ackTimeout.deliveries.values())] as DispatchConsumer[];
     if (hangsOn !== null && wouldGetAllAgain(holders)) {
       ackTimeout.hangsOn = culprit;
+      ackTimeout.keptThrough = this.#dispatcher.lastDelivery;
       return this.#countAgain(culprit.consumer as DispatchConsumer, culprit.position);
     }
     // A new message has only tested the client. Its attempts are left for the healthy consumers.

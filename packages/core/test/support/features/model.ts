@@ -42,6 +42,8 @@ export interface Held {
   readonly position: number;
   /** It was delivered by an earlier master. */
   isReported?: boolean;
+  /** It has stayed open at a timeout under this master. */
+  isKept?: boolean;
   readonly body: string;
   readonly copy: Copy | null;
   /** Only for a topic message. */
@@ -362,7 +364,7 @@ export class Model {
   masterChanged(): void {
     for (const one of this.subscriptions) {
       delete one.timeout;
-      for (const held of one.held) held.isReported = true;
+      for (const held of one.held) Object.assign(held, { isReported: true, isKept: false });
       this.timeoutOf(one);
     }
     for (const [key, ownership] of this.ownerships) {

@@ -354,7 +354,8 @@ export class Scenario {
   #applyTimeout(one: Subscription, places: ReadonlyMap<Copy, string>): void {
     const model = this.#model;
     const timeout = model.timeoutOf(one);
-    const { oldest, since, hasSettledOthers, hangsOn } = timeout;
+    const { oldest, since, hangsOn } = timeout;
+    const hasSettledOthers = timeout.hasSettledOthers && oldest?.isKept !== true;
     if (oldest === undefined || since + one.ackTimeoutMs > model.now) return;
     const first = { copy: oldest.copy!, queue: oldest.copy!.queue };
     const stillHangs =
@@ -362,6 +363,7 @@ export class Scenario {
     const culprit = stillHangs ? hangsOn : first;
     const all = model.heldIn(one);
     if (hangsOn !== null && all.length > 1 && all.every(({ copy }) => !model.hasRival(one, copy!.queue))) {
+      for (const held of all) held.isKept = true;
       this.#countAgain(one, culprit.copy, culprit.queue);
       return void Object.assign(model.timeoutOf(one), { hangsOn: culprit, since: model.now });
     }
