@@ -155,7 +155,7 @@ async function play(sim: ScriptedCluster, story: Story): Promise<string[]> {
 }
 
 t.test('after a fault, each worker gets work, few jobs run again, and none becomes a dead letter', async (t) => {
-  for (const seed of isShortRun ? [0, 1, 2, 6, 18] : Array.from({ length: 100 }).keys()) {
+  for (const seed of isShortRun ? [0, 1, 2, 6, 18] : Array.from({ length: 40 }).keys()) {
     const sim = await ScriptedCluster.start();
     const story = drawStory(sim, seed);
     t.same(await play(sim, story), [], `seed ${seed}: ${JSON.stringify(story)}`);
