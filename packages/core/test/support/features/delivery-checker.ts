@@ -16,6 +16,10 @@ export class DeliveryChecker {
   readonly moved: Set<Copy> = new Set();
   /** The exclusive consumer that is served, by queue. */
   readonly #alone = new Map<string, Subscription>();
+  /** The deliveries whose choice is not checked yet. */
+  readonly #taken: { readonly one: Subscription; readonly copy: Copy }[] = [];
+  /** A consumer has stalled. Its node passes on no delivery until it has applied the return, so other nodes are ahead. */
+  #hasLaggingNode = false;
 
   constructor(model: Model) {
     this.#model = model;
@@ -23,7 +27,6 @@ export class DeliveryChecker {
 
   /** Checks the deliveries of one turn. */
   checkDeliveries(deliveries: readonly Delivery[]): void {
-    const taken: { readonly one: Subscription; readonly copy: Copy }[] = [];
     for (const delivery of deliveries) {
       const { session, subscription } = delivery;
       const body = bodyOf(delivery.message);
@@ -56,10 +59,15 @@ export class DeliveryChecker {
       copy.holder = one;
       one.held.push({ tag: delivery.tag, position: delivery.message.position, body, copy, waited: null });
       this.#model.timeoutOf(one);
-      taken.push({ one, copy });
+      this.#taken.push({ one, copy });
     }
-    // The deliveries of one turn are in no order. Only messages that are still in their queues were skipped.
-    for (const { one, copy } of taken) this.#checkChoice(one, copy);
+    if (!this.#hasLaggingNode) this.checkChoices();
+  }
+
+  /** The deliveries of one turn are in no order. Only messages that are still in their queues were skipped. */
+  checkChoices(): void {
+    this.#hasLaggingNode = false;
+    for (const { one, copy } of this.#taken.splice(0)) this.#checkChoice(one, copy);
   }
 
   #copyFor(one: Subscription, { message, deliveryCount }: Delivery, body: string): Copy | null {
@@ -139,6 +147,7 @@ export class DeliveryChecker {
 
   /** The consumer loses its groups and its exclusive place. */
   stalled(one: Subscription, queue: string): void {
+    this.#hasLaggingNode = true;
     if (this.#alone.get(queue) === one) this.#alone.delete(queue);
     for (const [key, { owner }] of this.#model.ownerships)
       if (owner === one && key.startsWith(`${queue} `)) this.#model.ownerships.delete(key);

@@ -341,6 +341,7 @@ export class Scenario {
 
   /** Time has passed: sends delayed topic messages, and applies acknowledgement timeouts. */
   #moment(): void {
+    this.#deliveryChecker.checkChoices();
     const { subscriptions } = this.#model;
     this.#model.now = this.#cluster.now;
     const before = new Set(this.#model.copies);
@@ -434,6 +435,7 @@ export class Scenario {
 
   /** Compares the queues with those of the model. */
   #compare(): void {
+    this.#deliveryChecker.checkChoices();
     const stored = this.#cluster.stored;
     const isThere = (copy: Copy): boolean =>
       stored.some(({ queue, body }) => queue === copy.queue && body === copy.body);
