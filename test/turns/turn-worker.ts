@@ -1,6 +1,7 @@
 /** A program that drives large events in the simulation, and prints the work of each as JSON. Arguments: the groups. */
 import assert from 'node:assert/strict';
 
+import { defaultAge, survivorQueues } from '../harness/age/past.ts';
 import { connectFrame, TurnStage } from './turn-stage.ts';
 import type { Work } from './turn-stage.ts';
 import { startCounting } from './work-counter.ts';
@@ -52,7 +53,7 @@ async function manyQueues(): Promise<void> {
       unused += items.filter(({ consumers, unsettled }) => consumers + unsettled === 0).length;
       after = next;
     }
-    assert.equal(unused, count);
+    assert.equal(unused, count + (defaultAge === null ? 0 : Object.keys(survivorQueues).length));
   });
   const narrowed = await stage.ask(() =>
     slave.services.queueAdmin.list({ ...wholeList, prefixes: ['/queue/orders.1999'] }),
@@ -94,7 +95,7 @@ async function manyMessages(): Promise<void> {
       for await (const block of (await master.services.backups.begin())!.blocks) ({ messages } = block);
       return messages;
     });
-    assert.equal(copied, count);
+    assert.equal(copied, count + (defaultAge?.survivors ?? 0));
   });
   events['a consumer finds only delayed messages'] = await stage.measure(async () => {
     await stage.request([client], () => subscribe('/queue/later', 'ack:client-individual\nprefetch-count:65000'));
