@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 import type { Test } from 'tap';
 
@@ -11,6 +12,7 @@ import type { ProcessClusterOptions, ProcessNode } from '../harness/process-clus
 import { program, ProgramRun } from '../harness/program-runs.ts';
 import type { Ended } from '../harness/program-runs.ts';
 import { RawClient } from '../harness/raw-client.ts';
+import type { RawFrame } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
 
 async function prepare(t: Test, options: ProcessClusterOptions): Promise<ProcessCluster> {
@@ -336,4 +338,45 @@ t.test('a queue gets its schedules back, and no expired messages', async (t) => 
   t.match(stdout, /^0 messages imported/);
   // On a busy machine, the message can expire before the backup.
   t.equal(stdout.includes('they have expired'), readFileSync(file, 'utf8').includes('"body":"brief"'));
+});
+
+/** Returns the headers of the first messages that a subscription gets. It acknowledges none. */
+async function headersOf(
+  { stompPort }: ProcessNode,
+  destination: string,
+  count: number,
+  more = '',
+): Promise<readonly RawFrame['headers'][]> {
+  const client = await RawClient.connected(stompPort);
+  client.say(`SUBSCRIBE\nid:0\ndestination:${destination}\nack:client\n${more}\n\0`);
+  await until('the messages', () => client.count('MESSAGE') >= count);
+  client.drop();
+  return client.frames.filter(({ command }) => command === 'MESSAGE').map(({ headers }) => headers);
+}
+
+t.test('messages of a file without a state are marked, and no id is used twice', async (t) => {
+  const [cluster, node] = await startSingle(t);
+  const file = join(cluster.directory, 'export');
+  const ids: string[] = [];
+  await send(node, '/queue/s', 'event', '--header', 'x-queue-type:stream');
+  await send(node, '/queue/q', 'old');
+  await cluster.kill(node, 'SIGTERM');
+  await lockstep('export', node.data, file);
+  cluster.revive(node);
+  await cluster.master();
+  const [event] = await headersOf(node, '/queue/s', 1, 'x-stream-offset:first\n');
+  ids.push(...(await list(node, '/queue/q')).map(({ id }) => id));
+
+  for (const round of isShortRun ? ['first'] : ['first', 'second']) {
+    await startFrom(cluster, node, file);
+    await send(node, '/queue/q', 'new');
+    const messages = await headersOf(node, '/queue/q', 2);
+    const marks = messages.map(({ redelivered }) => redelivered === 'true');
+    t.same(marks, [true, false], `the marks after the ${round} restore`);
+    ids.push(...messages.map((headers) => headers['message-id']!));
+  }
+  t.same([...new Set(ids)], ids);
+  t.match(await headersOf(node, '/queue/s', 1, `x-stream-offset:offset=${Number(event!['x-stream-offset']) + 1}\n`), [
+    { gap: 'true' },
+  ]);
 });

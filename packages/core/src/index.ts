@@ -66,7 +66,13 @@ export { discardCommand, lostCommand } from './model/commands/encoder.ts';
 export { settingsCommand } from './state/settings-history.ts';
 export { linkCommand } from './model/commands/links.ts';
 export { countLostCommand } from './model/commands/queue-admin.ts';
-export { beginStreamsCommand, fromRepair, offsetJumpCommand, streamLossCommand } from './model/commands/streams.ts';
+export {
+  beginRecordsCommand,
+  beginStreamsCommand,
+  fromRepair,
+  offsetJumpCommand,
+  streamLossCommand,
+} from './model/commands/streams.ts';
 export type { RetentionRule } from './model/retention-rules.ts';
 export { retainShare, streamShare } from './master/limits/bounds.ts';
 export { deadLetterErrorBytesMax, joinDeadLetterReason, splitDeadLetterReason } from './model/dead-letter-reason.ts';

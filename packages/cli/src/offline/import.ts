@@ -3,12 +3,13 @@ import { resolve } from 'node:path';
 
 import { entriesOf, explainOpenings, findOpenings, parseBytes } from '@lockstep/config';
 import type { SettingsDocument } from '@lockstep/config';
+import { silentLogger } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
-import { writeSettingsFile } from '@lockstep/node';
+import { createRecoveryMachine, lossesOfCopy, writeSettingsFile } from '@lockstep/node';
 import type { ImportService } from '@lockstep/node';
 import { NodeDisk } from '@lockstep/platform';
 import { CommandError, exitCodes, jsonText, printError, printText } from '@lockstep/platform/program';
-import { surveyData } from '@lockstep/raft-log/offline';
+import { skipLostEntries, surveyData } from '@lockstep/raft-log/offline';
 import { readDataOwner } from '@lockstep/server';
 import type { DataOwner } from '@lockstep/server';
 
@@ -25,7 +26,7 @@ import { checkExport, refuseHostRemoval } from './check-export.ts';
 import type { CheckedExport, CheckExportFlags } from './check-export.ts';
 import { thisMachine } from './command-ports.ts';
 import { readTargetQueue } from './export-lines.ts';
-import { SingleMemberLog } from './single-member-log.ts';
+import { SingleMemberLog, systemPorts } from './single-member-log.ts';
 import { ProgressBar } from './progress-bar.ts';
 import { describeFullHost, formatCount } from './texts.ts';
 
@@ -78,8 +79,37 @@ function warnOfHostLimits(log: SingleMemberLog, settings: SettingsDocument): voi
   }
 }
 
+/**
+ * Imports into an empty directory that replaces the broker of the export, which may have gone on after it. The caller
+ * keeps nodes from starting until it has finished (`restorePath`). @throws CommandError, DiskError
+ */
+export async function restoreExport(
+  disk: Disk,
+  owner: DataOwner,
+  checked: CheckedExport,
+  { json }: { readonly json: boolean },
+): Promise<void> {
+  const ports = systemPorts();
+  const continueAfterLoss = (): Promise<void> =>
+    skipLostEntries({ disk, clock: ports.clock, log: silentLogger }, createRecoveryMachine(ports.clock, lossesOfCopy));
+  const open = (): Promise<SingleMemberLog> => SingleMemberLog.open(disk, owner, ports, true);
+  await (await open()).close();
+  // The imported messages get ids too, so the log first skips those that the lost broker may have used.
+  await continueAfterLoss();
+  await importIntoDisk(disk, owner, checked, { json, allowOpen: true }, true);
+  // Only a state with an origin can mark the messages that wait for linked brokers.
+  const log = await open();
+  try {
+    await log.beginOrigin(ports.random);
+  } finally {
+    await log.close();
+  }
+  // This marks the messages as redelivered.
+  await continueAfterLoss();
+}
+
 /** Returns the number of imported messages. `isRestoring`: see `restorePath`. @throws CommandError, DiskError */
-export async function importIntoDisk(
+async function importIntoDisk(
   disk: Disk,
   owner: DataOwner,
   checked: CheckedExport,

@@ -1,6 +1,7 @@
 import { destinationKey, entriesOf, findDifferences, summarizeDifferences } from '@lockstep/config';
 import type { SettingsDocument } from '@lockstep/config';
 import {
+  beginRecordsCommand,
   beginStreamsCommand,
   countLostCommand,
   defaultBrokerOptions,
@@ -194,6 +195,13 @@ export class SingleMemberLog {
   /** Resolves when all proposals are applied. @throws the error with which the log has failed */
   async flush(): Promise<void> {
     await this.#waitUntil(() => this.#replica.applied >= this.#proposed);
+  }
+
+  /** Gives the state the origin of its offsets, as its first master would. */
+  async beginOrigin(random: Random): Promise<void> {
+    await this.#waitForLevel(featureLevels.streamRecords);
+    await this.#propose(beginRecordsCommand(Buffer.from(random.bytes(8)).toString('hex')));
+    await this.flush();
   }
 
   /** Tells all readers that resume at an earlier offset of a gap. */

@@ -15,7 +15,7 @@ import type { DataOwner } from '@lockstep/server';
 
 import { checkExport, isDamagedExport, readExportedSettings } from '../offline/check-export.ts';
 import { thisMachine } from '../offline/command-ports.ts';
-import { importIntoDisk } from '../offline/import.ts';
+import { restoreExport } from '../offline/import.ts';
 import { requireStoppedNode, resolveDataDirectory, whileLocked, withFileErrors } from '../offline/offline-data.ts';
 import { systemPorts } from '../offline/single-member-log.ts';
 import { formatCount } from '../offline/texts.ts';
@@ -302,23 +302,17 @@ async function planImport(
   const links = planLinks(settings, original, owner);
   const lines = [
     `${directory}: node ${owner.node} of broker ${owner.broker} gets the messages of ${file}, with new ids`,
-    `  kept: messages, subscriptions and schedules${settings === null ? '' : ', and the settings'}`,
-    `  lost: pauses and duplicate ids, because the file has no intact state; messages and changes that came later`,
+    `  kept: messages, subscriptions and schedules${settings === null ? '' : ', and the settings'}; waiting messages are marked as redelivered`,
+    `  lost: pauses and duplicate ids, because the file has no intact state; messages and changes that came later; messages that were consumed later come again`,
     ...(head['settings'] !== undefined && settings === null
       ? ['  lost: the settings, including all users, because the file is damaged']
       : []),
     ...links.lines,
   ];
   const carryOut = (): Promise<void> =>
-    fillDirectory(directory, owner, async (disk) => {
-      await importIntoDisk(
-        disk,
-        owner,
-        { ...checked, settings: links.without ?? settings },
-        { json, allowOpen: true },
-        true,
-      );
-    });
+    fillDirectory(directory, owner, (disk) =>
+      restoreExport(disk, owner, { ...checked, settings: links.without ?? settings }, { json }),
+    );
   return { directory, lines, isIncomplete: false, carryOut };
 }
 
