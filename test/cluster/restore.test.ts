@@ -223,10 +223,10 @@ t.test('the last node of three becomes the broker, and a disk that turns up adds
 });
 
 /** Replaces the data of a single node by a backup. */
-async function startFrom(cluster: ProcessCluster, node: ProcessNode, file: string): Promise<void> {
+async function startFrom(cluster: ProcessCluster, node: ProcessNode, file: string, ...flags: string[]): Promise<void> {
   await cluster.kill(node);
   rmSync(node.data, { recursive: true });
-  await lockstep('restore', file, '--data', node.data, '--yes');
+  await lockstep('restore', file, '--data', node.data, '--yes', ...flags);
   cluster.revive(node);
   await cluster.master();
 }
@@ -379,4 +379,28 @@ t.test('messages of a file without a state are marked, and no id is used twice',
   t.match(await headersOf(node, '/queue/s', 1, `x-stream-offset:offset=${Number(event!['x-stream-offset']) + 1}\n`), [
     { gap: 'true' },
   ]);
+});
+
+t.test('a backup that lacks its end keeps its settings, and one that lacks them says so', async (t) => {
+  const [cluster, node] = await startSingle(t);
+  const [file, empty] = [join(cluster.directory, 'backup'), join(cluster.directory, 'empty')];
+  await at(node, 'policies', 'set', '/queue/s', 'stream=true', 'retain=9');
+  await send(node, '/queue/s', 'one', 'two');
+  await at(node, 'backup', file);
+  const whole = readFileSync(file, 'utf8');
+  const preview = (text: string): Promise<Ended> => {
+    writeFileSync(file, text);
+    return lockstep('restore', file, '--data', empty, '--partial');
+  };
+  const lost = { code: 0, stdout: /lost: the settings.*warning: .*streams that need a policy/s };
+  t.match(await preview(whole.slice(1)), lost, 'the first line is unreadable');
+  t.match(await preview(whole.replace('"retain"', '"retaim"')), lost, 'the settings are invalid');
+  const kept = { code: 0, stdout: /and the settings.*no checksum covers/s };
+  t.match(await preview(whole.slice(0, whole.indexOf('\n') + 9)), kept, 'only the settings are left');
+
+  writeFileSync(file, whole.slice(0, -200));
+  await startFrom(cluster, node, file, '--partial');
+  await send(node, '/queue/s', 'three');
+  t.match(await at(node, 'settings', 'show'), { stdout: /stream: true/ });
+  t.equal((await headersOf(node, '/queue/s', 3, 'x-stream-offset:first\n')).length, 3);
 });

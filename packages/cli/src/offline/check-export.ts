@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs';
 
-import { checkDocument } from '@lockstep/config';
+import { checkDocument, ConfigError } from '@lockstep/config';
 import type { SettingsDocument } from '@lockstep/config';
 import { isObject } from '@lockstep/kernel';
 import type { ExportFileError } from '@lockstep/node';
@@ -47,20 +47,22 @@ export interface CheckedExport {
 const listedMax = 1000;
 const printedMax = 20;
 
-/**
- * Reads an export before anything is imported. With `--partial`, prints its damage.
- * @throws CommandError if it is damaged and `--partial` is not given, or if it contains nothing readable
- */
-export async function checkExport(
-  file: string,
-  flags: CheckExportFlags,
-  machine: MachinePorts = thisMachine,
-): Promise<CheckedExport> {
-  if (flags.host !== undefined && flags.settings === true)
-    throw new CommandError(exitCodes.usage, '--settings replaces the settings of all virtual hosts: omit it or --host');
-  const quiet = flags.json === true;
+/** What an export contains, as far as the flags select it. */
+export interface ExportScan {
+  /** The first thousand of `count` places. */
+  readonly damages: readonly ExportFileError[];
+  readonly count: number;
+  /** Messages, bindings and streams. */
+  readonly items: number;
+  readonly messages: number;
+  /** See `needsPolicy`. */
+  readonly streamItems: number;
+}
+
+/** @throws CommandError if the file is damaged and `--partial` is not given */
+export async function scanExport(file: string, flags: CheckExportFlags, machine: MachinePorts): Promise<ExportScan> {
   const isWanted = readItemFilter(flags);
-  const bar = new ProgressBar('checking the file', quiet);
+  const bar = new ProgressBar('checking the file', flags.json === true);
   const damages: ExportFileError[] = [];
   let count = 0;
   let [items, messages, streamItems] = [0, 0, 0];
@@ -83,9 +85,37 @@ export async function checkExport(
     machine,
   );
   bar.end();
-  if (items === 0 && count > 0) {
-    throw new CommandError(exitCodes.failed, `${file} has no intact message: ${damages[0]!.message}`);
-  }
+  return { damages, count, items, messages, streamItems };
+}
+
+export function printDamages(file: string, { damages, count }: ExportScan, machine: MachinePorts): void {
+  for (const { message } of damages.slice(0, printedMax)) machine.print(`${file}, ${message}`);
+  if (count > printedMax) machine.print(`${file}: ${formatCount(count - printedMax, 'more damaged line')}`);
+}
+
+/** For a damaged file from which nothing can be taken. */
+export function refuseUnreadable(file: string, { damages }: ExportScan): CommandError {
+  return new CommandError(exitCodes.failed, `${file} has no intact message: ${damages[0]!.message}`);
+}
+
+export function describeNeededPolicies(file: string): string {
+  return `${file} has streams that need a policy: if the broker lacks it, they become ordinary queues, and a topic loses its retained messages at its next SEND`;
+}
+
+/**
+ * Reads an export before anything is imported. With `--partial`, prints its damage.
+ * @throws CommandError if it is damaged and `--partial` is not given, or if it contains nothing readable
+ */
+export async function checkExport(
+  file: string,
+  flags: CheckExportFlags,
+  machine: MachinePorts = thisMachine,
+): Promise<CheckedExport> {
+  if (flags.host !== undefined && flags.settings === true)
+    throw new CommandError(exitCodes.usage, '--settings replaces the settings of all virtual hosts: omit it or --host');
+  const scan = await scanExport(file, flags, machine);
+  const { damages, count, items, messages, streamItems } = scan;
+  if (items === 0 && count > 0) throw refuseUnreadable(file, scan);
   if (items === 0 && flags.only !== undefined) {
     throw new CommandError(exitCodes.failed, `${file} has no message of ${flags.only}: nothing was imported`);
   }
@@ -94,19 +124,14 @@ export async function checkExport(
       exitCodes.failed,
       `${file} has no message of virtual host ${flags.host}: nothing was imported`,
     );
-  if (!quiet && count > 0) {
-    for (const { message } of damages.slice(0, printedMax)) machine.print(`${file}, ${message}`);
-    if (count > printedMax) machine.print(`${file}: ${formatCount(count - printedMax, 'more damaged line')}`);
-  }
+  if (flags.json !== true) printDamages(file, scan, machine);
   const takesAll = flags.only === undefined && flags.queue === undefined && flags.host === undefined && count === 0;
   if (takesAll && flags.settings !== true && (await findSettings(file, machine)) !== null)
     machine.warn(
       `${file} also has users, policies or other settings, which stay out: \`lockstep settings apply ${file}\` applies them to the running broker; a second import would double the messages`,
     );
   if (streamItems > 0 && flags.settings !== true && flags.queue === undefined)
-    machine.warn(
-      `${file} has streams that need a policy: if the broker lacks it, they become ordinary queues, and a topic loses its retained messages at its next SEND`,
-    );
+    machine.warn(describeNeededPolicies(file));
   const settings = flags.settings === true ? await readExportedSettings(file, damages) : null;
   return { file, damages: damages.map(({ line, detail }) => ({ line, detail })), messages, settings };
 }
@@ -117,9 +142,7 @@ export async function isDamagedExport(
   { partial }: CheckExportFlags,
   machine: MachinePorts,
 ): Promise<boolean> {
-  return (
-    partial === true && (await checkExport(file, { partial, json: true }, { ...machine, warn() {} })).damages.length > 0
-  );
+  return partial === true && (await scanExport(file, { partial, json: true }, machine)).count > 0;
 }
 
 /** Returns the broker's settings in an export that has been checked. @throws CommandError, ConfigError */
@@ -132,6 +155,21 @@ export async function readExportedSettings(file: string, damages: readonly Expor
   if (settings === null) throw refuse('has no settings');
   checkDocument(settings);
   return settings;
+}
+
+/**
+ * For a new broker, which would otherwise have no users and no policies: returns the settings in a damaged file. Null:
+ * it has none that are valid.
+ */
+export async function salvageSettings(file: string): Promise<SettingsDocument | null> {
+  const settings = await findSettings(file);
+  try {
+    if (settings !== null) checkDocument(settings);
+    return settings;
+  } catch (error) {
+    if (error instanceof ConfigError) return null;
+    throw error;
+  }
 }
 
 /** Whether the file begins like a backup or an export. A pipe does not, because it can be read only once. */

@@ -13,7 +13,15 @@ import { admitConfiguredNodes, installState, restorePath, surveyData } from '@lo
 import { readDataOwner } from '@lockstep/server';
 import type { DataOwner } from '@lockstep/server';
 
-import { checkExport, isDamagedExport, readExportedSettings } from '../offline/check-export.ts';
+import {
+  describeNeededPolicies,
+  isDamagedExport,
+  printDamages,
+  readExportedSettings,
+  refuseUnreadable,
+  salvageSettings,
+  scanExport,
+} from '../offline/check-export.ts';
 import { thisMachine } from '../offline/command-ports.ts';
 import { restoreExport } from '../offline/import.ts';
 import { requireStoppedNode, resolveDataDirectory, whileLocked, withFileErrors } from '../offline/offline-data.ts';
@@ -235,6 +243,7 @@ function planLinks(
   settings: SettingsDocument | null,
   original: string,
   { broker }: DataOwner,
+  isDamaged = false,
 ): { readonly without: SettingsDocument | null; readonly lines: readonly string[] } {
   const { links = [], ...without } = settings ?? {};
   const names = (links as readonly { readonly name: string }[]).map(({ name }) => name);
@@ -245,7 +254,11 @@ function planLinks(
       without: null,
       lines: [`  opened at the start: ${which}; for a test, choose another id with \`--broker\``],
     };
-  const remedy = `if it replaces ${original}, \`lockstep settings apply BACKUP\` brings all settings back`;
+  // `settings apply` refuses a damaged file.
+  const way = isDamaged
+    ? 'add them to its settings again'
+    : '`lockstep settings apply BACKUP` brings all settings back';
+  const remedy = `if it replaces ${original}, ${way}`;
   return { without, lines: [`  left out: ${which}, because ${broker} is another broker; ${remedy}`] };
 }
 
@@ -291,29 +304,51 @@ async function planImport(
   if (directory === undefined)
     throw new CommandError(exitCodes.usage, 'name the directory of the restored node with `--data`');
   await requireEmpty(directory);
-  // The file's settings come with it, so no warning about them applies.
-  const checked = await checkExport(file, { partial, json }, { ...thisMachine, warn() {} });
+  const scan = await scanExport(file, { partial, json }, thisMachine);
+  const isDamaged = scan.count > 0;
   const head = await readHead(file, thisMachine);
-  const settings =
-    head['settings'] === undefined || checked.damages.length > 0 ? null : await readExportedSettings(file, []);
+  const hasSettings = head['settings'] !== undefined;
+  const settings = !hasSettings ? null : await (isDamaged ? salvageSettings(file) : readExportedSettings(file, []));
+  if (isDamaged && scan.items === 0 && settings === null) throw refuseUnreadable(file, scan);
+  if (!json) printDamages(file, scan, thisMachine);
   const { broker } = head;
   const original = isText(broker) && /^[\w.-]+$/.test(broker) ? broker : 'lockstep';
   const owner = ownerOf({ ...target, directory }, original, 'a');
-  const links = planLinks(settings, original, owner);
+  const links = planLinks(settings, original, owner, isDamaged);
   const lines = [
     `${directory}: node ${owner.node} of broker ${owner.broker} gets the messages of ${file}, with new ids`,
     `  kept: messages, subscriptions and schedules${settings === null ? '' : ', and the settings'}; waiting messages are marked as redelivered`,
     `  lost: pauses and duplicate ids, because the file has no intact state; messages and changes that came later; messages that were consumed later come again`,
-    ...(head['settings'] !== undefined && settings === null
-      ? ['  lost: the settings, including all users, because the file is damaged']
+    ...(isDamaged ? describeSalvage(head, settings) : []),
+    ...(scan.streamItems > 0 && settings?.['destinations'] === undefined
+      ? [
+          `  warning: ${describeNeededPolicies(file)}; unless the node's file has the policies, set them before clients connect`,
+        ]
       : []),
     ...links.lines,
   ];
   const carryOut = (): Promise<void> =>
     fillDirectory(directory, owner, (disk) =>
-      restoreExport(disk, owner, { ...checked, settings: links.without ?? settings }, { json }),
+      restoreExport(
+        disk,
+        owner,
+        { file, damages: scan.damages, messages: scan.messages, settings: links.without ?? settings },
+        { json },
+      ),
     );
   return { directory, lines, isIncomplete: false, carryOut };
+}
+
+/** `head`: the first line of a damaged file; empty if that is unreadable. */
+function describeSalvage(
+  head: Readonly<Record<string, unknown>>,
+  settings: SettingsDocument | null,
+): readonly string[] {
+  if (settings !== null)
+    return ['  warning: no checksum covers the settings of a damaged file: check them with `lockstep settings show`'];
+  if (head['lockstep'] === undefined)
+    return ['  lost: the settings, including all users, and the id of the broker, because the first line is damaged'];
+  return head['settings'] === undefined ? [] : ['  lost: the settings, including all users, because they are damaged'];
 }
 
 function ownerOf(
