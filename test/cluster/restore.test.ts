@@ -404,3 +404,38 @@ t.test('a backup that lacks its end keeps its settings, and one that lacks them 
   t.match(await at(node, 'settings', 'show'), { stdout: /stream: true/ });
   t.equal((await headersOf(node, '/queue/s', 3, 'x-stream-offset:first\n')).length, 3);
 });
+
+t.test('the messages of a test broker stay out of the broker from which it was restored', async (t) => {
+  const [cluster, node] = await startSingle(t);
+  const [file, later] = [join(cluster.directory, 'backup'), join(cluster.directory, 'later')];
+  const [ofStaging, ofTwin] = [join(cluster.directory, 'of-staging'), join(cluster.directory, 'of-twin')];
+  await at(node, 'backup', file);
+  const startCopy = async (broker: string, backup: string): Promise<readonly [ProcessNode, Ended]> => {
+    const next = await prepare(t, { nodes: 1, flags: ['--broker', broker] });
+    const copy = next.nodes[0]!;
+    const restored = await lockstep('restore', file, '--data', copy.data, '--broker', broker, '--yes');
+    next.revive(copy);
+    await send(await next.master(), '/queue/orders', 'test');
+    await at(copy, 'backup', backup);
+    return [copy, restored];
+  };
+
+  const [staging, restored] = await startCopy('staging', ofStaging);
+  t.match(restored.stdout, 'renamed: the sources belong to the broker test');
+  const refused = { code: 1, stderr: /belongs to the broker staging, and this is test.*`lockstep import`/ };
+  t.match(await at(node, 'restore', ofStaging, '--yes'), refused);
+  t.match(await at(node, 'restore', ofStaging, '--only', 'orders', '--yes'), refused);
+  t.same(await bodies(node, '/queue/orders'), []);
+  t.match(await at(node, 'restore', ofStaging, '--from-entry', '1'), {
+    stdout: /^1 message.*another broker: staging/s,
+  });
+
+  await send(node, '/queue/orders', 'real');
+  await at(node, 'backup', later);
+  const { stdout } = await at(staging, 'restore', later, '--json');
+  t.match(JSON.parse(stdout), { messages: 1, otherBrokers: ['test'] }, 'a renamed broker gets those of its original');
+
+  if (isShortRun) return;
+  await startCopy('test', ofTwin);
+  t.match(await at(node, 'restore', ofTwin), { stdout: /^1 message.*was made from this one/s }, 'with the same id');
+});

@@ -4,8 +4,9 @@ import { isNamedTopic, isRetainedQueue, isTemporary } from '@lockstep/kernel';
 import { messageHeaders } from '@lockstep/stomp-server';
 
 import type { BrokerView } from './broker-view.ts';
-import { entryIdAt, includes, joinAncestors, KnownLog, sharedEnd } from './compare-logs.ts';
+import { entryIdAt, includes, KnownLog, sharedEnd } from './compare-logs.ts';
 import type { EntryId, Lineage, SharedEnd } from './compare-logs.ts';
+import { lineageOfLog } from './kinship.ts';
 import { MissedRuns } from './missed-runs.ts';
 import type { OldLog } from './old-log.ts';
 import type { LogSummary } from './saved-log.ts';
@@ -55,13 +56,14 @@ export class MissingMessages {
    * Returns the cluster of the log, as far as it differs from the broker's. Null: nothing tells where they part.
    * `fromEntry`: the operator's word, which counts only then.
    */
-  lineageOf({ head, replica }: OldLog, fromEntry: number | null): Lineage | null {
-    const own = { ...head, ancestors: joinAncestors(replica.state.recoveries.successions, head.ancestors) };
+  lineageOf(log: OldLog, fromEntry: number | null): Lineage | null {
+    const { head } = log;
+    const own = lineageOfLog(log);
     const { lineage } = this.#broker;
     const shared = sharedEnd(own, lineage)?.position;
-    if (shared !== undefined && shared !== Infinity) return { clusterId: own.clusterId, ancestors: own.ancestors };
+    if (shared !== undefined && shared !== Infinity) return own;
     if (head.broker !== this.#broker.basis.broker) return null;
-    const from = shared === undefined && this.#isFoundedAnew(own, fromEntry) ? 1 : fromEntry;
+    const from = shared === undefined && this.#isFoundedAnew(head, fromEntry) ? 1 : fromEntry;
     if (from === null) return null;
     // A branch of the broker's own log counts as a cluster of its own.
     const clusterId = shared === undefined ? own.clusterId : `${own.clusterId} from ${from}`;

@@ -16,6 +16,7 @@ import { byLatestEnd } from './compare-logs.ts';
 import { MissingMessages } from './find-missing.ts';
 import type { LogDifference } from './find-missing.ts';
 import { ImportPlan } from './import-plan.ts';
+import { objectToCopy } from './kinship.ts';
 import { hasLogOrState, openLogFile } from './log-file.ts';
 import { OldLog } from './old-log.ts';
 import { describeReport, makeReport } from './report.ts';
@@ -132,6 +133,10 @@ export function reconcileWith(
       }
       const log = new OldLog(head, logs);
       await log.loadBase();
+      // `import` and `--from-entry` are the operator's word that these messages belong here.
+      const isOrdered = options.isForSuccessors === true || options.fromEntry !== null;
+      const objection = isOrdered ? null : objectToCopy(log, broker);
+      if (objection !== null) return objection;
       // The entry that a file names is that of a takeover. Its own cluster has the later entries too.
       const isTrusted = !isOwn && options.isForSuccessors !== true;
       const lineage = missing.lineageOf(
@@ -149,7 +154,7 @@ export function reconcileWith(
     const isNeeded = missing.added.length + plan.messages.length > 0;
     const imported =
       options.yes !== true ? null : isNeeded ? await importPlan(broker, plan, missing.added, options, ports) : 0;
-    return makeReport(logs, differences, plan, imported, contained);
+    return makeReport(broker, logs, differences, plan, imported, contained);
   });
 }
 
@@ -176,8 +181,9 @@ export function describeStranger(
   { node, broker: name, clusterId, savedAtMs }: SavedLog,
   { basis }: BrokerView,
 ): string {
+  const owner = name === basis.broker ? '' : ` belongs to the broker ${name}, and`;
   if (savedAtMs !== undefined && clusterId !== basis.clusterId)
-    return `${node} has no history in common with this broker; restore it into an empty node with \`--data\`, or add its messages to these with \`lockstep import\``;
+    return `${node}${owner} has no history in common with this broker; restore it into an empty node with \`--data\`, or add its messages to these with \`lockstep import\``;
   if (name !== basis.broker)
     return `the log of node ${node} belongs to the broker ${name}, and this is ${basis.broker}`;
   if (clusterId === basis.clusterId)

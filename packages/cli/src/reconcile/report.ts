@@ -10,10 +10,12 @@ import {
 import { formatList } from '@lockstep/node';
 
 import { formatCount } from '../offline/texts.ts';
+import type { BrokerView } from './broker-view.ts';
 import { byLatestEnd, isMajority } from './compare-logs.ts';
 import type { LogDifference } from './find-missing.ts';
 import { reasons } from './import-plan.ts';
 import type { ImportPlan, OmissionReason } from './import-plan.ts';
+import { isDescendant } from './kinship.ts';
 import type { LogSummary } from './saved-log.ts';
 
 /** Each list is printed up to this length. `--json` has all of it. */
@@ -26,6 +28,10 @@ export interface ReconcileReport {
   readonly nodes: readonly string[];
   /** Such as `the backup of 2026-03-01 02:00:00 UTC`. */
   readonly backups: readonly string[];
+  /** The ids of the brokers to which sources belong, apart from that of the running one. */
+  readonly otherBrokers: readonly string[];
+  /** The nodes and backups of clusters that were made from the running one. */
+  readonly descendants: readonly string[];
   readonly messages: number;
   readonly queues: readonly { readonly host: string; readonly queue: string; readonly messages: number }[];
   /** Subscriptions and streams that were made at the lost site. */
@@ -54,6 +60,7 @@ function namesOf(logs: readonly LogSummary[]): readonly string[] {
 
 /** `imported`: null for a preview. `contained`: those of the logs of which the broker has had every entry. */
 export function makeReport(
+  broker: BrokerView,
   logs: readonly LogSummary[],
   differences: readonly LogDifference[],
   plan: ImportPlan,
@@ -84,6 +91,8 @@ export function makeReport(
     done: imported !== null,
     nodes: namesOf(logs.filter(({ savedAtMs }) => savedAtMs === undefined)),
     backups: namesOf(logs.filter(({ savedAtMs }) => savedAtMs !== undefined)),
+    otherBrokers: [...new Set(logs.map((log) => log.broker))].filter((id) => id !== broker.basis.broker).toSorted(),
+    descendants: namesOf(differences.flatMap(({ log }) => (isDescendant(log, broker) ? [log.head] : []))),
     messages: imported ?? plan.messages.length,
     queues: Array.from(counts, ([queue, messages]) => ({ ...nameOf(queue), messages })),
     declared: Array.from(declared, nameOf),
@@ -119,7 +128,11 @@ function listed(lines: readonly string[]): readonly string[] {
 export function describeDetails(report: ReconcileReport): readonly string[] {
   const { queues, declared, leftOut, outdated, doubtful, unreadable, lostEntries, incomplete, absent } = report;
   const messages = (count: number): string => formatCount(count, 'message');
+  const { otherBrokers, descendants } = report;
   const notes = [
+    otherBrokers.length > 0 && `warning: sources belong to another broker: ${formatList(otherBrokers)}`,
+    descendants.length > 0 &&
+      `warning: the broker of ${formatList(descendants)} was made from this one by a restore or a takeover; if it is a test broker, these are test messages`,
     outdated > 0 &&
       `${messages(outdated)} of these had become needless when the import ended, and are not counted; a named schedule of the broker stays as it is, even if that of the sources differs`,
     doubtful > 0 &&

@@ -12,9 +12,10 @@ import { readOnlyQueue } from '../offline/export-lines.ts';
 import { readEntry } from '../offline/export.ts';
 import { systemPorts } from '../offline/single-member-log.ts';
 import type { BrokerView } from '../reconcile/broker-view.ts';
-import { joinAncestors, sharedEnd } from '../reconcile/compare-logs.ts';
+import { sharedEnd } from '../reconcile/compare-logs.ts';
 import type { LogDifference, MissingMessage } from '../reconcile/find-missing.ts';
 import { ImportPlan } from '../reconcile/import-plan.ts';
+import { lineageOfLog, objectToCopy } from '../reconcile/kinship.ts';
 import { OldLog } from '../reconcile/old-log.ts';
 import { describeStranger, importPlan, reconcileWith, requireBroker, withSources } from '../reconcile/reconcile.ts';
 import type { ReconcileFlags } from '../reconcile/reconcile.ts';
@@ -51,7 +52,7 @@ export async function restoreIntoBroker(
     ports.print('to get back messages that were deleted or consumed since the backup, name their queue with `--only`');
 }
 
-/** Returns the reason if a source has no history in common with the broker. */
+/** Returns the reason if a source is not of the broker's own past. */
 function restoreQueue(
   broker: BrokerView,
   queue: string,
@@ -66,8 +67,9 @@ function restoreQueue(
     for (const head of logs) {
       const log = new OldLog(head, logs);
       await log.loadBase();
-      const ancestors = joinAncestors(log.replica.state.recoveries.successions, head.ancestors);
-      const shared = sharedEnd({ clusterId: head.clusterId, ancestors }, broker.lineage);
+      const objection = flags.fromEntry === undefined ? objectToCopy(log, broker) : null;
+      if (objection !== null) return objection;
+      const shared = sharedEnd(lineageOfLog(log), broker.lineage);
       if (shared === null) return describeStranger(head, broker);
       await log.replay(broker, Math.min(shared.position, head.lastIndex), () => {});
       const difference = await findLacking(log, queue, present, plan);
@@ -78,7 +80,7 @@ function restoreQueue(
     if (differences.length === 0) return `the sources have no message of ${flags.only}`;
     const isNeeded = plan.messages.length + plan.newBindings.size + plan.newStreams.size > 0;
     const imported = flags.yes !== true ? null : isNeeded ? await importPlan(broker, plan, [], flags, ports) : 0;
-    return makeReport(logs, differences, plan, imported, logs);
+    return makeReport(broker, logs, differences, plan, imported, logs);
   });
 }
 

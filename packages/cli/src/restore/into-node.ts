@@ -27,8 +27,9 @@ import { restoreExport } from '../offline/import.ts';
 import { requireStoppedNode, resolveDataDirectory, whileLocked, withFileErrors } from '../offline/offline-data.ts';
 import { systemPorts } from '../offline/single-member-log.ts';
 import { formatCount } from '../offline/texts.ts';
-import { byLatestEnd, joinAncestors, sharedEnd } from '../reconcile/compare-logs.ts';
+import { byLatestEnd, sharedEnd } from '../reconcile/compare-logs.ts';
 import type { Lineage } from '../reconcile/compare-logs.ts';
+import { lineageOfLog } from '../reconcile/kinship.ts';
 import { hasLogOrState, readHead } from '../reconcile/log-file.ts';
 import { OldLog } from '../reconcile/old-log.ts';
 import { withSources } from '../reconcile/reconcile.ts';
@@ -128,7 +129,7 @@ async function requireCommonHistory(states: readonly Source[]): Promise<void> {
   for (const head of states) {
     const log = new OldLog(head, []);
     await log.loadBase();
-    const lineage = { ...head, ancestors: joinAncestors(log.replica.state.recoveries.successions, head.ancestors) };
+    const lineage = lineageOfLog(log);
     if (sharedEnd((first ??= lineage), lineage) === null)
       throw refusal(
         `${states[0]!.path} and ${head.path} have no history in common: name only one; if a node was started with an empty directory, move that away, and add its messages afterwards with \`lockstep export\` and \`lockstep import\``,
@@ -210,6 +211,7 @@ async function planInstall(
     };
   const lines = [
     `${directory}: node ${owner.node} of broker ${owner.broker} gets the state of ${head.savedAtMs === undefined ? `node ${head.node}` : head.node}, up to entry ${index}`,
+    ...describeRenaming(head.broker, owner),
     ...describeState(log, index),
     ...links.lines,
   ];
@@ -260,6 +262,10 @@ function planLinks(
     : '`lockstep settings apply BACKUP` brings all settings back';
   const remedy = `if it replaces ${original}, ${way}`;
   return { without, lines: [`  left out: ${which}, because ${broker} is another broker; ${remedy}`] };
+}
+
+function describeRenaming(original: string, { broker }: DataOwner): readonly string[] {
+  return original === broker ? [] : [`  renamed: the sources belong to the broker ${original}`];
 }
 
 function toPositions(live: LiveSet): Float64Array {
@@ -317,6 +323,7 @@ async function planImport(
   const links = planLinks(settings, original, owner, isDamaged);
   const lines = [
     `${directory}: node ${owner.node} of broker ${owner.broker} gets the messages of ${file}, with new ids`,
+    ...(original === broker ? describeRenaming(original, owner) : []),
     `  kept: messages, subscriptions and schedules${settings === null ? '' : ', and the settings'}; waiting messages are marked as redelivered`,
     `  lost: pauses and duplicate ids, because the file has no intact state; messages and changes that came later; messages that were consumed later come again`,
     ...(isDamaged ? describeSalvage(head, settings) : []),

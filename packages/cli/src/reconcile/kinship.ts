@@ -1,0 +1,33 @@
+import type { BrokerView } from './broker-view.ts';
+import { joinAncestors, sharedEnd } from './compare-logs.ts';
+import type { Lineage } from './compare-logs.ts';
+import type { OldLog } from './old-log.ts';
+
+/** `log` has loaded its base. */
+export function lineageOfLog({ head, replica }: OldLog): Lineage {
+  const ancestors = joinAncestors(replica.state.recoveries.successions, head.ancestors);
+  return { clusterId: head.clusterId, ancestors };
+}
+
+function descendsFrom({ ancestors }: Lineage, { clusterId }: Lineage): boolean {
+  return ancestors.some((ancestor) => ancestor.clusterId === clusterId);
+}
+
+/** Whether a restore or a takeover has made the log's cluster from the one that runs. */
+export function isDescendant(log: OldLog, broker: BrokerView): boolean {
+  return descendsFrom(lineageOfLog(log), broker.lineage);
+}
+
+/**
+ * A test broker shares its past with the original, so its messages look like lost ones. A log of another broker
+ * therefore counts only if the running broker was made from it. Returns the reason if it is such a copy.
+ */
+export function objectToCopy(log: OldLog, broker: BrokerView): string | null {
+  const { head } = log;
+  const lineage = lineageOfLog(log);
+  if (head.broker === broker.basis.broker || descendsFrom(broker.lineage, lineage)) return null;
+  // `describeStranger` has the remedies for a log without a common past.
+  if (sharedEnd(lineage, broker.lineage) === null) return null;
+  const source = head.savedAtMs === undefined ? `the log of node ${head.node}` : head.node;
+  return `${source} belongs to the broker ${head.broker}, and this is ${broker.basis.broker}, which was not made from it: check the source and \`--admin\`; \`lockstep import\` adds the messages of another broker`;
+}
