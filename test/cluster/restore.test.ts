@@ -439,3 +439,42 @@ t.test('the messages of a test broker stay out of the broker from which it was r
   await startCopy('test', ofTwin);
   t.match(await at(node, 'restore', ofTwin), { stdout: /^1 message.*was made from this one/s }, 'with the same id');
 });
+
+t.test('a purged forward queue gets its messages back, and no other link gets them twice', async (t) => {
+  const [cluster, node] = await startSingle(t);
+  const [seed, file] = [join(cluster.directory, 'seed'), join(cluster.directory, 'backup')];
+  let timestamp = 0;
+  const line = (queue: string, body: string, ...forLinks: string[]): string =>
+    `${JSON.stringify({ queue, forLinks, timestamp: ++timestamp, envelope: 6, headers: '', body })}\n`;
+  const lines = [line('/topic/a', 'x', 'lyon', 'nice'), line('/topic/b', 'x', 'lyon'), line('/topic/a', 'y', 'nice')];
+  writeFileSync(seed, lines.join(''));
+  await at(node, 'import', seed, '--partial');
+  await at(node, 'backup', file);
+  const waiting = async (query = ''): Promise<readonly string[]> => {
+    const text = await (await cluster.ask(node, `/api/v1/backup${query}`)).text();
+    const found = text.matchAll(/"queue":"(.*?)","forLinks":\[(.*?)\].*"body":"(.*?)"/g);
+    return Array.from(found, ([, topic, links, body]) => `${topic} ${body} ${links!.replaceAll('"', '')}`);
+  };
+  const restore = (): Promise<Ended> => at(node, 'restore', file, '--only', '/forward/lyon', '--yes');
+  const [ofLyon, ofNice] = [
+    ['/topic/a x lyon', '/topic/b x lyon'],
+    ['/topic/a x nice', '/topic/a y nice'],
+  ];
+
+  await at(node, 'purge', '/forward/lyon');
+  t.match(await restore(), { code: 0, stdout: /^2 messages imported.*\/forward\/lyon: 2 messages/s });
+  t.match(await restore(), { code: 0, stdout: /^0 messages imported/ });
+  t.same(await waiting(), [...ofNice, ...ofLyon]);
+  t.same(await waiting('?queue=/forward/nice'), ofNice);
+
+  await at(node, 'purge', '/forward/lyon');
+  t.match(await at(node, 'import', file, '--only', '/forward/lyon'), { code: 0, stdout: /^2 messages imported/ });
+  t.same(await waiting(), [...ofNice, ...ofLyon]);
+
+  await at(node, 'purge', '/forward/lyon');
+  await at(node, 'policies', 'set', '/forward/lyon', 'maxMessages=2', 'whenFull=drop-oldest');
+  writeFileSync(seed, line('/topic/a', 'newer', 'lyon'));
+  await at(node, 'import', seed, '--partial');
+  t.match(await restore(), { stdout: /^1 message imported.*newer messages have taken their place/s });
+  t.same(await waiting('?queue=/forward/lyon'), ['/topic/a newer lyon', '/topic/b x lyon']);
+});

@@ -14,7 +14,7 @@ import { checkExport, isDamagedExport, refuseHostRemoval } from './offline/check
 import type { CheckedExport, CheckExportFlags } from './offline/check-export.ts';
 import { commandPorts } from './offline/command-ports.ts';
 import type { CommandPorts, MachinePorts } from './offline/command-ports.ts';
-import { eachExportLine, readItemFilter, readTargetQueue } from './offline/export-lines.ts';
+import { eachExportLine, readItemSelector, readTargetQueue } from './offline/export-lines.ts';
 import type { ExportedItem } from './offline/export-lines.ts';
 import { ProgressBar } from './offline/progress-bar.ts';
 import { describeFullHost, formatCount } from './offline/texts.ts';
@@ -87,7 +87,7 @@ export async function sendExport(
   machine: MachinePorts,
   isThisVersion = false,
 ): Promise<string> {
-  const [queue, isWanted] = [readTargetQueue(flags), readItemFilter(flags)];
+  const [queue, select] = [readTargetQueue(flags), readItemSelector(flags)];
   const isWhole = queue === null && (flags.only ?? flags.host) === undefined;
   const bar = new ProgressBar('importing', flags.json === true);
   await blocks.begin();
@@ -97,8 +97,10 @@ export async function sendExport(
   const lines = new ExportRewriter(queue);
   const isExtended = isWhole ? version !== 1 : (flags.host ?? defaultHost) !== defaultHost;
   await blocks.add(lines.begin(isExtended, isText(origin) ? origin : ''));
-  const take = (line: string, one: ExportedItem): Promise<unknown> | null =>
-    one === null || !isWanted(one) ? null : blocks.add(isWhole ? lines.keep(line, one) : lines.rewrite(one));
+  const take = (line: string, item: ExportedItem): Promise<unknown> | null => {
+    const one = select(item);
+    return one === null ? null : blocks.add(isWhole ? lines.keep(line, one) : lines.rewrite(one));
+  };
   await eachExportLine(file, bar, take, damages.length > 0 ? () => {} : null, queue !== null, machine);
   bar.end();
   return lines.end();

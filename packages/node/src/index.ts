@@ -47,6 +47,7 @@ export type { ExportedStream } from './export/export-streams.ts';
 export { ExportRewriter } from './export/export-rewriter.ts';
 export { entryInLine, isBackupSummary, logLine, positionInLine, toBase64 } from './export/saved-state.ts';
 export type { BackupSummary } from './export/saved-state.ts';
+export { selectForQueue } from './export/select-queue.ts';
 export { comparedAtOnceMax } from './admin/comparison-service.ts';
 export type { BrokerAnswers, BrokerBasis, BrokerQueueFacts, ComparisonOutcome } from './admin/comparison-types.ts';
 export { readLines } from './export/decode-file.ts';

@@ -9,7 +9,7 @@ import { CommandError, exitCodes } from '@lockstep/platform/program';
 import { readHead } from '../reconcile/log-file.ts';
 import { thisMachine } from './command-ports.ts';
 import type { MachinePorts } from './command-ports.ts';
-import { eachExportLine, needsPolicy, readItemFilter } from './export-lines.ts';
+import { eachExportLine, needsPolicy, readItemSelector } from './export-lines.ts';
 import type { ExportedItem } from './export-lines.ts';
 import { ProgressBar } from './progress-bar.ts';
 import { formatCount } from './texts.ts';
@@ -61,7 +61,7 @@ export interface ExportScan {
 
 /** @throws CommandError if the file is damaged and `--partial` is not given */
 export async function scanExport(file: string, flags: CheckExportFlags, machine: MachinePorts): Promise<ExportScan> {
-  const isWanted = readItemFilter(flags);
+  const select = readItemSelector(flags);
   const bar = new ProgressBar('checking the file', flags.json === true);
   const damages: ExportFileError[] = [];
   let count = 0;
@@ -70,7 +70,7 @@ export async function scanExport(file: string, flags: CheckExportFlags, machine:
     if (++count <= listedMax) damages.push(damage);
   };
   const countItem = (_line: string, one: ExportedItem): null => {
-    if (one === null || !isWanted(one)) return null;
+    if (one === null || select(one) === null) return null;
     items++;
     if ('body' in one) messages++;
     if (needsPolicy(one)) streamItems++;

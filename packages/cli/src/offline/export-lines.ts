@@ -2,7 +2,7 @@ import { defaultHost, hostOf, inHost, isRetainedQueue } from '@lockstep/kernel';
 
 import { parseQueueName, parseTargetQueue } from '@lockstep/admin';
 import type { ImportedMessage } from '@lockstep/core';
-import { ExportFileError, ExportFileReader, readLines } from '@lockstep/node';
+import { ExportFileError, ExportFileReader, readLines, selectForQueue } from '@lockstep/node';
 import type { ExportedBinding, ExportedStream } from '@lockstep/node';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
 
@@ -35,12 +35,21 @@ export function needsPolicy(item: ExportedItem): boolean {
   return item !== null && ('isByPolicy' in item ? item.isByPolicy : isRetainedQueue(item.queue));
 }
 
-/** Returns a filter for the queue that `--only` names, and for the virtual host of `--host`. `--only` and `--queue` imply the default host. Without these options, all items pass. @throws CommandError */
-export function readItemFilter(flags: ItemFlags): (item: ExportedItem) => boolean {
+/**
+ * Returns a function that selects the items of the queue that `--only` names, and of the virtual host of `--host`, and
+ * returns null for others. `--only` and `--queue` imply the default host. Without these options, all items pass.
+ * @throws CommandError
+ */
+export function readItemSelector(flags: ItemFlags): (item: ExportedItem) => ExportedItem {
   const { only, host = defaultHost } = flags;
-  if ((only ?? flags.queue ?? flags.host) === undefined) return () => true;
+  if ((only ?? flags.queue ?? flags.host) === undefined) return (item) => item;
   const queue = readOnlyQueue(flags);
-  return (item) => item !== null && (queue === null ? hostOf(item.queue) === host : item.queue === queue);
+  return (item) => {
+    if (item === null) return null;
+    if (queue === null) return hostOf(item.queue) === host ? item : null;
+    if ('body' in item) return selectForQueue(queue, item.queue, item);
+    return item.queue === queue ? item : null;
+  };
 }
 
 /** Returns the queue that `--only` names, or null without this option. @throws CommandError */

@@ -16,6 +16,8 @@ export interface MissingMessage {
   readonly log: OldLog;
   /** Its destination is a topic if it was on its way to linked brokers. */
   readonly live: LiveMessage;
+  /** The queue in which it will wait; the topic if it is for all linked brokers that have not confirmed it. */
+  readonly queue: string;
   readonly timestampMs: number;
   /**
    * Its SEND; null: that had no duplicate id. `isOfJob`: the message does not identify that SEND. A job's run lacks the id,
@@ -203,7 +205,15 @@ export class MissingMessages {
         else {
           const { timestampMs } = readMessage(record, live);
           const send = await readSend(log, live, record, lineage);
-          messages.push({ log, live: run?.live ?? live, timestampMs, send, isDoubtful: doubt === 'maybe' });
+          const found = run?.live ?? live;
+          messages.push({
+            log,
+            live: found,
+            queue: found.destination,
+            timestampMs,
+            send,
+            isDoubtful: doubt === 'maybe',
+          });
         }
       }
     }

@@ -26,6 +26,7 @@ export const reasons = {
   hostRemoved: 'the virtual host has been removed since',
   notRetained: 'the topic does not retain messages',
   notStream: 'no policy makes it a stream',
+  temporary: 'they are for temporary destinations, which no import can fill',
   expired: 'they have expired',
   due: 'their time has passed, so they may have been sent; `lockstep import --only` adds them, with all other messages of the queue',
   displaced: 'newer messages have taken their place',
@@ -96,9 +97,9 @@ export class ImportPlan {
         byQueue.set(queue, []);
     const messages = await this.#withoutResent(difference);
     for (const message of messages) {
-      const { destination } = message.live;
-      if (!byQueue.has(destination)) byQueue.set(destination, []);
-      byQueue.get(destination)!.push(message);
+      const { queue } = message;
+      if (!byQueue.has(queue)) byQueue.set(queue, []);
+      byQueue.get(queue)!.push(message);
     }
     const facts = await this.#broker.ask(shared, 'queues', [...byQueue.keys()]);
     const chosen = new Map<MissingMessage['live'], PlannedMessage>();
@@ -118,7 +119,7 @@ export class ImportPlan {
   get rooms(): ReconciliationOrder['rooms'] {
     const numbers = new Map<string, number[]>();
     for (const [queue, { messages }] of this.#rooms) if (messages !== Infinity) numbers.set(queue, []);
-    for (const [number, { live }] of this.messages.entries()) numbers.get(live.destination)?.push(number);
+    for (const [number, { queue }] of this.messages.entries()) numbers.get(queue)?.push(number);
     return Array.from(numbers, ([queue, all]) => ({
       queue,
       spare: this.#rooms.get(queue)!.messages,

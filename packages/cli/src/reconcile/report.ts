@@ -68,7 +68,7 @@ export function makeReport(
   contained: readonly LogSummary[],
 ): ReconcileReport {
   const counts = new Map<string, number>();
-  for (const { live } of plan.messages) counts.set(live.destination, (counts.get(live.destination) ?? 0) + 1);
+  for (const { queue } of plan.messages) counts.set(queue, (counts.get(queue) ?? 0) + 1);
   const declared = new Set([...plan.newBindings, ...plan.newStreams.keys()].filter((queue) => !isRetainedQueue(queue)));
   // The logs of a cluster complete each other, so the one with the latest end tells what they lack.
   const latest = differences.filter(({ log: { head } }, i) =>

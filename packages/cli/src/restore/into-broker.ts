@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 
 import type { ImportedMessage, LiveMessage } from '@lockstep/core';
-import { inHostOf, isJobQueue, jobQueue } from '@lockstep/kernel';
-import { ExportFileError, ExportFileReader, exportMessage, readLines } from '@lockstep/node';
+import { inHostOf, isForwardQueue, isJobQueue, jobQueue } from '@lockstep/kernel';
+import { ExportFileError, ExportFileReader, exportMessage, readLines, selectForQueue } from '@lockstep/node';
 import { CommandError, exitCodes, jsonText } from '@lockstep/platform/program';
 
 import { adminUrlOf, readAdmin } from '../admin-client.ts';
@@ -88,10 +88,15 @@ function restoreQueue(
  * A restored message has a new id, so it is known by its time and content. Equal messages are counted. The time of a job
  * that repeats changes with each run.
  */
-function fingerprintOf({ queue, timestampMs, headerBlock, body, attributes }: ImportedMessage, isJob: boolean): string {
+function fingerprintOf(
+  { queue, forLinks, timestampMs, headerBlock, body, attributes }: ImportedMessage,
+  isJob: boolean,
+): string {
   const { periodMs = 0, cron = '' } = (isJob ? attributes?.schedule : null) ?? {};
   const time = periodMs > 0 || cron !== '' ? 0 : timestampMs;
-  const hash = createHash('sha256').update(`${isJob ? queue : ''}\n${time} ${headerBlock.length} `);
+  const hash = createHash('sha256').update(
+    `${isJob || forLinks !== undefined ? queue : ''}\n${time} ${headerBlock.length} `,
+  );
   return hash.update(headerBlock).update(body).digest().toString('latin1', 0, 16);
 }
 
@@ -103,12 +108,16 @@ async function countPresent(
   const counts = new Map<string, number>();
   try {
     for (const name of new Set([inHostOf(queue, jobQueue), queue])) {
-      const { body } = await readAdmin(adminUrlOf(flags), `/api/v1/backup?queue=${encodeURIComponent(name)}`);
+      // A node of version 0.6 lists the messages of a forward queue only with all others.
+      const query = isForwardQueue(name) ? '' : `?queue=${encodeURIComponent(name)}`;
+      const { body } = await readAdmin(adminUrlOf(flags), `/api/v1/backup${query}`);
       const reader = new ExportFileReader();
       for await (const line of readLines(body)) {
         const item = reader.parseLine(line);
-        const key = item !== null && 'body' in item ? fingerprintOf(item, isJobQueue(name)) : null;
-        if (key !== null) counts.set(key, (counts.get(key) ?? 0) + 1);
+        if (item === null || !('body' in item)) continue;
+        if (isForwardQueue(name) && selectForQueue(name, item.queue, item) === null) continue;
+        const key = fingerprintOf(item, isJobQueue(name));
+        counts.set(key, (counts.get(key) ?? 0) + 1);
       }
       reader.finish();
     }
@@ -139,12 +148,14 @@ async function findLacking(
   const [messages, seen]: [MissingMessage[], Map<string, number>] = [[], new Map()];
   const [jobs, nowMs] = [inHostOf(queue, jobQueue), systemPorts().clock.wallMs()];
   let unreadable = 0;
-  for (const live of log.replica.messages()) {
-    const { destination } = live;
-    if (destination !== queue && destination !== jobs) continue;
+  for (const listed of isForwardQueue(queue) ? log.replica.linkRecovery.topicMessages() : log.replica.messages()) {
+    const destination = listed.destination === jobs ? jobs : queue;
+    const live = selectForQueue(destination, listed.destination, listed);
+    if (live === null) continue;
     const record = (await log.read(live.position))?.command ?? null;
     if (record === null && destination === queue) unreadable++;
     const message = record && exportMessage(live, record, new Map());
+    if (record !== null && message === null && destination === queue) plan.leaveOut(queue, 'temporary', 1);
     if (message === null || (destination !== queue && message.queue !== queue)) continue;
     const key = fingerprintOf(message, destination === jobs);
     const count = (seen.get(key) ?? 0) + 1;
@@ -152,7 +163,8 @@ async function findLacking(
     if (count <= (present.get(key) ?? 0)) continue;
     present.set(key, count);
     if (isOver(message, live, nowMs)) plan.leaveOut(destination, destination === jobs ? 'due' : 'expired', 1);
-    else messages.push({ log, live, timestampMs: message.timestampMs, send: null, isDoubtful: false });
+    else
+      messages.push({ log, live, queue: destination, timestampMs: message.timestampMs, send: null, isDoubtful: false });
   }
   if (seen.size === 0 && !log.replica.hasQueue(queue) && log.replica.topicOf(queue) === null) return null;
   // The queue gets its declarations back, and with no shared entry, all its present messages keep their places.

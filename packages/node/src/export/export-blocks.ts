@@ -16,6 +16,7 @@ import {
 } from './export-file.ts';
 import { streamLine } from './export-streams.ts';
 import type { StateWriter } from './saved-state.ts';
+import { selectForQueue } from './select-queue.ts';
 
 export interface ExportBlock {
   /** Complete lines. */
@@ -60,7 +61,7 @@ const readMessagesMax = 1000;
  * line.
  */
 export async function* exportBlocks(source: ExportSource): AsyncGenerator<ExportBlock, void> {
-  const { replica, id, read, log, state } = source;
+  const { replica, id, read, log, state, queue: only } = source;
   const hash = createHash('sha256');
   let messages = 0;
   const block = (text: string): ExportBlock => {
@@ -79,7 +80,8 @@ export async function* exportBlocks(source: ExportSource): AsyncGenerator<Export
   const backlogs = replica.bindings().filter(({ queue }) => isTopicBacklog(queue));
   const boundTopics = new Map(backlogs.map(({ queue, topic }) => [queue, topic]));
   for (const batch of batches(exportedMessages(replica))) {
-    const wanted = source.queue === undefined ? batch : batch.filter(({ destination }) => destination === source.queue);
+    const wanted =
+      only === undefined ? batch : batch.flatMap((live) => selectForQueue(only, live.destination, live) ?? []);
     const records = await read(wanted.map(({ position }) => position));
     const lines = wanted.flatMap((live, i) => {
       const record = records[i] ?? null;
