@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 import type { Test } from 'tap';
 
@@ -11,6 +12,7 @@ import type { ProcessClusterOptions, ProcessNode } from '../harness/process-clus
 import { program, ProgramRun } from '../harness/program-runs.ts';
 import type { Ended } from '../harness/program-runs.ts';
 import { RawClient } from '../harness/raw-client.ts';
+import type { RawFrame } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
 
 async function prepare(t: Test, options: ProcessClusterOptions): Promise<ProcessCluster> {
@@ -221,10 +223,10 @@ t.test('the last node of three becomes the broker, and a disk that turns up adds
 });
 
 /** Replaces the data of a single node by a backup. */
-async function startFrom(cluster: ProcessCluster, node: ProcessNode, file: string): Promise<void> {
+async function startFrom(cluster: ProcessCluster, node: ProcessNode, file: string, ...flags: string[]): Promise<void> {
   await cluster.kill(node);
   rmSync(node.data, { recursive: true });
-  await lockstep('restore', file, '--data', node.data, '--yes');
+  await lockstep('restore', file, '--data', node.data, '--yes', ...flags);
   cluster.revive(node);
   await cluster.master();
 }
@@ -336,4 +338,143 @@ t.test('a queue gets its schedules back, and no expired messages', async (t) => 
   t.match(stdout, /^0 messages imported/);
   // On a busy machine, the message can expire before the backup.
   t.equal(stdout.includes('they have expired'), readFileSync(file, 'utf8').includes('"body":"brief"'));
+});
+
+/** Returns the headers of the first messages that a subscription gets. It acknowledges none. */
+async function headersOf(
+  { stompPort }: ProcessNode,
+  destination: string,
+  count: number,
+  more = '',
+): Promise<readonly RawFrame['headers'][]> {
+  const client = await RawClient.connected(stompPort);
+  client.say(`SUBSCRIBE\nid:0\ndestination:${destination}\nack:client\n${more}\n\0`);
+  await until('the messages', () => client.count('MESSAGE') >= count);
+  client.drop();
+  return client.frames.filter(({ command }) => command === 'MESSAGE').map(({ headers }) => headers);
+}
+
+t.test('messages of a file without a state are marked, and no id is used twice', async (t) => {
+  const [cluster, node] = await startSingle(t);
+  const file = join(cluster.directory, 'export');
+  const ids: string[] = [];
+  await send(node, '/queue/s', 'event', '--header', 'x-queue-type:stream');
+  await send(node, '/queue/q', 'old');
+  await cluster.kill(node, 'SIGTERM');
+  await lockstep('export', node.data, file);
+  cluster.revive(node);
+  await cluster.master();
+  const [event] = await headersOf(node, '/queue/s', 1, 'x-stream-offset:first\n');
+  ids.push(...(await list(node, '/queue/q')).map(({ id }) => id));
+
+  for (const round of isShortRun ? ['first'] : ['first', 'second']) {
+    await startFrom(cluster, node, file);
+    await send(node, '/queue/q', 'new');
+    const messages = await headersOf(node, '/queue/q', 2);
+    const marks = messages.map(({ redelivered }) => redelivered === 'true');
+    t.same(marks, [true, false], `the marks after the ${round} restore`);
+    ids.push(...messages.map((headers) => headers['message-id']!));
+  }
+  t.same([...new Set(ids)], ids);
+  t.match(await headersOf(node, '/queue/s', 1, `x-stream-offset:offset=${Number(event!['x-stream-offset']) + 1}\n`), [
+    { gap: 'true' },
+  ]);
+});
+
+t.test('a backup that lacks its end keeps its settings, and one that lacks them says so', async (t) => {
+  const [cluster, node] = await startSingle(t);
+  const [file, empty] = [join(cluster.directory, 'backup'), join(cluster.directory, 'empty')];
+  await at(node, 'policies', 'set', '/queue/s', 'stream=true', 'retain=9');
+  await send(node, '/queue/s', 'one', 'two');
+  await at(node, 'backup', file);
+  const whole = readFileSync(file, 'utf8');
+  const preview = (text: string): Promise<Ended> => {
+    writeFileSync(file, text);
+    return lockstep('restore', file, '--data', empty, '--partial');
+  };
+  const lost = { code: 0, stdout: /lost: the settings.*warning: .*streams that need a policy/s };
+  t.match(await preview(whole.slice(1)), lost, 'the first line is unreadable');
+  t.match(await preview(whole.replace('"retain"', '"retaim"')), lost, 'the settings are invalid');
+  const kept = { code: 0, stdout: /and the settings.*no checksum covers/s };
+  t.match(await preview(whole.slice(0, whole.indexOf('\n') + 9)), kept, 'only the settings are left');
+
+  writeFileSync(file, whole.slice(0, -200));
+  await startFrom(cluster, node, file, '--partial');
+  await send(node, '/queue/s', 'three');
+  t.match(await at(node, 'settings', 'show'), { stdout: /stream: true/ });
+  t.equal((await headersOf(node, '/queue/s', 3, 'x-stream-offset:first\n')).length, 3);
+});
+
+t.test('the messages of a test broker stay out of the broker from which it was restored', async (t) => {
+  const [cluster, node] = await startSingle(t);
+  const [file, later] = [join(cluster.directory, 'backup'), join(cluster.directory, 'later')];
+  const [ofStaging, ofTwin] = [join(cluster.directory, 'of-staging'), join(cluster.directory, 'of-twin')];
+  await at(node, 'backup', file);
+  const startCopy = async (broker: string, backup: string): Promise<readonly [ProcessNode, Ended]> => {
+    const next = await prepare(t, { nodes: 1, flags: ['--broker', broker] });
+    const copy = next.nodes[0]!;
+    const restored = await lockstep('restore', file, '--data', copy.data, '--broker', broker, '--yes');
+    next.revive(copy);
+    await send(await next.master(), '/queue/orders', 'test');
+    await at(copy, 'backup', backup);
+    return [copy, restored];
+  };
+
+  const [staging, restored] = await startCopy('staging', ofStaging);
+  t.match(restored.stdout, 'renamed: the sources belong to the broker test');
+  const refused = { code: 1, stderr: /belongs to the broker staging, and this is test.*`lockstep import`/ };
+  t.match(await at(node, 'restore', ofStaging, '--yes'), refused);
+  t.match(await at(node, 'restore', ofStaging, '--only', 'orders', '--yes'), refused);
+  t.same(await bodies(node, '/queue/orders'), []);
+  t.match(await at(node, 'restore', ofStaging, '--from-entry', '1'), {
+    stdout: /^1 message.*another broker: staging/s,
+  });
+
+  await send(node, '/queue/orders', 'real');
+  await at(node, 'backup', later);
+  const { stdout } = await at(staging, 'restore', later, '--json');
+  t.match(JSON.parse(stdout), { messages: 1, otherBrokers: ['test'] }, 'a renamed broker gets those of its original');
+
+  if (isShortRun) return;
+  await startCopy('test', ofTwin);
+  t.match(await at(node, 'restore', ofTwin), { stdout: /^1 message.*was made from this one/s }, 'with the same id');
+});
+
+t.test('a purged forward queue gets its messages back, and no other link gets them twice', async (t) => {
+  const [cluster, node] = await startSingle(t);
+  const [seed, file] = [join(cluster.directory, 'seed'), join(cluster.directory, 'backup')];
+  let timestamp = 0;
+  const line = (queue: string, body: string, ...forLinks: string[]): string =>
+    `${JSON.stringify({ queue, forLinks, timestamp: ++timestamp, envelope: 6, headers: '', body })}\n`;
+  const lines = [line('/topic/a', 'x', 'lyon', 'nice'), line('/topic/b', 'x', 'lyon'), line('/topic/a', 'y', 'nice')];
+  writeFileSync(seed, lines.join(''));
+  await at(node, 'import', seed, '--partial');
+  await at(node, 'backup', file);
+  const waiting = async (query = ''): Promise<readonly string[]> => {
+    const text = await (await cluster.ask(node, `/api/v1/backup${query}`)).text();
+    const found = text.matchAll(/"queue":"(.*?)","forLinks":\[(.*?)\].*"body":"(.*?)"/g);
+    return Array.from(found, ([, topic, links, body]) => `${topic} ${body} ${links!.replaceAll('"', '')}`);
+  };
+  const restore = (): Promise<Ended> => at(node, 'restore', file, '--only', '/forward/lyon', '--yes');
+  const [ofLyon, ofNice] = [
+    ['/topic/a x lyon', '/topic/b x lyon'],
+    ['/topic/a x nice', '/topic/a y nice'],
+  ];
+
+  await at(node, 'purge', '/forward/lyon');
+  t.match(await restore(), { code: 0, stdout: /^2 messages imported.*\/forward\/lyon: 2 messages/s });
+  t.match(await restore(), { code: 0, stdout: /^0 messages imported/ });
+  t.same(await waiting(), [...ofNice, ...ofLyon]);
+  t.same(await waiting('?queue=/forward/nice'), ofNice);
+
+  await at(node, 'purge', '/forward/lyon');
+  t.match(await at(node, 'import', file, '--only', '/forward/lyon'), { code: 0, stdout: /^2 messages imported/ });
+  t.same(await waiting(), [...ofNice, ...ofLyon]);
+
+  await at(node, 'purge', '/forward/lyon');
+  await at(node, 'policies', 'set', '/forward/lyon', 'maxMessages=2', 'whenFull=drop-oldest');
+  writeFileSync(seed, line('/topic/a', 'newer', 'lyon'));
+  await at(node, 'import', seed, '--partial');
+  t.match(await restore(), { stdout: /^1 message imported.*newer messages have taken their place/s });
+  t.same(await waiting('?queue=/forward/lyon'), ['/topic/a newer lyon', '/topic/b x lyon']);
 });

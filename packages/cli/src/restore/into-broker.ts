@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 
 import type { ImportedMessage, LiveMessage } from '@lockstep/core';
-import { inHostOf, isJobQueue, jobQueue } from '@lockstep/kernel';
-import { ExportFileError, ExportFileReader, exportMessage, readLines } from '@lockstep/node';
+import { inHostOf, isForwardQueue, isJobQueue, jobQueue } from '@lockstep/kernel';
+import { ExportFileError, ExportFileReader, exportMessage, readLines, selectForQueue } from '@lockstep/node';
 import { CommandError, exitCodes, jsonText } from '@lockstep/platform/program';
 
 import { adminUrlOf, readAdmin } from '../admin-client.ts';
@@ -12,9 +12,10 @@ import { readOnlyQueue } from '../offline/export-lines.ts';
 import { readEntry } from '../offline/export.ts';
 import { systemPorts } from '../offline/single-member-log.ts';
 import type { BrokerView } from '../reconcile/broker-view.ts';
-import { joinAncestors, sharedEnd } from '../reconcile/compare-logs.ts';
+import { sharedEnd } from '../reconcile/compare-logs.ts';
 import type { LogDifference, MissingMessage } from '../reconcile/find-missing.ts';
 import { ImportPlan } from '../reconcile/import-plan.ts';
+import { lineageOfLog, objectToCopy } from '../reconcile/kinship.ts';
 import { OldLog } from '../reconcile/old-log.ts';
 import { describeStranger, importPlan, reconcileWith, requireBroker, withSources } from '../reconcile/reconcile.ts';
 import type { ReconcileFlags } from '../reconcile/reconcile.ts';
@@ -51,7 +52,7 @@ export async function restoreIntoBroker(
     ports.print('to get back messages that were deleted or consumed since the backup, name their queue with `--only`');
 }
 
-/** Returns the reason if a source has no history in common with the broker. */
+/** Returns the reason if a source is not of the broker's own past. */
 function restoreQueue(
   broker: BrokerView,
   queue: string,
@@ -66,8 +67,9 @@ function restoreQueue(
     for (const head of logs) {
       const log = new OldLog(head, logs);
       await log.loadBase();
-      const ancestors = joinAncestors(log.replica.state.recoveries.successions, head.ancestors);
-      const shared = sharedEnd({ clusterId: head.clusterId, ancestors }, broker.lineage);
+      const objection = flags.fromEntry === undefined ? objectToCopy(log, broker) : null;
+      if (objection !== null) return objection;
+      const shared = sharedEnd(lineageOfLog(log), broker.lineage);
       if (shared === null) return describeStranger(head, broker);
       await log.replay(broker, Math.min(shared.position, head.lastIndex), () => {});
       const difference = await findLacking(log, queue, present, plan);
@@ -78,7 +80,7 @@ function restoreQueue(
     if (differences.length === 0) return `the sources have no message of ${flags.only}`;
     const isNeeded = plan.messages.length + plan.newBindings.size + plan.newStreams.size > 0;
     const imported = flags.yes !== true ? null : isNeeded ? await importPlan(broker, plan, [], flags, ports) : 0;
-    return makeReport(logs, differences, plan, imported, logs);
+    return makeReport(broker, logs, differences, plan, imported, logs);
   });
 }
 
@@ -86,10 +88,15 @@ function restoreQueue(
  * A restored message has a new id, so it is known by its time and content. Equal messages are counted. The time of a job
  * that repeats changes with each run.
  */
-function fingerprintOf({ queue, timestampMs, headerBlock, body, attributes }: ImportedMessage, isJob: boolean): string {
+function fingerprintOf(
+  { queue, forLinks, timestampMs, headerBlock, body, attributes }: ImportedMessage,
+  isJob: boolean,
+): string {
   const { periodMs = 0, cron = '' } = (isJob ? attributes?.schedule : null) ?? {};
   const time = periodMs > 0 || cron !== '' ? 0 : timestampMs;
-  const hash = createHash('sha256').update(`${isJob ? queue : ''}\n${time} ${headerBlock.length} `);
+  const hash = createHash('sha256').update(
+    `${isJob || forLinks !== undefined ? queue : ''}\n${time} ${headerBlock.length} `,
+  );
   return hash.update(headerBlock).update(body).digest().toString('latin1', 0, 16);
 }
 
@@ -101,12 +108,16 @@ async function countPresent(
   const counts = new Map<string, number>();
   try {
     for (const name of new Set([inHostOf(queue, jobQueue), queue])) {
-      const { body } = await readAdmin(adminUrlOf(flags), `/api/v1/backup?queue=${encodeURIComponent(name)}`);
+      // A node of version 0.6 lists the messages of a forward queue only with all others.
+      const query = isForwardQueue(name) ? '' : `?queue=${encodeURIComponent(name)}`;
+      const { body } = await readAdmin(adminUrlOf(flags), `/api/v1/backup${query}`);
       const reader = new ExportFileReader();
       for await (const line of readLines(body)) {
         const item = reader.parseLine(line);
-        const key = item !== null && 'body' in item ? fingerprintOf(item, isJobQueue(name)) : null;
-        if (key !== null) counts.set(key, (counts.get(key) ?? 0) + 1);
+        if (item === null || !('body' in item)) continue;
+        if (isForwardQueue(name) && selectForQueue(name, item.queue, item) === null) continue;
+        const key = fingerprintOf(item, isJobQueue(name));
+        counts.set(key, (counts.get(key) ?? 0) + 1);
       }
       reader.finish();
     }
@@ -137,12 +148,14 @@ async function findLacking(
   const [messages, seen]: [MissingMessage[], Map<string, number>] = [[], new Map()];
   const [jobs, nowMs] = [inHostOf(queue, jobQueue), systemPorts().clock.wallMs()];
   let unreadable = 0;
-  for (const live of log.replica.messages()) {
-    const { destination } = live;
-    if (destination !== queue && destination !== jobs) continue;
+  for (const listed of isForwardQueue(queue) ? log.replica.linkRecovery.topicMessages() : log.replica.messages()) {
+    const destination = listed.destination === jobs ? jobs : queue;
+    const live = selectForQueue(destination, listed.destination, listed);
+    if (live === null) continue;
     const record = (await log.read(live.position))?.command ?? null;
     if (record === null && destination === queue) unreadable++;
     const message = record && exportMessage(live, record, new Map());
+    if (record !== null && message === null && destination === queue) plan.leaveOut(queue, 'temporary', 1);
     if (message === null || (destination !== queue && message.queue !== queue)) continue;
     const key = fingerprintOf(message, destination === jobs);
     const count = (seen.get(key) ?? 0) + 1;
@@ -150,7 +163,8 @@ async function findLacking(
     if (count <= (present.get(key) ?? 0)) continue;
     present.set(key, count);
     if (isOver(message, live, nowMs)) plan.leaveOut(destination, destination === jobs ? 'due' : 'expired', 1);
-    else messages.push({ log, live, timestampMs: message.timestampMs, send: null, isDoubtful: false });
+    else
+      messages.push({ log, live, queue: destination, timestampMs: message.timestampMs, send: null, isDoubtful: false });
   }
   if (seen.size === 0 && !log.replica.hasQueue(queue) && log.replica.topicOf(queue) === null) return null;
   // The queue gets its declarations back, and with no shared entry, all its present messages keep their places.
