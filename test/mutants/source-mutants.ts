@@ -190,8 +190,8 @@ export const sourceMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'raft-log/build/src/driver/live-set.js',
-        from: 'const frozen = new LiveSet();',
-        to: 'if (this.#size >= 0) return this; const frozen = new LiveSet();',
+        from: 'return this.#share();',
+        to: 'return this;',
       },
     ],
   },

@@ -94,7 +94,7 @@ async function manyMessages(): Promise<void> {
       for await (const block of (await master.services.backups.begin())!.blocks) ({ messages } = block);
       return messages;
     });
-    assert.equal(copied, count);
+    assert.equal(copied, count + (defaultAge?.survivors ?? 0));
   });
   events['a consumer finds only delayed messages'] = await stage.measure(async () => {
     await stage.request([client], () => subscribe('/queue/later', 'ack:client-individual\nprefetch-count:65000'));
