@@ -93,7 +93,7 @@ export function messageReasons(
   }
   reasons.push(...messageDelay(message, input));
   if (message.bound !== null) reasons.push(boundReason(message.bound, 1));
-  if (holder !== null && dispatch !== null) reasons.push(...holderReasons(holder, message.group, dispatch, input));
+  if (holder !== null && dispatch !== null) reasons.push(...holderReasons(holder, message, dispatch, input));
   return [...reasons, ...lostConnectionsReasons(message)];
 }
 
@@ -107,7 +107,7 @@ export function boundReason({ link, broker }: Pick<BoundMessageDetails, 'link' |
 
 function holderReasons(
   { state, consumer, sinceMs, waitsFor }: HolderDetails,
-  group: string | null,
+  { group, destination }: MessageDetails,
   dispatch: DispatchDetails,
   input: ExplainInput,
 ): Reason[] {
@@ -118,7 +118,7 @@ function holderReasons(
     case 'ready': {
       const which = group === null ? '' : ` ${group}`;
       if (waitsFor !== undefined) {
-        const text = `it waits until message ${waitsFor} of its group${which} (JMSXGroupID) has left the queue, because the policy has strictGroupOrder: see \`lockstep explain ${waitsFor}\``;
+        const text = `it waits until message ${waitsFor} of its group${which} (JMSXGroupID) has left the queue, because the policy has strictGroupOrder: see ${formatCommand('explain', destination, String(waitsFor))}`;
         return [{ code: 'group-order', text, count: 1, waitsFor, group }];
       }
       if (holder === null || consumer?.isFull !== true) return [];

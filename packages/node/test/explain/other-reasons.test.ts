@@ -1,5 +1,6 @@
 import { defaultPolicy } from '@lockstep/core';
 import type { MessageDetails } from '@lockstep/core';
+import { inHost } from '@lockstep/kernel';
 import type { LogPosition, NodeId } from '@lockstep/kernel';
 import type { ReachedBound } from '@lockstep/core';
 import t from 'tap';
@@ -80,6 +81,14 @@ t.test('a message is reported as waiting if the consumer that owns its group has
     [],
     'a consumer with capacity is about to get the message',
   );
+});
+
+t.test('a message behind another one of its group names a command that works in its virtual host', async (t) => {
+  const holder = { state: 'ready', consumer: null, sinceMs: null, waitsFor: 7 } as const;
+  const reasonsIn = (destination: string) =>
+    messageReasons(message({ destination, holder, group: 'a' }), dispatch(), facts());
+  t.match(reasonsIn('/queue/q'), [{ code: 'group-order', waitsFor: 7, text: /see `lockstep explain 7`$/ }]);
+  t.match(reasonsIn(inHost('shop', '/queue/q')), [{ text: /see `lockstep explain 7 --host shop`$/ }]);
 });
 
 t.test('a dead letter is reported with its cause and its original queue', async (t) => {
