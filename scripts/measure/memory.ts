@@ -18,7 +18,7 @@ const groups: Readonly<Record<string, readonly string[]>> = {
 
 const program = measurement(
   'memory',
-  'Each load gets a node with the budget as `limits.processBytes`, and half of it as the heap. Then the node is killed and restarted, and a worker drains it. A mix is four random loads at once on three nodes. Sizes are anonymous resident memory in MiB. The command fails if a peak exceeds the budget, a node ends, or healthy clients are closed. The nodes use the Node.js that runs this command. All of it takes many hours.',
+  'Each load gets a node with the budget as `limits.processBytes`, and half of it as the heap. A bystander sends and consumes on a queue of its own; `wait` is its longest wait for a receipt, in seconds. Then the load leaves, the node is killed and restarted, and a worker drains it. A mix is four random loads at once on three nodes. Sizes are anonymous resident memory in MiB. The command fails if a peak exceeds the budget, a node ends, or healthy clients are closed. Unless stored state has filled the broker, it also fails if the bystander waits for more than 10 s, or if the node has not recovered 90 s after the load. The nodes use the Node.js that runs this command. All of it takes many hours.',
 )
   .option('--only <names>', 'loads, or `situations`, `things` or `none`, with commas between them', list, [])
   .option('--budgets <MiB>', 'budgets, with commas between them', wholeNumbers, [256, 512, 1024])
@@ -42,6 +42,7 @@ const table = new Table(
     ['budget', 6],
     ['peak', 5],
     ['restart', 7],
+    ['wait', 5],
   ],
   3,
 );
@@ -49,10 +50,11 @@ let worst = { share: 0, name: '' };
 
 async function measure(name: string, mebibytes: number, transport: Transport, of: readonly string[]): Promise<void> {
   const trial = { mebibytes, transport, nodes: of.length > 1 ? 3 : 1, loads: of.map((one) => loads[one]!) };
-  const { peakBytes, restartPeakBytes, notes, faults } = await runTrial(trial);
+  const { peakBytes, restartPeakBytes, bystanderMs, notes, faults } = await runTrial(trial);
   const peaks = [peakBytes, restartPeakBytes].map((bytes) => Math.ceil(bytes / 2 ** 20));
-  const outcome = [...faults.map((fault) => `**${fault}**`), ...(of.length > 1 ? [of.join(', ')] : notes)];
-  print(table.row([name, transport, outcome.join('; '), ...[mebibytes, ...peaks].map(String)]));
+  const outcome = [...faults.map((fault) => `**${fault}**`), ...(of.length > 1 ? [of.join(', '), ...notes.slice(of.length)] : notes)];
+  const wait = (bystanderMs / 1000).toFixed(1);
+  print(table.row([name, transport, outcome.join('; '), ...[mebibytes, ...peaks].map(String), wait]));
   const share = Math.max(...peaks) / mebibytes;
   if (share > worst.share) worst = { share, name: `${name} over ${transport} with ${mebibytes} MiB` };
   if (faults.length > 0) process.exitCode = 1;

@@ -24,6 +24,10 @@ const subscribe = (to: string, ...headers: readonly string[]): string =>
 const sum = (numbers: readonly number[]): number => numbers.reduce((one, other) => one + other, 0);
 const received = (clients: readonly StageClient[]): number => sum(clients.map(({ messages }) => messages));
 
+const pause = (ms: number): Promise<void> => new Promise((resolve) => void setTimeout(resolve, ms));
+const jobsPerResult = 100;
+const jobsMs = 1000;
+
 function acknowledgeAll(client: StageClient): void {
   client.onMessage = (ack) => client.socket.say(frame('ACK', `id:${ack}`));
 }
@@ -44,6 +48,24 @@ async function judge(clients: readonly StageClient[], wanted: number, messages: 
   const error = clients.find((client) => client.error !== null)?.error;
   const note = `${lost} of ${wanted} clients closed${error ? ` (${error})` : ''}, ${received(clients)} of ${messages} messages`;
   return { note, isFault: lost > 0 || received(clients) < messages };
+}
+
+/** Lets a worker do one job after the other, and send each result over a second connection before its ACK. */
+function workWithResults(worker: StageClient, results: StageClient, onDone: () => void): void {
+  const jobs: string[] = [];
+  const work = async (): Promise<void> => {
+    while (jobs.length > 0) {
+      // A result stands for some jobs, which saves the nodes' time.
+      const batch = jobs.slice(0, jobsPerResult);
+      await pause(jobsMs);
+      if (!(await results.request(send('/topic/results', 10)))) return;
+      worker.socket.say(batch.map((ack) => frame('ACK', `id:${ack}`)).join(''));
+      jobs.splice(0, batch.length).forEach(onDone);
+    }
+  };
+  worker.onMessage = (ack) => {
+    if (jobs.push(ack) === 1) void work();
+  };
 }
 
 /** Everyday situations that take much memory. */
@@ -112,6 +134,65 @@ export const situations: Readonly<Record<string, Load>> = {
       const readers = await stage.subscribe(500, subscribe('/topic/burst'));
       await stage.produce(6000, 6000, () => send('/topic/burst', 50));
       return judge(readers, 500, 500 * 6000);
+    },
+  },
+  'busy-workers': {
+    async run(stage) {
+      const count = await stage.produce(260_000, 5000, () => send('/queue/busy', 50));
+      const clients = await Promise.all(range(0, 480, () => stage.connect()));
+      const connected = clients.filter((client) => client !== null);
+      if (connected.length < 480) return { note: `${connected.length} of 480 clients connected`, isFault: true };
+      const workers = connected.slice(0, 240);
+      let done = 0;
+      for (const [i, worker] of workers.entries()) workWithResults(worker, connected[240 + i]!, () => done++);
+      await Promise.all(workers.map((worker) => worker.request(subscribe('/queue/busy', 'ack:client-individual'))));
+      await until('the jobs', () => done >= count || connected.some(({ isClosed }) => isClosed));
+      return judge(connected, 480, 260_000);
+    },
+  },
+  'hung-subscriber': {
+    async run(stage) {
+      const hung = await stage.subscribe(1, subscribe('/topic/rare', 'ack:client'));
+      await stage.subscribe(1, subscribe('/topic/busy', "selector:kind = 'none'"));
+      // Each of its messages is followed by enough others to fill a slab of `copyBytes`.
+      const frameOf = (i: number): string => (i % 9 === 0 ? send('/topic/rare', 100) : send('/topic/busy', 1000));
+      const count = await stage.produce(9 * 15_000, 900, frameOf);
+      const { note, isFault } = await judge(hung, 1, 1);
+      return { note: `${count} sent, ${note}`, isFault: isFault === true || count < 9 * 15_000 };
+    },
+  },
+  'slow-jobs': {
+    async run(stage) {
+      const count = await stage.produce(160, 4, () => send('/queue/slow', 2_000_000));
+      const connecting = range(0, 40, async () => {
+        const worker = await stage.connect();
+        if (worker === null) return [];
+        worker.onMessage = (ack) => {
+          worker.socket.pause();
+          void pause(4000).then(() => {
+            worker.socket.say(frame('ACK', `id:${ack}`));
+            return worker.socket.resume();
+          });
+        };
+        worker.socket.say(subscribe('/queue/slow', 'ack:client-individual'));
+        return [worker];
+      });
+      return judge((await Promise.all(connecting)).flat(), 40, count);
+    },
+  },
+  'large-senders': {
+    async run(stage) {
+      const text = send('/queue/uploads', 5 * 2 ** 20);
+      const count = sum(await Promise.all(range(0, 20, () => stage.produce(3, 1, () => text))));
+      stage.stored += count;
+      return { note: `${count} of 60 messages of 5 MiB`, isFault: count < 60 };
+    },
+  },
+  'stalled-sockets': {
+    async run(stage) {
+      for (const { socket } of await stage.subscribe(600, subscribe('/topic/ticks'))) socket.pause();
+      const count = await stage.produce(400, 20, () => send('/topic/ticks', 10_000));
+      return { note: `${count} messages of 10 KB`, isFault: count < 400 };
     },
   },
 };

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 
 import { ClientSocket, until } from '@lockstep/test/harness';
-import type { ProcessCluster, ProcessNode } from '@lockstep/test/harness';
+import type { ProcessNode } from '@lockstep/test/harness';
 
 import { frame } from '../growth/load-client.ts';
 
@@ -55,18 +55,13 @@ export class Stage {
   /** Confirmed messages that a worker must find after a restart. */
   stored = 0;
   readonly #node: ProcessNode;
-  readonly #cluster: ProcessCluster;
   readonly #transport: Transport;
   readonly #ca: string | undefined;
   readonly #clients: StageClient[] = [];
 
   /** `ca`: the authority of the node's certificate, if its listeners have TLS. */
-  constructor(cluster: ProcessCluster, node: ProcessNode, transport: Transport, ca: string | undefined) {
-    [this.#cluster, this.#node, this.#transport, this.#ca] = [cluster, node, transport, ca];
-  }
-
-  get hasEnded(): boolean {
-    return this.#cluster.nodes.some(({ process }) => process === null);
+  constructor(node: ProcessNode, transport: Transport, ca: string | undefined) {
+    [this.#node, this.#transport, this.#ca] = [node, transport, ca];
   }
 
   /** `headers`: further lines of the CONNECT. Null: the node has refused the client. */
