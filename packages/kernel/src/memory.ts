@@ -4,11 +4,11 @@
  */
 export const memorySteps = {
   /**
-   * Virtual hosts with `maxBytes` get no new subscriptions, so that they cannot stop the producers of other hosts. Nor
-   * does anybody else but workers, if connections and subscriptions take much of the memory.
+   * What waiting producers would not free is limited here: prefetch windows shrink, and virtual hosts with `maxBytes` get
+   * no new subscriptions. Nor does anybody else but workers, if connections and subscriptions take much of the memory.
    */
   limitingHosts: 0.65,
-  /** Producers wait, and prefetch windows stop growing. */
+  /** Producers wait. */
   slowing: 0.7,
   /** New connections and subscriptions are refused, except those of workers. */
   refusing: 0.8,

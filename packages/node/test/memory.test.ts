@@ -138,11 +138,11 @@ t.test('a session gets no more than its share of the pool for as long as residen
   t.ok(deliveriesOf(await stalledSubscriber(bench, 'second', 10 * kib, 50)) > 2);
 });
 
-t.test('windows freeze only if the node has many unsettled messages', async (t) => {
+t.test('windows freeze before producers wait, but only if unsettled messages take much memory', async (t) => {
   const bench = await RunnerBench.start(1e9);
   const [worker, other] = [bench.attach('worker'), bench.attach('other')];
   bench.subscribe('worker', 1);
-  bench.gauge.set({ totalBytes: 75 * percent });
+  bench.gauge.set({ totalBytes: 66 * percent });
   const afterSends = async (from: number): Promise<number> => {
     await bench.pass(1000);
     for (let token = from; token < from + 50; token++) bench.send('p', token);
@@ -150,7 +150,7 @@ t.test('windows freeze only if the node has many unsettled messages', async (t) 
     return deliveriesOf(worker);
   };
   t.equal(await afterSends(1), 50);
-  other.unacknowledged = 10_001;
+  other.unacknowledged = 20_000;
   t.equal(await afterSends(51), 50);
   bench.gauge.set({});
   t.equal(await afterSends(101), 150);

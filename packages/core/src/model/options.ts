@@ -104,6 +104,8 @@ export interface BrokerOptions {
   readonly indexBytesMax: number;
   /** Maximum memory for queues, declarations and the other objects that `Cost.heapBytes` counts: see `stateHeapShare`. */
   readonly heapBytesMax: number;
+  /** The unsettled messages of queues at which the windows of one node's consumers freeze: see `DeliveryCap`. */
+  readonly deliveriesMax: number;
   /** How full this node's memory is: see `memorySteps`. */
   readonly memoryShare: () => number;
   /** Returns a new object after each measurement of the disk. */
@@ -170,6 +172,7 @@ export const defaultBrokerOptions: BrokerOptions = {
   storeBytesMax: 1024 * 1024 * 1024,
   indexBytesMax: 1024 * 1024 * 1024,
   heapBytesMax: Infinity,
+  deliveriesMax: Infinity,
   memoryShare: () => 0,
   diskRoom: () => unknownDiskRoom,
   sendsRefused: () => null,

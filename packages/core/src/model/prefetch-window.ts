@@ -1,11 +1,11 @@
-/** While it is on, the prefetch windows of a node's clients hold no more messages than they did before. */
+/** While it is on, the prefetch windows of a node's clients admit only a few messages, and so shrink with each settlement. */
 export interface WindowFreeze {
   isOn: boolean;
 }
 
 const noFreeze: Readonly<WindowFreeze> = { isOn: false };
-/** A frozen window may still have this many messages, so that a new worker makes progress. */
-const frozenMessagesMin = 16;
+/** A frozen window admits this many messages, so that each worker makes progress even if others hang. */
+const frozenMessagesMax = 16;
 
 /**
  * The prefetch window of a consumer: the messages and bytes that it may hold unacknowledged. It always admits at least
@@ -18,8 +18,6 @@ export class PrefetchWindow {
   #bytes = 0;
   #pauses = 0;
   readonly #freeze: Readonly<WindowFreeze>;
-  /** The messages after the last delivery without a freeze. */
-  #frozenMessages = 0;
 
   constructor(messagesMax: number, bytesMax: number, freeze: Readonly<WindowFreeze> = noFreeze) {
     this.#freeze = freeze;
@@ -37,7 +35,7 @@ export class PrefetchWindow {
 
   get hasCapacity(): boolean {
     if (this.#pauses > 0) return false;
-    if (this.#freeze.isOn && this.#messages >= Math.max(frozenMessagesMin, this.#frozenMessages)) return false;
+    if (this.#freeze.isOn && this.#messages >= frozenMessagesMax) return false;
     return this.#messages === 0 || (this.#messages < this.messagesMax && this.#bytes < this.bytesMax);
   }
 
@@ -52,7 +50,6 @@ export class PrefetchWindow {
   add(bytes: number): void {
     this.#messages++;
     this.#bytes += bytes;
-    if (!this.#freeze.isOn) this.#frozenMessages = this.#messages;
   }
 
   /** `bytes`: the total size of the messages. */

@@ -60,7 +60,7 @@ t.test('a master that is out of memory refuses what would take more of its heap'
 });
 
 for (const destination of ['/queue/q', '/queue/*', '/topic/t']) {
-  t.test(`a frozen window of ${destination} keeps its size, and grows again afterwards`, async (t) => {
+  t.test(`a frozen window of ${destination} shrinks, and grows again afterwards`, async (t) => {
     const [bench] = start({ checksInvariants: true });
     const sendAll = (count: number): Effect[] =>
       bench.do(...times(count, () => send('p', destination.replace('*', 'q'), 'x')));
@@ -72,8 +72,8 @@ for (const destination of ['/queue/q', '/queue/*', '/topic/t']) {
     const held = tags(sendAll(30));
     freeze(true);
     t.same(deliveries(sendAll(100)), []);
-    t.equal(deliveries(bench.do(settle('c', 1, 'ack', held))).length, 30);
-    t.equal(deliveries(freeze(false)).length, 70);
+    t.equal(deliveries(bench.do(settle('c', 1, 'ack', held))).length, 16);
+    t.equal(deliveries(freeze(false)).length, 84);
   });
 }
 

@@ -47,3 +47,28 @@ t.test('a master of an earlier version is not told of pressure', async (t) => {
   edge.setPressure({ freezesWindows: true, refusesConsumers: true });
   t.same(edge.takeMessages(), []);
 });
+
+function pass(cluster: Cluster, ms: number): void {
+  cluster.nowMs += ms;
+  cluster.run();
+}
+
+for (const destination of ['/queue/q', '/queue/*']) {
+  t.test(`the consumers of ${destination} at one node hold no more than the cap, and a few each`, async (t) => {
+    const cluster = new Cluster({ deliveriesMax: 100 });
+    fill(cluster, 400);
+    subscribe(cluster, 'b', 'hung', destination);
+    t.equal(inFlight(cluster), 101);
+    subscribe(cluster, 'b', 'late', destination);
+    pass(cluster, 1000);
+    t.equal(inFlight(cluster), 101 + 16, 'a further worker is served');
+    cluster.attach('b', 'a');
+    t.ok(inFlight(cluster) <= 101 + 2 * 16, 'the cap outlasts an attachment');
+    cluster.ask('b', 'hung', { type: 'endSession', how: 'clean' });
+    cluster.run();
+    pass(cluster, 100);
+    t.equal(inFlight(cluster), 101, 'the other worker gets the room');
+    subscribe(cluster, 'c', 'other', destination);
+    t.equal(inFlight(cluster), 202, 'each node has a cap of its own');
+  });
+}

@@ -7,6 +7,7 @@ import type { ReplicatedLogSettings } from '@lockstep/raft-log';
 import { defaultFlowOptions } from '@lockstep/stomp-server';
 
 import type { ChannelLimits } from '../channel/channel.ts';
+import { clientPrices } from '../memory/memory-users.ts';
 import { outputPoolOptions } from '../memory/output-pool.ts';
 import type { OutputPoolOptions } from '../memory/output-pool.ts';
 import type { LimitOptions } from '../assembly/node-options.ts';
@@ -61,6 +62,11 @@ const processBytesMin = 192 * mebibyte;
 const heapBytesMin = 64 * mebibyte;
 /** Shares of the heap for the subscriptions of linked brokers, and for caches of names. */
 const heapShares = { demand: 0.1, caches: 0.01 } as const;
+/**
+ * The share of the memory for unsettled messages of queues. With the program's own heap, it stays below the first of
+ * `memorySteps`. A smaller one would stop more workers that acknowledge in large batches.
+ */
+const deliveriesShare = 0.45;
 
 /** The part of the program's own heap that is for caches. `LimitOptions.heapBytes` excludes it. */
 const programCacheBytes = 12 * mebibyte;
@@ -68,7 +74,7 @@ const programCacheBytes = 12 * mebibyte;
 export interface NodeLimits {
   readonly broker: Pick<
     BrokerOptions,
-    'messageBytesMax' | 'commandBytesMax' | 'requestBytesMax' | 'waitingBytesMax' | 'indexBytesMax' | 'heapBytesMax'
+    'messageBytesMax' | 'commandBytesMax' | 'requestBytesMax' | 'waitingBytesMax' | 'indexBytesMax' | 'heapBytesMax' | 'deliveriesMax'
   >;
   readonly channel: ChannelLimits;
   readonly log: Pick<ReplicatedLogSettings, 'payloadBytesMax' | 'uncommittedBytesMax' | 'tailBytesMax'>;
@@ -93,6 +99,11 @@ export function nodeLimits(limits: LimitOptions): NodeLimits {
   const heapBytesMax = stateHeapShare * (limits.heapBytes ?? Infinity);
   const processBytes = Math.max(processBytesMin, limits.processBytes ?? Infinity);
   const windowBytes = Math.min(windowBytesMax, Math.floor(processBytes / 32));
+  const memory = {
+    heapBytes: Math.max(heapBytesMin, (limits.heapBytes ?? Infinity) + programHeapBytes),
+    totalBytes: usableShare * processBytes - runtimeBytes,
+  };
+  const deliveriesBytes = deliveriesShare * Math.min(memory.heapBytes, memory.totalBytes);
   assert(ownMessageBytesMax <= messageBytesMax, 'the largest frame fits into an entry of the log');
   assert(ownMessageBytesMax <= ownRequestBytesMax, 'the largest frame fits into a request');
   assert(ownRequestBytesMax < channelFrameBytesMax, 'the largest request fits into a message between nodes');
@@ -109,6 +120,7 @@ export function nodeLimits(limits: LimitOptions): NodeLimits {
       waitingBytesMax: defaultFlowOptions.unansweredBytes + ownRequestBytesMax,
       indexBytesMax: limits.indexBytes,
       heapBytesMax,
+      deliveriesMax: Math.floor(deliveriesBytes / clientPrices.unsettled),
     },
     channel: { frameBytesMax: channelFrameBytesMax, unsentBytesMax },
     log: {
@@ -116,10 +128,7 @@ export function nodeLimits(limits: LimitOptions): NodeLimits {
       uncommittedBytesMax,
       tailBytesMax: Math.min(tailBytesMax, Math.floor(processBytes / 32)),
     },
-    memory: {
-      heapBytes: Math.max(heapBytesMin, (limits.heapBytes ?? Infinity) + programHeapBytes),
-      totalBytes: usableShare * processBytes - runtimeBytes,
-    },
+    memory,
     output: outputPoolOptions(processBytes / 8),
     windowBytes,
     demandBytesMax: heapShareBytes(heapShares.demand, heapBytesMax),

@@ -3,6 +3,8 @@ import { memoryShareOf, memorySteps } from '@lockstep/kernel';
 import type { Clock, Logger, MemoryAmount, MemoryGauge, MemoryReading, SessionId, Timer } from '@lockstep/kernel';
 
 import type { SessionOutbox } from '../runner/session-outbox.ts';
+import { clientPrices, sumBytes, weighClients } from './memory-users.ts';
+import type { MemoryUser } from './memory-users.ts';
 import type { OutputPool } from './output-pool.ts';
 
 export interface MemoryOptions {
@@ -26,23 +28,10 @@ export interface MemoryPressureParts extends MemoryOptions {
   readonly wake: (effects: readonly BrokerEffect[]) => void;
 }
 
-/** A client, and about how much memory it takes. */
-export interface MemoryUser {
-  readonly outbox: SessionOutbox;
-  readonly bytes: number;
-  /** The part of `bytes` that topic messages take. */
-  readonly topicBytes: number;
-}
-
-/** Approximate bytes. They rank the clients, and replace a missing gauge. */
-const prices = { connection: 16 * 1024, subscription: 3 * 1024, unsettled: 360 } as const;
-
 /** The interval of the checks under pressure, and of the counts without a gauge. */
 const checkMs = 250;
 /** Producers wait this long for topic subscribers that read too slowly. A longer wait could end in a refusal. */
 const laggingMsMax = 5000;
-/** Fewer unsettled messages are no reason to freeze the windows, which can stop a worker that acknowledges in batches. */
-const unfrozenMessagesMax = 10_000;
 /** Clients that take less than this share of the memory together are not the cause of the pressure. */
 const harmlessShare = 1 / 16;
 /** The part of the clients' memory that is freed at a time. The next measurement shows whether that was enough. */
@@ -100,7 +89,7 @@ export class MemoryPressure {
     const unseen = this.#unseen;
     // A slave must be able to become the master of its own consumers, and of as many at each other node.
     const consumers = broker.isMaster ? 0 : broker.edge.namedConsumers;
-    unseen.heapBytes = consumers === 0 ? 0 : consumers * countNodes() * prices.subscription;
+    unseen.heapBytes = consumers === 0 ? 0 : consumers * countNodes() * clientPrices.subscription;
     unseen.totalBytes = unseen.heapBytes + this.#transportBytes;
     const before = this.#reading;
     const reading = (this.#reading = this.#gauge.read(unseen));
@@ -121,7 +110,7 @@ export class MemoryPressure {
 
   /** The node's clients, those that take the most first. Among equal ones, the newest is first. */
   listUsers(): readonly MemoryUser[] {
-    return this.#weighClients()
+    return weighClients(this.#parts.broker, this.#parts.outboxes.values())
       .reverse()
       .sort((one, other) => other.bytes - one.bytes);
   }
@@ -132,16 +121,15 @@ export class MemoryPressure {
   }
 
   #check(): void {
-    const { broker, clock, outboxes, pool, releaseCaches, wake } = this.#parts;
+    const { broker, clock, pool, releaseCaches, wake } = this.#parts;
     const share = this.update();
     const isSlowing = share >= memorySteps.slowing;
     this.#timer?.cancel();
     this.#timer = share >= memorySteps.limitingHosts ? clock.setTimer(checkMs, () => this.#check()) : null;
-    let unsettled = 0;
-    if (isSlowing) for (const outbox of outboxes.values()) unsettled += outbox.unsettled;
+    const freezesWindows = share >= memorySteps.limitingHosts && this.#hasManyUnsettled();
     const refusesConsumers = share >= memorySteps.refusing || (share >= memorySteps.limitingHosts && this.#isCrowded());
     this.refusesConsumers = refusesConsumers;
-    broker.edge.setPressure({ freezesWindows: unsettled > unfrozenMessagesMax, refusesConsumers });
+    broker.edge.setPressure({ freezesWindows, refusesConsumers });
     // A TLS socket keeps buffers for its largest write, which no gauge sees.
     pool.isTight = isSlowing || this.#reading!.isResidentHigh;
     if (pool.isTight) releaseCaches();
@@ -149,23 +137,34 @@ export class MemoryPressure {
     wake(isSlowing ? this.#relieve() : []);
   }
 
+  /** A few messages are no reason to freeze the windows, which can stop a worker that acknowledges in batches. */
+  #hasManyUnsettled(): boolean {
+    let unsettled = 0;
+    for (const outbox of this.#parts.outboxes.values()) unsettled += outbox.unsettled;
+    return unsettled * clientPrices.unsettled > harmlessShare * this.#limitBytes;
+  }
+
+  get #limitBytes(): number {
+    return Math.min(this.#parts.limit.heapBytes, this.#parts.limit.totalBytes);
+  }
+
   /** Waiting producers free nothing that idle clients take, so further subscribers would stop them for good. */
   #isCrowded(): boolean {
-    const { outboxes, limit } = this.#parts;
-    let bytes = this.#transportBytes + outboxes.size * prices.connection;
-    for (const { endpoint } of outboxes.values()) bytes += (endpoint.subscriptionCount ?? 0) * prices.subscription;
-    return bytes >= crowdedShare * Math.min(limit.heapBytes, limit.totalBytes);
+    const { outboxes } = this.#parts;
+    let bytes = this.#transportBytes + outboxes.size * clientPrices.connection;
+    for (const { endpoint } of outboxes.values()) bytes += (endpoint.subscriptionCount ?? 0) * clientPrices.subscription;
+    return bytes >= crowdedShare * this.#limitBytes;
   }
 
   /** Waiting producers would never free what subscribers hold that do not read, nor stop the producers of other nodes. */
   #relieve(): readonly BrokerEffect[] {
-    const { broker, clock, limit, logger } = this.#parts;
+    const { broker, clock, logger } = this.#parts;
     const effects: BrokerEffect[] = [];
     if (this.#reading!.number === this.#relievedAt) return effects;
     this.#relievedAt = this.#reading!.number;
-    const keptBytes = harmlessShare * Math.min(limit.heapBytes, limit.totalBytes);
+    const keptBytes = harmlessShare * this.#limitBytes;
     const users = this.share >= memorySteps.closing ? this.listUsers() : [];
-    const bytes = users.reduce((sum, one) => sum + one.bytes, 0);
+    const bytes = sumBytes(users);
     const isDueToTopics = users.reduce((sum, one) => sum + one.topicBytes, 0) > bytes / 2;
     const hasLasted = clock.monotonicMs() - this.#slowingSinceMs >= laggingMsMax;
     broker.edge.relieveTopics(isDueToTopics ? 'all' : hasLasted ? 'lagging' : 'stalled', keptBytes, effects);
@@ -182,26 +181,14 @@ export class MemoryPressure {
     return effects;
   }
 
-  #weighClients(): MemoryUser[] {
-    const { broker, outboxes } = this.#parts;
-    const ofTopics = broker.edge.topicBytesBySession();
-    return Array.from(outboxes.values(), (outbox) => {
-      const { session, endpoint, heldBytes, unsettled } = outbox;
-      const topicBytes = ofTopics.get(session) ?? 0;
-      const objects = (endpoint.subscriptionCount ?? 0) * prices.subscription + unsettled * prices.unsettled;
-      const bytes = prices.connection + objects + topicBytes + heldBytes + (endpoint.inputBytes ?? 0);
-      return { outbox, bytes, topicBytes };
-    });
-  }
-
   /** Bodies are outside the heap, but the objects of a small message take more than its bytes. */
   #count(): MemoryReading {
-    const { broker, clock, pool } = this.#parts;
+    const { broker, clock, outboxes, pool } = this.#parts;
     const nowMs = clock.monotonicMs();
     if (this.#reading !== null && nowMs - this.#countedAtMs < checkMs) return this.#reading;
     this.#countedAtMs = nowMs;
     const { costs } = broker.replica.state;
-    const clientBytes = this.#weighClients().reduce((sum, { bytes }) => sum + bytes, 0);
+    const clientBytes = sumBytes(weighClients(broker, outboxes.values()));
     const heapBytes = costs.all.heapBytes + Math.max(0, clientBytes - pool.bytes);
     const number = (this.#reading?.number ?? 0) + 1;
     return { heapBytes, totalBytes: costs.memoryBytes + clientBytes, number, isResidentHigh: false };

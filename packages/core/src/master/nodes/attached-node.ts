@@ -11,7 +11,8 @@ import type {
   NodePressure,
   SessionKey,
 } from '../../protocol/messages.ts';
-import type { WindowFreeze } from '../../model/prefetch-window.ts';
+import type { Timers } from '../../time/timers.ts';
+import { DeliveryCap } from './delivery-cap.ts';
 import { TopicPublisher } from '../topics/topic-publisher.ts';
 
 const fastProducerWaitMs = 2;
@@ -40,7 +41,7 @@ export class AttachedNode implements ConsumerNode {
   readonly receipted: Map<SessionKey, number> = new Map();
   readonly consumers: Map<ConsumerKey, DispatchConsumer> = new Map();
   readonly connections: Map<SessionKey, ConnectionProgress> = new Map();
-  readonly freeze: WindowFreeze = { isOn: false };
+  readonly freeze: DeliveryCap;
   /** See `NodePressure`. */
   refusesConsumers = false;
   /** Number of the node's consumers by queue. */
@@ -55,11 +56,12 @@ export class AttachedNode implements ConsumerNode {
   #revoked: MasterMessage[] = [];
 
   /** `sequence`: all proposed commands of the sequence must be applied. */
-  constructor({ node, epoch, number, refused }: ProposalSequenceView) {
+  constructor({ node, epoch, number, refused }: ProposalSequenceView, deliveriesMax: number, timers: Timers) {
     this.node = node;
     this.epoch = epoch;
     this.number = number;
     this.refused = new Map(refused);
+    this.freeze = new DeliveryCap(deliveriesMax, this.consumers, timers);
   }
 
   /** Whether a command or a topic message of the session was refused. */
@@ -68,10 +70,8 @@ export class AttachedNode implements ConsumerNode {
   }
 
   setPressure({ freezesWindows, refusesConsumers }: NodePressure): void {
-    const thaws = this.freeze.isOn && !freezesWindows;
-    this.freeze.isOn = freezesWindows;
+    this.freeze.setRequested(freezesWindows);
     this.refusesConsumers = refusesConsumers;
-    if (thaws) for (const consumer of this.consumers.values()) consumer.queue.setServed(consumer, consumer.isServed);
   }
 
   add(consumer: DispatchConsumer): void {
@@ -91,6 +91,7 @@ export class AttachedNode implements ConsumerNode {
   }
 
   deliver(consumer: ConsumerKey, position: number, size: number, counts: number): void {
+    this.freeze.noteDelivery();
     this.#consumers.push(consumer);
     this.#positions.push(position);
     this.#sizes.push(size);
@@ -125,6 +126,7 @@ export class AttachedNode implements ConsumerNode {
    */
   detach(): void {
     this.isAttached = false;
+    this.freeze.stop();
     this.publisher.detach();
     this.receipted.clear();
     this.#revoked = [];

@@ -34,6 +34,7 @@ export class Attachments {
   readonly #dispatcher: Dispatcher;
   readonly #marks: ConsumerMarks;
   readonly #turns: TurnList<boolean>;
+  readonly #deliveriesMax: number;
   readonly #attachedNodes = new Map<number, AttachedNode>();
   /**
    * Sequences by epoch whose nodes have yet to attach. Such a node may hold messages unknown to this mastership, have
@@ -46,6 +47,7 @@ export class Attachments {
   constructor({ state, options, turns }: MasterPorts, dispatcher: Dispatcher, marks: ConsumerMarks) {
     const servingNodes = options.servingNodes();
     this.#turns = turns;
+    this.#deliveriesMax = options.deliveriesMax;
     this.#dispatcher = dispatcher;
     this.#marks = marks;
     for (const { node, epoch, marks: queues, owners } of state.sequences.values()) {
@@ -90,7 +92,7 @@ export class Attachments {
     isReady: (request: AttachedConsumer) => boolean,
   ): AttachResult | null {
     if (this.#followUps.has(sequence.node)) return null;
-    const attachedNode = this.#attachedNodes.get(sequence.epoch) ?? new AttachedNode(sequence);
+    const attachedNode = this.#attachedNodes.get(sequence.epoch) ?? new AttachedNode(sequence, this.#deliveriesMax, this.#dispatcher.timers);
     this.#attachedNodes.set(sequence.epoch, attachedNode);
     const leaseExpired = sequence.leaseExpiredAt > message.attachedAt;
     const { consumers } = message;
