@@ -4,8 +4,9 @@
  */
 export const memorySteps = {
   /**
-   * What waiting producers would not free is limited here: prefetch windows shrink, and virtual hosts with `maxBytes` get
-   * no new subscriptions. Nor does anybody else but workers, if connections and subscriptions take much of the memory.
+   * What waiting producers would not free is limited here: prefetch windows shrink, topic messages are compacted, and
+   * virtual hosts with `maxBytes` get no new subscriptions. If connections and subscriptions take much of the memory, only
+   * workers get further ones.
    */
   limitingHosts: 0.65,
   /** Producers wait. */

@@ -183,3 +183,34 @@ t.test('TLS connections can reach that step between two measurements', async (t)
   await bench.pass(1);
   t.ok(memory.refusesConsumers);
 });
+
+t.test('the messages of a hung subscriber give up the memory that they shared with a busy topic', async (t) => {
+  const bench = await RunnerBench.start(1e9);
+  const [hung, other] = [bench.attach('hung'), bench.attach('other')];
+  for (const name of ['hung', 'other']) bench.subscribe(name, 1, 50, '/topic/rare');
+  await bench.commitAll();
+  for (let i = 0; i < 200; i++) {
+    bench.send('p', 2 * i + 1, 100 + i, '/topic/rare');
+    // Other messages fill the slab.
+    for (let filler = 0; filler < 8; filler++) bench.send(`busy-${i}`, filler + 1, 1000, '/topic/busy');
+  }
+  await bench.commitAll();
+  const messagesOf = ({ effects }: Endpoint) => effects.flatMap((one) => (one.type === 'deliver' ? [one.message] : []));
+  const countSlabs = (): number => new Set(messagesOf(hung).map(({ body }) => body.buffer)).size;
+  for (const [i, { body }] of messagesOf(hung).entries()) body.fill(i);
+  t.equal(countSlabs(), 50);
+  bench.gauge.set({ totalBytes: 66 * percent });
+  bench.runner.wake();
+  await bench.pass(1000);
+  t.ok(messagesOf(hung).every(({ body }, i) => body.every((byte) => byte === i) && body === messagesOf(other)[i]!.body));
+  for (let tag = 1; tag <= 150; tag++) {
+    const settlement = { subscription: 1, outcome: 'ack', tags: [tag] } as const;
+    bench.runner.submit({ type: 'settle', session: 'hung' as SessionId, token: 1 + tag, settlement });
+    await bench.turn();
+  }
+  t.same(
+    messagesOf(hung).map(({ body }) => body.length),
+    Array.from({ length: 200 }, (_, i) => 100 + i),
+  );
+  t.ok(countSlabs() <= 7, 'delivered and waiting messages lie side by side');
+});

@@ -113,6 +113,11 @@ export class Edge {
     return sums;
   }
 
+  /** Frees memory that topic messages keep alive without using it. Clients notice nothing. */
+  compactTopics(): Steps {
+    return this.#parts.topics.compact();
+  }
+
   /**
    * Treats the largest of the subscribers in that scope as slow, if they take more than `keptBytes` together.
    * Another turn must follow.

@@ -1,5 +1,5 @@
 import type { Broker, BrokerEffect } from '@lockstep/core';
-import { memoryShareOf, memorySteps } from '@lockstep/kernel';
+import { memoryShareOf, memorySteps, runInTurns } from '@lockstep/kernel';
 import type { Clock, Logger, MemoryAmount, MemoryGauge, MemoryReading, SessionId, Timer } from '@lockstep/kernel';
 
 import type { SessionOutbox } from '../runner/session-outbox.ts';
@@ -60,6 +60,9 @@ export class MemoryPressure {
   #slowingSinceMs = 0;
   /** The number of the reading on which clients were last closed. */
   #relievedAt = -1;
+  /** The number of the reading on which topic messages were last compacted. */
+  #compactedAt = -1;
+  #isCompacting = false;
   #timer: Timer | null = null;
   #isClosed = false;
 
@@ -134,7 +137,17 @@ export class MemoryPressure {
     pool.isTight = isSlowing || this.#reading!.isResidentHigh;
     if (pool.isTight) releaseCaches();
     if (isSlowing || refusesConsumers) this.shortChecks++;
+    if (share >= memorySteps.limitingHosts) this.#compactTopics();
     wake(isSlowing ? this.#relieve() : []);
+  }
+
+  #compactTopics(): void {
+    const { broker, clock, gauge } = this.#parts;
+    // Only a gauge can see the memory that this frees.
+    if (gauge === undefined || this.#isCompacting || this.#compactedAt === this.#reading!.number) return;
+    this.#compactedAt = this.#reading!.number;
+    this.#isCompacting = true;
+    void runInTurns(clock, broker.edge.compactTopics()).then(() => (this.#isCompacting = false));
   }
 
   /** A few messages are no reason to freeze the windows, which can stop a worker that acknowledges in batches. */

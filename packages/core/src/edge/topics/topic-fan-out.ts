@@ -1,4 +1,5 @@
 import { isAdvisoryTopic, matchesAdvisories } from '@lockstep/kernel';
+import type { Steps } from '@lockstep/kernel';
 import type { BrokerEffect, Message } from '../../model/effects.ts';
 import type { SubscriberDetails, SubscriptionDetails, TopicStatus } from '../../model/status.ts';
 import { splitComposite } from '../../model/destinations/composite.ts';
@@ -7,6 +8,7 @@ import { hasWildcard } from '../../model/destinations/destination-pattern.ts';
 import type { SessionKey, TopicInterest } from '../../protocol/messages.ts';
 import type { EdgeContext } from '../edge-context.ts';
 import type { EdgeSession, SessionSubscribeRequest } from '../sessions/edge-session.ts';
+import { compactMessages } from './compact-messages.ts';
 import { TopicSubscription } from './topic-subscription.ts';
 import { TopicFilters } from './topic-filters.ts';
 
@@ -167,6 +169,11 @@ export class TopicFanOut {
       for (const one of all.slice(first)) one.bytes = (one.bytes * most) / sum + one.consumer.heldMessages * placeBytes;
     }
     return all;
+  }
+
+  /** See `compactMessages`. */
+  compact(): Steps {
+    return compactMessages(this.#consumersOf(null));
   }
 
   /** See `Edge.relieveTopics`. The policies can drop only the messages that wait. */

@@ -67,6 +67,10 @@ class DeliveredMessages {
     return { message, count };
   }
 
+  list(): Message[] {
+    return [...(this.#stragglers?.values() ?? []), ...this.#messages.filter((message) => message !== null)];
+  }
+
   #moveStragglers(): void {
     for (const [i, message] of this.#messages.entries())
       if (message !== null) (this.#stragglers ??= new Map()).set(this.#firstTag + i, message);
@@ -159,6 +163,14 @@ export class TopicSubscription {
   /** The messages that wait for it, or that its client has not settled. */
   get heldMessages(): number {
     return this.#window.messages + this.#backlog.size + this.#returned.size;
+  }
+
+  /** Returns the `heldMessages`. */
+  listHeld(): readonly Message[] {
+    const held = this.#delivered.list();
+    for (let i = 0; i < this.#returned.size; i++) held.push(this.#returned.at(i)!.message);
+    for (let i = 0; i < this.#backlog.size; i++) held.push(this.#backlog.at(i)!);
+    return held;
   }
 
   /** Memory that `heldMessages` take. Other subscriptions can hold the same ones. */
