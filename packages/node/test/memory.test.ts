@@ -94,6 +94,27 @@ t.test('an empty pool closes the connection that has not read for the longest, a
   t.equal(bench.runner.memory.poolClosings, 1);
 });
 
+t.test('an empty pool keeps the consumer of a queue that reads or settles within 30 s', async (t) => {
+  const bench = await RunnerBench.start(1e9, smallPool);
+  const workers = [];
+  for (const name of ['reading', 'settling', 'hung']) {
+    const endpoint = await stalledSubscriber(bench, name, name === 'hung' ? 500 * kib : 199 * kib, 1);
+    workers.push(Object.assign(endpoint, { hasConsumedQueue: true, settlementCount: 0 }));
+  }
+  const [reading, settling] = [workers[0]!, workers[1]!];
+  for (let round = 1; round <= 4; round++) {
+    await bench.pass(29_000);
+    t.same(
+      workers.map(({ isDropped }) => isDropped),
+      [false, false, round > 1],
+    );
+    await read(bench, 'reading', reading, 250 * kib - round);
+    settling.settlementCount++;
+  }
+  await bench.pass(31_000);
+  t.equal(bench.runner.memory.poolClosings, 2);
+});
+
 t.test('small messages pass while large ones fill the pool, within a reserve', async (t) => {
   const bench = await RunnerBench.start(1e9, smallPool);
   await stalledSubscriber(bench, 'large', 500 * kib, 1);

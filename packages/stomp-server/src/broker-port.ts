@@ -34,6 +34,10 @@ export interface SessionEndpoint {
   readonly unacknowledged?: number;
   /** Absent: none. */
   readonly subscriptionCount?: number;
+  /** Whether it has subscribed to a queue, even if that subscription has ended; absent: no. */
+  readonly hasConsumedQueue?: boolean;
+  /** Rises with each ACK or NACK of a message that the client held; absent: it stays 0. */
+  readonly settlementCount?: number;
   /** The memory that `unsentBytes` keep alive; absent: the same number. */
   readonly outputBytes?: number;
   /** The memory for its open transactions and waiting frames; absent: none. */

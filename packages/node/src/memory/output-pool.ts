@@ -23,6 +23,8 @@ export function outputPoolOptions(bytesMax: number): OutputPoolOptions {
 
 /** A client whose socket has accepted no output for this long does not read. */
 const stallMs = 2000;
+/** The same for a consumer of a queue, which may not read during a job. */
+const workerStallMs = 30_000;
 /** An empty pool is relieved until it is this full. */
 const relievedShare = 0.75;
 /** What all sessions together may take beyond an empty pool, so that small messages need not wait for large ones. */
@@ -107,8 +109,10 @@ export class OutputPool {
 
   /** Closes the connections that have not read for the longest, until the others have room. */
   closeStalled(): void {
-    const beforeMs = this.#clock.monotonicMs() - stallMs;
-    const isStalled = ({ unreadSinceMs }: SessionOutbox): boolean => unreadSinceMs <= beforeMs;
+    const nowMs = this.#clock.monotonicMs();
+    for (const outbox of this.#outboxes.values()) this.#noteSettlements(outbox);
+    const isStalled = ({ unreadSinceMs, endpoint }: SessionOutbox): boolean =>
+      nowMs - unreadSinceMs >= (endpoint.hasConsumedQueue === true ? workerStallMs : stallMs);
     const suspects = [...this.#outboxes.values(), ...this.#leaving.values()].filter(isStalled);
     // A socket does not report a write that it has accepted at once.
     for (const outbox of suspects) this.update(outbox, false);
@@ -121,5 +125,13 @@ export class OutputPool {
       outbox.endpoint.dropUnread?.();
       this.update(outbox, false);
     }
+  }
+
+  /** A worker can be busy for long with messages that it has read before. Its settlements count like reading. */
+  #noteSettlements(outbox: SessionOutbox): void {
+    const { hasConsumedQueue, settlementCount = 0 } = outbox.endpoint;
+    if (hasConsumedQueue !== true || settlementCount === outbox.seenSettlements) return;
+    outbox.seenSettlements = settlementCount;
+    this.update(outbox, true);
   }
 }

@@ -32,8 +32,10 @@ export class SessionOutbox implements WatchedSession {
   heldBytes = 0;
   /** The part of `heldBytes` that is requested but not delivered. */
   requestedBytes = 0;
-  /** Since when its socket has accepted none of its output; Infinity: it has none. */
+  /** Since when its client has output, and has neither read nor settled anything; Infinity: it has no output. */
   unreadSinceMs: number = Infinity;
+  /** The `settlementCount` of its endpoint when the pool last looked at it. */
+  seenSettlements = 0;
   /** The session has ended and gets no more effects. */
   hasEnded = false;
   #queue = new Fifo<WaitingEffect>();

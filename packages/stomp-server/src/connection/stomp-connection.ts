@@ -222,6 +222,14 @@ export class StompConnection implements SessionEndpoint {
     return this.#session.context.deliveries.count;
   }
 
+  get hasConsumedQueue(): boolean {
+    return this.#session.context.deliveries.hasConsumedQueue;
+  }
+
+  get settlementCount(): number {
+    return this.#session.context.deliveries.settlementCount;
+  }
+
   get outputBytes(): number {
     return this.#output.keptBytes;
   }

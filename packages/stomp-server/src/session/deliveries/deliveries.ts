@@ -52,6 +52,10 @@ export class Deliveries {
   readonly #withWritten: Subscription[] = [];
   /** How many messages the client has got that no queue keeps for it. */
   unrepeatable = 0;
+  /** See `SessionEndpoint.hasConsumedQueue`. */
+  hasConsumedQueue = false;
+  /** See `SessionEndpoint.settlementCount`. */
+  settlementCount = 0;
   #order = 0;
   /** The subscription of the last ACK or NACK. The next one usually names its oldest message. */
   #lastSettled: Subscription | null = null;
@@ -131,6 +135,7 @@ export class Deliveries {
   add(subscription: Subscription): void {
     const isNew = !this.#byId.has(subscription.id) && !this.#byNumber.has(subscription.number);
     assert(isNew, 'a subscription has an id and a number of its own');
+    if (subscription.source !== 'copies') this.hasConsumedQueue = true;
     this.#byId.set(subscription.id, subscription);
     this.#byNumber.set(subscription.number, subscription);
   }
@@ -263,6 +268,7 @@ export class Deliveries {
     else held ??= this.#findDelivery(id);
     if (held !== undefined) {
       this.#lastSettled = held.subscription;
+      this.settlementCount++;
       return held;
     }
     const messageId = version === '1.2' ? id.replace(SUFFIX, '') : id;
