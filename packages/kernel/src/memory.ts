@@ -6,10 +6,10 @@ export const memorySteps = {
   /**
    * What waiting producers would not free is limited here: prefetch windows shrink, topic messages are compacted, and
    * virtual hosts with `maxBytes` get no new subscriptions. If connections and subscriptions take much of the memory, only
-   * workers get further ones.
+   * workers get further ones of these.
    */
   limitingHosts: 0.65,
-  /** Producers wait. */
+  /** Producers wait, as long as that frees memory. */
   slowing: 0.7,
   /** New connections and subscriptions are refused, except those of workers. */
   refusing: 0.8,

@@ -177,7 +177,7 @@ t.test('windows freeze before producers wait, but only if unsettled messages tak
   t.equal(await afterSends(101), 150);
 });
 
-t.test('a node that idle clients fill refuses subscribers before its producers wait', async (t) => {
+t.test('a node that idle clients fill refuses further ones before its producers wait', async (t) => {
   const bench = await RunnerBench.start();
   const isTaken = async (name: string, share: number): Promise<boolean> => {
     bench.gauge.set({ heapBytes: share * percent });
@@ -191,7 +191,9 @@ t.test('a node that idle clients fill refuses subscribers before its producers w
   t.ok(await isTaken('a', 66), 'something else takes the memory');
   Object.assign(bench.attach('idle'), { subscriptionCount: 12_000 });
   t.notOk(await isTaken('b', 66));
+  t.ok(bench.runner.memory.refusesConnections());
   t.ok(await isTaken('c', 64));
+  t.notOk(bench.runner.memory.refusesConnections());
 });
 
 t.test('TLS connections can reach that step between two measurements', async (t) => {
@@ -234,4 +236,29 @@ t.test('the messages of a hung subscriber give up the memory that they shared wi
     Array.from({ length: 200 }, (_, i) => 100 + i),
   );
   t.ok(countSlabs() <= 7, 'delivered and waiting messages lie side by side');
+});
+
+t.test('producers wait only for memory that their waiting frees', async (t) => {
+  const bench = await RunnerBench.start();
+  const waitsAt = async (share: number, ms: number): Promise<boolean> => {
+    bench.gauge.set({ totalBytes: share * percent });
+    bench.runner.wake();
+    await bench.pass(ms);
+    return bench.runner.checkMemory() !== null;
+  };
+  const producer = bench.attach('producer');
+  t.ok(await waitsAt(75, 4500));
+  bench.runner.callWhenMemoryFree(producer);
+  await bench.pass(1000);
+  t.equal(producer.resumes, 1, 'a wait that frees nothing ends');
+  t.notOk(await waitsAt(79, 1));
+  t.ok(await waitsAt(81, 1000), 'further growth is slowed again');
+  t.notOk(await waitsAt(72, 1));
+  t.ok(await waitsAt(78, 1), 'growth counts from the lowest point');
+  t.notOk(await waitsAt(60, 1));
+  t.ok(await waitsAt(71, 1), 'the node forgets what has been freed');
+  t.ok(await waitsAt(91, 60_000), 'the last step has no end');
+  await waitsAt(60, 1);
+  bench.isStateFull = true;
+  t.ok(await waitsAt(75, 60_000), 'nor has the wait for a full state');
 });

@@ -81,6 +81,7 @@ export class RunnerBench {
   /** Its limit is 100 MiB. */
   readonly gauge: SimMemory = new SimMemory();
   cacheReleases: number = 0;
+  isStateFull: boolean = false;
   readonly runner: BrokerRunner;
   readonly broker: Broker;
   readonly proposed: CommittedCommand[] = [];
@@ -144,6 +145,7 @@ export class RunnerBench {
         limit: { heapBytes: 100 * 2 ** 20, totalBytes: 100 * 2 ** 20 },
         gauge: this.gauge,
         countNodes: () => 1,
+        isStateFull: () => this.isStateFull,
         releaseCaches: () => void this.cacheReleases++,
       },
     });

@@ -61,10 +61,11 @@ t.test('the producers of a node wait for its memory, while workers, transactions
     await say(worker, frame('SEND', 'destination:/queue/results', 'receipt:r'), ackOf(worker)),
     'RECEIPT,RECEIPT',
   );
+  fill(0.95);
   for (let second = 0; second < 20; second++) await say(producer, '\n').then(() => site.pass(500));
   t.match(
     await alarms(),
-    /memory-low.*so producers wait; the largest users are messages and queues .*3 connections of user/,
+    /memory-low.*so producers wait, and .*; the largest users are messages and queues .*3 connections of user/,
   );
   t.match(JSON.stringify(await site.ask(master, 'GET /api/v1/explain?subject=/queue/q')), /producers-held/);
   fill(0.5);
@@ -90,4 +91,16 @@ t.test('a node that is short of memory refuses new clients, but has places for w
   t.match(await alarms(), /new connections and subscriptions are refused/);
   fill(0.5);
   t.ok(isServed(await connect()));
+});
+
+t.test('producers go on when their waiting has freed nothing, and the alarm says what it cannot explain', async (t) => {
+  const { site, connect, say, fill, alarms } = await start();
+  const producer = await connect();
+  fill(0.75);
+  t.equal(await say(producer, send()), '');
+  await site.pass(5000);
+  t.match(producer.frames.at(-1), { command: 'RECEIPT' });
+  t.equal(await say(producer, send()), 'RECEIPT');
+  await site.pass(10_000);
+  t.match(await alarms(), /memory-low.*so it limits its output.*; \d+ MiB of \d+ MiB have no known user/);
 });

@@ -9,8 +9,8 @@ import { formatByteCount } from '../explain/wording.ts';
 import type { LimitOptions } from '../assembly/node-options.ts';
 import type { AlarmCheck, AlarmCondition } from './types.ts';
 
-/** Share of `limits.indexBytes` above which a warning is raised. */
-const warningShare = 0.8;
+/** The share of a limit of the stored state above which a warning is raised. */
+export const storeWarningShare = 0.8;
 
 export interface StoreUsage {
   readonly broker: {
@@ -44,7 +44,7 @@ export function storeAlarms(usage: StoreUsage): readonly AlarmCondition[] {
   if (refusing.has('index-full') || indexBytes + indexBytesOf(1, 0) > indexBytesMax) {
     const reason = `SENDs are refused: the index of waiting messages has reached limits.indexBytes (${indexBytesMax})`;
     findings.push({ code: 'index-full', severity: 'critical', reason, ...common });
-  } else if (indexBytes > warningShare * indexBytesMax) {
+  } else if (indexBytes > storeWarningShare * indexBytesMax) {
     const reason = `the index of waiting messages takes ${indexBytes} bytes; SENDs are refused at limits.indexBytes (${indexBytesMax})`;
     findings.push({ code: 'index-filling', severity: 'warning', reason, ...common });
   }
@@ -55,7 +55,7 @@ export function storeAlarms(usage: StoreUsage): readonly AlarmCondition[] {
     const remedy = 'let consumers catch up, purge messages that are not needed, or raise journal.hardLimitBytes';
     findings.push({ code: 'store-full', severity: 'critical', about: null, reason, remedy });
   }
-  if (refusing.has('heap-full') || heapRatio > warningShare) {
+  if (refusing.has('heap-full') || heapRatio > storeWarningShare) {
     const reason = `queues, streams or subscriptions take ${Math.floor(heapRatio * 100)}% of their share of the heap; new ones are refused at 100%`;
     const remedy = 'delete those that are not needed, or give all nodes more memory (docs/operate/sizing.md#memory)';
     findings.push({
@@ -78,7 +78,7 @@ function streamAlarms(usage: StoreUsage): readonly AlarmCondition[] {
     streams.storeBytes / Math.max(1, Math.min(storeBytesMax, diskBytesMax)),
   ];
   const share = Math.max(ofIndex, ofStore);
-  if (reached === undefined && share <= warningShare * streamShare) return [];
+  if (reached === undefined && share <= storeWarningShare * streamShare) return [];
   const store = storeBytesMax <= diskBytesMax ? 'journal.hardLimitBytes' : 'the disk';
   const limit = reached?.limit ?? (ofIndex > ofStore ? 'limits.indexBytes' : store);
   const refused = `SENDs to streams are refused from ${streamShare * 100}%, and to topics with retain alone from ${retainShare * 100}%`;

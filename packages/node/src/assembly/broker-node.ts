@@ -94,7 +94,7 @@ export class BrokerNode implements RunningNode {
       broker: this.#broker,
       windowBytes: this.#limits.windowBytes,
       channelLimits: this.#limits.channel,
-      ...memoryOptionsOf(options, ports),
+      ...memoryOptionsOf(options, ports, this.#broker),
       leaseMs: options.cluster.leaseMs,
       masterWaitMs: options.cluster.masterWaitMs,
       log: ports.log,

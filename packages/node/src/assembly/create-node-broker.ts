@@ -3,6 +3,7 @@ import type { SettingsRevision, TopicDropListener } from '@lockstep/core';
 import type { ReplicatedLog } from '@lockstep/raft-log';
 import { advisoryMessage, isSentToDeclaredQueue, jobsDeletedBy, messageFilter } from '@lockstep/stomp-server';
 
+import { storeWarningShare } from '../alarms/limit-alarms.ts';
 import type { AppliedSettings } from '../settings/applied-settings.ts';
 import { DestinationPolicies } from '../settings/destination-policies.ts';
 import type { NodeLimits } from '../limits/node-limits.ts';
@@ -110,8 +111,12 @@ export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPo
 export function memoryOptionsOf(
   { memoryGauge: gauge }: BrokerNodeOptions,
   { limits, openedLog }: Pick<NodeBrokerPorts, 'limits' | 'openedLog'>,
+  { replica }: Broker,
 ): Pick<BrokerRunnerOptions, 'output' | 'memory'> {
   const countNodes = (): number => 1 + (openedLog()?.otherStateHolders.length ?? 0);
   const releaseCaches = (): void => openedLog()?.releaseCaches();
-  return { output: limits.output, memory: { limit: limits.memory, gauge, countNodes, releaseCaches } };
+  const { indexBytesMax, heapBytesMax } = limits.broker;
+  const isStateFull = (): boolean =>
+    Math.max(replica.indexBytes / indexBytesMax, replica.state.costs.all.heapBytes / heapBytesMax) > storeWarningShare;
+  return { output: limits.output, memory: { limit: limits.memory, gauge, countNodes, isStateFull, releaseCaches } };
 }

@@ -1,5 +1,5 @@
 import { memorySteps } from '@lockstep/kernel';
-import type { Connection, Random, Timer } from '@lockstep/kernel';
+import type { Connection, Random, SessionId, Timer } from '@lockstep/kernel';
 import type { ReplicatedLogStatus } from '@lockstep/raft-log';
 import {
   BlockedProducers,
@@ -30,7 +30,7 @@ const readersCheckMs = 1000;
 /** How long a connection above the limit stays open before it is closed. */
 const excessWaitMs = 1500;
 
-/** A client that connects while memory is short must subscribe within this time, or leave its place to a worker. */
+/** A client that connects while memory is short must get to work within this time, or leave its place to a worker. */
 const spareIdleMs = 5000;
 
 /** What a connection takes outside the heap and its buffers: in libuv, in OpenSSL, or in a client thread. */
@@ -87,7 +87,7 @@ export class ClientServer {
     this.#hasMaster = !this.#closesPorts;
     const { network, clock, log, listeners, limits, access } = options;
     const { memory } = parts.runner;
-    this.connections = new ConnectionCount(limits.connections, () => memory.update() >= memorySteps.refusing);
+    this.connections = new ConnectionCount(limits.connections, () => memory.refusesConnections());
     this.budget = new InputBudget(limits.halfSentBytes);
     this.producers = new BlockedProducers(clock, log);
     this.#heartBeatTimers = new GroupedTimers(clock);
@@ -300,14 +300,17 @@ export class ClientServer {
       },
     });
     this.#open.add(served);
-    if (listener === null || runner.memory.share < memorySteps.refusing) return;
-    clock.setTimer(spareIdleMs, () => {
-      if (
-        runner.memory.share >= memorySteps.refusing &&
-        served.subscriptionCount === 0 &&
-        runner.sessions.close(session)
-      )
-        log.warn('short of memory: closed a new connection that is no worker', { session, client: served.client });
-    });
+    if (listener !== null && runner.memory.refusesConnections())
+      clock.setTimer(spareIdleMs, () => this.#closeIfIdle(session, served));
+  }
+
+  /** A producer may stay until the step `refusing`. */
+  #closeIfIdle(session: SessionId, { subscriptionCount, client }: StompConnection): void {
+    const { memory, sessions } = this.#parts.runner;
+    if (!memory.refusesConnections() || subscriptionCount > 0) return;
+    const hasSent = (sessions.outboxes.get(session)?.traffic.destinations.length ?? 0) > 0;
+    if (hasSent && memory.share < memorySteps.refusing) return;
+    if (sessions.close(session))
+      this.#options.log.warn('short of memory: closed a new connection that is no worker', { session, client });
   }
 }

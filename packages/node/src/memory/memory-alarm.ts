@@ -8,16 +8,20 @@ import type { MemoryPressure } from './memory-pressure.ts';
 
 const namedUsersMax = 3;
 
+const unknownRemedy = 'let a running backup end (it needs a second index), restart the node and report a bug';
+const moreMemory = 'give the node more memory (limits.processBytes)';
+
 /** Raises `memory-low` while clients wait for memory, are refused or are closed for it, and for a minute afterwards. */
 export function createMemoryCheck(clock: Clock, memory: MemoryPressure, stateBytes: () => number): AlarmCheck {
   const condition = (effect: string, remedy: string): AlarmCondition => {
     const users = [`messages and queues ${formatByteCount(stateBytes())}`, ...describeUsers(memory)];
+    const unknown = describeUnknown(memory, stateBytes());
     return {
       code: 'memory-low',
       severity: memory.share >= memorySteps.refusing ? 'critical' : 'warning',
       about: null,
-      reason: `this node is short of memory, so ${effect}; the largest users are ${users.join(', ')}`,
-      remedy: `${remedy}, or give the node more memory (limits.processBytes)`,
+      reason: `this node is short of memory, so ${effect}; the largest users are ${users.join(', ')}${unknown}`,
+      remedy: `${unknown === '' ? remedy : unknownRemedy}, or ${moreMemory}`,
     };
   };
   const checkSteps = createRefusalCheck(
@@ -38,9 +42,18 @@ export function createMemoryCheck(clock: Clock, memory: MemoryPressure, stateByt
 }
 
 function describeStep({ share, waitReason, refusesConsumers }: MemoryPressure): string {
-  if (share >= memorySteps.refusing) return 'producers wait, and new connections and subscriptions are refused';
-  if (refusesConsumers) return `${waitReason === null ? '' : 'producers wait, and '}new subscriptions are refused`;
-  return waitReason === null ? 'clients had to wait or were refused in the last minute' : 'producers wait';
+  const refuses = refusesConsumers || share >= memorySteps.refusing;
+  if (refuses) return `${waitReason === null ? '' : 'producers wait, and '}new connections and subscriptions are refused`;
+  if (waitReason !== null) return 'producers wait';
+  if (share >= memorySteps.slowing) return 'it limits its output to clients, and producers wait if its use grows';
+  return 'clients had to wait or were refused in the last minute';
+}
+
+/** Empty unless most of the memory has no known user. Below the first step, that is only the program itself. */
+function describeUnknown({ share, usedBytes, clientBytes }: MemoryPressure, stateBytes: number): string {
+  const unknownBytes = Math.round(usedBytes - clientBytes - stateBytes);
+  if (share < memorySteps.limitingHosts || unknownBytes <= usedBytes / 2) return '';
+  return `; ${formatByteCount(unknownBytes)} of ${formatByteCount(Math.round(usedBytes))} have no known user`;
 }
 
 /** The connections of a login count together, and so do the anonymous ones of a machine. */

@@ -6,6 +6,7 @@ import type { SessionOutbox } from '../runner/session-outbox.ts';
 import { clientPrices, sumBytes, weighClients } from './memory-users.ts';
 import type { MemoryUser } from './memory-users.ts';
 import type { OutputPool } from './output-pool.ts';
+import { ProducerWait, waitMsMax } from './producer-wait.ts';
 
 export interface MemoryOptions {
   /** What the node's live objects and buffers may take. */
@@ -14,6 +15,8 @@ export interface MemoryOptions {
   readonly gauge?: MemoryGauge | undefined;
   /** The number of nodes that serve clients. */
   readonly countNodes: () => number;
+  /** Whether the stored state is near its limits. Producers then wait until consumers have made room. */
+  readonly isStateFull: () => boolean;
   /** Empties the caches of the journal. */
   readonly releaseCaches: () => void;
 }
@@ -30,8 +33,6 @@ export interface MemoryPressureParts extends MemoryOptions {
 
 /** The interval of the checks under pressure, and of the counts without a gauge. */
 const checkMs = 250;
-/** Producers wait this long for topic subscribers that read too slowly. A longer wait could end in a refusal. */
-const laggingMsMax = 5000;
 /** Clients that take less than this share of the memory together are not the cause of the pressure. */
 const harmlessShare = 1 / 16;
 /** The part of the clients' memory that is freed at a time. The next measurement shows whether that was enough. */
@@ -49,10 +50,11 @@ export class MemoryPressure {
   share = 0;
   /** Whether only workers get new subscriptions. */
   refusesConsumers = false;
-  /** How often a check has found that producers must wait, or that subscriptions are refused. */
+  /** How often a check has found the node at the step `slowing`, or refusing subscriptions. */
   shortChecks = 0;
   readonly #parts: MemoryPressureParts;
   readonly #gauge: MemoryGauge;
+  readonly #producerWait: ProducerWait;
   readonly #unseen = { heapBytes: 0, totalBytes: 0 };
   #transportBytes = 0;
   #reading: MemoryReading | null = null;
@@ -69,11 +71,22 @@ export class MemoryPressure {
   constructor(parts: MemoryPressureParts) {
     this.#parts = parts;
     this.#gauge = parts.gauge ?? { read: () => this.#count() };
+    this.#producerWait = new ProducerWait(parts.clock, parts.isStateFull);
   }
 
   /** Why producers must wait; null: they need not. */
   get waitReason(): string | null {
-    return this.share >= memorySteps.slowing ? waitReason : null;
+    return this.#producerWait.isOn ? waitReason : null;
+  }
+
+  /** The memory at the last reading, with what no gauge sees. */
+  get usedBytes(): number {
+    return (this.#reading?.totalBytes ?? 0) + this.#unseen.totalBytes;
+  }
+
+  /** The part of `usedBytes` that the node keeps for its clients, as far as it can tell. */
+  get clientBytes(): number {
+    return sumBytes(weighClients(this.#parts.broker, this.#parts.outboxes.values())) + this.#unseen.totalBytes;
   }
 
   /** See `OutputPool.closings`. */
@@ -98,6 +111,7 @@ export class MemoryPressure {
     const reading = (this.#reading = this.#gauge.read(unseen));
     const wasSlowing = this.share >= memorySteps.slowing;
     this.share = memoryShareOf(reading, unseen, limit);
+    this.#producerWait.update(this.share);
     const isSlowing = this.share >= memorySteps.slowing;
     if (isSlowing && !wasSlowing) this.#slowingSinceMs = clock.monotonicMs();
     const needsCheck = this.share >= memorySteps.limitingHosts || reading.isResidentHigh || this.#parts.pool.isTight;
@@ -109,6 +123,12 @@ export class MemoryPressure {
       this.#timer = clock.setTimer(0, () => this.#check());
     }
     return this.share;
+  }
+
+  /** Reads the gauge, and returns whether only a few further connections are accepted. */
+  refusesConnections(): boolean {
+    const share = this.update();
+    return share >= memorySteps.refusing || (share >= memorySteps.limitingHosts && this.refusesConsumers);
   }
 
   /** The node's clients, those that take the most first. Among equal ones, the newest is first. */
@@ -161,7 +181,7 @@ export class MemoryPressure {
     return Math.min(this.#parts.limit.heapBytes, this.#parts.limit.totalBytes);
   }
 
-  /** Waiting producers free nothing that idle clients take, so further subscribers would stop them for good. */
+  /** Waiting producers free nothing that idle clients take, so further ones are refused first. */
   #isCrowded(): boolean {
     const { outboxes } = this.#parts;
     let bytes = this.#transportBytes + outboxes.size * clientPrices.connection;
@@ -179,7 +199,7 @@ export class MemoryPressure {
     const users = this.share >= memorySteps.closing ? this.listUsers() : [];
     const bytes = sumBytes(users);
     const isDueToTopics = users.reduce((sum, one) => sum + one.topicBytes, 0) > bytes / 2;
-    const hasLasted = clock.monotonicMs() - this.#slowingSinceMs >= laggingMsMax;
+    const hasLasted = clock.monotonicMs() - this.#slowingSinceMs >= waitMsMax;
     broker.edge.relieveTopics(isDueToTopics ? 'all' : hasLasted ? 'lagging' : 'stalled', keptBytes, effects);
     let left = isDueToTopics || bytes <= keptBytes ? 0 : closedShare * bytes;
     for (const { outbox, bytes: own } of users) {
