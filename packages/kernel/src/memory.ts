@@ -37,6 +37,11 @@ export interface MemoryReading extends MemoryAmount {
 export interface MemoryGauge {
   /** Cheap enough for each turn. `unseen`: what the node needs besides the result, which brings the next step nearer. */
   read(unseen: MemoryAmount): MemoryReading;
+  /**
+   * Returns what the kernel holds in sockets, if that brings the node near its budget; otherwise 0. It is in no reading,
+   * because waiting producers would not free it. Absent: it is unknown.
+   */
+  findHighSocketBytes?(): number;
 }
 
 /** Returns how full the heap or the whole memory is, whichever is fuller. 1: it has reached `limit`. */

@@ -4,6 +4,7 @@ import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { alignedDelay, memoryShareOf, memorySteps } from '@lockstep/kernel';
 import type { MemoryAmount, MemoryGauge, MemoryReading } from '@lockstep/kernel';
 
+import { socketBytesOfGroup } from './control-group.ts';
 import type { GarbageCollector } from './garbage-collector.ts';
 
 /** What the process uses, garbage included. `heapBytes` leaves out the young generation, which holds nothing for long. */
@@ -18,6 +19,8 @@ export interface ProcessMemoryPorts {
   readonly sample: () => MemorySample;
   /** Resident memory, without the files that the operating system can drop. */
   readonly residentBytes: () => number;
+  /** See `socketBytesOfGroup`. */
+  readonly socketBytes: () => number;
 }
 
 const steps = Object.values(memorySteps);
@@ -25,6 +28,8 @@ const steps = Object.values(memorySteps);
 const resolution = 1 / 20;
 /** From this share of the budget on, resident memory is high. */
 const residentShare = 0.85;
+/** Sockets that take a smaller share of the budget are not the cause of a shortage. */
+const socketShare = 1 / 8;
 /** The young generation stops doubling at this share of the budget. */
 const youngShare = 1 / 16;
 /** No load allocates faster, so the distance from the first step tells when the next sample is needed. */
@@ -73,7 +78,8 @@ export class ProcessMemory implements MemoryGauge {
 
   /** Starts the gauge of this process, with samples also while no client makes the node read it, as during its start. */
   static start(budgetBytes: number, limit: MemoryAmount, collector: GarbageCollector): ProcessMemory {
-    const ports = { collector, monotonicMs: () => performance.now(), sample, residentBytes };
+    const monotonicMs = (): number => performance.now();
+    const ports = { collector, monotonicMs, sample, residentBytes, socketBytes: socketBytesOfGroup };
     const gauge = new ProcessMemory(budgetBytes, limit, ports);
     const watch = (): void => {
       const before = gauge.#previous.totalBytes;
@@ -107,6 +113,12 @@ export class ProcessMemory implements MemoryGauge {
     const waitMs = Math.max(sampleMs.min, Math.min(sampleMs.max, this.#roomAbove(used) / bytesPerMsMax));
     this.#nextSampleMs = this.#ports.monotonicMs() + waitMs;
     return this.#reading;
+  }
+
+  findHighSocketBytes(): number {
+    const bytes = this.#ports.socketBytes();
+    if (bytes < socketShare * this.#budgetBytes) return 0;
+    return bytes + this.#ports.residentBytes() >= residentShare * this.#budgetBytes ? bytes : 0;
   }
 
   #shareOf(used: MemoryAmount): number {

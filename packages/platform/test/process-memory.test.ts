@@ -9,6 +9,7 @@ class Bench {
   live = 10;
   garbage = 0;
   resident = 0;
+  sockets = 0;
   young = 0;
   /** The garbage that V8 may gather. */
   allowed = 0;
@@ -42,12 +43,17 @@ class Bench {
       sample,
       monotonicMs: () => this.#nowMs,
       residentBytes: () => this.resident * this.#percent,
+      socketBytes: () => this.sockets * this.#percent,
     };
     this.#gauge = new ProcessMemory(bytes, { heapBytes: bytes, totalBytes: bytes }, ports);
   }
 
+  get highSockets(): number {
+    return Math.round(this.#gauge.findHighSocketBytes() / this.#percent);
+  }
+
   /** Returns the reading after these changes and that time. */
-  after(changes: Partial<Pick<Bench, 'live' | 'garbage' | 'resident' | 'young'>>, ms = 100): number {
+  after(changes: Partial<Pick<Bench, 'live' | 'garbage' | 'resident' | 'sockets' | 'young'>>, ms = 100): number {
     Object.assign(this, changes);
     this.#nowMs += ms;
     return Math.round(this.#gauge.read({ heapBytes: 0, totalBytes: 0 }).totalBytes / this.#percent);
@@ -86,4 +92,11 @@ t.test('a large heap is collected in steps, unless it is full', async (t) => {
   bench.finish();
   t.equal(bench.after({}), 72);
   t.same([bench.after({ garbage: 30 }), bench.collections], [72, ['in steps', 'blocking']]);
+});
+
+t.test('sockets are reported if they bring the node near its budget, and are in no reading', async (t) => {
+  const bench = new Bench(100);
+  t.same([bench.after({ resident: 25, sockets: 50 }), bench.highSockets], [10, 0]);
+  t.same([bench.after({ resident: 25, sockets: 90 }), bench.highSockets], [10, 90]);
+  t.same([bench.after({ resident: 95, sockets: 5 }), bench.highSockets], [10, 0]);
 });

@@ -14,6 +14,7 @@ async function start() {
     site,
     master,
     slave,
+    memory,
     async connect(node = slave, ...headers: readonly string[]): Promise<SiteClient> {
       const client = await site.open(node);
       client.say(
@@ -103,4 +104,15 @@ t.test('producers go on when their waiting has freed nothing, and the alarm says
   t.equal(await say(producer, send()), 'RECEIPT');
   await site.pass(10_000);
   t.match(await alarms(), /memory-low.*so it limits its output.*; \d+ MiB of \d+ MiB have no known user/);
+});
+
+t.test("memory in the kernel's sockets raises the alarm, and makes nobody wait", async (t) => {
+  const { site, memory, connect, say, alarms } = await start();
+  memory.highSocketBytes = 465 * 2 ** 20;
+  await site.pass(10_000);
+  t.match(await alarms(), /memory-low.*the kernel holds 465 MiB in the sockets/);
+  t.equal(await say(await connect(), send()), 'RECEIPT');
+  memory.highSocketBytes = 0;
+  await site.pass(70_000);
+  t.notMatch(await alarms(), /memory-low/);
 });

@@ -11,7 +11,10 @@ const namedUsersMax = 3;
 const unknownRemedy = 'let a running backup end (it needs a second index), restart the node and report a bug';
 const moreMemory = 'give the node more memory (limits.processBytes)';
 
-/** Raises `memory-low` while clients wait for memory, are refused or are closed for it, and for a minute afterwards. */
+/**
+ * Raises `memory-low` while clients wait for memory, are refused or are closed for it, and for a minute afterwards. It
+ * also reports memory in the kernel's sockets.
+ */
 export function createMemoryCheck(clock: Clock, memory: MemoryPressure, stateBytes: () => number): AlarmCheck {
   const condition = (effect: string, remedy: string): AlarmCondition => {
     const users = [`messages and queues ${formatByteCount(stateBytes())}`, ...describeUsers(memory)];
@@ -38,7 +41,22 @@ export function createMemoryCheck(clock: Clock, memory: MemoryPressure, stateByt
     () => memory.poolClosings,
     () => condition('it has closed clients whose unread output filled its pool', 'lower the prefetch-count of workers'),
   );
-  return () => [...checkSteps(), ...checkPool()].slice(0, 1);
+  return () => [...checkSteps(), ...checkPool(), ...checkSockets(memory)].slice(0, 1);
+}
+
+function checkSockets(memory: MemoryPressure): readonly AlarmCondition[] {
+  const bytes = memory.findHighSocketBytes();
+  if (bytes === 0) return [];
+  const held = `the kernel holds ${formatByteCount(bytes)} in the sockets of its control group`;
+  return [
+    {
+      code: 'memory-low',
+      severity: 'warning',
+      about: null,
+      reason: `this node is short of memory, because ${held}; at the limit of a container, the kernel can kill the node`,
+      remedy: `close subscribers that do not read, lower the maximum of net.ipv4.tcp_wmem, or ${moreMemory}`,
+    },
+  ];
 }
 
 function describeStep({ share, waitReason, refusesConsumers }: MemoryPressure): string {

@@ -89,6 +89,11 @@ export class MemoryPressure {
     return sumBytes(weighClients(this.#parts.broker, this.#parts.outboxes.values())) + this.#unseen.totalBytes;
   }
 
+  /** See `MemoryGauge.findHighSocketBytes`. */
+  findHighSocketBytes(): number {
+    return this.#gauge.findHighSocketBytes?.() ?? 0;
+  }
+
   /** See `OutputPool.closings`. */
   get poolClosings(): number {
     return this.#parts.pool.closings;

@@ -1,6 +1,8 @@
 /** What this machine and this version of Node.js offer for client threads. */
-import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
+
+import { controlGroupFolders, readIfPresent } from '../../control-group.ts';
+import type { ReadFile } from '../../control-group.ts';
 
 /** Below this number of cores, the threads would take CPU time from the main thread. */
 const CORES_MIN = 4;
@@ -29,19 +31,10 @@ export function canSharePorts(): boolean {
 }
 
 /** Returns the cores of the machine, or fewer if a control group limits the CPU time, which Node.js 20 ignores. */
-export function usableCores(read: (path: string) => string = readIfPresent): number {
-  const steps = (/^0::(.*)$/m.exec(read('/proc/self/cgroup'))?.[1] ?? '').split('/');
-  const limits = steps.map((_, i) => read(`/sys/fs/cgroup${steps.slice(0, i + 1).join('/')}/cpu.max`));
+export function usableCores(read: ReadFile = readIfPresent): number {
+  const limits = controlGroupFolders(read).map((folder) => read(`${folder}/cpu.max`));
   limits.push(`${read('/sys/fs/cgroup/cpu/cpu.cfs_quota_us')} ${read('/sys/fs/cgroup/cpu/cpu.cfs_period_us')}`);
   // A limit is the CPU time and the period in which it may be used.
   const shares = limits.map((limit) => limit.split(/\s+/).map(Number)).map(([time = 0, period = 0]) => time / period);
   return Math.min(availableParallelism(), ...shares.filter((share) => share > 0));
-}
-
-function readIfPresent(path: string): string {
-  try {
-    return readFileSync(path, 'latin1');
-  } catch {
-    return '';
-  }
 }
