@@ -103,7 +103,7 @@ const limits = sectionKey(
     ).optional(),
     halfSentBytes: bytesKey(
       '1MiB',
-      'Memory for unfinished frames above 16 KiB and open transactions, for all connections of this node together. When it is used up, a client that sends more gets the ERROR. Default: an eighth of `processBytes`, at most 1 GiB.',
+      'Memory for unfinished frames above 16 KiB and open transactions, for all connections of this node together. When it is used up, a SEND with `content-length` waits for up to `sendWait`, and other frames get the ERROR. Default: an eighth of `processBytes`, at most 1 GiB.',
     ).optional(),
     indexBytes: bytesKey(
       '1MiB',

@@ -104,6 +104,11 @@ export interface Connection {
    * `write` there. Incoming data may still be split and joined arbitrarily.
    */
   writeMessage?(chunks: readonly Uint8Array[]): boolean;
+  /**
+   * Sets how long a large incoming message may wait for memory, unread; at first it is 0. Present only if the transport
+   * assembles whole messages (WebSocket).
+   */
+  limitMessageWait?(waitMs: number): void;
   /** Collects writes until the matching `uncork` and then sends them together. */
   cork(): void;
   uncork(): void;

@@ -6,13 +6,15 @@ import { addressesOf, watchMessageParts } from '@lockstep/client/sockets';
 import { Fifo } from '@lockstep/core';
 import { assert, messageFragmentsMax, NetworkError } from '@lockstep/kernel';
 import type { Address, Connection, ConnectionHandlers } from '@lockstep/kernel';
-import { BudgetShare } from '@lockstep/stomp-server';
+import { FrameReservation } from '@lockstep/stomp-server';
 import type { InputBudget } from '@lockstep/stomp-server';
 
 import type { KeepAlive } from '../keep-alive.ts';
 import { toNetworkError } from '../network-errors.ts';
+import { NodeClock } from '../node-clock.ts';
 import { watchLargeWrite } from '../write-progress.ts';
 import { toServerFrame } from './web-socket-frames.ts';
+import { sizeOfArrivingMessage } from './web-socket-message-size.ts';
 import { WebSocketPings } from './web-socket-pings.ts';
 
 /** Close codes for a message that is too long (RFC 6455, §7.4.1). `ws` uses the second one for its limit of fragments. */
@@ -57,6 +59,10 @@ const GOING_AWAY = 1001;
 const TRY_AGAIN_LATER = 1013;
 /** How long a peer that is no longer read has to receive the Close frame. */
 const UNREAD_CLOSE_MS = 3000;
+/** While a message waits for the budget, the peer's heart-beats wait behind it. It counts as arriving at this interval. */
+const WAITING_SIGN_MS = 50;
+
+const clock = new NodeClock();
 
 export interface WebSocketConnectionOptions {
   readonly keepAlive: KeepAlive;
@@ -81,11 +87,14 @@ export class WebSocketConnection implements Connection {
   readonly #socket: Socket;
   /** This side has accepted the connection, so its frames have no mask. */
   readonly #isServer: boolean;
-  readonly #share: BudgetShare | null;
+  readonly #share: FrameReservation | null;
   readonly #pings: WebSocketPings;
   #handlers: ConnectionHandlers | null = null;
   /** Upper bound of the bytes received since the last complete message. */
   #pendingBytes = 0;
+  #messageWaitMs = 0;
+  /** Null unless a message waits for the budget. */
+  #waitingSigns: NodeJS.Timeout | null = null;
   /** The sizes of the messages that are in the socket's buffer. */
   readonly #unsentSizes = new Fifo<number>();
   #unsentBytes = 0;
@@ -118,7 +127,7 @@ export class WebSocketConnection implements Connection {
     this.remote = options.remote ?? remote;
     this.local = local;
     if (options.certifiedNames !== undefined) this.certifiedNames = options.certifiedNames;
-    this.#share = options.budget === null ? null : new BudgetShare(options.budget);
+    this.#share = options.budget === null ? null : this.#createReservation(options.budget);
     this.#pings = new WebSocketPings(webSocket, socket, options.keepAlive, () => {
       // The ping may wait behind output that the peer is still reading, and which a reset would discard.
       webSocket.close(GOING_AWAY, 'no answer to pings');
@@ -126,9 +135,7 @@ export class WebSocketConnection implements Connection {
     });
     if (webSocket instanceof ExplainingWebSocket) webSocket.onTooLong = (unit) => this.#onTooLong(unit);
     webSocket.on('message', (data, isBinary) => this.#onMessage(data as Buffer, isBinary));
-    watchMessageParts(webSocket, socket, () => {
-      if (!this.#isPaused && this.#heldMessages.length === 0) this.#handlers?.receiving?.();
-    });
+    watchMessageParts(webSocket, socket, () => this.#reportReceiving());
     webSocket.on('error', (error) => {
       this.#error ??= toNetworkError(error, 'connection');
       this.#checkClosing();
@@ -140,6 +147,15 @@ export class WebSocketConnection implements Connection {
       this.#checkClosing();
     });
     socket.on('end', () => this.#checkClosing());
+  }
+
+  #createReservation(budget: InputBudget): FrameReservation {
+    return new FrameReservation(budget, {
+      clock,
+      waitMsMax: () => this.#messageWaitMs,
+      isPaused: () => this.#isPaused,
+      onWaitEnded: () => this.#endWait(),
+    });
   }
 
   start(handlers: ConnectionHandlers): void {
@@ -207,6 +223,10 @@ export class WebSocketConnection implements Connection {
       this.#webSocket.send(chunk, { binary, fin: index === last }, index === last ? this.#onWritten : undefined);
   }
 
+  limitMessageWait(waitMs: number): void {
+    this.#messageWaitMs = waitMs;
+  }
+
   cork(): void {
     this.#socket.cork();
   }
@@ -223,7 +243,7 @@ export class WebSocketConnection implements Connection {
   resume(): void {
     this.#isPaused = false;
     this.#deliverHeld();
-    if (!this.#isPaused) this.#webSocket.resume();
+    if (!this.#isPaused && this.#waitingSigns === null) this.#webSocket.resume();
   }
 
   end(reason?: string): void {
@@ -277,8 +297,8 @@ export class WebSocketConnection implements Connection {
   }
 
   #onMessage(bytes: Buffer, isBinary: boolean): void {
+    if (this.#pendingBytes > UNCOUNTED_BYTES) this.#releaseBudget();
     this.#pendingBytes = 0;
-    this.#share?.release();
     this.#usesText = !isBinary;
     if (bytes.length === 0) return;
     if (this.#handlers === null || this.#isPaused || this.#heldMessages.length > 0) this.#heldMessages.push(bytes);
@@ -295,7 +315,7 @@ export class WebSocketConnection implements Connection {
 
   #onTooLong(unit: TooLongIn): void {
     this.#tooLongIn = unit;
-    this.#share?.release();
+    this.#releaseBudget();
     if (this.#handlers === null || this.#isPaused || this.#heldMessages.length > 0) this.#isTooLongPending = true;
     else this.#reportTooLong(this.#handlers);
   }
@@ -310,16 +330,42 @@ export class WebSocketConnection implements Connection {
     this.#pendingBytes += bytes;
     if (this.#share === null || this.#pendingBytes <= UNCOUNTED_BYTES) return;
     if (this.#error !== null || this.#tooLongIn !== null) return;
-    if (this.#share.resize(this.#pendingBytes)) return;
+    const isFirstCount = this.#pendingBytes - bytes <= UNCOUNTED_BYTES;
+    if (isFirstCount) this.#reserve(this.#share);
+    if (this.#share.isWaiting || this.#share.resize(this.#pendingBytes)) return;
     this.#error = new NetworkError('other', this.#share.refusal);
     this.#webSocket.close(TRY_AGAIN_LATER, 'the node has no memory for more unfinished messages');
     this.#webSocket.pause();
     setTimeout(() => this.#webSocket.terminate(), UNREAD_CLOSE_MS).unref();
   }
 
+  #reserve(share: FrameReservation): void {
+    const bytes = sizeOfArrivingMessage(this.#webSocket);
+    // `#pendingBytes` also counts the headers of fragments, and the end of the previous message.
+    if (bytes === null || share.reserve(bytes + UNCOUNTED_BYTES)) return;
+    this.#webSocket.pause();
+    this.#waitingSigns = setInterval(() => this.#reportReceiving(), WAITING_SIGN_MS);
+  }
+
+  #endWait(): void {
+    if (this.#waitingSigns === null) return;
+    clearInterval(this.#waitingSigns);
+    this.#waitingSigns = null;
+    if (!this.#isPaused) this.#webSocket.resume();
+  }
+
+  #releaseBudget(): void {
+    this.#share?.release();
+    this.#endWait();
+  }
+
+  #reportReceiving(): void {
+    if (!this.#isPaused && this.#heldMessages.length === 0) this.#handlers?.receiving?.();
+  }
+
   #onClosed(): void {
     this.#isClosed = true;
-    this.#share?.release();
+    this.#releaseBudget();
     if (!this.#isEnding && this.#error === null) return this.#checkClosing();
     this.#isOutputClosed = true;
     this.#reportClose();

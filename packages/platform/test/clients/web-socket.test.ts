@@ -408,3 +408,28 @@ testInBothPlaces(
     t.ok(accepted.connection.bufferedBytes < 1_000_000);
   },
 );
+
+const largeSend = Buffer.from(`SEND\ndestination:/queue/a\ncontent-length:600000\n\n${'x'.repeat(600_000)}\0`);
+
+for (const fragmentBytes of [largeSend.length, 300_000, 20_000]) {
+  const name = `a large message in fragments of ${fragmentBytes} bytes waits for the budget, and counts as arriving`;
+  testInBothPlaces(t, name, async (t, openListener) => {
+    const budget = new InputBudget(1_000_000);
+    const made = await openListener(t, { webSocket: anyOrigin() }, budget);
+    const client = webSocket(t, made.address);
+    await once(client, 'open');
+    const accepted = await made.next();
+    accepted.connection.limitMessageWait!(Infinity);
+    // A client thread knows the limit when this has arrived.
+    accepted.connection.write(Buffer.from('go'));
+    await received(client);
+    budget.reserve(900_000);
+    for (let at = 0; at < largeSend.length; at += fragmentBytes)
+      client.send(largeSend.subarray(at, at + fragmentBytes), { fin: at + fragmentBytes >= largeSend.length });
+    await accepted.until(() => accepted.parts >= 15 || accepted.closed);
+    t.same([accepted.chunks.length, budget.used, budget.refused], [0, 900_000, 0]);
+    budget.release(900_000);
+    await accepted.until(() => accepted.chunks.length > 0 || accepted.closed);
+    t.same([accepted.received.length, budget.used], [largeSend.length, 0]);
+  });
+}

@@ -6,6 +6,7 @@ import { Frame } from './frame.ts';
 import { BodyBuffer } from './body-buffer.ts';
 import { HeadScanner } from './head-scanner.ts';
 import { sanitizeBytes, StompError } from './stomp-error.ts';
+import type { FrameReservation } from '../frame-reservation.ts';
 import type { Command } from './command.ts';
 import type { EscapingRule, StompVersion } from './escaping.ts';
 import type { FrameHead } from './frame.ts';
@@ -68,6 +69,9 @@ export class FrameParser {
   readonly #leavesHeadroom: boolean;
   readonly #scanner: HeadScanner;
   readonly #budgetShare: BudgetShare;
+  readonly #reservation: FrameReservation | null;
+  /** The frame has asked for its reservation. */
+  #hasAsked = false;
   #state = BETWEEN_FRAMES;
   #window: Buffer = EMPTY;
   /** The first byte of the window that belongs to no returned frame; within a frame, its first byte. */
@@ -84,10 +88,19 @@ export class FrameParser {
   #collectedHead: Buffer = EMPTY;
   #error: StompError | null = null;
 
-  /** `leavesHeadroom`: a large body that is joined from chunks gets headroom (see `withHeadroom`). */
-  constructor(limits: CodecLimits, budget: InputBudget = new InputBudget(Infinity), leavesHeadroom: boolean = false) {
+  /**
+   * `budget`: with a `FrameReservation`, a large SEND reserves its size first. `next` returns null while that `isWaiting`,
+   * and the caller must feed no more. `leavesHeadroom`: a large body that is joined from chunks gets headroom (see
+   * `withHeadroom`).
+   */
+  constructor(
+    limits: CodecLimits,
+    budget: InputBudget | FrameReservation = new InputBudget(Infinity),
+    leavesHeadroom: boolean = false,
+  ) {
     this.#leavesHeadroom = leavesHeadroom;
-    this.#budgetShare = new BudgetShare(budget);
+    this.#reservation = budget instanceof InputBudget ? null : budget;
+    this.#budgetShare = budget instanceof InputBudget ? new BudgetShare(budget) : budget;
     this.#bodyBytesMax = limits.bodyBytesMax;
     this.#frameBytesMax = limits.headerBytesMax + limits.bodyBytesMax;
     this.#scanner = new HeadScanner(limits.headerBytesMax, limits.headersMax);
@@ -250,8 +263,16 @@ export class FrameParser {
       return frame;
     }
     if (this.#bodyLength <= COLLECT_ABOVE_BYTES) return this.#waitForMore();
+    const headBytes = bodyStart - this.#at;
+    const headroomBytes = this.#leavesHeadroom ? this.#headroomBytes(headBytes) : 0;
+    if (this.#reservation !== null && this.#command === 'SEND') {
+      // Its head alone reserves nothing.
+      if (this.#end - this.#at <= UNCHARGED_BYTES_MAX) return this.#waitForMore();
+      this.#hasAsked = true;
+      if (!this.#reservation.reserve(headBytes + headroomBytes + this.#bodyLength)) return null;
+    }
     this.#collectedHead = Buffer.from(this.#window.subarray(this.#at, bodyStart));
-    this.#collectedBody = new BodyBuffer(this.#bodyLength, this.#leavesHeadroom ? this.#headroomBytes() : 0);
+    this.#collectedBody = new BodyBuffer(this.#bodyLength, headroomBytes);
     this.#at = bodyStart;
     this.#state = COLLECTING_BODY;
     return this.#collectBody();
@@ -261,8 +282,7 @@ export class FrameParser {
    * Headroom is small beside the body, because the log counts only the part that the record uses. And a frame takes no
    * more of the budget with it than the largest frame does without.
    */
-  #headroomBytes(): number {
-    const headBytes = this.#collectedHead.length;
+  #headroomBytes(headBytes: number): number {
     const spareBytes = this.#frameBytesMax - headBytes - this.#bodyLength;
     return Math.min(headBytes + HEADROOM_FIELDS_BYTES, this.#bodyLength >> 3, spareBytes);
   }
@@ -323,8 +343,13 @@ export class FrameParser {
   #finishFrame(at: number): void {
     this.#at = at;
     this.#state = BETWEEN_FRAMES;
-    if (this.#budgetShare.bytes > 0) this.#budgetShare.release();
+    if (this.#hasAsked || this.#budgetShare.bytes > 0) this.#releaseBudget();
     if (at === this.#end) this.#releaseWindow();
+  }
+
+  #releaseBudget(): void {
+    this.#hasAsked = false;
+    this.#budgetShare.release();
   }
 
   #releaseWindow(): void {

@@ -7,6 +7,7 @@ import { DeferredSends } from './deferred-sends.ts';
 import type { TurnQueue } from '@lockstep/kernel';
 import type { BlockedProducer } from '../blocked-producers.ts';
 import type { Frame, FrameParser } from '../codec/index.ts';
+import type { FrameReservation } from '../frame-reservation.ts';
 import type { PendingBrokerRequests } from '../session/pending-broker-request.ts';
 import type { DeferringParts } from './deferred-sends.ts';
 import type { InputScheduler } from './input-scheduler.ts';
@@ -14,6 +15,8 @@ import type { StompConnectionOptions } from './stomp-connection-options.ts';
 
 interface FrameQueueParts extends DeferringParts, Pick<StompConnectionOptions, 'flow' | 'isOperator'> {
   readonly parser: FrameParser;
+  /** That of the parser. */
+  readonly reservation: FrameReservation;
   readonly turns: InputScheduler;
   readonly isWebSocket: boolean;
   /** A new client must wait, because the broker does not accept requests. */
@@ -26,6 +29,8 @@ interface FrameQueueParts extends DeferringParts, Pick<StompConnectionOptions, '
 const PROCESSED = 0;
 const EXHAUSTED = 1;
 const BLOCKED = 2;
+
+const budgetReason = 'other large frames and open transactions fill limits.halfSentBytes';
 
 /**
  * Passes a client's frames to its session in order, while the broker accepts requests.
@@ -97,7 +102,9 @@ export class FrameQueue {
     }
     this.#isProcessing = false;
     session.settlements.submitAcks();
-    if (step === EXHAUSTED && this.#waitingFrames.size === 0) this.#unanswered.waitReason = null;
+    // The frame that has waited for its reservation is still arriving.
+    const isDone = step === EXHAUSTED && this.#waitingFrames.size === 0 && this.#parts.reservation.bytes === 0;
+    if (isDone) this.#unanswered.waitReason = null;
     return step === EXHAUSTED;
   }
 
@@ -118,6 +125,12 @@ export class FrameQueue {
       session.handleFrame(frame);
     }
     session.settlements.submitAcks();
+  }
+
+  /** See `ReservationOwner.onWaitEnded`. */
+  resumeArrivingFrame(): void {
+    this.#endWait();
+    this.#parts.endpoint.resume();
   }
 
   /** Stops processing and discards the waiting frames. */
@@ -146,7 +159,7 @@ export class FrameQueue {
       }
       const { first } = this.#waitingFrames;
       const frame = first ?? this.#parseNext();
-      if (frame === null) return EXHAUSTED;
+      if (frame === null) return this.#awaitInput();
       const blocked = port.hasQueueLimits || this.#deferred !== null ? this.#findObstacle(frame) : null;
       if (session.mustWait(frame)) session.context.expedite();
       else if (this.#waitsForMemory(frame)) port.callWhenMemoryFree?.(this.#parts.endpoint);
@@ -161,10 +174,17 @@ export class FrameQueue {
     }
     if (!this.#canReadOn()) return BLOCKED;
     const frame = this.#parseNext();
-    if (frame === null) return EXHAUSTED;
+    if (frame === null) return this.#awaitInput();
     if (this.#waitingFrames.hasSettlements || !session.settlements.mayOvertake(frame)) return this.#addWaiting(frame);
     session.handleFrame(frame);
     return PROCESSED;
+  }
+
+  /** The parser has no complete frame. */
+  #awaitInput(): typeof EXHAUSTED | typeof BLOCKED {
+    if (!this.#parts.reservation.isWaiting) return EXHAUSTED;
+    this.#blockedTimer.start();
+    return BLOCKED;
   }
 
   /**
@@ -294,7 +314,8 @@ export class FrameQueue {
       return { destination, reason: "what it sent before waits for the members' disks" };
     this.#memoryWait = port.checkMemory?.() ?? null;
     if (first !== null && this.#waitsForMemory(first)) return { destination, reason: this.#memoryWait! };
-    return first === null ? null : this.#findObstacle(first);
+    if (first !== null) return this.#findObstacle(first);
+    return this.#parts.reservation.isWaiting ? { destination, reason: budgetReason } : null;
   }
 
   #continueWait(first: Frame | null, blocked: BlockedProducer): void {
@@ -307,7 +328,8 @@ export class FrameQueue {
     const isFull = this.#waitingFrames.isFull && !mayWait;
     // Deferred frames have their own time limit, and each makes room for the next when it ends.
     const followsDeferred = (this.#deferred?.size ?? 0) > 0 && port.isAccepting && !this.#hasTooManyInFlight;
-    const waitMs = followsDeferred ? Infinity : limits.sendWaitMs;
+    // So has a reservation.
+    const waitMs = followsDeferred || this.#parts.reservation.isWaiting ? Infinity : limits.sendWaitMs;
     const end = this.#blockedTimer.extend(reason, isFull && !followsDeferred, waitMs, flow.parkedFullMs);
     if (end === null) return this.#parts.onStillBlocked();
     producers.countRefusal(end);

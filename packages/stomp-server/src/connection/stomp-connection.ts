@@ -1,6 +1,7 @@
 import { formatAddress, ResumedConnection } from '@lockstep/kernel';
 import { mayRead } from '../plan.ts';
 import { FrameParser, FrameWriter } from '../codec/index.ts';
+import { FrameReservation } from '../frame-reservation.ts';
 import { messageTooLong, missedHeartBeats } from '../session/frame-error.ts';
 import { Session } from '../session/session.ts';
 import { ClientAdmission } from './client-admission.ts';
@@ -72,9 +73,10 @@ export class StompConnection implements SessionEndpoint {
     this.#port = port;
     this.#options = options;
     this.#writer = new FrameWriter({ frameEnd: connection.writeMessage === undefined ? 'nul-lf' : 'nul' });
-    const { limits, budget, turns = new InputScheduler(options.clock) } = options;
+    const { limits, turns = new InputScheduler(options.clock) } = options;
     const { headerBytes: headerBytesMax, headers: headersMax, bodyBytes: bodyBytesMax } = limits;
-    this.#parser = new FrameParser({ headerBytesMax, headersMax, bodyBytesMax }, budget, true);
+    const reservation = this.#createReservation();
+    this.#parser = new FrameParser({ headerBytesMax, headersMax, bodyBytesMax }, reservation, true);
     this.#session = new Session(options, this.#writer, port, {
       checkLogin: (claim) => {
         const { remote, certifiedNames } = connection;
@@ -112,6 +114,7 @@ export class StompConnection implements SessionEndpoint {
       ...options,
       session: this.#session,
       parser: this.#parser,
+      reservation,
       port,
       endpoint: this,
       turns,
@@ -121,6 +124,25 @@ export class StompConnection implements SessionEndpoint {
       onStillBlocked: () => this.#checkBlockedConsumer(),
     });
     this.#start(turns);
+  }
+
+  #createReservation(): FrameReservation {
+    return new FrameReservation(this.#options.budget, {
+      clock: this.#options.clock,
+      waitMsMax: () => this.#budgetWaitMs,
+      isPaused: () => this.#isPaused,
+      onWaitEnded: () => this.#frameQueue.resumeArrivingFrame(),
+    });
+  }
+
+  /** See `ReservationOwner.waitMsMax`. */
+  get #budgetWaitMs(): number {
+    return this.#session.isConnected && this.inputBytes === 0 ? this.#options.limits.sendWaitMs : 0;
+  }
+
+  /** A frame that the parser has begun may hold some of the budget. */
+  #limitMessageWait(): void {
+    this.#connection.limitMessageWait?.(this.#parser.isMidFrame ? 0 : this.#budgetWaitMs);
   }
 
   /** Routes the transport's events: to this object, or to the link that has taken over the connection. */
@@ -249,6 +271,7 @@ export class StompConnection implements SessionEndpoint {
   }
 
   flush(): void {
+    this.#limitMessageWait();
     this.#flushOutput();
     // Replies may have made capacity for more requests.
     if (!this.#isReading || this.#frameQueue.hasWaitingFrames) this.resume();
@@ -259,6 +282,7 @@ export class StompConnection implements SessionEndpoint {
     const session = this.#session;
     if (session.isFinishing || this.#state === 'closed' || this.#frameQueue.isProcessing) return;
     const isExhausted = this.#frameQueue.processFrames();
+    this.#limitMessageWait();
     const isReading = isExhausted || session.isFinishing;
     if (!isReading || !this.#isReading) this.#setReading(isReading);
     if (isExhausted && this.#hasInputEnded && !this.#frameQueue.hasWaitingFrames)
@@ -430,6 +454,7 @@ export class StompConnection implements SessionEndpoint {
   #advanceClose(silence?: string): void {
     if (this.#state === 'lingering' || this.#state === 'closed' || this.#link !== null) return;
     this.#parser.close();
+    this.#limitMessageWait();
     if (!this.#session.isOver) {
       if (this.#state === 'finishing') return;
       this.#state = 'finishing';

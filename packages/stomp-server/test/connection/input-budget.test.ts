@@ -35,7 +35,7 @@ const REMAINDERS: readonly string[] = [
 ];
 
 t.test('only the clients whose incomplete input exceeds the input budget get an ERROR', async (t) => {
-  const bench = await ConnectionBench.start({ budgetMax: 8 * MEBIBYTE });
+  const bench = await ConnectionBench.start({ budgetMax: 8 * MEBIBYTE, limits: { sendWaitMs: 20 } });
   const clients: { readonly client: RawClient; readonly kind: number }[] = [];
   for (let i = 0; i < 30; i++) {
     const client = await bench.connected();
@@ -70,6 +70,73 @@ t.test('only the clients whose incomplete input exceeds the input budget get an 
     t.equal(late.frames.at(-1), 'RECEIPT\nreceipt-id:done', 'new clients can use the released budget');
   }
   t.equal(bench.budget.used, 0);
+});
+
+const headOf = (bytes: number): string => `SEND\ndestination:/queue/a\nreceipt:done\ncontent-length:${bytes}\n\n`;
+const isConfirmed = ({ frames }: RawClient): boolean => frames.at(-1)?.startsWith('RECEIPT') === true;
+
+/** Connects a client that sends the first 100 KB of a SEND. Its `finish` sends the rest. */
+async function beginSend(bench: ConnectionBench, bytes: number): Promise<RawClient & { finish(): void }> {
+  const client = await bench.connected();
+  client.send(headOf(bytes) + 'x'.repeat(100_000));
+  await bench.pass(20);
+  return Object.assign(client, { finish: () => client.send(`${'x'.repeat(bytes - 100_000)}\0`) });
+}
+
+t.test('large SENDs that arrive together wait for each other, and hold up no others', async (t) => {
+  const bench = await ConnectionBench.start({ budgetMax: 8 * MEBIBYTE });
+  const senders = [];
+  for (let i = 0; i < 20; i++) senders.push(await beginSend(bench, 1_000_000));
+  t.ok(bench.budget.used <= 6 * MEBIBYTE);
+  const small = await beginSend(bench, 120_000);
+  small.finish();
+  const transacting = await bench.connected();
+  transacting.send('BEGIN\ntransaction:t\n\n\0ABORT\ntransaction:t\nreceipt:done\n\n\0');
+  await bench.pass(200);
+  t.same([isConfirmed(small), isConfirmed(transacting), bench.producers.connections], [true, true, 14]);
+  for (const sender of senders) sender.finish();
+  await bench.pass(4000);
+  t.equal(senders.filter(isConfirmed).length, 20);
+  t.match(senders.at(-1)!.frames.at(-1), /throttled:.*halfSentBytes/);
+  t.same([bench.budget.used, bench.budget.refused, bench.producers.connections], [0, 0, 0]);
+});
+
+t.test('a SEND that stalls loses its reservation, and a head alone gets none', async (t) => {
+  const bench = await ConnectionBench.start({ budgetMax: 8 * MEBIBYTE });
+  (await bench.connected()).send(headOf(5 * MEBIBYTE));
+  await bench.pass(100);
+  t.equal(bench.budget.used, 0);
+  const stalled = await beginSend(bench, 5 * MEBIBYTE);
+  const waiting = await beginSend(bench, 5 * MEBIBYTE);
+  waiting.finish();
+  await bench.pass(4000);
+  t.notOk(isConfirmed(waiting));
+  await bench.pass(4000);
+  t.ok(isConfirmed(waiting));
+  stalled.finish();
+  t.ok(await bench.until(() => isConfirmed(stalled)));
+});
+
+t.test('a SEND waits up to sendWait, and not at all if its connection holds some of the budget', async (t) => {
+  const bench = await ConnectionBench.start({ budgetMax: 2 * MEBIBYTE, limits: { sendWaitMs: 10_000 } });
+  const [holder, other] = [await bench.connected(), await bench.connected()];
+  holder.send(`BEGIN\ntransaction:t\n\n\0SEND\ndestination:/queue/a\ntransaction:t\n\n${'x'.repeat(700_000)}\0`);
+  await bench.pass(100);
+  const [waiting, gone] = [await beginSend(bench, 1_500_000), await beginSend(bench, 1_500_000)];
+  waiting.finish();
+  gone.connection.destroy();
+  const fitting = await beginSend(bench, 500_000);
+  fitting.finish();
+  other.send(`BEGIN\ntransaction:t\n\n\0${headOf(1_500_000)}${'x'.repeat(1_500_000)}\0`);
+  await bench.pass(9000);
+  t.match(errorOf(other.frames.slice(1)), REFUSED);
+  t.same([waiting.frames.length, isConfirmed(fitting)], [1, true]);
+  await bench.pass(2000);
+  t.match(errorOf(waiting.frames.slice(1)), REFUSED);
+  t.match(waiting.frames.at(-1), /receipt-id:done/);
+  holder.connection.destroy();
+  await bench.pass(1000);
+  t.same([bench.budget.used, bench.producers.connections], [0, 0]);
 });
 
 /** Events that end a connection with incomplete input. */

@@ -29,6 +29,7 @@ export const ToThread = {
   ping: 14,
   /** The thread sends its remaining output and ends. */
   stop: 15,
+  limitMessageWait: 16,
 } as const;
 
 /** Records from a client thread. The first six are the events of `ConnectionHandlers`. */

@@ -81,6 +81,8 @@ export class SocketRelay {
       case ToThread.pause:
       case ToThread.resume:
         return this.#setPaused(type === ToThread.pause, this.#isTooFarAhead);
+      case ToThread.limitMessageWait:
+        return connection.limitMessageWait?.(value);
       case ToThread.consumed:
         return this.#countInput(-value);
       case ToThread.isAnswering:

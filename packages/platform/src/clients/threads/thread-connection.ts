@@ -22,6 +22,7 @@ export class ThreadConnection implements Connection {
   readonly local: Address;
   declare readonly certifiedNames?: readonly string[];
   declare readonly writeMessage?: (chunks: readonly Uint8Array[]) => boolean;
+  declare readonly limitMessageWait?: (waitMs: number) => void;
   readonly #id: number;
   readonly #channel: BatchChannel;
   #handlers: ConnectionHandlers | null = null;
@@ -33,6 +34,7 @@ export class ThreadConnection implements Connection {
   #isPaused = false;
   #isSocketPaused = false;
   #isDelivering = false;
+  #messageWaitMs = 0;
   #writtenBytes = 0;
   #sentBytes = 0;
   #needsDrain = false;
@@ -50,7 +52,9 @@ export class ThreadConnection implements Connection {
     this.remote = remote;
     this.local = local;
     if (certifiedNames !== undefined) this.certifiedNames = certifiedNames;
-    if (hasMessages) this.writeMessage = (chunks) => this.#writeMessage(chunks);
+    if (!hasMessages) return;
+    this.writeMessage = (chunks) => this.#writeMessage(chunks);
+    this.limitMessageWait = (waitMs) => this.#limitMessageWait(waitMs);
   }
 
   start(handlers: ConnectionHandlers): void {
@@ -152,6 +156,11 @@ export class ThreadConnection implements Connection {
       bytes += chunk.length;
     }
     return this.#countOutput(bytes);
+  }
+
+  #limitMessageWait(waitMs: number): void {
+    if (waitMs !== this.#messageWaitMs) this.#tell(ToThread.limitMessageWait, waitMs);
+    this.#messageWaitMs = waitMs;
   }
 
   /** As with a socket, a write reveals a reset that waits behind unread input. */

@@ -1,0 +1,178 @@
+import type { Clock, Timer } from '@lockstep/kernel';
+
+import { BudgetShare } from './input-budget.ts';
+import type { InputBudget } from './input-budget.ts';
+
+/** Reservations fill only this part of the budget, so that frames which cannot wait still find room. */
+const reservedShare = 3 / 4;
+/** A frame up to this part of the budget overtakes larger ones, and has more room. */
+const smallShare = 1 / 64;
+const reservedShareForSmall = 7 / 8;
+/** A frame keeps its reservation while it grows by this much in `stallMs`, so that a few bytes cannot buy the budget. */
+const progressBytes = 64 * 1024;
+const stallMs = 5000;
+/** The intervals of the checks. Other threads give back their parts of the budget without notice. */
+const checkMs = { withWaiting: 10, withHolders: 1000 } as const;
+
+/** The connection whose frame is arriving. */
+export interface ReservationOwner {
+  readonly clock: Pick<Clock, 'monotonicMs' | 'setTimer'>;
+  /** How long the frame may wait. It must be 0 while the connection holds any of the budget, or two could wait for each other. */
+  waitMsMax(): number;
+  /** Whether the node has stopped reading from the connection. */
+  isPaused(): boolean;
+  /** The connection can be read again. It is not called during a call of the owner. */
+  onWaitEnded(): void;
+}
+
+/**
+ * The part of the budget for the frame that a connection is receiving. Many large frames that arrive together would each
+ * get a part of what they need, and some would fail. So a frame whose size is known reserves it all first, or waits.
+ *
+ * A frame without a reservation is charged as it grows, and fails when the budget is exhausted. That includes one that has
+ * waited in vain, or has stalled.
+ */
+export class FrameReservation extends BudgetShare {
+  readonly owner: ReservationOwner;
+  readonly #budget: InputBudget;
+  #state: 'undecided' | 'waiting' | 'reserved' | 'unreserved' = 'undecided';
+  /** The whole frame. */
+  #wantedBytes = 0;
+  /** The last `resize`. */
+  #usedBytes = 0;
+  /** When the wait began, or when the frame last made progress, and its `#usedBytes` then. */
+  #sinceMs = 0;
+  #sinceBytes = 0;
+
+  constructor(budget: InputBudget, owner: ReservationOwner) {
+    super(budget);
+    this.#budget = budget;
+    this.owner = owner;
+  }
+
+  get isWaiting(): boolean {
+    return this.#state === 'waiting';
+  }
+
+  get isSmall(): boolean {
+    return this.#wantedBytes <= smallShare * this.#budget.max;
+  }
+
+  /** False: stop reading until `onWaitEnded`. Further calls for the same frame only repeat the answer. */
+  reserve(bytes: number): boolean {
+    if (this.#state !== 'undecided') return !this.isWaiting;
+    this.#state = 'unreserved';
+    if (this.bytes > 0 || bytes > this.#budget.max || this.owner.waitMsMax() === 0) return true;
+    this.#state = 'waiting';
+    this.#wantedBytes = bytes;
+    this.#restartClock();
+    lineOf(this.#budget).add(this);
+    return !this.isWaiting;
+  }
+
+  override resize(bytes: number): boolean {
+    this.#usedBytes = bytes;
+    return super.resize(this.#state === 'reserved' ? Math.max(bytes, this.#wantedBytes) : bytes);
+  }
+
+  /** The frame is complete or lost. */
+  override release(): void {
+    if (this.#state === 'waiting' || this.#state === 'reserved') lineOf(this.#budget).remove(this);
+    this.#state = 'undecided';
+    super.release();
+  }
+
+  /** For the line: takes the reservation, if no more than `ceilingBytes` of the budget are used with it. */
+  take(ceilingBytes: number): boolean {
+    if (this.#budget.used + this.#wantedBytes > ceilingBytes || !super.resize(this.#wantedBytes)) return false;
+    this.#state = 'reserved';
+    this.#restartClock();
+    return true;
+  }
+
+  /** For the line: goes on without a reservation if the frame has waited too long, or has stalled. Returns whether it does. */
+  giveUpIfLate(nowMs: number): boolean {
+    if (!this.isWaiting && (this.#usedBytes >= this.#sinceBytes + progressBytes || this.owner.isPaused()))
+      this.#restartClock();
+    if (nowMs - this.#sinceMs < (this.isWaiting ? this.owner.waitMsMax() : stallMs)) return false;
+    this.#state = 'unreserved';
+    super.resize(this.#usedBytes);
+    return true;
+  }
+
+  #restartClock(): void {
+    this.#sinceMs = this.owner.clock.monotonicMs();
+    this.#sinceBytes = this.#usedBytes;
+  }
+}
+
+/** Each thread has its own `InputBudget` object, and so its own line. */
+const lines = new WeakMap<InputBudget, ReservationLine>();
+
+function lineOf(budget: InputBudget): ReservationLine {
+  const line = lines.get(budget) ?? new ReservationLine(budget.max);
+  lines.set(budget, line);
+  return line;
+}
+
+/** The frames of one thread that hold reservations, and those that wait for them in order of arrival. */
+class ReservationLine {
+  readonly #bytesMax: number;
+  readonly #waiting = new Set<FrameReservation>();
+  readonly #holders = new Set<FrameReservation>();
+  #timer: Timer | null = null;
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
+
+  add(frame: FrameReservation): void {
+    if (!this.#grant(frame, this.#waiting.size === 0)) this.#waiting.add(frame);
+    // Small frames are frequent, and are watched only together with others.
+    else if (frame.isSmall) return;
+    const isFirstWaiting = frame.isWaiting && this.#waiting.size === 1;
+    if (this.#timer === null || isFirstWaiting) this.#checkLater(frame.owner.clock);
+  }
+
+  remove(frame: FrameReservation): void {
+    this.#waiting.delete(frame);
+    this.#holders.delete(frame);
+    if (this.#waiting.size + this.#holders.size > 0) return;
+    this.#timer?.cancel();
+    this.#timer = null;
+  }
+
+  #grant(frame: FrameReservation, isFirst: boolean): boolean {
+    if (!frame.take(this.#ceilingFor(frame, isFirst))) return false;
+    this.#holders.add(frame);
+    return true;
+  }
+
+  #ceilingFor(frame: FrameReservation, isFirst: boolean): number {
+    // Only transactions and parked frames hold the budget, perhaps for long. Any frame that fits goes ahead.
+    if (this.#holders.size === 0) return this.#bytesMax;
+    if (frame.isSmall) return reservedShareForSmall * this.#bytesMax;
+    return isFirst ? reservedShare * this.#bytesMax : 0;
+  }
+
+  #checkLater(clock: ReservationOwner['clock']): void {
+    this.#timer?.cancel();
+    const delayMs = this.#waiting.size > 0 ? checkMs.withWaiting : checkMs.withHolders;
+    this.#timer = clock.setTimer(delayMs, () => this.#check(clock));
+  }
+
+  #check(clock: ReservationOwner['clock']): void {
+    const nowMs = clock.monotonicMs();
+    for (const frame of this.#holders) if (frame.giveUpIfLate(nowMs)) this.#holders.delete(frame);
+    const ended: FrameReservation[] = [];
+    let isFirst = true;
+    for (const frame of this.#waiting) {
+      if (this.#grant(frame, isFirst) || frame.giveUpIfLate(nowMs)) ended.push(frame);
+      else isFirst = false;
+    }
+    for (const frame of ended) this.#waiting.delete(frame);
+    this.#timer = null;
+    if (this.#waiting.size + this.#holders.size > 0) this.#checkLater(clock);
+    for (const { owner } of ended) owner.onWaitEnded();
+  }
+}
