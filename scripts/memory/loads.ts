@@ -26,7 +26,6 @@ const received = (clients: readonly StageClient[]): number => sum(clients.map(({
 
 const pause = (ms: number): Promise<void> => new Promise((resolve) => void setTimeout(resolve, ms));
 const jobsPerResult = 100;
-const jobsMs = 1000;
 
 function acknowledgeAll(client: StageClient): void {
   client.onMessage = (ack) => client.socket.say(frame('ACK', `id:${ack}`));
@@ -50,14 +49,21 @@ async function judge(clients: readonly StageClient[], wanted: number, messages: 
   return { note, isFault: lost > 0 || received(clients) < messages };
 }
 
-/** Lets a worker do one job after the other, and send each result over a second connection before its ACK. */
-function workWithResults(worker: StageClient, results: StageClient, onDone: () => void): void {
+/** Resolves when the clients have got no message for a second. */
+async function untilWindowsFull(clients: readonly StageClient[]): Promise<void> {
+  for (let before = -1; received(clients) > before; await pause(1000)) before = received(clients);
+}
+
+/**
+ * Lets a worker send the result of its jobs over a second connection, and then acknowledge them. It begins when `start`
+ * resolves. A result stands for many jobs, which saves the node's time.
+ */
+function workWithResults(worker: StageClient, results: StageClient, start: Promise<void>, onDone: () => void): void {
   const jobs: string[] = [];
   const work = async (): Promise<void> => {
+    await start;
     while (jobs.length > 0) {
-      // A result stands for some jobs, which saves the nodes' time.
       const batch = jobs.slice(0, jobsPerResult);
-      await pause(jobsMs);
       if (!(await results.request(send('/topic/results', 10)))) return;
       worker.socket.say(batch.map((ack) => frame('ACK', `id:${ack}`)).join(''));
       jobs.splice(0, batch.length).forEach(onDone);
@@ -144,8 +150,9 @@ export const situations: Readonly<Record<string, Load>> = {
       if (connected.length < 480) return { note: `${connected.length} of 480 clients connected`, isFault: true };
       const workers = connected.slice(0, 240);
       let done = 0;
-      for (const [i, worker] of workers.entries()) workWithResults(worker, connected[240 + i]!, () => done++);
-      await Promise.all(workers.map((worker) => worker.request(subscribe('/queue/busy', 'ack:client-individual'))));
+      const subscribing = workers.map((worker) => worker.request(subscribe('/queue/busy', 'ack:client-individual')));
+      const start = Promise.all(subscribing).then(() => untilWindowsFull(workers));
+      for (const [i, worker] of workers.entries()) workWithResults(worker, connected[240 + i]!, start, () => done++);
       await until('the jobs', () => done >= count || connected.some(({ isClosed }) => isClosed));
       return judge(connected, 480, 260_000);
     },
@@ -163,7 +170,7 @@ export const situations: Readonly<Record<string, Load>> = {
   },
   'slow-jobs': {
     async run(stage) {
-      const count = await stage.produce(160, 4, () => send('/queue/slow', 2_000_000));
+      const count = await stage.produce(280, 4, () => send('/queue/slow', 2_000_000));
       const connecting = range(0, 40, async () => {
         const worker = await stage.connect();
         if (worker === null) return [];
