@@ -43,6 +43,9 @@ const chaos = ['test/build/chaos/gate.test.js', 'scripts/build/endurance/short-r
 /** Minutes of real nodes that grow and lie idle. */
 const growth = ['growth', 'full-heap'].map((name) => `scripts/build/growth/${name}.test.js`);
 
+/** Loads on a real node with little memory. */
+const bystander = 'scripts/build/memory/bystander.test.js';
+
 /** The long tests of the packages with real processes or sockets. */
 const sockets = 'packages/platform/build/test/clients';
 const longPrograms = [
@@ -72,7 +75,7 @@ const sharing = {
 /** Without tests that start programs, and without random searches in code that does not use Node's own modules. */
 const inProcess = {
   folders: ['packages/*/build/test', 'scripts/build'],
-  without: [...commands, '.prop.test.js', ...chaos, ...growth],
+  without: [...commands, '.prop.test.js', ...chaos, ...growth, bystander],
   fileSecondsMax: 600,
   env: { SHORT_RUN: '1' },
 };
@@ -102,7 +105,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
       'test/build/docs',
     ],
     files: ['test/build/deploy/manifests.test.js', firstSeeds],
-    without: [...chaos, ...growth, ...longPrograms],
+    without: [...chaos, ...growth, bystander, ...longPrograms],
     slowest: [firstSeeds],
     ...sharing,
     startsProgram: commands,
@@ -173,7 +176,9 @@ export const suites: readonly [Suite, ...Suite[]] = [
       'test/build/deploy/rolling-update.test.js',
       'test/build/deploy/chart.test.js',
       'test/build/deploy/alert-rules.test.js',
+      bystander,
     ],
+    startsProgram: ['test/build', bystander],
     slowest: named(
       'cluster',
       'alarms',
