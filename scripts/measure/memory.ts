@@ -52,7 +52,10 @@ async function measure(name: string, mebibytes: number, transport: Transport, of
   const trial = { mebibytes, transport, nodes: of.length > 1 ? 3 : 1, loads: of.map((one) => loads[one]!) };
   const { peakBytes, restartPeakBytes, bystanderMs, notes, faults } = await runTrial(trial);
   const peaks = [peakBytes, restartPeakBytes].map((bytes) => Math.ceil(bytes / 2 ** 20));
-  const outcome = [...faults.map((fault) => `**${fault}**`), ...(of.length > 1 ? [of.join(', '), ...notes.slice(of.length)] : notes)];
+  const outcome = [
+    ...faults.map((fault) => `**${fault}**`),
+    ...(of.length > 1 ? [of.join(', '), ...notes.slice(of.length)] : notes),
+  ];
   const wait = (bystanderMs / 1000).toFixed(1);
   print(table.row([name, transport, outcome.join('; '), ...[mebibytes, ...peaks].map(String), wait]));
   const share = Math.max(...peaks) / mebibytes;

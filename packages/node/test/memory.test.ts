@@ -225,7 +225,9 @@ t.test('the messages of a hung subscriber give up the memory that they shared wi
   bench.gauge.set({ totalBytes: 66 * percent });
   bench.runner.wake();
   await bench.pass(1000);
-  t.ok(messagesOf(hung).every(({ body }, i) => body.every((byte) => byte === i) && body === messagesOf(other)[i]!.body));
+  t.ok(
+    messagesOf(hung).every(({ body }, i) => body.every((byte) => byte === i) && body === messagesOf(other)[i]!.body),
+  );
   for (let tag = 1; tag <= 150; tag++) {
     const settlement = { subscription: 1, outcome: 'ack', tags: [tag] } as const;
     bench.runner.submit({ type: 'settle', session: 'hung' as SessionId, token: 1 + tag, settlement });

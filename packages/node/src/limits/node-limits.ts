@@ -74,7 +74,13 @@ const programCacheBytes = 12 * mebibyte;
 export interface NodeLimits {
   readonly broker: Pick<
     BrokerOptions,
-    'messageBytesMax' | 'commandBytesMax' | 'requestBytesMax' | 'waitingBytesMax' | 'indexBytesMax' | 'heapBytesMax' | 'deliveriesMax'
+    | 'messageBytesMax'
+    | 'commandBytesMax'
+    | 'requestBytesMax'
+    | 'waitingBytesMax'
+    | 'indexBytesMax'
+    | 'heapBytesMax'
+    | 'deliveriesMax'
   >;
   readonly channel: ChannelLimits;
   readonly log: Pick<ReplicatedLogSettings, 'payloadBytesMax' | 'uncommittedBytesMax' | 'tailBytesMax'>;

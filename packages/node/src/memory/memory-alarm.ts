@@ -61,7 +61,8 @@ function checkSockets(memory: MemoryPressure): readonly AlarmCondition[] {
 
 function describeStep({ share, waitReason, refusesConsumers }: MemoryPressure): string {
   const refuses = refusesConsumers || share >= memorySteps.refusing;
-  if (refuses) return `${waitReason === null ? '' : 'producers wait, and '}new connections and subscriptions are refused`;
+  if (refuses)
+    return `${waitReason === null ? '' : 'producers wait, and '}new connections and subscriptions are refused`;
   if (waitReason !== null) return 'producers wait';
   if (share >= memorySteps.slowing) return 'it limits its output to clients, and producers wait if its use grows';
   return 'clients had to wait or were refused in the last minute';

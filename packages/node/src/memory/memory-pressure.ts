@@ -190,7 +190,8 @@ export class MemoryPressure {
   #isCrowded(): boolean {
     const { outboxes } = this.#parts;
     let bytes = this.#transportBytes + outboxes.size * clientPrices.connection;
-    for (const { endpoint } of outboxes.values()) bytes += (endpoint.subscriptionCount ?? 0) * clientPrices.subscription;
+    for (const { endpoint } of outboxes.values())
+      bytes += (endpoint.subscriptionCount ?? 0) * clientPrices.subscription;
     return bytes >= crowdedShare * this.#limitBytes;
   }
 

@@ -92,7 +92,9 @@ export class Attachments {
     isReady: (request: AttachedConsumer) => boolean,
   ): AttachResult | null {
     if (this.#followUps.has(sequence.node)) return null;
-    const attachedNode = this.#attachedNodes.get(sequence.epoch) ?? new AttachedNode(sequence, this.#deliveriesMax, this.#dispatcher.timers);
+    const attachedNode =
+      this.#attachedNodes.get(sequence.epoch) ??
+      new AttachedNode(sequence, this.#deliveriesMax, this.#dispatcher.timers);
     this.#attachedNodes.set(sequence.epoch, attachedNode);
     const leaseExpired = sequence.leaseExpiredAt > message.attachedAt;
     const { consumers } = message;
