@@ -37,8 +37,8 @@ const checkMs = 250;
 const harmlessShare = 1 / 16;
 /** The part of the clients' memory that is freed at a time. The next measurement shows whether that was enough. */
 const closedShare = 1 / 8;
-/** Connections and subscriptions that take this share of the memory are about half of its use at the first step. */
-const crowdedShare = 1 / 3;
+/** Connections and subscriptions that take this share of the memory are a main cause of its use at the first step. */
+const crowdedShare = 1 / 4;
 
 const waitReason = 'this node is short of memory';
 const closeReason =
